@@ -111,3 +111,34 @@ fn broken_json_is_refused_with_its_place() {
     let error = Config::parse("case.json", "{\n  \"mock\": \n}").unwrap_err();
     assert_eq!(error.place().unwrap().position.line, 3);
 }
+
+#[test]
+fn a_mistake_in_json_has_its_line_and_its_key() {
+    for (text, line, marked) in [
+        ("{\n\"policy\": {},\n  \"polcy\" : {}}", 3, "\"polcy\""),
+        (
+            "{\"policy\": {\"ä\": {},\n\"b\": {\n\"enforcement_level\":\n\"firm\"}}}",
+            3,
+            "\"enforcement_level\"",
+        ),
+        ("{\"policy\": [{\"a\": {}},\n\n\n7]}", 4, "7"),
+        ("{\"modules\": {\n\"m\": {\"pth\": \"m\"}}}", 2, "\"m\""),
+        ("{\"mock\": {\"m\": \"m.sentinel\"},\n\"param\": {\n\"p\": {\"value\": 5}}}", 3, "\"p\""),
+    ] {
+        let error = Config::parse("sentinel.json", text).unwrap_err();
+        let place = error.place().unwrap();
+        let shown = &place.line[place.position.column - 1..][..place.length];
+        assert_eq!((place.position.line, shown), (line, marked), "{error}");
+    }
+}
+
+#[test]
+fn a_source_that_json_names_is_missed_in_its_line() {
+    for mock in ["\"gone.sentinel\"", "{\"module\": {\"source\": \"gone.sentinel\"}}"] {
+        let config = Config::parse("case.json", &format!("{{\"mock\": {{\n\"m\": {mock}}}}}")).unwrap();
+        let error = config
+            .check_paths(|path| Err(sentinel::Error::new(sentinel::ErrorKind::File, path)))
+            .unwrap_err();
+        assert_eq!(error.place().unwrap().position.line, 2, "{error}");
+    }
+}

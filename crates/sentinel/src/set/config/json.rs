@@ -1,15 +1,71 @@
 //! Configurations in JSON: the form that mirrors HCL, and the one of before 0.16.
 
+use std::collections::HashMap;
+
+use serde_json::value::RawValue;
+
 use super::blocks::{header, pairs, read, require_plain};
 use super::plan::check_settings;
 use super::tree::Block;
 use super::{Config, ImportConfig, Mock, names_of};
-use crate::error::{Error, ErrorKind};
+use crate::error::{Error, ErrorKind, Place};
 use crate::imports::Std;
 use crate::source::{Source, Span};
 use crate::value::Data;
 
-fn document(source: &Source) -> Result<Data, Error> {
+/// A value of the document, with where it stands.
+struct Node<'s> {
+    source: &'s Source,
+    data: Data,
+    /// As it is written: a part of the source's text.
+    text: &'s str,
+}
+
+impl<'s> Node<'s> {
+    /// The place of its key, or its own first character if it has none.
+    fn span(&self) -> Span {
+        let whole = self.source.text();
+        let start = self.text.as_ptr().addr() - whole.as_ptr().addr();
+        let key = || {
+            let to_key = whole[..start].trim_end().strip_suffix(':')?.trim_end();
+            Some((to_key.strip_suffix('"')?.rfind('"')?, to_key.len()))
+        };
+        let (start, end) = key().unwrap_or((start, start));
+        Span { start: start as u32, end: end as u32 }
+    }
+
+    fn error(&self, message: impl Into<String>) -> Error {
+        Error::config(message).at(self.source, self.span())
+    }
+
+    fn inner(&self, data: Data, text: Option<&&'s RawValue>) -> Node<'s> {
+        Node { source: self.source, data, text: text.map_or(self.text, |text| text.get()) }
+    }
+
+    /// The members of what has to be an object, and is called so in errors.
+    fn members(&self, name: &str) -> Result<Vec<(String, Node<'s>)>, Error> {
+        let texts: HashMap<String, &RawValue> =
+            serde_json::from_str(self.text).map_err(|_| self.error(format!("`{name}` must be an object")))?;
+        let member = |(name, data)| {
+            let node = self.inner(data, texts.get(&name));
+            (name, node)
+        };
+        Ok(pairs(&self.data).into_iter().map(member).collect())
+    }
+
+    /// Its elements, if it is a list.
+    fn items(&self) -> Option<Vec<Node<'s>>> {
+        let texts: Vec<&RawValue> = serde_json::from_str(self.text).ok()?;
+        let items = self.data.items().iter().zip(&texts);
+        Some(items.map(|(data, text)| self.inner(data.clone(), Some(text))).collect())
+    }
+
+    fn has_only(&self, name: &str) -> bool {
+        self.data.entries().len() == 1 && self.data.get(name).is_some()
+    }
+}
+
+fn document(source: &Source) -> Result<Node<'_>, Error> {
     let data: Data = serde_json::from_str(source.text()).map_err(|error| {
         let before: usize =
             source.text().split_inclusive('\n').take(error.line().saturating_sub(1)).map(str::len).sum();
@@ -18,7 +74,7 @@ fn document(source: &Source) -> Result<Data, Error> {
             .at(source, Span { start, end: start })
     })?;
     match data {
-        Data::Map(_) => Ok(without_comments(&data, None)),
+        Data::Map(_) => Ok(Node { source, data: without_comments(&data, None), text: source.text() }),
         _ => Err(Error::config("the file must be a JSON object").at(source, Span::default())),
     }
 }
@@ -54,12 +110,12 @@ fn without_comments(data: &Data, deeper: Option<usize>) -> Data {
 }
 
 pub(super) fn parse(source: &Source) -> Result<Config, Error> {
-    let data = document(source)?;
-    if is_legacy(&data) { legacy(source, &data) } else { read(source, &to_blocks(source, &data)?) }
+    let root = document(source)?;
+    if is_legacy(&root.data) { legacy(&root) } else { read(source, &to_blocks(&root)?) }
 }
 
 pub(super) fn overrides(source: &Source) -> Result<Block, Error> {
-    to_blocks(source, &document(source)?)
+    to_blocks(&document(source)?)
 }
 
 /// The form of before 0.16 has `modules`, paths instead of `module` blocks, bare values of parameters,
@@ -79,35 +135,38 @@ fn is_legacy(data: &Data) -> bool {
         })
 }
 
-fn legacy(source: &Source, data: &Data) -> Result<Config, Error> {
-    let error = |message: String| Error::config(message).at(source, Span::default());
+fn legacy(root: &Node<'_>) -> Result<Config, Error> {
+    let source = root.source;
     // in one form it is what stands in for an import or the value of a parameter, in the other it is around it
-    let mixed = |what: &str| {
-        error(format!("{what} is of the form of 0.16 and later, and other parts of the file of the one before"))
+    let mixed = |node: &Node<'_>, what: &str| {
+        node.error(format!("{what} is of the form of 0.16 and later, and other parts of the file of the one before"))
             .note("write all as later: \"param\": {\"p\": {\"value\": 1}}, \"test\": {\"rules\": {\"main\": true}}, \"import\": {\"module\": {\"m\": {\"source\": \"…\"}}}")
     };
-    let has_only = |value: &Data, name: &str| value.entries().len() == 1 && value.get(name).is_some();
+    let values = |members: Vec<(String, Node<'_>)>| -> Vec<_> {
+        members.into_iter().map(|(name, node)| (name, node.data)).collect()
+    };
     let mut config = Config { legacy: true, ..Config::default() };
-    for (key, value) in data.entries() {
-        let key = key.as_str().unwrap_or_default();
-        let members = object(source, key, value)?;
-        members.iter().try_for_each(|(name, _)| {
-            require_plain(name).map_err(|error| error.at(source, Span::default()))
-        })?;
-        match key {
+    for (key, value) in root.members("the file")? {
+        let members = value.members(&key)?;
+        for (name, member) in &members {
+            require_plain(name).map_err(|error| error.at(source, member.span()))?;
+        }
+        match key.as_str() {
             "mock" | "mocks" => {
                 for (name, mock) in members {
-                    if has_only(&mock, "module") {
-                        return Err(mixed(&format!("the mock `{name}`")));
+                    if mock.has_only("module") {
+                        return Err(mixed(&mock, &format!("the mock `{name}`")));
                     }
                     // an import may have such a member, and there is no other way to write it
-                    if has_only(&mock, "data") {
+                    if mock.has_only("data") {
                         config.warnings.push(format!(
                             "the file is of the form of before 0.16, in which `data` of the mock `{name}` is a member of the import"
                         ));
                     }
-                    let mock = match &mock {
-                        Data::Str(path) => Mock::Module { source: path.to_text().into_owned() },
+                    let mock = match &mock.data {
+                        Data::Str(path) => {
+                            Mock::Module { source: named(&mut config, &path.to_text(), &mock) }
+                        }
                         other => Mock::Data(other.clone()),
                     };
                     config.mocks.push((name, mock));
@@ -115,42 +174,43 @@ fn legacy(source: &Source, data: &Data) -> Result<Config, Error> {
             }
             "modules" => {
                 for (name, module) in members {
-                    let path = module.get("path").or(module.get("source")).and_then(Data::as_str);
+                    let path = module.data.get("path").or(module.data.get("source")).and_then(Data::as_str);
                     let Some(path) = path else {
-                        return Err(error(format!("the module `{name}` needs `path`")));
+                        return Err(module.error(format!("the module `{name}` needs `path`")));
                     };
-                    config.imports.push((name, ImportConfig::Module { source: path.to_owned() }));
+                    let source = named(&mut config, path, &module);
+                    config.imports.push((name, ImportConfig::Module { source }));
                 }
             }
             "param" | "params" | "global" | "globals" => {
-                if let Some((name, _)) = members.iter().find(|(_, value)| has_only(value, "value")) {
-                    return Err(mixed(&format!("the {} `{name}`", key.trim_end_matches('s'))));
+                if let Some((name, value)) = members.iter().find(|(_, value)| value.has_only("value")) {
+                    return Err(mixed(value, &format!("the {} `{name}`", key.trim_end_matches('s'))));
                 }
-                let values = if key.starts_with('p') { &mut config.params } else { &mut config.globals };
-                values.extend(members);
+                let known = if key.starts_with('p') { &mut config.params } else { &mut config.globals };
+                known.extend(values(members));
             }
-            "test" if has_only(value, "rules") && matches!(value.get("rules"), Some(Data::Map(_))) => {
-                return Err(mixed("the test"));
+            "test" if value.has_only("rules") && matches!(value.data.get("rules"), Some(Data::Map(_))) => {
+                return Err(mixed(&value, "the test"));
             }
-            "test" => config.test = Some(members),
+            "test" => config.test = Some(values(members)),
             "imports" | "plugins" => {
                 for (name, plugin) in members {
                     config
                         .warnings
                         .push(format!("the plugin `{name}` is a program, and programs are not run"));
-                    let config_data = plugin.get("config").cloned().unwrap_or(Data::map::<&str>([]));
-                    let program = plugin.get("path").and_then(Data::as_str).map(str::to_owned);
+                    let config_data = plugin.data.get("config").cloned().unwrap_or(Data::map::<&str>([]));
+                    let program = plugin.data.get("path").and_then(Data::as_str).map(str::to_owned);
                     if program.is_none() {
                         let std = Std::lookup(&name).map_or(Ok(()), |std| std.check_settings(&config_data));
                         std.and_then(|()| check_settings(&name, &config_data))
-                            .map_err(|error| error.at(source, Span::default()))?;
+                            .map_err(|error| error.at(source, plugin.span()))?;
                     }
                     config
                         .imports
                         .push((name, ImportConfig::Plugin { source: program, config: config_data }));
                 }
             }
-            other => return Err(error(format!("unknown key `{other}`"))),
+            other => return Err(value.error(format!("unknown key `{other}`"))),
         }
     }
     let names = [
@@ -168,58 +228,54 @@ fn legacy(source: &Source, data: &Data) -> Result<Config, Error> {
     Ok(config)
 }
 
+/// Notes where a source is named, for the error that it can't be had.
+fn named(config: &mut Config, path: &str, by: &Node<'_>) -> String {
+    config.named_at.entry(path.to_owned()).or_insert_with(|| Place::of(by.source, by.span()));
+    path.to_owned()
+}
+
 /// The blocks that a JSON document stands for: an object for each label.
-fn to_blocks(source: &Source, data: &Data) -> Result<Block, Error> {
-    let mut root = empty("", Vec::new());
-    for (key, value) in data.entries() {
-        let kind = key.as_str().unwrap_or_default();
-        let labels = labels_of(kind)
-            .ok_or_else(|| Error::config(format!("unknown key `{kind}`")).at(source, Span::default()))?;
-        labelled(source, &mut root, kind, labels, Vec::new(), value)?;
+fn to_blocks(document: &Node<'_>) -> Result<Block, Error> {
+    let mut root = empty("", Vec::new(), document.span());
+    for (kind, value) in document.members("the file")? {
+        let labels = labels_of(&kind).ok_or_else(|| value.error(format!("unknown key `{kind}`")))?;
+        labelled(&mut root, &kind, labels, Vec::new(), &value)?;
     }
     Ok(root)
 }
 
-fn empty(kind: &str, labels: Vec<String>) -> Block {
-    Block { kind: kind.to_owned(), labels, attributes: Vec::new(), blocks: Vec::new(), span: Span::default() }
+fn empty(kind: &str, labels: Vec<String>, span: Span) -> Block {
+    Block { kind: kind.to_owned(), labels, attributes: Vec::new(), blocks: Vec::new(), span }
 }
 
 fn labelled(
-    source: &Source,
     root: &mut Block,
     kind: &str,
     count: usize,
     labels: Vec<String>,
-    value: &Data,
+    value: &Node<'_>,
 ) -> Result<(), Error> {
-    if let Data::List(items) = value {
-        return items.iter().try_for_each(|item| labelled(source, root, kind, count, labels.clone(), item));
+    if let Some(items) = value.items() {
+        return items.iter().try_for_each(|item| labelled(root, kind, count, labels.clone(), item));
     }
-    let members = object(source, kind, value)?;
+    let members = value.members(kind)?;
     if labels.len() < count {
         for (label, inner) in members {
             let mut labels = labels.clone();
             labels.push(label);
-            labelled(source, root, kind, count, labels, &inner)?;
+            labelled(root, kind, count, labels, &inner)?;
         }
         return Ok(());
     }
-    let mut block = empty(kind, labels);
-    for (name, data) in members {
+    let mut block = empty(kind, labels, value.span());
+    for (name, member) in members {
         if kind == "mock" && name == "module" {
-            labelled(source, &mut block, "module", 0, Vec::new(), &data)?;
+            labelled(&mut block, "module", 0, Vec::new(), &member)?;
         } else {
-            block.attributes.push((name, data, Span::default()));
+            let span = member.span();
+            block.attributes.push((name, member.data, span));
         }
     }
     root.blocks.push(block);
     Ok(())
-}
-
-/// The members of a value that has to be an object.
-fn object(source: &Source, name: &str, value: &Data) -> Result<Vec<(String, Data)>, Error> {
-    match value {
-        Data::Map(_) => Ok(pairs(value)),
-        _ => Err(Error::config(format!("`{name}` must be an object")).at(source, Span::default())),
-    }
 }
