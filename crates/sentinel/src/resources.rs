@@ -55,10 +55,9 @@ fn arguments() -> Vec<(&'static str, Data)> {
 /// Every member that can be called, as it is written before its arguments.
 fn members() -> Vec<String> {
     let mut members: Vec<String> = Builtin::ALL.map(|builtin| builtin.name().to_owned()).to_vec();
-    for path in Std::NAMES {
-        let std = Std::lookup(path).unwrap();
-        let functions = std.functions().iter();
-        members.extend(functions.map(|function| format!("{}.{function}", alias(path))));
+    for std in Std::ALL {
+        let functions = std.functions.iter().flat_map(|(names, _)| *names);
+        members.extend(functions.map(|function| format!("{}.{function}", alias(std.name))));
     }
     let receivers = [
         ("time.now", Receiver::Timespace),
@@ -68,7 +67,14 @@ fn members() -> Vec<String> {
         ("http.request(\"https://example.com\")", Receiver::HttpRequest),
     ];
     for (receiver, methods) in receivers {
-        members.extend(methods.methods().iter().map(|method| format!("{receiver}.{method}")));
+        members.extend(
+            methods
+                .kind()
+                .1
+                .iter()
+                .flat_map(|(names, _)| *names)
+                .map(|method| format!("{receiver}.{method}")),
+        );
     }
     for operator in
         ["+", "-", "*", "/", "%", "is", "is not", "<", "contains", "in", "matches", "else", "[", "[1:"]
@@ -119,7 +125,10 @@ fn expressions(member: &str, names: &[&str]) -> Vec<String> {
 }
 
 fn policy(expression: &str, names: &[&str]) -> String {
-    let used = Std::NAMES.into_iter().filter(|path| expression.starts_with(&format!("{}.", alias(path))));
+    let used = Std::ALL
+        .iter()
+        .map(|std| std.name)
+        .filter(|path| expression.starts_with(&format!("{}.", alias(path))));
     let imports: String = used.map(|path| format!("import \"{path}\" as {}\n", alias(path))).collect();
     let params: String = names.iter().map(|name| format!("param {name}\n")).collect();
     let functions = "f = func(x) { return x }\ng = func(x, y) { return x }\n";

@@ -35,7 +35,7 @@ pub(crate) enum Binding {
     /// What the application gives.
     Host(Arc<dyn Import>),
     /// A standard import, with its configuration.
-    Std(Std),
+    Std(&'static Std),
     /// Something that cannot be had, with the reason, which is told when it is imported.
     Missing(Error),
 }
@@ -43,7 +43,7 @@ pub(crate) enum Binding {
 /// A binding in an evaluation.
 #[derive(Clone)]
 pub(crate) enum Imported {
-    Std(Std),
+    Std(&'static Std),
     Data(Data),
     /// The index of the loaded unit.
     Module(u32),
@@ -144,7 +144,7 @@ impl Environment {
     }
 
     fn names(&self) -> impl Iterator<Item = &str> {
-        self.imports.keys().map(String::as_str).chain(Std::NAMES)
+        self.imports.keys().map(String::as_str).chain(Std::ALL.iter().map(|std| std.name))
     }
 }
 

@@ -1,29 +1,34 @@
 //! `base64`: encoding and decoding, the standard and the URL alphabet.
 
 use base64::Engine;
-use base64::engine::general_purpose::{STANDARD, URL_SAFE};
+use base64::engine::general_purpose::{GeneralPurpose, STANDARD, URL_SAFE};
 
-use super::Call;
+use super::{Call, Functions};
 use crate::error::Error;
-use crate::value::Value;
+use crate::value::{Str, Value};
 
-pub(super) const FUNCTIONS: &[&str] = &["encode", "decode", "urlencode", "urldecode"];
+pub(super) const FUNCTIONS: Functions = &[
+    (&["encode"], |call| call.with_one(|call, value| encode(call, value, &STANDARD))),
+    (&["decode"], |call| call.with_one(|call, value| decode(call, value, &STANDARD))),
+    (&["urlencode"], |call| call.with_one(|call, value| encode(call, value, &URL_SAFE))),
+    (&["urldecode"], |call| call.with_one(|call, value| decode(call, value, &URL_SAFE))),
+];
 
-pub(super) fn call(call: Call<'_, '_>) -> Result<Value, Error> {
-    let [value] = call.exactly()?;
-    if let Some(undefined) = call.undefined() {
-        return Ok(undefined);
-    }
-    let text = call.string(&value)?;
-    let engine = if call.function.starts_with("url") { &URL_SAFE } else { &STANDARD };
-    call.eval.meter.read(text.len())?;
-    // four characters for three bytes
-    call.eval.meter.room(text.len().saturating_mul(4) / 3)?;
-    if call.function.ends_with("encode") {
-        return call.result(engine.encode(text.as_bytes()));
-    }
-    match engine.decode(text.as_bytes()) {
+fn encode(call: &Call<'_, '_>, value: &Value, alphabet: &GeneralPurpose) -> Result<Value, Error> {
+    call.result(alphabet.encode(counted(call, value)?.as_bytes()))
+}
+
+fn decode(call: &Call<'_, '_>, value: &Value, alphabet: &GeneralPurpose) -> Result<Value, Error> {
+    match alphabet.decode(counted(call, value)?.as_bytes()) {
         Ok(bytes) => call.result(bytes),
         Err(error) => Err(call.error(format!("cannot decode the string: {error}"))),
     }
+}
+
+fn counted(call: &Call<'_, '_>, value: &Value) -> Result<Str, Error> {
+    let text = call.string(value)?;
+    call.eval.meter.read(text.len())?;
+    // four characters for three bytes
+    call.eval.meter.room(text.len().saturating_mul(4) / 3)?;
+    Ok(text)
 }

@@ -1,58 +1,66 @@
 //! `collection`: filter, find, matches, reject, reduce over lists and maps.
 
-use super::Call;
+use super::{Call, Functions};
 use crate::error::Error;
 use crate::value::Value;
 use crate::value::ops::{self, Truth};
 
-pub(super) const FUNCTIONS: &[&str] = &["filter", "find", "matches", "reject", "reduce"];
+pub(super) const FUNCTIONS: Functions = &[
+    (&["filter"], |call| over(call, |call, entries, with| keep(call, entries, with, true))),
+    (&["find"], |call| over(call, find)),
+    (&["matches"], |call| over(call, matching)),
+    (&["reduce"], reduce),
+    (&["reject"], |call| over(call, |call, entries, with| keep(call, entries, with, false))),
+];
 
-pub(super) fn call(mut call: Call<'_, '_>) -> Result<Value, Error> {
-    if call.function == "reduce" {
-        return reduce(call);
-    }
+/// Elements, each behind its index or key.
+type Entries = Vec<(Value, Value)>;
+
+/// A function of a collection and one more argument. Of an undefined collection it is undefined.
+fn over(
+    call: &mut Call<'_, '_>,
+    walk: impl Fn(&mut Call<'_, '_>, Entries, &Value) -> Result<Value, Error>,
+) -> Result<Value, Error> {
     let [items, with] = call.exactly()?;
     if items.is_undefined() {
         return Ok(items);
     }
-    let entries = entries(&call, &items)?;
-    match call.function {
-        "matches" => {
-            let Value::Map(partial) = &with else { return Err(call.wanted("a map to compare with", &with)) };
-            let partial = Value::Map(partial.clone());
-            let mut kept = Vec::new();
-            for (_, item) in entries {
-                if includes(&call, &item, &partial, 0)? {
-                    kept.push(item);
-                }
-            }
-            Ok(Value::list(kept))
-        }
-        "find" => {
-            for (key, item) in entries {
-                if predicate(&mut call, &with, &key, &item)? == Truth::True {
-                    return Ok(item);
-                }
-            }
-            Ok(call.missing())
-        }
-        function => {
-            // an undefined predicate is not true: `filter` leaves the element out, `reject` keeps it
-            let wanted = function == "filter";
-            let mut kept = Vec::new();
-            for (key, item) in entries {
-                let truth = predicate(&mut call, &with, &key, &item)?;
-                if (truth == Truth::True) == wanted {
-                    kept.push(item);
-                }
-            }
-            Ok(Value::list(kept))
-        }
-    }
+    let entries = entries(call, &items)?;
+    walk(call, entries, &with)
 }
 
-/// The elements with their index or key.
-fn entries(call: &Call<'_, '_>, items: &Value) -> Result<Vec<(Value, Value)>, Error> {
+fn matching(call: &mut Call<'_, '_>, entries: Entries, partial: &Value) -> Result<Value, Error> {
+    let Value::Map(_) = partial else { return Err(call.wanted("a map to compare with", partial)) };
+    let mut kept = Vec::new();
+    for (_, item) in entries {
+        if includes(call, &item, partial, 0)? {
+            kept.push(item);
+        }
+    }
+    Ok(Value::list(kept))
+}
+
+fn find(call: &mut Call<'_, '_>, entries: Entries, with: &Value) -> Result<Value, Error> {
+    for (key, item) in entries {
+        if predicate(call, with, &key, &item)? == Truth::True {
+            return Ok(item);
+        }
+    }
+    Ok(call.missing())
+}
+
+/// An undefined predicate is not true: `filter` leaves the element out, `reject` keeps it.
+fn keep(call: &mut Call<'_, '_>, entries: Entries, with: &Value, wanted: bool) -> Result<Value, Error> {
+    let mut kept = Vec::new();
+    for (key, item) in entries {
+        if (predicate(call, with, &key, &item)? == Truth::True) == wanted {
+            kept.push(item);
+        }
+    }
+    Ok(Value::list(kept))
+}
+
+fn entries(call: &Call<'_, '_>, items: &Value) -> Result<Entries, Error> {
     match items {
         Value::List(_) => {
             let items = call.list(items)?.into_iter().enumerate();
@@ -81,7 +89,7 @@ fn predicate(call: &mut Call<'_, '_>, with: &Value, key: &Value, item: &Value) -
     })
 }
 
-fn reduce(mut call: Call<'_, '_>) -> Result<Value, Error> {
+fn reduce(call: &mut Call<'_, '_>) -> Result<Value, Error> {
     let (items, with, initial) = match &call.args[..] {
         [items, with, initial] => (items.clone(), with.clone(), initial.clone()),
         // the first call gets undefined then, which a function that needs a start cannot overlook
@@ -91,7 +99,7 @@ fn reduce(mut call: Call<'_, '_>) -> Result<Value, Error> {
     if items.is_undefined() {
         return Ok(items);
     }
-    let entries = entries(&call, &items)?;
+    let entries = entries(call, &items)?;
     let arity = match &with {
         Value::Func(closure) => closure.arity(),
         Value::Builtin(_) | Value::Native(_) => 2,

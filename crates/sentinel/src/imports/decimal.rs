@@ -3,71 +3,55 @@
 mod math;
 mod number;
 
+use std::cmp::Ordering;
+
 use number::Number;
 
-use super::Call;
+use super::{Call, Functions, Methods};
 use crate::error::Error;
 use crate::value::{Map, Value};
 
-pub(super) const FUNCTIONS: &[&str] =
-    &["new", "infinity", "inf", "is_nan", "isnan", "is_infinite", "is_inf", "isinf", "isinfinite"];
+pub(super) const FUNCTIONS: Functions = &[
+    (&["new"], |call| of_number(call, |number| number.object())),
+    (&["infinity", "inf"], |call| {
+        of_number(call, |sign| Number::Infinite { negative: sign.is_negative() }.object())
+    }),
+    (&["is_nan", "isnan"], |call| of_number(call, |number| Value::Bool(number == Number::Nan))),
+    (&["is_infinite", "is_inf", "isinf", "isinfinite"], |call| {
+        of_number(call, |number| Value::Bool(matches!(number, Number::Infinite { .. })))
+    }),
+];
 
-pub(super) const METHODS: &[&str] = &[
-    "is",
-    "is_not",
-    "less_than",
-    "lt",
-    "less_than_or_equals",
-    "lte",
-    "greater_than",
-    "gt",
-    "greater_than_or_equals",
-    "gte",
-    "add",
-    "subtract",
-    "sub",
-    "multiply",
-    "mul",
-    "divide",
-    "div",
-    "modulo",
-    "mod",
-    "remainder",
-    "rem",
-    "power",
-    "pow",
-    "exp",
-    "loge",
-    "ln",
-    "log10",
-    "log",
-    "square_root",
-    "sqrt",
-    "ceiling",
-    "ceil",
-    "floor",
-    "absolute",
-    "abs",
-    "negate",
-    "neg",
+pub(super) const METHODS: Methods = &[
+    (&["is"], |call, this| compare(call, this, Ordering::is_eq)),
+    // what is not a number has no order, and equals nothing
+    (&["is_not"], |call, this| of_two(call, this, |a, b| Value::Bool(a.compare(b) != Some(Ordering::Equal)))),
+    (&["less_than", "lt"], |call, this| compare(call, this, Ordering::is_lt)),
+    (&["less_than_or_equals", "lte"], |call, this| compare(call, this, Ordering::is_le)),
+    (&["greater_than", "gt"], |call, this| compare(call, this, Ordering::is_gt)),
+    (&["greater_than_or_equals", "gte"], |call, this| compare(call, this, Ordering::is_ge)),
+    (&["add"], |call, this| binary(call, this, Number::add)),
+    (&["subtract", "sub"], |call, this| binary(call, this, |a, b| a.add(&b.neg()))),
+    (&["multiply", "mul"], |call, this| binary(call, this, Number::multiply)),
+    (&["divide", "div"], |call, this| binary(call, this, Number::divide)),
+    (&["modulo", "mod", "remainder", "rem"], |call, this| binary(call, this, Number::remainder)),
+    (&["power", "pow"], |call, this| binary(call, this, Number::power)),
+    (&["exp"], |call, this| unary(call, this, Number::exp)),
+    (&["loge", "ln"], |call, this| unary(call, this, Number::ln)),
+    (&["log10", "log"], |call, this| unary(call, this, Number::log10)),
+    (&["square_root", "sqrt"], |call, this| unary(call, this, Number::sqrt)),
+    (&["ceiling", "ceil"], |call, this| unary(call, this, Number::ceil)),
+    (&["floor"], |call, this| unary(call, this, Number::floor)),
+    (&["absolute", "abs"], |call, this| unary(call, this, Number::abs)),
+    (&["negate", "neg"], |call, this| unary(call, this, Number::neg)),
 ];
 
 pub(super) fn constant(name: &str) -> Option<Value> {
     (name == "nan").then(|| Number::Nan.object())
 }
 
-pub(super) fn call(call: Call<'_, '_>) -> Result<Value, Error> {
-    let [value] = call.exactly()?;
-    if value.is_undefined() {
-        return Ok(value);
-    }
-    let number = number(&call, &value)?;
-    Ok(match call.function {
-        "new" => number.object(),
-        "infinity" | "inf" => Number::Infinite { negative: number.is_negative() }.object(),
-        "is_nan" | "isnan" => Value::Bool(number == Number::Nan),
-        _ => Value::Bool(matches!(number, Number::Infinite { .. })),
-    })
+fn of_number(call: &Call<'_, '_>, result: fn(Number) -> Value) -> Result<Value, Error> {
+    call.with_one(|call, value| number(call, value).map(result))
 }
 
 /// The length of a number's text: beyond it, reading it takes more than any number is worth. A number has
@@ -92,43 +76,36 @@ fn number(call: &Call<'_, '_>, value: &Value) -> Result<Number, Error> {
     found.ok_or_else(|| call.error(format!("was given `{}`, which is not a decimal number", shown())))
 }
 
-pub(super) fn method(call: Call<'_, '_>, map: &Map) -> Result<Value, Error> {
+/// The number whose method is called.
+fn receiver(call: &Call<'_, '_>, this: &Map) -> Result<Number, Error> {
     // a decimal operation is some thousand times the work of a plain one
     call.eval.meter.steps(100)?;
-    let this = number(&call, &Value::Map(map.clone()))?;
-    let unary: Option<fn(&Number) -> Number> = match call.function {
-        "exp" => Some(Number::exp),
-        "loge" | "ln" => Some(Number::ln),
-        "log10" | "log" => Some(Number::log10),
-        "square_root" | "sqrt" => Some(Number::sqrt),
-        "ceiling" | "ceil" => Some(Number::ceil),
-        "floor" => Some(Number::floor),
-        "absolute" | "abs" => Some(Number::abs),
-        "negate" | "neg" => Some(Number::neg),
-        _ => None,
-    };
-    if let Some(operation) = unary {
-        let [] = call.exactly()?;
-        return Ok(operation(&this).object());
-    }
-    let [other] = call.exactly()?;
-    if other.is_undefined() {
-        return Ok(other);
-    }
-    let other = number(&call, &other)?;
-    let order = this.compare(&other);
-    Ok(match call.function {
-        "is" => Value::Bool(order.is_some_and(|order| order.is_eq())),
-        "is_not" => Value::Bool(!order.is_some_and(|order| order.is_eq())),
-        "less_than" | "lt" => Value::Bool(order.is_some_and(|order| order.is_lt())),
-        "less_than_or_equals" | "lte" => Value::Bool(order.is_some_and(|order| order.is_le())),
-        "greater_than" | "gt" => Value::Bool(order.is_some_and(|order| order.is_gt())),
-        "greater_than_or_equals" | "gte" => Value::Bool(order.is_some_and(|order| order.is_ge())),
-        "add" => this.add(&other).object(),
-        "subtract" | "sub" => this.add(&other.neg()).object(),
-        "multiply" | "mul" => this.multiply(&other).object(),
-        "divide" | "div" => this.divide(&other).object(),
-        "modulo" | "mod" | "remainder" | "rem" => this.remainder(&other).object(),
-        _ => this.power(&other).object(),
-    })
+    number(call, &Value::Map(this.clone()))
+}
+
+fn unary(call: &Call<'_, '_>, this: &Map, operation: fn(&Number) -> Number) -> Result<Value, Error> {
+    let this = receiver(call, this)?;
+    let [] = call.exactly()?;
+    Ok(operation(&this).object())
+}
+
+fn of_two(
+    call: &Call<'_, '_>,
+    this: &Map,
+    result: impl Fn(&Number, &Number) -> Value,
+) -> Result<Value, Error> {
+    let this = receiver(call, this)?;
+    call.with_one(|call, other| Ok(result(&this, &number(call, other)?)))
+}
+
+fn binary(
+    call: &Call<'_, '_>,
+    this: &Map,
+    operation: fn(&Number, &Number) -> Number,
+) -> Result<Value, Error> {
+    of_two(call, this, |a, b| operation(a, b).object())
+}
+
+fn compare(call: &Call<'_, '_>, this: &Map, holds: fn(Ordering) -> bool) -> Result<Value, Error> {
+    of_two(call, this, |a, b| Value::Bool(a.compare(b).is_some_and(holds)))
 }

@@ -5,47 +5,53 @@ use std::collections::BTreeMap;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 
-use super::Call;
+use super::{Call, Functions, Methods};
 use crate::error::Error;
 use crate::host::HttpRequest;
 use crate::value::show;
 use crate::value::{Data, DataMap, Key, Map, Receiver, Value};
 
-pub(super) const FUNCTIONS: &[&str] = &[
-    "accept_status_codes",
-    "get",
-    "post",
-    "request",
-    "send",
-    "with_retries",
-    "with_timeout",
-    "without_certificate_verification",
+/// But for `request` they are the methods of the default client.
+pub(super) const FUNCTIONS: Functions = &[
+    (&["request"], |call| call.with_one(new_request)),
+    (&["accept_status_codes"], |call| accept_status_codes(call, &client())),
+    (&["get"], |call| get(call, &client())),
+    (&["post"], |call| post(call, &client())),
+    (&["send"], |call| send(call, &client())),
+    (&["with_retries"], |call| with_retries(call, &client())),
+    (&["with_timeout"], |call| with_timeout(call, &client())),
+    (&["without_certificate_verification"], |call| without_certificate_verification(call, &client())),
+];
+
+pub(super) const CLIENT_METHODS: Methods = &[
+    (&["accept_status_codes"], accept_status_codes),
+    (&["get"], get),
+    (&["post"], post),
+    (&["send"], send),
+    (&["with_retries"], with_retries),
+    (&["with_timeout"], with_timeout),
+    (&["without_certificate_verification"], without_certificate_verification),
+];
+
+pub(super) const REQUEST_METHODS: Methods = &[
+    (&["with_basic_auth"], with_basic_auth),
+    (&["with_body"], with_body),
+    (&["with_header"], with_header),
+    (&["with_method"], with_method),
 ];
 
 /// Headers whose values are shown nowhere.
 const CREDENTIALS: [&str; 2] = ["Authorization", "Proxy-Authorization"];
 
-pub(super) const CLIENT_METHODS: &[&str] = &[
-    "accept_status_codes",
-    "get",
-    "post",
-    "send",
-    "with_retries",
-    "with_timeout",
-    "without_certificate_verification",
-];
-
-pub(super) const REQUEST_METHODS: &[&str] = &["with_basic_auth", "with_body", "with_header", "with_method"];
-
 const MAX_RETRIES: i64 = 10;
 const MAX_TIMEOUT: i64 = 30;
 
-fn object<const N: usize>(entries: [(&str, Data); N], receiver: Receiver) -> Value {
+fn object<const N: usize>(entries: [(&str, Data); N], receiver: Receiver) -> Map {
     let entries = entries.into_iter().map(|(name, data)| (Key::from(name), data)).collect();
-    Value::Map(Map::object(DataMap::new(entries), receiver))
+    Map::object(DataMap::new(entries), receiver)
 }
 
-fn client() -> Value {
+fn client() -> Map {
     object(
         [
             ("accepted_status_codes", Data::list([Data::Int(200)])),
@@ -59,19 +65,18 @@ fn client() -> Value {
 
 pub(super) fn constant(name: &str) -> Option<Value> {
     match name {
-        "client" => Some(client()),
+        "client" => Some(Value::Map(client())),
         "methodGet" => Some(Value::str("GET")),
         "methodPost" => Some(Value::str("POST")),
         // the settings of the default client are readable at the top too
-        "accepted_status_codes" | "certificate_verification" | "retries" | "timeout" => match client() {
-            Value::Map(map) => map.get_name(name.as_bytes()),
-            _ => None,
-        },
+        "accepted_status_codes" | "certificate_verification" | "retries" | "timeout" => {
+            client().get_name(name.as_bytes())
+        }
         _ => None,
     }
 }
 
-fn request(url: &str) -> Value {
+fn request(url: &str) -> Map {
     object(
         [
             ("body", "".into()),
@@ -83,18 +88,10 @@ fn request(url: &str) -> Value {
     )
 }
 
-pub(super) fn call(call: Call<'_, '_>) -> Result<Value, Error> {
-    if call.function == "request" {
-        let [url] = call.exactly()?;
-        if url.is_undefined() {
-            return Ok(url);
-        }
-        let url = call.text(&url)?;
-        call.eval.meter.text(url.len())?;
-        return Ok(request(&url));
-    }
-    let Value::Map(client) = client() else { return Ok(call.missing()) };
-    client_method(call, &client)
+fn new_request(call: &Call<'_, '_>, url: &Value) -> Result<Value, Error> {
+    let url = call.text(url)?;
+    call.eval.meter.text(url.len())?;
+    Ok(Value::Map(request(&url)))
 }
 
 /// A copy of an object with one member changed.
@@ -104,34 +101,27 @@ fn with(call: &Call<'_, '_>, map: &Map, name: &str, value: Value) -> Result<Valu
     Ok(Value::Map(map.owned_like(entries)))
 }
 
-pub(super) fn client_method(call: Call<'_, '_>, map: &Map) -> Result<Value, Error> {
-    if let Some(undefined) = call.undefined() {
-        return Ok(undefined);
-    }
-    match call.function {
-        "accept_status_codes" => {
-            let [codes] = call.exactly()?;
-            for code in call.list(&codes)? {
-                if !matches!(code, Value::Int(100..=599)) {
-                    return Err(call.error("needs a list of status codes"));
-                }
+fn accept_status_codes(call: &mut Call<'_, '_>, map: &Map) -> Result<Value, Error> {
+    call.with(|call, [codes]| {
+        for code in call.list(&codes)? {
+            if !matches!(code, Value::Int(100..=599)) {
+                return Err(call.error("needs a list of status codes"));
             }
-            with(&call, map, "accepted_status_codes", codes)
         }
-        "with_retries" => {
-            let [count] = call.exactly()?;
-            with(&call, map, "retries", within(&call, count, 0, MAX_RETRIES)?)
-        }
-        "with_timeout" => {
-            let [seconds] = call.exactly()?;
-            with(&call, map, "timeout", within(&call, seconds, 1, MAX_TIMEOUT)?)
-        }
-        "without_certificate_verification" => {
-            let [] = call.exactly()?;
-            with(&call, map, "certificate_verification", Value::Bool(false))
-        }
-        _ => send(&call, map),
-    }
+        with(call, map, "accepted_status_codes", codes)
+    })
+}
+
+fn with_retries(call: &mut Call<'_, '_>, map: &Map) -> Result<Value, Error> {
+    call.with(|call, [count]| with(call, map, "retries", within(call, count, 0, MAX_RETRIES)?))
+}
+
+fn with_timeout(call: &mut Call<'_, '_>, map: &Map) -> Result<Value, Error> {
+    call.with(|call, [seconds]| with(call, map, "timeout", within(call, seconds, 1, MAX_TIMEOUT)?))
+}
+
+fn without_certificate_verification(call: &mut Call<'_, '_>, map: &Map) -> Result<Value, Error> {
+    call.with(|call, []| with(call, map, "certificate_verification", Value::Bool(false)))
 }
 
 fn within(call: &Call<'_, '_>, value: Value, least: i64, most: i64) -> Result<Value, Error> {
@@ -142,39 +132,35 @@ fn within(call: &Call<'_, '_>, value: Value, least: i64, most: i64) -> Result<Va
     }
 }
 
-pub(super) fn request_method(mut call: Call<'_, '_>, map: &Map) -> Result<Value, Error> {
-    if let Some(undefined) = call.undefined() {
-        return Ok(undefined);
-    }
-    match call.function {
-        "with_body" => {
-            let [body] = call.exactly()?;
-            with(&call, map, "body", Value::Str(call.string(&body)?))
-        }
-        "with_method" => {
-            let [method] = call.exactly()?;
-            match &*call.text(&method)? {
-                "GET" | "POST" => with(&call, map, "method", method.clone()),
-                other => Err(call.error(format!("takes GET or POST, not `{}`", show::excerpt_of(other)))),
-            }
-        }
-        "with_basic_auth" => {
-            let [user, password] = call.exactly()?;
-            let (user, password) = (call.text(&user)?, call.text(&password)?);
-            call.eval.meter.room(2 * (user.len() + password.len()))?;
-            let credentials = format!("Basic {}", STANDARD.encode(format!("{user}:{password}")));
-            let credentials = call.result(credentials)?;
-            with_header(&mut call, map, "Authorization", credentials)
-        }
-        _ => {
-            let [name, value] = call.exactly()?;
-            let (name, value) = (call.text(&name)?, Value::Str(call.string(&value)?));
-            with_header(&mut call, map, &name, value)
-        }
-    }
+fn with_body(call: &mut Call<'_, '_>, map: &Map) -> Result<Value, Error> {
+    call.with(|call, [body]| with(call, map, "body", Value::Str(call.string(&body)?)))
 }
 
-fn with_header(call: &mut Call<'_, '_>, map: &Map, name: &str, value: Value) -> Result<Value, Error> {
+fn with_method(call: &mut Call<'_, '_>, map: &Map) -> Result<Value, Error> {
+    call.with(|call, [method]| match &*call.text(&method)? {
+        "GET" | "POST" => with(call, map, "method", method.clone()),
+        other => Err(call.error(format!("takes GET or POST, not `{}`", show::excerpt_of(other)))),
+    })
+}
+
+fn with_basic_auth(call: &mut Call<'_, '_>, map: &Map) -> Result<Value, Error> {
+    call.with(|call, [user, password]| {
+        let (user, password) = (call.text(&user)?, call.text(&password)?);
+        call.eval.meter.room(2 * (user.len() + password.len()))?;
+        let credentials = format!("Basic {}", STANDARD.encode(format!("{user}:{password}")));
+        let credentials = call.result(credentials)?;
+        set_header(call, map, "Authorization", credentials)
+    })
+}
+
+fn with_header(call: &mut Call<'_, '_>, map: &Map) -> Result<Value, Error> {
+    call.with(|call, [name, value]| {
+        let (name, value) = (call.text(&name)?, Value::Str(call.string(&value)?));
+        set_header(call, map, &name, value)
+    })
+}
+
+fn set_header(call: &mut Call<'_, '_>, map: &Map, name: &str, value: Value) -> Result<Value, Error> {
     call.eval.meter.text(name.len())?;
     if CREDENTIALS.iter().any(|header| name.eq_ignore_ascii_case(header)) {
         // a password, if only written with other letters
@@ -191,13 +177,22 @@ fn with_header(call: &mut Call<'_, '_>, map: &Map, name: &str, value: Value) -> 
     with(call, map, "headers", Value::Map(Map::owned(headers)))
 }
 
-fn send(call: &Call<'_, '_>, client: &Map) -> Result<Value, Error> {
-    let [target] = call.exactly()?;
+fn get(call: &mut Call<'_, '_>, client: &Map) -> Result<Value, Error> {
+    call.with(|call, [target]| exchange(call, client, target, Some("GET")))
+}
+
+fn post(call: &mut Call<'_, '_>, client: &Map) -> Result<Value, Error> {
+    call.with(|call, [target]| exchange(call, client, target, Some("POST")))
+}
+
+fn send(call: &mut Call<'_, '_>, client: &Map) -> Result<Value, Error> {
+    call.with(|call, [target]| exchange(call, client, target, None))
+}
+
+/// Sends a request, and gives the answer. With a method, which wins over that of the request, a URL is enough.
+fn exchange(call: &Call<'_, '_>, client: &Map, target: Value, method: Option<&str>) -> Result<Value, Error> {
     let target = match target {
-        Value::Str(url) if call.function != "send" => {
-            call.eval.meter.text(url.len())?;
-            request(&url.to_text())
-        }
+        Value::Str(_) if method.is_some() => new_request(call, &target)?,
         other => other,
     };
     let Value::Map(request) = &target else { return Err(call.wanted("a URL or a request", &target)) };
@@ -220,10 +215,9 @@ fn send(call: &Call<'_, '_>, client: &Map) -> Result<Value, Error> {
             headers.insert(show::show_key(&key), value);
         }
     }
-    let method = match call.function {
-        "post" => "POST".to_owned(),
-        "get" => "GET".to_owned(),
-        _ => text(request, "method")?,
+    let method = match method {
+        Some(method) => method.to_owned(),
+        None => text(request, "method")?,
     };
     let body = text(request, "body")?;
     let request = HttpRequest {

@@ -1,51 +1,47 @@
 //! `json`: documents to values and back.
 
-use super::Call;
+use super::{Call, Functions};
 use crate::error::Error;
 use crate::limits::Meter;
 use crate::stack;
 use crate::value::ops::nested;
 use crate::value::{Data, Value, show};
 
-pub(super) const FUNCTIONS: &[&str] = &["marshal", "unmarshal", "valid"];
+pub(super) const FUNCTIONS: Functions = &[
+    (&["marshal"], |call| call.with_one(document)),
+    (&["unmarshal"], |call| call.with_one(unmarshal)),
+    (&["valid"], |call| call.with_one(valid)),
+];
 
-pub(super) fn call(call: Call<'_, '_>) -> Result<Value, Error> {
-    let [value] = call.exactly()?;
-    if let Some(undefined) = call.undefined() {
-        return Ok(undefined);
-    }
-    match call.function {
-        "unmarshal" => {
-            let text = call.string(&value)?;
-            call.eval.meter.steps(text.len() / 8)?;
-            // a value takes at most some thirty times its text: `[0,0,…`
-            call.eval.meter.room(text.len().saturating_mul(16))?;
-            let data: Data =
-                stack::foreign(|| serde_json::from_slice(text.as_bytes())).map_err(
-                    |error| match is_too_deep(text.as_bytes()) {
-                        true => call
-                            .error(format!("was given a document that is nested more than {MAX_DEPTH} deep")),
-                        false => call.error(format!("was given no JSON document: {error}")),
-                    },
-                )?;
-            Ok(Value::from_data(&data))
+fn unmarshal(call: &Call<'_, '_>, value: &Value) -> Result<Value, Error> {
+    let text = call.string(value)?;
+    call.eval.meter.steps(text.len() / 8)?;
+    // a value takes at most some thirty times its text: `[0,0,…`
+    call.eval.meter.room(text.len().saturating_mul(16))?;
+    let data: Data = stack::foreign(|| serde_json::from_slice(text.as_bytes())).map_err(|error| {
+        match is_too_deep(text.as_bytes()) {
+            true => call.error(format!("was given a document that is nested more than {MAX_DEPTH} deep")),
+            false => call.error(format!("was given no JSON document: {error}")),
         }
-        "valid" => {
-            let text = match &value {
-                Value::Str(text) => text,
-                _ => return Ok(Value::Bool(false)),
-            };
-            call.eval.meter.steps(text.len() / 8)?;
-            let valid = || serde_json::from_slice::<serde::de::IgnoredAny>(text.as_bytes()).is_ok();
-            Ok(Value::Bool(stack::foreign(valid)))
-        }
-        _ => {
-            let mut out = Out { text: String::new(), meter: &call.eval.meter };
-            marshal(&call, &value, &mut out, 0)?;
-            // counted as it was written
-            Ok(Value::str(out.text))
-        }
-    }
+    })?;
+    Ok(Value::from_data(&data))
+}
+
+fn valid(call: &Call<'_, '_>, value: &Value) -> Result<Value, Error> {
+    let text = match value {
+        Value::Str(text) => text,
+        _ => return Ok(Value::Bool(false)),
+    };
+    call.eval.meter.steps(text.len() / 8)?;
+    let valid = || serde_json::from_slice::<serde::de::IgnoredAny>(text.as_bytes()).is_ok();
+    Ok(Value::Bool(stack::foreign(valid)))
+}
+
+fn document(call: &Call<'_, '_>, value: &Value) -> Result<Value, Error> {
+    let mut out = Out { text: String::new(), meter: &call.eval.meter };
+    marshal(call, value, &mut out, 0)?;
+    // counted as it was written
+    Ok(Value::str(out.text))
 }
 
 /// How deep a document may be nested: what the parser, which recurses, goes along with.

@@ -1,85 +1,85 @@
 //! `collection/lists`.
 
-use super::Call;
+use super::{Call, Functions};
 use crate::error::Error;
 use crate::value::Value;
 use crate::value::ops::{self, Truth};
 
-pub(super) const FUNCTIONS: &[&str] =
-    &["concat", "diff", "difference", "intersection", "sort", "sum", "union"];
+pub(super) const FUNCTIONS: Functions = &[
+    (&["concat"], |call| of_lists(call, concat)),
+    (&["difference", "diff"], |call| of_lists(call, difference)),
+    (&["intersection"], |call| of_lists(call, intersection)),
+    (&["sort"], sort),
+    (&["sum"], |call| call.with(sum)),
+    (&["union"], |call| of_lists(call, union)),
+];
 
-pub(super) fn call(call: Call<'_, '_>) -> Result<Value, Error> {
-    if call.args.is_empty() {
-        return Err(call.error("needs a list"));
-    }
-    if call.function != "sort"
-        && let Some(undefined) = call.undefined()
-    {
-        return Ok(undefined);
-    }
-    match call.function {
-        "concat" => {
-            if call.args.len() < 2 {
-                return Err(call.error("needs at least two lists"));
-            }
-            let mut all = Vec::new();
-            for arg in &call.args {
-                all.extend(call.list(arg)?);
-            }
-            Ok(Value::list(all))
-        }
-        "sum" => {
-            let [items] = call.exactly()?;
-            let mut sum = 0.0;
-            for item in call.list(&items)? {
-                match item {
-                    Value::Int(i) => sum += i as f64,
-                    Value::Float(f) => sum += f,
-                    Value::Undefined(origin) => return Ok(Value::Undefined(origin)),
-                    other => return Err(call.wanted("numbers", &other)),
-                }
-            }
-            Ok(Value::Float(sum))
-        }
-        "sort" => sort(call),
-        _ => sets(&call),
-    }
+type Items = Vec<Value>;
+
+/// A list that is made of a first one and any number of others, in the order of first appearance.
+fn of_lists(
+    call: &mut Call<'_, '_>,
+    combine: impl Fn(&Call<'_, '_>, Items, Vec<Items>) -> Result<Items, Error>,
+) -> Result<Value, Error> {
+    call.if_defined(|call| {
+        let mut lists = call.args.iter().map(|arg| call.list(arg));
+        let first = lists.next().ok_or_else(|| call.error("needs a list"))??;
+        combine(call, first, lists.collect::<Result<_, _>>()?).map(Value::list)
+    })
 }
 
-/// `union` has every element of all lists once, `intersection` once those that are in all of them,
-/// `difference` all of the first that are in no other. The order is that of first appearance.
-fn sets(call: &Call<'_, '_>) -> Result<Value, Error> {
-    let lists = call.args.iter().map(|arg| call.list(arg)).collect::<Result<Vec<_>, _>>()?;
-    let (first, others) = (&lists[0], &lists[1..]);
-    let candidates: Vec<&Value> = match call.function {
-        "union" => lists.iter().flatten().collect(),
-        _ => first.iter().collect(),
-    };
-    let mut kept: Vec<Value> = Vec::new();
-    for item in candidates {
-        let fits = match call.function {
-            "union" => true,
-            "intersection" => {
-                let mut everywhere = true;
-                for other in others {
-                    everywhere = everywhere && has(call, other, item)?;
-                }
-                everywhere
-            }
-            _ => {
-                let mut anywhere = false;
-                for other in others {
-                    anywhere = anywhere || has(call, other, item)?;
-                }
-                !anywhere
-            }
-        };
-        let repeats = matches!(call.function, "union" | "intersection") && has(call, &kept, item)?;
-        if fits && !repeats {
-            kept.push(item.clone());
+fn concat(call: &Call<'_, '_>, mut first: Items, others: Vec<Items>) -> Result<Items, Error> {
+    if others.is_empty() {
+        return Err(call.error("needs at least two lists"));
+    }
+    first.extend(others.into_iter().flatten());
+    Ok(first)
+}
+
+/// Every element of all lists, once.
+fn union(call: &Call<'_, '_>, first: Items, others: Vec<Items>) -> Result<Items, Error> {
+    let mut kept = Vec::new();
+    for item in first.into_iter().chain(others.into_iter().flatten()) {
+        if !has(call, &kept, &item)? {
+            kept.push(item);
         }
     }
-    Ok(Value::list(kept))
+    Ok(kept)
+}
+
+/// Those that are in all lists, once.
+fn intersection(call: &Call<'_, '_>, first: Items, others: Vec<Items>) -> Result<Items, Error> {
+    let common = others.iter().try_fold(first, |items, other| keep(call, items, other, true))?;
+    union(call, common, Vec::new())
+}
+
+/// All of the first list that are in no other.
+fn difference(call: &Call<'_, '_>, first: Items, others: Vec<Items>) -> Result<Items, Error> {
+    others.iter().try_fold(first, |items, other| keep(call, items, other, false))
+}
+
+fn keep(call: &Call<'_, '_>, items: Items, other: &[Value], in_other: bool) -> Result<Items, Error> {
+    call.eval.meter.steps(items.len())?;
+    let mut kept = Vec::new();
+    for item in items {
+        if has(call, other, &item)? == in_other {
+            kept.push(item);
+        }
+    }
+    Ok(kept)
+}
+
+fn sum(call: &mut Call<'_, '_>, [items]: [Value; 1]) -> Result<Value, Error> {
+    let mut sum = 0.0;
+    for item in call.list(&items)? {
+        match item {
+            Value::Int(i) => sum += i as f64,
+            Value::Float(f) => sum += f,
+            Value::Undefined(origin) => return Ok(Value::Undefined(origin)),
+            other => return Err(call.wanted("numbers", &other)),
+        }
+    }
+    Ok(Value::Float(sum))
 }
 
 fn has(call: &Call<'_, '_>, items: &[Value], wanted: &Value) -> Result<bool, Error> {
@@ -93,7 +93,7 @@ fn has(call: &Call<'_, '_>, items: &[Value], wanted: &Value) -> Result<bool, Err
 
 /// A merge sort, because the order is decided by a function of the policy: it may fail, and it may
 /// contradict itself, which the standard library's sort answers with a panic.
-fn sort(mut call: Call<'_, '_>) -> Result<Value, Error> {
+fn sort(call: &mut Call<'_, '_>) -> Result<Value, Error> {
     let [items, compare] = call.exactly()?;
     if items.is_undefined() {
         return Ok(items);

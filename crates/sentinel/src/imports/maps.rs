@@ -3,63 +3,71 @@
 
 use std::collections::BTreeMap;
 
-use super::Call;
+use super::{Call, Functions};
 use crate::error::Error;
 use crate::value::ops::{self, MAX_NESTING, too_deep};
 use crate::value::{Key, Map, Value};
 
-pub(super) const FUNCTIONS: &[&str] = &["get", "has", "omit", "pick", "set", "unset"];
+pub(super) const FUNCTIONS: Functions = &[
+    (&["get"], get),
+    (&["has"], has),
+    (&["omit"], omit),
+    (&["pick"], pick),
+    (&["set"], set),
+    (&["unset"], unset),
+];
 
-pub(super) fn call(call: Call<'_, '_>) -> Result<Value, Error> {
-    match call.function {
-        "get" => {
-            let (object, path, default) = match &call.args[..] {
-                [object, path] => (object, path, None),
-                [object, path, default] => (object, path, Some(default.clone())),
-                args => return Err(call.error(format!("takes 2 or 3 arguments, not {}", args.len()))),
-            };
-            let path = path_of(&call, path)?;
-            let found = get(&call, object, &path, OfNothing::IsThere)?.filter(|value| !value.is_undefined());
-            Ok(found.or(default).unwrap_or_else(|| call.missing()))
-        }
-        "has" => {
-            let [object, path] = call.exactly()?;
-            let path = path_of(&call, &path)?;
-            let found = get(&call, &object, &path, OfNothing::IsMissing)?;
-            Ok(Value::Bool(found.is_some_and(|value| !value.is_undefined())))
-        }
-        "set" => {
-            let [object, path, value] = call.exactly()?;
-            let path = path_of(&call, &path)?;
-            map_of(&call, &object)?;
-            copied(&call, set(&call, Some(&object), &path, &value)?)
-        }
-        "unset" => {
-            let [object, path] = call.exactly()?;
-            let path = path_of(&call, &path)?;
-            map_of(&call, &object)?;
-            copied(&call, unset(&call, &object, &path)?)
-        }
-        "omit" => {
-            let [object, paths] = call.exactly()?;
-            map_of(&call, &object)?;
-            let mut object = object;
-            for path in call.list(&paths)? {
-                let path = path_of(&call, &path)?;
-                object = unset(&call, &object, &path)?;
-            }
-            copied(&call, object)
-        }
-        _ => {
-            let [object, paths] = call.exactly()?;
-            map_of(&call, &object)?;
-            let paths = call.list(&paths)?;
-            let paths = paths.iter().map(|path| path_of(&call, path)).collect::<Result<Vec<_>, _>>()?;
-            let paths: Vec<&[String]> = paths.iter().map(Vec::as_slice).collect();
-            let picked = pick(&call, &object, &paths)?;
-            copied(&call, picked.unwrap_or_else(|| Value::Map(Map::owned(BTreeMap::new()))))
-        }
+fn get(call: &mut Call<'_, '_>) -> Result<Value, Error> {
+    let (object, path, default) = match &call.args[..] {
+        [object, path] => (object, path, None),
+        [object, path, default] => (object, path, Some(default.clone())),
+        args => return Err(call.error(format!("takes 2 or 3 arguments, not {}", args.len()))),
+    };
+    let path = path_of(call, path)?;
+    let found = get_at(call, object, &path, OfNothing::IsThere)?.filter(|value| !value.is_undefined());
+    Ok(found.or(default).unwrap_or_else(|| call.missing()))
+}
+
+fn has(call: &mut Call<'_, '_>) -> Result<Value, Error> {
+    let [object, path] = call.exactly()?;
+    let path = path_of(call, &path)?;
+    let found = get_at(call, &object, &path, OfNothing::IsMissing)?;
+    Ok(Value::Bool(found.is_some_and(|value| !value.is_undefined())))
+}
+
+fn set(call: &mut Call<'_, '_>) -> Result<Value, Error> {
+    let [object, path, value] = call.exactly()?;
+    let path = path_of(call, &path)?;
+    map_of(call, &object)?;
+    copied(call, set_at(call, Some(&object), &path, &value)?)
+}
+
+fn unset(call: &mut Call<'_, '_>) -> Result<Value, Error> {
+    let [object, path] = call.exactly()?;
+    let path = path_of(call, &path)?;
+    map_of(call, &object)?;
+    copied(call, unset_at(call, &object, &path)?)
+}
+
+fn omit(call: &mut Call<'_, '_>) -> Result<Value, Error> {
+    let [object, paths] = call.exactly()?;
+    map_of(call, &object)?;
+    let mut object = object;
+    for path in call.list(&paths)? {
+        let path = path_of(call, &path)?;
+        object = unset_at(call, &object, &path)?;
     }
+    copied(call, object)
+}
+
+fn pick(call: &mut Call<'_, '_>) -> Result<Value, Error> {
+    let [object, paths] = call.exactly()?;
+    map_of(call, &object)?;
+    let paths = call.list(&paths)?;
+    let paths = paths.iter().map(|path| path_of(call, path)).collect::<Result<Vec<_>, _>>()?;
+    let paths: Vec<&[String]> = paths.iter().map(Vec::as_slice).collect();
+    let picked = pick_at(call, &object, &paths)?;
+    copied(call, picked.unwrap_or_else(|| Value::Map(Map::owned(BTreeMap::new()))))
 }
 
 /// What the functions make is a new map: changes of it, and of what is in it, are not seen in the old one.
@@ -103,7 +111,7 @@ enum OfNothing {
     IsMissing,
 }
 
-fn get(
+fn get_at(
     call: &Call<'_, '_>,
     object: &Value,
     path: &[String],
@@ -124,7 +132,7 @@ fn get_part(
 ) -> Result<Option<Value>, Error> {
     match object {
         Value::Map(map) => match entry(call, map, part)? {
-            Some((_, value)) => get(call, &value, rest, of_nothing),
+            Some((_, value)) => get_at(call, &value, rest, of_nothing),
             None if part == "*" => {
                 let values = call.entries(map)?.into_iter().map(|(_, value)| value).collect();
                 get_each(call, values, rest, of_nothing)
@@ -133,7 +141,7 @@ fn get_part(
         },
         Value::List(list) if part == "*" => get_each(call, call.list(object)?, rest, of_nothing),
         Value::List(list) => match index(part, list.len()).and_then(|at| list.get(at)) {
-            Some(value) => get(call, &value, rest, of_nothing),
+            Some(value) => get_at(call, &value, rest, of_nothing),
             None => Ok(None),
         },
         _ => Ok(None),
@@ -153,7 +161,7 @@ fn get_each(
     }
     let mut found = Vec::new();
     for item in items {
-        if let Some(value) = get(call, &item, rest, of_nothing)? {
+        if let Some(value) = get_at(call, &item, rest, of_nothing)? {
             found.push(value);
         }
     }
@@ -161,7 +169,12 @@ fn get_each(
     Ok(is_there.then(|| Value::list(found)))
 }
 
-fn set(call: &Call<'_, '_>, object: Option<&Value>, path: &[String], value: &Value) -> Result<Value, Error> {
+fn set_at(
+    call: &Call<'_, '_>,
+    object: Option<&Value>,
+    path: &[String],
+    value: &Value,
+) -> Result<Value, Error> {
     call.eval.meter.step()?;
     let Some((part, rest)) = path.split_first() else { return Ok(value.clone()) };
     call.eval.meter.text(part.len())?;
@@ -180,14 +193,14 @@ fn set_part(
             let mut items = call.list(&Value::List(list.clone()))?;
             if part == "*" {
                 for item in &mut items {
-                    *item = set(call, Some(item), rest, value)?;
+                    *item = set_at(call, Some(item), rest, value)?;
                 }
             } else {
                 let Some(at) = index(part, items.len()) else {
                     let part = crate::value::show::excerpt_of(part);
                     return Err(call.error(format!("found no element `{part}` in a list to set")));
                 };
-                items[at] = set(call, Some(&items[at]), rest, value)?;
+                items[at] = set_at(call, Some(&items[at]), rest, value)?;
             }
             Ok(Value::list(items))
         }
@@ -195,19 +208,19 @@ fn set_part(
             let mut entries = copy(call, map)?;
             if part == "*" && entry(call, map, part)?.is_none() {
                 for item in entries.values_mut() {
-                    *item = set(call, Some(item), rest, value)?;
+                    *item = set_at(call, Some(item), rest, value)?;
                 }
             } else {
                 let found = entry(call, map, part)?;
                 let key = found.as_ref().map_or_else(|| Key::from(part), |(key, _)| key.clone());
-                let inner = set(call, found.as_ref().map(|(_, value)| value), rest, value)?;
+                let inner = set_at(call, found.as_ref().map(|(_, value)| value), rest, value)?;
                 entries.insert(key, inner);
             }
             Ok(Value::Map(Map::owned(entries)))
         }
         // what is not a collection is in the way of the path and is replaced
         _ => {
-            let inner = set(call, None, rest, value)?;
+            let inner = set_at(call, None, rest, value)?;
             Ok(Value::Map(Map::owned(BTreeMap::from([(Key::from(part), inner)]))))
         }
     }
@@ -217,7 +230,7 @@ fn copy(call: &Call<'_, '_>, map: &Map) -> Result<BTreeMap<Key, Value>, Error> {
     Ok(call.entries(map)?.into_iter().collect())
 }
 
-fn unset(call: &Call<'_, '_>, object: &Value, path: &[String]) -> Result<Value, Error> {
+fn unset_at(call: &Call<'_, '_>, object: &Value, path: &[String]) -> Result<Value, Error> {
     call.eval.meter.step()?;
     let Some((part, rest)) = path.split_first() else { return Ok(object.clone()) };
     call.eval.meter.read(part.len())?;
@@ -236,7 +249,7 @@ fn unset_part(call: &Call<'_, '_>, object: &Value, part: &str, rest: &[String]) 
             for key in targets {
                 match entries.get(&key) {
                     Some(value) if !rest.is_empty() => {
-                        let inner = unset(call, value, rest)?;
+                        let inner = unset_at(call, value, rest)?;
                         entries.insert(key, inner);
                     }
                     _ => {
@@ -253,13 +266,13 @@ fn unset_part(call: &Call<'_, '_>, object: &Value, part: &str, rest: &[String]) 
                     items.clear();
                 }
                 for item in &mut items {
-                    *item = unset(call, item, rest)?;
+                    *item = unset_at(call, item, rest)?;
                 }
             } else if let Some(at) = index(part, items.len()) {
                 if rest.is_empty() {
                     items.remove(at);
                 } else {
-                    items[at] = unset(call, &items[at], rest)?;
+                    items[at] = unset_at(call, &items[at], rest)?;
                 }
             }
             Ok(Value::list(items))
@@ -270,7 +283,7 @@ fn unset_part(call: &Call<'_, '_>, object: &Value, part: &str, rest: &[String]) 
 
 /// The parts of an object that the paths lead to, with the structure around them; `None` when there
 /// are none. Of a list only the elements on a path are kept.
-fn pick(call: &Call<'_, '_>, object: &Value, paths: &[&[String]]) -> Result<Option<Value>, Error> {
+fn pick_at(call: &Call<'_, '_>, object: &Value, paths: &[&[String]]) -> Result<Option<Value>, Error> {
     call.eval.meter.step()?;
     if paths.iter().any(|path| path.is_empty()) {
         return Ok(Some(object.clone()));
@@ -281,7 +294,7 @@ fn pick(call: &Call<'_, '_>, object: &Value, paths: &[&[String]]) -> Result<Opti
     };
     // each element is compared with the first part of each path
     let compared: usize = paths.iter().map(|path| 1 + path[0].len() / 16).sum();
-    let pick = |value: &Value, rest: &[&[String]]| call.eval.meter.deeper(|| pick(call, value, rest));
+    let pick = |value: &Value, rest: &[&[String]]| call.eval.meter.deeper(|| pick_at(call, value, rest));
     match object {
         Value::Map(map) => {
             let mut kept = BTreeMap::new();

@@ -1,4 +1,4 @@
-//! The standard imports.
+//! The standard imports. Each is a row of [`Std::ALL`], and each of its functions a row of the table in its module.
 
 mod base64;
 mod collection;
@@ -27,117 +27,74 @@ use crate::source::Span;
 use crate::value::cell::Counted;
 use crate::value::{Data, ENTRY, Key, Map, Receiver, Seen, Str, Value, ops, show};
 
+/// What can be called, each with all its names.
+type Table<Body> = &'static [(&'static [&'static str], Body)];
+type Functions = Table<fn(&mut Call<'_, '_>) -> Result<Value, Error>>;
+type Methods = Table<Method>;
+type Method = fn(&mut Call<'_, '_>, &Map) -> Result<Value, Error>;
+
+fn named<Body: Copy>(table: Table<Body>, name: &str) -> Option<Body> {
+    table.iter().find(|(names, _)| names.contains(&name)).map(|(_, body)| *body)
+}
+
 /// A standard import.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Std {
-    Base64,
-    Collection,
-    Decimal,
-    Http,
-    Json,
-    Lists,
-    Maps,
-    Runtime,
-    Sockaddr,
-    Strings,
-    Time,
-    Types,
-    Units,
-    Version,
+#[derive(Debug)]
+pub(crate) struct Std {
+    pub(crate) name: &'static str,
+    pub(crate) functions: Functions,
+    /// Its member of a name that is read, not called.
+    constant: fn(&str, &mut Interpreter<'_>) -> Result<Option<Value>, Error>,
+    /// What a configuration may set.
+    settings: &'static [&'static str],
 }
 
 impl Std {
-    /// The names of all standard imports.
-    pub(crate) const NAMES: [&'static str; 14] = [
-        "base64",
-        "collection",
-        "collection/lists",
-        "collection/maps",
-        "decimal",
-        "http",
-        "json",
-        "runtime",
-        "sockaddr",
-        "strings",
-        "time",
-        "types",
-        "units",
-        "version",
+    pub(crate) const ALL: &[Std] = &[
+        Std::of("base64", base64::FUNCTIONS),
+        Std::of("collection", collection::FUNCTIONS),
+        Std::of("collection/lists", lists::FUNCTIONS),
+        Std::of("collection/maps", maps::FUNCTIONS),
+        Std { constant: |name, _| Ok(decimal::constant(name)), ..Std::of("decimal", decimal::FUNCTIONS) },
+        Std {
+            constant: |name, _| Ok(http::constant(name)),
+            settings: &["proxy_address"],
+            ..Std::of("http", http::FUNCTIONS)
+        },
+        Std::of("json", json::FUNCTIONS),
+        Std {
+            constant: |name, _| Ok((name == "version").then(|| Value::str(VERSION))),
+            ..Std::of("runtime", &[])
+        },
+        Std::of("sockaddr", sockaddr::FUNCTIONS),
+        Std::of("strings", strings::FUNCTIONS),
+        Std {
+            constant: time::constant,
+            settings: &["fixed_time", "timezone"],
+            ..Std::of("time", time::FUNCTIONS)
+        },
+        Std::of(
+            "types",
+            &[(&["type_of"], |call| call.exactly().and_then(|[of]| call.result(of.type_name())))],
+        ),
+        Std { constant: |name, _| Ok(units::constant(name)), ..Std::of("units", &[]) },
+        Std::of("version", version::FUNCTIONS),
     ];
 
-    pub(crate) fn lookup(name: &str) -> Option<Std> {
-        Some(match name {
-            "base64" => Std::Base64,
-            "collection" => Std::Collection,
-            "collection/lists" => Std::Lists,
-            "collection/maps" => Std::Maps,
-            "decimal" => Std::Decimal,
-            "http" => Std::Http,
-            "json" => Std::Json,
-            "runtime" => Std::Runtime,
-            "sockaddr" => Std::Sockaddr,
-            "strings" => Std::Strings,
-            "time" => Std::Time,
-            "types" => Std::Types,
-            "units" => Std::Units,
-            "version" => Std::Version,
-            _ => return None,
-        })
+    const fn of(name: &'static str, functions: Functions) -> Std {
+        Std { name, functions, constant: |_, _| Ok(None), settings: &[] }
     }
 
-    fn name(self) -> &'static str {
-        match self {
-            Std::Base64 => "base64",
-            Std::Collection => "collection",
-            Std::Lists => "collection/lists",
-            Std::Maps => "collection/maps",
-            Std::Decimal => "decimal",
-            Std::Http => "http",
-            Std::Json => "json",
-            Std::Runtime => "runtime",
-            Std::Sockaddr => "sockaddr",
-            Std::Strings => "strings",
-            Std::Time => "time",
-            Std::Types => "types",
-            Std::Units => "units",
-            Std::Version => "version",
-        }
-    }
-
-    pub(crate) fn functions(self) -> &'static [&'static str] {
-        match self {
-            Std::Base64 => base64::FUNCTIONS,
-            Std::Collection => collection::FUNCTIONS,
-            Std::Lists => lists::FUNCTIONS,
-            Std::Maps => maps::FUNCTIONS,
-            Std::Decimal => decimal::FUNCTIONS,
-            Std::Http => http::FUNCTIONS,
-            Std::Json => json::FUNCTIONS,
-            Std::Sockaddr => sockaddr::FUNCTIONS,
-            Std::Strings => strings::FUNCTIONS,
-            Std::Time => &["load"],
-            Std::Types => &["type_of"],
-            Std::Version => &["new"],
-            Std::Runtime | Std::Units => &[],
-        }
-    }
-
-    /// The settings that a configuration may give it.
-    fn settings(self) -> &'static [&'static str] {
-        match self {
-            Std::Time => &["fixed_time", "timezone"],
-            Std::Http => &["proxy_address"],
-            _ => &[],
-        }
+    pub(crate) fn lookup(name: &str) -> Option<&'static Std> {
+        Std::ALL.iter().find(|std| std.name == name)
     }
 
     /// Refuses settings that the import does not have: they would have no effect.
-    pub(crate) fn check_settings(self, settings: &Data) -> Result<(), Error> {
+    pub(crate) fn check_settings(&self, settings: &Data) -> Result<(), Error> {
         for (key, value) in settings.entries() {
             let name = show::show_key(key);
-            let known = self.settings();
+            let known = self.settings;
             if !known.contains(&&*name) {
-                let error = Error::config(format!("the import `{}` has no setting `{name}`", self.name()));
+                let error = Error::config(format!("the import `{}` has no setting `{name}`", self.name));
                 return Err(match nearest(&name, known.iter().copied()) {
                     Some(near) => error.note(format!("did you mean `{near}`?")),
                     None if known.is_empty() => error.note("it has none"),
@@ -157,20 +114,17 @@ impl Std {
     }
 
     /// A member that is read, not called; `None` when there is none of that name.
-    pub(crate) fn member(self, name: &Str, eval: &mut Interpreter<'_>) -> Result<Option<Value>, Error> {
+    pub(crate) fn member(
+        &'static self,
+        name: &Str,
+        eval: &mut Interpreter<'_>,
+    ) -> Result<Option<Value>, Error> {
         let text = name.to_text();
-        let constant = match self {
-            Std::Time => time::constant(&text, eval)?,
-            Std::Decimal => decimal::constant(&text),
-            Std::Http => http::constant(&text),
-            Std::Units => units::constant(&text),
-            Std::Runtime if text == "version" => Some(Value::str(VERSION)),
-            _ => None,
-        };
+        let constant = (self.constant)(&text, eval)?;
         if constant.is_some() {
             return Ok(constant);
         }
-        if self.functions().contains(&&*text) {
+        if named(self.functions, &text).is_some() {
             eval.meter.room(NATIVE)?;
             return Ok(Some(NativeFn::Std { std: self, name: name.clone() }.into()));
         }
@@ -179,43 +133,25 @@ impl Std {
 
     /// Calls a function of the import.
     pub(crate) fn call(
-        self,
+        &'static self,
         name: &Str,
         args: Vec<Value>,
         span: Span,
         eval: &mut Interpreter<'_>,
     ) -> Result<Value, Error> {
         let text = name.to_text();
-        if !self.functions().contains(&&*text) {
+        let Some(function) = named(self.functions, &text) else {
             return match self.member(name, eval)? {
                 Some(member) => Err(Error::runtime(format!(
                     "`{}.{text}` is a {}, which cannot be called",
-                    self.name(),
+                    self.name,
                     member.type_name()
                 ))),
-                None => Err(Error::runtime(format!("the import `{}` has no function `{text}`", self.name()))),
+                None => Err(Error::runtime(format!("the import `{}` has no function `{text}`", self.name))),
             };
-        }
+        };
         let held = Cell::default();
-        let call = Call { import: self.name(), function: &text, args, span, eval: &mut *eval, held };
-        let result = match self {
-            Std::Base64 => base64::call(call),
-            Std::Collection => collection::call(call),
-            Std::Lists => lists::call(call),
-            Std::Maps => maps::call(call),
-            Std::Decimal => decimal::call(call),
-            Std::Http => http::call(call),
-            Std::Json => json::call(call),
-            Std::Sockaddr => sockaddr::call(call),
-            Std::Strings => strings::call(call),
-            Std::Time => time::call(call),
-            Std::Types => {
-                let [value] = call.exactly()?;
-                call.result(value.type_name())
-            }
-            Std::Version => version::call(call),
-            Std::Runtime | Std::Units => Err(call.error("cannot be called")),
-        }?;
+        let result = function(&mut Call { import: self.name, function: &text, args, span, eval, held })?;
         count_object(&result, eval)?;
         Ok(result)
     }
@@ -247,9 +183,26 @@ impl Call<'_, '_> {
         })
     }
 
-    /// Whether an argument is undefined: then so is the result.
-    fn undefined(&self) -> Option<Value> {
-        self.args.iter().find(|arg| arg.is_undefined()).cloned()
+    /// The result of a function that is undefined if any of its arguments is.
+    fn if_defined(&mut self, body: impl FnOnce(&mut Self) -> Result<Value, Error>) -> Result<Value, Error> {
+        match self.args.iter().find(|arg| arg.is_undefined()) {
+            Some(undefined) => Ok(undefined.clone()),
+            None => body(self),
+        }
+    }
+
+    /// The same for one that takes so many arguments.
+    fn with<const N: usize>(
+        &mut self,
+        body: impl FnOnce(&mut Self, [Value; N]) -> Result<Value, Error>,
+    ) -> Result<Value, Error> {
+        self.if_defined(|call| call.exactly().and_then(|args| body(call, args)))
+    }
+
+    /// The result of a function of exactly one argument, which is undefined if that is.
+    fn with_one(&self, body: impl FnOnce(&Self, &Value) -> Result<Value, Error>) -> Result<Value, Error> {
+        let [value] = self.exactly()?;
+        if value.is_undefined() { Ok(value) } else { body(self, &value) }
     }
 
     fn missing(&self) -> Value {
@@ -354,9 +307,9 @@ impl From<NativeFn> for Value {
 /// A function that is not written in the language.
 pub(crate) enum NativeFn {
     /// A function of a standard import, taken as a value.
-    Std { std: Std, name: Str },
+    Std { std: &'static Std, name: Str },
     /// A method of an object of a standard import.
-    Method { receiver: Receiver, map: Map, name: Str },
+    Method { receiver: Receiver, map: Map, name: Str, method: Method },
     /// A function of an import that the application gives.
     Host { import: Arc<dyn Import>, name: String },
 }
@@ -370,28 +323,13 @@ impl NativeFn {
     ) -> Result<Value, Error> {
         match self {
             NativeFn::Std { std, name } => std.call(name, args, span, eval),
-            NativeFn::Method { receiver, map, name } => {
-                let function = name.to_text();
-                let import = match receiver {
-                    Receiver::Timespace => "timespace",
-                    Receiver::Decimal => "decimal",
-                    Receiver::Version => "version",
-                    Receiver::HttpClient => "client",
-                    Receiver::HttpRequest => "request",
-                    Receiver::Namespaces => "namespaces",
-                };
-                let held = Cell::default();
-                let call = Call { import, function: &function, args, span, eval: &mut *eval, held };
-                let result = match receiver {
-                    Receiver::Timespace => time::method(call, map),
-                    Receiver::Decimal => decimal::method(call, map),
-                    Receiver::Version => version::method(call, map),
-                    Receiver::HttpClient => http::client_method(call, map),
-                    Receiver::HttpRequest => http::request_method(call, map),
-                    // its result is data of the application, which is not counted
-                    Receiver::Namespaces => return namespaces::method(call, map),
-                }?;
-                count_object(&result, eval)?;
+            NativeFn::Method { receiver, map, name, method } => {
+                let ((import, _), function, held) = (receiver.kind(), &name.to_text(), Cell::default());
+                let result = method(&mut Call { import, function, args, span, eval, held }, map)?;
+                // a namespace is data of the application, which is not counted
+                if !matches!(receiver, Receiver::Namespaces) {
+                    count_object(&result, eval)?;
+                }
                 Ok(result)
             }
             NativeFn::Host { import, name } => {
@@ -414,21 +352,22 @@ impl NativeFn {
 }
 
 impl Receiver {
-    /// The methods of its objects.
-    pub(crate) fn methods(self) -> &'static [&'static str] {
+    /// What errors call its objects, and their methods.
+    pub(crate) fn kind(self) -> (&'static str, Methods) {
         match self {
-            Receiver::Timespace => time::METHODS,
-            Receiver::Decimal => decimal::METHODS,
-            Receiver::Version => version::METHODS,
-            Receiver::HttpClient => http::CLIENT_METHODS,
-            Receiver::HttpRequest => http::REQUEST_METHODS,
-            Receiver::Namespaces => namespaces::METHODS,
+            Receiver::Timespace => ("timespace", time::METHODS),
+            Receiver::Decimal => ("decimal", decimal::METHODS),
+            Receiver::Version => ("version", version::METHODS),
+            Receiver::HttpClient => ("client", http::CLIENT_METHODS),
+            Receiver::HttpRequest => ("request", http::REQUEST_METHODS),
+            Receiver::Namespaces => ("namespaces", namespaces::METHODS),
         }
     }
 }
 
 /// A method of an object, when it has one of that name.
 pub(crate) fn method(receiver: Receiver, map: &Map, name: &Str) -> Option<Value> {
-    let known = receiver.methods().contains(&&*name.to_text());
-    known.then(|| NativeFn::Method { receiver, map: map.clone(), name: name.clone() }.into())
+    let (_, methods) = receiver.kind();
+    let method = named(methods, &name.to_text())?;
+    Some(NativeFn::Method { receiver, map: map.clone(), name: name.clone(), method }.into())
 }

@@ -1,14 +1,14 @@
 //! `tfplan.config` and `tfplan.state` of the old `tfplan`: the data of other imports, with their `module`.
 
-use super::Call;
+use super::{Call, Methods};
 use crate::error::Error;
 use crate::terraform::{MODULES, address_of};
 use crate::value::{Map, Value, ops};
 
-pub(super) const METHODS: &[&str] = &["module"];
+pub(super) const METHODS: Methods = &[(&["module"], module)];
 
 /// `module(path)`: the namespace of a module; null when there is none, as with the import itself.
-pub(super) fn method(call: Call<'_, '_>, map: &Map) -> Result<Value, Error> {
+fn module(call: &mut Call<'_, '_>, map: &Map) -> Result<Value, Error> {
     let [path] = call.exactly()?;
     if path.is_undefined() {
         return Ok(path);

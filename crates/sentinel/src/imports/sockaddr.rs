@@ -4,32 +4,24 @@ use std::net::IpAddr;
 
 use ipnet::IpNet;
 
-use super::Call;
+use super::{Call, Functions};
 use crate::error::Error;
 use crate::value::Value;
 use crate::value::show::excerpt;
 
-pub(super) const FUNCTIONS: &[&str] = &["is_contained", "is_equal", "is_ipv4", "is_ipv6"];
+pub(super) const FUNCTIONS: Functions = &[
+    (&["is_contained"], |call| of_two(call, |outer, inner| outer.contains(&inner))),
+    (&["is_equal"], |call| of_two(call, |a, b| a == b)),
+    (&["is_ipv4"], |call| of_one(call, |network| matches!(network, IpNet::V4(_)))),
+    (&["is_ipv6"], |call| of_one(call, |network| matches!(network, IpNet::V6(_)))),
+];
 
-pub(super) fn call(call: Call<'_, '_>) -> Result<Value, Error> {
-    if let Some(undefined) = call.undefined() {
-        return Ok(undefined);
-    }
-    Ok(Value::Bool(match call.function {
-        "is_ipv4" | "is_ipv6" => {
-            let [address] = call.exactly()?;
-            let network = parse(&call, &address)?;
-            matches!(network, IpNet::V4(_)) == (call.function == "is_ipv4")
-        }
-        "is_equal" => {
-            let [a, b] = call.exactly()?;
-            parse(&call, &a)? == parse(&call, &b)?
-        }
-        _ => {
-            let [outer, inner] = call.exactly()?;
-            parse(&call, &outer)?.contains(&parse(&call, &inner)?)
-        }
-    }))
+fn of_one(call: &mut Call<'_, '_>, holds: fn(IpNet) -> bool) -> Result<Value, Error> {
+    call.with(|call, [address]| Ok(Value::Bool(holds(parse(call, &address)?))))
+}
+
+fn of_two(call: &mut Call<'_, '_>, holds: fn(IpNet, IpNet) -> bool) -> Result<Value, Error> {
+    call.with(|call, [a, b]| Ok(Value::Bool(holds(parse(call, &a)?, parse(call, &b)?))))
 }
 
 /// An address is the network of itself alone.

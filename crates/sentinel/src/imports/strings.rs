@@ -4,89 +4,82 @@ use std::collections::HashSet;
 
 use memchr::memmem;
 
-use super::Call;
+use super::{Call, Functions};
 use crate::error::Error;
 use crate::value::ops::nested;
 use crate::value::{Str, Value, show};
 
-pub(super) const FUNCTIONS: &[&str] = &[
-    "has_prefix",
-    "has_suffix",
-    "join",
-    "replace",
-    "split",
-    "to_lower",
-    "to_upper",
-    "trim",
-    "trim_left",
-    "trim_prefix",
-    "trim_right",
-    "trim_space",
-    "trim_suffix",
+pub(super) const FUNCTIONS: Functions = &[
+    (&["has_prefix"], |call| has(call, <[u8]>::starts_with)),
+    (&["has_suffix"], |call| has(call, <[u8]>::ends_with)),
+    (&["join"], |call| call.with(join)),
+    (&["replace"], |call| call.if_defined(replace)),
+    (&["split"], |call| call.with(split)),
+    (&["to_lower"], |call| rewrite(call, str::to_lowercase)),
+    (&["to_upper"], |call| rewrite(call, str::to_uppercase)),
+    (&["trim"], |call| trim(call, |text, set| text.trim_matches(|c| set.contains(&c)))),
+    (&["trim_left"], |call| trim(call, |text, set| text.trim_start_matches(|c| set.contains(&c)))),
+    (&["trim_prefix"], |call| strip(call, |text, prefix| text.strip_prefix(prefix))),
+    (&["trim_right"], |call| trim(call, |text, set| text.trim_end_matches(|c| set.contains(&c)))),
+    (&["trim_space"], |call| rewrite(call, |text| text.trim().to_owned())),
+    (&["trim_suffix"], |call| strip(call, |text, suffix| text.strip_suffix(suffix))),
 ];
 
-pub(super) fn call(call: Call<'_, '_>) -> Result<Value, Error> {
-    if let Some(undefined) = call.undefined() {
-        return Ok(undefined);
-    }
-    match call.function {
-        "to_lower" | "to_upper" | "trim_space" => {
-            let [text] = call.exactly()?;
-            let text = call.text(&text)?;
-            // a change of case may make a text longer: three bytes of two at most
-            call.eval.meter.room(text.len() * 2)?;
-            match call.function {
-                "to_lower" => call.result(text.to_lowercase()),
-                "to_upper" => call.result(text.to_uppercase()),
-                _ => call.result(text.trim()),
-            }
-        }
-        "join" => {
-            let [items, separator] = call.exactly()?;
-            let separator = call.string(&separator)?;
-            let mut parts = Vec::new();
-            flatten(&call, &items, &mut parts, 0)?;
-            let length = parts.iter().map(|part| part.len() + separator.len()).sum();
-            call.eval.meter.room(length)?;
-            let bytes: Vec<&[u8]> = parts.iter().map(Str::as_bytes).collect();
-            call.result(bytes.join(separator.as_bytes()))
-        }
-        "split" => split(&call),
-        "replace" => replace(&call),
-        _ => {
-            let [text, part] = call.exactly()?;
-            affixes(&call, &call.string(&text)?, &call.string(&part)?)
-        }
-    }
+fn rewrite(call: &mut Call<'_, '_>, rewritten: fn(&str) -> String) -> Result<Value, Error> {
+    call.with(|call, [text]| {
+        let text = call.text(&text)?;
+        // a change of case may make a text longer: three bytes of two at most
+        call.eval.meter.room(text.len() * 2)?;
+        call.result(rewritten(&text))
+    })
 }
 
-fn affixes(call: &Call<'_, '_>, text: &Str, part: &Str) -> Result<Value, Error> {
-    let (bytes, affix) = (text.as_bytes(), part.as_bytes());
-    let meter = &call.eval.meter;
-    let shorter = |rest: Option<&[u8]>| match rest {
-        Some(rest) => call.result(rest),
-        None => Ok(Value::Str(text.clone())),
-    };
-    meter.scan(affix.len().min(bytes.len()))?;
-    match call.function {
-        "has_prefix" => Ok(Value::Bool(bytes.starts_with(affix))),
-        "has_suffix" => Ok(Value::Bool(bytes.ends_with(affix))),
-        "trim_prefix" => shorter(bytes.strip_prefix(affix)),
-        "trim_suffix" => shorter(bytes.strip_suffix(affix)),
-        // the second argument is a set of characters here
-        function => {
-            meter.read(bytes.len() + affix.len())?;
-            meter.room(bytes.len() + affix.len())?;
-            let text = text.to_text();
-            let set: HashSet<char> = part.to_text().chars().collect();
-            let in_set = |c: char| set.contains(&c);
-            call.result(match function {
-                "trim_left" => text.trim_start_matches(in_set),
-                "trim_right" => text.trim_end_matches(in_set),
-                _ => text.trim_matches(in_set),
-            })
+/// A text, and what is looked for at one of its ends.
+fn text_and_affix(call: &Call<'_, '_>, [text, affix]: [Value; 2]) -> Result<(Str, Str), Error> {
+    let (text, affix) = (call.string(&text)?, call.string(&affix)?);
+    call.eval.meter.scan(affix.len().min(text.len()))?;
+    Ok((text, affix))
+}
+
+fn has(call: &mut Call<'_, '_>, holds: fn(&[u8], &[u8]) -> bool) -> Result<Value, Error> {
+    call.with(|call, args| {
+        let (text, affix) = text_and_affix(call, args)?;
+        Ok(Value::Bool(holds(text.as_bytes(), affix.as_bytes())))
+    })
+}
+
+fn strip(
+    call: &mut Call<'_, '_>,
+    rest: impl for<'t> Fn(&'t [u8], &[u8]) -> Option<&'t [u8]>,
+) -> Result<Value, Error> {
+    call.with(|call, args| {
+        let (text, affix) = text_and_affix(call, args)?;
+        match rest(text.as_bytes(), affix.as_bytes()) {
+            Some(rest) => call.result(rest),
+            None => Ok(Value::Str(text)),
         }
-    }
+    })
+}
+
+/// The second argument is a set of characters.
+fn trim(
+    call: &mut Call<'_, '_>,
+    rest: for<'t> fn(&'t str, &HashSet<char>) -> &'t str,
+) -> Result<Value, Error> {
+    call.with(|call, [text, set]| {
+        let (text, set) = (call.text(&text)?, call.text(&set)?);
+        call.result(rest(&text, &set.chars().collect()))
+    })
+}
+
+fn join(call: &mut Call<'_, '_>, [items, separator]: [Value; 2]) -> Result<Value, Error> {
+    let separator = call.string(&separator)?;
+    let mut parts = Vec::new();
+    flatten(call, &items, &mut parts, 0)?;
+    let length = parts.iter().map(|part| part.len() + separator.len()).sum();
+    call.eval.meter.room(length)?;
+    let bytes: Vec<&[u8]> = parts.iter().map(Str::as_bytes).collect();
+    call.result(bytes.join(separator.as_bytes()))
 }
 
 /// The parts of a list to join: lists inside of lists are flattened, scalars become text.
@@ -105,8 +98,7 @@ fn flatten(call: &Call<'_, '_>, items: &Value, parts: &mut Vec<Str>, depth: u32)
     Ok(())
 }
 
-fn split(call: &Call<'_, '_>) -> Result<Value, Error> {
-    let [text, separator] = call.exactly()?;
+fn split(call: &mut Call<'_, '_>, [text, separator]: [Value; 2]) -> Result<Value, Error> {
     if let Value::List(_) = text {
         return Ok(text);
     }
@@ -137,7 +129,7 @@ fn split(call: &Call<'_, '_>) -> Result<Value, Error> {
 }
 
 /// All occurrences, or as many as a fourth argument says.
-fn replace(call: &Call<'_, '_>) -> Result<Value, Error> {
+fn replace(call: &mut Call<'_, '_>) -> Result<Value, Error> {
     let (text, old, new, count) = match &call.args[..] {
         [text, old, new] => (text, old, new, usize::MAX),
         [text, old, new, Value::Int(count)] => {

@@ -4,12 +4,21 @@ use jiff::civil::DateTime;
 use jiff::tz::TimeZone;
 use jiff::{SignedDuration, Timestamp};
 
-use super::Call;
+use super::{Call, Functions, Methods};
 use crate::error::Error;
 use crate::eval::Interpreter;
 use crate::value::{Data, DataMap, Key, Map, Receiver, Value, ops};
 
-pub(super) const METHODS: &[&str] = &["add", "after", "before", "equal", "sub"];
+pub(super) const FUNCTIONS: Functions =
+    &[(&["load"], |call| call.with_one(|call, value| Ok(moment(call, value)?.object())))];
+
+pub(super) const METHODS: Methods = &[
+    (&["add"], |call, this| call.with_one(|call, duration| add(call, this, duration))),
+    (&["after"], |call, this| compare(call, this, i128::is_positive)),
+    (&["before"], |call, this| compare(call, this, i128::is_negative)),
+    (&["equal"], |call, this| compare(call, this, |difference| difference == 0)),
+    (&["sub"], |call, this| call.with_one(|call, other| sub(call, this, other))),
+];
 
 const MONTHS: [&str; 12] = [
     "January",
@@ -198,14 +207,6 @@ fn has_form(text: &[u8], form: &[u8]) -> bool {
         })
 }
 
-pub(super) fn call(call: Call<'_, '_>) -> Result<Value, Error> {
-    let [value] = call.exactly()?;
-    if value.is_undefined() {
-        return Ok(value);
-    }
-    Ok(moment(&call, &value)?.object())
-}
-
 /// A moment from seconds, text, or a timespace.
 fn moment(call: &Call<'_, '_>, value: &Value) -> Result<Moment, Error> {
     if let Value::Str(text) = value {
@@ -225,32 +226,28 @@ fn moment(call: &Call<'_, '_>, value: &Value) -> Result<Moment, Error> {
     })
 }
 
-pub(super) fn method(call: Call<'_, '_>, map: &Map) -> Result<Value, Error> {
-    let [other] = call.exactly()?;
-    if other.is_undefined() {
-        return Ok(other);
-    }
-    let this = moment(&call, &Value::Map(map.clone()))?;
-    if call.function == "add" {
-        let nanoseconds = match other {
-            Value::Int(nanoseconds) => nanoseconds,
-            // a float is cut off (release note of 0.14.4)
-            Value::Float(nanoseconds) => nanoseconds as i64,
-            other => return Err(call.wanted("a number of nanoseconds", &other)),
-        };
-        let sum = Moment::new(this.nanoseconds + i128::from(nanoseconds), this.offset)
-            .ok_or_else(|| call.error("comes to a time that is out of range"))?;
-        return Ok(sum.object());
-    }
-    let other = moment(&call, &other)?;
-    let difference = this.nanoseconds - other.nanoseconds;
-    Ok(match call.function {
-        "before" => Value::Bool(difference < 0),
-        "after" => Value::Bool(difference > 0),
-        "equal" => Value::Bool(difference == 0),
-        _ => match i64::try_from(difference) {
-            Ok(nanoseconds) => Value::Int(nanoseconds),
-            Err(_) => return Err(call.error("comes to a duration that is out of range")),
-        },
-    })
+fn add(call: &Call<'_, '_>, this: &Map, duration: &Value) -> Result<Value, Error> {
+    let this = moment(call, &Value::Map(this.clone()))?;
+    let nanoseconds = match duration {
+        Value::Int(nanoseconds) => *nanoseconds,
+        // a float is cut off (release note of 0.14.4)
+        Value::Float(nanoseconds) => *nanoseconds as i64,
+        other => return Err(call.wanted("a number of nanoseconds", other)),
+    };
+    let sum = Moment::new(this.nanoseconds + i128::from(nanoseconds), this.offset);
+    Ok(sum.ok_or_else(|| call.error("comes to a time that is out of range"))?.object())
+}
+
+/// The nanoseconds from the other moment to this one.
+fn difference(call: &Call<'_, '_>, this: &Map, other: &Value) -> Result<i128, Error> {
+    Ok(moment(call, &Value::Map(this.clone()))?.nanoseconds - moment(call, other)?.nanoseconds)
+}
+
+fn compare(call: &Call<'_, '_>, this: &Map, holds: fn(i128) -> bool) -> Result<Value, Error> {
+    call.with_one(|call, other| Ok(Value::Bool(holds(difference(call, this, other)?))))
+}
+
+fn sub(call: &Call<'_, '_>, this: &Map, other: &Value) -> Result<Value, Error> {
+    let nanoseconds = i64::try_from(difference(call, this, other)?);
+    nanoseconds.map(Value::Int).map_err(|_| call.error("comes to a duration that is out of range"))
 }

@@ -4,26 +4,24 @@ use std::cmp::Ordering;
 
 use semver::Prerelease;
 
-use super::Call;
+use super::{Call, Functions, Methods};
 use crate::error::Error;
 use crate::value::show::excerpt_of;
 use crate::value::{Data, DataMap, Key, Map, Receiver, Value};
 
-pub(super) const METHODS: &[&str] = &[
-    "compare",
-    "cmp",
-    "equals",
-    "eq",
-    "greater_than",
-    "gt",
-    "greater_than_or_equals",
-    "gte",
-    "less_than",
-    "lt",
-    "less_than_or_equals",
-    "lte",
-    "satisfies",
-    "sat",
+pub(super) const FUNCTIONS: Functions =
+    &[(&["new"], |call| call.with_one(|call, text| Ok(version(call, text)?.object())))];
+
+pub(super) const METHODS: Methods = &[
+    (&["compare", "cmp"], |call, this| {
+        call.with_one(|call, other| Ok(Value::Int(order(call, this, other)? as i64)))
+    }),
+    (&["equals", "eq"], |call, this| compare(call, this, Ordering::is_eq)),
+    (&["greater_than", "gt"], |call, this| compare(call, this, Ordering::is_gt)),
+    (&["greater_than_or_equals", "gte"], |call, this| compare(call, this, Ordering::is_ge)),
+    (&["less_than", "lt"], |call, this| compare(call, this, Ordering::is_lt)),
+    (&["less_than_or_equals", "lte"], |call, this| compare(call, this, Ordering::is_le)),
+    (&["satisfies", "sat"], |call, this| call.with_one(|call, all| satisfies_all(call, this, all))),
 ];
 
 /// The length of a version: a longer text is none.
@@ -132,14 +130,6 @@ fn without_leading_zeros(prerelease: &str) -> String {
     parts.collect::<Vec<_>>().join(".")
 }
 
-pub(super) fn call(call: Call<'_, '_>) -> Result<Value, Error> {
-    let [text] = call.exactly()?;
-    if text.is_undefined() {
-        return Ok(text);
-    }
-    Ok(version(&call, &text)?.object())
-}
-
 /// A version from text or from a version object.
 fn version(call: &Call<'_, '_>, value: &Value) -> Result<Version, Error> {
     let text = match value {
@@ -159,32 +149,24 @@ fn version(call: &Call<'_, '_>, value: &Value) -> Result<Version, Error> {
     })
 }
 
-pub(super) fn method(call: Call<'_, '_>, map: &Map) -> Result<Value, Error> {
-    let [other] = call.exactly()?;
-    if other.is_undefined() {
-        return Ok(other);
-    }
-    let this = version(&call, &Value::Map(map.clone()))?;
-    if matches!(call.function, "satisfies" | "sat") {
-        let constraints = call.text(&other)?;
-        for constraint in constraints.split(',') {
-            // as many numbers are compared as the version has
-            call.eval.meter.steps(1 + this.numbers.len())?;
-            if !satisfies(&call, &this, constraint.trim())? {
-                return Ok(Value::Bool(false));
-            }
+fn order(call: &Call<'_, '_>, this: &Map, other: &Value) -> Result<Ordering, Error> {
+    Ok(version(call, &Value::Map(this.clone()))?.compare(&version(call, other)?))
+}
+
+fn compare(call: &Call<'_, '_>, this: &Map, holds: fn(Ordering) -> bool) -> Result<Value, Error> {
+    call.with_one(|call, other| Ok(Value::Bool(holds(order(call, this, other)?))))
+}
+
+fn satisfies_all(call: &Call<'_, '_>, this: &Map, constraints: &Value) -> Result<Value, Error> {
+    let this = version(call, &Value::Map(this.clone()))?;
+    for constraint in call.text(constraints)?.split(',') {
+        // as many numbers are compared as the version has
+        call.eval.meter.steps(1 + this.numbers.len())?;
+        if !satisfies(call, &this, constraint.trim())? {
+            return Ok(Value::Bool(false));
         }
-        return Ok(Value::Bool(true));
     }
-    let order = this.compare(&version(&call, &other)?);
-    Ok(match call.function {
-        "compare" | "cmp" => Value::Int(order as i64),
-        "equals" | "eq" => Value::Bool(order.is_eq()),
-        "greater_than" | "gt" => Value::Bool(order.is_gt()),
-        "greater_than_or_equals" | "gte" => Value::Bool(order.is_ge()),
-        "less_than" | "lt" => Value::Bool(order.is_lt()),
-        _ => Value::Bool(order.is_le()),
-    })
+    Ok(Value::Bool(true))
 }
 
 fn satisfies(call: &Call<'_, '_>, version: &Version, constraint: &str) -> Result<bool, Error> {
