@@ -28,7 +28,7 @@
 //! assert_eq!(result.text(), "\
 //! Result: false
 //!
-//! FALSE - small.sentinel:7:5 - Rule \"main\"
+//! small.sentinel:7:5 - Rule \"main\"
 //!   Description:
 //!     Servers are small.
 //!

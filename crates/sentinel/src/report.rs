@@ -24,7 +24,12 @@ impl Evaluation {
 
     /// The evaluation as people read it: the result, the error, the prints, the trace of the rules.
     pub fn text(&self) -> String {
-        let mut out = format!("Result: {}\n", self.outcome.passed());
+        format!("Result: {}\n{}", self.outcome.passed(), self.trace_text())
+    }
+
+    /// What [`text`](Self::text) has below the result, each part behind an empty line.
+    pub fn trace_text(&self) -> String {
+        let mut out = String::new();
         if !self.trace.description.is_empty() {
             let _ = writeln!(out, "\nDescription:\n{}", indented(&self.trace.description, 2));
         }
@@ -76,13 +81,7 @@ pub fn rules_text(rules: &[RuleTrace]) -> String {
         if at > 0 {
             out.push('\n');
         }
-        let truth = match &rule.value {
-            Data::Bool(true) => "TRUE - ",
-            Data::Bool(false) => "FALSE - ",
-            Data::Undefined => "UNDEFINED - ",
-            _ => "",
-        };
-        let _ = writeln!(out, "{truth}{} - Rule \"{}\"", rule.position, rule.ident);
+        let _ = writeln!(out, "{} - Rule \"{}\"", rule.position, rule.ident);
         if !rule.description.is_empty() {
             let _ = writeln!(out, "  Description:\n{}\n", indented(&rule.description, 4));
         }

@@ -49,7 +49,7 @@ main = rule { all tfplan.resource_changes as address, _ { teams.owns(team, addre
     assert!(evaluator.clone().param("team", "network").evaluate(&policy).outcome.passed());
     let refused = evaluator.param("team", "storage").evaluate(&policy);
     assert!(matches!(refused.outcome, Outcome::Failed(_)));
-    assert!(refused.text().contains("FALSE - owned.sentinel:5:1 - Rule \"main\""), "{}", refused.text());
+    assert!(refused.text().contains("owned.sentinel:5:1 - Rule \"main\""), "{}", refused.text());
 }
 
 #[test]

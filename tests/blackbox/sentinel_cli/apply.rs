@@ -13,11 +13,13 @@ use crate::support::{Terminal, wait_for};
 fn apply_evaluates_one_policy() {
     let desk = policies();
     assert_eq!(desk.run("apply few.sentinel").ended(0).out, "Pass - few.sentinel\n");
-    desk.run("apply -trace few.sentinel").ended(0).shown("TRUE - few.sentinel:4:1 - Rule \"few\"");
+    desk.run("apply -trace few.sentinel")
+        .ended(0)
+        .shown("\nfew.sentinel:4:1 - Rule \"few\"\n  Description:\n    Few are few.\n\n  Value:\n    true");
     desk.run("apply -param limit=7 few.sentinel")
         .ended(1)
         .shown("Fail - few.sentinel\n")
-        .shown("FALSE - few.sentinel:4:1 - Rule \"few\"");
+        .shown("\nfew.sentinel:4:1 - Rule \"few\"\n  Description:\n    Few are few.\n\n  Value:\n    false");
     let json = desk.run("apply -json -param=limit=7 few.sentinel").ended(1).json();
     assert_eq!(json["result"], false);
     assert_eq!(json["policies"][0]["trace"]["rules"]["few"]["value"], false);
@@ -36,7 +38,7 @@ fn apply_evaluates_one_policy() {
     );
     desk.run("apply net.sentinel").ended(3).shown("no host may be reached").shown("--http-host allows one");
     desk.run("apply -http-host=elsewhere.example net.sentinel").ended(3).shown("is none of");
-    desk.run("apply -http-host=https://example.com/ net.sentinel").ended(2).said("not a host");
+    desk.run("apply -http-host=https://example.com/ net.sentinel").ended(9).said("not a host");
 }
 
 #[test]
@@ -49,13 +51,13 @@ fn one_rule_is_shown_as_json_and_all_of_it_has_its_time() {
     assert_eq!(desk.run("apply -json-rule=names rules.sentinel").ended(1).json(), json!(["a", "b"]));
     assert_eq!(desk.run("apply -json-rule=main rules.sentinel").ended(1).json(), json!(false));
     desk.run("apply -json-rule=never rules.sentinel").ended(9).said("has evaluated no rule `never`");
-    desk.run("apply -json-rule=main").ended(2).said("POLICY");
+    desk.run("apply -json-rule=main").ended(9).said("POLICY");
     desk.write(
         "long.sentinel",
         "n = 0\nfor range(9000) as i { for range(9000) as j { n += 1 } }\nmain = rule { n > 0 }\n",
     );
     desk.run("apply -timeout=100ms long.sentinel").ended(3).shown("there was no time left");
-    desk.run("apply -timeout=soon long.sentinel").ended(2).said("soon");
+    desk.run("apply -timeout=soon long.sentinel").ended(9).said("soon");
 }
 
 #[tokio::test]
@@ -137,16 +139,17 @@ fn apply_takes_its_configuration_from_where_it_is_said() {
     }
     desk.run("apply -config=set")
         .ended(1)
-        .shown("Fail - few (hard-mandatory)\nFail - own (advisory)\n")
-        .shown("Sentinel Result: false");
+        .shown("Fail - few (hard-mandatory)\n")
+        .shown("Fail - own (advisory)\n")
+        .shown("Execution trace.");
     desk.run("apply -config=set -param limit=1")
         .ended(0)
-        .shown("Pass - few (hard-mandatory)\nFail - own (advisory)");
+        .shown("Pass - few (hard-mandatory)\n\nFail - own (advisory)");
     let json = desk.run("apply -config=set -json").ended(1).json();
     assert_eq!(json["policies"][0]["policy"], "few");
     // the one of the working directory needs not be named
     let done = Done::of(desk.command("apply few").current_dir(desk.path("set"))).ended(1);
-    assert!(done.out.contains("FALSE - ../few.sentinel:5:1"), "{}", done.out);
+    assert!(done.out.contains("../few.sentinel:5:1"), "{}", done.out);
     desk.write("broken.hcl", "policy \"few\" {\n  enforcement_level = \"hard\"\n}\n");
     desk.run("apply -config=broken.hcl few").ended(9).said("--> broken.hcl:2:");
 }
@@ -315,5 +318,54 @@ fn apply_says_what_to_do_instead() {
     desk.write("needs.sentinel", "param n\nmain = n is 1\n");
     desk.run("apply needs.sentinel").ended(3).shown("the parameter `n` has no value").said("-param n=…");
     desk.run("apply -param n=1 needs.sentinel").ended(0);
-    desk.run("apply -nonsense few.sentinel").ended(2).said("unexpected argument '-nonsense' found");
+    desk.run("apply -nonsense few.sentinel").ended(9).said("unexpected argument '-nonsense' found");
+}
+
+#[test]
+fn a_trace_has_its_parts_where_published_logs_have_them() {
+    let desk = Desk::new(&[("p.sentinel", "# Nothing passes.\n\nprint([1, 3])\nmain = rule { false }\n")]);
+    let out = desk.run("apply p.sentinel").ended(1).out.clone();
+    let (head, rest) = out.split_once("\n\n").unwrap();
+    assert!(head.starts_with("Execution trace. "), "{out}");
+    assert_eq!(
+        rest,
+        "Fail - p.sentinel\n\nDescription:\n  Nothing passes.\n\nPrint messages:\n\n[1 3]\n\n\
+         p.sentinel:4:1 - Rule \"main\"\n  Value:\n    false\n"
+    );
+}
+
+#[test]
+fn the_exit_status_is_that_of_the_worst_mandatory_policy() {
+    for (main, status) in [("true", 0), ("false", 1), ("undefined", 2), ("1 / 0", 3)] {
+        let desk = Desk::new(&[
+            (
+                "sentinel.hcl",
+                "policy \"advice\" {}\npolicy \"p\" { enforcement_level = \"soft-mandatory\" }\n",
+            ),
+            ("advice.sentinel", "main = rule { 1 / 0 }\n"),
+            ("p.sentinel", &format!("main = rule {{ {main} }}\n")),
+        ]);
+        desk.run("apply p.sentinel").ended(status);
+        desk.run("apply").ended(status);
+        // 2 would say that a policy was evaluated
+        desk.run("apply -no-such-option p.sentinel").ended(9);
+    }
+}
+
+#[test]
+fn a_number_of_the_command_line_is_a_float_and_true_is_a_word() {
+    let desk = Desk::new(&[("p.sentinel", "import \"types\"\nparam p\nmain = rule { types.type_of(p) }\n")]);
+    for (value, kind) in [
+        ("42", "float"),
+        ("\"42\"", "string"),
+        ("t2.micro", "string"),
+        ("[1]", "list"),
+        ("{}", "map"),
+        ("true", "string"),
+        ("null", "string"),
+    ] {
+        let done = desk.run(&format!("apply -json-rule=main -param p={value} p.sentinel"));
+        assert_eq!(done.json(), json!(kind), "{value}");
+    }
+    desk.run("apply -param p=false p.sentinel").said("`p` is the string \"false\"");
 }

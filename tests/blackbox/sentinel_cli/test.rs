@@ -13,11 +13,11 @@ FAIL - few.sentinel
     expected \"main\" to be true, got: false
 
     trace:
-      FALSE - few.sentinel:5:1 - Rule \"main\"
+      few.sentinel:5:1 - Rule \"main\"
         Value:
           false
 
-      FALSE - few.sentinel:4:1 - Rule \"few\"
+      few.sentinel:4:1 - Rule \"few\"
         Description:
           Few are few.
 

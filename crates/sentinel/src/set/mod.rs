@@ -310,11 +310,6 @@ fn unused_params(
     unused.map(error).collect()
 }
 
-/// The value of a parameter given as text: JSON if it is that, the text itself otherwise.
-pub fn parse_param(text: &str) -> Data {
-    serde_json::from_str(text).unwrap_or_else(|_| Data::from(text))
-}
-
 /// Reads one file as the whole configuration.
 pub fn read_config(files: &dyn Files, path: &str) -> Result<Config, Error> {
     Config::parse(path, &read_text(files, path)?)

@@ -335,7 +335,7 @@ Print messages:
 
 looking
 
-FALSE - small.sentinel:6:1 - Rule \"main\"
+small.sentinel:6:1 - Rule \"main\"
   Description:
     The decision.
 

@@ -1,6 +1,6 @@
 //! Parameters.
 
-use sentinel::set::{PolicySet, parse_param};
+use sentinel::set::PolicySet;
 use sentinel::testing::{Status, TestOptions, run_tests};
 use sentinel::{Data, Environment, Outcome};
 
@@ -75,14 +75,6 @@ fn a_list_that_is_given_can_be_changed_by_the_policy_only() {
     let source = "param p\nappend(p, 2)\nmain = p is [1, 2]";
     assert!(outcome(source, &[("p", list.clone())]).passed());
     assert_eq!(list, Data::list([Data::Int(1)]));
-}
-
-#[test]
-fn text_of_a_setting_is_json_or_itself() {
-    assert_eq!(parse_param("5"), Data::Int(5));
-    assert_eq!(parse_param("[\"a\"]"), Data::list(["a".into()]));
-    assert_eq!(parse_param("\"5\""), "5".into());
-    assert_eq!(parse_param("t2.micro"), "t2.micro".into());
 }
 
 /// With a misspelt name the policy would go by its default, and nobody would be told.

@@ -87,11 +87,11 @@ FAIL - policy.sentinel
     expected \"main\" to be true, got: false
 
     trace:
-      FALSE - policy.sentinel:9:1 - Rule \"main\"
+      policy.sentinel:9:1 - Rule \"main\"
         Value:
           false
 
-      FALSE - policy.sentinel:8:1 - Rule \"is_open_hours\"
+      policy.sentinel:8:1 - Rule \"is_open_hours\"
         Description:
           Open from eight.
 

@@ -61,12 +61,17 @@ use text::time;
 pub(crate) fn main(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
     // a shell asks what could come next, and ends here
     clap_complete::CompleteEnv::with_factory(Cli::command).complete();
+    let arguments: Vec<OsString> = arguments.into_iter().collect();
     // help, version and usage errors end here, with status 0, 0 and 2
-    let Cli { global, command } = match parse(arguments) {
+    let Cli { global, command } = match parse(arguments.clone()) {
         Ok(cli) => cli,
         Err(error) => {
             // the reader may have gone away
             let _ = error.print();
+            // there 2 says that a policy is undefined
+            if error.use_stderr() && arguments.windows(2).any(|words| words == ["sentinel", "apply"]) {
+                return Exit::NotEvaluated.into();
+            }
             return u8::try_from(error.exit_code()).map_or(ExitCode::FAILURE, ExitCode::from);
         }
     };

@@ -6,9 +6,9 @@ use std::path::Path;
 
 use sentinel::set::{
     Config, EnforcementLevel, Files, Inputs, PolicyOutcome, PolicySet, SetOutcome, Sources, find_config,
-    load_config, parse_param, read_config,
+    load_config, read_config,
 };
-use sentinel::{Data, Error, ErrorKind, Evaluator, Outcome, Policy};
+use sentinel::{Data, Error, ErrorKind, Evaluation, Evaluator, Outcome, Policy};
 use serde_json::{Value as Json, json};
 
 use super::args::ApplyArgs;
@@ -40,9 +40,15 @@ fn apply(args: &ApplyArgs, output: Output, warnings: &mut Vec<String>) -> Result
     let sources = Sources::new(files);
     let known = config.warnings.iter().cloned().chain(config.unknown_settings());
     known.for_each(|warning| warn(warning, output, warnings));
+    let typed = args.param.iter().chain(&args.global);
+    for (name, word) in typed.filter(|(_, value)| value.parse::<bool>().is_ok()) {
+        let words =
+            format!("`{name}` is the string \"{word}\": a boolean can be given in a configuration only");
+        warn(words, output, warnings);
+    }
     for (name, value) in &args.global {
         config.globals.retain(|(known, _)| known != name);
-        config.globals.push((name.clone(), parse_param(value)));
+        config.globals.push((name.clone(), typed_value(value)));
     }
     match &args.policy {
         Some(policy) => one(policy, &config, &sources, &folder, args, output, warnings),
@@ -116,6 +122,15 @@ fn require_one(folder: &str, path: &str) -> Result<(), Error> {
     }
 }
 
+/// What a typed value stands for (docs/sentinel.md, "At a desk").
+fn typed_value(text: &str) -> Data {
+    match serde_json::from_str(text) {
+        Ok(Data::Int(number)) => Data::Float(number as f64),
+        Ok(Data::Bool(_) | Data::Null) | Err(_) => Data::from(text),
+        Ok(value) => value,
+    }
+}
+
 /// The values of parameters that the environment and, above it, the options give.
 fn params(args: &ApplyArgs) -> Result<HashMap<String, Data>, Failure> {
     let mut params = HashMap::new();
@@ -129,9 +144,9 @@ fn params(args: &ApplyArgs) -> Result<HashMap<String, Data>, Failure> {
                 "the value of a parameter is JSON or text, in UTF-8",
             )
         })?;
-        params.insert(name.to_owned(), parse_param(value));
+        params.insert(name.to_owned(), typed_value(value));
     }
-    params.extend(args.param.iter().map(|(name, value)| (name.clone(), parse_param(value))));
+    params.extend(args.param.iter().map(|(name, value)| (name.clone(), typed_value(value))));
     Ok(params)
 }
 
@@ -148,7 +163,7 @@ fn ask_for<'n>(
         output.ask(&format!("The value of the parameter {}, as JSON or text: ", terminal::line(name)));
         let mut answer = String::new();
         if std::io::stdin().lock().read_line(&mut answer)? > 0 {
-            params.insert(name.to_owned(), parse_param(answer.trim_end_matches(['\r', '\n'])));
+            params.insert(name.to_owned(), typed_value(answer.trim_end_matches(['\r', '\n'])));
         }
     }
     Ok(())
@@ -226,12 +241,7 @@ fn one(
         .evaluate(&unit);
     local::warnings().for_each(|warning| warn(warning, output, warnings));
     let passed = evaluation.outcome.passed();
-    let ended = match evaluation.outcome {
-        Outcome::Passed(_) => Exit::Success,
-        Outcome::Failed(_) => Exit::Errored,
-        Outcome::Undefined(_) => Exit::Undefined,
-        Outcome::Errored(_) => Exit::Unfinished,
-    };
+    let ended = exit(&evaluation.outcome);
     if let Some(rule) = &args.json_rule {
         let value = match (rule.as_str(), &evaluation.outcome) {
             ("main", Outcome::Passed(value) | Outcome::Failed(value)) => Some(value),
@@ -257,12 +267,7 @@ fn one(
         // of one policy it is its own, whatever its level
         output.document(&document(outcome.json(), passed, None, warnings), false)?;
     } else {
-        let mut text = headline(passed, policy, output);
-        if args.trace || !passed {
-            text.push('\n');
-            text.push_str(&terminal::text(&evaluation.text()));
-        }
-        output.print(&text)?;
+        output.print(&results(&[(policy.to_owned(), &evaluation)], args.trace, output))?;
         for (name, _) in unit.params().filter(|(name, needed)| *needed && !params.contains_key(*name)) {
             output.note(&format!("a value can be given by: -param {}=…", terminal::line(name)));
         }
@@ -302,21 +307,39 @@ fn all(
     if output.json {
         output.document(&document(outcome.json(), outcome.result(), None, warnings), false)?;
     } else {
-        let mut text = String::new();
-        for policy in &outcome.policies {
-            let name = format!("{} ({})", policy.name, policy.level);
-            text.push_str(&headline(policy.evaluation.outcome.passed(), &name, output));
-        }
-        if args.trace || outcome.counts().total_failed > 0 {
-            text.push('\n');
-            text.push_str(&terminal::text(&outcome.log()));
-        }
-        output.print(&text)?;
+        let named =
+            outcome.policies.iter().map(|one| (format!("{} ({})", one.name, one.level), &one.evaluation));
+        output.print(&results(&named.collect::<Vec<_>>(), args.trace, output))?;
     }
-    Ok(if outcome.result() { Exit::Success } else { Exit::Errored })
+    let mandatory = outcome.policies.iter().filter(|policy| policy.level != EnforcementLevel::Advisory);
+    let ends = mandatory.map(|policy| exit(&policy.evaluation.outcome));
+    Ok(ends.max_by_key(|end| end.status()).unwrap_or(Exit::Success))
 }
 
-fn headline(passed: bool, name: &str, output: Output) -> String {
-    let (style, word) = if passed { (paint::GOOD, "Pass") } else { (paint::BAD, "Fail") };
-    format!("{} - {}\n", output.paint.with(style, word), terminal::line(name))
+const fn exit(outcome: &Outcome) -> Exit {
+    match outcome {
+        Outcome::Passed(_) => Exit::Success,
+        Outcome::Failed(_) => Exit::Errored,
+        Outcome::Undefined(_) => Exit::Undefined,
+        Outcome::Errored(_) => Exit::Unfinished,
+    }
+}
+
+/// A line for each policy; below it the trace, if it has failed or all are to be traced.
+fn results(policies: &[(String, &Evaluation)], trace_all: bool, output: Output) -> String {
+    let is_traced = |evaluation: &Evaluation| trace_all || !evaluation.outcome.passed();
+    let parts = policies.iter().map(|(name, evaluation)| {
+        let (style, word) =
+            if evaluation.outcome.passed() { (paint::GOOD, "Pass") } else { (paint::BAD, "Fail") };
+        let trace = if is_traced(evaluation) { evaluation.trace_text() } else { String::new() };
+        format!("{} - {}\n{}", output.paint.with(style, word), terminal::line(name), terminal::text(&trace))
+    });
+    let parts: Vec<String> = parts.collect();
+    match policies.iter().any(|(_, evaluation)| is_traced(evaluation)) {
+        true => format!(
+            "Execution trace. A rule that was never needed has no value, and is left out.\n\n{}",
+            parts.join("\n")
+        ),
+        false => parts.concat(),
+    }
 }

@@ -25,7 +25,7 @@ pub(crate) enum SentinelCommand {
     /// Evaluate a policy, or all policies of a configuration
     ///
     /// Exit status 0 if it passed, 1 if it failed, 2 if it was undefined, 3 if it could not be evaluated to its end, 9 if there
-    /// was nothing to evaluate. Of a configuration: 1 if a policy failed that is not advisory.
+    /// was nothing to evaluate. Of a configuration: the highest of its policies that are not advisory.
     Apply(ApplyArgs),
     /// Format policies, and print the names of those that were not
     ///
@@ -71,7 +71,8 @@ pub(crate) struct ApplyArgs {
     /// may be in the current directory. Different files in both are refused
     #[arg(long, value_name = "PATH", value_hint = ValueHint::AnyPath)]
     pub(crate) config: Option<String>,
-    /// The value of a parameter, as JSON or text; may be repeated. It wins over the environment variable
+    /// The value of a parameter: text, a number, which is a float, or a list or a map in JSON; may be repeated.
+    /// It wins over the environment variable
     /// SENTINEL_PARAM_name, which wins over the configuration. What is missing is asked for on a terminal
     #[arg(long, value_name = "NAME=VALUE", value_parser = key_value)]
     pub(crate) param: Vec<(String, String)>,
