@@ -81,10 +81,10 @@ async fn a_policy_at_each_level_passes_is_shown_waits_for_an_override_or_ends_th
     for words in [
         "# Policy Set: levels (Sentinel)",
         "## Policy 1: creates-only (hard-mandatory)\n\nResult: true\n\nDescription:\n  Nothing is destroyed here.\n",
-        "TRUE - policies/creates-only.sentinel:10:1 - Rule \"main\"\n  Value:\n    true\n",
+        "policies/creates-only.sentinel:10:1 - Rule \"main\"\n  Value:\n    true\n",
         "- Rule \"creates\"\n  Description:\n    Every change makes something new.\n\n  Value:\n    true\n",
         "## Policy 3: size-is-tiny (advisory)\n\nResult: false\n",
-        "Print output:\n  operator wants [\"small\"]\n",
+        "Print messages:\n  operator wants [\"small\"]\n",
         "- Rule \"sizes\"\n  Value:\n    [\n      \"small\",\n    ]\n",
     ] {
         assert!(log.contains(words), "{words:?} is not in:\n{log}");
@@ -119,7 +119,7 @@ async fn a_failed_soft_mandatory_policy_is_overridden_and_applied() {
     let run = world.queue("net").await;
     let run = world.reaches(&run, "Policy Override").await;
     let log = world.log(&run, Stage::PolicyCheck).await;
-    assert!(log.contains("FALSE - one.sentinel:3:1 - Rule \"main\""), "{log}");
+    assert!(log.contains("\none.sentinel:3:1 - Rule \"main\"\n  Value:\n    false"), "{log}");
     let show = |arguments: &[&str]| {
         let output = world.cli("owner").args(["run", "show", &run.id]).args(arguments).output().unwrap();
         String::from_utf8_lossy(&output.stdout).into_owned()
@@ -394,13 +394,13 @@ async fn a_check_that_takes_long_says_what_it_is_at_and_keeps_that_when_it_is_ca
         .start();
     let run = world.queue("net").await;
     wait_for("the log says what the check is at", async || {
-        world.log(&run, Stage::PolicyCheck).await.contains("policy 2 of 2: endless …").then_some(())
+        world.log(&run, Stage::PolicyCheck).await.contains("## Policy 2: endless").then_some(())
     })
     .await;
     world.cancel(&run).await;
     let run = world.reaches(&run, "Canceled").await;
     let log = world.log(&run, Stage::PolicyCheck).await;
-    assert!(log.contains("Policy set rules, policy 1 of 2: first: false\n"), "{log}");
+    assert!(log.contains("## Policy 1: first (advisory)\n\nResult: false\n"), "{log}");
     assert!(!log.contains("memory limit"), "{log}");
     world.assert_nothing_is_left();
 }

@@ -3,6 +3,7 @@
 use std::{
     fs,
     io::{self, Write},
+    num::NonZeroUsize,
     path::{Path, PathBuf},
     process::ExitCode,
     sync::Arc,
@@ -12,9 +13,7 @@ use std::{
 use serde::{Deserialize, Serialize};
 
 use crate::{
-    Input, InputError, Limits, PolicyReport, PolicySet, ReportError, SetReport, SetSettings,
-    progress::{Event, followed},
-    render_text,
+    Input, InputError, Limits, PolicyReport, PolicySet, ReportError, SetReport, SetSettings, render::Part,
 };
 
 /// The format this build writes, and the only one it reads.
@@ -32,6 +31,9 @@ pub struct CheckRequest {
     pub run: serde_json::Value,
     /// The policy sets in the order in which they are evaluated.
     pub sets: Vec<SetRequest>,
+    /// How many policies are evaluated at once.
+    #[serde(default = "one_thread")]
+    pub threads: NonZeroUsize,
     /// Where the report goes. The file appears when the check is over, and whole.
     pub report: PathBuf,
 }
@@ -50,6 +52,10 @@ pub struct SetRequest {
     /// What the configuration says of it beside that.
     #[serde(default)]
     pub settings: SetSettings,
+}
+
+const fn one_thread() -> NonZeroUsize {
+    NonZeroUsize::MIN
 }
 
 fn default_time_limit_ms() -> u64 {
@@ -114,10 +120,10 @@ impl CheckRequest {
 ///
 /// If the request or its plan is not usable. A set that cannot be loaded is no error: it is in the report.
 pub fn check(request: &CheckRequest) -> Result<PolicyReport, CheckError> {
-    check_telling(request, &|_| ())
+    check_telling(request, &mut |_| ())
 }
 
-fn check_telling(request: &CheckRequest, tell: &dyn Fn(Event)) -> Result<PolicyReport, CheckError> {
+fn check_telling(request: &CheckRequest, tell: &mut dyn FnMut(Part<'_>)) -> Result<PolicyReport, CheckError> {
     let started = Instant::now();
     if request.format != REQUEST_FORMAT {
         return Err(CheckError::Format(request.format));
@@ -131,26 +137,32 @@ fn check_telling(request: &CheckRequest, tell: &dyn Fn(Event)) -> Result<PolicyR
     let input = Input::new(plan, request.run.clone())
         .map_err(|source| CheckError::Plan { path: path.clone(), source })?;
     let input = Arc::new(input);
-    let sets = request.sets.iter().map(|set| check_set(set, &input, tell)).collect();
-    Ok(PolicyReport::new(sets, started.elapsed()))
+    let sets = request.sets.iter().map(|set| check_set(set, &input, request.threads, tell)).collect();
+    let report = PolicyReport::new(sets, started.elapsed());
+    tell(Part::Summary(&report));
+    Ok(report)
 }
 
-fn check_set(request: &SetRequest, input: &Arc<Input>, tell: &dyn Fn(Event)) -> SetReport {
+fn check_set(
+    request: &SetRequest,
+    input: &Arc<Input>,
+    threads: NonZeroUsize,
+    tell: &mut dyn FnMut(Part<'_>),
+) -> SetReport {
     let name = request.name.clone();
     let limits = Limits { time: Duration::from_millis(request.time_limit_ms) };
-    tell(Event::Begins(format!("Policy set {name}: loading")));
-    match PolicySet::load(&*request.name, &request.path, &request.settings) {
-        Ok(set) => SetReport {
-            name,
-            engine: Some(set.engine()),
-            error: None,
-            warnings: set.warnings(),
-            policies: set.evaluate_telling(input, limits, tell),
-        },
-        Err(error) => {
-            SetReport { name, engine: None, error: Some(error), warnings: Vec::new(), policies: Vec::new() }
-        }
+    let (set, error) = match PolicySet::load(&*request.name, &request.path, &request.settings) {
+        Ok(set) => (Some(set), None),
+        Err(error) => (None, Some(error)),
+    };
+    let (engine, warnings) = set.as_ref().map(|set| (set.engine(), set.warnings())).unzip();
+    let mut report =
+        SetReport { name, engine, error, warnings: warnings.unwrap_or_default(), policies: Vec::new() };
+    tell(Part::Set(&report));
+    if let Some(set) = set {
+        report.policies = set.evaluate_telling(input, limits, threads, tell);
     }
+    report
 }
 
 /// The process entry of `signalbox policy-check REQUEST`: evaluates the request, prints the policy log to standard
@@ -169,10 +181,13 @@ pub fn run_check(request: &Path) -> ExitCode {
 
 fn checked(path: &Path) -> Result<(), CheckError> {
     let request = CheckRequest::read(path)?;
-    let report = followed(io::stdout(), |tell| check_telling(&request, tell))?;
+    let mut printed = Ok(());
     // the log is complete before the report says that the check is over
-    let mut stdout = io::stdout().lock();
-    let printed = stdout.write_all(render_text(&report).as_bytes()).and_then(|()| stdout.flush());
+    let report = check_telling(&request, &mut |part| {
+        if printed.is_ok() {
+            printed = io::stdout().write_all(part.text().as_bytes()).and_then(|()| io::stdout().flush());
+        }
+    })?;
     if let Err(error) = printed {
         // the outcome stands without its log, which can be rendered again from the report
         let _ = writeln!(io::stderr(), "policy check: the log cannot be written: {error}");

@@ -2,7 +2,7 @@
 //!
 //! ```text
 //!  folder ── PolicySet::load ──► engine (Rego, Sentinel) ──► CompiledSet
-//!                                                             │ evaluate, one policy at a time, in a guarded thread
+//!                                                             │ evaluate: some at once, each in a guarded thread
 //!  plan JSON + run ── Input ──────────────────────────────────┤
 //!                                                             ▼
 //!            outcome (T11, T12, T15) ◄── PolicyResult* ── PolicyReport ──► render_text, JSON
@@ -33,10 +33,10 @@ mod diagnostics;
 mod engine;
 mod folder;
 mod guard;
+mod in_order;
 mod input;
 mod mocks;
 mod outcome;
-mod progress;
 #[cfg_attr(not(feature = "rego"), path = "without_rego.rs")]
 mod rego;
 mod render;

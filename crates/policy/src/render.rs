@@ -1,17 +1,61 @@
 //! The policy log: a report as text, in the form of Terraform Enterprise's policy checks.
+//!
+//! It is written while the check goes on, so the result of all stands at its end. What is left of a check that was canceled or
+//! ran out of memory has every policy that had ended, and the heading of the one that it was at.
 
 use std::fmt::Write;
 
 use text::escaped;
 
-use crate::{EngineKind, PolicyOutcome, PolicyReport, PolicyResult, SetReport, Verdict};
+use crate::{EnforcementLevel, EngineKind, PolicyOutcome, PolicyReport, PolicyResult, SetReport, Verdict};
 
 /// The report as the text that people read in the run's policy log. Ends with a newline. Text from policies and
 /// plans is shown without the control characters that could drive a terminal.
 pub fn render_text(report: &PolicyReport) -> String {
-    let mut log = Log { text: String::new() };
-    log.report(report);
-    log.text
+    let mut parts = Vec::new();
+    for set in &report.sets {
+        parts.push(Part::Set(set));
+        for (index, policy) in set.policies.iter().enumerate() {
+            parts.extend([
+                Part::Heading { index, name: &policy.name, level: policy.level },
+                Part::Result(policy),
+            ]);
+        }
+    }
+    parts.into_iter().chain([Part::Summary(report)]).map(Part::text).collect()
+}
+
+/// A part of the log.
+#[derive(Clone, Copy)]
+pub(crate) enum Part<'a> {
+    /// What is known of a set when it is loaded.
+    Set(&'a SetReport),
+    /// What is known of a policy before it has ended.
+    Heading {
+        index: usize,
+        name: &'a str,
+        level: EnforcementLevel,
+    },
+    Result(&'a PolicyResult),
+    Summary(&'a PolicyReport),
+}
+
+impl Part<'_> {
+    pub(crate) fn text(self) -> String {
+        let mut log = Log { text: String::new() };
+        match self {
+            Self::Set(set) => log.set(set),
+            Self::Heading { index, name, level } => {
+                log.line(0, &format!("## Policy {}: {} ({level})", index + 1, escaped(name)))
+            }
+            Self::Result(policy) => log.policy(policy),
+            Self::Summary(report) => log.summary(report),
+        }
+        if !matches!(self, Self::Summary(_)) {
+            log.blank();
+        }
+        log.text
+    }
 }
 
 fn sentence(report: &PolicyReport) -> &'static str {
@@ -42,7 +86,7 @@ struct Log {
 }
 
 impl Log {
-    fn report(&mut self, report: &PolicyReport) {
+    fn summary(&mut self, report: &PolicyReport) {
         let counts = report.counts;
         self.line(0, &format!("{} Result: {}", subject(report), report.outcome == PolicyOutcome::Passed));
         self.blank();
@@ -61,13 +105,9 @@ impl Log {
                 failures.iter().filter(|(_, n)| *n > 0).map(|(level, n)| format!("{n} {level}")).collect();
             self.line(0, &format!("{} passed, failed: {}.", counts.passed, failed.join(", ")));
         }
-        for set in &report.sets {
-            self.set(set);
-        }
     }
 
     fn set(&mut self, set: &SetReport) {
-        self.blank();
         let engine = set.engine.map(|engine| format!(" ({})", engine.title())).unwrap_or_default();
         self.line(0, &format!("# Policy Set: {}{engine}", set.name));
         if !set.warnings.is_empty() {
@@ -83,15 +123,9 @@ impl Log {
                 self.line(2, &mistake.to_string());
             }
         }
-        for (index, policy) in set.policies.iter().enumerate() {
-            self.policy(index + 1, policy);
-        }
     }
 
-    fn policy(&mut self, number: usize, policy: &PolicyResult) {
-        self.blank();
-        self.line(0, &format!("## Policy {number}: {} ({})", escaped(&policy.name), policy.level));
-        self.blank();
+    fn policy(&mut self, policy: &PolicyResult) {
         self.line(0, &format!("Result: {}", policy.verdict.word()));
         if let Some(description) = &policy.description {
             self.blank();
@@ -109,7 +143,7 @@ impl Log {
         }
         if !policy.prints.is_empty() {
             self.blank();
-            self.line(0, "Print output:");
+            self.line(0, "Print messages:");
             for print in &policy.prints {
                 self.line(2, print);
             }

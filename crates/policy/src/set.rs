@@ -1,12 +1,10 @@
 //! A policy set: a folder that an engine has compiled.
 
-use std::{fmt, path::Path, sync::Arc};
-
-use text::escaped;
+use std::{fmt, num::NonZeroUsize, path::Path, sync::Arc};
 
 use crate::{
     CompiledSet, EngineKind, Input, Limits, LoadError, Mistake, Policy, PolicyEngine, PolicyResult,
-    SetFolder, SetSettings, diagnostics::not_read, guard, progress::Event, rego::RegoEngine,
+    SetFolder, SetSettings, diagnostics::not_read, guard, in_order::in_order, rego::RegoEngine, render::Part,
     sentinel::SentinelEngine,
 };
 
@@ -82,32 +80,26 @@ impl PolicySet {
 
     /// Evaluates every policy of the set. Takes at most the time limit for each of them, and never panics.
     pub fn evaluate(&self, input: &Arc<Input>, limits: Limits) -> Vec<PolicyResult> {
-        self.evaluate_telling(input, limits, &|_| ())
+        self.evaluate_telling(input, limits, NonZeroUsize::MIN, &mut |_| ())
     }
 
-    /// The same, and tells what it is at.
+    /// The same with so many at once. Tells of them in their order, each as soon as it and those before it have ended.
     pub(crate) fn evaluate_telling(
         &self,
         input: &Arc<Input>,
         limits: Limits,
-        tell: &dyn Fn(Event),
+        threads: NonZeroUsize,
+        tell: &mut dyn FnMut(Part<'_>),
     ) -> Vec<PolicyResult> {
         guard::prepare(&self.compiled, input);
-        let policies = self.policies();
-        let evaluate = |index: usize| {
-            let what = format!(
-                "Policy set {}, policy {} of {}: {}",
-                self.name,
-                index + 1,
-                policies.len(),
-                escaped(&policies[index].name)
-            );
-            tell(Event::Begins(what.clone()));
-            let result = guard::evaluate(&self.compiled, index, input, limits);
-            tell(Event::Ends(format!("{what}: {}", result.verdict.word())));
-            result
-        };
-        (0..policies.len()).map(evaluate).collect()
+        let evaluate = |index| guard::evaluate(&self.compiled, index, input, limits);
+        in_order(threads, self.policies().len(), evaluate, |results| {
+            let told = self.policies().iter().enumerate().map_while(|(index, policy)| {
+                tell(Part::Heading { index, name: &policy.name, level: policy.level });
+                results.next().inspect(|result| tell(Part::Result(result)))
+            });
+            told.collect()
+        })
     }
 }
 

@@ -158,6 +158,7 @@ fn request(dir: &Path) -> CheckRequest {
         plan_json: dir.join("plan.json"),
         run: json!({"created_by": "operator"}),
         sets: vec![set_request("limits", dir.join("set"))],
+        threads: 2.try_into().unwrap(),
         report: dir.join("report.json"),
     }
 }

@@ -1,11 +1,12 @@
 //! The policy stage: the policy sets of the workspace against the plan, in a process of their own.
 
 use std::collections::BTreeMap;
+use std::num::NonZeroUsize;
 use std::time::Duration;
 
 use config::PolicySetConfig;
 use executor::{Spec, Step};
-use lifecycle::{Event, PolicyOutcome, Stage};
+use lifecycle::{Event, PolicyOutcome, Stage, State};
 use policy::{CheckRequest, Parameter, PolicyReport, SetRequest, SetSettings};
 use serde_json::{Map, Value, json};
 use store::{Object, PolicyCheckRecord, PolicyCounts, Project, Run, RunUpdate, Settings, Source, Workspace};
@@ -20,6 +21,13 @@ const STEP: &str = "policy-check";
 const TIME_LIMIT: Duration = Duration::from_secs(600);
 /// Address space of the checking process.
 const MEMORY_LIMIT: u64 = 4 << 30;
+/// So many policies fit into it side by side, if each holds all that it may.
+const MAX_THREADS: usize = 4;
+
+/// How many policies a check evaluates at once: its share of the processors, since the time of a policy is that of the clock.
+fn threads(processors: usize, checks: usize) -> NonZeroUsize {
+    NonZeroUsize::new((processors / checks.max(1)).min(MAX_THREADS)).unwrap_or(NonZeroUsize::MIN)
+}
 
 pub(super) async fn prepare(context: &Context, run: &Run, workspace: &Workspace) -> Result<Spec, StageError> {
     let run_dir = RunDir::new(&context.data_dir, run.id);
@@ -40,11 +48,15 @@ pub(super) async fn prepare(context: &Context, run: &Run, workspace: &Workspace)
     for set in directory.policy_sets_of_api(workspace) {
         sets.extend(policy_sets::lay_out(context, &run_dir, set).await?);
     }
+    let processors = std::thread::available_parallelism().map_or(1, NonZeroUsize::get);
+    let (under_way, _) = context.store.waiting().await?;
+    let checks = under_way.iter().filter(|other| matches!(other.entry.state, State::PolicyCheck(_))).count();
     let request = CheckRequest {
         format: policy::REQUEST_FORMAT,
         plan_json: plan_json.clone(),
         run: run_document(context, run, workspace).await?,
         sets,
+        threads: threads(processors, checks),
         report: run_dir.policy_report(),
     };
     write_private(&run_dir.policy_request(), &request)?;
@@ -239,4 +251,16 @@ fn words(report: &PolicyReport) -> Option<String> {
         }
     }
     (!failed.is_empty()).then(|| failed.join("; "))
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn checks_share_the_processors_and_each_has_one() {
+        for (processors, checks, threads) in
+            [(2, 1, 2), (2, 2, 1), (2, 4, 1), (8, 3, 2), (64, 1, 4), (2, 0, 2)]
+        {
+            assert_eq!(super::threads(processors, checks).get(), threads, "{checks} on {processors}");
+        }
+    }
 }
