@@ -30,7 +30,7 @@ without-rego:
 # The core of `sentinel`, which others may use by itself.
 sentinel-core:
     cargo clippy -p sentinel --no-default-features -- -D warnings
-    cargo test -p sentinel --no-default-features --test core
+    cargo test -p sentinel-user --no-default-features
 
 # What `sentinel` offers to others, against the list in `crates/sentinel/tests/snapshots`.
 sentinel-api:

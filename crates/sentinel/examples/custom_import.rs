@@ -4,7 +4,7 @@
 
 use std::sync::Arc;
 
-use sentinel::{Data, Evaluator, Import, compile};
+use sentinel::{Data, Evaluator, HostError, Import, compile};
 
 /// What is known of a release, with a function beside the data.
 struct Release {
@@ -16,14 +16,14 @@ impl Import for Release {
         &self.data
     }
 
-    fn functions(&self) -> &'static [&'static str] {
-        &["is_frozen"]
+    fn has_function(&self, name: &str) -> bool {
+        name == "is_frozen"
     }
 
-    fn call(&self, function: &str, args: &[Data]) -> Result<Data, String> {
+    fn call(&self, function: &str, args: &[Data]) -> Result<Data, HostError> {
         match (function, args) {
             ("is_frozen", [day]) => Ok(Data::Bool(day.as_str() == Some("friday"))),
-            _ => Err(format!("there is no function {function} of {} arguments", args.len())),
+            _ => Err(format!("there is no function {function} of {} arguments", args.len()).into()),
         }
     }
 }

@@ -20,12 +20,13 @@ const MAX_LINE: usize = 4 << 10;
 
 /// Which limit a policy met.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[non_exhaustive]
 pub enum Limit {
     /// Too many evaluation steps.
     Steps,
     /// Calls or values nested too deep.
     Depth,
-    /// Too many bytes made.
+    /// Too many bytes held.
     Memory,
     /// Took too long.
     Time,
@@ -49,6 +50,8 @@ pub enum ErrorKind {
     Limit(Limit),
     /// A file that is needed cannot be had.
     File,
+    /// A remote source is refused, or cannot be fetched.
+    Remote,
     /// A source leads to where the host has no files: out of a policy set's folder.
     Outside,
 }
@@ -193,10 +196,10 @@ impl Error {
 
     /// The error with sensitive values masked.
     #[must_use]
-    pub(crate) fn masked(mut self, secrets: &crate::redact::Secrets) -> Error {
-        self.0.message = secrets.mask_message(&self.0.message);
+    pub(crate) fn masked(mut self, mask: impl Fn(&str) -> String) -> Error {
+        self.0.message = mask(&self.0.message);
         for note in &mut self.0.notes {
-            *note = secrets.mask_message(note);
+            *note = mask(note);
         }
         self
     }

@@ -5,6 +5,10 @@ use std::time::{SystemTime, UNIX_EPOCH};
 
 use crate::value::Data;
 
+/// Why the application could not do what was asked of it: an error of any type, or words (`"…".into()`). What it says
+/// becomes a part of the [`Error`](crate::Error) with which the policy ends.
+pub type HostError = Box<dyn std::error::Error + Send + Sync>;
+
 /// The outside world. The crate does no input or output of its own.
 pub trait Host: Send + Sync {
     /// The moment of the evaluation, in nanoseconds since 1970. Asked once for an evaluation.
@@ -15,8 +19,8 @@ pub trait Host: Send + Sync {
     ///
     /// Redirects (at most ten), retries and the timeout are the application's to do; the request says
     /// how many and how long.
-    fn http(&self, request: &HttpRequest) -> Result<HttpResponse, String> {
-        Err(format!("requests to {} are not allowed: http is off for this policy set", request.url))
+    fn http(&self, request: &HttpRequest) -> Result<HttpResponse, HostError> {
+        Err(format!("requests to {} are not allowed: http is off for this policy set", request.url).into())
     }
 }
 
@@ -57,15 +61,16 @@ pub trait Import: Send + Sync {
     /// The members that are data: a map. It is asked for again and again, so it should be made once.
     fn data(&self) -> &Data;
 
-    /// The names of its functions.
-    fn functions(&self) -> &'static [&'static str] {
-        &[]
+    /// Whether it has a function of this name. It is asked when a policy names a member that its data lacks.
+    fn has_function(&self, name: &str) -> bool {
+        let _ = name;
+        false
     }
 
     /// Calls one of its functions. An error ends the policy.
-    fn call(&self, function: &str, args: &[Data]) -> Result<Data, String> {
+    fn call(&self, function: &str, args: &[Data]) -> Result<Data, HostError> {
         let _ = args;
-        Err(format!("there is no function `{function}`"))
+        Err(format!("there is no function `{function}`").into())
     }
 }
 

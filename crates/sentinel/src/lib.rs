@@ -130,7 +130,7 @@ pub use compile::{Policy, compile};
 pub use error::{Error, ErrorKind, Limit, Place};
 pub use eval::{Environment, RuleTrace, Trace};
 pub use fmt::format;
-pub use host::{FixedHost, Host, HttpRequest, HttpResponse, Import, SystemHost};
+pub use host::{FixedHost, Host, HostError, HttpRequest, HttpResponse, Import, SystemHost};
 pub use imports::VERSION;
 pub use limits::Limits;
 pub use policy::{Evaluation, Evaluator, Outcome};

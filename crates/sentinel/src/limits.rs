@@ -11,6 +11,7 @@ use crate::value::{Key, STRING};
 
 /// How much one evaluation of one policy may use.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[non_exhaustive]
 pub struct Limits {
     /// Evaluation steps: about one for each operator, call or element looked at.
     pub steps: u64,
@@ -34,6 +35,38 @@ impl Default for Limits {
             time: Duration::from_secs(60),
             until: None,
         }
+    }
+}
+
+impl Limits {
+    /// The same with so many steps.
+    #[must_use]
+    pub const fn with_steps(self, steps: u64) -> Self {
+        Self { steps, ..self }
+    }
+
+    /// The same with so many nested calls.
+    #[must_use]
+    pub const fn with_depth(self, depth: u32) -> Self {
+        Self { depth, ..self }
+    }
+
+    /// The same with so many bytes.
+    #[must_use]
+    pub const fn with_memory(self, memory: u64) -> Self {
+        Self { memory, ..self }
+    }
+
+    /// The same with so much time.
+    #[must_use]
+    pub const fn with_time(self, time: Duration) -> Self {
+        Self { time, ..self }
+    }
+
+    /// The same with this last moment.
+    #[must_use]
+    pub const fn with_until(self, until: Option<Instant>) -> Self {
+        Self { until, ..self }
     }
 }
 

@@ -51,6 +51,7 @@ impl Outcome {
 
 /// An evaluation of a policy: its outcome, and what it left behind.
 #[derive(Debug, Clone)]
+#[non_exhaustive]
 pub struct Evaluation {
     /// How it ended.
     pub outcome: Outcome,

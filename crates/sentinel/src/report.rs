@@ -59,8 +59,8 @@ impl Evaluation {
         self.outcome = match self.outcome {
             Outcome::Passed(value) => Outcome::Passed(secrets.mask_data(&value)),
             Outcome::Failed(value) => Outcome::Failed(secrets.mask_data(&value)),
-            Outcome::Errored(error) => Outcome::Errored(error.masked(secrets)),
-            Outcome::Undefined(error) => Outcome::Undefined(error.masked(secrets)),
+            Outcome::Errored(error) => Outcome::Errored(error.masked(|text| secrets.mask_message(text))),
+            Outcome::Undefined(error) => Outcome::Undefined(error.masked(|text| secrets.mask_message(text))),
         };
         self
     }

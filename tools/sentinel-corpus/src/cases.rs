@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 
 use sentinel::set::{DirFiles, Sources};
 use sentinel::testing::{CaseReport, Status, run_case};
-use sentinel::{ErrorKind, Host, HttpRequest, HttpResponse, Limits, SystemHost};
+use sentinel::{ErrorKind, Host, HostError, HttpRequest, HttpResponse, Limits, SystemHost};
 
 /// How a case ended.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -27,6 +27,8 @@ pub enum Skipped {
     NoPolicy,
     /// It asks somebody on the network.
     Network,
+    /// It names a remote source, and none is fetched here.
+    RefusedSource,
     /// It names a file that the repository does not have.
     NoFile,
 }
@@ -90,12 +92,12 @@ pub fn run(root: &Path) -> io::Result<Vec<Repository>> {
 fn one(sources: &Sources<'_>, policy: &str, case: &str) -> Outcome {
     let host = Offline::default();
     let report = run_case(sources, policy, case, Limits::default(), &host);
-    let has_no_file =
-        || report.errors.iter().any(|error| matches!(error.kind(), ErrorKind::File | ErrorKind::Outside));
+    let met = |kind| report.errors.iter().any(|error| error.kind() == kind);
     match report.status {
         Status::Pass => Outcome::Passed,
         _ if host.was_asked.load(Ordering::Relaxed) => Outcome::Skipped(Skipped::Network),
-        _ if has_no_file() => Outcome::Skipped(Skipped::NoFile),
+        _ if met(ErrorKind::Remote) => Outcome::Skipped(Skipped::RefusedSource),
+        _ if met(ErrorKind::File) || met(ErrorKind::Outside) => Outcome::Skipped(Skipped::NoFile),
         _ => Outcome::Failed(words(&report)),
     }
 }
@@ -119,7 +121,7 @@ impl Host for Offline {
         SystemHost.now()
     }
 
-    fn http(&self, request: &HttpRequest) -> Result<HttpResponse, String> {
+    fn http(&self, request: &HttpRequest) -> Result<HttpResponse, HostError> {
         self.was_asked.store(true, Ordering::Relaxed);
         SystemHost.http(request)
     }
@@ -167,6 +169,7 @@ mod tests {
             ("a/test/p/good.hcl", "mock \"m\" {\n  data = { x = 1 }\n}"),
             ("a/test/p/bad.json", "{\"mock\": {\"m\": {\"x\": 2}}}"),
             ("a/test/p/no-file.hcl", "module \"m\" {\n  source = \"gone.sentinel\"\n}"),
+            ("a/test/p/remote.hcl", "module \"m\" {\n  source = \"https://example.com/m.sentinel\"\n}"),
             ("a/test/gone/case.hcl", ""),
             (
                 "b/deep/net.sentinel",
@@ -180,7 +183,8 @@ mod tests {
             std::fs::write(path, text).unwrap();
         }
         let [a, b] = &run(root.path()).unwrap()[..] else { panic!("two repositories") };
-        assert_eq!((a.name.as_str(), a.counts()), ("a", [1, 1, 2]));
+        assert_eq!((a.name.as_str(), a.counts()), ("a", [1, 1, 3]));
+        assert_eq!(a.skipped(Skipped::RefusedSource), 1);
         assert_eq!((a.skipped(Skipped::NoPolicy), a.skipped(Skipped::NoFile)), (1, 1));
         assert_eq!((b.counts(), b.skipped(Skipped::Network)), ([0, 0, 1], 1));
         assert_eq!(b.cases[0].0, "deep/test/net/case.hcl");

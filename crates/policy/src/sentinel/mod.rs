@@ -167,7 +167,7 @@ impl CompiledSet for SentinelSet {
             Err(error) => return Evaluation::errored(error),
         };
         let host = PolicyHost::new(&self.http_hosts, limits.time);
-        let limits = ::sentinel::Limits { time: limits.time, ..::sentinel::Limits::default() };
+        let limits = ::sentinel::Limits::default().with_time(limits.time);
         let Some(evaluated) = self.set.evaluate_policy(index, &inputs, limits, &host) else {
             return Evaluation::errored(format!("the set has no policy of number {index}"));
         };

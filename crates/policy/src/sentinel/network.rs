@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::io;
 use std::time::{Duration, Instant};
 
-use ::sentinel::{Host, HttpRequest, HttpResponse, SystemHost};
+use ::sentinel::{Host, HostError, HttpRequest, HttpResponse, SystemHost};
 use reqwest::header::{HeaderMap, HeaderName};
 use reqwest::redirect::{Attempt, Policy};
 use reqwest::{Client, ClientBuilder, Method, Proxy};
@@ -48,7 +48,7 @@ impl Host for PolicyHost<'_> {
         SystemHost.now()
     }
 
-    fn http(&self, request: &HttpRequest) -> Result<HttpResponse, String> {
+    fn http(&self, request: &HttpRequest) -> Result<HttpResponse, HostError> {
         let url = allowed(&request.url, self.hosts)?;
         if let Some(proxy) = &request.proxy {
             allowed(proxy, self.hosts)?;
@@ -71,6 +71,7 @@ impl Host for PolicyHost<'_> {
             }
             Err("there was no attempt".to_owned())
         })
+        .map_err(Into::into)
     }
 }
 
@@ -305,7 +306,7 @@ mod tests {
         let hosts = ["127.0.0.1:9".to_owned()];
         let host = PolicyHost::new(&hosts, Duration::ZERO);
         let why = host.http(&request("http://127.0.0.1:9/".into(), 3)).unwrap_err();
-        assert_eq!(why, "the policy's time is over");
+        assert_eq!(why.to_string(), "the policy's time is over");
     }
 
     #[test]

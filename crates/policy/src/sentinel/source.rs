@@ -3,7 +3,7 @@
 use std::io;
 
 use ::sentinel::set::Files;
-use ::sentinel::{Error, ErrorKind};
+use ::sentinel::{Error, ErrorKind, HostError};
 
 use super::network;
 use crate::{Mistake, Place, SetFolder};
@@ -35,8 +35,8 @@ impl Files for FolderFiles<'_> {
         Ok(names)
     }
 
-    fn fetch(&self, url: &str) -> Result<Vec<u8>, String> {
-        network::fetch_source(url)
+    fn fetch(&self, url: &str) -> Result<Vec<u8>, HostError> {
+        Ok(network::fetch_source(url)?)
     }
 }
 

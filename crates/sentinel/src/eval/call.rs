@@ -264,7 +264,7 @@ impl Interpreter<'_> {
                     Some(data) => return Ok(Value::from_data(data)),
                     None => {}
                 }
-                if host.functions().contains(&&*text) {
+                if host.has_function(&text) {
                     let native = NativeFn::Host { import: host.clone(), name: text.into_owned() };
                     return Ok(native.into());
                 }

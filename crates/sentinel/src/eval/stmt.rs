@@ -122,7 +122,7 @@ impl Interpreter<'_> {
             Value::Bool(value) => value.into(),
             Value::Undefined(origin) => Truth::Undefined(origin),
             other => {
-                let reason = || format!("a bool is needed here, and this is a {}", other.type_name());
+                let reason = || format!("a bool is needed here, not {}", other.type_name());
                 match self.no_truth(expr.span, reason) {
                     Value::Undefined(origin) => Truth::Undefined(origin),
                     _ => Truth::False,

@@ -78,6 +78,7 @@ impl Rules {
 
 /// The trace of one evaluation.
 #[derive(Debug, Clone, Default)]
+#[non_exhaustive]
 pub struct Trace {
     /// The comment at the top of the policy; empty when there is none.
     pub description: String,

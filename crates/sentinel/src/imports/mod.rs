@@ -20,7 +20,7 @@ use std::cell::Cell;
 use std::rc::Rc;
 use std::sync::Arc;
 
-use crate::error::{Error, ErrorKind, nearest};
+use crate::error::{Error, nearest};
 use crate::eval::Interpreter;
 use crate::host::Import;
 use crate::source::Span;
@@ -341,7 +341,7 @@ impl NativeFn {
                     })?);
                 }
                 let result = import.call(name, &data);
-                let result: Data = result.map_err(|message| Error::new(ErrorKind::Runtime, message))?;
+                let result: Data = result.map_err(|why| Error::runtime(why.to_string()))?;
                 Ok(match result {
                     Data::Undefined => Value::Undefined(eval.here(span)),
                     data => Value::from_data(&data),

@@ -5,6 +5,7 @@ use std::io::{self, Read};
 use std::path::{Path, PathBuf};
 
 use crate::error::{Error, ErrorKind};
+use crate::host::HostError;
 
 /// The files of a policy set. Paths have `/` between their parts and are those that [`Files::resolve`] gives.
 pub trait Files: Send + Sync {
@@ -22,13 +23,13 @@ pub trait Files: Send + Sync {
 
     /// Fetches a remote source. The crate asks only for `https` and checks the sum itself. The default
     /// refuses.
-    fn fetch(&self, url: &str) -> Result<Vec<u8>, String> {
-        Err(format!("remote sources are not available here, so not {url}"))
+    fn fetch(&self, url: &str) -> Result<Vec<u8>, HostError> {
+        Err(format!("remote sources are not available here, so not {url}").into())
     }
 
     /// Fetches a remote source that names no sum: an `https` URL, or a file in a repository (`git::URL//PATH?ref=REF`). The
     /// default has none, since nobody would notice if it had changed.
-    fn fetch_unsummed(&self, _source: &str) -> Option<Result<Vec<u8>, String>> {
+    fn fetch_unsummed(&self, _source: &str) -> Option<Result<Vec<u8>, HostError>> {
         None
     }
 }

@@ -23,7 +23,7 @@ pub use config::{Config, EnforcementLevel, ImportConfig, Mock, PolicyConfig};
 pub use files::{DirFiles, Files, LocalFiles, normalize};
 pub(crate) use files::{folder, read_text};
 pub use outcome::{Counts, PolicyOutcome, SetOutcome};
-pub use sources::{Sources, require_plan};
+pub use sources::{Sources, WrongDocument, require_plan};
 
 /// A compiled policy set. It is immutable and can be shared by runs and threads.
 pub struct PolicySet {
@@ -84,7 +84,7 @@ impl PolicySet {
             .into_iter()
             .map(|policy| SetPolicy {
                 unit: sources
-                    .unit(folder, &policy.source)
+                    .compile(folder, &policy.source)
                     .map_err(|error| error.at_place(named_at.get(&policy.source))),
                 params_at: params_at.remove(&policy.name),
                 name: policy.name,

@@ -8,6 +8,7 @@ use sha2::{Digest, Sha256};
 use crate::compile::{Policy, compile};
 use crate::error::{Error, ErrorKind, Place};
 use crate::eval::Environment;
+use crate::host::HostError;
 use crate::set::config::plan::{PLAN_PATH, SCHEMAS_PATH};
 use crate::set::config::{Config, ImportConfig, Mock};
 use crate::set::files::{Files, read_text, without_bom};
@@ -17,7 +18,7 @@ use crate::value::Data;
 /// Compiles the files of a policy set, each once, whoever needs it.
 pub struct Sources<'f> {
     files: &'f dyn Files,
-    units: Mutex<HashMap<Located, Result<Arc<Policy>, Error>>>,
+    compiled: Mutex<HashMap<Located, Result<Arc<Policy>, Error>>>,
     data: Mutex<HashMap<Located, Result<Data, Error>>>,
 }
 
@@ -42,7 +43,7 @@ impl Located {
 impl<'f> Sources<'f> {
     /// Sources below the root of some files.
     pub fn new(files: &'f dyn Files) -> Sources<'f> {
-        Sources { files, units: Mutex::default(), data: Mutex::default() }
+        Sources { files, compiled: Mutex::default(), data: Mutex::default() }
     }
 
     /// The files.
@@ -51,17 +52,17 @@ impl<'f> Sources<'f> {
     }
 
     /// The compiled file that a source names, relative to a folder.
-    pub fn unit(&self, folder: &str, source: &str) -> Result<Arc<Policy>, Error> {
+    pub fn compile(&self, folder: &str, source: &str) -> Result<Arc<Policy>, Error> {
         self.compiled(&self.locate(folder, source)?)
     }
 
     /// The compiled file of a path that is no source: `::` and `?` are letters of it.
-    pub fn unit_at(&self, path: &str) -> Result<Arc<Policy>, Error> {
+    pub fn compile_path(&self, path: &str) -> Result<Arc<Policy>, Error> {
         self.compiled(&Located::Local { path: path.to_owned(), sum: None })
     }
 
     fn compiled(&self, at: &Located) -> Result<Arc<Policy>, Error> {
-        kept(&self.units, at, || compile(at.name(), self.text(at)?))
+        kept(&self.compiled, at, || compile(at.name(), self.text(at)?))
     }
 
     /// The JSON document that a source names, relative to a folder.
@@ -112,12 +113,11 @@ impl<'f> Sources<'f> {
                 if may_lack_sum(source)
                     && let Some(fetched) = self.files.fetch_unsummed(source) =>
             {
-                (source.as_str(), fetched.map_err(|why| refused(format!("cannot fetch {source}: {why}")))?)
+                (source.as_str(), fetched.map_err(|why| unfetched(source, &why))?)
             }
             Located::Remote(source) => {
                 let (url, sum) = checksum(source)?;
-                let bytes =
-                    self.files.fetch(url).map_err(|why| refused(format!("cannot fetch {url}: {why}")))?;
+                let bytes = self.files.fetch(url).map_err(|why| unfetched(url, &why))?;
                 require_sum(&bytes, &sum, url)?;
                 (url, bytes)
             }
@@ -133,7 +133,7 @@ impl<'f> Sources<'f> {
         for (name, import) in &config.imports {
             match import {
                 ImportConfig::Module { source } => {
-                    self.bind_unit(&mut environment, name, folder, source, at(source));
+                    self.bind_module(&mut environment, name, folder, source, at(source));
                 }
                 ImportConfig::Static { source } => match self.json(folder, source) {
                     Ok(data) => environment.set_data(name, data),
@@ -155,7 +155,7 @@ impl<'f> Sources<'f> {
         for (name, mock) in &config.mocks {
             match mock {
                 Mock::Module { source } => {
-                    self.bind_unit(&mut environment, name, folder, source, at(source));
+                    self.bind_module(&mut environment, name, folder, source, at(source));
                 }
                 Mock::Data(data) => environment.set_data(name, data.clone()),
             }
@@ -180,7 +180,7 @@ impl<'f> Sources<'f> {
         let Some(path) = path_of(PLAN_PATH).filter(|_| IMPORTS.contains(&name)) else {
             return false;
         };
-        let document = |path: &str, what: &str, check: fn(&Data) -> Result<(), &'static str>, made: &str| {
+        let document = |path: &str, what: &str, check: fn(&Data) -> Result<(), WrongDocument>, made: &str| {
             let refused = |why| {
                 Error::new(ErrorKind::File, format!("`{path}` is not a {what}: {why}"))
                     .note(format!("it is made by: {made}"))
@@ -208,7 +208,7 @@ impl<'f> Sources<'f> {
         true
     }
 
-    fn bind_unit(
+    fn bind_module(
         &self,
         environment: &mut Environment,
         name: &str,
@@ -216,32 +216,44 @@ impl<'f> Sources<'f> {
         source: &str,
         named_at: Option<&Place>,
     ) {
-        match self.unit(folder, source) {
-            Ok(unit) => environment.set_module(name, unit),
+        match self.compile(folder, source) {
+            Ok(module) => environment.set_module(name, module),
             Err(error) => environment.set_missing(name, error.at_place(named_at)),
         }
     }
 }
 
+/// Why a document of terraform is not the one that is needed.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
+pub enum WrongDocument {
+    /// It is a state, where a plan is needed.
+    #[error("it is a state, without `planned_values`")]
+    State,
+    /// It lacks this member.
+    #[error("it has no `{0}`")]
+    Lacks(&'static str),
+}
+
 /// Whether a document is what `terraform show -json` prints of a plan; why not. Over anything else, such as a
 /// state, policies would find nothing to object to.
-pub fn require_plan(document: &Data) -> Result<(), &'static str> {
+pub fn require_plan(document: &Data) -> Result<(), WrongDocument> {
     match document.get("planned_values") {
         Some(Data::Map(_)) => Ok(()),
         _ if document.get("values").is_some() || document.get("resources").is_some() => {
-            Err("it is a state, without `planned_values`")
+            Err(WrongDocument::State)
         }
-        _ => Err("it has no `planned_values`"),
+        _ => Err(WrongDocument::Lacks("planned_values")),
     }
 }
 
 /// The same for what `terraform providers schema -json` prints; without providers that has its version only.
-fn require_schemas(document: &Data) -> Result<(), &'static str> {
+fn require_schemas(document: &Data) -> Result<(), WrongDocument> {
     let is_empty = document.entries().len() == 1 && document.get("format_version").is_some();
     match document.get("provider_schemas") {
         Some(Data::Map(_)) => Ok(()),
         None if is_empty => Ok(()),
-        _ => Err("it has no `provider_schemas`"),
+        _ => Err(WrongDocument::Lacks("provider_schemas")),
     }
 }
 
@@ -266,6 +278,10 @@ pub(crate) fn is_remote(source: &str) -> bool {
 /// Whether a remote source names no sum, and is fetched from where it can't be exchanged on its way.
 fn may_lack_sum(source: &str) -> bool {
     (source.starts_with("https://") || source.starts_with("git::")) && !source.contains("checksum=")
+}
+
+fn unfetched(url: &str, why: &HostError) -> Error {
+    Error::new(ErrorKind::Remote, format!("cannot fetch {url}: {why}"))
 }
 
 fn require_sum(bytes: &[u8], sum: &str, name: &str) -> Result<(), Error> {
@@ -294,7 +310,7 @@ fn local_checksum(source: &str, query: &str) -> Result<String, Error> {
 /// The URL of a remote source without its sum, and the sum.
 fn checksum(source: &str) -> Result<(&str, String), Error> {
     let refused = |why: &str| {
-        Error::new(ErrorKind::File, format!("the remote source {source} {why}"))
+        Error::new(ErrorKind::Remote, format!("the remote source {source} {why}"))
             .note("remote sources are https URLs with their sum: `?checksum=sha256:…`")
     };
     if !source.starts_with("https://") {

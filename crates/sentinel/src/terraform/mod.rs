@@ -23,7 +23,7 @@ pub use document::{DocumentError, read_document};
 pub use mocks::{Mocks, mocks};
 pub use secrets::secrets;
 
-use crate::host::Import;
+use crate::host::{HostError, Import};
 use crate::value::Data;
 
 /// The documents that the imports are derived from.
@@ -123,22 +123,21 @@ impl Import for Derived {
         self.data.get_or_init(|| (self.derive)(&self.documents))
     }
 
-    fn functions(&self) -> &'static [&'static str] {
-        match self.functions {
-            Functions::None => &[],
-            Functions::StripIndex => &["strip_index"],
-            Functions::Module => &["module"],
-        }
+    fn has_function(&self, name: &str) -> bool {
+        matches!(
+            (self.functions, name),
+            (Functions::StripIndex, "strip_index") | (Functions::Module, "module")
+        )
     }
 
-    fn call(&self, function: &str, args: &[Data]) -> Result<Data, String> {
+    fn call(&self, function: &str, args: &[Data]) -> Result<Data, HostError> {
         match (function, args) {
             (_, [Data::Undefined]) => Ok(Data::Undefined),
             ("strip_index", [Data::Str(address)]) => Ok(strip_index(&address.to_text()).into()),
             ("strip_index", _) => Err("`strip_index` needs an address, a string".into()),
             ("module", [Data::List(path)]) => Ok(build::module_of(self.data(), path)),
             ("module", _) => Err("`module` needs the path of a module, a list of strings".into()),
-            _ => Err(format!("there is no function `{function}`")),
+            _ => Err(format!("there is no function `{function}`").into()),
         }
     }
 }

@@ -46,6 +46,7 @@ impl Status {
 
 /// An assertion that does not hold.
 #[derive(Debug, Clone)]
+#[non_exhaustive]
 pub struct Mismatch {
     /// The rule.
     pub rule: String,
@@ -57,6 +58,7 @@ pub struct Mismatch {
 
 /// A test case.
 #[derive(Debug, Clone)]
+#[non_exhaustive]
 pub struct CaseReport {
     /// The file of the case.
     pub path: String,
@@ -80,6 +82,7 @@ pub struct CaseReport {
 
 /// A policy and its cases.
 #[derive(Debug, Clone)]
+#[non_exhaustive]
 pub struct PolicyReport {
     /// The file of the policy.
     pub path: String,
@@ -279,7 +282,7 @@ fn try_case(
     report.warnings.clone_from(&config.warnings);
     report.warnings.extend(config.unknown_settings());
     report.legacy = config.legacy;
-    let unit = sources.unit_at(policy)?;
+    let unit = sources.compile_path(policy)?;
     let environment = sources.environment(&config, folder(case));
     // published libraries have many such cases: what they assert is what decides
     let given = config.params.iter().map(|(name, _)| name.as_str());

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Mutex;
 
-use sentinel::{Data, Environment, Evaluator, Host, HttpRequest, HttpResponse, Outcome, compile};
+use sentinel::{Data, Environment, Evaluator, Host, HostError, HttpRequest, HttpResponse, Outcome, compile};
 
 use crate::spec;
 
@@ -32,7 +32,7 @@ impl Host for Table {
         0
     }
 
-    fn http(&self, request: &HttpRequest) -> Result<HttpResponse, String> {
+    fn http(&self, request: &HttpRequest) -> Result<HttpResponse, HostError> {
         self.asked.lock().unwrap().push(request.clone());
         let headers = [("x-test", "yes"), ("content-type", "text/plain"), ("ETAG", "1"), ("etag", "2")];
         let headers = headers.map(|(name, value)| (name.to_owned(), value.to_owned())).into();

@@ -22,13 +22,13 @@ const ENDLESS: &str = "f = func() { for range(1000) as a { for range(1000) as b 
 
 #[test]
 fn steps_are_limited() {
-    let limits = Limits { steps: 10_000, ..Limits::default() };
+    let limits = Limits::default().with_steps(10_000);
     assert_eq!(limit_of(ENDLESS, limits), ErrorKind::Limit(Limit::Steps));
 }
 
 #[test]
 fn time_is_limited() {
-    let limits = Limits { time: Duration::from_millis(50), steps: u64::MAX, ..Limits::default() };
+    let limits = Limits::default().with_time(Duration::from_millis(50)).with_steps(u64::MAX);
     let start = Instant::now();
     assert_eq!(limit_of(ENDLESS, limits), ErrorKind::Limit(Limit::Time));
     assert!(start.elapsed() < Duration::from_secs(10));
@@ -43,10 +43,10 @@ fn an_error_about_time_says_whose_it_was() {
         Outcome::Errored(error) => error.render(),
         other => panic!("{other:?}"),
     };
-    let own = Limits { time: Duration::from_millis(20), steps: u64::MAX, ..Limits::default() };
+    let own = Limits::default().with_time(Duration::from_millis(20)).with_steps(u64::MAX);
     let text = message(own);
     assert!(text.contains("the policy ran longer than 0.02 seconds"), "{text}");
-    let text = message(Limits { until: Some(Instant::now()), ..Limits::default() });
+    let text = message(Limits::default().with_until(Some(Instant::now())));
     assert!(text.contains("there was no time left for the policy"), "{text}");
 }
 
@@ -68,7 +68,7 @@ fn the_depth_of_calls_is_counted_exactly() {
     let source = "f = func(n) { if n is 0 { return 0 }\nreturn f(n - 1) }\nmain = f(9) is 0";
     let ends = |depth| {
         let unit = compile("p.sentinel", source).unwrap();
-        let limits = Limits { depth, ..Limits::default() };
+        let limits = Limits::default().with_depth(depth);
         Evaluator::new().limits(limits).host(&host()).evaluate(&unit).outcome
     };
     // ten calls: f(9) to f(0)
@@ -78,7 +78,7 @@ fn the_depth_of_calls_is_counted_exactly() {
 
 #[test]
 fn memory_is_limited() {
-    let limits = Limits { memory: 1 << 18, ..Limits::default() };
+    let limits = Limits::default().with_memory(1 << 18);
     for body in [
         "append(l, i)",
         "l += [i]",
@@ -120,7 +120,7 @@ fn memory_is_limited() {
 fn literals_count_by_their_elements_and_walks_by_what_they_walk() {
     let ends = |source: &str, memory| {
         let unit = compile("p.sentinel", source).unwrap();
-        let limits = Limits { memory, ..Limits::default() };
+        let limits = Limits::default().with_memory(memory);
         Evaluator::new().limits(limits).host(&host()).evaluate(&unit).outcome
     };
     let list = format!("x = 0\nl = [{}]\nmain = true", "x,".repeat(5_000));
@@ -129,10 +129,7 @@ fn literals_count_by_their_elements_and_walks_by_what_they_walk() {
     // many times the number of elements, and less than their size
     for source in [list.as_str(), map.as_str()] {
         assert!(matches!(ends(source, 1 << 20), Outcome::Passed(_)));
-        assert_eq!(
-            limit_of(source, Limits { memory: 50_000, ..Limits::default() }),
-            ErrorKind::Limit(Limit::Memory)
-        );
+        assert_eq!(limit_of(source, Limits::default().with_memory(50_000)), ErrorKind::Limit(Limit::Memory));
     }
     // what is walked is held for as long as the walk, beside the collection
     let walk = "l = range(10000)\nmain = all l as i { true }";
@@ -140,7 +137,7 @@ fn literals_count_by_their_elements_and_walks_by_what_they_walk() {
     let enough = (1..).map(|n| n * 10_000).find(|memory| matches!(ends(alone, *memory), Outcome::Passed(_)));
     let enough = enough.unwrap();
     assert_eq!(
-        limit_of(walk, Limits { memory: enough + 300_000, ..Limits::default() }),
+        limit_of(walk, Limits::default().with_memory(enough + 300_000)),
         ErrorKind::Limit(Limit::Memory)
     );
     assert!(matches!(ends(walk, enough + 1_000_000), Outcome::Passed(_)));
@@ -159,7 +156,7 @@ fn literals_count_by_their_elements_and_walks_by_what_they_walk() {
 
 #[test]
 fn functions_and_rules_count_more_than_their_places_in_a_list() {
-    let limits = Limits { memory: 1 << 18, ..Limits::default() };
+    let limits = Limits::default().with_memory(1 << 18);
     let source =
         |item: &str| format!("for range(300) as i {{ l = [{}] }}\nmain = true", [item; 20].join(", "));
     for item in ["func() { return i }", "rule { i }"] {
@@ -171,7 +168,7 @@ fn functions_and_rules_count_more_than_their_places_in_a_list() {
 
 #[test]
 fn what_holds_no_memory_counts_as_none() {
-    let limits = Limits { memory: 1 << 18, ..Limits::default() };
+    let limits = Limits::default().with_memory(1 << 18);
     for body in ["n = i", "n = i * 2 + 1", "n = i in [] or i is 7", "n = f(i)"] {
         let unit = compile("p.sentinel", filled(body)).unwrap();
         let outcome = Evaluator::new().limits(limits).host(&host()).evaluate(&unit).outcome;
@@ -226,14 +223,14 @@ fn a_small_value_with_endless_text_is_shown_in_part() {
     assert!(result.outcome.passed(), "{:?}", result.outcome);
     assert!(result.trace.print.len() < 5 << 20);
     let source = "l = [1]\nfor range(40) as i { l = [l, l] }\nr = rule { l }\nmain = r is []";
-    let limits = Limits { steps: 1_000_000, ..Limits::default() };
+    let limits = Limits::default().with_steps(1_000_000);
     assert_eq!(limit_of(source, limits), ErrorKind::Limit(Limit::Steps));
 }
 
 #[test]
 fn patterns_that_are_made_anew_again_and_again_cost_steps() {
     let source = "for range(100000) as i { x = \"a\" matches (string(i) + \"(a{20}){20}\") }\nmain = true";
-    let limits = Limits { steps: 2_000_000, ..Limits::default() };
+    let limits = Limits::default().with_steps(2_000_000);
     assert_eq!(limit_of(source, limits), ErrorKind::Limit(Limit::Steps));
 }
 
@@ -262,7 +259,7 @@ fn cycles_are_let_go() {
 #[test]
 fn a_pattern_costs_steps_by_its_text() {
     let source = "s = \"aaaaaaaaaaaaaaaa\"\nfor range(13) as i { s += s }\nfor range(1000000) as i { x = s matches \"(a|b)*c\" }\nmain = true";
-    let limits = Limits { steps: 1_000_000, ..Limits::default() };
+    let limits = Limits::default().with_steps(1_000_000);
     assert_eq!(limit_of(source, limits), ErrorKind::Limit(Limit::Steps));
 }
 
@@ -299,7 +296,7 @@ main = length(violations) is 20001 and length(before) is 20000 and length(text) 
 "#
         );
         let unit = compile("p.sentinel", &*source).unwrap();
-        let limits = Limits { memory: 32 << 20, ..Limits::default() };
+        let limits = Limits::default().with_memory(32 << 20);
         let start = Instant::now();
         let ended = Evaluator::new().limits(limits).host(&host()).evaluate(&unit);
         assert!(ended.outcome.passed(), "{source}: {:?}", ended.outcome);

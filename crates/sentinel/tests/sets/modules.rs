@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use sentinel::{Data, Environment, Outcome, compile};
+use sentinel::{Data, Environment, HostError, Outcome, compile};
 
 use crate::support::{check_in, run_in};
 
@@ -306,10 +306,10 @@ fn a_namespace_of_the_host_has_data_and_functions() {
         fn data(&self) -> &Data {
             &self.0
         }
-        fn functions(&self) -> &'static [&'static str] {
-            &["twice"]
+        fn has_function(&self, name: &str) -> bool {
+            name == "twice"
         }
-        fn call(&self, _: &str, args: &[Data]) -> Result<Data, String> {
+        fn call(&self, _: &str, args: &[Data]) -> Result<Data, HostError> {
             match args {
                 [Data::Int(n)] => Ok(Data::Int(n * 2)),
                 _ => Err("twice needs an int".into()),

@@ -66,7 +66,7 @@ fn the_stack_of_deep_calls_counts_as_memory() {
     let nested = "not ".repeat(200);
     let source =
         format!("func at(n) {{ if n is 0 {{ return true }}\n\treturn {nested} at(n - 1) }}\nmain = at(1900)");
-    let limits = Limits { memory: 32 << 20, ..Limits::default() };
+    let limits = Limits::default().with_memory(32 << 20);
     let Outcome::Errored(error) = on_small_stack(source, limits).outcome else { panic!("it passed") };
     assert_eq!(error.kind(), ErrorKind::Limit(Limit::Memory));
 }

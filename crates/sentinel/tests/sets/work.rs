@@ -114,7 +114,7 @@ fn a_look_at_something_large_takes_steps_by_its_size() {
             map = (0..300).map(|at| format!("\"{at:05}\": 1, ")).collect::<String>(),
         );
         let limits =
-            Limits { steps: 300_000, memory: u64::MAX, time: Duration::from_secs(60), ..Limits::default() };
+            Limits::default().with_steps(300_000).with_memory(u64::MAX).with_time(Duration::from_secs(60));
         let kind = kind_of(&source, limits, &params);
         assert_eq!(kind, Some(ErrorKind::Limit(Limit::Steps)), "{expression}");
     }
@@ -129,7 +129,7 @@ fn doubled(name: &str, seed: &str, times: u32) -> String {
 fn a_search_in_bytes_that_are_no_text_is_linear() {
     let source = doubled("a", "\"a\"", 18)
         + "main = (\"\\xff\" + a + a) contains (\"\\xfe\" + a + \"b\") or (a + \"\\xff\") contains (a + \"\\xfe\")";
-    let limits = Limits { time: Duration::from_secs(10), ..Limits::default() };
+    let limits = Limits::default().with_time(Duration::from_secs(10));
     assert_eq!(kind_of(&source, limits, &[]), None);
 }
 
@@ -139,7 +139,7 @@ fn a_text_of_many_parts_is_split_in_one_pass() {
         "import \"strings\"\n{}main = length(strings.split(s, \",\")) is 262145",
         doubled("s", "\"a,\"", 18)
     );
-    let limits = Limits { time: Duration::from_secs(10), ..Limits::default() };
+    let limits = Limits::default().with_time(Duration::from_secs(10));
     assert!(run(&source, limits, &[]).outcome.passed());
 }
 
@@ -149,7 +149,7 @@ fn a_large_set_of_characters_to_trim_is_looked_at_once() {
         "import \"strings\"\n{}main = strings.trim_left(s, s + \"b\") is empty",
         doubled("s", "\"a\"", 18)
     );
-    let limits = Limits { time: Duration::from_secs(10), ..Limits::default() };
+    let limits = Limits::default().with_time(Duration::from_secs(10));
     assert!(run(&source, limits, &[]).outcome.passed());
 }
 
@@ -165,7 +165,7 @@ fn a_search_for_a_large_pattern_ends_in_time() {
         })
         .collect();
     let source = "param t\nmain = t + t + t + t matches \"a[ab]{900}c\"";
-    let limits = Limits { time: Duration::from_millis(200), ..Limits::default() };
+    let limits = Limits::default().with_time(Duration::from_millis(200));
     let result = run(source, limits, &[("t", Data::from(text))]);
     let Outcome::Errored(error) = &result.outcome else { panic!("it ended in {:?}", result.duration) };
     assert!(matches!(error.kind(), ErrorKind::Limit(Limit::Time | Limit::Steps)), "{error}");
@@ -182,7 +182,7 @@ fn a_pattern_is_of_a_size_that_can_be_read() {
 /// What these keep is of many small pieces, or is a copy that a write made.
 #[test]
 fn what_is_kept_counts_as_memory_however_it_is_made() {
-    let limits = Limits { memory: 4 << 20, ..Limits::default() };
+    let limits = Limits::default().with_memory(4 << 20);
     let list = "1, ".repeat(1_000);
     let map: String = (0..1_000).map(|at| format!("{at}: 1, ")).collect();
     for body in [

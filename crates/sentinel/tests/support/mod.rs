@@ -4,7 +4,7 @@
 
 use std::collections::HashMap;
 
-use sentinel::{Data, Environment, Evaluation, Evaluator, FixedHost, Outcome, compile};
+use sentinel::{Data, Environment, Evaluation, Evaluator, FixedHost, HostError, Outcome, compile};
 
 /// 2024-02-29T12:30:45Z, a Thursday.
 pub(crate) const NOW: i128 = 1_709_209_845_000_000_000;
@@ -111,7 +111,7 @@ impl sentinel::set::Files for MemFiles {
         Ok(names.into_iter().collect())
     }
 
-    fn fetch(&self, url: &str) -> Result<Vec<u8>, String> {
+    fn fetch(&self, url: &str) -> Result<Vec<u8>, HostError> {
         self.remote.get(url).map(|text| text.clone().into_bytes()).ok_or_else(|| "404".into())
     }
 }

@@ -112,7 +112,10 @@ impl Failure {
             ) => Exit::Usage,
             // a configuration that means nothing, a file that is not there
             Self::Sentinel(error)
-                if matches!(error.kind(), ErrorKind::Config | ErrorKind::File | ErrorKind::Outside) =>
+                if matches!(
+                    error.kind(),
+                    ErrorKind::Config | ErrorKind::File | ErrorKind::Remote | ErrorKind::Outside
+                ) =>
             {
                 Exit::Usage
             }

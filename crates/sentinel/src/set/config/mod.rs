@@ -53,6 +53,7 @@ impl std::fmt::Display for EnforcementLevel {
 
 /// A `policy` block.
 #[derive(Debug, Clone)]
+#[non_exhaustive]
 pub struct PolicyConfig {
     /// The label.
     pub name: String,
@@ -75,6 +76,7 @@ impl PolicyConfig {
 
 /// An import that the configuration defines.
 #[derive(Debug, Clone)]
+#[non_exhaustive]
 pub enum ImportConfig {
     /// `import "module"`, `module`: a Sentinel file.
     Module {
@@ -97,6 +99,7 @@ pub enum ImportConfig {
 
 /// What stands in for an import.
 #[derive(Debug, Clone)]
+#[non_exhaustive]
 pub enum Mock {
     /// A Sentinel file.
     Module {

@@ -184,7 +184,7 @@ fn unused_params(
     let others =
         config.policies.iter().filter(|other| other.name != policy).map(|other| match other.is_remote() {
             true => None,
-            false => sources.unit(folder, &other.source).ok(),
+            false => sources.compile(folder, &other.source).ok(),
         });
     let Some(others) = others.collect::<Option<Vec<_>>>() else { return Vec::new() };
     let units: Vec<&Policy> = std::iter::once(unit).chain(others.iter().map(|other| &**other)).collect();
@@ -202,7 +202,7 @@ fn one(
 ) -> Result<Exit, Failure> {
     let known = config.policies.iter().find(|known| known.name == policy);
     let unit = match known {
-        Some(known) => sources.unit(folder, &known.source)?,
+        Some(known) => sources.compile(folder, &known.source)?,
         None if Path::new(policy).is_dir() => {
             return Err(Failure::usage(
                 format!("{policy} is a folder, and no policy"),
@@ -211,8 +211,8 @@ fn one(
                 ),
             ));
         }
-        None if Path::new(policy).exists() => sources.unit_at(policy)?,
-        None => sources.unit("", policy)?,
+        None if Path::new(policy).exists() => sources.compile_path(policy)?,
+        None => sources.compile("", policy)?,
     };
     let has = |name: &str| unit.params().any(|(param, _)| param == name);
     if let Some((name, _)) = args.param.iter().find(|(name, _)| !has(name)) {

@@ -10,13 +10,13 @@ use crate::cli::args::CONFIG_FILE;
 use config::HttpHost;
 use policy::{PolicyHost, fetch_source};
 use sentinel::set::{Files, LocalFiles};
-use sentinel::{Host, HttpRequest, HttpResponse, Limits, SystemHost};
+use sentinel::{Host, HostError, HttpRequest, HttpResponse, Limits, SystemHost};
 
 /// What evaluations may use that have so much time together; without a time each has the usual one.
 pub(super) fn limits(together: Option<Duration>) -> Limits {
     let usual = Limits::default();
     match together {
-        Some(time) => Limits { time, until: Instant::now().checked_add(time), ..usual },
+        Some(time) => usual.with_time(time).with_until(Instant::now().checked_add(time)),
         None => usual,
     }
 }
@@ -44,16 +44,17 @@ impl Files for DeskFiles {
         Ok(names.into_iter().filter(|name| name != CONFIG_FILE).collect())
     }
 
-    fn fetch(&self, url: &str) -> Result<Vec<u8>, String> {
-        fetch_source(url)
+    fn fetch(&self, url: &str) -> Result<Vec<u8>, HostError> {
+        Ok(fetch_source(url)?)
     }
 
-    fn fetch_unsummed(&self, source: &str) -> Option<Result<Vec<u8>, String>> {
+    fn fetch_unsummed(&self, source: &str) -> Option<Result<Vec<u8>, HostError>> {
         UNSUMMED.lock().unwrap_or_else(PoisonError::into_inner).insert(source.to_owned());
-        Some(match source.strip_prefix("git::") {
+        let fetched = match source.strip_prefix("git::") {
             Some(source) => git::fetch(source),
             None => fetch_source(source),
-        })
+        };
+        Some(fetched.map_err(Into::into))
     }
 }
 
@@ -91,11 +92,11 @@ impl Files for BesideOrHere {
         DeskFiles.list(folder)
     }
 
-    fn fetch(&self, url: &str) -> Result<Vec<u8>, String> {
+    fn fetch(&self, url: &str) -> Result<Vec<u8>, HostError> {
         DeskFiles.fetch(url)
     }
 
-    fn fetch_unsummed(&self, source: &str) -> Option<Result<Vec<u8>, String>> {
+    fn fetch_unsummed(&self, source: &str) -> Option<Result<Vec<u8>, HostError>> {
         DeskFiles.fetch_unsummed(source)
     }
 }
@@ -118,12 +119,13 @@ impl Host for DeskHost {
         SystemHost.now()
     }
 
-    fn http(&self, request: &HttpRequest) -> Result<HttpResponse, String> {
+    fn http(&self, request: &HttpRequest) -> Result<HttpResponse, HostError> {
         if self.hosts.is_empty() {
             return Err(format!(
                 "no host may be reached, and so not {}; --http-host allows one",
                 request.url
-            ));
+            )
+            .into());
         }
         PolicyHost::new(&self.hosts, self.time).http(request)
     }

@@ -36,7 +36,7 @@ pub(crate) fn of_plan(args: &MocksArgs, output: Output) -> Result<Exit, Failure>
                 ),
             },
         )?;
-    require_plan(&plan).map_err(|why| no_plan(why.to_owned()))?;
+    require_plan(&plan).map_err(|why| no_plan(why.to_string()))?;
     let run = run_of_plan(&plan);
     write(args, &Documents { plan, schemas: None, run: Some(run) }, None, output)?;
     output.note("tfrun has what a plan tells of its run, its variables and when it was made; refresh is true, the workspace is named \"workspace\", and the rest is null or false");
