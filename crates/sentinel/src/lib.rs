@@ -100,38 +100,28 @@
 #![forbid(unsafe_code)]
 #![cfg_attr(not(feature = "set"), allow(dead_code, reason = "what only policy sets need"))]
 
-mod builtins;
-mod compile;
 mod error;
-mod eval;
-mod fmt;
 mod host;
-mod imports;
+mod language;
 mod limits;
 mod policy;
 mod redact;
-mod regexp;
 mod report;
-#[cfg(all(test, target_os = "linux"))]
-mod resources;
 #[cfg(feature = "set")]
 pub mod set;
 mod source;
 mod stack;
-mod syntax;
 pub mod terraform;
 #[cfg(feature = "set")]
 pub mod testing;
-#[cfg(feature = "set")]
-mod threads;
 mod value;
 
-pub use compile::{Policy, compile};
 pub use error::{Error, ErrorKind, Limit, Place};
-pub use eval::{Environment, RuleTrace, Trace};
-pub use fmt::format;
 pub use host::{FixedHost, Host, HostError, HttpRequest, HttpResponse, Import, SystemHost};
-pub use imports::VERSION;
+pub use language::compile::{Policy, compile};
+pub use language::eval::{Environment, RuleTrace, Trace};
+pub use language::fmt::format;
+pub use language::imports::VERSION;
 pub use limits::Limits;
 pub use policy::{Evaluation, Evaluator, Outcome};
 pub use redact::{MASK, Secrets};

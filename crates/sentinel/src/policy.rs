@@ -4,10 +4,10 @@ use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use crate::compile::Policy;
 use crate::error::{Error, ErrorKind};
-use crate::eval::{Environment, Interpreter, Trace};
 use crate::host::{Host, Import, SystemHost};
+use crate::language::compile::Policy;
+use crate::language::eval::{Environment, Interpreter, Trace};
 use crate::limits::Limits;
 use crate::redact::Secrets;
 use crate::value::{Data, show};

@@ -5,7 +5,7 @@ use std::fmt::Write;
 use serde_json::{Map, Value as Json, json};
 
 use crate::error::Error;
-use crate::eval::{RuleTrace, Trace};
+use crate::language::eval::{RuleTrace, Trace};
 use crate::policy::{Evaluation, Outcome};
 use crate::redact::Secrets;
 use crate::value::{Data, show};

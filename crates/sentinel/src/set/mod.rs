@@ -4,19 +4,20 @@ mod config;
 mod files;
 mod outcome;
 mod sources;
+pub(crate) mod threads;
 
 use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::compile::Policy;
 use crate::error::{Error, ErrorKind, Place, nearest};
-use crate::eval::{Environment, Trace};
 use crate::host::{Host, Import};
+use crate::language::compile::Policy;
+use crate::language::eval::{Environment, Trace};
 use crate::limits::Limits;
 use crate::policy::{Evaluation, Outcome, evaluate};
 use crate::redact::Secrets;
-use crate::threads::on_threads;
+use crate::set::threads::on_threads;
 use crate::value::Data;
 
 pub use config::{Config, EnforcementLevel, ImportConfig, Mock, PolicyConfig};

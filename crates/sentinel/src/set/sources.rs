@@ -5,10 +5,10 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use sha2::{Digest, Sha256};
 
-use crate::compile::{Policy, compile};
 use crate::error::{Error, ErrorKind, Place};
-use crate::eval::Environment;
 use crate::host::HostError;
+use crate::language::compile::{Policy, compile};
+use crate::language::eval::Environment;
 use crate::set::config::plan::{PLAN_PATH, SCHEMAS_PATH};
 use crate::set::config::{Config, ImportConfig, Mock};
 use crate::set::files::{Files, read_text, without_bom};

@@ -9,14 +9,14 @@ use std::time::{Duration, Instant};
 use regex::Regex;
 
 use crate::error::{Error, ErrorKind};
-use crate::eval::Trace;
 use crate::host::Host;
+use crate::language::eval::Trace;
 use crate::limits::Limits;
 use crate::policy::{Outcome, evaluate};
 use crate::set::Sources;
+use crate::set::threads::on_threads;
 use crate::set::unknown_params;
 use crate::set::{Files, folder, read_text};
-use crate::threads::on_threads;
 use crate::value::Data;
 
 /// How a case or a policy's cases ended.
@@ -180,7 +180,7 @@ struct Filter {
 impl Filter {
     fn new(pattern: Option<&str>) -> Result<Filter, Error> {
         let regex = |text: &str| {
-            let built = crate::regexp::translate(text)
+            let built = crate::language::regexp::translate(text)
                 .and_then(|text| Regex::new(&text).map_err(|error| error.to_string()))
                 // the last of its lines says what, those before draw where
                 .map_err(|error| error.lines().last().unwrap_or_default().replacen("error: ", "", 1));

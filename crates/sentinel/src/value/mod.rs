@@ -25,9 +25,9 @@ pub(crate) use map::{ENTRY, Map, MapCell, Receiver};
 pub use str::Str;
 pub(crate) use str::{STRING, Spare};
 
-use crate::builtins::Builtin;
-use crate::eval::{Closure, RuleCell};
-use crate::imports::Native;
+use crate::language::builtins::Builtin;
+use crate::language::eval::{Closure, RuleCell};
+use crate::language::imports::Native;
 
 /// Where an `undefined` came into being, so that a policy that ends undefined can say so.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

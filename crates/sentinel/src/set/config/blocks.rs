@@ -6,7 +6,7 @@ use super::plan::{PLAN_PATH, SCHEMAS_PATH, check_settings};
 use super::tree::{Block, parse_hcl};
 use super::{Config, EnforcementLevel, ImportConfig, Mock, PolicyConfig};
 use crate::error::{Error, Place, nearest};
-use crate::imports::Std;
+use crate::language::imports::Std;
 use crate::source::{Source, Span};
 use crate::value::{Data, show};
 

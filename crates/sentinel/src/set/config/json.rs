@@ -9,7 +9,7 @@ use super::plan::check_settings;
 use super::tree::Block;
 use super::{Config, ImportConfig, Mock, names_of};
 use crate::error::{Error, ErrorKind, Place};
-use crate::imports::Std;
+use crate::language::imports::Std;
 use crate::source::{Source, Span};
 use crate::value::Data;
 

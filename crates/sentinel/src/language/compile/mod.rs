@@ -23,7 +23,7 @@ use crate::source::Source;
 /// ```
 pub fn compile(name: impl Into<String>, text: impl Into<String>) -> Result<Arc<Policy>, Error> {
     let source = Source::new(name, text);
-    let file = crate::syntax::parse(&source)?;
+    let file = crate::language::syntax::parse(&source)?;
     lower::lower(source, file).map(Arc::new)
 }
 

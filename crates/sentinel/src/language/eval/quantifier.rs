@@ -4,10 +4,10 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 
 use super::{Frame, Interpreter};
-use crate::compile::ir::Expr;
 use crate::error::Error;
+use crate::language::compile::ir::Expr;
+use crate::language::syntax::ast::Quantifier;
 use crate::source::Span;
-use crate::syntax::ast::Quantifier;
 use crate::value::cell::Counted;
 use crate::value::ops::Truth;
 use crate::value::{Key, Value};

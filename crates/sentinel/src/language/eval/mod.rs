@@ -22,11 +22,11 @@ pub(crate) use link::Imported;
 use trace::Rules;
 pub use trace::{RuleTrace, Trace};
 
-use crate::compile::Policy;
 use crate::error::{Error, ErrorKind, Place};
 use crate::host::Host;
+use crate::language::compile::Policy;
+use crate::language::regexp::Regexps;
 use crate::limits::{Limits, Meter};
-use crate::regexp::Regexps;
 use crate::source::Span;
 use crate::value::cell::Counted;
 use crate::value::{Data, List, ListCell, Map, MapCell, Origin, Value, ops};
@@ -142,7 +142,7 @@ impl<'e> Interpreter<'e> {
     fn policy(&mut self, unit: &Arc<Policy>, params: &HashMap<String, Data>) -> Result<Value, Error> {
         self.load(unit, Some(params))?;
         let Some(at) = unit.names.get("main") else { return Err(no_main()) };
-        let slot = crate::compile::ir::Slot { out: 0, at: *at };
+        let slot = crate::language::compile::ir::Slot { out: 0, at: *at };
         match self.units[0].frame.get(slot) {
             Some(value) => self.force(value),
             None => Err(no_main()),

@@ -9,10 +9,10 @@
 use std::collections::HashMap;
 
 use crate::error::Error;
+use crate::language::syntax::lexer::Lexer;
+use crate::language::syntax::token::{Kw, Op, Tok};
+use crate::language::syntax::{Mark, Marks, marks};
 use crate::source::{Source, Span};
-use crate::syntax::lexer::Lexer;
-use crate::syntax::token::{Kw, Op, Tok};
-use crate::syntax::{Mark, Marks, marks};
 
 /// Formats a source. The name is for errors: what cannot be parsed is not formatted.
 ///

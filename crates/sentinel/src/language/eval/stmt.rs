@@ -5,11 +5,11 @@ use std::sync::Arc;
 
 use super::quantifier::Entries;
 use super::{Frame, Interpreter};
-use crate::compile::ir::{Expr, Slot, Stmt, StmtKind};
-use crate::compile::through_import;
 use crate::error::{Error, ErrorKind};
+use crate::language::compile::ir::{Expr, Slot, Stmt, StmtKind};
+use crate::language::compile::through_import;
+use crate::language::syntax::ast::BinaryOp;
 use crate::source::Span;
-use crate::syntax::ast::BinaryOp;
 use crate::value::ops::{self, Truth};
 use crate::value::{Spare, Value, ops::Arithmetic};
 

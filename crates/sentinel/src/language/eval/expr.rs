@@ -6,13 +6,13 @@ use std::sync::Arc;
 
 use super::stmt::resolve_index;
 use super::{Frame, Imported, Interpreter};
-use crate::builtins::{Builtin, length};
-use crate::compile::PREDECLARED;
-use crate::compile::ir::{Expr, Kind, Link, Otherwise, Var};
 use crate::error::{Error, nearest};
+use crate::language::builtins::{Builtin, length};
+use crate::language::compile::PREDECLARED;
+use crate::language::compile::ir::{Expr, Kind, Link, Otherwise, Var};
+use crate::language::syntax::ast::{BinaryOp, Test, UnaryOp};
 use crate::source::Span;
 use crate::stack;
-use crate::syntax::ast::{BinaryOp, Test, UnaryOp};
 use crate::value::ops::{self, Arithmetic, Truth};
 use crate::value::{ENTRY, Key, List, Map, Spare, Str, Value};
 
@@ -372,9 +372,9 @@ impl Interpreter<'_> {
                     return self.force(value);
                 }
                 if let Some(receiver) = map.receiver()
-                    && let Some(method) = crate::imports::method(receiver, map, name)
+                    && let Some(method) = crate::language::imports::method(receiver, map, name)
                 {
-                    self.charge(crate::imports::NATIVE, span)?;
+                    self.charge(crate::language::imports::NATIVE, span)?;
                     return Ok(method);
                 }
                 Ok(Value::Undefined(self.here(span)))
@@ -422,7 +422,8 @@ impl Interpreter<'_> {
         if let Some(value) = map.get_name(name.as_bytes()) {
             return Ok(value);
         }
-        let method = map.receiver().and_then(|receiver| crate::imports::method(receiver, map, name));
+        let method =
+            map.receiver().and_then(|receiver| crate::language::imports::method(receiver, map, name));
         Ok(method.unwrap_or(missing))
     }
 

@@ -4,7 +4,7 @@ use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 
 use super::ir::Slot;
-use crate::syntax::ast::{Stmt, StmtKind, Target};
+use crate::language::syntax::ast::{Stmt, StmtKind, Target};
 
 /// One scope: its names and their slots.
 #[derive(Default)]

@@ -1,7 +1,7 @@
 //! The predeclared functions.
 
 use crate::error::{Error, ErrorKind};
-use crate::eval::Interpreter;
+use crate::language::eval::Interpreter;
 use crate::value::{List, Origin, Value, ops, show, to_bool, to_float, to_int, to_string};
 
 /// A predeclared function.

@@ -7,10 +7,10 @@ use std::sync::Arc;
 use super::frame::RuleState;
 use super::stmt::Flow;
 use super::{Closure, Frame, Imported, Interpreter, RuleCell};
-use crate::builtins::Builtin;
-use crate::compile::ir::{Expr, Func, Kind, Rule};
 use crate::error::{Error, Place};
-use crate::imports::NativeFn;
+use crate::language::builtins::Builtin;
+use crate::language::compile::ir::{Expr, Func, Kind, Rule};
+use crate::language::imports::NativeFn;
 use crate::source::Span;
 use crate::terraform::MODULES;
 use crate::value::ops::{self, Truth};
@@ -248,7 +248,7 @@ impl Interpreter<'_> {
                 let loaded = &self.units[*unit as usize];
                 let slot = name.as_str().and_then(|name| loaded.unit.names.get(name).copied());
                 let frame = loaded.frame.clone();
-                match slot.and_then(|at| frame.get(crate::compile::ir::Slot { out: 0, at })) {
+                match slot.and_then(|at| frame.get(crate::language::compile::ir::Slot { out: 0, at })) {
                     Some(rule @ Value::Rule(_)) => self.force(rule),
                     Some(value) => self.hand(value, *unit, self.unit, span),
                     None => Ok(missing),

@@ -4,7 +4,7 @@ use std::cell::{Cell, RefCell};
 use std::rc::Rc;
 use std::sync::Arc;
 
-use crate::compile::ir::{Func, Rule, Slot};
+use crate::language::compile::ir::{Func, Rule, Slot};
 use crate::value::Value;
 use crate::value::cell::{Counted, drop_all};
 

@@ -4,11 +4,11 @@ use std::collections::HashMap;
 use std::sync::Arc;
 
 use super::Interpreter;
-use crate::compile::Policy;
-use crate::compile::ir::ImportDecl;
 use crate::error::{Error, ErrorKind, nearest};
 use crate::host::Import;
-use crate::imports::Std;
+use crate::language::compile::Policy;
+use crate::language::compile::ir::ImportDecl;
+use crate::language::imports::Std;
 use crate::value::Data;
 
 /// What policies can import and see: made once for a policy set, used by every evaluation.

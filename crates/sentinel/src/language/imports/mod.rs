@@ -21,8 +21,8 @@ use std::rc::Rc;
 use std::sync::Arc;
 
 use crate::error::{Error, nearest};
-use crate::eval::Interpreter;
 use crate::host::Import;
+use crate::language::eval::Interpreter;
 use crate::source::Span;
 use crate::value::cell::Counted;
 use crate::value::{Data, ENTRY, Key, Map, Receiver, Seen, Str, Value, ops, show};

@@ -6,7 +6,7 @@ use jiff::{SignedDuration, Timestamp};
 
 use super::{Call, Functions, Methods};
 use crate::error::Error;
-use crate::eval::Interpreter;
+use crate::language::eval::Interpreter;
 use crate::value::{Data, DataMap, Key, Map, Receiver, Value, ops};
 
 pub(super) const FUNCTIONS: Functions =

@@ -2,7 +2,7 @@
 
 use super::{Functions, Methods};
 use crate::error::Error;
-use crate::eval::Interpreter;
+use crate::language::eval::Interpreter;
 use crate::value::Value;
 
 pub(super) const FUNCTIONS: Functions = &[];

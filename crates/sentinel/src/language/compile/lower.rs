@@ -5,12 +5,12 @@ use std::sync::Arc;
 
 use super::ir::{self, Expr, Func, ImportDecl, Kind, Link, Otherwise, ParamDecl, Policy, Rule, Var};
 use super::names::{Scope, slots};
-use crate::builtins::Builtin;
 use crate::error::{Error, ErrorKind};
+use crate::language::builtins::Builtin;
+use crate::language::syntax::ast;
+use crate::language::syntax::ast::{ExprKind, LoopNames, Name, Stmt, StmtKind, Target};
+use crate::language::syntax::letters::is_name;
 use crate::source::{Source, Span};
-use crate::syntax::ast;
-use crate::syntax::ast::{ExprKind, LoopNames, Name, Stmt, StmtKind, Target};
-use crate::syntax::letters::is_name;
 
 /// The names of constants.
 pub(crate) const PREDECLARED: [&str; 4] = ["true", "false", "null", "undefined"];
@@ -449,5 +449,5 @@ fn declare(scope: &mut Scope, names: &LoopNames) -> bool {
 }
 
 fn is_reserved(text: &str) -> bool {
-    crate::syntax::token::Kw::lookup(text.as_bytes()).is_some()
+    crate::language::syntax::token::Kw::lookup(text.as_bytes()).is_some()
 }

@@ -4,7 +4,7 @@ use std::collections::HashMap;
 
 use serde::{Deserialize, Serialize};
 
-use crate::compile::ir::Rule;
+use crate::language::compile::ir::Rule;
 use crate::source::{Position, Source};
 use crate::value::{Data, show};
 

@@ -7,8 +7,8 @@ use std::collections::BTreeSet;
 use std::process::Command;
 use std::time::{Duration, Instant};
 
-use crate::builtins::Builtin;
-use crate::imports::Std;
+use crate::language::builtins::Builtin;
+use crate::language::imports::Std;
 use crate::value::Receiver;
 use crate::{Data, ErrorKind, Evaluator, FixedHost, Limit, Limits, Outcome, compile};
 
@@ -184,7 +184,7 @@ fn no_member_makes_more_than_its_limits_allow_of_large_arguments() {
     let groups: BTreeSet<String> = members().iter().map(|member| group_of(member).to_owned()).collect();
     for group in groups {
         let output = Command::new(&program)
-            .args(["resources::of_one_group", "--exact", "--ignored", "--nocapture"])
+            .args(["language::resources::of_one_group", "--exact", "--ignored", "--nocapture"])
             .env(GROUP, &group)
             .output()
             .unwrap();
