@@ -155,3 +155,40 @@ fn a_name_without_a_value_is_not_explained_by_itself() {
         );
     }
 }
+
+#[test]
+fn operators_of_other_languages_get_a_hint() {
+    for (main, hint) in
+        [("a && b", "is written `and`"), ("a || b", "is written `or`"), ("a ? 1 : 2", "an `if`")]
+    {
+        let shown = syntax(&format!("main = {main}\n")).render();
+        assert!(shown.contains(hint), "{shown}");
+    }
+}
+
+#[test]
+fn an_undefined_result_says_what_stood_there() {
+    for (main, note) in [
+        ("all [1] as x { x }", "a bool is needed here, not int"),
+        ("any [[]] as x { x }", "a bool is needed here, not list"),
+        ("filter [1] as x { \"a\" }", "a bool is needed here, not string"),
+        ("not (null > 100)", "null and int have no order"),
+    ] {
+        let Outcome::Undefined(error) = run(&format!("main = {main}\n")).unwrap().outcome else {
+            panic!("{main}")
+        };
+        assert_eq!(error.notes(), [note]);
+    }
+}
+
+#[test]
+fn an_error_in_a_module_shows_the_line_of_the_policy_that_called() {
+    let module = "g = func(x) { return 1 / x }\nf = func(x) { return g(x) }\n";
+    let mut environment = sentinel::Environment::default();
+    environment.set_module("m", compile("m.sentinel", module).unwrap());
+    let policy = compile("p.sentinel", "import \"m\"\nmain = m.f(0)\n").unwrap();
+    let outcome = sentinel::Evaluator::new().environment(environment).evaluate(&policy).outcome;
+    let error = outcome.error().unwrap();
+    assert_eq!(error.to_string(), "m.sentinel:1:22: division by zero");
+    assert_eq!(error.notes(), ["called at p.sentinel:2:8: main = m.f(0)"]);
+}
