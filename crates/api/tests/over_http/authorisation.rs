@@ -9,7 +9,7 @@ use std::sync::atomic::{AtomicU32, Ordering};
 use crate::support::{Seed, Seeding, Server, new_run, request};
 use api::{Operation, Right};
 use axum::body::to_bytes;
-use axum::http::{Method, StatusCode};
+use axum::http::{Method, StatusCode, header};
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
 use jiff::Timestamp;
@@ -25,7 +25,7 @@ use store::{
 use tower::ServiceExt as _;
 
 /// Who asks, what the heading says, and what they may do in the workspace; `None` where the token is not good.
-const CALLERS: [(&str, &str, Option<WorkspaceRights>); 8] = [
+const CALLERS: [(&str, &str, Option<WorkspaceRights>); 9] = [
     ("", "none", None),
     ("nobody", "wrong", None),
     ("stranger", "strngr", Some(WorkspaceRights::NONE)),
@@ -34,7 +34,15 @@ const CALLERS: [(&str, &str, Option<WorkspaceRights>); 8] = [
     ("operator", "write", Some(WorkspaceRights::WRITE)),
     ("admin", "admin", Some(WorkspaceRights::ADMIN)),
     ("owner", "owner", Some(WorkspaceRights::OWNER)),
+    (RUN, "run", Some(OF_RUN)),
 ];
+
+/// The terraform of a run in the workspace, with the token that it was given.
+const RUN: &str = "run";
+
+/// It reads states, and how they came about.
+const OF_RUN: WorkspaceRights =
+    WorkspaceRights::READ_RUNS.union(WorkspaceRights::READ_OUTPUTS).union(WorkspaceRights::READ_STATE);
 
 const SSH_KEY: &str = "-----BEGIN OPENSSH PRIVATE KEY-----\nabc\n-----END OPENSSH PRIVATE KEY-----";
 
@@ -49,6 +57,8 @@ struct World {
     names: HashMap<&'static str, String>,
     /// How many bodies were made, so that no two things get one name.
     bodies: AtomicU32,
+    /// Of [`RUN`].
+    run_token: String,
     /// What [`records`](Self::records) gave last.
     known: RefCell<String>,
 }
@@ -226,7 +236,8 @@ impl World {
             ("filter[organization][name]", "acme".to_owned()),
             ("filter[workspace][name]", "network".to_owned()),
         ]);
-        Self { server, run, names, bodies: AtomicU32::new(0), known: RefCell::default() }
+        let run_token = token_of_run(&server, workspace, version.id).await;
+        Self { server, run, names, bodies: AtomicU32::new(0), run_token, known: RefCell::default() }
     }
 
     fn named(&self, name: &str) -> &str {
@@ -250,6 +261,10 @@ impl World {
         let mut request = request(operation.method.clone(), user, address, body);
         if operation.path.ends_with("/content/{secret}") {
             *request.body_mut() = empty_archive().into();
+        }
+        if user == RUN {
+            let token = format!("Bearer {}", self.run_token).parse().unwrap();
+            request.headers_mut().insert(header::AUTHORIZATION, token);
         }
         let response = self.server.router.clone().oneshot(request).await.unwrap();
         let status = response.status();
@@ -448,6 +463,23 @@ impl World {
     }
 }
 
+/// The token that a run of the workspace has which is being planned, as its terraform reads it.
+async fn token_of_run(
+    server: &Server,
+    workspace: lifecycle::id::WorkspaceId,
+    configuration: ConfigurationVersionId,
+) -> String {
+    let mut new: Value = serde_json::from_str(&new_run(workspace, json!({ "plan-only": true }))).unwrap();
+    // what has to be fetched first begins without a token
+    new["data"]["relationships"]["configuration-version"] =
+        json!({ "data": { "id": configuration.to_string() } });
+    let planned = server.post("planner", "/api/v2/runs", new.to_string()).await;
+    let run: lifecycle::id::RunId = planned.ok(201)["data"]["id"].as_str().unwrap().parse().unwrap();
+    server.executor.has_launched(server.engine.run_dir(run).root()).await;
+    let told = std::fs::read_to_string(server.engine.run_dir(run).exchange().join("terraform.rc")).unwrap();
+    told.split_once("token = \"").unwrap().1.split('"').next().unwrap().to_owned()
+}
+
 /// A run task that was asked about the run: its id, that of what has it asked, that of the stage and that of its answer.
 async fn asked(
     store: &store::Store,
@@ -631,7 +663,7 @@ async fn the_rights_of_the_matrix_are_those_of_its_callers() {
     let server = Seeding::begin().await.start().await;
     let network = server.engine.store().workspace_by_name("network").await.unwrap().unwrap();
     for (user, _, rights) in CALLERS {
-        let Some(rights) = rights else { continue };
+        let Some(rights) = rights.filter(|_| user != RUN) else { continue };
         assert_eq!(server.engine.access(user, &network), rights, "{user}");
     }
 }

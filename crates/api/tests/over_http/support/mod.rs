@@ -2,7 +2,7 @@
 
 use std::collections::HashSet;
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::Duration;
 
 use api::ApiState;
@@ -20,22 +20,34 @@ use serde_json::Value;
 use store::{
     Actor, NewRun, PlanSummary, PolicyCheckRecord, PolicyCounts, Run, RunEvent, RunOptions, RunUpdate, Store,
 };
+use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 use tower::ServiceExt as _;
 use url::Url;
 
 /// Stages that were launched run until the end of the test.
 #[derive(Default)]
-struct Endless(Mutex<HashSet<PathBuf>>);
+pub struct Endless(watch::Sender<HashSet<PathBuf>>);
+
+impl Endless {
+    /// Waits until something is launched below this directory.
+    pub async fn has_launched(&self, below: &Path) {
+        let mut launched = self.0.subscribe();
+        let there = launched.wait_for(|all| all.iter().any(|one| one.starts_with(below)));
+        tokio::time::timeout(Duration::from_secs(60), there).await.expect("nothing is launched").unwrap();
+    }
+}
 
 impl Executor for Endless {
     fn launch<'a>(&'a self, directory: &'a Path, _: &'a Spec) -> BoxFuture<'a, Result<Launched, Error>> {
-        let fresh = self.0.lock().unwrap().insert(directory.to_owned());
+        let fresh = self.0.send_if_modified(|all| all.insert(directory.to_owned()));
         Box::pin(async move { Ok(if fresh { Launched::Now } else { Launched::Before }) })
     }
-    fn attach<'a>(&'a self, _: &'a Path) -> BoxFuture<'a, Result<Observation, Error>> {
+    fn attach<'a>(&'a self, directory: &'a Path) -> BoxFuture<'a, Result<Observation, Error>> {
         let running = Running { executor_pid: 1, step: None, child_pid: None, interrupted: false };
-        Box::pin(async move { Ok(Observation::Running(running)) })
+        let is_launched = self.0.borrow().contains(directory);
+        let seen = if is_launched { Observation::Running(running) } else { Observation::NotStarted };
+        Box::pin(async move { Ok(seen) })
     }
     fn interrupt<'a>(&'a self, _: &'a Path, _: Duration) -> BoxFuture<'a, Result<Delivery, Error>> {
         Box::pin(async { Ok(Delivery::Accepted) })
@@ -88,6 +100,7 @@ impl Answer {
 pub struct Server {
     store: Store,
     pub engine: Engine,
+    pub executor: Arc<Endless>,
     pub router: Router,
     pub shutdown: CancellationToken,
     _folder: tempfile::TempDir,
@@ -245,9 +258,10 @@ impl Seeding {
 
     pub async fn start(self) -> Server {
         let Self { folder, store, config } = self;
+        let executor = Arc::new(Endless::default());
         let parts = Parts {
             store: store.clone(),
-            executor: Arc::new(Endless::default()),
+            executor: executor.clone(),
             config,
             program: "/bin/false".into(),
             hidden: Vec::new(),
@@ -263,7 +277,7 @@ impl Seeding {
         let (engine, _) = Engine::start(parts).await.unwrap();
         let shutdown = CancellationToken::new();
         let router = api::router(ApiState::new(engine.clone(), shutdown.clone()).unwrap());
-        Server { engine, store, router, shutdown, _folder: folder }
+        Server { engine, executor, store, router, shutdown, _folder: folder }
     }
 }
 
