@@ -5,7 +5,7 @@ use lifecycle::OrganizationRights;
 use wire::{Body, NewToken, One, TokenAttributes};
 
 use crate::document::team;
-use crate::jsonapi::{ApiError, Parameter, Result, cut};
+use crate::jsonapi::{ApiError, Parameter, Query, Result, cut};
 use crate::operation::{
     Ask, Created, NoContent, OnOrganization, OnOwnAccount, OnTeamTokens, OnToken, Operation, Own, Page,
     delete, get, post,
@@ -17,6 +17,8 @@ const SEARCH: [Parameter; 2] = [
     Parameter::new("q", "A part of the team's name."),
     Parameter::new(SORT, "expired-at; with - before it backwards."),
 ];
+
+const KIND: Parameter = Parameter::new("token", "Refused: there is no token for audit trails.");
 
 pub(super) fn operations() -> Vec<Operation> {
     const OWN: OrganizationRights = OrganizationRights::OWN;
@@ -46,12 +48,15 @@ pub(super) fn operations() -> Vec<Operation> {
             .to(of_all_teams),
         get(OF_ORGANIZATION, OWN)
             .says("Reads the token of the organization, but for its secret.")
+            .parameters(&[KIND])
             .to(of_organization),
         post(OF_ORGANIZATION, OWN)
             .says("Makes a token for the organization in place of the one that it has.")
+            .parameters(&[KIND])
             .to(create_for_organization),
         delete(OF_ORGANIZATION, OWN)
             .says("Takes the token of the organization back.")
+            .parameters(&[KIND])
             .to(remove_of_organization),
     ]
 }
@@ -155,17 +160,29 @@ async fn of_all_teams(on: OnOrganization, ask: Ask) -> Result<Page<TokenAttribut
     Ok(ask.paged(cut.total, cut.items))
 }
 
-async fn of_organization(on: OnOrganization, _: Ask) -> Result<One<TokenAttributes>> {
-    newest(&on.reader, Who::Organization(on.id))
+/// Whose token is meant. Who asks for one that can only read audit trails must not get, replace or remove the one that manages
+/// everything.
+fn organization(on: &OnOrganization, query: &Query) -> Result<Who<'static>> {
+    match query.get(KIND.name) {
+        None => Ok(Who::Organization(on.id)),
+        Some(_) => Err(ApiError::bad_parameter(
+            KIND.name,
+            "an organization has one kind of token: there are no audit trails",
+        )),
+    }
+}
+
+async fn of_organization(on: OnOrganization, ask: Ask) -> Result<One<TokenAttributes>> {
+    newest(&on.reader, organization(&on, &ask.query)?)
 }
 
 async fn create_for_organization(
     on: OnOrganization,
     ask: Ask<Option<Body<NewToken>>>,
 ) -> Result<Created<One<TokenAttributes>>> {
-    make(&on.reader, Who::Organization(on.id), ask.body, true).await
+    make(&on.reader, organization(&on, &ask.query)?, ask.body, true).await
 }
 
-async fn remove_of_organization(on: OnOrganization, _: Ask) -> Result<NoContent> {
-    take_back(&on.reader, Who::Organization(on.id)).await
+async fn remove_of_organization(on: OnOrganization, ask: Ask) -> Result<NoContent> {
+    take_back(&on.reader, organization(&on, &ask.query)?).await
 }

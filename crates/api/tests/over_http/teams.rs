@@ -169,6 +169,12 @@ async fn a_team_and_an_organization_have_tokens_of_their_own() {
     assert_eq!(with(&server, &second, Method::POST, &own, String::new()).await, 404);
 
     let of_organization = token("organizations/acme/authentication-token".to_owned()).await;
+    // and is not what is meant by a token that only reads
+    for method in [Method::POST, Method::GET, Method::DELETE] {
+        send(&server, method, "owner", "organizations/acme/authentication-token?token=audit-trails", "")
+            .await
+            .ok(400);
+    }
     assert_eq!(
         with(&server, &of_organization, Method::POST, "runs", run()).await,
         404,
