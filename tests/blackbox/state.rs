@@ -233,8 +233,6 @@ async fn a_state_is_pushed_only_if_it_goes_on_from_the_current_one() {
     let (older, other) = (serial - 1, "b7e2c1d4-0000-4000-8000-000000000000");
     let (status, words) = push(false, &|state| state["serial"] = older.into());
     assert!(status == Some(1) && words.contains("older"), "{words}");
-    let (status, words) = push(true, &|state| state["serial"] = older.into());
-    assert!(status == Some(1) && words.contains("older"), "{words}");
     let (status, words) = push(false, &|state| state["lineage"] = other.into());
     assert!(status == Some(1) && words.contains("lineage"), "{words}");
     assert_eq!(world.state("net").await.unwrap(), state);
@@ -248,6 +246,8 @@ async fn a_state_is_pushed_only_if_it_goes_on_from_the_current_one() {
         Some(0)
     );
     assert_eq!(world.state("net").await.unwrap()["lineage"], other);
+    assert_eq!(push(true, &|state| state["serial"] = older.into()).0, Some(0));
+    assert_eq!(world.state("net").await.unwrap()["serial"], serial + 3, "serials never fall");
     assert!(!world.workspace("net").await.locked, "it is locked only meanwhile");
 
     // somebody else's lock is respected

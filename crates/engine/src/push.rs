@@ -23,7 +23,8 @@ pub struct StatePush {
     pub serial: Option<u64>,
     /// What the user believes its lineage to be.
     pub lineage: Option<String>,
-    /// Take it also if it is of another lineage than the current one, or another with the same serial.
+    /// Take it also if it is of another lineage than the current one, another with the same serial, or an older one, which
+    /// gets the next serial.
     pub force: bool,
 }
 
@@ -87,7 +88,8 @@ impl Engine {
         let current = self.workspace_for(user, workspace, Action::WriteState).await?;
         self.check_keeper(&current).await?;
         let at = At { state: "/data/attributes/state", lineage: "/data/attributes/lineage" };
-        let (meta, blob) = self.take_state(push.state, push.serial, push.lineage.as_deref(), at).await?;
+        let serial = self.serial_in(workspace, push.serial, push.force).await?;
+        let (meta, blob) = self.take_state(push.state, serial, push.lineage.as_deref(), at).await?;
         let new = self.new_version(StateVersionId::generate(), workspace, user, meta, blob);
         self.context.store.push_state_version(new, push.force).await.map_err(refused)
     }
@@ -136,7 +138,8 @@ impl Engine {
             return Err(Refusal::Invalid { pointer: "", detail });
         }
         let at = At { state: "", lineage: "" };
-        let (meta, blob) = self.take_state(state, upload.serial, upload.lineage.as_deref(), at).await?;
+        let serial = self.serial_in(upload.workspace, upload.serial, upload.force).await?;
+        let (meta, blob) = self.take_state(state, serial, upload.lineage.as_deref(), at).await?;
         let new = self.new_version(upload.id, upload.workspace, user, meta, blob);
         self.context.store.finish_state(new).await.map_err(refused)
     }
@@ -185,11 +188,21 @@ impl Engine {
         }
     }
 
+    async fn serial_in(
+        &self,
+        workspace: WorkspaceId,
+        asked: Option<u64>,
+        force: bool,
+    ) -> Result<Serial, Refusal> {
+        let forced_over = if force { self.context.store.current_state(workspace).await? } else { None };
+        Ok(Serial { asked, forced_over: forced_over.map(|current| current.meta.serial) })
+    }
+
     /// Keeps the bytes of a state, if they are one and of that lineage, under that serial.
     async fn take_state(
         &self,
         state: Blob,
-        serial: Option<u64>,
+        serial: Serial,
         lineage: Option<&str>,
         at: At,
     ) -> Result<(StateMeta, PutBlob), Refusal> {
@@ -209,9 +222,9 @@ impl Engine {
                 format!("is {lineage:?}, and the state says {:?}", meta.lineage),
             ));
         }
-        let (meta, state) = match serial.filter(|serial| *serial != meta.serial) {
-            Some(serial) => (StateMeta { serial, ..meta }, self.with_serial(state, serial).await?),
-            None => (meta, state),
+        let (meta, state) = match serial.of(&meta) {
+            serial if serial == meta.serial => (meta, state),
+            serial => (StateMeta { serial, ..meta }, self.with_serial(state, serial).await?),
         };
         let blob = self.context.store.blobs().put_blob(state).await.map_err(Refusal::Failed)?;
         Ok((meta, blob))
@@ -225,6 +238,22 @@ impl Engine {
             copy.finish().map_err(std::io::Error::other)
         });
         copied.await.map_err(std::io::Error::other).flatten().map_err(|error| failed(&error))
+    }
+}
+
+/// What decides the serial of a state, beside its file.
+struct Serial {
+    /// That of the request.
+    asked: Option<u64>,
+    /// That of the current state, if it is to be replaced by force.
+    forced_over: Option<u64>,
+}
+
+impl Serial {
+    /// Serials never fall: terraform tells by them that a plan is stale.
+    fn of(&self, file: &StateMeta) -> u64 {
+        let given = self.asked.unwrap_or(file.serial);
+        self.forced_over.filter(|current| given < *current).map_or(given, |current| current.saturating_add(1))
     }
 }
 

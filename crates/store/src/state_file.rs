@@ -348,7 +348,7 @@ pub(crate) enum Succession {
 }
 
 /// Whether a state that somebody insists on may become the current one: also one of another lineage, or another with the
-/// same serial, but never an older one (docs/api.md, "State versions").
+/// same serial, but never one with a lower serial (docs/api.md, "State versions").
 pub(crate) fn forced_succession(
     current: (&StateMeta, Digest),
     given: (&StateMeta, Digest),
@@ -379,7 +379,8 @@ pub(crate) fn announced_succession(
         return Err(StateConflict::OtherLineage { current, given });
     }
     match serial {
-        Some(given) if given < current.serial => {
+        // by force it gets a later one
+        Some(given) if given < current.serial && !force => {
             Err(StateConflict::OlderSerial { current: current.serial, given })
         }
         _ => Ok(()),

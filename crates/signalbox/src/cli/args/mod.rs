@@ -386,7 +386,7 @@ pub(crate) enum StateCommand {
         /// The state file; - reads from stdin
         #[arg(value_hint = ValueHint::FilePath)]
         file: PathBuf,
-        /// Also if it has another lineage than the current state, or the same serial. To go back: signalbox state rollback
+        /// Also if it has another lineage than the current state, or is not newer. To go back: signalbox state rollback
         #[arg(long)]
         force: bool,
     },
