@@ -139,7 +139,8 @@ async fn a_run_says_that_the_command_line_queued_it_and_what_its_apply_did() {
     let world = Setup::new().workspace("net", terraform::SIMPLE).start();
     world.workspace("net").await;
     let run = started(&world, &["--auto-apply"]).await;
-    assert_eq!((run.message.as_str(), run.source.as_str()), ("Queued manually via the CLI", "signalbox-cli"));
+    assert_eq!((run.message.as_str(), run.source.as_str()), ("Queued manually via the CLI", "tfe-api"));
+    assert_eq!(run.signalbox.source, "signalbox-cli");
     world.reaches(&run, "Applied").await;
     let shown = text(&cli(&world, "reader", &["run", "show", &run.id]).await.stdout);
     assert!(shown.contains("finished: 1 to add, 0 to change, 0 to destroy"), "{shown}");

@@ -63,6 +63,7 @@ async fn an_apply_triggers_one_run_of_each_workspace_that_follows_it_whenever_th
     world.start_daemon();
     let triggered = wait_for("a run of app", async || runs(&world, "app").await.pop()).await;
     assert!(triggered.message.contains(&run.id), "{}", triggered.message);
+    assert_eq!(triggered.resource.relationships.triggering_run.to_one(), Some(&run.resource.identifier()));
     world.reaches(&triggered, "Needs Confirmation").await;
     // nothing changed: nothing follows
     let again = world.queue_as("operator", "net", auto_apply()).await;

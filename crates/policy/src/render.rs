@@ -63,8 +63,7 @@ fn sentence(report: &PolicyReport) -> &'static str {
         PolicyOutcome::Passed if report.counts.total_failed == 0 => "Every policy passed: the run may go on.",
         PolicyOutcome::Passed => "Only advisory policies failed: they stop nothing, and the run may go on.",
         PolicyOutcome::SoftFailed => {
-            "A soft-mandatory policy failed: the run waits until a member of the owners team overrides it, or it is \
-             discarded."
+            "A soft-mandatory policy failed: such a plan is applied only if somebody overrides it."
         }
         PolicyOutcome::HardFailed => {
             "A hard-mandatory policy failed: the run ends here, and nobody can override it."

@@ -66,8 +66,8 @@ pub use record::{
     PageRequest, PlanSummary, Policy, PolicyCheckRecord, PolicyCounts, PolicyKind, PolicySet,
     PolicySetVersion, Project, Reach, Relink, ReservedTagKey, Run, RunEvent, RunFilter, RunOptions, RunTask,
     RunTrigger, RunUpdate, SALT, Settings, SigningKey, Slice, Source, SshKey, StateKeeper, StateUpload,
-    StateVersion, TaskResult, TaskStatus, TaskTerms, Team, TeamAccess, TeamProjectAccess, Token, Variable,
-    VariableCategory, VariableSet, VariableValue, Visibility, Waiting, Workspace, WorkspaceFilter,
+    StateVersion, TaskResult, TaskStatus, TaskTerms, Team, TeamAccess, TeamProjectAccess, Token, TriggeredBy,
+    Variable, VariableCategory, VariableSet, VariableValue, Visibility, Waiting, Workspace, WorkspaceFilter,
     WorkspaceOrder, WorkspaceTask,
 };
 pub use state_file::{

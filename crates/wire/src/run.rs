@@ -67,11 +67,11 @@ pub struct RunAttributes {
     pub options: NullIfEmpty<PlanOptions>,
     /// Whether the plan is saved, and waits beside the queue until somebody applies it.
     pub save_plan: bool,
-    /// Where it came from: `tfe-api`, `terraform+cloud`, `signalbox-cli`.
+    /// Where it came from: `tfe-api`, `terraform+cloud`, `tfe-run-trigger`.
     pub source: String,
     /// The terraform that made the plan.
     pub terraform_version: Option<String>,
-    /// Always `manual`.
+    /// `manual`, or `run_trigger`.
     pub trigger_reason: Text,
     /// Values for this run alone.
     pub variables: Vec<ShownVariable>,
@@ -101,7 +101,7 @@ pub struct RunPermissions {
     pub can_apply: bool,
     /// Stop it.
     pub can_cancel: bool,
-    /// Always false: comments come with actions.
+    /// Say something of it.
     pub can_comment: bool,
     /// Decline it.
     pub can_discard: bool,
@@ -126,6 +126,9 @@ pub struct ShownVariable {
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub struct RunExtension {
+    /// Where it came from, also where clients have no word for that: `signalbox-cli`.
+    #[serde(default)]
+    pub source: String,
     /// The state.
     pub state: RunState,
     /// The state as people see it: `Needs Confirmation`.
@@ -217,6 +220,10 @@ pub struct RunRelationships {
     pub policy_checks: Relationship,
     /// The state that its plan was made on.
     pub input_state_version: Relationship,
+    /// The run whose apply triggered it.
+    pub triggering_run: Relationship,
+    /// The workspace of that run.
+    pub triggering_source: Relationship,
     /// What happened to it.
     pub run_events: Relationship,
     /// Who queued it.

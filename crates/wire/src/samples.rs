@@ -94,6 +94,7 @@ fn attributes() -> RunAttributes {
         trigger_reason: "manual".into(),
         variables: vec![],
         signalbox: RunExtension {
+            source: "tfe-api".into(),
             state: RunState::Known(State::Pending),
             state_name: "Pending".into(),
             is_final: false,

@@ -268,7 +268,7 @@ pub struct WorkspaceRelationships {
     pub project: Relationship,
     /// Always nothing: there are no agents.
     pub agent_pool: Relationship,
-    /// Always nothing.
+    /// What git is let in with.
     pub ssh_key: Relationship,
     /// Always nothing.
     pub readme: Relationship,

@@ -12,6 +12,8 @@ shows! {
     [Cloud] sets_variables: "plan -var", "apply -var", "apply -var-file";
     [Cloud] saves: "plan -out", "show PLAN", "apply PLAN";
     [Cloud] generates: "plan -generate-config-out";
+    [Cloud Remote] imports: "apply, with an import block";
+    [Cloud Remote] checks: "plan with a failed policy", "plan without changes, where policies apply";
     [Cloud Remote] errors: "plan with an error", "apply with an error";
 }
 
@@ -138,6 +140,29 @@ async fn generates(block: Block) {
     let words = desk.terraform(&["apply", "-auto-approve"]).await.exits(0);
     assert!(words.contains("1 imported"), "{words}");
     assert_eq!(world.resources("net").await, ["terraform_data.old"]);
+}
+
+async fn imports(block: Block) {
+    let world = world();
+    let main = "import {\n  to = terraform_data.old\n  id = \"an-old-one\"\n}\nresource \"terraform_data\" \"old\" {}\n";
+    let desk = Desk::at_net(&world, block, main).await;
+    let words = desk.terraform(&["apply", "-auto-approve"]).await.exits(0);
+    assert!(words.contains("1 imported"), "{words}");
+    assert_eq!(newest(&world).await.state_name(), "Applied");
+    assert_eq!(world.resources("net").await, ["terraform_data.old"]);
+}
+
+async fn checks(block: Block) {
+    let (set, rego) = crate::policies::SOFT;
+    let world = Setup::new().workspace_without_source("net").policy_set("rules", "net", set, rego).start();
+    let desk = Desk::at_net(&world, block, "# nothing\n").await;
+    desk.terraform(&["plan"]).await.exits(0);
+    assert_eq!(newest(&world).await.state_name(), "No Changes");
+    desk.write("main.tf", TWO);
+    let words = desk.terraform(&["plan"]).await.exits(1);
+    assert_eq!(newest(&world).await.state_name(), "Policy Soft Failed");
+    assert_eq!(words.matches("nothing is ever good enough").count(), 1, "{words}");
+    assert!(!words.contains("the run waits"), "{words}");
 }
 
 async fn errors(block: Block) {

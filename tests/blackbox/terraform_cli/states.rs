@@ -7,7 +7,8 @@ shows! {
     [Cloud Remote] reads: "output", "output -json", "show", "state list", "state show", "state pull", "console";
     [Cloud Remote] writes: "state mv", "state rm", "state push", "import", "taint", "untaint";
     [Cloud Remote] unlocks: "force-unlock";
-    [Cloud] migrates: "init, with a local state to migrate";
+    [Remote] goes_back: "state push -force";
+    [Cloud Remote] migrates: "init, with a local state to migrate";
 }
 
 async fn reads(block: Block) {
@@ -59,6 +60,23 @@ async fn writes(block: Block) {
     desk.write("pushed.tfstate", &state.to_string());
     desk.terraform(&["state", "push", "pushed.tfstate"]).await.exits(0);
     assert!(resources().await.is_empty());
+}
+
+async fn goes_back(block: Block) {
+    let world = Setup::new().workspace_without_source("net").start();
+    let desk = Desk::at_net(&world, block, terraform::SIMPLE).await;
+    desk.terraform(&["apply", "-auto-approve"]).await.exits(0);
+    desk.write("old.tfstate", &desk.terraform(&["state", "pull"]).await.exits(0));
+    for command in [["taint"].as_slice(), &["untaint"], &["state", "rm"]] {
+        desk.terraform(&[command, &["terraform_data.thing"]].concat()).await.exits(0);
+    }
+    let serial = async || world.state("net").await.unwrap()["serial"].as_u64().unwrap();
+    let before = serial().await;
+    desk.terraform(&["state", "push", "old.tfstate"]).await.exits(1);
+    desk.terraform(&["state", "push", "-force", "old.tfstate"]).await.exits(0);
+    assert_eq!(world.resources("net").await, ["terraform_data.thing"]);
+    assert_eq!(serial().await, before + 1);
+    assert!(!world.workspace("net").await.locked);
 }
 
 async fn unlocks(block: Block) {

@@ -5,7 +5,9 @@ use crate::support::{Setup, terraform};
 
 shows! {
     [Cloud Remote] makes: "init, of a workspace that is not there yet";
-    [Cloud Remote] several: "workspace new", "workspace list", "workspace select", "workspace show", "workspace delete";
+    [Cloud] finds: "init, by tags with values", "init, in a project";
+    [Cloud Remote] several: "init, by tags or a prefix",
+        "workspace new", "workspace list", "workspace select", "workspace show", "workspace delete";
     [Cloud Remote] locally: "apply, with the execution mode local";
 }
 
@@ -19,6 +21,24 @@ async fn makes(block: Block) {
     let desk = Desk::new(&world, "reader", block, "name = \"another\"", terraform::SIMPLE);
     let words = desk.terraform(&["init"]).await.exits(1);
     assert!(words.contains("another"), "{words}");
+}
+
+async fn finds(block: Block) {
+    let world = Setup::new().workspace("net", terraform::SIMPLE).start();
+    // terraform makes the other one; but until a project is there, it looks in all of them
+    world.makes("organizations/acme/projects", serde_json::json!({ "name": "blog" })).await;
+    for (project, stage) in [("shop", "prod"), ("shop", "test"), ("blog", "prod")] {
+        let name = format!("{project}-{stage}");
+        let workspaces = format!("project = \"{project}\"\n      tags = {{ stage = \"{stage}\" }}");
+        let desk = Desk::new(&world, "owner", block, &workspaces, terraform::SIMPLE);
+        // those that were made before have another value, or are in another project
+        let mut terminal = desk.at_terminal(&["init"]);
+        terminal.shows("There are no workspaces", 1).await;
+        terminal.shows("Enter a value:", 1).await;
+        terminal.types(&format!("{name}\n"));
+        assert!(terminal.ends().await.success(), "{}", terminal.screen());
+        assert_eq!(desk.terraform(&["workspace", "list"]).await.exits(0).trim(), format!("* {name}"));
+    }
 }
 
 /// By tags with `cloud`, and by the beginning of their names with `backend "remote"`, which leaves that out.

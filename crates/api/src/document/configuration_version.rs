@@ -34,7 +34,7 @@ pub(crate) fn resource(version: &ConfigurationVersion) -> wire::ConfigurationVer
         auto_queue_runs: version.purpose.auto_queue_runs,
         error: error.as_ref().map(|_| "errored".into()),
         error_message: error,
-        source: version.source.clone(),
+        source: super::source::of_configuration(&version.source).to_owned(),
         speculative: version.purpose.speculative,
         provisional: version.purpose.provisional,
         status: if version.is_archived() { "archived" } else { version.status.as_str() }.into(),

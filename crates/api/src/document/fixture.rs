@@ -65,6 +65,7 @@ pub(crate) fn run_in(state: State, outcome: Option<PolicyOutcome>) -> Run {
         options: RunOptions {
             allow_new_state: false,
             generate_configuration: false,
+            triggered_by: None,
             message: "a new region".into(),
             ..RunOptions::default()
         },
@@ -101,6 +102,7 @@ pub(crate) fn planned_run() -> Run {
         options: RunOptions {
             allow_new_state: false,
             generate_configuration: false,
+            triggered_by: None,
             message: "a new region".into(),
             plan: PlanOptions {
                 target_addrs: vec!["module.a.terraform_data.b".into()],

@@ -11,6 +11,7 @@ pub(crate) mod project;
 pub(crate) mod run;
 pub(crate) mod run_event;
 pub(crate) mod run_task;
+pub(crate) mod source;
 pub(crate) mod stage;
 pub(crate) mod state_version;
 pub(crate) mod team;

@@ -25,6 +25,9 @@ pub(crate) fn exists(run: &Run, policies: bool) -> bool {
         | State::Applied
         | State::ApplyErrored
         | State::PlannedAndFinished
+| State::PlannedAndSaved
+// terraform fails at a check that is unreachable in a run that went well
+| State::NoChanges
         | State::Canceled(Stage::Apply) => false,
         // it waited for confirmation, and there was no check before that
         State::Discarded(stage) if stage != Stage::Pending => false,

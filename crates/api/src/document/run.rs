@@ -42,6 +42,7 @@ pub(crate) fn resource(run: &Run, view: &View) -> wire::Run {
         .then(|| Identifier::of::<PolicyCheckAttributes>(run.id.policy_check()));
     let configuration = run.configuration_version.map(Identifier::of::<ConfigurationVersionAttributes>);
     let canceled_by = cancel(run).map(|cancel| user::identifier(&cancel.by));
+    let trigger = run.options.triggered_by;
     let relationships = RunRelationships {
         workspace: Relationship::one::<WorkspaceAttributes>(run.workspace),
         plan: Relationship::one::<PlanAttributes>(run.id.plan()).and_related(format!("{path}/plan")),
@@ -59,6 +60,10 @@ pub(crate) fn resource(run: &Run, view: &View) -> wire::Run {
         created_by: Relationship::optional(Some(user::identifier(&run.created_by))),
         confirmed_by: Relationship::optional(run.confirmed_by.as_deref().map(user::identifier)),
         canceled_by: Relationship::optional(canceled_by),
+        triggering_run: Relationship::optional(trigger.map(|by| Identifier::of::<RunAttributes>(by.run))),
+        triggering_source: Relationship::optional(
+            trigger.map(|by| Identifier::of::<WorkspaceAttributes>(by.workspace)),
+        ),
         cost_estimate: Relationship::none(),
         task_stages: Relationship::many(vec![]),
         comments: Relationship::many(vec![]),
@@ -90,6 +95,11 @@ fn attributes(run: &Run, view: &View) -> RunAttributes {
     };
     let mut timestamps = run.timestamps.clone();
     timestamps.entry("plan-queueable-at".into()).or_insert(run.created_at);
+    // here a run is in a queue as soon as it is put there
+    timestamps.extend(super::stage::renamed(
+        run,
+        &[("queuing-at", "plan-queued-at"), ("queuing-apply-at", "apply-queued-at")],
+    ));
     RunAttributes {
         status: status::run_status(run.state).into(),
         status_timestamps: timestamps,
@@ -102,7 +112,7 @@ fn attributes(run: &Run, view: &View) -> RunAttributes {
         permissions: RunPermissions {
             can_apply: may(Action::Apply),
             can_cancel: may(Action::Cancel),
-            can_comment: false,
+            can_comment: may(Action::QueueRun),
             can_discard: may(Action::Discard),
             can_force_execute: may(Action::Apply) && may(Action::Cancel),
             can_force_cancel: may(Action::ForceCancel),
@@ -127,11 +137,12 @@ fn attributes(run: &Run, view: &View) -> RunAttributes {
         position_in_queue: view.position,
         options: NullIfEmpty(run.options.plan.clone()),
         save_plan: run.facts.save_plan,
-        source: run.source.clone(),
+        source: super::source::of_run(&run.source).to_owned(),
         terraform_version: run.plan.as_ref().map(|plan| plan.terraform_version.clone()),
-        trigger_reason: "manual".into(),
+        trigger_reason: if run.options.triggered_by.is_some() { "run_trigger" } else { "manual" }.into(),
         variables: run.options.variables.iter().map(variable).collect(),
         signalbox: RunExtension {
+            source: run.source.clone(),
             state: RunState::Known(run.state),
             state_name: run.state.name().into(),
             is_final: run.state.is_final(),

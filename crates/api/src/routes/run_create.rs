@@ -10,6 +10,7 @@ use versions::Constraint;
 use wire::{CreateRun, NewRun};
 
 use crate::applies_read::is_terraform;
+use crate::document::source::COMMAND_LINE;
 use crate::jsonapi::{ApiError, Fault, Result, identity};
 
 /// What was asked for, before the configuration version is known.
@@ -117,6 +118,7 @@ impl Wanted {
                 variables: run.variables,
                 allow_new_state: run.allow_new_state,
                 generate_configuration: run.allow_config_generation,
+                triggered_by: None,
             },
             source: source.to_owned(),
             plan_only: run.plan_only.unwrap_or(speculative),
@@ -129,9 +131,6 @@ impl Wanted {
         })
     }
 }
-
-/// The source of runs that the command line of this program started.
-const COMMAND_LINE: &str = "signalbox-cli";
 
 /// Where a run comes from, by the headers that the terraform CLI sends, and our own.
 pub(super) fn source(headers: &HeaderMap) -> &'static str {

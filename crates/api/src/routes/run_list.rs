@@ -9,6 +9,7 @@ use lifecycle::{State, wire as status};
 use store::{Operation, RunFilter};
 use wire::RunAttributes;
 
+use crate::document::source;
 use crate::jsonapi::{ApiError, Parameter, Query, Result};
 use crate::operation::{Ask, InOrganization, OnWorkspace, Page};
 
@@ -74,7 +75,9 @@ fn filter(query: &Query, now: Timestamp, timeframe: Option<&str>) -> Result<RunF
     let mut filter = RunFilter {
         states: states(query)?,
         operations: Some(operations(query)),
-        sources: query.list("filter[source]").map(|sources| sources.into_iter().map(owned).collect()),
+        sources: query
+            .list("filter[source]")
+            .map(|sources| sources.into_iter().flat_map(source::meant_by).map(owned).collect()),
         created_by: query.get("search[user]").map(owned),
         commit: query.get("search[commit]").map(owned),
         search: query.get("search[basic]").map(owned),
@@ -204,7 +207,7 @@ mod tests {
     fn the_other_filters_are_taken_as_they_are() {
         let filter =
             found("filter[source]=tfe-api,terraform&search[user]=op&search[commit]=0a1b&search[basic]=net");
-        assert_eq!(filter.sources, Some(vec!["tfe-api".to_owned(), "terraform".to_owned()]));
+        assert_eq!(filter.sources.unwrap(), ["tfe-api", "signalbox-cli", "terraform"]);
         assert_eq!(filter.created_by.as_deref(), Some("op"));
         assert_eq!(filter.commit.as_deref(), Some("0a1b"));
         assert_eq!(filter.search.as_deref(), Some("net"));

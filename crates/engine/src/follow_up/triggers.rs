@@ -3,7 +3,9 @@
 use lifecycle::access::DAEMON;
 use lifecycle::id::{RunId, WorkspaceId};
 use lifecycle::{State, WorkspaceRights};
-use store::{Digest, JournalEntry, Object, ObjectFilter, Origin, Run, RunOptions, RunTrigger, Workspace};
+use store::{
+    Digest, JournalEntry, Object, ObjectFilter, Origin, Run, RunOptions, RunTrigger, TriggeredBy, Workspace,
+};
 
 use crate::context::Context;
 use crate::queue_run::Asked;
@@ -66,7 +68,11 @@ async fn queue(context: &Context, by: &Run, from: &Workspace, target: &Workspace
     let Some(settings) = context.settings(target).await? else { return Ok(()) };
     let message = format!("Triggered by the apply of {} in {}", by.id, from.name);
     let request = RunRequest {
-        options: RunOptions { message, ..RunOptions::default() },
+        options: RunOptions {
+            message,
+            triggered_by: Some(TriggeredBy { run: by.id, workspace: from.id }),
+            ..RunOptions::default()
+        },
         source: SOURCE.to_owned(),
         auto_apply: Some(settings.auto_apply_run_trigger),
         ..RunRequest::default()

@@ -29,7 +29,7 @@ pub use policy::{Policy, PolicyKind, PolicySet, PolicySetVersion};
 pub(crate) use run::entry;
 pub use run::{
     Cancel, NewRun, Operation, PlanSummary, PolicyCheckRecord, PolicyCounts, Run, RunEvent, RunFilter,
-    RunOptions, RunUpdate, Waiting,
+    RunOptions, RunUpdate, TriggeredBy, Waiting,
 };
 pub use run_task::{AskedStage, RunTask, TaskResult, TaskStatus, TaskTerms, WorkspaceTask};
 pub use settings::{ExecutionMode, Settings, Source};

@@ -94,6 +94,18 @@ pub struct RunOptions {
     pub allow_new_state: bool,
     /// Have terraform write configuration for what is imported and has none.
     pub generate_configuration: bool,
+    /// What queued it, if a run trigger did.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub triggered_by: Option<TriggeredBy>,
+}
+
+/// The apply that a run follows.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct TriggeredBy {
+    /// The run that was applied.
+    pub run: RunId,
+    /// Its workspace.
+    pub workspace: WorkspaceId,
 }
 
 /// The kind of a run, as the API's `filter[operation]` names it (docs/api.md, "Attributes of a run").

@@ -23,6 +23,7 @@ pub(crate) async fn a_run_is_kept_with_everything_that_was_asked_for(store: Stor
         options: RunOptions {
             allow_new_state: false,
             generate_configuration: false,
+            triggered_by: None,
             message: "größer; -- 'quoted' \u{0} \n".into(),
             plan: PlanOptions {
                 refresh: false,
