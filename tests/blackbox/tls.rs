@@ -74,27 +74,91 @@ async fn a_certificate_that_can_not_be_used_is_told_at_the_start() {
     assert!(words.contains("box.crt") && words.contains("can't be used"), "{words}");
 }
 
+/// Somebody who has signed in to the page.
+struct Visitor {
+    http: Client,
+    cookie: String,
+}
+
+impl Visitor {
+    async fn of(host: &str, trusted: Certificate) -> Self {
+        let nobody = Self { http: trusting(trusted), cookie: String::new() };
+        let signed_in = nobody
+            .sends(&format!("https://{host}/app/sign-in"), &format!("token={}", token("operator")))
+            .await;
+        let cookie = signed_in.headers()["set-cookie"].to_str().unwrap();
+        assert!(cookie.contains("; Secure"), "{cookie}");
+        Self { cookie: cookie.split(';').next().unwrap().to_owned(), ..nobody }
+    }
+
+    async fn sends(&self, url: &str, form: &str) -> reqwest::Response {
+        let request = self.http.post(url).header("cookie", &self.cookie);
+        request
+            .header("content-type", "application/x-www-form-urlencoded")
+            .body(form.to_owned())
+            .send()
+            .await
+            .unwrap()
+    }
+
+    /// Says yes on that page, and gives where it leads.
+    async fn agrees(&self, url: &str) -> String {
+        self.sends(url, "").await.headers()["location"].to_str().unwrap().to_owned()
+    }
+
+    async fn whose(&self, host: &str, token: &str) -> serde_json::Value {
+        let asked = self.http.get(format!("https://{host}/api/v2/account/details")).bearer_auth(token);
+        let account: serde_json::Value =
+            serde_json::from_str(&asked.send().await.unwrap().text().await.unwrap()).unwrap();
+        account["data"]["attributes"]["username"].clone()
+    }
+}
+
+#[tokio::test]
+async fn a_token_is_made_on_the_page() {
+    let (_world, trusted, host) = encrypted();
+    let visitor = Visitor::of(&host, trusted).await;
+    let page = visitor.sends(&format!("https://{host}/app/settings/tokens"), "").await.text().await.unwrap();
+    let (_, made) = page.split_once("class=\"secret\">").unwrap();
+    assert_eq!(visitor.whose(&host, made.split_once("</code>").unwrap().0).await, "operator");
+}
+
+#[tokio::test]
+async fn the_code_of_a_login_is_good_once_and_for_the_terraform_that_asked() {
+    const BACK: &str = "http://localhost:10003/login";
+    let (_world, trusted, host) = encrypted();
+    let visitor = Visitor::of(&host, trusted).await;
+    // the challenge is the SHA-256 of `secret`
+    let page = format!(
+        "https://{host}/app/oauth/authorize?client_id=terraform-cli&response_type=code&state=s&redirect_uri={BACK}\
+         &code_challenge_method=S256&code_challenge=K7gNU3sdo-OL0wNhqoVWhr3g6s1xYv72ol_pe_Unols"
+    );
+    for (right, wrong) in
+        [(":10003", ":10003@evil.example"), (":10003", ":80"), ("S256", "plain"), ("terraform-cli", "x")]
+    {
+        assert_eq!(visitor.sends(&page.replace(right, wrong), "").await.status(), 400, "{wrong}");
+    }
+    let terraform = Visitor { http: visitor.http.clone(), cookie: String::new() };
+    assert!(terraform.agrees(&page).await.starts_with("/app/sign-in"));
+    let brings = async |led_to: &str, verifier: &str, back: &str| {
+        let code = led_to.split_once('?').unwrap().1;
+        let form =
+            format!("grant_type=authorization_code&{code}&code_verifier={verifier}&redirect_uri={back}");
+        terraform.sends(&format!("https://{host}/app/oauth/token"), &form).await.status()
+    };
+    for (verifier, back, status) in
+        [("guess", BACK, 400), ("secret", "elsewhere", 400), ("secret", BACK, 200)]
+    {
+        let led_to = visitor.agrees(&page).await;
+        assert_eq!(brings(&led_to, verifier, back).await, status);
+        assert_eq!(brings(&led_to, "secret", BACK).await, 400, "it is used");
+    }
+}
+
 #[tokio::test]
 async fn terraform_login_gets_a_token_from_the_page_and_keeps_it() {
     let (world, trusted, host) = encrypted();
-    let page = format!("https://{host}/app/settings/tokens");
-    let trusting = trusting(trusted);
-    let given = format!("token={}&next=/app/settings/tokens", token("operator"));
-    let sent = async |path: &str, cookie: &str, form: String| {
-        let request = trusting.post(format!("https://{host}{path}")).header("cookie", cookie);
-        let request = request.header("content-type", "application/x-www-form-urlencoded").body(form);
-        request.send().await.unwrap()
-    };
-    let signed_in = sent("/app/sign-in", "", given).await;
-    let cookie = signed_in.headers()["set-cookie"].to_str().unwrap();
-    assert!(cookie.contains("; Secure"), "{cookie}");
-    let cookie = cookie.split(';').next().unwrap();
-    let form = trusting.get(&page).header("cookie", cookie).send().await.unwrap().text().await.unwrap();
-    assert!(form.contains("Make a token"), "{form}");
-    let answer = sent("/app/settings/tokens", cookie, String::new()).await.text().await.unwrap();
-    let (_, made) = answer.split_once("class=\"secret\">").unwrap();
-    let made = made.split_once("</code>").unwrap().0;
-
+    let visitor = Visitor::of(&host, trusted).await;
     let home = tempfile::tempdir_in(world.path()).unwrap();
     let mut login = std::process::Command::new("terraform");
     login
@@ -106,10 +170,13 @@ async fn terraform_login_gets_a_token_from_the_page_and_keeps_it() {
     let mut terminal = crate::support::Terminal::start(login);
     terminal.shows("Enter a value:", 1).await;
     terminal.types("yes\n");
-    terminal.shows("Enter a value:", 2).await;
-    assert!(terminal.screen().contains("/app/settings/tokens"), "{}", terminal.screen());
-    terminal.types(&format!("{made}\n"));
+    terminal.shows("will now wait", 1).await;
+    let screen = terminal.screen();
+    let page = screen.split_whitespace().find(|word| word.contains("/app/oauth/authorize")).unwrap();
+    // terraform may close its port before it has answered
+    let _ = visitor.http.get(visitor.agrees(page).await).send().await;
     assert!(terminal.ends().await.success(), "{}", terminal.screen());
     let kept = std::fs::read_to_string(home.path().join(".terraform.d/credentials.tfrc.json")).unwrap();
-    assert!(kept.contains(made), "{kept}");
+    let kept: serde_json::Value = serde_json::from_str(&kept).unwrap();
+    assert_eq!(visitor.whose(&host, kept["credentials"][&host]["token"].as_str().unwrap()).await, "operator");
 }

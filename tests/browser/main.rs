@@ -7,7 +7,7 @@ mod driver;
 #[allow(dead_code, unused_imports, reason = "what the black-box tests stand on")]
 mod support;
 
-use std::io::{BufRead as _, BufReader, Lines};
+use std::io::{BufRead as _, BufReader, Lines, Write as _};
 use std::path::PathBuf;
 use std::process::{Child, ChildStdout, Command, Stdio};
 
@@ -126,6 +126,40 @@ async fn people_sign_in_with_the_account_that_they_have() {
     unsure.shows("main", "no address of yours that it has verified").await;
     other.goes_to("/app/account/back?code=x&state=y").await;
     other.shows("main", "began in another browser").await;
+}
+
+#[tokio::test]
+async fn who_lets_terraform_in_signs_in_and_is_led_to_its_port() {
+    let world = Setup::new().workspace("net", terraform::SIMPLE).start();
+    let terraform =
+        (10000..=10010).find_map(|port| std::net::TcpListener::bind(("127.0.0.1", port)).ok()).unwrap();
+    let port = terraform.local_addr().unwrap().port();
+    // answers with what it was asked
+    std::thread::spawn(move || {
+        for connection in terraform.incoming().flatten() {
+            std::thread::spawn(move || {
+                let head = BufReader::new(&connection)
+                    .lines()
+                    .map_while(Result::ok)
+                    .take_while(|line| !line.is_empty());
+                let head: String = head.collect();
+                write!(&connection, "HTTP/1.0 200 OK\r\ncontent-type: text/plain\r\n\r\n{head}")
+            });
+        }
+    });
+    let browser = Browser::open(&world, DESKTOP).await;
+    let challenge = "a".repeat(43);
+    let page = format!(
+        "/app/oauth/authorize?client_id=terraform-cli&response_type=code&state=mine&code_challenge_method=S256\
+         &code_challenge={challenge}&redirect_uri=http%3A%2F%2Flocalhost%3A{port}%2Flogin"
+    );
+    browser.goes_to(&page).await;
+    browser.types("#token", &support::token("operator")).await;
+    browser.clicks("button").await;
+    browser.shows("main", "all that operator can do").await;
+    browser.clicks("button").await;
+    browser.shows("body", "GET /login?code=").await;
+    browser.shows("body", "&state=mine").await;
 }
 
 #[tokio::test]

@@ -12,6 +12,11 @@ use crate::problem::Problem;
 const POLICY: &str = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; \
     form-action 'self'; frame-ancestors 'none'; base-uri 'none'";
 
+/// The same for a page whose form leads on to this address: browsers hold redirects against it too.
+pub(crate) fn policy_with_form_to(address: &str) -> String {
+    POLICY.replace("form-action 'self'", &format!("form-action 'self' {address}"))
+}
+
 const HEADERS: [(HeaderName, HeaderValue); 4] = [
     (header::CONTENT_SECURITY_POLICY, HeaderValue::from_static(POLICY)),
     (header::X_CONTENT_TYPE_OPTIONS, HeaderValue::from_static("nosniff")),
@@ -34,7 +39,7 @@ pub(crate) async fn guard(State(site): State<Site>, request: Request, next: Next
         next.run(request).await
     };
     for (name, value) in HEADERS {
-        response.headers_mut().insert(name, value);
+        response.headers_mut().entry(name).or_insert(value);
     }
     // pages are of one person, at one moment; what may be kept says so itself
     response.headers_mut().entry(header::CACHE_CONTROL).or_insert(HeaderValue::from_static("no-store"));

@@ -11,6 +11,7 @@
 //! site        what all pages work with · guard   headers, and who may send forms
 //! session     signing in and out       · frame   what stands around each page
 //! account     signing in with an account that somebody has elsewhere
+//! login       a token for `terraform login`
 //! workspaces, workspace, run, log, …   a module for each page, with its template in templates/
 //! live        what changes, for the script
 //! ```
@@ -27,13 +28,14 @@
 mod account;
 mod assets;
 mod changes;
+mod codes;
 mod decide;
-
 mod frame;
 mod guard;
 mod live;
 mod log;
 mod log_lines;
+mod login;
 mod organization;
 mod parts;
 mod plan;
@@ -69,6 +71,8 @@ pub fn router(site: Site) -> Router {
         .route("/app/sign-out", post(session::sign_out))
         .route("/app/settings/tokens", get(tokens::show).post(tokens::create))
         .route("/app/settings/tokens/{id}/delete", post(tokens::delete))
+        .route(wire::LOGIN.authz, get(login::ask).post(login::agree))
+        .route(wire::LOGIN.token, post(login::exchange))
         .route("/app/events", get(live::changes))
         .route("/app/assets/{version}/{name}", get(assets::show))
         .route("/app/{organization}", get(workspaces::of_organization))

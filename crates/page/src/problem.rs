@@ -39,6 +39,12 @@ impl Problem {
     }
 }
 
+impl From<getrandom::Error> for Problem {
+    fn from(_: getrandom::Error) -> Self {
+        Self::new(StatusCode::INTERNAL_SERVER_ERROR, "The system gives no random numbers.")
+    }
+}
+
 impl From<ClientError> for Problem {
     fn from(error: ClientError) -> Self {
         let status = match &error {

@@ -140,8 +140,7 @@ pub(crate) async fn link(State(site): State<Site>, headers: HeaderMap) -> Result
     let given = headers.get(header::AUTHORIZATION).and_then(|given| given.to_str().ok());
     let token = given.and_then(|given| given.strip_prefix("Bearer ")).unwrap_or_default();
     site.client(token)?.account().await?;
-    let no_link = |_| Problem::new(StatusCode::INTERNAL_SERVER_ERROR, "The system gives no random numbers.");
-    site.invite(token.to_owned()).map_err(no_link)
+    Ok(site.invite(token.to_owned())?)
 }
 
 /// Signs in whoever opens a link first.

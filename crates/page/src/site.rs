@@ -1,10 +1,10 @@
-use std::collections::HashMap;
-use std::sync::{Arc, Mutex, PoisonError};
-use std::time::Duration;
+use std::sync::Arc;
 
 use client::{Client, ClientError};
 use futures::future::BoxFuture;
 use jiff::Timestamp;
+
+use crate::codes::Codes;
 
 /// What all pages work with. Clones are cheap and share everything.
 #[derive(Clone)]
@@ -32,12 +32,6 @@ pub trait Accounts: Send + Sync {
     fn token_for(&self, address: String, until: Timestamp) -> BoxFuture<'static, Option<MadeToken>>;
 }
 
-/// Whether a link of that moment signs in still.
-fn is_fresh(at: Timestamp) -> bool {
-    const LASTS: Duration = Duration::from_secs(600);
-    Timestamp::now().duration_since(at).unsigned_abs() < LASTS
-}
-
 /// A token for a browser.
 pub struct MadeToken {
     /// By which it is taken back.
@@ -52,8 +46,21 @@ struct Inner {
     described: crate::account::Described,
     /// Of the daemon in this process, for nobody yet.
     client: Client,
-    /// Tokens that a link signs in with, once, by the code in the link, and when it was made.
-    invited: Mutex<HashMap<String, (Timestamp, String)>>,
+    /// Tokens that a link signs in with.
+    invited: Codes<String>,
+    consents: Codes<Consent>,
+}
+
+/// That somebody lets a `terraform login` have a token of theirs.
+pub(crate) struct Consent {
+    /// Asks as they would.
+    pub(crate) client: Client,
+    /// The id of the user.
+    pub(crate) user: String,
+    /// The digest of a secret that only this terraform has.
+    pub(crate) challenge: String,
+    /// Where its code was sent.
+    pub(crate) redirect_uri: String,
 }
 
 impl Site {
@@ -64,7 +71,8 @@ impl Site {
             #[cfg(feature = "oidc")]
             described: crate::account::Described::default(),
             client,
-            invited: Mutex::default(),
+            invited: Codes::new(),
+            consents: Codes::new(),
         }))
     }
 
@@ -115,20 +123,16 @@ impl Site {
     /// # Errors
     /// The system gives no random numbers.
     pub fn invite(&self, token: String) -> Result<String, getrandom::Error> {
-        let mut code = [0; 16];
-        getrandom::fill(&mut code)?;
-        let code = text::hex(&code);
-        let address = format!("{}app/sign-in/{code}", self.0.client.address());
-        let mut invited = self.0.invited.lock().unwrap_or_else(PoisonError::into_inner);
-        invited.retain(|_, (at, _)| is_fresh(*at));
-        invited.insert(code, (Timestamp::now(), token));
-        drop(invited);
-        Ok(address)
+        let code = self.0.invited.give(token, Timestamp::now())?;
+        Ok(format!("{}app/sign-in/{code}", self.0.client.address()))
     }
 
     /// The token behind a code, which is good for nobody else from now on.
     pub(crate) fn take_invited(&self, code: &str) -> Option<String> {
-        let (at, token) = self.0.invited.lock().unwrap_or_else(PoisonError::into_inner).remove(code)?;
-        is_fresh(at).then_some(token)
+        self.0.invited.take(code, Timestamp::now())
+    }
+
+    pub(crate) fn consents(&self) -> &Codes<Consent> {
+        &self.0.consents
     }
 }

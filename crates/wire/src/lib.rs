@@ -25,6 +25,7 @@
 mod beside;
 mod body;
 mod configuration_version;
+mod discovery;
 mod document;
 mod error;
 mod new_run;
@@ -70,6 +71,7 @@ pub use configuration_version::{
     ConfigurationVersion, ConfigurationVersionAttributes, ConfigurationVersionRelationships,
     IngressAttributes, IngressAttributesAttributes, NewConfigurationVersion,
 };
+pub use discovery::{LOGIN, LoginService, Service};
 pub use document::{Document, Included, Many, One, Primary};
 pub use error::{ErrorEntry, ErrorSource, Errors};
 pub use new_run::{CreateRun, NewRun};

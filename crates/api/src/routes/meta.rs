@@ -5,7 +5,7 @@ use std::sync::LazyLock;
 
 use axum::body::Body as Content;
 use serde_json::Value;
-use wire::{Account, AccountAttributes, AccountSettings, Body, One, Patch};
+use wire::{Account, AccountAttributes, AccountSettings, Body, LOGIN, One, Patch, Service};
 
 use super::organizations::refused;
 use crate::document::user;
@@ -36,13 +36,14 @@ pub(super) fn operations() -> Vec<Operation> {
 }
 
 /// Without `modules.v1` some clients refuse to start; there are no modules there.
-async fn discovery(_: Anybody, _: Ask) -> Result<Plain<BTreeMap<&'static str, &'static str>>> {
+async fn discovery(_: Anybody, _: Ask) -> Result<Plain<BTreeMap<&'static str, Service>>> {
     Ok(Plain(BTreeMap::from([
-        ("tfe.v2", "/api/v2/"),
-        ("tfe.v2.1", "/api/v2/"),
-        ("tfe.v2.2", "/api/v2/"),
-        ("state.v2", "/api/v2/"),
-        ("modules.v1", "/api/registry/v1/modules/"),
+        ("tfe.v2", Service::Path("/api/v2/")),
+        ("tfe.v2.1", Service::Path("/api/v2/")),
+        ("tfe.v2.2", Service::Path("/api/v2/")),
+        ("state.v2", Service::Path("/api/v2/")),
+        ("login.v1", Service::Login(LOGIN)),
+        ("modules.v1", Service::Path("/api/registry/v1/modules/")),
     ])))
 }
 

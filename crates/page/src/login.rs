@@ -1,0 +1,114 @@
+//! `terraform login`: OAuth's authorization code with PKCE (RFC 6749, 4.1; RFC 7636).
+//!
+//! Terraform opens a page, the person agrees, and the browser takes a code to the port on which terraform waits. The token is made when
+//! terraform brings that code with its secret, so no browser ever sees it, and a login that is given up leaves none.
+
+use askama::Template;
+use axum::Json;
+use axum::extract::{Form, Query, State};
+use axum::http::{StatusCode, header};
+use axum::response::{IntoResponse as _, Redirect, Response};
+use base64::Engine as _;
+use base64::prelude::BASE64_URL_SAFE_NO_PAD;
+use jiff::Timestamp;
+use serde::Deserialize;
+use serde_json::json;
+use sha2::{Digest as _, Sha256};
+use url::form_urlencoded::Serializer;
+use wire::{LOGIN, NewToken};
+
+use crate::frame::page;
+use crate::problem::{Problem, Result};
+use crate::session::Visitor;
+use crate::site::Consent;
+use crate::{Site, assets, guard};
+
+/// What terraform opens the page with.
+#[derive(Deserialize, Default)]
+#[serde(default)]
+pub(crate) struct Asked {
+    client_id: String,
+    response_type: String,
+    redirect_uri: String,
+    state: String,
+    code_challenge: String,
+    code_challenge_method: String,
+}
+
+impl Asked {
+    /// A code goes to a terraform on the machine of the browser, and nowhere else.
+    fn checked(self) -> Result<Self> {
+        let [first, last] = LOGIN.ports;
+        let is_terraform = self.client_id == LOGIN.client
+            && self.response_type == "code"
+            && (first..=last).any(|port| self.redirect_uri == format!("http://localhost:{port}/login"))
+            && self.code_challenge_method == "S256"
+            && self.code_challenge.len() == challenge_of("").len();
+        let words = "This is not an address that terraform login made. Run it again, and open all of the address that it prints.";
+        is_terraform.then_some(self).ok_or_else(|| Problem::new(StatusCode::BAD_REQUEST, words))
+    }
+}
+
+fn challenge_of(verifier: &str) -> String {
+    BASE64_URL_SAFE_NO_PAD.encode(Sha256::digest(verifier))
+}
+
+#[derive(Template)]
+#[template(path = "login.html")]
+struct LoginPage {
+    user: String,
+}
+
+pub(crate) async fn ask(visitor: Visitor, Query(asked): Query<Asked>) -> Result<Response> {
+    let policy = guard::policy_with_form_to(&asked.checked()?.redirect_uri);
+    Ok(([(header::CONTENT_SECURITY_POLICY, policy)], page(&LoginPage { user: visitor.name })?)
+        .into_response())
+}
+
+pub(crate) async fn agree(
+    State(site): State<Site>,
+    visitor: Visitor,
+    Query(asked): Query<Asked>,
+) -> Result<Redirect> {
+    let Asked { redirect_uri: back, state, code_challenge: challenge, .. } = asked.checked()?;
+    let consent = Consent { client: visitor.client, user: visitor.id, challenge, redirect_uri: back.clone() };
+    let code = site.consents().give(consent, Timestamp::now())?;
+    let query = Serializer::new(String::new()).extend_pairs([("code", code), ("state", state)]).finish();
+    Ok(Redirect::to(&format!("{back}?{query}")))
+}
+
+/// What terraform brings.
+#[derive(Deserialize, Default)]
+#[serde(default)]
+pub(crate) struct Brought {
+    grant_type: String,
+    code: String,
+    code_verifier: String,
+    redirect_uri: String,
+}
+
+pub(crate) async fn exchange(State(site): State<Site>, Form(brought): Form<Brought>) -> Response {
+    let refused = |error: &str, why: &str| {
+        (StatusCode::BAD_REQUEST, Json(json!({ "error": error, "error_description": why }))).into_response()
+    };
+    if brought.grant_type != "authorization_code" {
+        return refused("unsupported_grant_type", "only authorization_code is taken");
+    }
+    let consent = site.consents().take(&brought.code, Timestamp::now()).filter(|consent| {
+        consent.challenge == challenge_of(&brought.code_verifier)
+            && consent.redirect_uri == brought.redirect_uri
+    });
+    let Some(Consent { client, user, .. }) = consent else {
+        return refused(
+            "invalid_grant",
+            "the code is used, too old, or of another login: run terraform login again",
+        );
+    };
+    let new = NewToken { description: Some("terraform login".to_owned()), expired_at: None };
+    match client.create_token(&user, new).await {
+        Ok(made) => {
+            Json(json!({ "access_token": made.attributes.token, "token_type": "bearer" })).into_response()
+        }
+        Err(error) => refused("invalid_grant", &error.to_string()),
+    }
+}
