@@ -40,6 +40,7 @@ mod log;
 mod openapi;
 mod operation;
 mod org_queue;
+mod range;
 mod rates;
 mod reader;
 mod redact;

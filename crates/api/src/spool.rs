@@ -1,6 +1,7 @@
 //! Large contents on their way in and out: piece by piece, or through a file without a name.
 
 use std::io::{self, BufWriter, Write};
+use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -23,16 +24,15 @@ pub(crate) struct Spooled {
     pub(crate) length: u64,
 }
 
-/// A blob, piece by piece.
-pub(crate) fn blob(blob: Blob) -> Spooled {
-    let length = blob.len();
-    let pieces = stream::try_unfold((Arc::new(blob), 0), move |(blob, offset)| async move {
-        if offset >= length {
+/// These bytes of a blob, piece by piece.
+pub(crate) fn blob(blob: Blob, Range { start, end }: Range<u64>) -> Body {
+    let pieces = stream::try_unfold((Arc::new(blob), start), move |(blob, offset)| async move {
+        if offset >= end {
             return Ok::<_, io::Error>(None);
         }
         let from = Arc::clone(&blob);
         let read = move || {
-            let size = usize::try_from((length - offset).min(PIECE)).map_err(io::Error::other)?;
+            let size = usize::try_from((end - offset).min(PIECE)).map_err(io::Error::other)?;
             let mut piece = vec![0; size];
             from.read_exact_at(&mut piece, offset).map(|()| piece)
         };
@@ -40,7 +40,7 @@ pub(crate) fn blob(blob: Blob) -> Spooled {
         let next = offset + piece.len() as u64;
         Ok(Some((Bytes::from(piece), (blob, next))))
     });
-    Spooled { body: Body::from_stream(pieces), length }
+    Body::from_stream(pieces)
 }
 
 /// What this writes. A little stays in memory; more goes into a file, from which it is read when somebody does.
@@ -61,7 +61,10 @@ where
     let done = done??;
     Ok(match done.into_memory() {
         Ok(bytes) => Spooled { length: bytes.len() as u64, body: bytes.into() },
-        Err(done) => blob(done),
+        Err(done) => {
+            let length = done.len();
+            Spooled { body: blob(done, 0..length), length }
+        }
     })
 }
 

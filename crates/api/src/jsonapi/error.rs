@@ -34,6 +34,8 @@ pub(crate) struct ApiError {
     faults: Vec<Fault>,
     /// Whether the words are in the status line too.
     in_status_line: bool,
+    /// Of the content, for who asked for a range of it.
+    length: Option<u64>,
 }
 
 impl ApiError {
@@ -42,7 +44,7 @@ impl ApiError {
     }
 
     fn with(status: StatusCode, faults: Vec<Fault>) -> Self {
-        Self { status, faults, in_status_line: false }
+        Self { status, faults, in_status_line: false, length: None }
     }
 
     /// The same with its words in the status line too: of what is refused of an upload, go-tfe shows nothing else.
@@ -91,6 +93,12 @@ impl ApiError {
     /// 405.
     pub(crate) fn method_not_allowed() -> Self {
         Self::new(StatusCode::METHOD_NOT_ALLOWED, "this method is not possible at this address")
+    }
+
+    /// 416.
+    pub(crate) fn past_the_end(length: u64) -> Self {
+        let words = format!("the range begins past the end: there are {length} bytes");
+        Self { length: Some(length), ..Self::new(StatusCode::RANGE_NOT_SATISFIABLE, words) }
     }
 
     /// 409: not now.
@@ -251,6 +259,7 @@ fn title(status: StatusCode) -> &'static str {
         StatusCode::CONFLICT => "conflict",
         StatusCode::PAYLOAD_TOO_LARGE => "payload too large",
         StatusCode::UNSUPPORTED_MEDIA_TYPE => "unsupported media type",
+        StatusCode::RANGE_NOT_SATISFIABLE => "range not satisfiable",
         StatusCode::UNPROCESSABLE_ENTITY => "invalid attribute",
         StatusCode::TOO_MANY_REQUESTS => "too many requests",
         StatusCode::SERVICE_UNAVAILABLE => "unavailable",
@@ -278,7 +287,8 @@ impl IntoResponse for ApiError {
             source,
         };
         let body = Errors { errors: self.faults.into_iter().map(entry).collect() };
-        let mut response = (status, [(header::CONTENT_TYPE, MEDIA_TYPE)], Json(body)).into_response();
+        let range = self.length.map(|length| [(header::CONTENT_RANGE, format!("bytes */{length}"))]);
+        let mut response = (status, [(header::CONTENT_TYPE, MEDIA_TYPE)], range, Json(body)).into_response();
         if status == StatusCode::SERVICE_UNAVAILABLE {
             response.headers_mut().insert(header::RETRY_AFTER, header::HeaderValue::from_static("1"));
         }

@@ -2,8 +2,7 @@
 
 use std::marker::PhantomData;
 
-use axum::body::Body;
-use axum::http::{HeaderName, HeaderValue, StatusCode, header};
+use axum::http::{HeaderMap, HeaderName, HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use schemars::{JsonSchema, Schema, SchemaGenerator};
 use serde::Serialize;
@@ -12,6 +11,7 @@ use wire::{Attributes, Document, Included, Many, Meta, PageLinks, Pagination, Pr
 
 use crate::ApiState;
 use crate::jsonapi::{MEDIA_TYPE, Result};
+use crate::range::Wanted;
 use crate::spool::{self, Spooled};
 
 /// What makes a schema, and puts those that it refers to into the generator.
@@ -221,6 +221,8 @@ impl<M> From<Response> for Raw<M> {
 /// The media type of a [`Raw`].
 pub(crate) trait Media: 'static {
     const TYPE: &'static str;
+    /// Whether a request may ask for a part.
+    const RANGED: bool = false;
 
     /// Of what is not passed on blindly.
     fn schema() -> Option<SchemaOf> {
@@ -257,18 +259,35 @@ impl<D: JsonSchema + 'static> Media for EventStream<D> {
     }
 }
 
-impl<M: Media> Raw<M> {
-    /// A blob, passed on piece by piece after all of it was verified: somebody may bring it back.
-    pub(crate) async fn blob(api: &ApiState, digest: Digest) -> Result<Self> {
-        Ok(Self::spooled(spool::blob(api.store().blobs().open_verified(digest).await?)))
-    }
+/// A content of which a request may ask for a part.
+pub(crate) type Download<M> = Raw<Ranged<M>>;
+pub(crate) struct Ranged<M>(PhantomData<fn() -> M>);
 
+impl<M: Media> Media for Ranged<M> {
+    const TYPE: &'static str = M::TYPE;
+    const RANGED: bool = true;
+}
+
+impl<M: Media> Download<M> {
+    /// A blob, passed on piece by piece after all of it was verified: somebody may bring it back.
+    pub(crate) async fn blob(api: &ApiState, request: &HeaderMap, digest: Digest) -> Result<Self> {
+        let blob = api.store().blobs().open_verified(digest).await?;
+        let wanted = Wanted::of(request, blob.len(), Some(format!("\"{digest}\"")))?;
+        let body = spool::blob(blob, wanted.bytes());
+        Ok(Self::with(wanted.answer(body), []))
+    }
+}
+
+impl<M: Media> Raw<M> {
     /// A body whose length is known.
     pub(crate) fn spooled(spooled: Spooled) -> Self {
         Self::from(of(HeaderValue::from_static(M::TYPE), spooled).into_response())
     }
 
-    pub(crate) fn with<const N: usize>(body: Body, headers: [(HeaderName, HeaderValue); N]) -> Self {
+    pub(crate) fn with<const N: usize>(
+        body: impl IntoResponse,
+        headers: [(HeaderName, HeaderValue); N],
+    ) -> Self {
         let media_type = [(header::CONTENT_TYPE, HeaderValue::from_static(M::TYPE))];
         Self::from((media_type, headers, body).into_response())
     }
@@ -276,7 +295,9 @@ impl<M: Media> Raw<M> {
 
 impl<M: Media> Answer for Raw<M> {
     fn successes() -> Vec<Success> {
-        content(M::TYPE, M::schema())
+        let whole = || content(M::TYPE, M::schema()).into_iter();
+        let part = whole().map(|whole| Success { status: StatusCode::PARTIAL_CONTENT, ..whole });
+        whole().chain(part.filter(|_| M::RANGED)).collect()
     }
 
     async fn into_response(self, _: &ApiState) -> Response {

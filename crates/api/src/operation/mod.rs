@@ -30,8 +30,8 @@ pub use crate::jsonapi::Parameter;
 use crate::jsonapi::{ApiError, Include, Query, Result, pagination, uncounted};
 
 pub(crate) use answer::{
-    Accepted, Answer, Archive, Created, EventStream, NoContent, Nothing, Page, Plain, PlainText, Raw,
-    TerraformJson,
+    Accepted, Answer, Archive, Created, Download, EventStream, NoContent, Nothing, Page, Plain, PlainText,
+    Raw, TerraformJson,
 };
 pub use answer::{Content, SchemaOf, Success};
 pub use body::BodyInfo;
@@ -265,7 +265,9 @@ impl<R: Requirement> Declaration<R> {
         let reads_body = B::info().is_some();
         let reads_json = B::info().is_some_and(|body| body.schema.is_some());
         let is_refused = A::successes().is_empty();
+        let is_ranged = A::successes().iter().any(|success| success.status == StatusCode::PARTIAL_CONTENT);
         let table = [
+            (is_ranged, StatusCode::RANGE_NOT_SATISFIABLE),
             (reads_query || reads_body || self.asks_others, StatusCode::BAD_REQUEST),
             (self.address.right.right().has_token(), StatusCode::UNAUTHORIZED),
             (S::may_be_absent(), StatusCode::NOT_FOUND),

@@ -12,8 +12,8 @@ use crate::ApiState;
 use crate::document::configuration_version;
 use crate::jsonapi::{ApiError, Fault, Include, Result};
 use crate::operation::{
-    Accepted, Action, Archive, Ask, Created, Nothing, OnConfigurationUpload, OnConfigurationVersion, OnRun,
-    OnWorkspace, Operation, Page, Raw, SecretInPath, Upload, get, post, put,
+    Accepted, Action, Archive, Ask, Created, Download, Nothing, OnConfigurationUpload,
+    OnConfigurationVersion, OnRun, OnWorkspace, Operation, Page, SecretInPath, Upload, get, post, put,
 };
 use crate::reader::Reader;
 use crate::spool;
@@ -131,14 +131,14 @@ fn document(version: &ConfigurationVersion, include: &Include) -> One<Configurat
     One::from(configuration_version::resource(version)).including(included)
 }
 
-async fn download(on: OnConfigurationVersion, _: Ask) -> Result<Raw<Archive>> {
-    content(&on.reader.api, &on.version).await
+async fn download(on: OnConfigurationVersion, ask: Ask) -> Result<Download<Archive>> {
+    content(&on.reader.api, &ask, &on.version).await
 }
 
 /// The tar.gz.
-async fn content(api: &ApiState, version: &ConfigurationVersion) -> Result<Raw<Archive>> {
+async fn content(api: &ApiState, ask: &Ask, version: &ConfigurationVersion) -> Result<Download<Archive>> {
     let missing = || ApiError::not_found(format_args!("the content of {}", version.id.described()));
-    Raw::blob(api, version.digest().ok_or_else(missing)?).await
+    Download::blob(api, &ask.headers, version.digest().ok_or_else(missing)?).await
 }
 
 async fn change_backing(on: OnConfigurationVersion, change: BackingChange) -> Result<Accepted> {
@@ -163,8 +163,8 @@ async fn of_run(on: OnRun, ask: Ask) -> Result<One<ConfigurationVersionAttribute
     Ok(document(&taken(&on).await?, &ask.include))
 }
 
-async fn download_of_run(on: OnRun, _: Ask) -> Result<Raw<Archive>> {
-    content(&on.reader.api, &taken(&on).await?).await
+async fn download_of_run(on: OnRun, ask: Ask) -> Result<Download<Archive>> {
+    content(&on.reader.api, &ask, &taken(&on).await?).await
 }
 
 /// The configuration version that a request for a run in this workspace names. One of another workspace is answered as

@@ -3,7 +3,6 @@
 use std::time::Duration;
 
 use axum::http::{HeaderValue, header};
-use engine::Log;
 use jiff::Timestamp;
 use lifecycle::Stage;
 use tokio::time::sleep;
@@ -11,7 +10,8 @@ use tokio::time::sleep;
 use crate::changes::{changed, grown};
 use crate::document::stage;
 use crate::jsonapi::{Parameter, Result};
-use crate::operation::{Ask, OnLogAddress, Operation, PlainText, Raw, SecretInPath, get};
+use crate::operation::{Ask, Download, OnLogAddress, Operation, PlainText, SecretInPath, get};
+use crate::range::Wanted;
 use crate::{ApiState, log};
 
 const PARAMETERS: [Parameter; 2] = [
@@ -37,13 +37,13 @@ const GATHERED: Duration = Duration::from_millis(50);
 /// At the end of a log that goes on, the answer waits until there is more. So a client that polls sees what terraform prints as it
 /// is printed, and the end of a plan before its apply has gone far: terraform shows no log of an apply that has failed before it
 /// asked.
-async fn read(on: OnLogAddress, ask: Ask) -> Result<Raw<PlainText>> {
+async fn read(on: OnLogAddress, ask: Ask) -> Result<Download<PlainText>> {
     let OnLogAddress { api, mut run, stage, .. } = on;
     let offset = ask.query.number("offset")?.unwrap_or(0);
     let limit = ask.query.number::<u64>("limit")?.map(|limit| limit.min(log::MAX_LIMIT));
     let mut changes = api.store().changes();
     let mut patience = std::pin::pin!(sleep(PATIENCE));
-    loop {
+    let (file, framed) = loop {
         // the record was read before the file: when it says that the stage is over, the file is complete
         let policies = stage == Stage::PolicyCheck && policies(&api, &run).await?;
         let over = stage::is_over(&run, stage, policies);
@@ -53,28 +53,25 @@ async fn read(on: OnLogAddress, ask: Ask) -> Result<Raw<PlainText>> {
         let file = api.engine().open_log(&run, stage).await?;
         let framed = log::Framed::new(file.as_ref().map_or(Ok(0), |log| log.len(over))?, over);
         if over || patience.is_elapsed() || !framed.ends_at(offset) {
-            let part = framed.part(offset, limit);
-            if part.has_end() {
-                api.applies_read().note(&run, stage, Timestamp::now());
-            }
-            return answer(file, part).await;
+            break (file, framed);
         }
         tokio::select! {
             () = &mut patience => {}
-            () = api.shutdown().cancelled() => return answer(file, framed.part(offset, limit)).await,
+            () = api.shutdown().cancelled() => break (file, framed),
             changed = changed(&mut changes, run.id, None) => changed.map_err(|_| store::Error::Closed)?,
             () = grown(&mut tail) => sleep(GATHERED).await,
         }
         run = api.store().run(run.id).await?;
+    };
+    // a range is one of what the query names
+    let wanted = Wanted::of(&ask.headers, framed.part(offset, limit).len(), None)?;
+    let bytes = wanted.bytes();
+    let part = framed.part(offset + bytes.start, Some(bytes.end - bytes.start));
+    if part.has_end() {
+        api.applies_read().note(&run, stage, Timestamp::now());
     }
-}
-
-async fn answer(file: Option<Log>, part: log::Part) -> Result<Raw<PlainText>> {
-    let headers = [
-        (header::CONTENT_LENGTH, part.len().into()),
-        (header::CACHE_CONTROL, HeaderValue::from_static("no-store")),
-    ];
-    Ok(Raw::with(log::body(file, part).await?, headers))
+    let not_kept = [(header::CACHE_CONTROL, HeaderValue::from_static("no-store"))];
+    Ok(Download::with(wanted.answer(log::body(file, part).await?), not_kept))
 }
 
 async fn policies(api: &ApiState, run: &store::Run) -> Result<bool> {

@@ -5,7 +5,7 @@ use wire::{ApplyAttributes, One, PlanAttributes};
 
 use super::plan_json;
 use crate::jsonapi::Result;
-use crate::operation::{Action, Ask, OnRun, Operation, Raw, TerraformJson, get};
+use crate::operation::{Action, Ask, Download, OnRun, Operation, Raw, TerraformJson, get};
 use crate::redact::redacted;
 use crate::spool;
 
@@ -42,17 +42,17 @@ async fn apply<K: Kind + 'static>(on: OnRun<K>, _: Ask) -> Result<One<ApplyAttri
 }
 
 /// With everything in it in the clear.
-async fn json_output<K: Kind + 'static>(on: OnRun<K>, _: Ask) -> Result<Option<Raw<TerraformJson>>> {
+async fn json_output<K: Kind + 'static>(on: OnRun<K>, ask: Ask) -> Result<Option<Download<TerraformJson>>> {
     match plan_json::whole(&on.run)? {
-        Some(digest) => Raw::blob(&on.reader.api, digest).await.map(Some),
+        Some(digest) => Download::blob(&on.reader.api, &ask.headers, digest).await.map(Some),
         None => Ok(None),
     }
 }
 
 /// As `terraform providers schema -json` gives them, for who shows a plan.
-async fn schemas<K: Kind + 'static>(on: OnRun<K>, _: Ask) -> Result<Option<Raw<TerraformJson>>> {
+async fn schemas<K: Kind + 'static>(on: OnRun<K>, ask: Ask) -> Result<Option<Download<TerraformJson>>> {
     match on.run.plan.as_ref().and_then(|plan| plan.provider_schemas) {
-        Some(digest) => Raw::blob(&on.reader.api, digest).await.map(Some),
+        Some(digest) => Download::blob(&on.reader.api, &ask.headers, digest).await.map(Some),
         None => Ok(None),
     }
 }

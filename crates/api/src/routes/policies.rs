@@ -9,8 +9,8 @@ use super::organizations::refused;
 use crate::document::policy;
 use crate::jsonapi::{ApiError, Parameter, Result};
 use crate::operation::{
-    Ask, Created, NoContent, OnOrganization, OnPolicy, Operation, Page, PlainText, Raw, Upload, delete, get,
-    patch, post, put,
+    Ask, Created, Download, NoContent, OnOrganization, OnPolicy, Operation, Page, PlainText, Upload, delete,
+    get, patch, post, put,
 };
 use crate::reader::Reader;
 use crate::spool::{self, Limits};
@@ -142,7 +142,7 @@ async fn upload(on: OnPolicy, ask: Ask<Upload>) -> Result<One<PolicyAttributes>>
     Ok(on.reader.policy(&on.policy).await?.into())
 }
 
-async fn download(on: OnPolicy, _: Ask) -> Result<Raw<PlainText>> {
+async fn download(on: OnPolicy, ask: Ask) -> Result<Download<PlainText>> {
     let missing = || ApiError::not_found(format_args!("the text of {}", on.policy.id.described()));
-    Raw::blob(&on.reader.api, on.policy.data.code.ok_or_else(missing)?).await
+    Download::blob(&on.reader.api, &ask.headers, on.policy.data.code.ok_or_else(missing)?).await
 }

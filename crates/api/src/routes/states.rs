@@ -10,8 +10,8 @@ use wire::{
 use crate::document::{state_version, user};
 use crate::jsonapi::{ApiError, Fault, Include, Parameter, Result, cut, identity};
 use crate::operation::{
-    Accepted, Action, AnyStateVersion, Ask, OnAnyStateVersion, OnNamedWorkspace, OnOutput, OnStateVersion,
-    OnWorkspace, Operation, Page, Raw, TerraformJson, get, patch, post,
+    Accepted, Action, AnyStateVersion, Ask, Download, OnAnyStateVersion, OnNamedWorkspace, OnOutput,
+    OnStateVersion, OnWorkspace, Operation, Page, TerraformJson, get, patch, post,
 };
 use crate::reader::Reader;
 
@@ -256,12 +256,12 @@ async fn change_backing(on: OnStateVersion, change: BackingChange) -> Result<Acc
     Ok(Accepted)
 }
 
-async fn download_json(on: OnStateVersion, _: Ask) -> Result<Raw<TerraformJson>> {
+async fn download_json(on: OnStateVersion, ask: Ask) -> Result<Download<TerraformJson>> {
     let missing = || ApiError::not_found(format_args!("JSON of {}", on.version.id.described()));
     on.reader.content(&on.version)?;
-    Raw::blob(&on.reader.api, on.version.json.ok_or_else(missing)?).await
+    Download::blob(&on.reader.api, &ask.headers, on.version.json.ok_or_else(missing)?).await
 }
 
-async fn download(on: OnStateVersion, _: Ask) -> Result<Raw<TerraformJson>> {
-    Raw::blob(&on.reader.api, on.reader.content(&on.version)?).await
+async fn download(on: OnStateVersion, ask: Ask) -> Result<Download<TerraformJson>> {
+    Download::blob(&on.reader.api, &ask.headers, on.reader.content(&on.version)?).await
 }

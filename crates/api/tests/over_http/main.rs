@@ -8,6 +8,7 @@ mod configuration_uploads;
 mod logs;
 mod openapi;
 mod organizations;
+mod ranges;
 mod requests;
 mod runs;
 mod state_uploads;

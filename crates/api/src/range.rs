@@ -1,0 +1,56 @@
+//! Parts of downloads and logs (RFC 9110, 14; docs/api.md, "Ranges").
+
+use std::ops::Range;
+
+use axum::body::Body;
+use axum::http::{HeaderMap, StatusCode, header};
+use axum::response::{IntoResponse as _, Response};
+use http_range_header::{RangeUnsatisfiableError, parse_range_header};
+
+use crate::jsonapi::{ApiError, Result};
+
+/// What a request gets of a content.
+pub(crate) struct Wanted {
+    /// `None`: all of it.
+    part: Option<Range<u64>>,
+    length: u64,
+    tag: Option<String>,
+}
+
+impl Wanted {
+    /// Of a content of this length, with this `ETag` if it never changes. All of it, where the request names several ranges, none that
+    /// can be read, or another content.
+    ///
+    /// # Errors
+    /// 416 for a range that begins past the end.
+    pub(crate) fn of(request: &HeaderMap, length: u64, tag: Option<String>) -> Result<Self> {
+        let is_same =
+            request.get(header::IF_RANGE).is_none_or(|known| tag.as_ref().is_some_and(|tag| known == tag));
+        let asked = request.get(header::RANGE).and_then(|range| range.to_str().ok()).filter(|_| is_same);
+        let part = match asked.map(|asked| parse_range_header(asked)?.validate(length)) {
+            Some(Ok(ref ranges)) if let [range] = &ranges[..] => Some(*range.start()..range.end() + 1),
+            Some(Err(RangeUnsatisfiableError::Unsatisfiable)) => return Err(ApiError::past_the_end(length)),
+            _ => None,
+        };
+        Ok(Self { part, length, tag })
+    }
+
+    pub(crate) fn bytes(&self) -> Range<u64> {
+        self.part.clone().unwrap_or(0..self.length)
+    }
+
+    /// The answer with these [`bytes`](Self::bytes).
+    pub(crate) fn answer(self, body: Body) -> Response {
+        let Range { start, end } = self.bytes();
+        let status = if self.part.is_some() { StatusCode::PARTIAL_CONTENT } else { StatusCode::OK };
+        let range = self
+            .part
+            .map(|_| [(header::CONTENT_RANGE, format!("bytes {start}-{}/{}", end - 1, self.length))]);
+        let tag = self.tag.map(|tag| [(header::ETAG, tag)]);
+        let always = [
+            (header::ACCEPT_RANGES, "bytes".to_owned()),
+            (header::CONTENT_LENGTH, (end - start).to_string()),
+        ];
+        (status, always, range, tag, body).into_response()
+    }
+}
