@@ -27,6 +27,7 @@ mod page;
 mod permissions;
 mod place;
 mod policies;
+mod policy_evaluations;
 mod queue;
 mod review;
 mod run_tasks;

@@ -17,7 +17,8 @@ use wire::{
 };
 
 use crate::document::{
-    configuration_version, measures, run, stage, state_version, user, variable, workspace,
+    configuration_version, measures, policy_check, run, run_task, stage, state_version, user, variable,
+    workspace,
 };
 use crate::jsonapi::{Include, Result};
 use crate::org_queue::OrgQueue;
@@ -111,11 +112,15 @@ impl Reader {
         document.relationships.comments = Relationship::many(
             comments.map(|comment| Identifier::of::<CommentAttributes>(comment.id)).collect(),
         );
-        if run.facts.tasks != TaskStages::NONE {
-            let stages = self.task_stages(run).await?.documents(run);
-            let named = stages.iter().map(|stage| Identifier::of::<TaskStageAttributes>(&stage.id));
+        if run.facts.tasks != TaskStages::NONE || policy_check::exists(run, self.user.policies(workspace)) {
+            let (stages, _) = self.task_stage_ids(run, workspace, include).await?;
+            let named = stages.values().map(Identifier::of::<TaskStageAttributes>);
             document.relationships.task_stages = Relationship::many(named.collect());
-            stages.iter().filter(|_| include.has("task_stages")).for_each(|stage| included.add(stage));
+            if include.has("task_stages") {
+                for stage in self.task_stages(run, workspace, include).await? {
+                    included.add(&run_task::stage(run, &stage, self.user.access(workspace)));
+                }
+            }
         }
         Ok(One::from(document).including(included))
     }

@@ -42,6 +42,10 @@ kinds! {
     Apply ApplyId "apply-" "apply";
     /// The policy check of a run.
     PolicyCheck PolicyCheckId "polchk-" "policy check";
+    /// What the sets of one engine said in a policy check.
+    PolicyEvaluation PolicyEvaluationId "poleval-" "policy evaluation";
+    /// What one set said there.
+    PolicySetOutcome PolicySetOutcomeId "psout-" "policy set outcome";
     /// The export of a plan.
     PlanExport PlanExportId "pe-" "plan export";
     /// A configuration version.

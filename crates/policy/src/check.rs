@@ -156,6 +156,7 @@ fn check_set(
         Err(error) => (None, Some(error)),
     };
     let (engine, warnings) = set.as_ref().map(|set| (set.engine(), set.warnings())).unzip();
+    let engine = engine.or_else(|| crate::engine_in(&request.path, &request.settings.policies_path));
     let mut report =
         SetReport { name, engine, error, warnings: warnings.unwrap_or_default(), policies: Vec::new() };
     tell(Part::Set(&report));

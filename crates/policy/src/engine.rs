@@ -36,6 +36,8 @@ pub struct Policy {
     pub level: EnforcementLevel,
     /// What it is for.
     pub description: Option<String>,
+    /// What a Rego policy is asked, as the set has it.
+    pub query: Option<String>,
 }
 
 /// The bounds of one policy's evaluation.

@@ -50,6 +50,7 @@ pub(super) fn evaluate(
         name: policy.name.clone(),
         level: policy.level,
         description: policy.description.clone(),
+        query: policy.query.clone(),
         verdict: evaluation.verdict,
         prints: evaluation.prints,
         trace: evaluation.trace,
@@ -147,6 +148,7 @@ mod tests {
             name: name.into(),
             level: EnforcementLevel::HardMandatory,
             description: None,
+            query: None,
         };
         let policies = ["panics", "hangs", "passes"].map(policy).to_vec();
         let set: Arc<dyn CompiledSet> = Arc::new(Unruly { policies, let_go: Mutex::new(receiver) });

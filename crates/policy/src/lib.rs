@@ -58,5 +58,5 @@ pub use render::render_text;
 pub use report::{Counts, PolicyReport, REPORT_FORMAT, ReportError, SetReport};
 pub use result::{EnforcementLevel, PolicyResult, Verdict};
 pub use sentinel::{PolicyHost, fetch_source};
-pub use set::PolicySet;
+pub use set::{PolicySet, engine_in};
 pub use settings::{Parameter, SetSettings};

@@ -70,6 +70,7 @@ mod tests {
             name: "p".into(),
             level,
             description: None,
+            query: None,
             verdict,
             prints: vec![],
             trace: String::new(),

@@ -50,7 +50,7 @@ impl Counts {
 pub struct SetReport {
     /// The set's name in the configuration.
     pub name: String,
-    /// The engine that evaluated it; none if the set could not be loaded.
+    /// Its engine; none if it has no manifest.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub engine: Option<EngineKind>,
     /// Why the set could not be loaded; then there are no policies.
@@ -61,6 +61,14 @@ pub struct SetReport {
     pub warnings: Vec<String>,
     /// Its policies in the set's order.
     pub policies: Vec<PolicyResult>,
+}
+
+impl SetReport {
+    /// What this set alone means for the run.
+    pub fn outcome(&self) -> PolicyOutcome {
+        // nobody knows what a set that cannot be loaded would have forbidden
+        if self.error.is_some() { PolicyOutcome::HardFailed } else { outcome(&self.policies) }
+    }
 }
 
 /// The report of a check over all policy sets of a workspace.
@@ -110,15 +118,9 @@ pub enum ReportError {
 impl PolicyReport {
     /// The report of these sets.
     pub fn new(sets: Vec<SetReport>, duration: Duration) -> Self {
-        let of_policies = outcome(sets.iter().flat_map(|set| &set.policies));
-        // nobody knows what a set that cannot be loaded would have forbidden
-        let of_sets = match sets.iter().any(|set| set.error.is_some()) {
-            true => PolicyOutcome::HardFailed,
-            false => PolicyOutcome::Passed,
-        };
         Self {
             format: REPORT_FORMAT,
-            outcome: of_policies.max(of_sets),
+            outcome: sets.iter().map(SetReport::outcome).max().unwrap_or(PolicyOutcome::Passed),
             counts: Counts::of(&sets),
             sets,
             duration_ms: millis(duration),

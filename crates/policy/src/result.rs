@@ -114,6 +114,9 @@ pub struct PolicyResult {
     /// The set's description of the policy.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub description: Option<String>,
+    /// What a Rego policy was asked.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub query: Option<String>,
     /// What the policy said.
     #[serde(flatten)]
     pub verdict: Verdict,

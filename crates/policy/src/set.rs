@@ -103,6 +103,12 @@ impl PolicySet {
     }
 }
 
+/// The engine of a set that is not loaded, or can't be: the one whose manifest is there.
+pub fn engine_in(folder: &Path, policies_path: &str) -> Option<EngineKind> {
+    let set = folder.join(policies_path);
+    ENGINES.iter().find(|engine| set.join(engine.manifest()).is_file()).map(|engine| engine.kind())
+}
+
 /// What is said of manifests in JSON beside one that is read.
 fn manifests_not_read(folder: &SetFolder) -> impl Iterator<Item = String> {
     let here = WITHOUT_ENGINE.iter().map(|(manifest, read)| (folder.name_in_set(manifest), read));

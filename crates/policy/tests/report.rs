@@ -23,6 +23,7 @@ fn policy(name: &str, level: EnforcementLevel, verdict: Verdict) -> PolicyResult
         name: name.into(),
         level,
         description: None,
+        query: None,
         verdict,
         prints: vec![],
         trace: String::new(),

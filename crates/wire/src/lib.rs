@@ -34,6 +34,7 @@ mod organization;
 mod page;
 mod policy;
 mod policy_check;
+mod policy_evaluation;
 mod project;
 mod resource;
 mod run;
@@ -89,6 +90,10 @@ pub use policy::{
 pub use policy_check::{
     CheckedPolicy, CheckedSet, PolicyCheck, PolicyCheckActions, PolicyCheckAttributes,
     PolicyCheckPermissions, PolicyCheckRelationships, PolicyResult,
+};
+pub use policy_evaluation::{
+    EvaluatedPolicy, PolicyEvaluation, PolicyEvaluationAttributes, PolicyEvaluationRelationships,
+    PolicyOutput, PolicySetOutcome, PolicySetOutcomeAttributes, PolicySetOutcomeRelationships, ResultCount,
 };
 pub use project::{
     EffectiveTagBinding, EffectiveTagBindingAttributes, Project, ProjectAttributes, ProjectRelationships,

@@ -150,7 +150,7 @@ pub struct WorkspaceTaskSettings {
 pub struct TaskStageAttributes {
     /// `pre_plan`, `post_plan`, `pre_apply` or `post_apply`.
     pub stage: Text,
-    /// `pending`, `running`, `passed`, `failed`, `errored`, `canceled` or `unreachable`.
+    /// `pending`, `running`, `passed`, `failed`, `awaiting_override`, `errored`, `canceled` or `unreachable`.
     pub status: Text,
     /// When it began.
     pub status_timestamps: BTreeMap<Text, Timestamp>,
@@ -158,9 +158,9 @@ pub struct TaskStageAttributes {
     pub created_at: Timestamp,
     /// When it began, or else when the run was queued.
     pub updated_at: Timestamp,
-    /// Nothing of it can be overridden.
+    /// Whether the reader may override its policies; nobody overrides a run task.
     pub permissions: BTreeMap<Text, bool>,
-    /// The same.
+    /// Whether it waits for that.
     pub actions: BTreeMap<Text, bool>,
 }
 
@@ -172,7 +172,7 @@ pub struct TaskStageRelationships {
     pub run: Relationship,
     /// Who is asked, once it has begun.
     pub task_results: Relationship,
-    /// Always empty: policies have a stage of their own.
+    /// What policies say, at the stage after the plan.
     pub policy_evaluations: Relationship,
 }
 

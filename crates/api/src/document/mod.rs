@@ -7,6 +7,7 @@ pub(crate) mod measures;
 pub(crate) mod organization;
 pub(crate) mod policy;
 pub(crate) mod policy_check;
+pub(crate) mod policy_evaluation;
 pub(crate) mod project;
 pub(crate) mod run;
 pub(crate) mod run_event;

@@ -74,7 +74,7 @@ pub(crate) fn resource(run: &Run, access: WorkspaceRights, report: Option<Value>
         .link("output", format!("{path}/output"))
 }
 
-fn timestamps(run: &Run) -> Timestamps {
+pub(super) fn timestamps(run: &Run) -> Timestamps {
     let outcome = run.policy.as_ref().map(|policy| policy.outcome);
     let reached = outcome.is_some() || run.state.stage() == Stage::PolicyCheck;
     let mut names = Vec::new();

@@ -4,8 +4,10 @@ use std::collections::BTreeMap;
 
 use engine::ShownRunTask;
 use jiff::Timestamp;
+use lifecycle::access::{Action, WorkspaceRights};
+use lifecycle::id::TaskStageId;
 use lifecycle::{State, TaskStage};
-use store::{AskedStage, Object, Run, TaskResult, TaskStatus, TaskTerms, WorkspaceTask};
+use store::{Object, Run, TaskResult, TaskStatus, TaskTerms, WorkspaceTask};
 use wire::{
     GlobalTask, Identifier, OrganizationAttributes, Relationship, RunAttributes, RunTask, RunTaskAttributes,
     RunTaskRelationships, TaskResultAttributes, TaskResultRelationships, TaskStageAttributes,
@@ -66,8 +68,29 @@ fn begun_at(run: &Run, stage: TaskStage) -> Option<Timestamp> {
     run.timestamps.get(&format!("{}-running-at", stage.as_str().replace('_', "-"))).copied()
 }
 
-/// How far the run is at the stage.
-fn status(run: &Run, asked: &AskedStage, results: &[&Object<TaskResult>]) -> &'static str {
+/// A stage of a run with all that is asked at it.
+pub(crate) struct Asking {
+    pub(crate) id: TaskStageId,
+    pub(crate) stage: TaskStage,
+    pub(crate) results: Vec<Object<TaskResult>>,
+    pub(crate) evaluations: Vec<wire::PolicyEvaluation>,
+}
+
+/// How far the run is at the stage. Policies are asked when the run tasks have agreed.
+fn status(run: &Run, asked: &Asking) -> &'static str {
+    let of_tasks = status_of_tasks(run, asked);
+    if asked.evaluations.is_empty() || (!asked.results.is_empty() && of_tasks != "passed") {
+        return of_tasks;
+    }
+    match super::policy_evaluation::status(run) {
+        _ if run.state == State::PolicyOverride => "awaiting_override",
+        "overridden" => "passed",
+        same => same,
+    }
+}
+
+fn status_of_tasks(run: &Run, asked: &Asking) -> &'static str {
+    let results = &asked.results;
     let any = |status| results.iter().any(|one| one.data.is_mandatory && one.data.status == status);
     match (run.state, begun_at(run, asked.stage)) {
         (State::Tasks(stage), _) if stage == asked.stage => "running",
@@ -81,28 +104,30 @@ fn status(run: &Run, asked: &AskedStage, results: &[&Object<TaskResult>]) -> &'s
 }
 
 /// A stage at which the run asks other systems, with what they answered there.
-pub(crate) fn stage(
-    run: &Run,
-    asked: &Object<AskedStage>,
-    results: &[&Object<TaskResult>],
-) -> wire::TaskStage {
-    let begun_at = begun_at(run, asked.data.stage);
-    let may_not = |names: &[&'static str]| names.iter().map(|name| ((*name).into(), false)).collect();
+pub(crate) fn stage(run: &Run, asked: &Asking, access: WorkspaceRights) -> wire::TaskStage {
+    let Asking { results, evaluations, .. } = asked;
+    let evaluated_at = || evaluations.first()?.attributes.status_timestamps.get("running-at").copied();
+    let begun_at = begun_at(run, asked.stage).or_else(evaluated_at);
+    let may = !evaluations.is_empty() && access.allows(Action::OverridePolicies);
+    let permissions = [("can-override", may), ("can-override-policy", may), ("can-override-tasks", false)];
     let attributes = TaskStageAttributes {
-        stage: asked.data.stage.as_str().into(),
-        status: status(run, &asked.data, results).into(),
+        stage: asked.stage.as_str().into(),
+        status: status(run, asked).into(),
         status_timestamps: begun_at.map(|at| ("running-at".into(), at)).into_iter().collect(),
-        created_at: asked.created_at,
-        updated_at: begun_at.unwrap_or(asked.created_at),
-        permissions: may_not(&["can-override", "can-override-policy", "can-override-tasks"]),
-        actions: may_not(&["is-overridable"]),
+        created_at: run.created_at,
+        updated_at: begun_at.unwrap_or(run.created_at),
+        permissions: permissions.map(|(name, may)| (name.into(), may)).into(),
+        actions: [("is-overridable".into(), !evaluations.is_empty() && run.state == State::PolicyOverride)]
+            .into(),
     };
     let relationships = TaskStageRelationships {
         run: Relationship::one::<RunAttributes>(run.id),
         task_results: Relationship::many(
             results.iter().map(|one| Identifier::of::<TaskResultAttributes>(one.id)).collect(),
         ),
-        policy_evaluations: Relationship::many(Vec::new()),
+        policy_evaluations: Relationship::many(
+            evaluations.iter().map(wire::PolicyEvaluation::identifier).collect(),
+        ),
     };
     wire::TaskStage::new(asked.id, attributes)
         .related(relationships)
@@ -112,7 +137,7 @@ pub(crate) fn stage(
 /// What another system answered, and where it was asked.
 pub(crate) fn result(
     run: &Run,
-    stage: lifecycle::id::TaskStageId,
+    stage: TaskStageId,
     result: &Object<TaskResult>,
     url: String,
 ) -> wire::TaskResult {

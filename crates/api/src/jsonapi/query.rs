@@ -79,22 +79,24 @@ impl Query {
 
     /// The tags of `filter[tagged][N][key]` and `filter[tagged][N][value]`, in the order of their numbers.
     pub(crate) fn tagged(&self) -> Vec<(String, Option<String>)> {
-        let mut tags: BTreeMap<u32, (Option<String>, Option<String>)> = BTreeMap::new();
+        let tag = |parts: BTreeMap<&str, &str>| {
+            Some((parts.get("key")?.to_string(), parts.get("value").map(ToString::to_string)))
+        };
+        self.numbered("filter[tagged]").filter_map(tag).collect()
+    }
+
+    /// The parameters `PREFIX[N][PART]`: for each number, in their order, the values by their parts.
+    pub(crate) fn numbered(&self, prefix: &str) -> impl Iterator<Item = BTreeMap<&str, &str>> {
+        let mut groups: BTreeMap<u32, BTreeMap<&str, &str>> = BTreeMap::new();
         for (name, value) in self.pairs.iter().filter(|(_, value)| !value.is_empty()) {
-            let Some((number, part)) =
-                name.strip_prefix("filter[tagged][").and_then(|rest| rest.split_once("]["))
-            else {
-                continue;
-            };
-            let Ok(number) = number.parse() else { continue };
-            let tag = tags.entry(number).or_default();
-            match part {
-                "key]" => tag.0 = Some(value.clone()),
-                "value]" => tag.1 = Some(value.clone()),
-                _ => {}
+            let within = name.strip_prefix(prefix).and_then(|rest| rest.strip_prefix('[')?.strip_suffix(']'));
+            if let Some((number, part)) = within.and_then(|within| within.split_once("]["))
+                && let Ok(number) = number.parse()
+            {
+                groups.entry(number).or_default().insert(part, value);
             }
         }
-        tags.into_values().filter_map(|(key, value)| Some((key?, value))).collect()
+        groups.into_values()
     }
 
     /// A number, or 400.
@@ -131,7 +133,7 @@ impl Query {
             Some(name) => {
                 Err(ApiError::bad_parameter("include", format!("Invalid include parameter: {name}")))
             }
-            None => Ok(Include(names)),
+            None => Ok(Include { names, for_terraform: from_terraform }),
         }
     }
 
@@ -166,16 +168,20 @@ pub(crate) fn cut<T>(page: PageRequest, all: Vec<T>) -> store::Page<T> {
 
 /// What is to come along.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Include(BTreeSet<String>);
+pub(crate) struct Include {
+    names: BTreeSet<String>,
+    /// Terraform is told of policies by the policy check alone: it would print an evaluation too, and ask twice.
+    pub(crate) for_terraform: bool,
+}
 
 impl Include {
     pub(crate) fn has(&self, name: &str) -> bool {
-        self.0.contains(name)
+        self.names.contains(name)
     }
 
     /// Whether this, or something reached through it, is asked for.
     pub(crate) fn reaches(&self, name: &str) -> bool {
-        self.0
+        self.names
             .iter()
             .any(|path| path == name || path.strip_prefix(name).is_some_and(|rest| rest.starts_with('.')))
     }

@@ -12,6 +12,7 @@ pub(crate) mod plan_json;
 mod plans;
 mod policies;
 mod policy_checks;
+mod policy_set_outcomes;
 mod policy_sets;
 mod projects;
 mod reserved_tag_keys;
@@ -62,6 +63,7 @@ pub(crate) fn operations() -> Vec<Operation> {
         ("Plans and applies", plans::operations()),
         ("Plans and applies", plan_exports::operations()),
         ("Policy checks", policy_checks::operations()),
+        ("Policy checks", policy_set_outcomes::operations()),
         ("Policies", policies::operations()),
         ("Policy sets", policy_sets::operations()),
         ("Configuration versions", configuration_versions::operations()),

@@ -5,7 +5,7 @@ use std::io::{self, BufReader};
 use engine::RunAction;
 use lifecycle::Stage;
 use lifecycle::id;
-use serde_json::Value;
+use serde::de::DeserializeOwned;
 use store::{Run, Workspace};
 use wire::{Comment, Included, One, PolicyCheck, PolicyCheckAttributes, Relationship};
 
@@ -51,7 +51,10 @@ async fn of<K>(on: &OnRun<K>, run: &Run) -> Result<Option<PolicyCheck>> {
 }
 
 /// What the check reported. The outcome and its counts are in the run's record: they stand without it.
-async fn report(api: &ApiState, run: &Run) -> Result<Option<Value>> {
+pub(super) async fn report<T: DeserializeOwned + Send + 'static>(
+    api: &ApiState,
+    run: &Run,
+) -> Result<Option<T>> {
     let Some(digest) = run.policy.as_ref().map(|policy| policy.report) else { return Ok(None) };
     let unreadable = |error: &dyn std::fmt::Display| {
         tracing::error!(run = %run.id, %error, "the policy report can't be read");

@@ -1,20 +1,27 @@
-//! The stages at which runs ask other systems, and what those answer.
+//! The stages at which runs ask other systems and policies, and what those answer.
 
-use engine::TaskAnswer;
+use std::collections::BTreeMap;
+
+use engine::{RunAction, TaskAnswer};
+use lifecycle::TaskStage;
 use lifecycle::access::Action;
-use lifecycle::id::TaskStageId;
-use store::{AskedStage, Object, ObjectFilter, Run, TaskResult, TaskStatus};
-use wire::{Body, Included, One, TaskCallback, TaskResultAttributes, TaskStageAttributes};
+use lifecycle::id::{self, TaskStageId};
+use store::{AskedStage, Object, ObjectFilter, Run, TaskResult, TaskStatus, Workspace};
+use wire::{
+    Body, Comment, Included, One, PolicyEvaluationAttributes, TaskCallback, TaskResultAttributes,
+    TaskStageAttributes,
+};
 
 use super::organizations::refused;
-use crate::document::run_task;
+use crate::document::policy_check;
+use crate::document::run_task::{self, Asking};
 use crate::jsonapi::{ApiError, Include, Result, cut};
 use crate::operation::{
-    Ask, Asked, OnOwnAnswer, OnRun, OnTaskResult, OnTaskStage, Operation, Page, get, patch,
+    Ask, Asked, OnOwnAnswer, OnRun, OnRunPart, OnTaskResult, OnTaskStage, Operation, Page, get, patch, post,
 };
 use crate::reader::Reader;
 
-/// What may come along with a stage. Policies have a stage of their own, and bring nothing here.
+/// What may come along with a stage.
 const INCLUDES: [&str; 4] = ["run", "run.workspace", "task_results", "policy_evaluations"];
 
 pub(super) fn operations() -> Vec<Operation> {
@@ -26,7 +33,17 @@ pub(super) fn operations() -> Vec<Operation> {
         get("/api/v2/task-stages/{task_stage}", Action::Read)
             .says("Reads how far a run is at a stage at which it asks other systems.")
             .includes(&INCLUDES)
-            .to(read),
+            .to(read::<()>),
+        post("/api/v2/task-stages/{task_stage}/actions/override", Action::OverridePolicies)
+            .says("Overrides the failed policies of a stage.")
+            .conflicts()
+            .to(override_),
+        get("/api/v2/task-stages/{task_stage}/policy-evaluations", Action::Read)
+            .says("Lists the policy evaluations of a stage, one for each engine.")
+            .to(evaluations),
+        get("/api/v2/policy-evaluations/{policy_evaluation}", Action::Read)
+            .says("Reads a policy evaluation.")
+            .to(read_evaluation),
         get("/api/v2/task-results/{task_result}", Action::Read)
             .says("Reads what another system answered.")
             .to(read_result),
@@ -37,39 +54,54 @@ pub(super) fn operations() -> Vec<Operation> {
     ]
 }
 
-/// The stages of a run, each with its answers.
-pub(crate) struct Stages {
-    stages: Vec<Object<AskedStage>>,
-    results: Vec<Object<TaskResult>>,
-}
-
-impl Stages {
-    fn of<'s>(&'s self, stage: &Object<AskedStage>) -> Vec<&'s Object<TaskResult>> {
-        self.results.iter().filter(|result| result.data.stage == stage.data.stage).collect()
-    }
-
-    /// The documents, in the order in which the run comes to them.
-    pub(crate) fn documents(&self, run: &Run) -> Vec<wire::TaskStage> {
-        let mut stages: Vec<_> = self.stages.iter().collect();
-        stages.sort_by_key(|stage| stage.data.stage);
-        stages.into_iter().map(|stage| run_task::stage(run, stage, &self.of(stage))).collect()
-    }
-
-    fn id_of(&self, result: &Object<TaskResult>) -> Option<TaskStageId> {
-        self.stages.iter().find(|stage| stage.data.stage == result.data.stage).map(|stage| stage.id)
-    }
-}
-
 impl Reader {
-    pub(crate) async fn task_stages(&self, run: &Run) -> Result<Stages> {
-        let within = ObjectFilter::within(run.id);
-        let store = self.api.store();
-        Ok(Stages { stages: store.all_matching(&within).await?, results: store.all_matching(&within).await? })
+    /// The stages of a run in the order in which it comes to them, and whether policies are shown at the one after the plan.
+    pub(crate) async fn task_stage_ids(
+        &self,
+        run: &Run,
+        workspace: &Workspace,
+        include: &Include,
+    ) -> Result<(BTreeMap<TaskStage, TaskStageId>, bool)> {
+        let mut stages = self.recorded_stages(run).await?;
+        let policies = !include.for_terraform && policy_check::exists(run, self.user.policies(workspace));
+        if policies {
+            stages.entry(TaskStage::PostPlan).or_insert(run.id.sibling());
+        }
+        Ok((stages, policies))
+    }
+
+    /// Those at which run tasks are asked.
+    async fn recorded_stages(&self, run: &Run) -> Result<BTreeMap<TaskStage, TaskStageId>> {
+        let stages: Vec<Object<AskedStage>> =
+            self.api.store().all_matching(&ObjectFilter::within(run.id)).await?;
+        Ok(stages.iter().map(|one| (one.data.stage, one.id)).collect())
+    }
+
+    /// The stages of a run, each with its answers.
+    pub(crate) async fn task_stages(
+        &self,
+        run: &Run,
+        workspace: &Workspace,
+        include: &Include,
+    ) -> Result<Vec<Asking>> {
+        let (ids, policies) = self.task_stage_ids(run, workspace, include).await?;
+        let mut all: Vec<Object<TaskResult>> =
+            self.api.store().all_matching(&ObjectFilter::within(run.id)).await?;
+        let mut stages = Vec::new();
+        for (stage, id) in ids {
+            let results = all.extract_if(.., |result| result.data.stage == stage).collect();
+            let evaluations = match policies && stage == TaskStage::PostPlan {
+                true => self.policy_evaluations(run, workspace, id).await?,
+                false => Vec::new(),
+            };
+            stages.push(Asking { id, stage, results, evaluations });
+        }
+        Ok(stages)
     }
 
     async fn task_result(&self, run: &Run, result: &Object<TaskResult>) -> Result<wire::TaskResult> {
-        let stages = self.task_stages(run).await?;
-        let stage = stages.id_of(result).ok_or_else(|| ApiError::not_found(result.id.described()))?;
+        let stage = self.recorded_stages(run).await?.remove(&result.data.stage);
+        let stage = stage.ok_or_else(|| ApiError::not_found(result.id.described()))?;
         let url = self.api.engine().url_of_task(result).await?;
         Ok(run_task::result(run, stage, result, url))
     }
@@ -77,37 +109,76 @@ impl Reader {
     async fn along_with_stages(
         &self,
         run: &Run,
-        results: Vec<&Object<TaskResult>>,
+        workspace: &Workspace,
+        stages: &[Asking],
         include: &Include,
     ) -> Result<Included> {
         let mut included = Included::default();
-        if include.has("task_results") {
-            for result in results {
-                included.add(&self.task_result(run, result).await?);
+        for stage in stages {
+            if include.has("task_results") {
+                for result in &stage.results {
+                    included.add(&self.task_result(run, result).await?);
+                }
+            }
+            if include.has("policy_evaluations") {
+                stage.evaluations.iter().for_each(|evaluation| included.add(evaluation));
             }
         }
         if include.reaches("run") {
-            let workspace = self.api.store().workspace(run.workspace).await?;
-            self.run_along(run, &workspace, include, "run.", &mut included).await?;
+            self.run_along(run, workspace, include, "run.", &mut included).await?;
         }
         Ok(included)
     }
 }
 
 async fn list(on: OnRun, ask: Ask) -> Result<Page<TaskStageAttributes>> {
-    let stages = on.reader.task_stages(&on.run).await?;
-    let included =
-        on.reader.along_with_stages(&on.run, stages.results.iter().collect(), &ask.include).await?;
-    let cut = cut(ask.page, stages.documents(&on.run));
-    Ok(ask.paged(cut.total, cut.items).including(included))
+    let OnRun { reader, run, workspace, .. } = &on;
+    let cut = cut(ask.page, reader.task_stages(run, workspace, &ask.include).await?);
+    let included = reader.along_with_stages(run, workspace, &cut.items, &ask.include).await?;
+    let documents = cut.items.iter().map(|stage| run_task::stage(run, stage, reader.user.access(workspace)));
+    Ok(ask.paged(cut.total, documents.collect()).including(included))
 }
 
-async fn read(on: OnTaskStage, ask: Ask) -> Result<One<TaskStageAttributes>> {
-    let stages = on.reader.task_stages(&on.run).await?;
-    let results = stages.of(&on.stage);
-    let document = run_task::stage(&on.run, &on.stage, &results);
-    let included = on.reader.along_with_stages(&on.run, results, &ask.include).await?;
+async fn found(on: &OnTaskStage, include: &Include) -> Result<Asking> {
+    let stages = on.reader.task_stages(&on.run, &on.workspace, include).await?;
+    stages
+        .into_iter()
+        .find(|stage| stage.id == on.stage)
+        .ok_or_else(|| ApiError::not_found(on.stage.described()))
+}
+
+async fn read<B: Sync>(on: OnTaskStage, ask: Ask<B>) -> Result<One<TaskStageAttributes>> {
+    let stage = found(&on, &ask.include).await?;
+    let document = run_task::stage(&on.run, &stage, on.reader.user.access(&on.workspace));
+    let included = on.reader.along_with_stages(&on.run, &on.workspace, &[stage], &ask.include).await?;
     Ok(One::from(document).including(included))
+}
+
+async fn override_(mut on: OnTaskStage, mut ask: Ask<Comment>) -> Result<One<TaskStageAttributes>> {
+    let (stages, _) = on.reader.task_stage_ids(&on.run, &on.workspace, &ask.include).await?;
+    if stages.get(&TaskStage::PostPlan) != Some(&on.stage) {
+        found(&on, &ask.include).await?;
+        return Err(ApiError::conflict(
+            "no policies are asked at this stage, and nobody overrides a run task",
+        ));
+    }
+    let (engine, user) = (on.reader.api.engine(), &on.reader.user.name);
+    on.run = engine.act(user, on.run.id, RunAction::OverridePolicies, ask.body.comment.take()).await?;
+    read(on, ask).await
+}
+
+async fn evaluations(on: OnTaskStage, ask: Ask) -> Result<Page<PolicyEvaluationAttributes>> {
+    let cut = cut(ask.page, found(&on, &ask.include).await?.evaluations);
+    Ok(ask.paged(cut.total, cut.items))
+}
+
+async fn read_evaluation(
+    on: OnRunPart<id::PolicyEvaluation>,
+    ask: Ask,
+) -> Result<One<PolicyEvaluationAttributes>> {
+    let stages = on.of.reader.task_stages(&on.of.run, &on.of.workspace, &ask.include).await?;
+    let found = stages.into_iter().flat_map(|stage| stage.evaluations).find(|one| one.id == on.id);
+    Ok(found.ok_or_else(|| on.not_found())?.into())
 }
 
 async fn read_result(on: OnTaskResult, _: Ask) -> Result<One<TaskResultAttributes>> {

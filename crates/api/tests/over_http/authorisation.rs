@@ -103,9 +103,13 @@ impl World {
             destroys_all: false,
             terraform_version: "1.11.4".into(),
         };
+        let set = json!({ "name": "rules", "engine": "rego", "policies": [] });
+        let report =
+            policy::PolicyReport::new(vec![serde_json::from_value(set).unwrap()], std::time::Duration::ZERO);
+        let report = store.blobs().put_bytes(serde_json::to_vec(&report).unwrap()).await.unwrap();
         let policy = PolicyCheckRecord {
             outcome: PolicyOutcome::SoftFailed,
-            report: blob.digest,
+            report: report.digest,
             counts: PolicyCounts::default(),
         };
         let update = RunUpdate {
@@ -227,6 +231,8 @@ impl World {
             ("plan", run.id.plan().to_string()),
             ("apply", run.id.apply().to_string()),
             ("policy_check", run.id.policy_check().to_string()),
+            ("policy_evaluation", format!("{}-opa", run.id.sibling::<lifecycle::id::PolicyEvaluation>())),
+            ("policy_set_outcome", format!("{}-0", run.id.sibling::<lifecycle::id::PolicySetOutcome>())),
             ("stage", Stage::Plan.to_string()),
             ("secret", log.rsplit('/').next().unwrap().to_owned()),
             ("run_event", event.to_string()),
@@ -574,7 +580,7 @@ fn suitable(operation: &Operation) -> State {
     let is_about = |name: &str| operation.variables.iter().any(|variable| variable.name == name);
     match operation.method {
         Method::GET => State::PolicyOverride,
-        _ if is_about("policy_check") => State::PolicyOverride,
+        _ if is_about("policy_check") || is_about("task_stage") => State::PolicyOverride,
         // nothing holds the workspace
         _ if is_about("workspace") || is_upload(operation) => State::Applied,
         _ => State::NeedsConfirmation,

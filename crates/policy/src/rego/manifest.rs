@@ -208,7 +208,12 @@ impl Reader<'_> {
         }
         let (query, span) = query.flatten()?;
         let rule = rule_of(&query);
-        Some(Entry { policy: Policy { name: name?, level: level?, description }, rule, query, span })
+        Some(Entry {
+            policy: Policy { name: name?, level: level?, description, query: Some(query.clone()) },
+            rule,
+            query,
+            span,
+        })
     }
 
     fn query(&mut self, attribute: &Attribute<'_>) -> Option<(String, Option<Range<usize>>)> {

@@ -70,6 +70,7 @@ impl PolicyEngine for SentinelEngine {
         let policies = set.policies().enumerate().map(|(index, (name, level))| Policy {
             name: name.to_owned(),
             level: level_of(level),
+            query: None,
             description: set.description(index).map(str::to_owned),
         });
         let values = settings.parameters.iter();

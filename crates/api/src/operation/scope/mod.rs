@@ -24,7 +24,7 @@ pub(crate) use organization::{
     InOrganization, OnDaemon, OnNamedProject, OnOrganization, OnProject, OnWhatIsVisible,
 };
 pub(crate) use policy::{OnParameter, OnPolicy, OnPolicySet, OnPolicySetUpload, OnPolicySetVersion};
-pub(crate) use run::{OnLogAddress, OnRun, OnRunEvent, OnStage};
+pub(crate) use run::{OnLogAddress, OnRun, OnRunEvent, OnRunPart, OnStage};
 pub(crate) use task::{OnOwnAnswer, OnRunTask, OnTaskResult, OnTaskStage, OnWorkspaceTask};
 pub(crate) use team::{
     OnMembership, OnOwnAccount, OnProjectAsked, OnTeam, OnTeamAccess, OnTeamProjectAccess, OnTeamTokens,

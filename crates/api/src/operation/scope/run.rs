@@ -36,6 +36,34 @@ impl<K: Kind + 'static> Scope for OnRun<K> {
     }
 }
 
+/// One of several parts of a run that are of a kind. Its id names the run, and behind a `-` which of them it is.
+pub(crate) struct OnRunPart<K> {
+    pub(crate) of: OnRun<K>,
+    /// There may be no such part in the run.
+    pub(crate) id: String,
+}
+
+impl<K: Kind> OnRunPart<K> {
+    pub(crate) fn not_found(&self) -> ApiError {
+        ApiError::not_found(format_args!("{} {:.64}", K::NAME, self.id))
+    }
+}
+
+impl<K: Kind + 'static> Scope for OnRunPart<K> {
+    type Right = Action;
+    const NAME: &'static str = K::NAME;
+
+    fn variables() -> Vec<Variable> {
+        OnRun::<K>::variables()
+    }
+
+    async fn resolve(reader: Reader, mut names: Names, right: Action) -> Result<Self> {
+        let id = names.name()?;
+        let run = id.rsplit_once('-').map_or(id.as_str(), |(run, _)| run);
+        Ok(Self { of: OnRun::resolve(reader, Names::new([run.to_owned()]), right).await?, id })
+    }
+}
+
 /// A stage of a run.
 pub(crate) struct OnStage {
     pub(crate) reader: Reader,

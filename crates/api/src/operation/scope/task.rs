@@ -61,7 +61,9 @@ impl Scope for OnWorkspaceTask {
 pub(crate) struct OnTaskStage {
     pub(crate) reader: Reader,
     pub(crate) run: Run,
-    pub(crate) stage: Object<AskedStage>,
+    pub(crate) workspace: Workspace,
+    /// There may be no such stage in the run.
+    pub(crate) stage: TaskStageId,
     _checked: (),
 }
 
@@ -76,11 +78,14 @@ impl Scope for OnTaskStage {
     async fn resolve(reader: Reader, mut names: Names, right: Action) -> Result<Self> {
         let id: TaskStageId = names.id()?;
         let not_found = || ApiError::not_found(id.described());
-        let stage: Object<AskedStage> = present(reader.api.store().object(id).await, not_found)?;
-        let run = stage.parent.parse().map_err(|_| not_found())?;
+        let run = match reader.api.store().object::<AskedStage>(id).await {
+            // one at which only policies are asked has no record, and is named after its run
+            Err(store::Error::NotFound(_)) => id.sibling(),
+            stage => stage?.parent.parse().map_err(|_| not_found())?,
+        };
         let run = present(reader.api.store().run(run).await, not_found)?;
-        reader.within(run.workspace, right, not_found).await?;
-        Ok(Self { reader, run, stage, _checked: () })
+        let workspace = reader.within(run.workspace, right, not_found).await?;
+        Ok(Self { reader, run, workspace, stage: id, _checked: () })
     }
 }
 

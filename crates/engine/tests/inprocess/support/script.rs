@@ -229,6 +229,7 @@ fn plan_json(end: &End) -> Value {
 
 fn report(end: &End) -> PolicyReport {
     let policy = |name: &str, level, verdict| PolicyResult {
+        query: None,
         name: name.to_owned(),
         level,
         description: None,

@@ -1,0 +1,108 @@
+//! What each policy set said of a run (docs/api.md, "Policy evaluations").
+
+use std::collections::BTreeMap;
+
+use lifecycle::id::{self, TaskStageId};
+use policy::{PolicyReport, SetReport};
+use store::{PolicyKind, PolicySet, Run, Workspace};
+use wire::{EvaluatedPolicy, One, PolicyEvaluation, PolicySetOutcomeAttributes};
+
+use super::policy_checks::report;
+use crate::document::policy_evaluation::{evaluation, evaluation_id, kind_of, outcome};
+use crate::jsonapi::{Parameter, Result, cut};
+use crate::operation::{Action, Ask, OnRun, OnRunPart, Operation, Page, get};
+use crate::reader::Reader;
+
+const FILTERS: [Parameter; 2] = [
+    Parameter::new(
+        "filter[0][status]",
+        "passed, failed or errored. A policy is shown that fits the filters of any one number.",
+    ),
+    Parameter::new("filter[0][enforcement_level]", "advisory, mandatory, soft-mandatory or hard-mandatory."),
+];
+
+pub(super) fn operations() -> Vec<Operation> {
+    vec![
+        get("/api/v2/policy-evaluations/{policy_evaluation}/policy-set-outcomes", Action::Read)
+            .says("Lists what each policy set of an evaluation said.")
+            .parameters(&FILTERS)
+            .to(list),
+        get("/api/v2/policy-set-outcomes/{policy_set_outcome}", Action::Read)
+            .says("Reads what a policy set said.")
+            .to(read),
+    ]
+}
+
+impl Reader {
+    /// The sets of the run's check; none until it has ended.
+    async fn reported(&self, run: &Run) -> Result<Vec<SetReport>> {
+        Ok(report::<PolicyReport>(&self.api, run).await?.map(|report| report.sets).unwrap_or_default())
+    }
+
+    /// The kinds of the sets that were reported, or else of those that apply now; each once.
+    async fn kinds(&self, reported: &[SetReport], workspace: &Workspace) -> Result<Vec<PolicyKind>> {
+        let mut kinds: Vec<_> = reported.iter().map(|set| kind_of(set.engine)).collect();
+        if kinds.is_empty() {
+            let directory = &self.user.directory;
+            kinds.extend(
+                directory
+                    .policy_sets_of(workspace)
+                    .map(|set| kind_of(policy::engine_in(&set.path, &set.policies_path))),
+            );
+            for set in directory.policy_sets_of_api(workspace) {
+                kinds.push(self.api.store().object::<PolicySet>(set).await?.data.kind);
+            }
+        }
+        kinds.sort_by_key(|kind| kind.as_str());
+        kinds.dedup();
+        Ok(kinds)
+    }
+
+    /// The evaluations of a run that has a policy check.
+    pub(super) async fn policy_evaluations(
+        &self,
+        run: &Run,
+        workspace: &Workspace,
+        stage: TaskStageId,
+    ) -> Result<Vec<PolicyEvaluation>> {
+        let reported = self.reported(run).await?;
+        let kinds = self.kinds(&reported, workspace).await?;
+        Ok(kinds.into_iter().map(|kind| evaluation(run, stage, kind, &reported)).collect())
+    }
+}
+
+fn fits(policy: &EvaluatedPolicy, filter: &BTreeMap<&str, &str>) -> bool {
+    filter.iter().all(|(part, wanted)| match *part {
+        "status" => policy.status == *wanted,
+        // go-tfe and the reference's documents spell it differently
+        "enforcement_level" | "enforcementLevel" => policy.enforcement_level == *wanted,
+        _ => true,
+    })
+}
+
+async fn list(on: OnRunPart<id::PolicyEvaluation>, ask: Ask) -> Result<Page<PolicySetOutcomeAttributes>> {
+    let OnRun { reader, run, workspace, .. } = &on.of;
+    let reported = reader.reported(run).await?;
+    let kind =
+        reader.kinds(&reported, workspace).await?.into_iter().find(|kind| evaluation_id(run, *kind) == on.id);
+    let kind = kind.ok_or_else(|| on.not_found())?;
+    let sets = reported.iter().enumerate().filter(|(_, set)| kind_of(set.engine) == kind);
+    let mut outcomes: Vec<_> = sets.map(|(place, set)| outcome(run, place, set)).collect();
+    let filters: Vec<_> = ask.query.numbered("filter").collect();
+    if !filters.is_empty() {
+        outcomes.retain_mut(|set| {
+            let PolicySetOutcomeAttributes { outcomes, error, .. } = &mut set.attributes;
+            outcomes.retain(|policy| filters.iter().any(|filter| fits(policy, filter)));
+            // no filter hides a set that could not be loaded
+            !outcomes.is_empty() || error.is_some()
+        });
+    }
+    let cut = cut(ask.page, outcomes);
+    Ok(ask.paged(cut.total, cut.items))
+}
+
+async fn read(on: OnRunPart<id::PolicySetOutcome>, _: Ask) -> Result<One<PolicySetOutcomeAttributes>> {
+    let reported = on.of.reader.reported(&on.of.run).await?;
+    let mut outcomes = reported.iter().enumerate().map(|(place, set)| outcome(&on.of.run, place, set));
+    Ok(outcomes.find(|one| one.id == on.id).ok_or_else(|| on.not_found())?.into())
+}

@@ -1,0 +1,94 @@
+//! A policy check as clients of OPA read it: task stage, evaluations, outcomes.
+
+use serde_json::{Value, json};
+
+use crate::policies::{ADVISORY, SOFT};
+use crate::support::{Setup, World, terraform};
+
+async fn read(world: &World, path: &str) -> Value {
+    let (status, mut answer) = world.api("reader", "GET", path, Value::Null).await;
+    assert_eq!(status, 200, "{path}: {answer}");
+    answer["data"].take()
+}
+
+fn id(resource: &Value) -> &str {
+    resource["id"].as_str().unwrap()
+}
+
+/// That attribute of each resource of a list.
+fn each(list: &Value, attribute: &str) -> Value {
+    list.as_array().unwrap().iter().map(|one| one["attributes"][attribute].clone()).collect()
+}
+
+#[tokio::test]
+async fn each_engine_has_an_evaluation_and_each_set_an_outcome_and_the_stage_is_overridden() {
+    let sentinel = [("sentinel.hcl", "policy \"fine\" {}"), ("fine.sentinel", "main = true")];
+    let world = Setup::new()
+        .workspace("net", terraform::SIMPLE)
+        .policy_set("advice", "net", ADVISORY.0, ADVISORY.1)
+        .policy_set("rules", "net", SOFT.0, SOFT.1)
+        .policy_set_of("others", "net", "", &sentinel)
+        .start();
+    let run = world.queue("net").await;
+    world.reaches(&run, "Policy Override").await;
+    let stages = read(&world, &format!("runs/{}/task-stages", run.id)).await;
+    assert_eq!(each(&stages, "status"), json!(["awaiting_override"]));
+    let stage = format!("task-stages/{}", id(&stages[0]));
+    let evaluations = read(&world, &format!("{stage}/policy-evaluations")).await;
+    assert_eq!(each(&evaluations, "policy-kind"), json!(["opa", "sentinel"]));
+    assert_eq!(each(&evaluations, "status"), json!(["failed", "passed"]));
+    let count = json!({ "passed": 0, "advisory-failed": 1, "mandatory-failed": 1, "errored": 0 });
+    assert_eq!(evaluations[0]["attributes"]["result-count"], count);
+
+    let opa = format!("policy-evaluations/{}", id(&evaluations[0]));
+    for (query, sets) in [
+        ("", json!(["advice", "rules"])),
+        ("filter[0][status]=passed", json!([])),
+        (
+            "filter[0][status]=passed&filter[1][status]=failed&filter[1][enforcement_level]=mandatory",
+            json!(["rules"]),
+        ),
+    ] {
+        let outcomes = read(&world, &format!("{opa}/policy-set-outcomes?{query}")).await;
+        assert_eq!(each(&outcomes, "policy-set-name"), sets, "{query}");
+    }
+    let outcomes = read(&world, &format!("{opa}/policy-set-outcomes")).await;
+    let rules = read(&world, &format!("policy-set-outcomes/{}", id(&outcomes[1]))).await;
+    let never = json!({
+        "policy_name": "never", "description": null, "enforcement_level": "mandatory", "query": "data.rules.never",
+        "status": "failed", "output": [{ "print": "nothing is ever good enough" }],
+    });
+    assert_eq!(rules["attributes"]["outcomes"], json!([never]));
+
+    // a run has them before it has begun
+    let behind = world.queue("net").await;
+    let waiting = read(&world, &format!("runs/{}", behind.id)).await;
+    let waiting = id(&waiting["relationships"]["task-stages"]["data"][0]);
+    let evaluations = read(&world, &format!("task-stages/{waiting}/policy-evaluations")).await;
+    assert_eq!(each(&evaluations, "status"), json!(["pending", "pending"]));
+
+    let overrides =
+        async || world.api("owner", "POST", &format!("{stage}/actions/override"), json!({})).await;
+    assert_eq!(overrides().await.1["data"]["attributes"]["status"], "passed");
+    assert_eq!(overrides().await.0, 409);
+    assert_eq!(read(&world, &opa).await["attributes"]["status"], "overridden");
+    world.reaches(&run, "Policy Checked").await;
+}
+
+#[tokio::test]
+async fn a_set_that_can_not_be_loaded_fails_the_evaluation_of_its_engine_and_says_why() {
+    let world = Setup::new()
+        .workspace("net", terraform::SIMPLE)
+        .policy_set("rules", "net", SOFT.0, "package")
+        .start();
+    let run = world.queue("net").await;
+    world.reaches(&run, "Plan Errored").await;
+    let stages = read(&world, &format!("runs/{}/task-stages", run.id)).await;
+    assert_eq!(each(&stages, "status"), json!(["failed"]));
+    let evaluations = read(&world, &format!("task-stages/{}/policy-evaluations", id(&stages[0]))).await;
+    assert_eq!(each(&evaluations, "policy-kind"), json!(["opa"]));
+    let outcomes =
+        read(&world, &format!("policy-evaluations/{}/policy-set-outcomes", id(&evaluations[0]))).await;
+    assert_eq!(each(&outcomes, "overridable"), json!([false]));
+    assert!(outcomes[0]["attributes"]["error"].is_string(), "{outcomes}");
+}
