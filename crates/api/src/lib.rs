@@ -28,6 +28,7 @@
 //! Failure modes: a store that fails is 500 or 503 with its reason in the daemon's log alone; a panic in a
 //! handler is 500 and ends nothing else; a stream that breaks is gone on with by `Last-Event-ID`.
 
+mod absent;
 mod applies_read;
 mod budget;
 mod changes;
@@ -74,8 +75,10 @@ pub fn router(state: ApiState) -> Router {
         .into_iter()
         .fold(Router::new(), |router, operation| router.route(operation.path, operation.route()));
     let router = routes
-        .fallback(async || ApiError::no_such_endpoint())
-        .method_not_allowed_fallback(async || ApiError::method_not_allowed())
+        .fallback(absent::refuse)
+        .method_not_allowed_fallback(async || {
+            ApiError::absent("there is nothing at this address for this method")
+        })
         .with_state(state);
     // some clients write a slash at the end, which the reference overlooks
     Router::new().fallback_service(NormalizePath::trim_trailing_slash(jsonapi::layered(router)))

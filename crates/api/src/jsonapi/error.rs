@@ -90,9 +90,9 @@ impl ApiError {
         Self::new(StatusCode::NOT_FOUND, "there is nothing at this address")
     }
 
-    /// 405.
-    pub(crate) fn method_not_allowed() -> Self {
-        Self::new(StatusCode::METHOD_NOT_ALLOWED, "this method is not possible at this address")
+    /// 404 for what is not served.
+    pub(crate) fn absent(why: &str) -> Self {
+        Self::new(StatusCode::NOT_FOUND, why)
     }
 
     /// 416.
@@ -254,7 +254,6 @@ fn title(status: StatusCode) -> &'static str {
         StatusCode::BAD_REQUEST => "bad request",
         StatusCode::UNAUTHORIZED => "unauthorized",
         StatusCode::NOT_FOUND => "not found",
-        StatusCode::METHOD_NOT_ALLOWED => "method not allowed",
         StatusCode::REQUEST_TIMEOUT => "request timeout",
         StatusCode::CONFLICT => "conflict",
         StatusCode::PAYLOAD_TOO_LARGE => "payload too large",

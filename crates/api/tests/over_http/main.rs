@@ -5,6 +5,7 @@
 
 mod authorisation;
 mod configuration_uploads;
+mod conformance;
 mod logs;
 mod openapi;
 mod organizations;

@@ -234,7 +234,7 @@ async fn what_the_daemon_does_not_do_is_refused_in_words() {
     server.post("owner", "/api/v2/organizations/acme/workspaces", "{}").await.ok(422);
     server.send(request(Method::PATCH, "owner", &path, Some("{}".into()))).await.ok(422);
     server.send(request(Method::DELETE, "owner", &path, None)).await.ok(422);
-    server.send(request(Method::PUT, "owner", &path, None)).await.ok(405);
+    server.send(request(Method::PUT, "owner", &path, None)).await.ok(404);
     // and not told to who may not see it
     server.post("stranger", &format!("{path}/configuration-versions"), "{}").await.ok(404);
     server.send(request(Method::DELETE, "stranger", &path, None)).await.ok(404);

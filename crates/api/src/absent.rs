@@ -1,0 +1,61 @@
+//! What Terraform Enterprise has and this daemon lacks, with what there is instead (docs/conformance.md).
+
+use axum::http::Uri;
+
+use crate::jsonapi::ApiError;
+
+/// By the words that their paths have.
+const FEATURES: &[(&[&str], &str)] = &[
+    (&["agents"], "there are no agents: runs are carried out by the daemon, or where terraform is called"),
+    (
+        &["assessments", "assessment-results", "current-assessment-result", "assess"],
+        "there are no health assessments: a refresh-only run shows what has drifted",
+    ),
+    (&["cost-estimates"], "there are no cost estimates: a run task can make them"),
+    (
+        &[
+            "oauth-clients",
+            "oauth-tokens",
+            "vcs",
+            "vcs-events",
+            "github-app",
+            "github-app-installations",
+            "github-app-oauth-tokens",
+        ],
+        "there is no connection to a host of repositories: a workspace of the config file can have a git source",
+    ),
+    (
+        &["registry", "registry-modules", "registry-providers", "module-producers"],
+        "there is no registry: modules can come from git",
+    ),
+    (
+        &["data-retention-policy"],
+        "how long things are kept is set in the config file: keep_runs_for, keep_states_for",
+    ),
+    (
+        &[
+            "hyok-configurations",
+            "hyok-customer-key-versions",
+            "hyok-encrypted-data-keys",
+            "oidc-configurations",
+        ],
+        "the key for what is kept is set in the config file: encryption_key",
+    ),
+    (&["tf-policy-evaluations", "tf-policy-set-outcomes"], "policies are written in Sentinel or Rego here"),
+    (&["admin"], "the daemon is administered in its config file"),
+    (&["password"], "users have no passwords: they have tokens, or an account elsewhere"),
+    (&["metrics-tokens"], "metrics are read without a token, where metrics_listen says"),
+    (&["audit-trail"], "there is no audit trail: run events say who did what to a run"),
+    (
+        &["errored-state"],
+        "the state that an apply leaves is kept as a state version; where that fails, the run says where it lies",
+    ),
+    (&["stacks"], "there are no stacks: run triggers let one workspace follow another"),
+];
+
+/// The answer to a request that no operation takes: 404, which is how clients find out that a server lacks a feature.
+pub(crate) async fn refuse(uri: Uri) -> ApiError {
+    let feature =
+        uri.path().rsplit('/').find_map(|part| FEATURES.iter().find(|(words, _)| words.contains(&part)));
+    feature.map_or_else(ApiError::no_such_endpoint, |(_, instead)| ApiError::absent(instead))
+}

@@ -1,0 +1,42 @@
+//! What docs/conformance.md says of each of HashiCorp's operations is so.
+
+use std::collections::HashSet;
+
+use crate::support::{Seeding, request};
+
+const LIST: &str = include_str!("../../../../docs/conformance.md");
+
+#[tokio::test]
+async fn each_operation_is_served_or_refused_as_listed() {
+    let server = Seeding::begin().await.start().await;
+    let starred = |path: &str| {
+        let parts: Vec<_> =
+            path.split('/').map(|part| if part.starts_with('{') { "*" } else { part }).collect();
+        parts.join("/")
+    };
+    let served: HashSet<_> =
+        api::operations().iter().map(|one| (one.method.to_string(), starred(one.path))).collect();
+    let mut all = HashSet::new();
+    for section in LIST.split("\n## ").skip(1) {
+        let (verdict, count) = section.lines().next().unwrap().split_once(": ").unwrap();
+        let before = all.len();
+        for (path, methods) in
+            section.lines().filter_map(|row| row.strip_prefix("| `")?.strip_suffix(" |")?.split_once("` | "))
+        {
+            for method in methods.split(' ') {
+                let operation = (method.to_owned(), format!("/api/v2{path}"));
+                assert_eq!(served.contains(&operation), verdict == "Served", "{method} {path}");
+                if verdict != "Served" {
+                    let asked =
+                        request(method.parse().unwrap(), "owner", &operation.1.replace('*', "acme"), None);
+                    let words = server.send(asked).await.ok(404)["errors"][0]["detail"].to_string();
+                    let is_plain = words.contains("nothing at this address") || words.contains("not found");
+                    assert_eq!(is_plain, verdict == "Out of scope", "{method} {path}: {words}");
+                }
+                all.insert(operation);
+            }
+        }
+        assert_eq!((all.len() - before).to_string(), count, "{verdict}");
+    }
+    assert_eq!(all.len(), 380);
+}
