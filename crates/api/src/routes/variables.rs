@@ -9,8 +9,8 @@ use super::organizations::refused;
 use crate::document::variable;
 use crate::jsonapi::{ApiError, Parameter, Result, identity};
 use crate::operation::{
-    Action, Ask, Created, NoContent, OnNamedWorkspace, OnVariable, OnWorkspace, Operation, delete, get,
-    patch, post,
+    Action, Ask, Created, NoContent, OnNamedWorkspace, OnVariable, OnVariableAlone, OnWorkspace, Operation,
+    delete, get, patch, post,
 };
 use crate::reader::Reader;
 
@@ -22,6 +22,7 @@ const WORKSPACE: [Parameter; 2] = [
 pub(super) fn operations() -> Vec<Operation> {
     const ALL: &str = "/api/v2/workspaces/{workspace}/vars";
     const ONE: &str = "/api/v2/workspaces/{workspace}/vars/{variable}";
+    const ALONE: &str = "/api/v2/vars/{workspace_variable}";
     vec![
         get(ALL, Action::ReadVariables).says("Lists the variables of a workspace.").to(list),
         post(ALL, Action::WriteVariables).says("Makes a variable in a workspace.").refuses().to(create),
@@ -39,6 +40,15 @@ pub(super) fn operations() -> Vec<Operation> {
             .says("Makes a variable in the workspace that the body names, as older clients do.")
             .refuses()
             .to(create_named),
+        patch(ALONE, Action::WriteVariables)
+            .says("Changes a variable, as older clients do.")
+            .conflicts()
+            .refuses()
+            .to(|OnVariableAlone(on), ask| change(on, ask)),
+        delete(ALONE, Action::WriteVariables)
+            .says("Removes a variable, as older clients do.")
+            .refuses()
+            .to(|OnVariableAlone(on), ask| remove(on, ask)),
     ]
 }
 

@@ -193,6 +193,12 @@ impl World {
         let variable_set = made("organizations/acme/varsets", json!({ "name": "credentials" })).await;
         let in_set = format!("varsets/{variable_set}/relationships/vars");
         let set_variable = made(&in_set, json!({ "key": "region" })).await;
+        // the API makes none in a workspace of the config file
+        let like = store.object::<store::Variable>(set_variable.parse().unwrap()).await.unwrap().data;
+        let own = store
+            .create(store::Object::new(OrganizationId::OF_FILE, workspace, None, like, now))
+            .await
+            .unwrap();
         let log = plan["data"]["attributes"]["log-read-url"].as_str().unwrap().to_owned();
         let names = HashMap::from([
             ("organization", "acme".to_owned()),
@@ -209,6 +215,7 @@ impl World {
             ("filter[project][id]", project),
             ("tag", text(&tags["data"][0]["id"])),
             ("variable", text(&variables["data"][0]["id"])),
+            ("workspace_variable", own.id.to_string()),
             ("variable_set", variable_set),
             ("policy", policy),
             ("policy_set", policy_set),

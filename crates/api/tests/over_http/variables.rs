@@ -189,3 +189,17 @@ async fn a_set_that_can_not_be_made_whole_is_not_made() {
     assert_eq!(listed["meta"]["pagination"]["total-count"], 0);
     send(&server, Method::POST, "admin", sets, self::body("varsets", &json!({ "name": "x" }))).await.ok(404);
 }
+
+#[tokio::test]
+async fn older_clients_change_and_remove_a_variable_by_its_id_alone() {
+    let server = Seeding::begin().await.start().await;
+    let all = format!("workspaces/{}/vars", made(&server, "acme", &json!({ "name": "made" })).await);
+    let new =
+        send(&server, Method::POST, "owner", &all, body("vars", &json!({ "key": "size" }))).await.ok(201);
+    let one = format!("vars/{}", new["data"]["id"].as_str().unwrap());
+    let listed = async || server.get("owner", &format!("/api/v2/{all}")).await.ok(200)["data"].take();
+    send(&server, Method::PATCH, "owner", &one, body("vars", &json!({ "value": "large" }))).await.ok(200);
+    assert_eq!(listed().await[0]["attributes"]["value"], "large");
+    send(&server, Method::DELETE, "owner", &one, "").await.ok(204);
+    assert_eq!(listed().await, json!([]));
+}

@@ -30,7 +30,7 @@ pub(crate) use team::{
     OnMembership, OnOwnAccount, OnProjectAsked, OnTeam, OnTeamAccess, OnTeamProjectAccess, OnTeamTokens,
     OnToken, OnUser,
 };
-pub(crate) use variable::{OnNewVariableSet, OnSetVariable, OnVariable, OnVariableSet};
+pub(crate) use variable::{OnNewVariableSet, OnSetVariable, OnVariable, OnVariableAlone, OnVariableSet};
 pub(crate) use version::{
     AnyStateVersion, JsonState, OnAnyStateVersion, OnConfigurationUpload, OnConfigurationVersion, OnOutput,
     OnStateUpload, OnStateVersion, RawState,

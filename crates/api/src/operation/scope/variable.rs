@@ -8,7 +8,7 @@ use super::super::right::Action;
 use super::organization::organization_variable;
 use super::{Names, Scope, Variable, id_variable};
 use crate::jsonapi::{ApiError, Result};
-use crate::reader::Reader;
+use crate::reader::{Reader, present};
 
 /// A variable that a workspace has itself.
 pub(crate) struct OnVariable {
@@ -33,6 +33,27 @@ impl Scope for OnVariable {
         let variable = all.into_iter().find(|variable| variable.id == id);
         let variable = variable.ok_or_else(|| ApiError::not_found(id.described()))?;
         Ok(Self { reader, workspace, variable, _checked: () })
+    }
+}
+
+/// The same by its id alone, which finds those that were made through the API.
+pub(crate) struct OnVariableAlone(pub(crate) OnVariable);
+
+impl Scope for OnVariableAlone {
+    type Right = Action;
+    const NAME: &'static str = "variable";
+
+    fn variables() -> Vec<Variable> {
+        vec![super::path_variable("workspace_variable", "The id of a variable of a workspace.")]
+    }
+
+    async fn resolve(reader: Reader, mut names: Names, right: Action) -> Result<Self> {
+        let id: VariableId = names.id()?;
+        let not_found = || ApiError::not_found(id.described());
+        let record: Object<store::Variable> = present(reader.api.store().object(id).await, not_found)?;
+        let workspace =
+            reader.within(record.parent.parse().map_err(|_| not_found())?, right, not_found).await?;
+        Ok(Self(OnVariable { reader, workspace, variable: (&record).into(), _checked: () }))
     }
 }
 
