@@ -177,3 +177,25 @@ async fn policies_that_are_made_through_the_api_count() {
     world.reaches(&run, "Plan Errored").await;
     assert!(world.log(&run, Stage::PolicyCheck).await.contains("nothing is ever good enough"));
 }
+
+#[tokio::test]
+async fn a_mandatory_policy_of_opa_is_overridden_only_where_its_set_allows_that() {
+    let world = Setup::new().workspace("net", terraform::SIMPLE).start();
+    let policy = json!({ "name": "never", "kind": "opa", "query": "data.rules.never", "enforcement-level": "mandatory" });
+    let policy = world.makes("organizations/acme/policies", policy).await;
+    put(&format!("{}/api/v2/policies/{policy}/upload", world.daemon().address), Some("owner"), NEVER.into())
+        .await;
+    let set = world
+        .makes("organizations/acme/policy-sets", json!({ "name": "rules", "kind": "opa", "global": true }))
+        .await;
+    let policies = json!({ "data": [{ "type": "policies", "id": policy }] });
+    world.api("owner", "POST", &format!("policy-sets/{set}/relationships/policies"), policies).await;
+    let run = world.reaches(&world.queue("net").await, "Plan Errored").await;
+    assert!(world.log(&run, Stage::PolicyCheck).await.contains("never (hard-mandatory)"));
+    for change in [json!({ "overridable": true }), json!({ "description": "it stays so" })] {
+        world
+            .api("owner", "PATCH", &format!("policy-sets/{set}"), json!({ "data": { "attributes": change } }))
+            .await;
+    }
+    world.reaches(&world.queue("net").await, "Policy Override").await;
+}

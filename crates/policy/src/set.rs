@@ -3,9 +3,9 @@
 use std::{fmt, num::NonZeroUsize, path::Path, sync::Arc};
 
 use crate::{
-    CompiledSet, EngineKind, Input, Limits, LoadError, Mistake, Policy, PolicyEngine, PolicyResult,
-    SetFolder, SetSettings, diagnostics::not_read, guard, in_order::in_order, rego::RegoEngine, render::Part,
-    sentinel::SentinelEngine,
+    CompiledSet, EnforcementLevel, EngineKind, Input, Limits, LoadError, Mistake, Policy, PolicyEngine,
+    PolicyResult, SetFolder, SetSettings, diagnostics::not_read, guard, in_order::in_order, rego::RegoEngine,
+    render::Part, sentinel::SentinelEngine,
 };
 
 /// The engines of this build. A folder belongs to the engine whose manifest it holds.
@@ -22,6 +22,8 @@ pub struct PolicySet {
     engine: EngineKind,
     compiled: Arc<dyn CompiledSet>,
     warnings: Vec<String>,
+    /// At the levels at which they count here.
+    policies: Vec<Policy>,
 }
 
 impl fmt::Debug for PolicySet {
@@ -48,7 +50,13 @@ impl PolicySet {
             Ok((engine, compiled)) if mistakes.is_empty() => {
                 let warnings =
                     compiled.warnings().iter().cloned().chain(manifests_not_read(&folder)).collect();
-                Ok(Self { name: name.into(), engine, compiled, warnings })
+                let mut policies = compiled.policies().to_vec();
+                for policy in &mut policies {
+                    if settings.forbids_override && policy.level == EnforcementLevel::SoftMandatory {
+                        policy.level = EnforcementLevel::HardMandatory;
+                    }
+                }
+                Ok(Self { name: name.into(), engine, compiled, warnings, policies })
             }
             Ok(_) => Err(LoadError::new(mistakes)),
             Err(error) => {
@@ -70,7 +78,7 @@ impl PolicySet {
 
     /// Its policies in the order in which they are evaluated.
     pub fn policies(&self) -> &[Policy] {
-        self.compiled.policies()
+        &self.policies
     }
 
     /// What of the set and of its settings has no effect.
@@ -92,7 +100,10 @@ impl PolicySet {
         tell: &mut dyn FnMut(Part<'_>),
     ) -> Vec<PolicyResult> {
         guard::prepare(&self.compiled, input);
-        let evaluate = |index| guard::evaluate(&self.compiled, index, input, limits);
+        let evaluate = |index: usize| PolicyResult {
+            level: self.policies[index].level,
+            ..guard::evaluate(&self.compiled, index, input, limits)
+        };
         in_order(threads, self.policies().len(), evaluate, |results| {
             let told = self.policies().iter().enumerate().map_while(|(index, policy)| {
                 tell(Part::Heading { index, name: &policy.name, level: policy.level });

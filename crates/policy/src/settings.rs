@@ -16,6 +16,8 @@ pub struct SetSettings {
     pub http_hosts: Vec<String>,
     /// Values of Sentinel parameters by name; they win over those of the set's own files.
     pub parameters: BTreeMap<String, Parameter>,
+    /// Whether its soft-mandatory policies count as hard-mandatory.
+    pub forbids_override: bool,
 }
 
 /// The value of a parameter.

@@ -108,8 +108,8 @@ pub struct PolicySetAttributes {
     pub kind: Text,
     /// Whether it applies to every workspace of the organization.
     pub global: bool,
-    /// Always true: who may override failed policies does so for all of them.
-    pub overridable: bool,
+    /// Of an OPA set: whether its mandatory policies can be overridden. `null` for Sentinel, where their levels say so.
+    pub overridable: Option<bool>,
     /// Always false.
     pub agent_enabled: bool,
     /// The folder of a version in which the set is.
@@ -177,7 +177,7 @@ pub struct PolicySetSettings {
     /// Whether it applies to every workspace of the organization.
     #[serde(skip_serializing_if = "Patch::is_kept")]
     pub global: Patch<bool>,
-    /// Refused if false: who may override failed policies does so for all of them.
+    /// Of an OPA set: whether its mandatory policies can be overridden; false unless given.
     #[serde(skip_serializing_if = "Patch::is_kept")]
     pub overridable: Patch<bool>,
     /// The folder of a version in which the set is.

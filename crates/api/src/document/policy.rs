@@ -75,7 +75,7 @@ pub(crate) fn set(set: &Object<store::PolicySet>, organization: &str, linked: &L
         description: data.description.clone(),
         kind: data.kind.as_str().into(),
         global: data.global,
-        overridable: true,
+        overridable: (data.kind == store::PolicyKind::Opa).then_some(!data.forbids_override),
         agent_enabled: false,
         policies_path: data.policies_path.clone(),
         versioned: data.version.is_some(),

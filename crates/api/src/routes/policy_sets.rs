@@ -2,7 +2,7 @@
 
 use engine::ShownVariable;
 use lifecycle::OrganizationRights;
-use store::{Link, Object, ObjectFilter, PolicySet, PolicySetVersion, Relink, Variable};
+use store::{Link, Object, ObjectFilter, PolicyKind, PolicySet, PolicySetVersion, Relink, Variable};
 use wire::{
     Body, One, Patch, PolicySetAttributes, PolicySetSettings, PolicySetVersionAttributes, Related, RelatedTo,
     VariableAttributes, VariableSettings,
@@ -142,10 +142,12 @@ fn apply(
         let why = "there is no connection to a host of repositories: send versions, or use a policy_set of the config file";
         return Err(refused("vcs-repo", why));
     }
-    if overridable == Patch::Set(false) {
+    data.kind = kind(word, (!is_new).then_some(data.kind))?;
+    if data.kind == PolicyKind::Opa {
+        data.forbids_override = overridable.apply((!is_new).then_some(!data.forbids_override)) != Some(true);
+    } else if overridable == Patch::Set(false) {
         return Err(refused("overridable", "make its policies hard-mandatory: nobody overrides those"));
     }
-    data.kind = kind(word, (!is_new).then_some(data.kind))?;
     data.description = description.apply(Some(std::mem::take(&mut data.description))).unwrap_or_default();
     data.global = global.apply(Some(data.global)).unwrap_or_default();
     let path = policies_path.apply(Some(std::mem::take(&mut data.policies_path))).unwrap_or_default();

@@ -45,8 +45,12 @@ pub(super) async fn lay_out(
             String::new()
         }
     };
-    let settings =
-        SetSettings { policies_path, http_hosts: Vec::new(), parameters: parameters(context, id).await? };
+    let settings = SetSettings {
+        forbids_override: set.data.forbids_override,
+        policies_path,
+        http_hosts: Vec::new(),
+        parameters: parameters(context, id).await?,
+    };
     let time_limit_ms = u64::try_from(TIME_LIMIT.as_millis()).unwrap_or(u64::MAX);
     Ok(Some(SetRequest { name: set.name().to_owned(), path: folder, time_limit_ms, settings }))
 }

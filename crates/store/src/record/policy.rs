@@ -57,6 +57,8 @@ pub struct PolicySet {
     pub description: String,
     /// Whether it applies to every workspace of the organization.
     pub global: bool,
+    /// Whether its mandatory policies are beyond any override: OPA has one word for both levels, and says this of the set.
+    pub forbids_override: bool,
     /// The folder of a version in which the set is; empty for its root.
     pub policies_path: String,
     /// The version that counts.
