@@ -31,14 +31,19 @@ impl AppliesRead {
 
     /// Whether who asks so still has to be led to the log.
     pub(crate) fn is_awaited(&self, run: &Run, headers: &HeaderMap, now: Timestamp) -> bool {
-        is_terraform(headers)
+        has_cloud_block(headers)
             && ended_lately(run, now)
             && !self.0.lock().unwrap_or_else(PoisonError::into_inner).contains_key(&run.id)
     }
 }
 
-/// Whether terraform asks, for a configuration with a `cloud` block.
+/// Whether terraform asks, with a `cloud` block or with `backend "remote"`.
 pub(crate) fn is_terraform(headers: &HeaderMap) -> bool {
+    has_cloud_block(headers) || headers.contains_key("terraform-version")
+}
+
+/// Whether terraform asks, for a configuration with a `cloud` block.
+pub(crate) fn has_cloud_block(headers: &HeaderMap) -> bool {
     headers.get("x-terraform-integration").is_some_and(|value| value == "cloud")
 }
 

@@ -122,11 +122,11 @@ impl Query {
     }
 
     /// `include`, in either spelling of its names, if each is one of these. From terraform others are passed over: one that is newer
-    /// than the daemon asks for what was not there yet, and fails if it may not.
+    /// than the daemon asks for what was not there yet, and fails if it may not. So they are where nothing can come along.
     pub(crate) fn include(&self, known: &[&str], from_terraform: bool) -> Result<Include> {
         let mut names: BTreeSet<String> =
             self.list("include").unwrap_or_default().iter().map(|name| name.replace('-', "_")).collect();
-        if from_terraform {
+        if from_terraform || known.is_empty() {
             names.retain(|name| known.contains(&name.as_str()));
         }
         match names.iter().find(|name| !known.contains(&name.as_str())) {

@@ -249,10 +249,7 @@ impl<R: Requirement> Declaration<R> {
         let names = Names::new(names.into_iter().map(|(_, value)| value));
         let scope = S::resolve(caller, names, self.address.right).await?;
         let query = Query::of(&parts.uri, self.parameters.clone());
-        let include = match self.includes {
-            [] => Include::default(),
-            known => query.include(known, is_terraform(&parts.headers))?,
-        };
+        let include = query.include(self.includes, is_terraform(&parts.headers))?;
         let page = if A::PAGED { query.page()? } else { PageRequest::first(1) };
         let headers = parts.headers.clone();
         let body = B::read(&api, Request::from_parts(parts, body)).await?;

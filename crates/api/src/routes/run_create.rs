@@ -9,7 +9,7 @@ use store::{ConfigurationStatus, ConfigurationVersion, RunOptions};
 use versions::Constraint;
 use wire::{CreateRun, NewRun};
 
-use crate::applies_read::is_terraform;
+use crate::applies_read::{has_cloud_block, is_terraform};
 use crate::document::source::COMMAND_LINE;
 use crate::jsonapi::{ApiError, Fault, Result, identity};
 
@@ -134,9 +134,9 @@ impl Wanted {
 
 /// Where a run comes from, by the headers that the terraform CLI sends, and our own.
 pub(super) fn source(headers: &HeaderMap) -> &'static str {
-    if is_terraform(headers) {
+    if has_cloud_block(headers) {
         "terraform+cloud"
-    } else if headers.contains_key("terraform-version") {
+    } else if is_terraform(headers) {
         "terraform"
     } else if headers.get(USER_AGENT).is_some_and(|agent| agent.as_bytes().starts_with(b"signalbox/")) {
         COMMAND_LINE
