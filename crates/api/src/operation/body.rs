@@ -141,8 +141,8 @@ impl<A: DeserializeOwned + Serialize + Default + JsonSchema + Send + 'static> Js
     }
 
     fn parse(bytes: &[u8]) -> Result<Self> {
-        // some clients send `null` for nothing
-        if bytes.is_empty() || bytes.trim_ascii() == b"null" {
+        // some clients send `null` or `{}` for nothing
+        if matches!(bytes.trim_ascii(), b"" | b"null" | b"{}") {
             return Ok(None);
         }
         <wire::Body<A> as JsonBody>::parse(bytes).map(Some)

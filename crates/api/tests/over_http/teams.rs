@@ -148,7 +148,7 @@ async fn a_team_and_an_organization_have_tokens_of_their_own() {
     let server = Seeding::begin().await.start().await;
     let team = engine::team_of_file("planners");
     let token = async |path: String| {
-        let made = post(&server, &path, &Value::Null).await.ok(201);
+        let made = post(&server, &path, &json!({})).await.ok(201);
         made["data"]["attributes"]["token"].as_str().unwrap().to_owned()
     };
     let first = token(format!("teams/{team}/authentication-token")).await;
