@@ -220,7 +220,7 @@ fn what_terraform_can_do_is_what_tests_show() {
             }
         }
     }
-    let page = page(&root().join("docs/terraform-cli.md"));
+    let page = page(&root().join("README.md"));
     let told: BTreeSet<_> =
         page.text.lines().filter(|line| line.starts_with("| `") && line.ends_with(" |")).collect();
     let told =
