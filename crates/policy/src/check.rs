@@ -31,7 +31,7 @@ pub struct CheckRequest {
     pub run: serde_json::Value,
     /// The policy sets in the order in which they are evaluated.
     pub sets: Vec<SetRequest>,
-    /// How many policies are evaluated at once.
+    /// How many Sentinel policies are evaluated at once.
     #[serde(default = "one_thread")]
     pub threads: NonZeroUsize,
     /// Where the report goes. The file appears when the check is over, and whole.

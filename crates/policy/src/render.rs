@@ -1,7 +1,7 @@
 //! The policy log: a report as text, in the form of Terraform Enterprise's policy checks.
 //!
 //! It is written while the check goes on, so the result of all stands at its end. What is left of a check that was canceled or
-//! ran out of memory has every policy that had ended, and the heading of the one that it was at.
+//! ran out of memory has the policies up to the first one that had not ended, and the heading of that one.
 
 use std::fmt::Write;
 

@@ -99,6 +99,11 @@ impl PolicySet {
         threads: NonZeroUsize,
         tell: &mut dyn FnMut(Part<'_>),
     ) -> Vec<PolicyResult> {
+        let threads = match self.engine {
+            EngineKind::Sentinel => threads,
+            // nothing but the process limits its memory: side by side, policies that fit one by one would end the check
+            EngineKind::Rego => NonZeroUsize::MIN,
+        };
         guard::prepare(&self.compiled, input);
         let evaluate = |index: usize| PolicyResult {
             level: self.policies[index].level,

@@ -21,7 +21,7 @@ const STEP: &str = "policy-check";
 const TIME_LIMIT: Duration = Duration::from_secs(600);
 /// Address space of the checking process.
 const MEMORY_LIMIT: u64 = 4 << 30;
-/// So many policies fit into it side by side, if each holds all that it may.
+/// So many Sentinel policies fit into it side by side, if each holds all that it may.
 const MAX_THREADS: usize = 4;
 
 /// How many policies a check evaluates at once: its share of the processors, since the time of a policy is that of the clock.
