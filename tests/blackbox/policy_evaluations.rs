@@ -71,8 +71,12 @@ async fn each_engine_has_an_evaluation_and_each_set_an_outcome_and_the_stage_is_
         async || world.api("owner", "POST", &format!("{stage}/actions/override"), json!({})).await;
     assert_eq!(overrides().await.1["data"]["attributes"]["status"], "passed");
     assert_eq!(overrides().await.0, 409);
-    assert_eq!(read(&world, &opa).await["attributes"]["status"], "overridden");
     world.reaches(&run, "Policy Checked").await;
+    std::fs::write(world.source("net").join("main.tf"), "# nothing\n").unwrap();
+    world.act("operator", &run, client::RunAction::Discard).await.unwrap();
+    assert_eq!(read(&world, &opa).await["attributes"]["status"], "overridden", "whatever became of the run");
+    world.reaches(&behind, "No Changes").await;
+    assert_eq!(read(&world, &format!("task-stages/{waiting}")).await["attributes"]["status"], "unreachable");
 }
 
 #[tokio::test]

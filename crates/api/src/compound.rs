@@ -112,7 +112,10 @@ impl Reader {
         document.relationships.comments = Relationship::many(
             comments.map(|comment| Identifier::of::<CommentAttributes>(comment.id)).collect(),
         );
-        if run.facts.tasks != TaskStages::NONE || policy_check::exists(run, self.user.policies(workspace)) {
+        if run.facts.tasks != TaskStages::NONE
+            || self.user.policies(workspace)
+            || policy_check::exists(run, false)
+        {
             let (stages, _) = self.task_stage_ids(run, workspace, include).await?;
             let named = stages.values().map(Identifier::of::<TaskStageAttributes>);
             document.relationships.task_stages = Relationship::many(named.collect());

@@ -75,7 +75,7 @@ pub struct PolicySetOutcomeAttributes {
     pub outcomes: Vec<EvaluatedPolicy>,
     /// Why it could not be loaded.
     pub error: Option<String>,
-    /// False if something failed in it that nobody can override.
+    /// Whether all that may fail in it can be overridden.
     pub overridable: bool,
     /// Of all its policies.
     pub result_count: ResultCount,

@@ -25,10 +25,10 @@ pub(crate) fn exists(run: &Run, policies: bool) -> bool {
         | State::Applied
         | State::ApplyErrored
         | State::PlannedAndFinished
-| State::PlannedAndSaved
-// terraform fails at a check that is unreachable in a run that went well
-| State::NoChanges
+        | State::PlannedAndSaved
         | State::Canceled(Stage::Apply) => false,
+        // terraform fails at a check that is unreachable in a run that went well
+        State::NoChanges => false,
         // it waited for confirmation, and there was no check before that
         State::Discarded(stage) if stage != Stage::Pending => false,
         _ => policies,
@@ -37,7 +37,11 @@ pub(crate) fn exists(run: &Run, policies: bool) -> bool {
 
 /// Its `status`.
 pub(crate) fn status(run: &Run) -> &'static str {
-    status::policy_check_status(run.state, run.policy.as_ref().map(|policy| policy.outcome))
+    match status::policy_check_status(run.state, run.policy.as_ref().map(|policy| policy.outcome)) {
+        // the state of a discarded run does not say whether somebody had overridden it
+        "soft_failed" if run.timestamps.contains_key("policy-checked-at") => "overridden",
+        status => status,
+    }
 }
 
 /// The document. `report` is what the check reported, if it did.

@@ -78,7 +78,8 @@ pub(crate) fn outcome(run: &Run, place: usize, set: &SetReport) -> PolicySetOutc
         policy_set_name: set.name.clone(),
         outcomes: set.policies.iter().map(|policy| evaluated(policy, kind)).collect(),
         error: set.error.as_ref().map(ToString::to_string),
-        overridable: set.outcome() != PolicyOutcome::HardFailed,
+        overridable: set.error.is_none()
+            && set.policies.iter().all(|policy| policy.level != EnforcementLevel::HardMandatory),
         result_count,
         result_count_for_go: result_count,
     };

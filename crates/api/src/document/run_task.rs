@@ -73,13 +73,15 @@ pub(crate) struct Asking {
     pub(crate) id: TaskStageId,
     pub(crate) stage: TaskStage,
     pub(crate) results: Vec<Object<TaskResult>>,
+    /// Whether the policy check is shown at it. Its sets may be unknown, and then it has no evaluations.
+    pub(crate) has_policies: bool,
     pub(crate) evaluations: Vec<wire::PolicyEvaluation>,
 }
 
 /// How far the run is at the stage. Policies are asked when the run tasks have agreed.
 fn status(run: &Run, asked: &Asking) -> &'static str {
     let of_tasks = status_of_tasks(run, asked);
-    if asked.evaluations.is_empty() || (!asked.results.is_empty() && of_tasks != "passed") {
+    if !asked.has_policies || (!asked.results.is_empty() && of_tasks != "passed") {
         return of_tasks;
     }
     match super::policy_evaluation::status(run) {
@@ -108,7 +110,7 @@ pub(crate) fn stage(run: &Run, asked: &Asking, access: WorkspaceRights) -> wire:
     let Asking { results, evaluations, .. } = asked;
     let evaluated_at = || evaluations.first()?.attributes.status_timestamps.get("running-at").copied();
     let begun_at = begun_at(run, asked.stage).or_else(evaluated_at);
-    let may = !evaluations.is_empty() && access.allows(Action::OverridePolicies);
+    let may = asked.has_policies && access.allows(Action::OverridePolicies);
     let permissions = [("can-override", may), ("can-override-policy", may), ("can-override-tasks", false)];
     let attributes = TaskStageAttributes {
         stage: asked.stage.as_str().into(),
@@ -117,8 +119,7 @@ pub(crate) fn stage(run: &Run, asked: &Asking, access: WorkspaceRights) -> wire:
         created_at: run.created_at,
         updated_at: begun_at.unwrap_or(run.created_at),
         permissions: permissions.map(|(name, may)| (name.into(), may)).into(),
-        actions: [("is-overridable".into(), !evaluations.is_empty() && run.state == State::PolicyOverride)]
-            .into(),
+        actions: [("is-overridable".into(), asked.has_policies && run.state == State::PolicyOverride)].into(),
     };
     let relationships = TaskStageRelationships {
         run: Relationship::one::<RunAttributes>(run.id),

@@ -9,7 +9,7 @@ use wire::{EvaluatedPolicy, One, PolicyEvaluation, PolicySetOutcomeAttributes};
 
 use super::policy_checks::report;
 use crate::document::policy_evaluation::{evaluation, evaluation_id, kind_of, outcome};
-use crate::jsonapi::{Parameter, Result, cut};
+use crate::jsonapi::{ApiError, Parameter, Result, cut};
 use crate::operation::{Action, Ask, OnRun, OnRunPart, Operation, Page, get};
 use crate::reader::Reader;
 
@@ -36,7 +36,14 @@ pub(super) fn operations() -> Vec<Operation> {
 impl Reader {
     /// The sets of the run's check; none until it has ended.
     async fn reported(&self, run: &Run) -> Result<Vec<SetReport>> {
-        Ok(report::<PolicyReport>(&self.api, run).await?.map(|report| report.sets).unwrap_or_default())
+        match report::<PolicyReport>(&self.api, run).await? {
+            Some(report) => Ok(report.sets),
+            // counts of zero would say that nothing has failed
+            None if run.policy.is_some() => {
+                Err(ApiError::not_found(format_args!("the report of {}", run.id.policy_check().described())))
+            }
+            None => Ok(Vec::new()),
+        }
     }
 
     /// The kinds of the sets that were reported, or else of those that apply now; each once.

@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 
 use engine::{RunAction, TaskAnswer};
-use lifecycle::TaskStage;
 use lifecycle::access::Action;
 use lifecycle::id::{self, TaskStageId};
+use lifecycle::{State, TaskStage};
 use store::{AskedStage, Object, ObjectFilter, Run, TaskResult, TaskStatus, Workspace};
 use wire::{
     Body, Comment, Included, One, PolicyEvaluationAttributes, TaskCallback, TaskResultAttributes,
@@ -63,7 +63,10 @@ impl Reader {
         include: &Include,
     ) -> Result<(BTreeMap<TaskStage, TaskStageId>, bool)> {
         let mut stages = self.recorded_stages(run).await?;
-        let policies = !include.for_terraform && policy_check::exists(run, self.user.policies(workspace));
+        let apply = self.user.policies(workspace);
+        // who waits for the stage of a run without changes is told that it is unreachable
+        let policies = !include.for_terraform
+            && (policy_check::exists(run, apply) || (apply && run.state == State::NoChanges));
         if policies {
             stages.entry(TaskStage::PostPlan).or_insert(run.id.sibling());
         }
@@ -85,18 +88,27 @@ impl Reader {
         include: &Include,
     ) -> Result<Vec<Asking>> {
         let (ids, policies) = self.task_stage_ids(run, workspace, include).await?;
-        let mut all: Vec<Object<TaskResult>> =
-            self.api.store().all_matching(&ObjectFilter::within(run.id)).await?;
         let mut stages = Vec::new();
-        for (stage, id) in ids {
-            let results = all.extract_if(.., |result| result.data.stage == stage).collect();
-            let evaluations = match policies && stage == TaskStage::PostPlan {
-                true => self.policy_evaluations(run, workspace, id).await?,
-                false => Vec::new(),
-            };
-            stages.push(Asking { id, stage, results, evaluations });
+        for stage in ids {
+            stages.push(self.asking(run, workspace, stage, policies).await?);
         }
         Ok(stages)
+    }
+
+    async fn asking(
+        &self,
+        run: &Run,
+        workspace: &Workspace,
+        (stage, id): (TaskStage, TaskStageId),
+        policies: bool,
+    ) -> Result<Asking> {
+        let mut results: Vec<Object<TaskResult>> =
+            self.api.store().all_matching(&ObjectFilter::within(run.id)).await?;
+        results.retain(|result| result.data.stage == stage);
+        let has_policies = policies && stage == TaskStage::PostPlan;
+        let evaluations =
+            if has_policies { self.policy_evaluations(run, workspace, id).await? } else { Vec::new() };
+        Ok(Asking { id, stage, results, has_policies, evaluations })
     }
 
     async fn task_result(&self, run: &Run, result: &Object<TaskResult>) -> Result<wire::TaskResult> {
@@ -140,11 +152,12 @@ async fn list(on: OnRun, ask: Ask) -> Result<Page<TaskStageAttributes>> {
 }
 
 async fn found(on: &OnTaskStage, include: &Include) -> Result<Asking> {
-    let stages = on.reader.task_stages(&on.run, &on.workspace, include).await?;
-    stages
+    let (ids, policies) = on.reader.task_stage_ids(&on.run, &on.workspace, include).await?;
+    let stage = ids
         .into_iter()
-        .find(|stage| stage.id == on.stage)
-        .ok_or_else(|| ApiError::not_found(on.stage.described()))
+        .find(|(_, id)| *id == on.stage)
+        .ok_or_else(|| ApiError::not_found(on.stage.described()))?;
+    on.reader.asking(&on.run, &on.workspace, stage, policies).await
 }
 
 async fn read<B: Sync>(on: OnTaskStage, ask: Ask<B>) -> Result<One<TaskStageAttributes>> {
