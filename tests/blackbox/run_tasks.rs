@@ -99,3 +99,25 @@ async fn an_address_where_nobody_takes_questions_is_refused_with_what_it_said() 
         assert!(status == 422 && answer.to_string().contains(why), "{status} {answer}");
     }
 }
+
+/// Answers the next question with no, and gives it.
+async fn objects(received: mpsc::Receiver<(Value, String)>) -> Value {
+    let (question, _) =
+        tokio::task::spawn_blocking(move || received.recv_timeout(PATIENCE).unwrap()).await.unwrap();
+    assert_eq!(answer(&question, "failed", "it costs too much").await, 200);
+    question
+}
+
+#[tokio::test]
+async fn a_workspace_takes_nothing_from_a_task_that_is_asked_everywhere() {
+    let world = Setup::new().workspace("net", terraform::SIMPLE).start();
+    let received = task(&world, "costs", &["post_apply"]).await;
+    let (_, tasks) = world.api("owner", "GET", "organizations/acme/tasks", Value::Null).await;
+    let everywhere = json!({ "enabled": true, "stages": ["post_plan"], "enforcement-level": "mandatory" });
+    let change = json!({ "data": { "attributes": { "global-configuration": everywhere } } });
+    let path = format!("tasks/{}", tasks["data"][0]["id"].as_str().unwrap());
+    assert_eq!(world.api("owner", "PATCH", &path, change).await.0, 200);
+    let run = world.queue("net").await;
+    assert_eq!(objects(received).await["stage"], "post_plan");
+    world.reaches(&run, "Plan Errored").await;
+}

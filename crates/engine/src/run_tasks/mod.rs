@@ -27,21 +27,22 @@ use crate::trouble::Trouble;
 use look::{Due, TRIES};
 pub(crate) use question::{refusal, send, trial};
 
-/// The tasks that are asked in the workspace, each on its terms. One that is attached to it counts before one that is asked
-/// everywhere.
+/// The tasks that are asked in the workspace, each on its terms. Those of the workspace come beside those on which it is asked
+/// everywhere, and take nothing from them.
 async fn tasks_of(
     context: &Context,
     workspace: &Workspace,
-) -> Result<Vec<(Object<RunTask>, TaskTerms, Option<lifecycle::id::WorkspaceTaskId>)>, store::Error> {
+) -> Result<Vec<(Object<RunTask>, Vec<TaskTerms>, Option<lifecycle::id::WorkspaceTaskId>)>, store::Error> {
     let attached: Vec<Object<WorkspaceTask>> =
         context.store.all_matching(&ObjectFilter::within(workspace.id)).await?;
     let known: Vec<Object<RunTask>> =
         context.store.all_matching(&ObjectFilter::within(workspace.organization)).await?;
     let enabled = known.into_iter().filter(|task| task.data.enabled);
-    let on_terms = enabled.filter_map(|task| {
+    let on_terms = enabled.map(|task| {
         let own = attached.iter().find(|one| one.data.task == task.id);
-        let terms = own.map(|own| own.data.terms.clone()).or_else(|| task.data.everywhere.clone())?;
-        Some((task, terms, own.map(|own| own.id)))
+        let terms =
+            own.map(|own| own.data.terms.clone()).into_iter().chain(task.data.everywhere.clone()).collect();
+        (task, terms, own.map(|own| own.id))
     });
     Ok(on_terms.collect())
 }
@@ -49,7 +50,7 @@ async fn tasks_of(
 /// The stages at which runs of the workspace ask other systems now.
 pub(crate) async fn stages(context: &Context, workspace: &Workspace) -> Result<TaskStages, store::Error> {
     let tasks = tasks_of(context, workspace).await?;
-    Ok(tasks.into_iter().flat_map(|(_, terms, _)| terms.stages).collect())
+    Ok(tasks.into_iter().flat_map(|(_, terms, _)| terms).flat_map(|terms| terms.stages).collect())
 }
 
 /// Settles whom a new run asks at its stages, so that clients know from the start.
@@ -74,8 +75,9 @@ async fn settle_stage(
     }
     // a daemon that died may have made some
     let known = results(context, run, stage).await?;
-    for (task, terms, workspace_task) in tasks_of(context, workspace).await? {
-        if !terms.stages.contains(&stage) || known.iter().any(|result| result.data.task == task.id) {
+    for (task, mut terms, workspace_task) in tasks_of(context, workspace).await? {
+        terms.retain(|terms| terms.stages.contains(&stage));
+        if terms.is_empty() || known.iter().any(|result| result.data.task == task.id) {
             continue;
         }
         let token = new_token().map_err(StageError::NotNow)?;
@@ -85,7 +87,7 @@ async fn settle_stage(
             task: task.id,
             task_name: task.name().to_owned(),
             workspace_task,
-            is_mandatory: terms.is_mandatory && stage != TaskStage::PostApply,
+            is_mandatory: terms.iter().any(|terms| terms.is_mandatory) && stage != TaskStage::PostApply,
             url: task.data.url,
             hmac_key: task.data.hmac_key,
             token: hidden,
