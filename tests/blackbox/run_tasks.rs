@@ -121,3 +121,16 @@ async fn a_workspace_takes_nothing_from_a_task_that_is_asked_everywhere() {
     assert_eq!(objects(received).await["stage"], "post_plan");
     world.reaches(&run, "Plan Errored").await;
 }
+
+#[tokio::test]
+async fn with_the_remote_backend_an_objection_stands_in_the_log_of_what_it_kept_back() {
+    for stage in ["pre_plan", "pre_apply"] {
+        let world = Setup::new().workspace_without_source("net").start();
+        let received = task(&world, "costs", &[stage]).await;
+        let desk = Desk::at_net(&world, Block::Remote, terraform::SIMPLE).await;
+        let (done, question) = tokio::join!(desk.terraform(&["apply", "-auto-approve"]), objects(received));
+        assert_eq!(question["workspace_working_directory"], "");
+        let words = done.exits(1);
+        assert!(words.contains("it costs too much"), "{stage}: {words}");
+    }
+}

@@ -178,7 +178,11 @@ impl Driver {
         let why = answer.err();
         // an apply that is over has no error, whoever objects
         let error = why.clone().filter(|_| stage != TaskStage::PostApply);
-        self.record(run, event, why, RunUpdate { error, ..RunUpdate::default() }).await
+        let log = match &error {
+            Some(why) => run_tasks::log_of_objection(&self.context, stage, why).await?,
+            None => None,
+        };
+        self.record(run, event, why, RunUpdate { error, log, ..RunUpdate::default() }).await
     }
 
     /// Sees that the stage's execution is as the run's state wants it, and concludes it when it is over.

@@ -182,7 +182,7 @@ impl Relationships for TaskStageRelationships {}
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub struct TaskResultAttributes {
-    /// `pending`, `running`, `passed`, `failed` or `errored`.
+    /// `pending`, `running`, `passed`, `failed`, `errored`, or `unreachable` if the run ended before.
     pub status: Text,
     /// In its words.
     pub message: String,

@@ -145,7 +145,12 @@ pub(crate) fn result(
     let data = &result.data;
     let stamps: BTreeMap<_, _> = data.asked_at.map(|at| ("running-at".into(), at)).into_iter().collect();
     let attributes = TaskResultAttributes {
-        status: data.status.as_str().into(),
+        status: if run.state.is_final() && data.status == TaskStatus::Pending {
+            "unreachable"
+        } else {
+            data.status.as_str()
+        }
+        .into(),
         message: data.message.clone(),
         status_timestamps: stamps,
         url: data.details.clone(),

@@ -148,6 +148,22 @@ pub(crate) async fn turn(
     Ok(look::answer(results.iter().map(|result| &result.data)))
 }
 
+/// A log for the plan or the apply that an objection keeps from running: with `backend "remote"` terraform shows nothing else.
+pub(crate) async fn log_of_objection(
+    context: &Context,
+    stage: TaskStage,
+    why: &str,
+) -> Result<Option<(lifecycle::Stage, store::Digest)>, store::Error> {
+    let kept_back = match stage {
+        TaskStage::PrePlan => lifecycle::Stage::Plan,
+        TaskStage::PreApply => lifecycle::Stage::Apply,
+        TaskStage::PostPlan | TaskStage::PostApply => return Ok(None),
+    };
+    // of an apply terraform drops the first three lines
+    let log = format!("Terraform was not started.\n\n\nError: {}\n", text::escaped(why));
+    Ok(Some((kept_back, context.store.blobs().put_bytes(log).await?.digest)))
+}
+
 async fn ask(
     context: &Context,
     run: &Run,
@@ -160,7 +176,9 @@ async fn ask(
         None => String::new(),
     };
     let token = context.reveal(result.data.token).await?;
-    let question = question::question(context, run, workspace, result, &token);
+    let folder =
+        context.settings_of_run(run).await?.map(|settings| settings.working_directory).unwrap_or_default();
+    let question = question::question(context, run, workspace, result, &token, &folder);
     let answer = send(context, &url, &key, &question).await;
     let now = context.now();
     let why = (!answer.successful).then(|| refusal(&answer));

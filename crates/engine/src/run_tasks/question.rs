@@ -33,6 +33,7 @@ pub(super) fn question(
     workspace: &Workspace,
     result: &Object<TaskResult>,
     token: &str,
+    working_directory: &str,
 ) -> Value {
     let address = context.address();
     let directory = context.directory();
@@ -66,7 +67,7 @@ pub(super) fn question(
         "workspace_app_url": app,
         "workspace_id": workspace.id,
         "workspace_name": workspace.name,
-        "workspace_working_directory": null,
+        "workspace_working_directory": working_directory,
     })
 }
 

@@ -51,7 +51,7 @@ pub struct Run {
     pub error: Option<String>,
     /// What the policies said, once they did.
     pub policy: Option<PolicyCheckRecord>,
-    /// The blobs with the logs of the stages that are over. A stage that never ran has none.
+    /// The blobs with the logs of the stages that are over. A stage that never ran has none, unless a run task kept it back.
     pub logs: BTreeMap<Stage, Digest>,
     /// What of this record could not be read, in words, and was given up. Nothing more is begun then.
     pub damaged: Option<String>,
