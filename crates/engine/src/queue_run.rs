@@ -90,6 +90,14 @@ impl Context {
                 format!("workspace {} does not allow destroy plans (allow-destroy-plan)", workspace.name);
             return Err(Refusal::Invalid { pointer: "/data/attributes/is-destroy", detail });
         }
+        if request.destroy && !request.plan_only && settings.auto_apply && request.relies_on_auto_apply {
+            let detail = format!(
+                "a destroy waits for a person, and with backend \"remote\" terraform asks nobody in a workspace with auto-apply: use \
+                 a cloud block, or signalbox run start {} --destroy",
+                workspace.name
+            );
+            return Err(Refusal::Invalid { pointer: "/data/attributes/is-destroy", detail });
+        }
         Ok(())
     }
 

@@ -22,6 +22,8 @@ pub struct RunRequest {
     pub destroy: bool,
     /// `None`: as the workspace says.
     pub auto_apply: Option<bool>,
+    /// Who asks will wait, and confirm nothing in a workspace with auto-apply: terraform with `backend "remote"`.
+    pub relies_on_auto_apply: bool,
     /// Allow a plan without changes to be applied.
     pub allow_empty_apply: bool,
     /// A configuration that was uploaded; `None`: taken from the workspace's source when the plan starts.

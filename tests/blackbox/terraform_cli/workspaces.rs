@@ -90,3 +90,20 @@ async fn locally(block: Block) {
     let runs = client.runs(&client::RunFilter::default(), 1, 10).await.unwrap();
     assert!(runs.items.is_empty(), "{runs:?}");
 }
+
+#[tokio::test]
+async fn no_destroy_hangs_in_a_workspace_with_auto_apply() {
+    let world = Setup::new().start();
+    world
+        .makes("organizations/acme/workspaces", serde_json::json!({ "name": "auto", "auto-apply": true }))
+        .await;
+    for (block, status, says) in
+        [(Block::Remote, 1, "a destroy waits for a person"), (Block::Cloud, 0, "1 destroyed")]
+    {
+        let desk = Desk::new(&world, "owner", block, "name = \"auto\"", terraform::SIMPLE);
+        desk.terraform(&["init"]).await.exits(0);
+        desk.terraform(&["apply", "-auto-approve"]).await.exits(0);
+        let words = desk.terraform(&["destroy", "-auto-approve"]).await.exits(status);
+        assert!(words.contains(says), "{words}");
+    }
+}

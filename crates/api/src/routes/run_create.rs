@@ -23,6 +23,9 @@ pub(super) struct Wanted {
 
 pub(super) const CONFIGURATION_VERSION: &str = "/data/relationships/configuration-version/data/id";
 
+/// The source of runs that terraform starts with `backend "remote"`.
+const REMOTE_BACKEND: &str = "terraform";
+
 /// What the body asks for.
 ///
 /// # Errors
@@ -121,6 +124,7 @@ impl Wanted {
                 triggered_by: None,
             },
             source: source.to_owned(),
+            relies_on_auto_apply: source == REMOTE_BACKEND && run.auto_apply.is_none(),
             plan_only: run.plan_only.unwrap_or(speculative),
             save_plan: run.save_plan,
             destroy: run.is_destroy,
@@ -137,7 +141,7 @@ pub(super) fn source(headers: &HeaderMap) -> &'static str {
     if has_cloud_block(headers) {
         "terraform+cloud"
     } else if is_terraform(headers) {
-        "terraform"
+        REMOTE_BACKEND
     } else if headers.get(USER_AGENT).is_some_and(|agent| agent.as_bytes().starts_with(b"signalbox/")) {
         COMMAND_LINE
     } else {
