@@ -91,6 +91,8 @@ impl Along {
 #[derive(Default)]
 struct BesideWorkspaces {
     current: HashMap<WorkspaceId, Run>,
+    /// What its next run would take, or else what its current one has taken from its source.
+    configurations: HashMap<WorkspaceId, lifecycle::id::ConfigurationVersionId>,
     settings: HashMap<WorkspaceId, PublicSettings>,
     tags: HashMap<String, BTreeMap<String, String>>,
 }
@@ -242,8 +244,8 @@ impl Reader {
         Ok(self.run_view(run, workspace, &queue).waits_for.map(|waits| waits.to_string()))
     }
 
-    pub(crate) fn plan_resource(&self, run: &Run) -> wire::Plan {
-        stage::plan(run, self.api.log_read_url(run.id, Stage::Plan))
+    pub(crate) fn plan_resource(&self, run: &Run, workspace: &Workspace) -> wire::Plan {
+        stage::plan(run, self.user.access(workspace), self.api.log_read_url(run.id, Stage::Plan))
     }
 
     pub(crate) async fn apply_resource(&self, run: &Run) -> Result<wire::Apply> {
@@ -285,11 +287,18 @@ impl Reader {
 
     async fn beside_workspaces(&self, workspaces: &[&Workspace]) -> Result<BesideWorkspaces> {
         let ids: Vec<_> = workspaces.iter().map(|workspace| workspace.id).collect();
-        Ok(BesideWorkspaces {
-            current: self.api.store().current_runs(&ids).await?,
-            settings: self.api.engine().public_settings(workspaces).await?,
-            tags: self.api.store().tags(&ids).await?,
-        })
+        let store = self.api.store();
+        let (current, settings) =
+            (store.current_runs(&ids).await?, self.api.engine().public_settings(workspaces).await?);
+        let mut configurations = HashMap::new();
+        for id in &ids {
+            let version = match settings.get(id).is_some_and(|settings| settings.source.is_none()) {
+                true => store.current_configuration_version(*id).await?.map(|version| version.id),
+                false => current.get(id).and_then(|run| run.configuration_version),
+            };
+            configurations.extend(version.map(|version| (*id, version)));
+        }
+        Ok(BesideWorkspaces { current, configurations, settings, tags: store.tags(&ids).await? })
     }
 
     /// The queue that these runs wait in; it is not read for runs of which none does.
@@ -335,7 +344,7 @@ impl Reader {
         included: &mut Included,
     ) {
         if wanted.has("plan") {
-            included.add(&self.plan_resource(run));
+            included.add(&self.plan_resource(run, workspace));
         }
         if wanted.has("apply") {
             included.add(&self.apply_with(run, beside.states.get(&run.id).map_or(&[], Vec::as_slice)));
@@ -366,6 +375,7 @@ impl Reader {
             tags: beside.tags.get(&workspace.id.to_string()),
             settings: beside.settings.get(&workspace.id),
             current_run: beside.current.get(&workspace.id),
+            configuration: beside.configurations.get(&workspace.id).copied(),
         };
         workspace::resource(workspace, &view)
     }
@@ -392,8 +402,7 @@ impl Reader {
         let of_runs = Wanted { include, prefix: "current_run." };
         let beside_runs = self.beside_runs(&runs, of_runs, true).await?;
         let configurations = if include.reaches("current_configuration_version") {
-            let versions: Vec<_> =
-                workspaces.iter().filter_map(|workspace| current(workspace)?.configuration_version).collect();
+            let versions: Vec<_> = beside.configurations.values().copied().collect();
             store.configuration_versions_with(&versions).await?
         } else {
             HashMap::new()
@@ -425,7 +434,7 @@ impl Reader {
                 included.add(&self.run_with(run, workspace, &beside_runs));
                 self.include_run(run, workspace, of_runs, &beside_runs, &mut included);
             }
-            let version = run.and_then(|run| configurations.get(&run.configuration_version?));
+            let version = beside.configurations.get(&workspace.id).and_then(|id| configurations.get(id));
             if let Some(version) = version {
                 let with_commit = include.has("current_configuration_version.ingress_attributes");
                 include_configuration_version(version, with_commit, &mut included);

@@ -62,10 +62,10 @@ pub struct OrganizationAttributes {
     pub permissions: Permissions,
 }
 
-/// What the daemon does, by name.
+/// What the daemon does, by name. Limits are `null`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(transparent)]
-pub struct EntitlementSetAttributes(pub BTreeMap<Text, bool>);
+pub struct EntitlementSetAttributes(pub BTreeMap<Text, Option<bool>>);
 
 /// How busy the organization is.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]

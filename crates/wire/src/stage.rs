@@ -134,7 +134,7 @@ pub struct ExecutionDetails {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub struct PlanPermissions {
-    /// Always false: plans are not exported.
+    /// Export it as mocks.
     pub can_export: bool,
 }
 
@@ -142,7 +142,7 @@ pub struct PlanPermissions {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub struct PlanActions {
-    /// Always false: plans are not exported.
+    /// Whether there is anything to export yet.
     pub is_exportable: bool,
 }
 

@@ -257,7 +257,7 @@ pub struct WorkspaceRelationships {
     pub tag_bindings: Relationship,
     /// Its current state.
     pub current_state_version: Relationship,
-    /// What its current run runs on.
+    /// The upload that its next run would take; where it has a source, what its current run has taken.
     pub current_configuration_version: Relationship,
     /// The user that locked it, or else the run that holds it.
     #[serde(skip_serializing_if = "Relationship::is_left_out")]

@@ -44,8 +44,10 @@ pub(crate) fn resource(version: &ConfigurationVersion) -> wire::ConfigurationVer
     };
     let ingress =
         version.commit.as_ref().map(|_| Identifier::of::<IngressAttributesAttributes>(ingress_id(version)));
-    let ingress_attributes =
-        Relationship::optional(ingress).and_related(format!("{path}/ingress-attributes"));
+    let ingress_attributes = match ingress {
+        Some(_) => Relationship::optional(ingress).and_related(format!("{path}/ingress-attributes")),
+        None => Relationship::none(),
+    };
     let resource = wire::ConfigurationVersion::new(version.id, attributes)
         .related(ConfigurationVersionRelationships { ingress_attributes })
         .link("self", path.clone());

@@ -65,13 +65,27 @@ const DOES_NOT: [&str; 13] = [
     "vcs-integrations",
 ];
 
+/// There is none of them.
+const LIMITS: [&str; 8] = [
+    "policy-limit",
+    "policy-mandatory-enforcement-limit",
+    "policy-set-limit",
+    "run-task-limit",
+    "run-task-mandatory-enforcement-limit",
+    "run-task-workspace-limit",
+    "user-limit",
+    "versioned-policy-set-limit",
+];
+
 /// An organization, as this reader sees it. Its id is its name.
 pub(crate) fn resource(directory: &Directory, reader: &str, id: OrganizationId) -> Organization {
     let (name, rights) = (directory.organization_name(id), directory.organization_rights(reader, id));
     let kept = directory.organization(id);
     // that of the config file is changed there
-    let may = |right: Rights| rights.contains(right) && (right != Rights::OWN || kept.is_some());
-    let may = PERMISSIONS.into_iter().map(|(name, right)| (name.into(), may(right)));
+    let may = |name, right: Rights| {
+        rights.contains(right) && (kept.is_some() || !matches!(name, "can-update" | "can-destroy"))
+    };
+    let may = PERMISSIONS.into_iter().map(|(name, right)| (name.into(), may(name, right)));
     let note = |name: &str| kept.and_then(|kept| kept.data.notes.get(name)).and_then(Value::as_u64);
     let attributes = OrganizationAttributes {
         name: name.to_owned(),
@@ -103,8 +117,11 @@ pub(crate) fn resource(directory: &Directory, reader: &str, id: OrganizationId) 
 
 /// What the daemon does and does not.
 pub(crate) fn entitlement_set(id: OrganizationId, organization: &str) -> EntitlementSet {
-    let does = DOES.map(|name| (name.into(), true)).into_iter();
-    let attributes = does.chain(DOES_NOT.map(|name| (name.into(), false))).collect();
+    let does = DOES.map(|name| (name.into(), Some(true))).into_iter();
+    let attributes = does
+        .chain(DOES_NOT.map(|name| (name.into(), Some(false))))
+        .chain(LIMITS.map(|name| (name.into(), None)))
+        .collect();
     EntitlementSet::new(id, EntitlementSetAttributes(attributes))
         .link("self", format!("/api/v2/organizations/{organization}/entitlement-set"))
 }

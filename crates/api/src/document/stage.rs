@@ -1,5 +1,6 @@
 //! Plan and apply: what the run's record says about these stages.
 
+use lifecycle::access::{Action, WorkspaceRights};
 use lifecycle::{Stage, State, TaskStage, wire as status};
 use store::{PlanSummary, Run};
 use wire::{
@@ -23,8 +24,9 @@ fn remote() -> ExecutionDetails {
 }
 
 /// The plan of a run.
-pub(crate) fn plan(run: &Run, log_read_url: String) -> Plan {
+pub(crate) fn plan(run: &Run, access: WorkspaceRights, log_read_url: String) -> Plan {
     let path = format!("/api/v2/plans/{}", run.id.plan());
+    let has_json = run.plan.as_ref().is_some_and(|plan| plan.plan_json.is_some());
     let attributes = PlanAttributes {
         status: status::plan_status(run.state).into(),
         status_timestamps: plan_timestamps(run),
@@ -33,8 +35,8 @@ pub(crate) fn plan(run: &Run, log_read_url: String) -> Plan {
         resources: run.plan.as_ref().map(counts).unwrap_or_default(),
         execution_details: remote(),
         log_read_url,
-        permissions: PlanPermissions { can_export: false },
-        actions: PlanActions { is_exportable: false },
+        permissions: PlanPermissions { can_export: access.allows(Action::ReadPlanJson) },
+        actions: PlanActions { is_exportable: has_json },
     };
     let plan = Plan::new(run.id.plan(), attributes)
         .related(PlanRelationships {
@@ -42,7 +44,7 @@ pub(crate) fn plan(run: &Run, log_read_url: String) -> Plan {
             exports: Relationship::many(vec![]),
         })
         .link("self", path.clone());
-    if run.plan.as_ref().is_none_or(|plan| plan.plan_json.is_none()) {
+    if !has_json {
         return plan;
     }
     plan.link("json-output", format!("{path}/json-output"))
@@ -132,7 +134,7 @@ mod tests {
     fn the_documents_of_plan_and_apply() {
         let url = || "https://signalbox.example/logs/run/stage/secret".to_owned();
         let run = fixture::planned_run();
-        fixture::snapshot("plan_finished", &plan(&run, url()));
+        fixture::snapshot("plan_finished", &plan(&run, WorkspaceRights::OWNER, url()));
         fixture::snapshot("apply_pending", &apply(&run, vec![], url()));
         let run = fixture::canceled_run();
         let state = Identifier::of::<wire::StateVersionAttributes>("sv-1");

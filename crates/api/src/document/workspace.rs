@@ -30,6 +30,8 @@ pub(crate) struct View<'a> {
     pub(crate) settings: Option<&'a PublicSettings>,
     /// The run that it shows.
     pub(crate) current_run: Option<&'a Run>,
+    /// Its current configuration version.
+    pub(crate) configuration: Option<lifecycle::id::ConfigurationVersionId>,
 }
 
 /// The run that holds the workspace, if it is the one that it shows: it counts as locked by that run.
@@ -70,8 +72,7 @@ pub(crate) fn resource(workspace: &Workspace, view: &View) -> wire::Workspace {
     let path = format!("/api/v2/workspaces/{}", workspace.id);
     let current_run = view.current_run.map(|run| Identifier::of::<RunAttributes>(run.id));
     let state = workspace.current_state_version.map(Identifier::of::<StateVersionAttributes>);
-    let configuration = view.current_run.and_then(|run| run.configuration_version);
-    let configuration = configuration.map(Identifier::of::<ConfigurationVersionAttributes>);
+    let configuration = view.configuration.map(Identifier::of::<ConfigurationVersionAttributes>);
     let relationships = WorkspaceRelationships {
         organization: Relationship::one::<OrganizationAttributes>(view.organization),
         current_run: Relationship::optional(current_run),
@@ -227,6 +228,7 @@ mod tests {
                 tags: None,
                 settings: Some(&settings),
                 current_run: run,
+                configuration: run.and_then(|run| run.configuration_version),
             },
         )
     }
@@ -275,6 +277,7 @@ mod tests {
                 tags: None,
                 settings: Some(&settings),
                 current_run: None,
+                configuration: None,
             };
             let attributes = attributes(&fixture::workspace(), &view);
             (attributes.terraform_version, attributes.signalbox.terraform_version_unknown)

@@ -34,7 +34,7 @@ pub(super) fn operations() -> Vec<Operation> {
 }
 
 async fn plan<K: Kind + 'static>(on: OnRun<K>, _: Ask) -> Result<One<PlanAttributes>> {
-    Ok(on.reader.plan_resource(&on.run).into())
+    Ok(on.reader.plan_resource(&on.run, &on.workspace).into())
 }
 
 async fn apply<K: Kind + 'static>(on: OnRun<K>, _: Ask) -> Result<One<ApplyAttributes>> {

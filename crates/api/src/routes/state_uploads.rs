@@ -106,7 +106,10 @@ async fn receive(on: OnStateUpload<RawState>, ask: Ask<Upload>) -> Result<Nothin
         Err(error) => return Err(error.into()),
     };
     let (state, md5) = received(&on.api, ask).await?;
-    engine.finish_state(&upload, state, &md5).await?;
+    engine
+        .finish_state(&upload, state, &md5)
+        .await
+        .map_err(|refusal| ApiError::from(refusal).in_status_line())?;
     Ok(Nothing)
 }
 

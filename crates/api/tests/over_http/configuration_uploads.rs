@@ -184,3 +184,20 @@ async fn content_that_no_run_needs_is_taken_away_and_brought_back_until_it_is_ar
     assert_eq!(uploads.read(older).await["attributes"]["status"], "archived");
     act("owner", older, "restore_backing_data").await.ok(409);
 }
+
+#[tokio::test]
+async fn the_current_configuration_is_the_one_that_the_next_run_would_take() {
+    let uploads = Uploads::new().await;
+    let next = uploads.announce(json!({ "auto-queue-runs": false })).await;
+    let trial = uploads.announce(json!({ "auto-queue-runs": false, "speculative": true })).await;
+    for announced in [&next, &trial] {
+        uploads.put(announced, archive(&["main.tf"])).await.ok(200);
+    }
+    let path = "/api/v2/organizations/acme/workspaces/uploads?include=current_configuration_version";
+    let workspace = uploads.server.get("reader", path).await.ok(200);
+    assert_eq!(
+        workspace["data"]["relationships"]["current-configuration-version"]["data"]["id"],
+        next["data"]["id"]
+    );
+    assert_eq!(workspace["included"][0]["id"], next["data"]["id"]);
+}
