@@ -24,6 +24,8 @@ mod limits;
 mod modules;
 #[path = "sets/params.rs"]
 mod params;
+#[path = "sets/remote.rs"]
+mod remote;
 #[path = "sets/runner.rs"]
 mod runner;
 #[path = "sets/stack.rs"]

@@ -125,3 +125,8 @@ fn send_takes_requests_only() {
     assert!(run(&host, "r = http.send(http.request(\"https://x\"))\nmain = r.status_code is 200").passed());
     assert!(matches!(run(&host, "r = http.send(\"https://x\")\nmain = true"), Outcome::Errored(_)));
 }
+
+#[test]
+fn the_settings_of_the_default_client_are_members_of_the_import() {
+    crate::support::check("import \"http\" ;; [http.retries, http.timeout]", "[1, 10]");
+}

@@ -497,3 +497,12 @@ fn a_set_is_shared_between_threads() {
         }
     });
 }
+
+#[test]
+fn a_value_in_a_trace_has_a_line_for_each_element() {
+    let text = crate::support::run("main = rule { [[], {}, {\"a\": 1}] }").unwrap().text();
+    assert!(
+        text.ends_with("    [\n      [],\n      {},\n      {\n        \"a\": 1,\n      },\n    ]\n"),
+        "{text}"
+    );
+}

@@ -219,3 +219,8 @@ proptest! {
         let _ = format("p", &text);
     }
 }
+
+#[test]
+fn the_condition_of_a_rule_goes_on_in_the_next_line() {
+    check("main = rule when\na { b }", "main = rule when\n\ta { b }\n");
+}

@@ -326,3 +326,10 @@ fn a_namespace_of_the_host_has_data_and_functions() {
         &environment,
     );
 }
+
+#[test]
+fn an_import_that_is_data_has_no_functions() {
+    let mut environment = Environment::default();
+    environment.set_import("plain", Arc::new(Data::map([("x", Data::Int(1))])));
+    check_in("import \"plain\" ;; [plain.x, plain.y]", "[1, undefined]", &environment);
+}

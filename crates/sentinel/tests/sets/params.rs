@@ -150,3 +150,12 @@ fn a_case_is_warned_about_parameters_that_its_policy_does_not_have() {
     assert_eq!(case.warnings, ["the policy has no parameter `limits`"]);
     assert!(report.text(false).contains("warning: the policy has no parameter `limits`"));
 }
+
+#[test]
+fn a_set_says_which_parameters_have_no_value() {
+    let files = MemFiles::new(&[
+        ("sentinel.hcl", "policy \"a\" {\n  params = { own = 1 }\n}\nparam \"common\" { value = 1 }"),
+        ("a.sentinel", "param own\nparam common\nparam open\nparam usual default 1\nmain = true"),
+    ]);
+    assert_eq!(PolicySet::load(&files, "").unwrap().unset_params(), ["open"]);
+}
