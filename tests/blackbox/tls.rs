@@ -160,11 +160,15 @@ async fn terraform_login_gets_a_token_from_the_page_and_keeps_it() {
     let (world, trusted, host) = encrypted();
     let visitor = Visitor::of(&host, trusted).await;
     let home = tempfile::tempdir_in(world.path()).unwrap();
-    let mut login = std::process::Command::new("terraform");
+    let folders = std::env::var_os("PATH").unwrap_or_default();
+    let program =
+        std::env::split_paths(&folders).map(|folder| folder.join("terraform")).find(|it| it.is_file());
+    let mut login = std::process::Command::new(program.unwrap());
     login
         .args(["login", &host])
         .env_clear()
-        .env("PATH", std::env::var_os("PATH").unwrap_or_default())
+        // so that it finds no browser to open
+        .env("PATH", home.path())
         .env("HOME", home.path())
         .env("SSL_CERT_FILE", world.path().join("box.crt"));
     let mut terminal = crate::support::Terminal::start(login);

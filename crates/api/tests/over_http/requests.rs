@@ -250,7 +250,9 @@ async fn the_organization_says_what_it_can_do() {
     let set = server.get("reader", "/api/v2/organizations/acme/entitlement-set").await.ok(200);
     assert_eq!(set["data"]["type"], "entitlement-sets");
     assert_eq!(set["data"]["attributes"]["operations"], true);
-    assert!(set["data"]["attributes"].as_object().unwrap().values().all(|value| value.is_boolean()));
+    for (name, value) in set["data"]["attributes"].as_object().unwrap() {
+        assert!(if name.ends_with("-limit") { value.is_null() } else { value.is_boolean() }, "{name}");
+    }
     server.get("reader", "/api/v2/organizations/acme?include=nonsense").await.ok(400);
 }
 
