@@ -35,6 +35,7 @@ mod changes;
 mod compound;
 mod document;
 mod extensions;
+mod followers;
 mod json_values;
 mod jsonapi;
 mod log;

@@ -9,6 +9,7 @@ use tokio_util::sync::CancellationToken;
 
 use crate::applies_read::AppliesRead;
 use crate::budget::Budget;
+use crate::followers::Followers;
 use crate::jsonapi::{AddressKey, AddressKeyError, Subject};
 use crate::resource_counts::ResourceCounts;
 use crate::reviews::Reviews;
@@ -25,6 +26,7 @@ struct Inner {
     budget: Budget,
     applies_read: AppliesRead,
     reviews: Reviews,
+    followers: Followers,
     resource_counts: ResourceCounts,
 }
 
@@ -42,6 +44,7 @@ impl ApiState {
             budget: Budget::default(),
             applies_read: AppliesRead::default(),
             reviews: Reviews::default(),
+            followers: Followers::default(),
             resource_counts: ResourceCounts::default(),
         })))
     }
@@ -70,6 +73,10 @@ impl ApiState {
 
     pub(crate) fn reviews(&self) -> &Reviews {
         &self.0.reviews
+    }
+
+    pub(crate) fn followers(&self) -> &Followers {
+        &self.0.followers
     }
 
     pub(crate) fn resource_counts(&self) -> &ResourceCounts {

@@ -74,6 +74,7 @@ struct Follower {
 impl Follower {
     async fn follow(mut self, outlet: Outlet) -> Result<(), Broken> {
         let mut changes = self.api.store().changes();
+        let following = self.api.followers().join();
         loop {
             // the record before the file: when it says that the stage is over, the file is complete
             let user = self.user.now(&self.api).ok_or(Broken)?;
@@ -89,10 +90,16 @@ impl Follower {
             }
             let mut reread = std::pin::pin!(sleep(REREAD));
             loop {
+                let more = async {
+                    if let Some(pause) = following.pause() {
+                        sleep(pause).await;
+                    }
+                    grown(&mut self.tail).await;
+                };
                 tokio::select! {
                     changed = changed(&mut changes, self.run, None) => break changed?,
                     () = &mut reread => break,
-                    () = grown(&mut self.tail) => {}
+                    () = more => {}
                 }
                 self.pass_on(&run, false, &outlet).await?;
             }
