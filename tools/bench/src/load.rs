@@ -14,7 +14,9 @@ const FOLLOWERS: usize = 200;
 const POLLING: usize = 50;
 /// How often terraform asks for a run that it waits for.
 const EVERY: Duration = Duration::from_millis(500);
-const ROUNDS: usize = 8;
+/// Runs differ by far more than the few percent that are looked for: it takes many, in short turns.
+const TURNS: usize = 20;
+const RUNS_IN_TURN: usize = 3;
 const RESOURCES: usize = 100;
 
 /// Runs of one workspace, without and with the others, who live in this process and need a part of the same cores.
@@ -44,13 +46,13 @@ pub(crate) async fn measure(rows: &mut Rows) -> anyhow::Result<()> {
     run(&daemon, &id).await?;
     let (mut alone, mut beside) = (Vec::new(), Vec::new());
     // both in turn, so that the machine is the same
-    for _ in 0..2 {
-        for _ in 0..ROUNDS / 2 {
+    for _ in 0..TURNS {
+        for _ in 0..RUNS_IN_TURN {
             alone.push(run(&daemon, &id).await?);
         }
         let others = others(&daemon, &followed.id);
         tokio::time::sleep(EVERY).await;
-        for _ in 0..ROUNDS / 2 {
+        for _ in 0..RUNS_IN_TURN {
             beside.push(run(&daemon, &id).await?);
         }
         others.iter().for_each(JoinHandle::abort);
