@@ -3,20 +3,22 @@
 use std::path::Path;
 use std::time::{Duration, Instant};
 
+use anyhow::ensure;
 use client::RunAction;
 use futures::StreamExt as _;
-use tokio::task::JoinHandle;
+use tokio::task::JoinSet;
+use tokio::time::sleep;
 
 use crate::daemon::{Daemon, TOKEN, Workspace};
 use crate::measure::{Rows, directory, median, milliseconds, source};
 
 const FOLLOWERS: usize = 200;
-const POLLING: usize = 50;
-/// How often terraform asks for a run that it waits for.
+const POLLING: u32 = 50;
+/// The shortest pause that terraform makes between two questions, which is for a policy check; for a run it is 1 to 3 s.
 const EVERY: Duration = Duration::from_millis(500);
 /// Runs differ by far more than the few percent that are looked for: it takes many, in short turns.
-const TURNS: usize = 20;
-const RUNS_IN_TURN: usize = 3;
+const TURNS: u32 = 60;
+const RUNS_IN_TURN: u32 = 2;
 const RESOURCES: usize = 100;
 
 /// Runs of one workspace, without and with the others, who live in this process and need a part of the same cores.
@@ -26,7 +28,7 @@ pub(crate) async fn measure(rows: &mut Rows) -> anyhow::Result<()> {
     std::fs::create_dir_all(&busy)?;
     std::fs::write(
         busy.join("main.tf"),
-        "resource \"terraform_data\" \"busy\" {\n  provisioner \"local-exec\" {\n    command = \"for i in $(seq 6000); do \
+        "resource \"terraform_data\" \"busy\" {\n  provisioner \"local-exec\" {\n    command = \"for i in $(seq 12000); do \
          date; sleep 0.1; done\"\n  }\n}\n",
     )?;
     let measured = source(dir.path(), RESOURCES)?;
@@ -40,62 +42,97 @@ pub(crate) async fn measure(rows: &mut Rows) -> anyhow::Result<()> {
         ],
     )
     .await?;
-    let followed = daemon.queue(&daemon.client.workspace("busy").await?.id, true).await?;
+    let busy = daemon.client.workspace("busy").await?;
+    let followed = daemon.queue(&busy.id, true).await?;
     daemon.follow(&followed, "Applying").await?;
+    let mut waiting = Vec::new();
+    for _ in 0..POLLING {
+        waiting.push(daemon.queue(&busy.id, false).await?.id.clone());
+    }
     let id = daemon.client.workspace("bench").await?.id.clone();
-    run(&daemon, &id).await?;
+    turn(&daemon, &id).await?;
     let (mut alone, mut beside) = (Vec::new(), Vec::new());
     // both in turn, so that the machine is the same
     for _ in 0..TURNS {
-        for _ in 0..RUNS_IN_TURN {
-            alone.push(run(&daemon, &id).await?);
-        }
-        let others = others(&daemon, &followed.id);
-        tokio::time::sleep(EVERY).await;
-        for _ in 0..RUNS_IN_TURN {
-            beside.push(run(&daemon, &id).await?);
-        }
-        others.iter().for_each(JoinHandle::abort);
+        alone.push(turn(&daemon, &id).await?);
+        let mut others = others(&daemon, &followed.id, &waiting).await?;
+        beside.push(turn(&daemon, &id).await?);
+        ensure!(others.try_join_next().is_none(), "one of the others was turned away");
+        others.shutdown().await;
     }
     // an apply outlives its daemon
-    daemon.client.act_on_run(&followed.id, RunAction::Cancel, None).await?;
+    for run in waiting.iter().chain([&followed.id]) {
+        daemon.client.act_on_run(run, RunAction::Cancel, None).await?;
+    }
     daemon.follow(&followed, "Canceled").await?;
-    let (alone, beside) = (median(alone), median(beside));
-    rows.push((format!("a run with {RESOURCES} resources, alone"), milliseconds(alone)));
+    let ratios: Vec<_> =
+        beside.iter().zip(&alone).map(|(with, without)| with.time.div_duration_f64(without.time)).collect();
+    let (ratio, doubt) = geometric_mean(&ratios);
+    let time = |turns: &[Turn]| milliseconds(median(turns.iter().map(|turn| turn.time).collect()));
+    let cpu = |turns: &[Turn]| milliseconds(turns.iter().map(|turn| turn.cpu).sum::<Duration>() / TURNS);
+    rows.push((format!("a run with {RESOURCES} resources, alone"), time(&alone)));
+    rows.push((format!("  while {FOLLOWERS} follow a log and {POLLING} ask for their runs"), time(&beside)));
+    rows.push(("  ratio (target 1.05)".into(), format!("{ratio:.3} ± {doubt:.3}")));
     rows.push((
-        format!("  while {FOLLOWERS} follow a log and {POLLING} terraforms ask (target 1.05)"),
-        format!("{}, ratio {:.3}", milliseconds(beside), beside.as_secs_f64() / alone.as_secs_f64()),
+        "  the daemon's time of a core meanwhile".into(),
+        format!("{}, alone {}", cpu(&beside), cpu(&alone)),
     ));
     Ok(())
 }
 
-async fn run(daemon: &Daemon, workspace: &str) -> anyhow::Result<Duration> {
-    let started = Instant::now();
-    let run = daemon.queue(workspace, true).await?;
-    daemon.follow(&run, "Applied").await?;
-    Ok(started.elapsed())
+/// With how far the true one may be from it, nineteen times of twenty.
+fn geometric_mean(ratios: &[f64]) -> (f64, f64) {
+    let count = ratios.len() as f64;
+    let mean = ratios.iter().map(|ratio| ratio.ln()).sum::<f64>() / count;
+    let variance = ratios.iter().map(|ratio| (ratio.ln() - mean).powi(2)).sum::<f64>() / (count - 1.0);
+    (mean.exp(), mean.exp() * 2.0 * (variance / count).sqrt())
 }
 
-fn others(daemon: &Daemon, run: &str) -> Vec<JoinHandle<()>> {
-    let follow = |_| {
-        let (client, run) = (daemon.client.clone(), run.to_owned());
-        tokio::spawn(async move {
-            let mut log = client.follow_log(&run, client::Stage::Apply, 0);
-            while log.next().await.is_some() {}
-        })
-    };
-    let url = format!("http://{}/api/v2/runs/{run}", daemon.address);
+/// What a run took, on the clock and of the daemon.
+struct Turn {
+    time: Duration,
+    cpu: Duration,
+}
+
+async fn turn(daemon: &Daemon, workspace: &str) -> anyhow::Result<Turn> {
+    // the others have all come by then, or gone
+    sleep(EVERY).await;
+    let (started, cpu) = (Instant::now(), daemon.cpu_time()?);
+    for _ in 0..RUNS_IN_TURN {
+        daemon.follow(&daemon.queue(workspace, true).await?, "Applied").await?;
+    }
+    Ok(Turn {
+        time: started.elapsed() / RUNS_IN_TURN,
+        cpu: daemon.cpu_time()?.saturating_sub(cpu) / RUNS_IN_TURN,
+    })
+}
+
+/// Each of them goes on until something fails. The followers have caught up with the log.
+async fn others(
+    daemon: &Daemon,
+    followed: &str,
+    waiting: &[String],
+) -> anyhow::Result<JoinSet<anyhow::Result<()>>> {
+    let mut others = JoinSet::new();
+    let end = daemon.client.log_part(followed, client::Stage::Apply, client::LogPlace::Last(0)).await?.length;
+    for _ in 0..FOLLOWERS {
+        let (client, run) = (daemon.client.clone(), followed.to_owned());
+        others.spawn(async move {
+            let mut log = client.follow_log(&run, client::Stage::Apply, end);
+            while let Some(client::Update::New(_)) = log.next().await.transpose()? {}
+            Ok(())
+        });
+    }
     let http = reqwest::Client::new();
-    let poll = |_| {
-        let (http, url) = (http.clone(), url.clone());
-        tokio::spawn(async move {
+    for (place, run) in (0..).zip(waiting) {
+        let (http, url) = (http.clone(), format!("http://{}/api/v2/runs/{run}", daemon.address));
+        others.spawn(async move {
+            sleep(EVERY * place / POLLING).await;
             loop {
-                if let Ok(answer) = http.get(&url).bearer_auth(TOKEN).send().await {
-                    let _ = answer.bytes().await;
-                }
-                tokio::time::sleep(EVERY).await;
+                http.get(&url).bearer_auth(TOKEN).send().await?.error_for_status()?.bytes().await?;
+                sleep(EVERY).await;
             }
-        })
-    };
-    (0..FOLLOWERS).map(follow).chain((0..POLLING).map(poll)).collect()
+        });
+    }
+    Ok(others)
 }
