@@ -3,17 +3,24 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use tokio::time::{Instant, sleep};
+
 /// So many get each line as it is written.
 const AT_ONCE: usize = 100;
 const FOR_EACH_FURTHER: Duration = Duration::from_millis(10);
 const LONGEST: Duration = Duration::from_secs(1);
 
-/// All who follow a log.
-#[derive(Default)]
-pub(crate) struct Followers(Arc<()>);
+/// All who follow a log, and the moment from which their pauses are counted.
+pub(crate) struct Followers(Arc<Instant>);
+
+impl Default for Followers {
+    fn default() -> Self {
+        Self(Arc::new(Instant::now()))
+    }
+}
 
 /// One of them, as long as it is kept.
-pub(crate) struct Following(Arc<()>);
+pub(crate) struct Following(Arc<Instant>);
 
 impl Followers {
     pub(crate) fn join(&self) -> Following {
@@ -22,8 +29,16 @@ impl Followers {
 }
 
 impl Following {
-    /// For how long lines are gathered after a piece was sent, if they are.
-    pub(crate) fn pause(&self) -> Option<Duration> {
+    /// Waits while lines are gathered. The pauses of all end together, so that the daemon wakes up once for them.
+    pub(crate) async fn gathered(&self) {
+        if let Some(pause) = self.pause() {
+            let gone = self.0.elapsed().as_nanos() % pause.as_nanos();
+            sleep(pause.saturating_sub(Duration::from_nanos(u64::try_from(gone).unwrap_or_default()))).await;
+        }
+    }
+
+    /// From one piece to the next, if lines are gathered.
+    fn pause(&self) -> Option<Duration> {
         let further = (Arc::strong_count(&self.0) - 1).saturating_sub(AT_ONCE);
         let pause = FOR_EACH_FURTHER.saturating_mul(u32::try_from(further).unwrap_or(u32::MAX));
         (further > 0).then_some(pause.min(LONGEST))

@@ -83,6 +83,9 @@ impl Part {
 
 /// A part of the log, at most `limit` bytes from `offset`; fewer only at its end.
 pub(crate) async fn read(log: &Arc<Log>, offset: u64, limit: u64) -> io::Result<Bytes> {
+    if log.is_at_hand(offset) {
+        return log.read(offset, limit).map(Bytes::from);
+    }
     let log = Arc::clone(log);
     let read = tokio::task::spawn_blocking(move || log.read(offset, limit).map(Bytes::from));
     read.await.map_err(io::Error::other)?

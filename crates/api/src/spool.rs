@@ -18,6 +18,9 @@ use crate::jsonapi::{ApiError, Result};
 /// What is read from a file at once.
 const PIECE: u64 = 256 * 1024;
 
+/// A document of up to so many bytes is written sooner than another thread wakes up to do it.
+const SMALL: usize = 16 * 1024;
+
 /// A body, and its length.
 pub(crate) struct Spooled {
     pub(crate) body: Body,
@@ -70,6 +73,13 @@ where
 
 /// A document as JSON.
 pub(crate) async fn json<D: Serialize + Send + 'static>(blobs: &Blobs, document: D) -> Result<Spooled> {
+    let mut small = io::Cursor::new(vec![0; SMALL].into_boxed_slice());
+    if serde_json::to_writer(&mut small, &document).is_ok() {
+        let length = small.position();
+        let mut bytes = Bytes::from(small.into_inner());
+        bytes.truncate(usize::try_from(length).map_err(io::Error::other)?);
+        return Ok(Spooled { body: bytes.into(), length });
+    }
     written(blobs, move |into| serde_json::to_writer(into, &document)).await
 }
 

@@ -68,6 +68,13 @@ impl Log {
         Ok(length - held as u64)
     }
 
+    /// Whether only the last lines of a log that grows lie behind `offset`: the kernel has those in memory, as a rule.
+    pub fn is_at_hand(&self, offset: u64) -> bool {
+        const LAST_LINES: u64 = 8 * 1024;
+        matches!(self.bytes, Bytes::Growing(_))
+            && self.bytes.len().is_ok_and(|length| length.saturating_sub(offset) <= LAST_LINES)
+    }
+
     /// At most `limit` bytes from `offset`; fewer only at its end.
     ///
     /// # Errors

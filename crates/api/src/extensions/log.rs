@@ -91,9 +91,7 @@ impl Follower {
             let mut reread = std::pin::pin!(sleep(REREAD));
             loop {
                 let more = async {
-                    if let Some(pause) = following.pause() {
-                        sleep(pause).await;
-                    }
+                    following.gathered().await;
                     grown(&mut self.tail).await;
                 };
                 tokio::select! {
