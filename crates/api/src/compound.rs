@@ -2,6 +2,7 @@
 //! at once for all of a page.
 
 use std::collections::{BTreeMap, HashMap};
+use std::sync::Arc;
 
 use engine::PublicSettings;
 use jiff::{SignedDuration, Timestamp};
@@ -9,13 +10,14 @@ use lifecycle::access::Action;
 use lifecycle::id::{ConfigurationVersionId, RunEventId, RunId, StateVersionId, WorkspaceId};
 use lifecycle::waiting::{LockFacts, WaitsFor, waits_for};
 use lifecycle::{Stage, TaskStages};
-use store::{ConfigurationVersion, Origin, PageRequest, Run, RunFilter, Workspace};
+use store::{ConfigurationVersion, Extent, ObjectFilter, Origin, PageRequest, Run, RunFilter, Workspace};
 use wire::{
-    CommentAttributes, EffectiveTagBindingAttributes, Identifier, Included, One, Relationship, RunAttributes,
+    EffectiveTagBindingAttributes, Identifier, Included, One, Relationship, RunAttributes,
     StateVersionAttributes, TaskStageAttributes, VariableAttributes, WorkspaceAttributes,
     WorkspaceOutputAttributes,
 };
 
+use crate::document::run_event::History;
 use crate::document::{
     configuration_version, measures, policy_check, run, run_task, stage, state_version, user, variable,
     workspace,
@@ -59,7 +61,7 @@ impl Wanted<'_> {
 /// What runs need beside their records.
 #[derive(Default)]
 struct BesideRuns {
-    queue: OrgQueue,
+    queue: Arc<OrgQueue>,
     /// Of those whose documents list them; the others lead there by links.
     events: HashMap<RunId, Vec<RunEventId>>,
     states: HashMap<RunId, Vec<StateVersionId>>,
@@ -106,14 +108,13 @@ impl Reader {
         include: &Include,
     ) -> Result<One<RunAttributes>> {
         let wanted = Wanted { include, prefix: "" };
-        let beside = self.beside_runs(&[(run, workspace)], wanted, true).await?;
+        let history = self.history(run).await?;
+        let mut beside = self.beside_runs(&[(run, workspace)], wanted, false).await?;
+        beside.events.insert(run.id, history.events.clone());
         let mut included = Included::default();
         self.include_run(run, workspace, wanted, &beside, &mut included);
         let mut document = self.run_with(run, workspace, &beside);
-        let comments = self.moments(run.id).await?.into_iter().filter_map(|moment| moment.comment);
-        document.relationships.comments = Relationship::many(
-            comments.map(|comment| Identifier::of::<CommentAttributes>(comment.id)).collect(),
-        );
+        document.relationships.comments = Relationship::many(history.comments.clone());
         if run.facts.tasks != TaskStages::NONE
             || self.user.policies(workspace)
             || policy_check::exists(run, false)
@@ -128,6 +129,18 @@ impl Reader {
             }
         }
         Ok(One::from(document).including(included))
+    }
+
+    async fn history(&self, run: &Run) -> Result<Arc<History>> {
+        const FEW: usize = 100;
+        let store = self.api.store();
+        let read = async {
+            let comments = store.all_matching(&ObjectFilter::within(run.id)).await?;
+            Ok(History::of(&store.journal(run.id).await?, &comments))
+        };
+        let from =
+            |history: &History| (history.comments.len() <= FEW).then_some(Extent::Workspace(run.workspace));
+        self.api.histories().get(store, run.id, read, from).await
     }
 
     /// A run by itself, with its journal.
@@ -302,9 +315,9 @@ impl Reader {
     }
 
     /// The queue that these runs wait in; it is not read for runs of which none does.
-    async fn queue_of(&self, runs: &[&Run]) -> Result<OrgQueue> {
+    async fn queue_of(&self, runs: &[&Run]) -> Result<Arc<OrgQueue>> {
         let any = runs.iter().any(|run| run::waits(run.state));
-        if any { self.queue().await } else { Ok(OrgQueue::default()) }
+        if any { self.queue().await } else { Ok(Arc::default()) }
     }
 
     fn run_with(&self, run: &Run, workspace: &Workspace, beside: &BesideRuns) -> wire::Run {

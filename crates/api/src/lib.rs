@@ -54,6 +54,7 @@ mod spool;
 mod state;
 mod tls;
 mod unread;
+mod until_written;
 
 use axum::Router;
 use tower_http::normalize_path::NormalizePath;

@@ -1,13 +1,15 @@
 //! Looking things up by what a request names.
 
 use std::collections::{BTreeSet, HashMap};
+use std::sync::Arc;
 
 use engine::Refusal;
 use lifecycle::Backing;
 use lifecycle::access::Action;
-use lifecycle::id::{ConfigurationVersionId, Id, Kind, OrganizationId, StateVersionId, WorkspaceId};
+use lifecycle::id::{ConfigurationVersionId, Id, Kind, OrganizationId, RunId, StateVersionId, WorkspaceId};
 use store::{
-    ConfigurationVersion, Digest, Object, ObjectData, Run, StateOutput, StateUpload, StateVersion, Workspace,
+    ConfigurationVersion, Digest, Extent, Object, ObjectData, Run, StateOutput, StateUpload, StateVersion,
+    Workspace,
 };
 
 use crate::ApiState;
@@ -33,11 +35,30 @@ impl Reader {
 
     /// The same, if the user may do this.
     pub(crate) async fn run_for<K: Kind>(&self, id: Id<K>, action: Action) -> Result<(Run, Workspace)> {
-        let found = self.api.engine().run_for(&self.user.name, id.sibling(), action).await;
+        let found = match action {
+            Action::Read => self.watched_run(id.sibling()).await,
+            _ => self.api.engine().run_for(&self.user.name, id.sibling(), action).await,
+        };
         found.map_err(|refusal| match refusal {
             Refusal::NotFound { .. } => ApiError::not_found(id.described()),
             other => other.into(),
         })
+    }
+
+    /// Who waits for a run, or follows its log, asks for it again and again.
+    async fn watched_run(&self, id: RunId) -> Result<(Run, Workspace), Refusal> {
+        /// Bytes of what a person gave with the run, which may be many.
+        const SMALL: usize = 8 * 1024;
+        let from = |(run, _): &(Run, Workspace)| {
+            let is_small = || serde_json::to_writer(&mut [0; SMALL][..], &run.options).is_ok();
+            (!run.state.is_final() && is_small()).then_some(Extent::Workspace(run.workspace))
+        };
+        let (engine, user) = (self.api.engine(), &self.user.name);
+        let found =
+            self.api.runs().get(self.api.store(), id, engine.run_for(user, id, Action::Read), from).await?;
+        // it may have been read for somebody else
+        engine.authorize_on(user, &found.0, &found.1, Action::Read)?;
+        Ok(Arc::unwrap_or_clone(found))
     }
 
     /// The workspace, if the user may do this in it.
@@ -143,9 +164,10 @@ impl Reader {
     }
 
     /// The organization's queue, over all workspaces: a position tells of no run that one may not see.
-    pub(crate) async fn queue(&self) -> Result<OrgQueue> {
-        let (runs, locked) = self.api.store().waiting().await?;
-        Ok(OrgQueue::of(&runs, &locked))
+    pub(crate) async fn queue(&self) -> Result<Arc<OrgQueue>> {
+        let store = self.api.store();
+        let read = async { store.waiting().await.map(|(runs, locked)| OrgQueue::of(&runs, &locked)) };
+        Ok(self.api.queue().get(store, (), read, |_| Some(Extent::All)).await?)
     }
 
     /// The file of a state, unless it was taken away.

@@ -4,15 +4,18 @@ use engine::Engine;
 use jiff::Timestamp;
 use lifecycle::Stage;
 use lifecycle::id::{ConfigurationVersionId, PolicySetVersionId, RunId, StateVersionId};
-use store::Records;
+use store::{Records, Run, Workspace};
 use tokio_util::sync::CancellationToken;
 
 use crate::applies_read::AppliesRead;
 use crate::budget::Budget;
+use crate::document::run_event::History;
 use crate::followers::Followers;
 use crate::jsonapi::{AddressKey, AddressKeyError, Subject};
+use crate::org_queue::OrgQueue;
 use crate::resource_counts::ResourceCounts;
 use crate::reviews::Reviews;
+use crate::until_written::UntilWritten;
 
 /// What the endpoints work with. Clones are cheap and share everything.
 #[derive(Clone)]
@@ -20,13 +23,15 @@ pub struct ApiState(Arc<Inner>);
 
 struct Inner {
     engine: Engine,
-    /// Without a slash at its end.
     address_key: AddressKey,
     shutdown: CancellationToken,
     budget: Budget,
     applies_read: AppliesRead,
     reviews: Reviews,
     followers: Followers,
+    queue: UntilWritten<(), OrgQueue>,
+    runs: UntilWritten<RunId, (Run, Workspace)>,
+    histories: UntilWritten<RunId, History>,
     resource_counts: ResourceCounts,
 }
 
@@ -45,6 +50,9 @@ impl ApiState {
             applies_read: AppliesRead::default(),
             reviews: Reviews::default(),
             followers: Followers::default(),
+            queue: UntilWritten::default(),
+            runs: UntilWritten::default(),
+            histories: UntilWritten::default(),
             resource_counts: ResourceCounts::default(),
         })))
     }
@@ -77,6 +85,18 @@ impl ApiState {
 
     pub(crate) fn followers(&self) -> &Followers {
         &self.0.followers
+    }
+
+    pub(crate) fn queue(&self) -> &UntilWritten<(), OrgQueue> {
+        &self.0.queue
+    }
+
+    pub(crate) fn runs(&self) -> &UntilWritten<RunId, (Run, Workspace)> {
+        &self.0.runs
+    }
+
+    pub(crate) fn histories(&self) -> &UntilWritten<RunId, History> {
+        &self.0.histories
     }
 
     pub(crate) fn resource_counts(&self) -> &ResourceCounts {

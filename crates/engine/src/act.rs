@@ -85,8 +85,11 @@ impl Engine {
         Ok((run, workspace))
     }
 
-    /// The same for what is done to a run.
-    pub(crate) fn authorize_on(
+    /// Whether the user may do this to a run that is at hand.
+    ///
+    /// # Errors
+    /// As [`run_for`](Self::run_for).
+    pub fn authorize_on(
         &self,
         user: &str,
         run: &Run,

@@ -42,6 +42,7 @@ mod does_not_compile;
 mod error;
 mod examine;
 mod record;
+mod revision;
 mod sql;
 mod state_file;
 mod store;
@@ -70,6 +71,7 @@ pub use record::{
     Variable, VariableCategory, VariableSet, VariableValue, Visibility, Waiting, Workspace, WorkspaceFilter,
     WorkspaceOrder, WorkspaceTask,
 };
+pub use revision::{Extent, Revision};
 pub use state_file::{
     InvalidState, ReadStateError, StateMeta, StateOutput, StateResource, copy_with_serial, state_outputs,
 };

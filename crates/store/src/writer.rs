@@ -15,10 +15,12 @@ use std::any::Any;
 use std::pin::Pin;
 use std::sync::Arc;
 
+use lifecycle::id::WorkspaceId;
 use sqlx::{Connection as _, SqliteConnection};
 use tokio::sync::{broadcast, mpsc, oneshot, watch};
 
 use crate::data_dir::DataDir;
+use crate::revision::{Extent, Revisions};
 use crate::store::Change;
 use crate::{Error, sql};
 
@@ -35,12 +37,24 @@ pub(crate) type Job<'t, R> = Pin<Box<dyn Future<Output = R> + Send + 't>>;
 pub(crate) struct Tx {
     db: SqliteConnection,
     changes: Vec<Change>,
+    /// Of the write that is being done.
+    extent: Option<Extent>,
 }
 
 impl Tx {
     /// For the functions of [`crate::sql`].
     pub(crate) fn sql(&mut self) -> &mut SqliteConnection {
         &mut self.db
+    }
+
+    /// This whole write changes nothing outside of the workspace: what was read of others still holds.
+    pub(crate) fn stays_within(&mut self, workspace: WorkspaceId) {
+        self.extent = Some(Extent::Workspace(workspace));
+    }
+
+    /// This whole write is about messages to other systems, which lie in no [`Extent`].
+    pub(crate) fn stays_within_deliveries(&mut self) {
+        self.extent = None;
     }
 
     /// Is published if this write is committed.
@@ -105,11 +119,12 @@ impl Writer {
     pub(crate) fn start(
         db: SqliteConnection,
         changes: broadcast::Sender<Change>,
+        revisions: Revisions,
         data_dir: Arc<DataDir>,
     ) -> Self {
         let (queue, requests) = mpsc::channel(QUEUE);
         let (close, closing) = watch::channel(false);
-        tokio::spawn(serve(db, requests, closing, changes, data_dir));
+        tokio::spawn(serve(db, requests, closing, changes, revisions, data_dir));
         Self { queue, close: Arc::new(close) }
     }
 
@@ -138,6 +153,7 @@ async fn serve(
     mut requests: mpsc::Receiver<Box<dyn Write>>,
     mut closing: watch::Receiver<bool>,
     changes: broadcast::Sender<Change>,
+    revisions: Revisions,
     data_dir: Arc<DataDir>,
 ) {
     let mut db = Some(db);
@@ -155,7 +171,13 @@ async fn serve(
         if received == 0 {
             break;
         }
-        let work = carry_out(db.take(), std::mem::take(&mut batch), changes.clone(), Arc::clone(&data_dir));
+        let work = carry_out(
+            db.take(),
+            std::mem::take(&mut batch),
+            changes.clone(),
+            revisions.clone(),
+            Arc::clone(&data_dir),
+        );
         // in its own task, so that a panic costs one batch (whose transaction ends with its connection) and
         // not the writer
         db = tokio::spawn(work).await.unwrap_or_else(|panic| {
@@ -184,10 +206,11 @@ async fn carry_out(
     db: Option<SqliteConnection>,
     mut batch: Vec<Box<dyn Write>>,
     changes: broadcast::Sender<Change>,
+    revisions: Revisions,
     data_dir: Arc<DataDir>,
 ) -> Option<SqliteConnection> {
-    let (db, failure) = match transact(db, &mut batch, &data_dir).await {
-        Ok(Tx { db, changes: committed }) => {
+    let (db, failure) = match transact(db, &mut batch, &revisions, &data_dir).await {
+        Ok(Tx { db, changes: committed, .. }) => {
             // without a reader there is nobody to tell
             committed.into_iter().for_each(|change| drop(changes.send(change)));
             (Some(db), None)
@@ -206,24 +229,29 @@ async fn carry_out(
 async fn transact(
     db: Option<SqliteConnection>,
     batch: &mut [Box<dyn Write>],
+    revisions: &Revisions,
     data_dir: &DataDir,
 ) -> Result<Tx, Error> {
     let db = match db {
         Some(db) => db,
         None => sql::writer(&data_dir.database()).await?,
     };
-    let mut tx = Tx { db, changes: Vec::new() };
+    let mut tx = Tx { db, changes: Vec::new(), extent: None };
+    let mut extents = Vec::new();
     sql::begin(tx.sql()).await?;
     for write in batch {
         let published = tx.changes.len();
+        tx.extent = Some(Extent::All);
         sql::begin_write(tx.sql()).await?;
         if write.run(&mut tx).await {
             sql::keep_write(tx.sql()).await?;
+            extents.extend(tx.extent);
         } else {
             sql::undo_write(tx.sql()).await?;
             tx.changes.truncate(published);
         }
     }
+    let _committing = revisions.committing(&extents);
     sql::commit(tx.sql()).await?;
     Ok(tx)
 }

@@ -34,6 +34,29 @@ pub(crate) fn happened(entry: &JournalEntry) -> Moment {
     moment(entry.id, entry.run, attributes, entry.by.user(), said)
 }
 
+/// What the document of a run names of all that happened to it, oldest first.
+pub(crate) struct History {
+    /// The entries of its journal.
+    pub(crate) events: Vec<RunEventId>,
+    pub(crate) comments: Vec<Identifier>,
+}
+
+impl History {
+    pub(crate) fn of(journal: &[JournalEntry], comments: &[Object<Comment>]) -> Self {
+        let with_actions = journal.iter().filter(|entry| comment_text(entry).is_some());
+        let mut said: Vec<_> = with_actions.map(|entry| (entry.at, entry.id)).collect();
+        said.extend(comments.iter().map(|comment| (comment.created_at, comment.id.sibling())));
+        said.sort_by_key(|(at, _)| *at);
+        Self {
+            events: journal.iter().map(|entry| entry.id).collect(),
+            comments: said
+                .into_iter()
+                .map(|(_, id)| Identifier::of::<CommentAttributes>(comment_id(id)))
+                .collect(),
+        }
+    }
+}
+
 /// A comment that came with no action.
 pub(crate) fn said(comment: &Object<Comment>, run: RunId) -> Moment {
     let Comment { by, body } = &comment.data;

@@ -2,7 +2,7 @@
 
 use std::collections::{HashMap, HashSet};
 
-use crate::support::{Seed, Seeding, Server, new_run};
+use crate::support::{Seed, Seeding, Server, body, new_run};
 use jiff::Timestamp;
 use lifecycle::id::{ConfigurationVersionId, RunId};
 use lifecycle::{Event, Stage, State};
@@ -447,4 +447,33 @@ async fn a_plan_is_exported_as_mocks_without_what_is_sensitive() {
     assert!(files["sentinel.hcl"].contains("mock-tfplan-v2.sentinel"));
     let plan = &files["mock-tfplan-v2.sentinel"];
     assert!(plan.contains("often") && !plan.contains("hunter2"), "{plan}");
+}
+
+#[tokio::test]
+async fn who_polls_a_run_sees_each_change_at_once_and_shows_it_to_nobody_else() {
+    let server = locked().await;
+    let network = server.workspace("network").await;
+    let queue = async || {
+        let created = server.post("planner", "/api/v2/runs", new_run(network, json!({}))).await.ok(201);
+        format!("/api/v2/runs/{}", run_id(&created))
+    };
+    let (ahead, run) = (queue().await, queue().await);
+    let poll = async |user| server.get(user, &run).await.ok(200)["data"].clone();
+    assert_eq!(poll("operator").await["attributes"]["permissions"]["can-apply"], true);
+    assert_eq!(poll("reader").await["attributes"]["permissions"]["can-apply"], false);
+    server.get("stranger", &run).await.ok(404);
+    server.get("stranger", &format!("{run}/plan")).await.ok(404);
+
+    assert_eq!(poll("reader").await["attributes"]["position-in-queue"], 1);
+    server.post("operator", &format!("{ahead}/actions/cancel"), "").await.ok(202);
+    assert_eq!(poll("reader").await["attributes"]["position-in-queue"], 0);
+
+    let said = body("comments", &json!({ "body": "fine by me" }));
+    let said = server.post("operator", &format!("{run}/comments"), said).await.ok(201);
+    assert_eq!(poll("reader").await["relationships"]["comments"]["data"][0]["id"], said["data"]["id"]);
+
+    server.post("operator", &format!("{run}/actions/cancel"), r#"{"comment":"not today"}"#).await.ok(202);
+    let canceled = poll("reader").await;
+    assert_eq!(canceled["attributes"]["status"], "canceled");
+    assert_eq!(canceled["relationships"]["comments"]["data"].as_array().unwrap().len(), 2);
 }

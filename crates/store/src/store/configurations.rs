@@ -55,7 +55,9 @@ impl Store {
                     Err(Error::NotFound(_)) => drop(create(tx, new).await?),
                     Err(error) => return Err(error),
                 }
-                finish(tx, id, result, now).await
+                let version = finish(tx, id, result, now).await?;
+                tx.stays_within(version.workspace);
+                Ok(version)
             })
         })
         .await

@@ -16,6 +16,7 @@ impl Store {
     pub async fn follow_up(&self, seq: i64, messages: Vec<Delivery>) -> Result<(), Error> {
         self.write(move |tx| {
             Box::pin(async move {
+                tx.stays_within_deliveries();
                 for message in &messages {
                     sql::follow_up::insert(tx.sql(), message).await?;
                 }

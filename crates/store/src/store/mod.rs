@@ -24,6 +24,7 @@ use tokio::sync::broadcast;
 
 use crate::blobs::{BlobStore, Blobs, KeysInUse, Lies};
 use crate::data_dir::DataDir;
+use crate::revision::{Extent, Revision, Revisions};
 use crate::writer::{Job, Tx, Writer};
 use crate::{Error, sql};
 
@@ -58,6 +59,7 @@ pub enum Change {
 pub struct Records {
     readers: SqlitePool,
     changes: broadcast::Sender<Change>,
+    revisions: Revisions,
     blobs: Blobs,
     path: Arc<Path>,
     claimed_at: SystemTime,
@@ -134,9 +136,11 @@ impl Store {
         }
         let readers = sql::reader_pool(&database);
         let (changes, _) = broadcast::channel(CHANGES_KEPT);
-        let writer = Writer::start(db, changes.clone(), data_dir);
+        let revisions = Revisions::default();
+        let writer = Writer::start(db, changes.clone(), revisions.clone(), data_dir);
         let blobs_reader = blobs.reader().clone();
-        let records = Records { readers, changes, blobs: blobs_reader, path, claimed_at, in_clear };
+        let records =
+            Records { readers, changes, revisions, blobs: blobs_reader, path, claimed_at, in_clear };
         Ok(Self { records, writer, blobs })
     }
 
@@ -202,6 +206,16 @@ impl Records {
     /// whatever it watches. Subscribe first and read then, so that nothing falls between.
     pub fn changes(&self) -> broadcast::Receiver<Change> {
         self.changes.subscribe()
+    }
+
+    /// Taken before something is read, to ask later whether it [is unchanged](Self::is_unchanged).
+    pub fn revision(&self) -> Revision {
+        self.revisions.current()
+    }
+
+    /// Whether nothing of these records can have changed since. It is false before anybody can see a write, or hears of it.
+    pub fn is_unchanged(&self, extent: Extent, since: Revision) -> bool {
+        self.revisions.is_unchanged(extent, since)
     }
 
     /// For single statements.

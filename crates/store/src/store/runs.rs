@@ -33,6 +33,7 @@ impl Store {
                 let by = Actor::User(run.created_by.clone());
                 sql::journal::insert(tx.sql(), &run, by, None, None, None).await?;
                 sql::workspaces::set_current_run(tx.sql(), run.workspace).await?;
+                tx.stays_within(run.workspace);
                 tx.changed(Change::Run { workspace: run.workspace, run: run.id });
                 Ok(run)
             })
@@ -95,6 +96,7 @@ impl Store {
                 }
                 let RunEvent { by, why, .. } = happened;
                 sql::journal::insert(tx.sql(), &run, by, Some(from), Some(rule), why).await?;
+                tx.stays_within(run.workspace);
                 tx.changed(Change::Run { workspace: run.workspace, run: run.id });
                 Ok(run)
             })

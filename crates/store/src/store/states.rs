@@ -28,6 +28,7 @@ impl Store {
                 {
                     return Err(Error::Refused(format!("{run} belongs to another workspace")).into());
                 }
+                tx.stays_within(new.workspace);
                 add(tx, &new, succession).await
             })
         })

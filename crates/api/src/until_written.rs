@@ -1,0 +1,98 @@
+//! What clients ask for again and again is read once, and shared until something is written where it was read. So an answer is
+//! never older than its request.
+//!
+//! It is for what is the same for everybody. Who may see it is decided for each request.
+
+use std::collections::HashMap;
+use std::hash::Hash;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use store::{Extent, Records, Revision};
+
+/// Of so many keys; then it begins anew.
+const MOST: usize = 512;
+
+/// Values that follow from the records alone, by key.
+pub(crate) struct UntilWritten<K, V>(Mutex<HashMap<K, Known<V>>>);
+
+struct Known<V> {
+    value: Arc<V>,
+    from: Extent,
+    at: Revision,
+}
+
+impl<K, V> Default for UntilWritten<K, V> {
+    fn default() -> Self {
+        Self(Mutex::default())
+    }
+}
+
+impl<K: Eq + Hash, V> UntilWritten<K, V> {
+    /// What `read` would give. `from` says which records a value was read from, or nothing if it is too large to keep.
+    pub(crate) async fn get<E>(
+        &self,
+        records: &Records,
+        key: K,
+        read: impl Future<Output = Result<V, E>>,
+        from: impl FnOnce(&V) -> Option<Extent>,
+    ) -> Result<Arc<V>, E> {
+        if let Some(known) = self.known().get(&key).filter(|known| records.is_unchanged(known.from, known.at))
+        {
+            return Ok(Arc::clone(&known.value));
+        }
+        let at = records.revision();
+        let value = Arc::new(read.await?);
+        if let Some(from) = from(&value) {
+            let mut known = self.known();
+            if known.len() >= MOST {
+                known.clear();
+            }
+            known.insert(key, Known { value: Arc::clone(&value), from, at });
+        }
+        Ok(value)
+    }
+
+    fn known(&self) -> MutexGuard<'_, HashMap<K, Known<V>>> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::future::ready;
+
+    use store::{NewWorkspace, Store};
+
+    use super::*;
+
+    async fn write(store: &Store) {
+        store.create_workspace(NewWorkspace::named("any", jiff::Timestamp::UNIX_EPOCH)).await.unwrap();
+    }
+
+    #[tokio::test]
+    async fn a_value_is_shared_until_the_next_write_and_an_error_with_nobody() {
+        let dir = tempfile::tempdir().unwrap();
+        let (store, known) = (Store::open(dir.path()).await.unwrap(), UntilWritten::default());
+        let get = async |key, read| {
+            known.get(&store, key, ready(read), |_| Some(Extent::All)).await.map(|value| *value)
+        };
+        assert_eq!(get("a", Err(())).await, Err(()));
+        assert_eq!(get("a", Ok(1)).await, Ok(1));
+        assert_eq!(get("a", Ok(2)).await, Ok(1));
+        assert_eq!(get("b", Ok(3)).await, Ok(3));
+        write(&store).await;
+        assert_eq!(get("a", Ok(4)).await, Ok(4));
+    }
+
+    #[tokio::test]
+    async fn a_read_that_a_write_overtakes_is_not_for_those_who_ask_after_it() {
+        let dir = tempfile::tempdir().unwrap();
+        let (store, known) = (Store::open(dir.path()).await.unwrap(), UntilWritten::default());
+        let overtaken = async {
+            write(&store).await;
+            Ok::<_, ()>("old")
+        };
+        known.get(&store, (), overtaken, |_| Some(Extent::All)).await.unwrap();
+        assert_eq!(*known.get(&store, (), ready(Ok::<_, ()>("new")), |_| None).await.unwrap(), "new");
+    }
+}

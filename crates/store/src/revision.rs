@@ -1,0 +1,114 @@
+//! Whether what was read still holds, told without a look into the database.
+
+use std::collections::HashMap;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use lifecycle::id::WorkspaceId;
+
+/// So many workspaces are told apart; then all count as written, and it begins anew.
+const MOST: usize = 4096;
+
+/// How many commits have ended since the store was opened.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Revision(u64);
+
+/// The records that a write may have changed, or that something was read from.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Extent {
+    /// Any of them. So it is for a write that says nothing else.
+    All,
+    /// One workspace with its runs, their journals and comments, its configurations and its states.
+    Workspace(WorkspaceId),
+}
+
+/// When what was written last.
+#[derive(Clone, Default)]
+pub(crate) struct Revisions(Arc<Mutex<Written>>);
+
+#[derive(Default)]
+struct Written {
+    current: Revision,
+    anywhere: Revision,
+    everywhere: Revision,
+    workspaces: HashMap<WorkspaceId, Revision>,
+}
+
+/// A commit of the one writer, as long as this is kept.
+pub(crate) struct Committing<'r>(&'r Revisions);
+
+impl Revisions {
+    pub(crate) fn current(&self) -> Revision {
+        self.written().current
+    }
+
+    pub(crate) fn is_unchanged(&self, extent: Extent, since: Revision) -> bool {
+        let written = self.written();
+        match extent {
+            Extent::All => written.anywhere <= since,
+            Extent::Workspace(id) => {
+                written.everywhere <= since && written.workspaces.get(&id).is_none_or(|last| *last <= since)
+            }
+        }
+    }
+
+    /// These count as changed from now on, also for who reads them before the commit has ended: they may see it or not.
+    pub(crate) fn committing(&self, extents: &[Extent]) -> Committing<'_> {
+        let mut written = self.written();
+        let next = Revision(written.current.0 + 1);
+        for extent in extents {
+            written.anywhere = next;
+            match extent {
+                Extent::Workspace(id) if written.workspaces.len() < MOST => {
+                    written.workspaces.insert(*id, next);
+                }
+                Extent::Workspace(_) | Extent::All => {
+                    written.everywhere = next;
+                    written.workspaces.clear();
+                }
+            }
+        }
+        Committing(self)
+    }
+
+    fn written(&self) -> MutexGuard<'_, Written> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl Drop for Committing<'_> {
+    fn drop(&mut self) {
+        self.0.written().current.0 += 1;
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn workspace() -> Extent {
+        Extent::Workspace(WorkspaceId::generate())
+    }
+
+    #[test]
+    fn a_commit_changes_what_it_reaches_for_all_who_read_before_its_end() {
+        let (one, other) = (workspace(), workspace());
+        let many = std::iter::once(one).chain(std::iter::repeat_with(workspace).take(MOST)).collect();
+        for (written, unchanged) in [
+            (vec![], [true, true, true]),
+            (vec![one], [false, true, false]),
+            (vec![one, other], [false; 3]),
+            (vec![Extent::All], [false; 3]),
+            (many, [false; 3]),
+        ] {
+            let revisions = Revisions::default();
+            let since = |since| [one, other, Extent::All].map(|read| revisions.is_unchanged(read, since));
+            let before = revisions.current();
+            let commit = revisions.committing(&written);
+            let meanwhile = revisions.current();
+            assert_eq!(since(before), unchanged);
+            drop(commit);
+            assert_eq!(since(meanwhile), unchanged);
+            assert_eq!(since(revisions.current()), [true; 3]);
+        }
+    }
+}
