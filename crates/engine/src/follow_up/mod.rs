@@ -186,7 +186,10 @@ impl FollowUpState {
 /// Sends a message, and writes down what came of it.
 async fn deliver(context: &Context, delivery: Delivery) -> Result<(), store::Error> {
     let notification = match context.store.object::<store::Notification>(delivery.notification).await {
-        Err(store::Error::NotFound(_)) => return Ok(()),
+        // it was removed while the message was made
+        Err(store::Error::NotFound(_)) => {
+            return context.store.delivered(Delivery { due_at: None, ..delivery }).await;
+        }
         found => found?,
     };
     let answer = messages::send(context, &notification.data, &delivery.body).await?;

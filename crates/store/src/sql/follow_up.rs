@@ -55,13 +55,17 @@ pub(crate) async fn insert(db: &mut SqliteConnection, new: &Delivery) -> Result<
     Ok(())
 }
 
-/// Those that are due, the longest overdue first.
+/// Those that are due, the longest overdue first. Of those that were never tried, only the oldest of each notification is.
 pub(crate) async fn due(
     db: &mut SqliteConnection,
     now: Timestamp,
     limit: u32,
 ) -> Result<Vec<Delivery>, Error> {
-    let select = sqlx::query("SELECT * FROM deliveries WHERE due_at <= $1 ORDER BY due_at, seq LIMIT $2");
+    let select = sqlx::query(
+        "SELECT * FROM deliveries WHERE due_at <= $1 AND (attempts > 0 OR seq IN \
+         (SELECT min(seq) FROM deliveries WHERE due_at IS NOT NULL AND attempts = 0 GROUP BY notification)) \
+         ORDER BY due_at, seq LIMIT $2",
+    );
     all(&select.bind(time(now)).bind(limit).fetch_all(db).await?, read)
 }
 

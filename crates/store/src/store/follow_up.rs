@@ -44,7 +44,8 @@ impl Records {
         sql::follow_up::followed_up(&mut *self.reader().await?).await
     }
 
-    /// Messages that are to be sent now.
+    /// Messages that are to be sent now. One waits until those before it of its notification were tried once, so that they arrive in
+    /// order, and one that is refused holds up none.
     ///
     /// # Errors
     /// [`Error`] of the database.

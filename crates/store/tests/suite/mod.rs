@@ -1,6 +1,7 @@
 //! What every store has to do, whatever database is below it. Each test gets an empty store.
 
 pub(crate) mod configurations;
+pub(crate) mod deliveries;
 pub(crate) mod lists;
 pub(crate) mod property;
 pub(crate) mod retention;
@@ -84,6 +85,8 @@ macro_rules! conformance_of {
                 a_file_that_is_taken_away_comes_back_until_it_is_gone_for_good
                 a_blob_that_only_an_error_names_stays
                 nothing_that_is_put_fails_for_a_sweep;
+            deliveries:
+                a_message_waits_until_the_one_before_it_was_tried;
             property:
                 random_runs_are_as_the_table_says;
         }

@@ -1,0 +1,27 @@
+//! Messages to other systems.
+
+use jiff::Timestamp;
+use lifecycle::id::NotificationId;
+use store::{Delivery, Store};
+
+pub(crate) async fn a_message_waits_until_the_one_before_it_was_tried(store: Store) {
+    let now = Timestamp::UNIX_EPOCH;
+    let (chat, pager) = (NotificationId::generate(), NotificationId::generate());
+    let message = |id: &str, notification| Delivery {
+        id: id.to_owned(),
+        notification,
+        body: String::new(),
+        attempts: 0,
+        due_at: Some(now),
+        answer: None,
+    };
+    let due =
+        async || Vec::from_iter(store.deliveries_due(now, 10).await.unwrap().into_iter().map(|one| one.id));
+    let all = [("created", chat), ("planning", chat), ("completed", chat), ("errored", pager)];
+    store.follow_up(1, all.map(|(id, to)| message(id, to)).into()).await.unwrap();
+    assert_eq!(due().await, ["created", "errored"]);
+    store.delivered(Delivery { attempts: 1, due_at: None, ..message("created", chat) }).await.unwrap();
+    assert_eq!(due().await, ["planning", "errored"]);
+    store.delivered(Delivery { attempts: 1, ..message("planning", chat) }).await.unwrap();
+    assert_eq!(due().await, ["planning", "completed", "errored"], "one that was refused holds up none");
+}
