@@ -69,6 +69,9 @@ async fn another_system_reads_the_plan_and_the_terraform_command_tells_what_it_s
             question["workspace_id"].as_str().unwrap()
         ));
         assert_eq!(as_asked(&question, "GET", &state, Value::Null).await.0, 404);
+        let members =
+            format!("{}/api/v2/organizations/acme/organization-memberships", world.daemon().address);
+        assert_eq!(as_asked(&question, "GET", &json!(members), Value::Null).await.0, 404);
         assert_eq!(answer(&question, "running", "counting").await, 200);
         assert_eq!(answer(&question, "failed", "it costs 40 a month").await, 200);
         assert_eq!(answer(&question, "passed", "or does it?").await, 409, "its last word counts");

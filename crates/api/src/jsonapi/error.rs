@@ -73,6 +73,11 @@ impl ApiError {
         Refusal::not_found(what).into()
     }
 
+    /// 404: the token was given for something else.
+    pub(crate) fn other_purpose(purpose: &str) -> Self {
+        Self::new(StatusCode::NOT_FOUND, format!("{purpose}: for anything else use that of a team or a user"))
+    }
+
     /// 404: an address that carried its own permission, which is over.
     pub(crate) fn expired() -> Self {
         let detail = "this address has expired: read the plan or the apply again, which gives a new one";

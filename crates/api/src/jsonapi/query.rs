@@ -175,6 +175,11 @@ pub(crate) struct Include {
 }
 
 impl Include {
+    pub(crate) fn only(mut self, allowed: impl Fn(&str) -> bool) -> Self {
+        self.names.retain(|name| allowed(name));
+        self
+    }
+
     pub(crate) fn has(&self, name: &str) -> bool {
         self.names.contains(name)
     }

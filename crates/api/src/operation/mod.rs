@@ -11,6 +11,7 @@
 
 mod answer;
 mod body;
+mod purpose;
 mod right;
 mod scope;
 
@@ -36,6 +37,7 @@ pub(crate) use answer::{
 pub use answer::{Content, SchemaOf, Success};
 pub use body::BodyInfo;
 pub(crate) use body::{Body, StateBody, Upload};
+use purpose::Bearer;
 pub use right::Right;
 pub(crate) use right::{Action, Asked, Own, Public, Requirement, SecretInPath, Token, Visible};
 pub use scope::Variable;
@@ -94,6 +96,7 @@ pub(crate) struct Declaration<R> {
     conflicts: bool,
     refuses: bool,
     asks_others: bool,
+    on_the_way: bool,
 }
 
 /// The address of an operation of which nothing is said yet.
@@ -126,6 +129,7 @@ impl<R: Requirement> Address<R> {
             conflicts: false,
             refuses: false,
             asks_others: false,
+            on_the_way: false,
         }
     }
 }
@@ -155,7 +159,7 @@ impl<B> Ask<B> {
     }
 }
 
-impl<R: Requirement> Declaration<R> {
+impl<R: Requirement<Caller: Bearer>> Declaration<R> {
     /// What may come along. Anything else is refused.
     pub(crate) fn includes(self, includes: &'static [&'static str]) -> Self {
         Self { includes, ..self }
@@ -164,6 +168,11 @@ impl<R: Requirement> Declaration<R> {
     /// Parameters of the query that the handler reads. Any others are ignored, since clients send them.
     pub(crate) fn parameters(self, parameters: &[Parameter]) -> Self {
         Self { parameters: self.parameters.iter().chain(parameters).copied().collect(), ..self }
+    }
+
+    /// Clients ask for it on their way to a workspace, so the tokens of runs and of run tasks are good for it too.
+    pub(crate) fn on_the_way(self) -> Self {
+        Self { on_the_way: true, ..self }
     }
 
     /// It may be impossible now: 409.
@@ -243,13 +252,16 @@ impl<R: Requirement> Declaration<R> {
     {
         let (mut parts, body) = request.into_parts();
         let caller = R::admit(&api, &parts.headers)?;
+        let purpose = caller.purpose();
+        purpose.admit(self.address.right.right(), self.on_the_way)?;
         let names = Path::<Vec<(String, String)>>::from_request_parts(&mut parts, &()).await;
         // what is not text names nothing
         let Path(names) = names.map_err(|_| ApiError::no_such_endpoint())?;
         let names = Names::new(names.into_iter().map(|(_, value)| value));
         let scope = S::resolve(caller, names, self.address.right).await?;
         let query = Query::of(&parts.uri, self.parameters.clone());
-        let include = query.include(self.includes, is_terraform(&parts.headers))?;
+        let include =
+            query.include(self.includes, is_terraform(&parts.headers))?.only(|name| purpose.includes(name));
         let page = if A::PAGED { query.page()? } else { PageRequest::first(1) };
         let headers = parts.headers.clone();
         let body = B::read(&api, Request::from_parts(parts, body)).await?;
@@ -268,6 +280,7 @@ impl<R: Requirement> Declaration<R> {
             (reads_query || reads_body || self.asks_others, StatusCode::BAD_REQUEST),
             (self.address.right.right().has_token(), StatusCode::UNAUTHORIZED),
             (S::may_be_absent(), StatusCode::NOT_FOUND),
+            (self.address.right.right().has_token() && !self.on_the_way, StatusCode::NOT_FOUND),
             (self.conflicts, StatusCode::CONFLICT),
             (reads_body, StatusCode::REQUEST_TIMEOUT),
             (reads_body, StatusCode::PAYLOAD_TOO_LARGE),

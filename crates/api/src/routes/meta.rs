@@ -27,7 +27,10 @@ pub(super) fn operations() -> Vec<Operation> {
         get("/healthz", Public).says("Says that the daemon answers.").to(health),
         get("/api/v2/ping", Public).says("Says that the API is there.").to(ping),
         get("/api/v2/openapi.json", Public).says("Describes all operations.").to(description),
-        get("/api/v2/account/details", Token).says("Reads who the token belongs to.").to(account),
+        get("/api/v2/account/details", Token)
+            .says("Reads who the token belongs to.")
+            .on_the_way()
+            .to(account),
         patch("/api/v2/account/update", Token)
             .says("Takes what a client sends back unchanged. Users are changed in the config file.")
             .refuses()

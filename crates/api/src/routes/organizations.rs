@@ -39,6 +39,7 @@ pub(super) fn operations() -> Vec<Operation> {
             .to(create),
         get(ONE, SEE)
             .says("Reads an organization.")
+            .on_the_way()
             .includes(&["entitlement_set", "default_project"])
             .to(read),
         patch(ONE, OrganizationRights::OWN).says("Changes an organization.").refuses().to(change),
@@ -49,6 +50,7 @@ pub(super) fn operations() -> Vec<Operation> {
             .to(remove),
         get("/api/v2/organizations/{organization}/entitlement-set", SEE)
             .says("Reads what the daemon does.")
+            .on_the_way()
             .to(entitlement_set),
         get("/api/v2/organizations/{organization}/capacity", SEE)
             .says("Reads how busy the organization is.")

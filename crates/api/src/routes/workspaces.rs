@@ -39,6 +39,7 @@ pub(super) fn operations() -> Vec<Operation> {
     vec![
         get(ALL, Visible)
             .says("Lists the workspaces.")
+            .on_the_way()
             .includes(&INCLUDES)
             .parameters(&workspace_list::PARAMETERS)
             .to(workspace_list::list),
@@ -47,6 +48,7 @@ pub(super) fn operations() -> Vec<Operation> {
             .to(create),
         get(NAMED, Action::Read)
             .says("Reads a workspace by its name.")
+            .on_the_way()
             .includes(&INCLUDES)
             .to(read::<ByName>),
         patch(NAMED, Action::Manage).says("Changes a workspace.").refuses().to(change::<ByName>),
@@ -55,7 +57,7 @@ pub(super) fn operations() -> Vec<Operation> {
             .conflicts()
             .refuses()
             .to(remove::<ByName>),
-        get(ONE, Action::Read).says("Reads a workspace.").includes(&INCLUDES).to(read::<ById>),
+        get(ONE, Action::Read).says("Reads a workspace.").on_the_way().includes(&INCLUDES).to(read::<ById>),
         patch(ONE, Action::Manage).says("Changes a workspace.").refuses().to(change::<ById>),
         delete(ONE, Action::Delete)
             .says("Deletes a workspace, whatever it has.")

@@ -594,6 +594,20 @@ fn suitable(operation: &Operation) -> State {
     }
 }
 
+/// All that the token of a run is good for.
+fn leads_to_state(operation: &Operation) -> bool {
+    const ON_THE_WAY: [&str; 6] = [
+        "/api/v2/account/details",
+        "/api/v2/organizations/{organization}",
+        "/api/v2/organizations/{organization}/entitlement-set",
+        "/api/v2/organizations/{organization}/workspaces",
+        "/api/v2/organizations/{organization}/workspaces/{name}",
+        "/api/v2/workspaces/{workspace}",
+    ];
+    matches!(operation.right, Right::In(Action::ReadState | Action::ReadOutputs))
+        || operation.method == Method::GET && ON_THE_WAY.contains(&operation.path)
+}
+
 fn is_upload(operation: &Operation) -> bool {
     operation.path.starts_with("/uploads")
 }
@@ -624,6 +638,11 @@ async fn check(
     let (status, words) = world.ask(operation, user, &address).await;
     let after = world.records().await;
     let name = format!("{} {} by {heading}", operation.method, operation.path);
+    if user == RUN && operation.right.has_token() && !leads_to_state(operation) {
+        assert_eq!((status, &after), (StatusCode::NOT_FOUND, &before), "{name}");
+        assert!(words.starts_with("the token of a run reads states"), "{name}: {words}");
+        return (status, after != untouched);
+    }
     assert!(expected(operation, rights).contains(&status), "{name}: {status} {words}");
     if !status.is_success() {
         assert_eq!(after, before, "{name}: refused, and it changed something");
@@ -679,4 +698,21 @@ async fn the_rights_of_the_matrix_are_those_of_its_callers() {
         let Some(rights) = rights.filter(|_| user != RUN) else { continue };
         assert_eq!(server.engine.access(user, &network), rights, "{user}");
     }
+}
+
+#[tokio::test]
+async fn for_the_token_of_a_run_outputs_come_along_and_no_address_of_a_log() {
+    let world = World::new(State::PolicyOverride).await;
+    let address = format!("/api/v2/workspaces/{}?include=outputs,current_run.plan", world.run.workspace);
+    assert!(world.server.get("reader", &address).await.ok(200).to_string().contains("log-read-url"));
+    let mut request = request(Method::GET, RUN, &address, None);
+    request
+        .headers_mut()
+        .insert(header::AUTHORIZATION, format!("Bearer {}", world.run_token).parse().unwrap());
+    let answer = world.server.router.clone().oneshot(request).await.unwrap();
+    let answer: Value =
+        serde_json::from_slice(&to_bytes(answer.into_body(), usize::MAX).await.unwrap()).unwrap();
+    let along: BTreeSet<_> =
+        answer["included"].as_array().unwrap().iter().map(|one| one["type"].as_str()).collect();
+    assert_eq!(along, [Some("workspace-outputs")].into());
 }

@@ -1,0 +1,65 @@
+//! Tokens that the daemon hands out by itself are good for their purpose alone, whatever else the same rights would let a person
+//! see. An operation that is added later is closed to them, unless it is about what they were given for.
+
+use engine::Who;
+
+use super::right::{Action, Right};
+use crate::ApiState;
+use crate::jsonapi::{ApiError, Result};
+use crate::reader::Reader;
+
+/// What a token was given for.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Purpose {
+    /// All that its rights allow.
+    Any,
+    /// A run's: any module and provider in it has the token, and who shares a state with it shares no more than that.
+    States,
+    /// A run task's: another system has it.
+    Review,
+}
+
+impl Purpose {
+    /// Lets it on to an operation that takes this right; `on_the_way`: see [`Declaration::on_the_way`](super::Declaration::on_the_way).
+    pub(super) fn admit(self, right: Right, on_the_way: bool) -> Result<()> {
+        match (self, right) {
+            _ if on_the_way => Ok(()),
+            (Self::Any, _)
+            | (Self::States, Right::In(Action::ReadState | Action::ReadOutputs))
+            | (Self::Review, Right::In(_) | Right::Asked) => Ok(()),
+            (Self::States, _) => {
+                Err(ApiError::other_purpose("the token of a run reads states and their outputs"))
+            }
+            (Self::Review, _) => {
+                Err(ApiError::other_purpose("the token of a run task reads the workspace that asks"))
+            }
+        }
+    }
+
+    /// Whether this may come along with what it reads. A run would bring the addresses of its logs.
+    pub(super) fn includes(self, name: &str) -> bool {
+        self != Self::States
+            || ["outputs", "current_state_version", "organization", "entitlement_set"].contains(&name)
+    }
+}
+
+/// A caller who was let in.
+pub(crate) trait Bearer {
+    fn purpose(&self) -> Purpose;
+}
+
+impl Bearer for ApiState {
+    fn purpose(&self) -> Purpose {
+        Purpose::Any
+    }
+}
+
+impl Bearer for Reader {
+    fn purpose(&self) -> Purpose {
+        match Who::of(&self.user.name) {
+            Who::Run(_) => Purpose::States,
+            Who::Task(..) => Purpose::Review,
+            Who::User(_) | Who::Team(_) | Who::Organization(_) | Who::AgentPool(_) => Purpose::Any,
+        }
+    }
+}
