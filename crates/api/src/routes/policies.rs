@@ -37,7 +37,7 @@ pub(super) fn operations() -> Vec<Operation> {
 }
 
 impl Reader {
-    async fn policy(&self, one: &Object<Policy>) -> Result<wire::Policy> {
+    pub(super) async fn policy(&self, one: &Object<Policy>) -> Result<wire::Policy> {
         let sets = self.api.store().linking(Link::Policy, one.id).await?;
         Ok(policy::policy(one, self.user.directory.organization_name(one.organization), &sets))
     }

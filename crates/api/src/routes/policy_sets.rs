@@ -1,11 +1,15 @@
 //! Policy sets that are made through the API: of single policies, or of versions that are sent as a whole.
 
+use std::collections::BTreeSet;
+
 use engine::ShownVariable;
 use lifecycle::OrganizationRights;
+use lifecycle::access::ProjectRights;
+use lifecycle::id::{Id, Kind, OrganizationId};
 use store::{Link, Object, ObjectFilter, PolicyKind, PolicySet, PolicySetVersion, Relink, Variable};
 use wire::{
-    Body, One, Patch, PolicySetAttributes, PolicySetSettings, PolicySetVersionAttributes, Related, RelatedTo,
-    VariableAttributes, VariableSettings,
+    Body, Included, One, Patch, PolicySetAttributes, PolicySetSettings, PolicySetVersionAttributes, Related,
+    RelatedTo, VariableAttributes, VariableSettings,
 };
 
 use super::organizations::refused;
@@ -13,7 +17,7 @@ use super::policies::{checked_name, kind};
 use super::variables::change_of;
 use super::workspace_settings::names_repository;
 use crate::document::{policy, variable};
-use crate::jsonapi::{ApiError, Parameter, Result, cut};
+use crate::jsonapi::{ApiError, Include, Parameter, Result, cut};
 use crate::operation::{
     Ask, Created, NoContent, Nothing, OnOrganization, OnParameter, OnPolicySet, OnPolicySetUpload,
     OnPolicySetVersion, Operation, Page, SecretInPath, Upload, delete, get, patch, post, put,
@@ -24,6 +28,16 @@ use crate::spool;
 const FILTERS: [Parameter; 2] = [
     Parameter::new("search[name]", "A part of the name."),
     Parameter::new("filter[kind]", "sentinel or opa."),
+];
+
+const INCLUDES: [&str; 7] = [
+    "policies",
+    "workspaces",
+    "projects",
+    "workspace_exclusions",
+    "project_exclusions",
+    "current_version",
+    "newest_version",
 ];
 
 pub(super) fn operations() -> Vec<Operation> {
@@ -39,9 +53,9 @@ pub(super) fn operations() -> Vec<Operation> {
     const NO_WORKSPACES: &str = "/api/v2/policy-sets/{policy_set}/relationships/workspace-exclusions";
     const NO_PROJECTS: &str = "/api/v2/policy-sets/{policy_set}/relationships/project-exclusions";
     vec![
-        get(ALL, SEE).says("Lists the policy sets.").parameters(&FILTERS).to(list),
+        get(ALL, SEE).says("Lists the policy sets.").includes(&INCLUDES).parameters(&FILTERS).to(list),
         post(ALL, MANAGE).says("Makes a policy set.").to(create),
-        get(ONE, SEE).says("Reads a policy set.").to(read),
+        get(ONE, SEE).says("Reads a policy set.").includes(&INCLUDES).to(read),
         patch(ONE, MANAGE).says("Changes a policy set.").to(change),
         delete(ONE, MANAGE).says("Removes a policy set.").to(remove),
         post(POLICIES, MANAGE).says("Puts policies into a set.").to(add_policies),
@@ -94,6 +108,50 @@ impl Reader {
         Ok(policy::set(one, self.user.directory.organization_name(one.organization), &linked))
     }
 
+    /// What comes along with these sets, as far as the user may see it.
+    async fn along_policy_sets(
+        &self,
+        organization: OrganizationId,
+        sets: &[wire::PolicySet],
+        include: &Include,
+    ) -> Result<Included> {
+        let related = sets.iter().map(|set| &set.relationships).flat_map(|of| {
+            [
+                ("policies", &of.policies),
+                ("workspaces", &of.workspaces),
+                ("projects", &of.projects),
+                ("workspace_exclusions", &of.workspace_exclusions),
+                ("project_exclusions", &of.project_exclusions),
+                ("current_version", &of.current_version),
+                ("newest_version", &of.newest_version),
+            ]
+        });
+        let wanted = related.filter(|(name, _)| include.has(name));
+        let ids: BTreeSet<_> = wanted
+            .flat_map(|(_, to)| to.to_many().iter().chain(to.to_one()))
+            .map(|one| one.id.as_str())
+            .collect();
+        let (store, mut included) = (self.api.store(), Included::default());
+        for id in of_kind(&ids) {
+            included.add(&self.policy(&store.object(id).await?).await?);
+        }
+        for id in of_kind(&ids) {
+            included.add(&policy::version(&store.object(id).await?));
+        }
+        let mut projects = of_kind(&ids);
+        projects.retain(|id| {
+            self.user
+                .directory
+                .project_rights(&self.user.name, organization, *id)
+                .contains(ProjectRights::READ)
+        });
+        self.project_resources(projects).await?.values().for_each(|project| included.add(project));
+        let workspaces = Vec::from_iter(self.visible_of(of_kind(&ids)).await?.into_values());
+        let (workspaces, _) = self.workspace_documents(&workspaces, &Include::default()).await?;
+        workspaces.iter().for_each(|workspace| included.add(workspace));
+        Ok(included)
+    }
+
     /// Links the set to what a body names.
     async fn relate_policy_set(&self, set: &Object<PolicySet>, related: &Related) -> Result<()> {
         let engine = self.api.engine();
@@ -119,6 +177,10 @@ impl Reader {
         }
         Ok(())
     }
+}
+
+fn of_kind<K: Kind>(ids: &BTreeSet<&str>) -> Vec<Id<K>> {
+    ids.iter().filter_map(|id| id.parse().ok()).collect()
 }
 
 fn apply(
@@ -170,7 +232,8 @@ async fn list(on: OnOrganization, ask: Ask) -> Result<Page<PolicySetAttributes>>
     for one in &cut.items {
         documents.push(on.reader.policy_set(one).await?);
     }
-    Ok(ask.paged(cut.total, documents))
+    let included = on.reader.along_policy_sets(on.id, &documents, &ask.include).await?;
+    Ok(ask.paged(cut.total, documents).including(included))
 }
 
 async fn create(
@@ -190,8 +253,11 @@ async fn create(
     Ok(Created(on.reader.policy_set(&made).await?.into()))
 }
 
-async fn read(on: OnPolicySet, _: Ask) -> Result<One<PolicySetAttributes>> {
-    Ok(on.reader.policy_set(&on.set).await?.into())
+async fn read(on: OnPolicySet, ask: Ask) -> Result<One<PolicySetAttributes>> {
+    let set = on.reader.policy_set(&on.set).await?;
+    let included =
+        on.reader.along_policy_sets(on.set.organization, std::slice::from_ref(&set), &ask.include).await?;
+    Ok(One::from(set).including(included))
 }
 
 async fn change(on: OnPolicySet, ask: Ask<Body<PolicySetSettings>>) -> Result<One<PolicySetAttributes>> {

@@ -9,6 +9,7 @@ mod conformance;
 mod logs;
 mod openapi;
 mod organizations;
+mod policy_sets;
 mod ranges;
 mod requests;
 mod runs;
