@@ -42,12 +42,15 @@ pub struct OrganizationAttributes {
     /// When it was made; `null` for that of the config file.
     #[serde(default)]
     pub created_at: Option<jiff::Timestamp>,
-    /// Of no effect.
+    /// Always `null`.
     #[serde(default)]
     pub session_timeout: Option<u64>,
-    /// Of no effect.
+    /// Always `null`.
     #[serde(default)]
     pub session_remember: Option<u64>,
+    /// Always true.
+    #[serde(default)]
+    pub user_tokens_enabled: bool,
     /// Always `password`.
     pub collaborator_auth_policy: Text,
     /// Always false.

@@ -111,10 +111,13 @@ pub struct OrganizationSettings {
     /// `password`; `two_factor_mandatory` is refused.
     #[serde(skip_serializing_if = "Patch::is_kept")]
     pub collaborator_auth_policy: Patch<String>,
-    /// Kept, and of no effect: people come with tokens, and there are no sessions.
+    /// Refused: a sign-in is for all organizations, and ends with its token at the latest.
     #[serde(skip_serializing_if = "Patch::is_kept")]
     pub session_timeout: Patch<u64>,
     /// The same.
     #[serde(skip_serializing_if = "Patch::is_kept")]
     pub session_remember: Patch<u64>,
+    /// `true`; `false` is refused.
+    #[serde(skip_serializing_if = "Patch::is_kept")]
+    pub user_tokens_enabled: Patch<bool>,
 }

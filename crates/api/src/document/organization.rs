@@ -1,7 +1,6 @@
 use engine::Directory;
 use lifecycle::OrganizationRights as Rights;
 use lifecycle::id::OrganizationId;
-use serde_json::Value;
 use wire::{
     Capacity, CapacityAttributes, EntitlementSet, EntitlementSetAttributes, Organization,
     OrganizationAttributes, OrganizationRelationships, ProjectAttributes, Relationship,
@@ -86,15 +85,15 @@ pub(crate) fn resource(directory: &Directory, reader: &str, id: OrganizationId) 
         rights.contains(right) && (kept.is_some() || !matches!(name, "can-update" | "can-destroy"))
     };
     let may = PERMISSIONS.into_iter().map(|(name, right)| (name.into(), may(name, right)));
-    let note = |name: &str| kept.and_then(|kept| kept.data.notes.get(name)).and_then(Value::as_u64);
     let attributes = OrganizationAttributes {
         name: name.to_owned(),
         external_id: id.to_string(),
         email: kept.map(|kept| kept.data.email.clone()),
         created_at: kept.map(|kept| kept.created_at),
         collaborator_auth_policy: "password".into(),
-        session_timeout: note("session-timeout"),
-        session_remember: note("session-remember"),
+        session_timeout: None,
+        session_remember: None,
+        user_tokens_enabled: true,
         cost_estimation_enabled: false,
         default_execution_mode: kept
             .map(|kept| kept.data.default_execution_mode)

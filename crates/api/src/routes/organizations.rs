@@ -2,7 +2,6 @@
 
 use lifecycle::OrganizationRights;
 use lifecycle::id::OrganizationId;
-use serde_json::Value;
 use store::ExecutionMode;
 use wire::{
     Body, CapacityAttributes, EntitlementSetAttributes, Included, One, OrganizationAttributes,
@@ -120,6 +119,7 @@ fn apply(settings: OrganizationSettings, organization: &mut store::Organization)
         collaborator_auth_policy,
         session_timeout,
         session_remember,
+        user_tokens_enabled,
     } = settings;
     if let Patch::Set(policy) = collaborator_auth_policy
         && policy != "password"
@@ -143,10 +143,18 @@ fn apply(settings: OrganizationSettings, organization: &mut store::Organization)
         organization.allow_force_delete_workspaces = allow;
     }
     for (name, minutes) in [("session-timeout", session_timeout), ("session-remember", session_remember)] {
-        let kept = organization.notes.remove(name).and_then(|minutes| minutes.as_u64());
-        if let Some(minutes) = minutes.apply(kept) {
-            organization.notes.insert(name.to_owned(), Value::from(minutes));
+        if matches!(minutes, Patch::Set(1..)) {
+            return Err(refused(
+                name,
+                "a sign-in is for all organizations: to end it sooner, let its token expire",
+            ));
         }
+    }
+    if user_tokens_enabled == Patch::Set(false) {
+        return Err(refused(
+            "user-tokens-enabled",
+            "people sign in with their tokens: take rights from their teams instead",
+        ));
     }
     Ok(())
 }

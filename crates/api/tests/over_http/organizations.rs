@@ -215,3 +215,20 @@ async fn a_project_fixes_the_value_of_a_reserved_tag_for_its_workspaces() {
     assert_eq!(effective().await, ["test", "db"]);
     send(&server, Method::DELETE, "owner", &env, "").await.ok(204);
 }
+
+#[tokio::test]
+async fn a_safeguard_that_is_not_there_is_refused() {
+    let server = Seeding::begin().await.start().await;
+    for (name, value) in [
+        ("collaborator-auth-policy", json!("two_factor_mandatory")),
+        ("user-tokens-enabled", json!(false)),
+        ("session-timeout", json!(15)),
+        ("session-remember", json!(15)),
+    ] {
+        let new =
+            body("organizations", &json!({ "name": "globex", "email": "ada@example.com", name: value }));
+        let refused = server.post("owner", "/api/v2/organizations", new).await;
+        assert_eq!(refused.status, 422);
+        assert_eq!(refused.pointers(), [format!("/data/attributes/{name}")]);
+    }
+}

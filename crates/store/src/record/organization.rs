@@ -1,9 +1,6 @@
-use std::collections::BTreeMap;
-
 use lifecycle::AccessLevel;
 use lifecycle::id;
 use serde::{Deserialize, Serialize};
-use serde_json::Value;
 
 use super::ObjectData;
 use crate::Digest;
@@ -18,8 +15,6 @@ pub struct Organization {
     pub default_execution_mode: super::ExecutionMode,
     /// Whether admins of a workspace may delete it although it has resources.
     pub allow_force_delete_workspaces: bool,
-    /// What clients say of it and nothing here depends on.
-    pub notes: BTreeMap<String, Value>,
 }
 
 impl ObjectData for Organization {
