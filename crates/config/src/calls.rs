@@ -1,30 +1,27 @@
 //! The functions: `env` and `file`.
 
 use ::text::nearest;
-use hcl_reader::Call;
+use hcl_reader::Word;
 
 use crate::context::{Context, Issue, Span};
 use crate::diagnostic::Code;
-use crate::expression::evaluate;
-use crate::node::Value;
+use crate::node::{Node, Value};
 use crate::suggest::{listed, quoted};
 
 const FUNCTIONS: [&str; 2] = ["env", "file"];
 
 /// The call's value; `None` if why it has none was reported.
-pub(crate) fn call(call: &Call<'_>, span: &Span, context: &mut Context<'_>) -> Option<String> {
-    // whatever the function: there may be something to report
-    let arguments: Vec<_> = call.arguments.iter().map(|argument| evaluate(argument, context)).collect();
-    let name = call.name.as_str();
+pub(crate) fn call(function: &Word<'_>, arguments: &[Node], span: &Span, context: &mut Context<'_>) -> Option<String> {
+    let name = function.as_str();
     if !FUNCTIONS.contains(&name) {
-        context.report(unknown_function(name, &call.name.span));
+        context.report(unknown_function(name, &function.span));
         return None;
     }
     let example = if name == "env" { "env(\"NAME\")" } else { "file(\"path\")" };
     let fault = |message: String| {
         Issue::error(Code::InvalidCall, span, message).help(format!("write it as `{example}`"))
     };
-    let [argument] = arguments.as_slice() else {
+    let [argument] = arguments else {
         context.report(fault(format!("`{name}` takes one argument, not {}", arguments.len())));
         return None;
     };

@@ -19,6 +19,9 @@ pub(crate) use hcl_reader::Span;
 /// that is made to have them.
 const MOST: usize = 1_000;
 
+/// How much the loops of one file may compute, including intermediate values.
+const MAX_COMPUTED_MIB: usize = 64;
+
 /// A finding on its way into [`Context::report`].
 #[derive(Debug)]
 pub(crate) struct Issue {
@@ -112,6 +115,9 @@ pub(crate) struct Context<'a> {
     secret: Spans,
     /// What was read by `file(…)`, and where that stands.
     files: Vec<(Span, PathBuf)>,
+    /// Values whose keys may come from `env` or `file`. Messages quote keys, so they are replaced there.
+    withheld: Spans,
+    computed_bytes: usize,
 }
 
 impl<'a> Context<'a> {
@@ -128,11 +134,18 @@ impl<'a> Context<'a> {
             hidden,
             secret: Spans::default(),
             files: Vec::new(),
+            withheld: Spans::default(),
+            computed_bytes: 0,
         }
     }
 
     pub(crate) fn report(&mut self, mut issue: Issue) {
         issue.without_tokens();
+        if self.withheld.touch(&issue.span) {
+            issue.message = "this value has an invalid entry".to_owned();
+            issue.label.clear();
+            issue.help = Some("details are hidden because its keys may come from `env` or `file`".to_owned());
+        }
         if self.found.add(issue.severity) <= MOST {
             self.issues.push(issue);
         }
@@ -145,6 +158,30 @@ impl<'a> Context<'a> {
         } else {
             self.report(describe(self));
         }
+    }
+
+    pub(crate) fn errors(&self) -> usize {
+        self.found.of(Severity::Error)
+    }
+
+    /// Counts computed bytes towards the file's limit, and reports an error once it is exceeded.
+    pub(crate) fn charge(&mut self, bytes: usize, span: &Span) -> Option<()> {
+        const LIMIT: usize = MAX_COMPUTED_MIB << 20;
+        if self.computed_bytes > LIMIT {
+            return None;
+        }
+        self.computed_bytes += bytes;
+        if self.computed_bytes > LIMIT {
+            let message = format!("the expressions in this file compute more than {MAX_COMPUTED_MIB} MiB");
+            self.report(Issue::error(Code::InvalidExpression, span, message).help("use fewer or smaller loops"));
+            return None;
+        }
+        Some(())
+    }
+
+    /// Later messages about the span must not quote anything.
+    pub(crate) fn withhold_details(&mut self, span: &Span) {
+        self.withheld.add(span);
     }
 
     /// Nothing of the span may be shown.

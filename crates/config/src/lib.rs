@@ -94,10 +94,9 @@
 //! - `file("path")`: the text of a file, without a byte order mark or one line break at its end: that is how secrets are kept in files,
 //!   and the line break is not part of them.
 //!
-//! A number or a boolean in `${…}`, or as a key of a map, is the text that terraform makes of it; keys are constants.
-//! There are no other functions (`try` and `can` neither: what a file means must not depend on what fails), no
-//! variables, and nothing to work out: no operators, conditionals, `for`, indices and `%{…}`. A file that has to be
-//! computed can be written by a program. Numbers are 64 bits; one that would be rounded is refused.
+//! Comparisons, logical operators, conditionals, `for`, indexing, splats and template directives are evaluated within a
+//! size limit. There is no arithmetic, and there are no other functions. Numbers are 64 bits; one that would be rounded is
+//! refused.
 //!
 //! # Invariants
 //!

@@ -2,6 +2,9 @@
 
 use crate::context::Span;
 
+/// The memory that a node is assumed to take, without its text.
+pub(crate) const NODE_BYTES: usize = 64;
+
 /// A value and where it stands.
 #[derive(Debug, Clone)]
 pub(crate) struct Node {
@@ -34,6 +37,59 @@ pub(crate) struct Entry {
 }
 
 impl Node {
+    pub(crate) fn computed(value: Value, span: &Span) -> Self {
+        Self { span: span.clone(), value, literal: false }
+    }
+
+    /// Gives every nested value this node's span, which covers all that it was computed from.
+    pub(crate) fn mark_computed(&mut self) {
+        self.literal = false;
+        let mark = |node: &mut Self| {
+            node.span = self.span.clone();
+            node.mark_computed();
+        };
+        match &mut self.value {
+            Value::List(items) => items.iter_mut().for_each(mark),
+            Value::Map(entries) => entries.iter_mut().for_each(|entry| {
+                entry.key_span = self.span.clone();
+                mark(&mut entry.value);
+            }),
+            _ => {}
+        }
+    }
+
+    /// An estimate of the memory that it takes.
+    pub(crate) fn bytes(&self) -> usize {
+        NODE_BYTES
+            + match &self.value {
+                Value::String(text) => text.len(),
+                Value::List(items) => items.iter().map(Self::bytes).sum(),
+                Value::Map(entries) => entries.iter().map(|entry| entry.key.len() + entry.value.bytes()).sum(),
+                _ => 0,
+            }
+    }
+
+    /// How many lists and maps are nested in it.
+    pub(crate) fn depth(&self) -> usize {
+        match &self.value {
+            Value::List(items) => 1 + items.iter().map(Self::depth).max().unwrap_or(0),
+            Value::Map(entries) => 1 + entries.iter().map(|entry| entry.value.depth()).max().unwrap_or(0),
+            _ => 0,
+        }
+    }
+
+    /// A string, or the text that Terraform makes of a number or a boolean.
+    pub(crate) fn to_text(&self) -> Option<String> {
+        match &self.value {
+            Value::String(text) => Some(text.clone()),
+            Value::Bool(value) => Some(value.to_string()),
+            // `f64` is displayed without an exponent.
+            Value::Number(number) if number.is_f64() => number.as_f64().map(|float| float.to_string()),
+            Value::Number(number) => Some(number.to_string()),
+            _ => None,
+        }
+    }
+
     /// What it is, in the words of a message.
     pub(crate) fn kind(&self) -> &'static str {
         match self.value {

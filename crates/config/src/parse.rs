@@ -12,7 +12,7 @@ use crate::suggest::quoted;
 /// has those, marked.
 pub(crate) fn parse<'t>(text: &'t str, context: &mut Context<'_>) -> Option<Body<'t>> {
     let most = usize::try_from(SystemHost::FILE_LIMIT).unwrap_or(usize::MAX);
-    let (body, duplicates) = match hcl_reader::parse(text, most) {
+    let (body, duplicates) = match hcl_reader::parse_with_operations(text, most) {
         Ok(document) => (Some(document.body), document.duplicates),
         Err(broken) => {
             // nobody can tell what of it is sensitive

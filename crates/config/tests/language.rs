@@ -174,6 +174,37 @@ fn a_template_is_the_text_that_terraform_makes_of_its_parts() {
 }
 
 #[test]
+fn operations_are_evaluated() {
+    for (expression, expected) in [
+        (r#"1 < 2 && !false ? "yes" : "no""#, json!("yes")),
+        ("[true || false && false, 1 < 2 == 2 >= 2, -1.5 <= -1, 1 == 1.0, 1 == \"1\"]", json!([true, true, true, true, false])),
+        ("[{ a = 1, b = 2 } == { b = 2, a = 1 }, [1] != [1], 18446744073709551615 > 18446744073709551614]", json!([true, false, true])),
+        ("false ? 1 : false ? 2 : 3", json!(3)),
+        ("(\n true\n ? 1\n : 2\n)", json!(1)),
+        (r#"true ? 1 : env("UNSET")"#, json!(1)),
+        (r#"[for x in ["a", "b"] : "${x}!" if x != "a"]"#, json!(["b!"])),
+        (r#"[for i, x in ["a", "b"] : [for x in [x, i] : "${x}"]]"#, json!([["a", 0], ["b", 1]])),
+        ("[for k, v in { b = 1, a = 2 } : k]", json!(["b", "a"])),
+        (r#"{ for k, v in { a = 1 } : "${k}${k}" => v }"#, json!({"aa": 1})),
+        ("{\n for x in [1, 2, 3] :\n x > 1 => x...\n if x != 3\n}", json!({"false": [1], "true": [2]})),
+        ("{ a = [1, [2, 3]] }.a[1][\"0\"]", json!(2)),
+        ("[[1, 2]].0.1", json!(2)),
+        ("[{ a = [1] }, { a = [2] }][*].a[0]", json!([1, 2])),
+        ("[{ a = [1] }, { a = [2] }].*.a[0]", json!([1])),
+        ("[null[*], 1[*]]", json!([[], [1]])),
+        (r#""%{ for x in [1, 2] }${x};%{ endfor }""#, json!("1;2;")),
+        (r#""%{ if false }a%{ else }${1 < 2}%{ endif }%{ if false }b%{ endif }""#, json!("true")),
+        (r#""a \n ${~ "b" ~} \n c""#, json!("abc")),
+        ("<<EOT\n%{ for x in [1, 2] ~}\n  - ${x}\n%{ endfor ~}\nEOT\n", json!("  - 1\n  - 2\n")),
+        (r#"[for name in ["DB_PASSWORD"] : env(name)]"#, json!(["hunter2"])),
+        (r#"true ? { (env("DB_PASSWORD")) = 1 } : {}"#, json!({"hunter2": 1})),
+    ] {
+        assert_eq!(variable(expression), expected, "{expression}");
+    }
+    assert_eq!(variable(r#"[for x in [env("TRICKY")] : "${x}"][0]"#), variable(r#"env("TRICKY")"#));
+}
+
+#[test]
 fn terraform_runs_in_a_folder_of_any_source() {
     assert_eq!(workspace("  working_directory = \"./live//prod/\"").working_directory, "live/prod");
     let git = |attributes: &str| {

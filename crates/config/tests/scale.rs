@@ -60,6 +60,9 @@ fn a_text_that_is_made_to_keep_the_daemon_busy_ends_with_an_error() {
              }}\n}}\n"
         )
     };
+    let grown = |step: &str, times: usize| {
+        format!("{}[1]{}", "[for x in ".repeat(times), format!(" : {step}]").repeat(times))
+    };
     let numbered = |count: usize, block: fn(usize) -> String| -> String { (0..count).map(block).collect() };
     let users = |number| format!("user \"user{number}\" {{ token_sha256 = \"{number:064x}\" }}\n");
     for (text, code) in [
@@ -74,7 +77,14 @@ fn a_text_that_is_made_to_keep_the_daemon_busy_ends_with_an_error() {
         (value(format!("0.{}", repeated("1"))), Code::NumberPrecision),
         (value(format!("1{}", repeated("+1"))), Code::InvalidExpression),
         (value(format!("{}1", repeated("1 - 2 - (")) + &repeated(")")), Code::Syntax),
-        (value(format!("{}1", repeated("true ? 1 : "))), Code::InvalidExpression),
+        (value(format!("{}1", repeated("true ? 1 : "))), Code::Syntax),
+        (value(format!("{}true", repeated("!"))), Code::Syntax),
+        (value(format!("1{}", repeated("[*]"))), Code::Syntax),
+        (value(format!("\"{}\"", repeated("%{ if true }"))), Code::Syntax),
+        (value(format!("{}1{}", "[for x in [0, 1] : ".repeat(60), "]".repeat(60))), Code::InvalidExpression),
+        (value(grown("[x, x]", 60)), Code::InvalidExpression),
+        (value(grown("\"${x}${x}\"", 60)), Code::InvalidExpression),
+        (value(grown("[[[[[x]]]]]", 60)), Code::InvalidExpression),
         (value(format!("a{}", repeated(".a"))), Code::UndefinedVariable),
         (value(format!("\"{}\"", repeated("${a}"))), Code::TooMany),
         (value(format!("<<-E\n{}E\n", repeated("  ${a}\n"))), Code::TooMany),

@@ -45,6 +45,7 @@ impl<'t> Expression<'t> {
             Kind::Call(_) => return Err(self.error(ErrorKind::NotConstant(What::Function))),
             Kind::Variable(_) => return Err(self.error(ErrorKind::NotConstant(What::Variable))),
             Kind::Computed(computed) => return Err(self.error(ErrorKind::NotConstant(computed.what))),
+            Kind::Operation(operation) => return Err(self.error(ErrorKind::NotConstant(operation.what()))),
         })
     }
 

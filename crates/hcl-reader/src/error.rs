@@ -55,6 +55,9 @@ pub enum ErrorKind {
     /// A backslash and what can't follow it.
     #[error("there is no such escape in a string")]
     Escape,
+    /// A template directive without its partner.
+    #[error("this directive has no matching directive")]
+    Directive,
     /// A block on one line has more than one attribute, or a block.
     #[error("a block on one line holds one attribute at most")]
     OneLine,
@@ -89,6 +92,7 @@ impl ErrorKind {
         const STRUCTURE: &str =
             "an attribute is `name = value`, a block `name \"label\" { … }`, each on lines of its own";
         const BETWEEN_ATTRIBUTES: &str = "nothing stands between two attributes but the end of the line";
+        const DIRECTIVES: &str = "write `%{ if … }…%{ else }…%{ endif }` or `%{ for x in … }…%{ endfor }`";
         match self {
             Self::TooLarge { .. } => "split it, or leave out what nobody needs",
             Self::TooDeep => "write it with fewer levels",
@@ -104,6 +108,7 @@ impl ErrorKind {
             Self::OpenComment => "write `*/` at its end",
             Self::OpenBracket(_) => "is every `{`, `[` and `(` closed?",
             Self::Escape => "write `\\n`, `\\r`, `\\t`, `\\\"`, `\\\\`, `\\uXXXX` or `\\UXXXXXXXX`",
+            Self::Directive => DIRECTIVES,
             Self::OneLine => "give each attribute a line of its own",
             Self::Expected { expected, .. } => match expected {
                 Expected::Item | Expected::EqualsOrBlock => STRUCTURE,
@@ -118,7 +123,13 @@ impl ErrorKind {
                     "`,` or a new line stands between two entries; is every `{`, `[` and `(` closed?"
                 }
                 Expected::ListEnd => "`,` stands between two items; is every `{`, `[` and `(` closed?",
-                Expected::Parenthesis | Expected::InterpolationEnd => "is every `{`, `[` and `(` closed?",
+                Expected::Parenthesis | Expected::InterpolationEnd | Expected::IndexEnd => {
+                    "is every `{`, `[` and `(` closed?"
+                }
+                Expected::Colon => "write `condition ? a : b` or `[for x in list : x]`",
+                Expected::Loop => "write `[for x in list : x]` or `{ for k, v in map : k => v }`",
+                Expected::Attribute => "write `value.name`, `value[index]` or `value[*]`",
+                Expected::Directive => DIRECTIVES,
             },
             Self::NotConstant(what) => what.help(),
             Self::Precision => "put it in quotes: terraform turns the string into a number",
@@ -163,6 +174,16 @@ pub enum Expected {
     Parenthesis,
     /// The end of `${…}`.
     InterpolationEnd,
+    /// The end of `[index]`.
+    IndexEnd,
+    /// The `:` of a conditional or a `for`.
+    Colon,
+    /// The next part of a `for`.
+    Loop,
+    /// What follows a `.`.
+    Attribute,
+    /// The keyword in `%{…}`.
+    Directive,
 }
 
 impl fmt::Display for Expected {
@@ -180,6 +201,11 @@ impl fmt::Display for Expected {
             Self::ListEnd => "`,` or the closing bracket",
             Self::Parenthesis => "`)`",
             Self::InterpolationEnd => "`}`",
+            Self::IndexEnd => "`]`",
+            Self::Colon => "`:`",
+            Self::Loop => "the rest of the `for` expression",
+            Self::Attribute => "an attribute name",
+            Self::Directive => "`if`, `else`, `endif`, `for` or `endfor`",
         })
     }
 }

@@ -14,11 +14,10 @@
 //! numbers, strings in quotes with all of their escapes, heredocs, lists and maps, with parentheses around them or not.
 //! [`Expression::constant`] says what is a literal, for every reader there is.
 //!
-//! Strings with `${…}` and calls `name(…)` are taken apart as well; what they mean is for the reader to say. All other
-//! expressions are **not** part of the language: operators, conditionals, `for`, indices, `%{…}` and `~`. They are
-//! skipped by their brackets, as [`Kind::Computed`], and who needs a value refuses them. What is left can be read in one
-//! pass: for each token it is known at once what it belongs to, so that no input makes the reader try again what it has
-//! tried. Parsers of the whole language do, and take twice as long for each bracket that a few bytes add.
+//! Strings with `${…}` and calls `name(…)` are taken apart as well; what they mean is for the reader to say. [`parse`] skips
+//! all other expressions by their brackets, as [`Kind::Computed`], so it accepts whatever a newer Terraform adds to them.
+//! [`parse_with_operations`] takes them apart too: operators, conditionals, `for`, indexing, `%{…}` and `~`. Neither
+//! backtracks. Parsers that do take twice as long for each added bracket.
 //!
 //! # Invariants
 //!
@@ -57,8 +56,8 @@ pub use error::{Error, ErrorKind, Expected, What};
 pub use number::Number;
 pub use place::{Position, Span, position};
 pub use tree::{
-    Attribute, Block, Body, Call, Computed, Document, Duplicate, DuplicateOf, Entry, Expression, Kind, Part,
-    Word,
+    Attribute, Block, Body, Call, Computed, Document, Duplicate, DuplicateOf, Entry, Expression, Kind, Loop,
+    Operation, Operator, Output, Part, Step, Word,
 };
 pub use write::{literal_of, quoted};
 
@@ -88,10 +87,24 @@ pub struct Broken<'t> {
 ///
 /// If it is larger, deeper than [`MAX_DEPTH`], or not HCL.
 pub fn parse(text: &str, max_bytes: usize) -> Result<Document<'_>, Broken<'_>> {
+    document(text, max_bytes, false)
+}
+
+/// Like [`parse`], but yields [`Kind::Operation`] instead of [`Kind::Computed`].
+///
+/// # Errors
+///
+/// As for [`parse`], and if an operation is malformed.
+pub fn parse_with_operations(text: &str, max_bytes: usize) -> Result<Document<'_>, Broken<'_>> {
+    document(text, max_bytes, true)
+}
+
+fn document(text: &str, max_bytes: usize, operations: bool) -> Result<Document<'_>, Broken<'_>> {
     if let Some(error) = too_large(text, max_bytes) {
         return Err(Broken { error, duplicates: Vec::new() });
     }
     let mut parser = parser::Parser::new(text);
+    parser.operations = operations;
     let body = parser.file();
     let mut duplicates = parser.duplicates;
     duplicates.sort_by_key(|duplicate| duplicate.again.start);

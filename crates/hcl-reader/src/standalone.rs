@@ -13,7 +13,8 @@ impl Expression<'_> {
     /// The first variable or function call.
     pub fn check_standalone(&self) -> Result<(), Error> {
         match &self.kind {
-            Kind::Null | Kind::Bool(_) | Kind::Number(_) | Kind::String(_) | Kind::Computed(_) => Ok(()),
+            Kind::Null | Kind::Bool(_) | Kind::Number(_) | Kind::String(_) => Ok(()),
+            Kind::Computed(_) | Kind::Operation(_) => Ok(()),
             Kind::List(items) => items.iter().try_for_each(Self::check_standalone),
             Kind::Map(entries) => entries
                 .iter()

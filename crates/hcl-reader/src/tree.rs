@@ -138,6 +138,8 @@ pub enum Kind<'t> {
     Variable(&'t str),
     /// Anything else that would have to be worked out. Only that its brackets and quotes end is known of it.
     Computed(Computed<'t>),
+    /// Replaces `Computed` in the result of [`parse_with_operations`](crate::parse_with_operations).
+    Operation(Box<Operation<'t>>),
 }
 
 /// `key = value` or `key: value` in a map.
@@ -190,7 +192,138 @@ impl Kind<'_> {
             Self::Map(_) => "a map",
             Self::Call(_) => "a function",
             Self::Variable(_) => "a variable",
-            Self::Computed(_) => "an expression",
+            Self::Computed(_) | Self::Operation(_) => "an expression",
         }
     }
+}
+
+/// An expression that must be evaluated. Sequences are flat, so the tree is only as deep as the nesting in the text.
+#[derive(Debug, Clone, PartialEq)]
+pub enum Operation<'t> {
+    /// `!operand`
+    Not(Expression<'t>),
+    /// `-operand`
+    Negate(Expression<'t>),
+    /// `first OP operand OP operand …`, applied from left to right. Precedence is already resolved.
+    Binary {
+        /// The leftmost operand.
+        first: Expression<'t>,
+        /// Each operator with its right operand.
+        rest: Vec<(Operator, Expression<'t>)>,
+    },
+    /// `condition ? then : otherwise`, or `%{ if }` in a template.
+    Conditional {
+        /// Selects the result.
+        condition: Expression<'t>,
+        /// The result if it is true.
+        then: Expression<'t>,
+        /// The result if it is false.
+        otherwise: Expression<'t>,
+    },
+    /// `value.name[index][*]`
+    Access {
+        /// The value that is traversed.
+        value: Expression<'t>,
+        /// The steps, in order.
+        steps: Vec<Step<'t>>,
+    },
+    /// `[for …]`, `{for …}`, or `%{ for }` in a template.
+    For(Loop<'t>, Output<'t>),
+}
+
+impl Operation<'_> {
+    pub(crate) const fn what(&self) -> What {
+        match self {
+            Self::Not(_) | Self::Negate(_) | Self::Binary { .. } => What::Operator,
+            Self::Conditional { .. } => What::Conditional,
+            Self::Access { .. } => What::Access,
+            Self::For(..) => What::For,
+        }
+    }
+}
+
+/// A binary operator.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Operator {
+    /// `||`
+    Or,
+    /// `&&`
+    And,
+    /// `==`
+    Equal,
+    /// `!=`
+    NotEqual,
+    /// `<`
+    Less,
+    /// `<=`
+    LessOrEqual,
+    /// `>`
+    Greater,
+    /// `>=`
+    GreaterOrEqual,
+    /// `+`, `-`, `*`, `/` or `%`
+    Arithmetic(char),
+}
+
+impl Operator {
+    /// The operator and its precedence. A higher one binds more tightly.
+    pub(crate) fn parse(sign: &str) -> Option<(Self, u8)> {
+        Some(match sign {
+            "||" => (Self::Or, 0),
+            "&&" => (Self::And, 1),
+            "==" => (Self::Equal, 2),
+            "!=" => (Self::NotEqual, 2),
+            "<" => (Self::Less, 3),
+            "<=" => (Self::LessOrEqual, 3),
+            ">" => (Self::Greater, 3),
+            ">=" => (Self::GreaterOrEqual, 3),
+            "+" | "-" => (Self::Arithmetic(sign.chars().next()?), 4),
+            "*" | "/" | "%" => (Self::Arithmetic(sign.chars().next()?), 5),
+            _ => return None,
+        })
+    }
+}
+
+/// One step of an [`Operation::Access`].
+#[derive(Debug, Clone, PartialEq)]
+pub enum Step<'t> {
+    /// `.name` or `.0`
+    Attribute(&'t str),
+    /// `[index]`
+    Index(Expression<'t>),
+    /// `.*`, which applies the attribute steps directly after it to each element.
+    AttributeSplat,
+    /// `[*]`, which applies all later steps to each element.
+    Splat,
+}
+
+/// `for key, value in collection`, with its `if`.
+#[derive(Debug, Clone, PartialEq)]
+pub struct Loop<'t> {
+    /// The name for each key or index.
+    pub key: Option<Word<'t>>,
+    /// The name for each value.
+    pub value: Word<'t>,
+    /// The list or map.
+    pub collection: Expression<'t>,
+    /// Elements for which this is false are skipped.
+    pub filter: Option<Expression<'t>>,
+}
+
+/// What a loop builds.
+#[derive(Debug, Clone, PartialEq)]
+pub enum Output<'t> {
+    /// A list of these values.
+    List(Expression<'t>),
+    /// A map.
+    Map {
+        /// The key of each entry.
+        key: Expression<'t>,
+        /// The value of each entry.
+        value: Expression<'t>,
+        /// Whether `...` collects the values of each key in a list.
+        grouped: bool,
+    },
+    /// The concatenation of these templates.
+    Text(Expression<'t>),
 }

@@ -21,6 +21,9 @@ impl<'t> Parser<'t> {
 
     /// What follows a term may make more of it: an expression that isn't taken apart.
     fn rest(&mut self, start: usize, term: Expression<'t>, until: Until) -> Result<Expression<'t>> {
+        if self.operations {
+            return self.operations_after(start, term, until.lines);
+        }
         if until.lines == Lines::AreBlanks {
             self.skip_newlines()?;
         }
@@ -41,7 +44,7 @@ impl<'t> Parser<'t> {
     }
 
     /// A literal, a call or a name; an operator in front makes all of it one.
-    fn term(&mut self, until: Until) -> Result<Expression<'t>> {
+    pub(super) fn term(&mut self, until: Until) -> Result<Expression<'t>> {
         let start = self.token.span.start;
         let kind = match self.token.kind {
             Sign::Name => {
@@ -57,6 +60,8 @@ impl<'t> Parser<'t> {
                 if kind == Sign::Minus && self.token.kind == Sign::Number {
                     let Token { span, .. } = self.take()?;
                     Kind::Number(Number::new(true, self.text_of(&span)))
+                } else if self.operations {
+                    self.unary(&Token { kind, span }, until.lines)?
                 } else {
                     self.skip(until)?;
                     Kind::Computed(Computed { what: What::Operator, sign: self.text_of(&span) })

@@ -1,6 +1,8 @@
 //! From tokens to the tree: one token at a time, none of them twice.
 
+mod directives;
 mod expression;
+mod operations;
 mod skip;
 mod strings;
 mod structure;
@@ -39,6 +41,8 @@ pub(crate) struct Parser<'t> {
     end: usize,
     /// How many expressions and blocks are within each other.
     depth: usize,
+    /// Whether operations are parsed. Otherwise they are skipped.
+    pub(crate) operations: bool,
     pub(crate) duplicates: Vec<Duplicate<'t>>,
 }
 
@@ -46,7 +50,7 @@ impl<'t> Parser<'t> {
     pub(crate) fn new(text: &'t str) -> Self {
         let mut lexer = Lexer::new(text);
         let token = lexer.next();
-        Self { text, lexer, token, end: 0, depth: 0, duplicates: Vec::new() }
+        Self { text, lexer, token, end: 0, depth: 0, operations: false, duplicates: Vec::new() }
     }
 
     /// The whole text as the content of a file.
@@ -140,7 +144,7 @@ impl<'t> Parser<'t> {
 
     /// Goes one level down, if that isn't too deep.
     fn within<T>(&mut self, opening: &Token, read: impl FnOnce(&mut Self, &Token) -> Result<T>) -> Result<T> {
-        if self.depth == MAX_DEPTH {
+        if self.depth >= MAX_DEPTH {
             return Err(Error::new(ErrorKind::TooDeep, opening.span.clone()));
         }
         self.depth += 1;

@@ -50,6 +50,9 @@ impl<'t> Parser<'t> {
         if self.token.kind != Sign::Name || sign != "for" {
             return Ok(None);
         }
+        if self.operations {
+            return self.for_expression(opening).map(Some);
+        }
         self.skip_open(opening)?;
         Ok(Some(Kind::Computed(Computed { what: What::For, sign })))
     }

@@ -1,5 +1,6 @@
 //! Strings and heredocs.
 
+use super::directives::Tag;
 use super::{Lines, Parser, Result, unclosed};
 use crate::error::{Error, ErrorKind, Expected, What};
 use crate::lexer::{Kind as Sign, Token};
@@ -8,12 +9,12 @@ use crate::tree::{Computed, Expression, Kind, Part};
 
 impl<'t> Parser<'t> {
     pub(super) fn quoted(&mut self, quote: &Token) -> Result<Kind<'t>> {
-        let mut parts = Vec::new();
+        let (mut parts, mut tags, floor) = (Vec::new(), Vec::new(), self.depth);
         loop {
             match self.token.kind {
                 Sign::QuoteEnd => {
                     self.take()?;
-                    return Ok(assemble(parts));
+                    return Ok(assemble(Self::fold(parts, tags, false)?));
                 }
                 Sign::Text => {
                     let Token { span, .. } = self.take()?;
@@ -26,30 +27,35 @@ impl<'t> Parser<'t> {
                     }
                     parts.push(Part::Text(text));
                 }
-                _ => parts.push(Part::Value(self.template_value(quote)?)),
+                _ => parts.push(Part::Value(self.template_value(quote, floor, &mut tags)?)),
             }
         }
     }
 
     pub(super) fn heredoc(&mut self, opening: &Token, indented: bool) -> Result<Kind<'t>> {
-        let mut pieces = Vec::new();
+        let (mut pieces, mut tags, floor) = (Vec::new(), Vec::new(), self.depth);
         loop {
             match self.token.kind {
                 Sign::HeredocEnd => {
                     self.take()?;
-                    return Ok(assemble(heredoc(pieces, indented)));
+                    return Ok(assemble(Self::fold(heredoc(pieces, indented), tags, true)?));
                 }
                 Sign::Text => {
                     let Token { span, .. } = self.take()?;
                     pieces.push(Piece::Text(self.text_of(&span)));
                 }
-                _ => pieces.push(Piece::Value(self.template_value(opening)?)),
+                _ => pieces.push(Piece::Value(self.template_value(opening, floor, &mut tags)?)),
             }
         }
     }
 
     /// What stands between `${` and `}`.
-    fn template_value(&mut self, opening: &Token) -> Result<Expression<'t>> {
+    fn template_value(&mut self, opening: &Token, floor: usize, tags: &mut Vec<Tag<'t>>) -> Result<Expression<'t>> {
+        if self.operations {
+            let (value, tag) = self.tag(opening, floor)?;
+            tags.push(tag);
+            return Ok(value);
+        }
         let start = self.token.span.start;
         let computed = |what, sign| Kind::Computed(Computed { what, sign });
         match self.token.kind {
