@@ -186,3 +186,24 @@ async fn terraform_login_gets_a_token_from_the_page_and_keeps_it() {
     let kept: serde_json::Value = serde_json::from_str(&kept).unwrap();
     assert_eq!(visitor.whose(&host, kept["credentials"][&host]["token"].as_str().unwrap()).await, "operator");
 }
+
+#[tokio::test]
+async fn the_daemon_and_the_cli_work_without_ca_certificates() {
+    let none = [("SSL_CERT_FILE", "/dev/null"), ("SSL_CERT_DIR", "/nonexistent")];
+    let world = Setup::new().workspace("net", crate::support::terraform::SIMPLE).start_in(&none);
+    let run = world
+        .cli("operator")
+        .envs(none)
+        .args(["run", "start", "net", "--auto-apply", "-f"])
+        .output()
+        .unwrap();
+    assert!(run.status.success(), "{}", String::from_utf8_lossy(&run.stderr));
+    let doctor = world
+        .cli("operator")
+        .envs(none)
+        .args(["doctor", "--config"])
+        .arg(world.config_file())
+        .output()
+        .unwrap();
+    assert!(String::from_utf8_lossy(&doctor.stdout).contains("no CA certificates"));
+}

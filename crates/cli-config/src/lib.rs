@@ -10,6 +10,7 @@ mod error;
 mod host;
 mod installation;
 mod locations;
+pub mod login;
 mod parse;
 mod scope;
 mod tree;

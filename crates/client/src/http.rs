@@ -69,16 +69,12 @@ impl Client {
         base.set_fragment(None);
 
         let authorization = authorization(token)?;
-        // fails if another part of the process has chosen one already, which is as good
-        let _ = rustls::crypto::ring::default_provider().install_default();
-        let mut http = reqwest::Client::builder()
-            .user_agent(concat!("signalbox/", env!("CARGO_PKG_VERSION")))
-            .connect_timeout(CONNECT_TIMEOUT);
-        if is_loopback(&base) {
+        let http = http_client::build(|builder| {
+            let builder = builder.connect_timeout(CONNECT_TIMEOUT);
             // a proxy has another loopback, and would be shown the token
-            http = http.no_proxy();
-        }
-        let http = http.build().map_err(|error| bad_address(text::innermost(&error)))?;
+            if is_loopback(&base) { builder.no_proxy() } else { builder }
+        });
+        let http = http.map_err(|error| bad_address(text::innermost(&error)))?;
         let organization = Arc::default();
         Ok(Self { http, service: None, authorization, base, patience: PATIENCE, organization })
     }

@@ -27,7 +27,6 @@
 mod act;
 mod actors;
 mod clean_up;
-pub mod cli_config;
 mod consent;
 mod context;
 mod directory;

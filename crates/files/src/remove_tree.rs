@@ -7,7 +7,7 @@ use std::os::unix::ffi::OsStrExt as _;
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;
 
-use rustix::fs::{AtFlags, CWD, Dir, FileType, IFlags, Mode, OFlags};
+use rustix::fs::{AtFlags, CWD, Dir, FileType, Mode, OFlags};
 use rustix::io::Errno;
 
 /// Removes what is at a path, with all that lies in it, if there is anything.
@@ -184,9 +184,16 @@ fn open_any(at: impl AsFd, name: impl rustix::path::Arg) -> rustix::io::Result<O
 
 /// Takes back what keeps everybody from changing a file, its owner and root too: `chattr +i` and `+a`. Only root may, who also
 /// set it.
+#[cfg(target_os = "linux")]
 fn make_changeable(file: impl AsFd) -> rustix::io::Result<()> {
+    use rustix::fs::IFlags;
     let flags = rustix::fs::ioctl_getflags(&file)?;
     rustix::fs::ioctl_setflags(&file, flags - (IFlags::IMMUTABLE | IFlags::APPEND))
+}
+
+#[cfg(not(target_os = "linux"))]
+fn make_changeable(_: impl AsFd) -> rustix::io::Result<()> {
+    Err(Errno::NOTSUP)
 }
 
 /// Changes what is at a path, also where nobody may.
@@ -218,6 +225,8 @@ pub fn rename_directory(from: &Path, to: &Path) -> io::Result<()> {
 #[cfg(test)]
 mod tests {
     use std::os::unix::fs::symlink;
+
+    use rustix::fs::IFlags;
 
     use super::*;
 

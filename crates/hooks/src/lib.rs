@@ -57,21 +57,18 @@ pub struct Answer {
 /// Sends requests. Clones share their connections.
 #[derive(Debug, Clone)]
 pub struct Sender {
-    client: reqwest::Client,
+    /// The error is reported for each request.
+    client: Result<reqwest::Client, String>,
     reach: Reach,
 }
 
 impl Sender {
     /// One that reaches no further than this.
     pub fn new(reach: Reach) -> Self {
-        // fails if another part of the process has chosen one already, which is as good
-        let _ = rustls::crypto::ring::default_provider().install_default();
-        let builder = reqwest::Client::builder()
-            .user_agent(concat!("signalbox/", env!("CARGO_PKG_VERSION")))
-            .redirect(Policy::none())
-            .dns_resolver(Arc::new(reach))
-            .timeout(TIME);
-        Self { client: builder.build().unwrap_or_default(), reach }
+        let client = http_client::build(|builder| {
+            builder.redirect(Policy::none()).dns_resolver(Arc::new(reach)).timeout(TIME)
+        });
+        Self { client: client.map_err(|error| text::innermost(&error)), reach }
     }
 }
 
@@ -92,10 +89,6 @@ impl Sender {
         signed: Option<(&'static str, &str)>,
         now: Timestamp,
     ) -> Answer {
-        let mut request = self.client.post(url.clone()).header("Content-Type", "application/json");
-        if let Some((header, secret)) = signed.filter(|(_, secret)| !secret.is_empty()) {
-            request = request.header(header, signature(secret, document.as_bytes()));
-        }
         let answer = Answer {
             body: String::new(),
             code: None,
@@ -111,6 +104,14 @@ impl Sender {
         };
         if entered.is_some_and(|ip| !self.reach.has(ip)) {
             return Answer { body: OUT_OF_REACH.to_owned(), ..answer };
+        }
+        let client = match &self.client {
+            Ok(client) => client,
+            Err(why) => return Answer { body: why.clone(), ..answer },
+        };
+        let mut request = client.post(url.clone()).header("Content-Type", "application/json");
+        if let Some((header, secret)) = signed.filter(|(_, secret)| !secret.is_empty()) {
+            request = request.header(header, signature(secret, document.as_bytes()));
         }
         match request.body(document).send().await {
             Err(error) => Answer { body: text::innermost(&error.without_url()), ..answer },

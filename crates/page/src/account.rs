@@ -98,10 +98,9 @@ struct Http(reqwest::Client);
 
 impl Http {
     fn new() -> Result<Self> {
-        // fails if another part of the process has chosen one already, which is as good
-        let _ = rustls::crypto::ring::default_provider().install_default();
-        let stays = reqwest::redirect::Policy::none();
-        let client = reqwest::Client::builder().redirect(stays).timeout(TIMEOUT).build();
+        let client = http_client::build(|builder| {
+            builder.redirect(reqwest::redirect::Policy::none()).timeout(TIMEOUT)
+        });
         client.map(Self).map_err(|error| failed(&error))
     }
 }

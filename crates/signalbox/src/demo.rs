@@ -12,7 +12,7 @@ use page::Site;
 use tempfile::TempDir;
 use tokio::signal::unix::{SignalKind, signal};
 
-use crate::cli::args::DemoArgs;
+use crate::cli::args::admin::DemoArgs;
 use crate::cli::context::Context;
 use crate::cli::failure::Exit;
 use crate::cli::follow::{self, Answer};

@@ -6,7 +6,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use reqwest::header::{CONTENT_RANGE, RANGE};
-use reqwest::{Client, StatusCode};
+use reqwest::{Client, ClientBuilder, StatusCode};
 use url::Url;
 
 use crate::Error;
@@ -21,18 +21,17 @@ const SILENCE: Duration = Duration::from_secs(30);
 /// How often a download that was cut goes on.
 const ATTEMPTS: u32 = 5;
 
-pub(crate) fn client() -> Client {
-    client_builder().build().unwrap_or_default()
+pub(crate) fn client(url: &Url) -> Result<Client, Error> {
+    download_client(|builder| builder)
+        .map_err(|error| Error::Unreachable { url: url.clone(), why: text::innermost(&error) })
 }
 
-/// An HTTP client builder with the user agent and timeouts for downloads.
-pub fn client_builder() -> reqwest::ClientBuilder {
-    // fails if another part of the process has chosen one already, which is as good
-    let _ = rustls::crypto::ring::default_provider().install_default();
-    Client::builder()
-        .user_agent(concat!("signalbox/", env!("CARGO_PKG_VERSION")))
-        .connect_timeout(CONNECT_TIMEOUT)
-        .read_timeout(SILENCE)
+/// An HTTP client with the timeouts for downloads, and the settings that `configure` adds.
+///
+/// # Errors
+/// If the settings are invalid.
+pub fn download_client(configure: impl Fn(ClientBuilder) -> ClientBuilder) -> reqwest::Result<Client> {
+    http_client::build(|builder| configure(builder.connect_timeout(CONNECT_TIMEOUT).read_timeout(SILENCE)))
 }
 
 /// Something small. None if the server says that it is not there.

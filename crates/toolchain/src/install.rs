@@ -96,7 +96,7 @@ impl Toolchain {
     pub async fn releases(publisher: &Publisher) -> Result<Vec<Version>, Error> {
         let url = &publisher.index;
         let unreadable = |why: String| Error::Unreachable { url: url.clone(), why };
-        let index = download::get(&download::client(), url).await?;
+        let index = download::get(&download::client(url)?, url).await?;
         let index = index.ok_or_else(|| unreadable("there is no list of releases".to_owned()))?;
         let releases = publisher.releases(&index);
         releases.map_err(|error| unreadable(format!("it is no list of releases: {error}")))
@@ -148,7 +148,7 @@ impl Toolchain {
         if let Some(installed) = self.find(engine, version) {
             return Ok(installed);
         }
-        let client = download::client();
+        let client = download::client(&publisher.index)?;
         let archive_name = publisher.archive(version);
         let signed = signed_sum(&client, publisher, version, &archive_name).await?;
         let archive = incoming.join(format!("{name}.zip"));

@@ -30,7 +30,7 @@ mod openpgp;
 mod publisher;
 mod request;
 
-pub use download::{client_builder, fill as download};
+pub use download::{download_client, fill as download};
 pub use error::Error;
 pub use install::{Installed, Progress, Toolchain};
 pub use openpgp::{Fingerprint, PublicKey, Refused};

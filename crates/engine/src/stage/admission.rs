@@ -6,6 +6,7 @@ use std::collections::{BTreeMap, HashMap};
 use std::path::Path;
 use std::sync::{PoisonError, RwLock};
 
+use cli_config::login::{SERVICES, host, services_at};
 use cli_config::{CliConfig, ReadScope};
 use config::TokenDigest;
 use lifecycle::TaskStages;
@@ -15,7 +16,6 @@ use url::Url;
 
 use super::stage_settings::StageSettings;
 use crate::RunDir;
-use crate::cli_config::{SERVICES, host, services_at};
 use crate::context::Context;
 use crate::directory::{ActingRun, Who};
 use crate::manage::new_token;

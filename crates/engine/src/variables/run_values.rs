@@ -93,7 +93,9 @@ fn collect_leaves(expression: &Expression<'_>, source: &str, texts: &mut Vec<Str
         }
         Kind::List(items) => items.iter().collect(),
         Kind::Map(entries) => entries.iter().map(|entry| &entry.value).collect(),
-        Kind::Template(_) | Kind::Call(_) | Kind::Variable(_) | Kind::Computed(_) | Kind::Operation(_) => return false,
+        Kind::Template(_) | Kind::Call(_) | Kind::Variable(_) | Kind::Computed(_) | Kind::Operation(_) => {
+            return false;
+        }
     };
     parts.into_iter().filter(|part| !collect_leaves(part, source, texts)).count() == 0
 }

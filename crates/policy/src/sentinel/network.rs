@@ -119,23 +119,18 @@ fn may_reach(url: &Url, hosts: &[String]) -> bool {
     })
 }
 
-fn builder() -> ClientBuilder {
-    // fails if another part of the process has chosen one already, which is as good
-    let _ = rustls::crypto::ring::default_provider().install_default();
-    Client::builder().no_proxy().user_agent(concat!("signalbox/", env!("CARGO_PKG_VERSION")))
-}
-
 fn client(request: &HttpRequest, hosts: &[String]) -> Result<Client, String> {
-    let hosts = hosts.to_vec();
-    let mut builder =
-        builder().redirect(redirects(move |url| may_reach(url, &hosts), "a host that is not allowed"));
-    if !request.verify_certificate {
-        builder = builder.tls_danger_accept_invalid_certs(true);
-    }
-    if let Some(proxy) = &request.proxy {
-        builder = builder.proxy(Proxy::all(proxy).map_err(|error| text::innermost(&error))?);
-    }
-    builder.build().map_err(|error| text::innermost(&error))
+    let proxy =
+        request.proxy.as_ref().map(Proxy::all).transpose().map_err(|error| text::innermost(&error))?;
+    let client = http_client::build(|builder| {
+        let hosts = hosts.to_vec();
+        let builder = builder
+            .no_proxy()
+            .redirect(redirects(move |url| may_reach(url, &hosts), "a host that is not allowed"))
+            .tls_danger_accept_invalid_certs(!request.verify_certificate);
+        proxy.iter().cloned().fold(builder, ClientBuilder::proxy)
+    });
+    client.map_err(|error| text::innermost(&error))
 }
 
 /// Follows redirects, but never to where the set may not go.
@@ -213,12 +208,13 @@ async fn body(mut answer: reqwest::Response, most: usize) -> Result<Vec<u8>, Fai
 /// In words: nobody there, a redirect to something else than https, an answer that is none or too long.
 pub fn fetch_source(url: &str) -> Result<Vec<u8>, String> {
     let is_https = |url: &Url| url.scheme() == "https";
-    get(url, builder().redirect(redirects(is_https, "a URL that is not https")))
+    get(url, |builder| builder.redirect(redirects(is_https, "a URL that is not https")))
 }
 
-fn get(url: &str, builder: ClientBuilder) -> Result<Vec<u8>, String> {
+fn get(url: &str, configure: impl Fn(ClientBuilder) -> ClientBuilder + Sync) -> Result<Vec<u8>, String> {
     on_its_own(|| async {
-        let client = builder.timeout(SOURCE_TIMEOUT).build().map_err(|error| text::innermost(&error))?;
+        let client = http_client::build(|builder| configure(builder.no_proxy().timeout(SOURCE_TIMEOUT)));
+        let client = client.map_err(|error| text::innermost(&error))?;
         let answer = client.get(url).send().await.and_then(reqwest::Response::error_for_status);
         let answer = answer.map_err(|error| text::innermost(&error))?;
         body(answer, MAX_SOURCE).await.map_err(|failure| match failure {

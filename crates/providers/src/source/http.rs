@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use reqwest::header::{CONTENT_LENGTH, ETAG, LAST_MODIFIED};
-use reqwest::{Certificate, Client, NoProxy, Proxy, StatusCode};
+use reqwest::{Certificate, Client, ClientBuilder, NoProxy, Proxy, StatusCode};
 use serde::de::DeserializeOwned;
 use sha2::{Digest as _, Sha256};
 use tokio::runtime::{self, Runtime};
@@ -69,21 +69,29 @@ impl Http {
         };
         let [http, https, exempt] = ["HTTP_PROXY", "HTTPS_PROXY", "NO_PROXY"]
             .map(|name| request.variable(name).or_else(|| request.variable(&name.to_lowercase())));
-        let mut builder = toolchain::client_builder().no_proxy().referer(false);
+        let mut proxies = Vec::new();
         for proxy in http.map(Proxy::http).into_iter().chain(https.map(Proxy::https)) {
             let exempt = NoProxy::from_string(&exemptions(exempt.unwrap_or_default()));
-            builder = builder.proxy(proxy.map_err(invalid)?.no_proxy(exempt));
+            proxies.push(proxy.map_err(invalid)?.no_proxy(exempt));
         }
         let pem = certificates(request)?;
         let roots = Certificate::from_pem_bundle(pem.as_bytes()).map_err(invalid)?;
         // In Go, each variable replaces only its own default, and either default holds the system's roots.
         let exclusive = request.variable("SSL_CERT_FILE").and(request.variable("SSL_CERT_DIR")).is_some();
-        builder = if exclusive { builder.tls_certs_only(roots) } else { builder.tls_certs_merge(roots) };
+        let client = toolchain::download_client(|builder| {
+            let builder =
+                proxies.iter().cloned().fold(builder.no_proxy().referer(false), ClientBuilder::proxy);
+            if exclusive {
+                builder.tls_certs_only(roots.clone())
+            } else {
+                builder.tls_certs_merge(roots.clone())
+            }
+        });
         let trust = text::hex(&Sha256::digest(serde_json::json!([http, https, exempt, pem]).to_string()));
         let runtime = runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build();
         let runtime =
             runtime.map_err(|error| Bypass::new(format!("cannot start an HTTP client: {error}")))?;
-        Ok(Self { client: builder.build().map_err(invalid)?, runtime, trust })
+        Ok(Self { client: client.map_err(invalid)?, runtime, trust })
     }
 
     /// Gets a small document, or `None` for status 404.

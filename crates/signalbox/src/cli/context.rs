@@ -37,3 +37,10 @@ pub(crate) fn daemon(global: &Global) -> Result<(String, String), Failure> {
     })?;
     Ok((address, token))
 }
+
+/// Runs a command to its end on this thread.
+pub(crate) fn run_async<T>(work: impl Future<Output = Result<T, Failure>>) -> Result<T, Failure> {
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
+    let runtime = runtime.map_err(|error| Failure::Local(format!("can't start: {error}")))?;
+    runtime.block_on(work)
+}

@@ -73,6 +73,13 @@ pub(crate) async fn run(file: &Path, deep: bool, output: Output) -> Result<Exit,
         look_at_address(config, &mut findings);
     }
     look_at_git(&mut findings);
+    if !http_client::has_system_certificates() {
+        findings.warn(
+            "certificates",
+            "no CA certificates, so HTTPS requests fail",
+            "install ca-certificates, or set SSL_CERT_FILE",
+        );
+    }
     look_at_kernel(&mut findings);
     let Findings(all) = findings;
     let is_bad = all.iter().any(|finding| finding.health == Health::Bad);

@@ -1,7 +1,7 @@
 //! `signalbox login-config`: what the `terraform` command needs to know of a daemon.
 
+use cli_config::login::{SERVICES, cli_config, host, services_at};
 use client::Client;
-use engine::cli_config::{SERVICES, cli_config, host, services_at};
 use hcl_reader::quoted;
 use serde_json::json;
 use url::Url;

@@ -4,17 +4,24 @@
 //! to show ([`terminal`]) before it reaches a terminal. With `--json` the shapes of [`json_output`] are printed, one document,
 //! or one a line for what is followed.
 
+#[cfg(daemon)]
+mod admin;
 pub(crate) mod args;
+#[cfg(daemon)]
 mod backup;
+#[cfg(daemon)]
 pub(crate) mod check;
 mod complete;
 pub(crate) mod context;
 pub(crate) mod credentials;
+#[cfg(daemon)]
 mod doctor;
+#[cfg(daemon)]
 mod encryption;
 mod exact_json;
 pub(crate) mod failure;
 pub(crate) mod follow;
+#[cfg(daemon)]
 mod init;
 mod json_output;
 mod login;
@@ -35,7 +42,9 @@ mod state;
 mod table;
 mod telemetry;
 mod terminal;
+#[cfg(daemon)]
 pub(crate) mod terraform;
+#[cfg(daemon)]
 pub(crate) mod token;
 mod variable;
 mod verbs;
@@ -49,10 +58,8 @@ use clap::{CommandFactory as _, Parser as _};
 use tracing_subscriber::filter::LevelFilter;
 
 use self::sentinel::SentinelCommand;
-use args::{
-    Cli, Command, ConfigCommand, DEFAULT_ADDRESS, EncryptionCommand, Global, TokenCommand, with_scheme,
-};
-use context::Context;
+use args::{Cli, Command, DEFAULT_ADDRESS, Global, with_scheme};
+use context::{Context, run_async};
 use credentials::Credentials;
 use failure::{Exit, Failure};
 use output::Output;
@@ -76,35 +83,16 @@ pub(crate) fn main(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
             return u8::try_from(error.exit_code()).map_or(ExitCode::FAILURE, ExitCode::from);
         }
     };
-    let level = if matches!(command, Command::Serve(_)) { LevelFilter::INFO } else { LevelFilter::WARN };
+    let level = match command {
+        #[cfg(daemon)]
+        Command::Admin(args::admin::AdminCommand::Serve(_)) => LevelFilter::INFO,
+        _ => LevelFilter::WARN,
+    };
     telemetry::init(global.log_format, level);
     let output = Output::new(&global);
     let done = match command {
-        Command::Serve(config) => config.path().and_then(|config| serve(&config, output)),
-        Command::Demo(args) => demo(&args, output),
-        Command::Init(args) => init::run(&args, output).map(|()| Exit::Success.into()),
-        Command::Config(ConfigCommand::Check { file }) => {
-            args::config_file(file.as_deref()).and_then(|file| check::run(&file, output)).map(Into::into)
-        }
-        Command::Token(TokenCommand::New { user }) => {
-            token::new(&user, output).map(|()| Exit::Success.into())
-        }
-        Command::Encryption(EncryptionCommand::Key) => encryption::key(output).map(|()| Exit::Success.into()),
-        Command::Encryption(EncryptionCommand::Rotate { config }) => {
-            config.path().and_then(|config| encryption::rotate(&config, output)).map(Into::into)
-        }
-        Command::Backup { file, config } => config
-            .path()
-            .and_then(|config| run_async(backup::back_up(&file, &config, output)))
-            .map(Into::into),
-        Command::Restore { file, config } => config
-            .path()
-            .and_then(|config| run_async(backup::restore(&file, &config, output)))
-            .map(Into::into),
-        Command::Doctor { config, deep } => {
-            config.path().and_then(|config| run_async(doctor::run(&config, deep, output))).map(Into::into)
-        }
-        Command::Terraform(command) => run_async(terraform::run(command, output)).map(Into::into),
+        #[cfg(daemon)]
+        Command::Admin(command) => admin::run(command, output),
         Command::Completions { shell } => completions(shell, output).map(|()| Exit::Success.into()),
         Command::Man { directory } => man_pages(&directory).map(|()| Exit::Success.into()),
         Command::Workspace(command) => with_daemon(&global, output, async |context| {
@@ -172,32 +160,12 @@ fn with_daemon(
     run_async(command(&context)).map(Into::into)
 }
 
-fn run_async<T>(work: impl Future<Output = Result<T, Failure>>) -> Result<T, Failure> {
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
-    let runtime = runtime.map_err(|error| Failure::Local(format!("can't start: {error}")))?;
-    runtime.block_on(work)
-}
-
 /// The daemon that is named, or else the one that is meant.
 fn meant_daemon(named: Option<String>, global: &Global) -> Result<String, Failure> {
     match named.or_else(|| global.address()) {
         Some(address) => Ok(address),
         None => Ok(Credentials::read()?.address.unwrap_or_else(|| DEFAULT_ADDRESS.to_owned())),
     }
-}
-
-fn serve(config: &Path, output: Output) -> Result<ExitCode, Failure> {
-    let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build();
-    let runtime = runtime.map_err(|error| Failure::Local(format!("can't start: {error}")))?;
-    runtime
-        .block_on(crate::daemon::serve::run(config, output.notes.colour()))
-        .map_err(|error| Failure::Local(format!("{error:#}")))
-}
-
-fn demo(args: &args::DemoArgs, output: Output) -> Result<ExitCode, Failure> {
-    let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build();
-    let runtime = runtime.map_err(|error| Failure::Local(format!("can't start: {error}")))?;
-    runtime.block_on(crate::demo::run(args, output)).map_err(|error| Failure::Local(format!("{error:#}")))
 }
 
 fn completions(shell: clap_complete::Shell, output: Output) -> Result<(), Failure> {

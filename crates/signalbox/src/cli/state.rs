@@ -245,7 +245,7 @@ enum Holder {
 
 fn holder(workspace: &Workspace) -> Holder {
     match &workspace.locked_by {
-        Some(LockedBy::User(name)) if name == store::Lock::DAEMON => Holder::Daemon,
+        Some(LockedBy::User(name)) if name == lifecycle::access::DAEMON => Holder::Daemon,
         None if !workspace.locked => Holder::Nobody,
         _ => Holder::Somebody,
     }

@@ -8,17 +8,31 @@ use std::time::SystemTime;
 use jiff::Timestamp;
 use opentelemetry::trace::{SpanContext, SpanId, SpanKind, Status, TraceFlags, TraceId, TraceState};
 use opentelemetry::{InstrumentationScope, KeyValue};
-use opentelemetry_otlp::SpanExporter;
+use opentelemetry_otlp::{SpanExporter, WithHttpConfig as _};
 use opentelemetry_sdk::Resource;
 use opentelemetry_sdk::trace::{SpanData, SpanExporter as _};
 use store::{Change, Digest, JournalEntry, Records, Run};
 use tokio::sync::broadcast::error::RecvError;
 
+/// The exporter applies these variables only to a client that it builds itself.
+fn timeout() -> std::time::Duration {
+    let names = ["OTEL_EXPORTER_OTLP_TRACES_TIMEOUT", "OTEL_EXPORTER_OTLP_TIMEOUT"];
+    let milliseconds = names.iter().find_map(|name| std::env::var(name).ok()?.parse().ok());
+    milliseconds
+        .map_or(opentelemetry_otlp::OTEL_EXPORTER_OTLP_TIMEOUT_DEFAULT, std::time::Duration::from_millis)
+}
+
 /// Sends the trace of each run that ends, until the daemon does. A collector that does not answer holds nothing up.
 pub(super) async fn send(records: Records) {
-    // fails if another part of the process has chosen one already, which is as good
-    let _ = rustls::crypto::ring::default_provider().install_default();
-    let mut exporter = match SpanExporter::builder().with_http().build() {
+    let client = http_client::build(|builder| builder.timeout(timeout())).map_err(|error| error.to_string());
+    let exporter = client.and_then(|client| {
+        SpanExporter::builder()
+            .with_http()
+            .with_http_client(client)
+            .build()
+            .map_err(|error| error.to_string())
+    });
+    let mut exporter = match exporter {
         Ok(exporter) => exporter,
         Err(error) => {
             tracing::error!(%error, "no traces are sent");

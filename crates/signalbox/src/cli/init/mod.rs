@@ -15,7 +15,8 @@ use config::{Config, SystemHost, TokenDigest};
 use serde_json::json;
 use source::StateKept;
 
-use super::args::{CONFIG_FILE, InitArgs, InitSource};
+use super::args::CONFIG_FILE;
+use super::args::admin::{InitArgs, InitSource};
 use super::credentials::Credentials;
 use super::failure::Failure;
 use super::output::Output;

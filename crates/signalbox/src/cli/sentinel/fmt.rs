@@ -5,8 +5,6 @@ use std::io::{self, Read as _, Write as _};
 use std::os::unix::fs::{FileExt as _, MetadataExt as _, fchown};
 use std::path::Path;
 
-use rustix::fs::{FallocateFlags, fallocate};
-use rustix::io::Errno;
 use sentinel::format;
 use serde_json::{Map, json};
 
@@ -152,7 +150,10 @@ fn write_over(file: &fs::File, old: &str, new: &str) -> io::Result<()> {
 }
 
 /// Sees that there is room for the longer text, where the file system can say so.
+#[cfg(target_os = "linux")]
 fn reserve(file: &fs::File, old: u64, new: u64) -> io::Result<()> {
+    use rustix::fs::{FallocateFlags, fallocate};
+    use rustix::io::Errno;
     match fallocate(file, FallocateFlags::KEEP_SIZE, 0, new) {
         Ok(()) | Err(Errno::OPNOTSUPP | Errno::NOSYS) => Ok(()),
         Err(error) => {
@@ -161,6 +162,11 @@ fn reserve(file: &fs::File, old: u64, new: u64) -> io::Result<()> {
             Err(error.into())
         }
     }
+}
+
+#[cfg(not(target_os = "linux"))]
+fn reserve(_: &fs::File, _: u64, _: u64) -> io::Result<()> {
+    Ok(())
 }
 
 fn put(file: &fs::File, text: &str) -> io::Result<()> {
@@ -182,6 +188,8 @@ fn or_put_back(file: &fs::File, old: &str, write: impl FnOnce() -> io::Result<()
 
 #[cfg(test)]
 mod tests {
+    use rustix::io::Errno;
+
     use super::*;
 
     #[test]

@@ -1,0 +1,58 @@
+//! Dispatches the commands that run on the daemon's machine.
+
+use std::path::Path;
+use std::process::ExitCode;
+
+use super::args::admin::{
+    AdminCommand, ConfigCommand, DemoArgs, EncryptionCommand, TokenCommand, config_file,
+};
+use super::context::run_async;
+use super::failure::{Exit, Failure};
+use super::output::Output;
+use super::{backup, check, doctor, encryption, init, terraform, token};
+
+pub(super) fn run(command: AdminCommand, output: Output) -> Result<ExitCode, Failure> {
+    match command {
+        AdminCommand::Serve(config) => config.path().and_then(|config| serve(&config, output)),
+        AdminCommand::Demo(args) => demo(&args, output),
+        AdminCommand::Init(args) => init::run(&args, output).map(|()| Exit::Success.into()),
+        AdminCommand::Config(ConfigCommand::Check { file }) => {
+            config_file(file.as_deref()).and_then(|file| check::run(&file, output)).map(Into::into)
+        }
+        AdminCommand::Token(TokenCommand::New { user }) => {
+            token::new(&user, output).map(|()| Exit::Success.into())
+        }
+        AdminCommand::Encryption(EncryptionCommand::Key) => {
+            encryption::key(output).map(|()| Exit::Success.into())
+        }
+        AdminCommand::Encryption(EncryptionCommand::Rotate { config }) => {
+            config.path().and_then(|config| encryption::rotate(&config, output)).map(Into::into)
+        }
+        AdminCommand::Backup { file, config } => config
+            .path()
+            .and_then(|config| run_async(backup::back_up(&file, &config, output)))
+            .map(Into::into),
+        AdminCommand::Restore { file, config } => config
+            .path()
+            .and_then(|config| run_async(backup::restore(&file, &config, output)))
+            .map(Into::into),
+        AdminCommand::Doctor { config, deep } => {
+            config.path().and_then(|config| run_async(doctor::run(&config, deep, output))).map(Into::into)
+        }
+        AdminCommand::Terraform(command) => run_async(terraform::run(command, output)).map(Into::into),
+    }
+}
+
+fn serve(config: &Path, output: Output) -> Result<ExitCode, Failure> {
+    let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build();
+    let runtime = runtime.map_err(|error| Failure::Local(format!("can't start: {error}")))?;
+    runtime
+        .block_on(crate::daemon::serve::run(config, output.notes.colour()))
+        .map_err(|error| Failure::Local(format!("{error:#}")))
+}
+
+fn demo(args: &DemoArgs, output: Output) -> Result<ExitCode, Failure> {
+    let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build();
+    let runtime = runtime.map_err(|error| Failure::Local(format!("can't start: {error}")))?;
+    runtime.block_on(crate::demo::run(args, output)).map_err(|error| Failure::Local(format!("{error:#}")))
+}

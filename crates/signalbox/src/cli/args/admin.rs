@@ -1,0 +1,182 @@
+//! The commands that run on the daemon's machine.
+
+use std::path::{Path, PathBuf};
+
+use clap::{Args, Subcommand, ValueEnum, ValueHint};
+
+use super::CONFIG_FILE;
+use crate::cli::failure::Failure;
+use crate::cli::terraform::TerraformCommand;
+use crate::cli::token;
+
+#[derive(Debug, Subcommand)]
+pub(crate) enum AdminCommand {
+    /// Try three runs on a temporary daemon, then delete its data
+    Demo(DemoArgs),
+    /// Write a config file for the terraform configurations in a directory
+    ///
+    /// Creates a workspace for each root module and environment, with you as the owner, and saves your token as `signalbox
+    /// login` does. Prints the command that imports each existing state.
+    Init(InitArgs),
+    /// Run the daemon
+    Serve(ConfigFile),
+    /// Check a config file
+    #[command(subcommand)]
+    Config(ConfigCommand),
+    /// Create tokens for users
+    #[command(subcommand)]
+    Token(TokenCommand),
+    /// Diagnose the daemon's setup and suggest fixes
+    ///
+    /// Checks the config file, terraform, git, the data directory and this machine, and changes nothing. Exits with 1 on
+    /// errors, and with 0 if there are only warnings.
+    Doctor {
+        #[command(flatten)]
+        config: ConfigFile,
+        /// Also read every stored file and compare it with its checksum
+        #[arg(long)]
+        deep: bool,
+    },
+    /// Back up the daemon's data to a file, even while the daemon runs
+    ///
+    /// The backup contains all runs, logs, plans and states. It excludes the config file, its keys, and the working
+    /// directories of runs.
+    Backup {
+        /// The file to write, a .tar.gz
+        #[arg(value_hint = ValueHint::FilePath)]
+        file: PathBuf,
+        #[command(flatten)]
+        config: ConfigFile,
+    },
+    /// Restore a backup into an empty data directory
+    ///
+    /// The config file names the directory. Runs that were in progress during the backup are canceled, because their outcome
+    /// is unknown. Workspaces that had an apply in progress are locked.
+    Restore {
+        /// The backup
+        #[arg(value_hint = ValueHint::FilePath)]
+        file: PathBuf,
+        #[command(flatten)]
+        config: ConfigFile,
+    },
+    /// Install and list versions of terraform and OpenTofu
+    #[command(subcommand)]
+    Terraform(TerraformCommand),
+    /// Create encryption keys, and re-encrypt stored data
+    #[command(subcommand)]
+    Encryption(EncryptionCommand),
+}
+
+/// Where the config file is looked for when none is named.
+const CONFIG_FILES: [&str; 2] = [CONFIG_FILE, "/etc/signalbox/signalbox.hcl"];
+
+#[derive(Debug, Clone, Args)]
+pub(crate) struct ConfigFile {
+    /// The daemon's config file. Default: SIGNALBOX_CONFIG, else ./signalbox.hcl, else /etc/signalbox/signalbox.hcl
+    #[arg(long, value_name = "FILE", value_hint = ValueHint::FilePath)]
+    config: Option<PathBuf>,
+}
+
+impl ConfigFile {
+    /// The file that is meant.
+    ///
+    /// # Errors
+    /// None is named, and there is none in the usual places.
+    pub(crate) fn path(&self) -> Result<PathBuf, Failure> {
+        config_file(self.config.as_deref())
+    }
+}
+
+/// The config file: the one that is named, or the first that is there.
+pub(crate) fn config_file(named: Option<&Path>) -> Result<PathBuf, Failure> {
+    let set = || std::env::var_os("SIGNALBOX_CONFIG").filter(|path| !path.is_empty()).map(PathBuf::from);
+    let found = || CONFIG_FILES.iter().map(PathBuf::from).find(|path| path.exists());
+    named.map(Path::to_owned).or_else(set).or_else(found).ok_or_else(|| {
+        Failure::usage(
+            format!("there is no config file: neither {} nor {} exists", CONFIG_FILES[0], CONFIG_FILES[1]),
+            "name it with --config FILE, or write one with `signalbox init`",
+        )
+    })
+}
+
+#[derive(Debug, Clone, Args)]
+pub(crate) struct DemoArgs {
+    /// Answer all questions with yes
+    #[arg(long)]
+    pub(crate) yes: bool,
+    /// Keep the daemon running, with a run to confirm in the web UI
+    #[arg(long, conflicts_with = "yes")]
+    pub(crate) page: bool,
+}
+
+#[derive(Debug, Clone, Args)]
+pub(crate) struct InitArgs {
+    /// The directory with your terraform configurations
+    #[arg(default_value = ".", value_hint = ValueHint::DirPath)]
+    pub(crate) directory: PathBuf,
+    /// Source of the configurations: this directory, or the remote of its git repository
+    #[arg(long, value_name = "SOURCE", value_enum)]
+    pub(crate) source: Option<InitSource>,
+    /// Your user name in signalbox. Default: your account name
+    #[arg(long, value_name = "NAME", value_parser = token::user_name)]
+    pub(crate) user: Option<String>,
+    /// The file to write. Default: signalbox.hcl in the directory
+    #[arg(long, short, value_name = "FILE", value_hint = ValueHint::FilePath)]
+    pub(crate) output: Option<PathBuf>,
+    /// Where the daemon stores its data. Default: ~/.local/share/signalbox/NAME
+    #[arg(long, value_name = "DIR", value_hint = ValueHint::DirPath)]
+    pub(crate) data_dir: Option<PathBuf>,
+    /// Address and port the daemon listens on. Default: 127.0.0.1 and the first free port from 8080
+    #[arg(long, value_name = "ADDRESS")]
+    pub(crate) listen: Option<std::net::SocketAddr>,
+    /// Accept the defaults without prompting
+    #[arg(long, short)]
+    pub(crate) yes: bool,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
+pub(crate) enum InitSource {
+    Directory,
+    Git,
+}
+
+#[derive(Debug, Subcommand)]
+pub(crate) enum ConfigCommand {
+    /// Report all errors in a config file, with line numbers and suggested fixes
+    ///
+    /// Exits with 2 if the file is invalid, and with 0 if there are only warnings.
+    Check {
+        /// The config file. Default: as for `signalbox serve`
+        #[arg(value_hint = ValueHint::FilePath)]
+        file: Option<PathBuf>,
+    },
+}
+
+#[derive(Debug, Subcommand)]
+pub(crate) enum TokenCommand {
+    /// Create a token for a user, with the block for the config file
+    ///
+    /// The token is shown once and is not stored; the config file contains only its digest.
+    New {
+        /// Name of the user
+        #[arg(value_parser = token::user_name)]
+        user: String,
+    },
+}
+
+#[derive(Debug, Subcommand)]
+pub(crate) enum EncryptionCommand {
+    /// Create a key for `encryption_key` in the config file
+    ///
+    /// Store it in a file that only the daemon's user can read, or in the daemon's environment.
+    Key,
+    /// Encrypt all stored data with the current key
+    ///
+    /// Decrypts the data instead if the config file has no `encryption_key`. Restart the daemon with the new key first; it
+    /// can keep running. You can then remove the old keys, unless the exit status is 1, which means that some data was
+    /// unreadable.
+    Rotate {
+        #[command(flatten)]
+        config: ConfigFile,
+    },
+}
