@@ -2,7 +2,7 @@
 verify:
     .ci/run
 
-# Additional checks before a release: dependencies, reduced-feature builds, the API listing and the release build.
+# Additional checks before a release: dependencies, reduced-feature builds, the API listing, upgrades and packages.
 release-check:
     .ci/release-check
 
@@ -31,7 +31,7 @@ advisories:
 
 # The build without the feature `rego`.
 without-rego:
-    cargo clippy -p policy -p signalbox --no-default-features --all-targets -- -D warnings
+    cargo clippy -p policy -p signalbox --no-default-features --features signalbox/daemon --all-targets -- -D warnings
     cargo test -p policy --no-default-features --lib
 
 # The core of `sentinel`, which others may use by itself.
@@ -66,11 +66,11 @@ clients:
 
 # One command from nothing to a run.
 demo:
-    cargo run --release -- demo --yes
+    cargo run --profile quick -- demo --yes
 
-# The binary to give away: target/dist/signalbox.
+# The binary target/dist/signalbox, and a tarball and a Debian package of it in target/packages.
 dist:
-    cargo build --profile dist -p signalbox
+    .ci/dist
 
 # Overhead, latency, throughput, memory and policies, in one table measured in one run. SENTINEL_CORPUS names a corpus.
 # PARTS choose: overhead confirm throughput memory scale logs load retention policies.
