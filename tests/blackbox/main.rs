@@ -27,6 +27,7 @@ mod identity;
 mod input_files;
 mod input_states;
 mod input_variables;
+mod interface;
 mod isolation;
 mod load;
 mod logs;

@@ -1,10 +1,10 @@
-//! Upgrades from format 1 (commit 0b2d881).
+//! Upgrades from format 1 (commit 0b2d881) and format 2 (commit d2c3dcb).
 
 use std::process::Command;
 
 use client::{Run, RunFilter, Stage};
 
-use crate::support::{Setup, World};
+use crate::support::{Setup, World, auto_apply, terraform};
 use crate::years::done;
 
 /// The data directory that the binary of that commit wrote, without its lock, reserve and log key.
@@ -85,4 +85,39 @@ async fn unfinished_runs_of_format_1_fail_without_applying_and_free_their_worksp
     }
     assert!(world.state("waiting").await.is_none());
     world.auto_applies("waiting", "Applied").await;
+}
+
+#[tokio::test]
+#[ignore = "needs the binary of format 2: run .ci/test-upgrade"]
+async fn a_running_daemon_of_format_2_is_upgraded_and_then_refuses_the_data() {
+    let old = std::path::PathBuf::from(std::env::var_os("SIGNALBOX_OLD").unwrap());
+    let setup = Setup::new();
+    let gate = setup.gate("apply");
+    let mut world =
+        setup.workspace("net", CONFIGURATION).workspace("slow", &terraform::gated_apply(&gate)).at_rest();
+    world.start_daemon_of(&old);
+    let applied = world.auto_applies("net", "Applied").await;
+    let variables = vec![client::RunVariable { key: "n".into(), value: "\"three\"".into() }];
+    let waiting = world.queue_as("operator", "net", client::NewRun { variables, ..Default::default() }).await;
+    world.reaches(&waiting, "Needs Confirmation").await;
+    let pending = world.queue("net").await;
+    let applying = world.queue_as("operator", "slow", auto_apply()).await;
+    gate.reached().await;
+
+    world.stop_daemon();
+    world.start_daemon();
+    gate.open();
+    world.reaches(&applying, "Applied").await;
+    assert_eq!((gate.arrivals(), world.resources("slow").await.len()), (1, 2));
+    world.confirm(&waiting).await;
+    world.reaches(&waiting, "Applied").await;
+    assert_eq!(world.state("net").await.unwrap()["outputs"]["n"]["value"], "three");
+    world.reaches(&pending, "Needs Confirmation").await;
+    assert!(world.log(&applied, Stage::Apply).await.contains("1 added"));
+    assert!(done(&world, &["doctor", "--deep"]).contains("all intact"));
+
+    world.stop_daemon();
+    let refused = Command::new(old).args(["serve", "--config"]).arg(world.config_file()).output().unwrap();
+    let message = String::from_utf8_lossy(&refused.stderr);
+    assert!(!refused.status.success() && message.contains("newer"), "{message}");
 }

@@ -11,7 +11,12 @@ use crate::suggest::{listed, quoted};
 const FUNCTIONS: [&str; 2] = ["env", "file"];
 
 /// The call's value; `None` if why it has none was reported.
-pub(crate) fn call(function: &Word<'_>, arguments: &[Node], span: &Span, context: &mut Context<'_>) -> Option<String> {
+pub(crate) fn call(
+    function: &Word<'_>,
+    arguments: &[Node],
+    span: &Span,
+    context: &mut Context<'_>,
+) -> Option<String> {
     let name = function.as_str();
     if !FUNCTIONS.contains(&name) {
         context.report(unknown_function(name, &function.span));

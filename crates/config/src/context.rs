@@ -173,7 +173,9 @@ impl<'a> Context<'a> {
         self.computed_bytes += bytes;
         if self.computed_bytes > LIMIT {
             let message = format!("the expressions in this file compute more than {MAX_COMPUTED_MIB} MiB");
-            self.report(Issue::error(Code::InvalidExpression, span, message).help("use fewer or smaller loops"));
+            self.report(
+                Issue::error(Code::InvalidExpression, span, message).help("use fewer or smaller loops"),
+            );
             return None;
         }
         Some(())

@@ -64,7 +64,9 @@ impl Node {
             + match &self.value {
                 Value::String(text) => text.len(),
                 Value::List(items) => items.iter().map(Self::bytes).sum(),
-                Value::Map(entries) => entries.iter().map(|entry| entry.key.len() + entry.value.bytes()).sum(),
+                Value::Map(entries) => {
+                    entries.iter().map(|entry| entry.key.len() + entry.value.bytes()).sum()
+                }
                 _ => 0,
             }
     }

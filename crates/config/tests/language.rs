@@ -177,8 +177,14 @@ fn a_template_is_the_text_that_terraform_makes_of_its_parts() {
 fn operations_are_evaluated() {
     for (expression, expected) in [
         (r#"1 < 2 && !false ? "yes" : "no""#, json!("yes")),
-        ("[true || false && false, 1 < 2 == 2 >= 2, -1.5 <= -1, 1 == 1.0, 1 == \"1\"]", json!([true, true, true, true, false])),
-        ("[{ a = 1, b = 2 } == { b = 2, a = 1 }, [1] != [1], 18446744073709551615 > 18446744073709551614]", json!([true, false, true])),
+        (
+            "[true || false && false, 1 < 2 == 2 >= 2, -1.5 <= -1, 1 == 1.0, 1 == \"1\"]",
+            json!([true, true, true, true, false]),
+        ),
+        (
+            "[{ a = 1, b = 2 } == { b = 2, a = 1 }, [1] != [1], 18446744073709551615 > 18446744073709551614]",
+            json!([true, false, true]),
+        ),
         ("false ? 1 : false ? 2 : 3", json!(3)),
         ("(\n true\n ? 1\n : 2\n)", json!(1)),
         (r#"true ? 1 : env("UNSET")"#, json!(1)),

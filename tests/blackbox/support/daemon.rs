@@ -35,6 +35,11 @@ impl Daemon {
         Self::start_with(command(home), config)
     }
 
+    /// Starts another binary than the one under test.
+    pub fn start_binary(binary: &Path, config: &Path, home: &Path) -> Self {
+        Self::start_with(with_environment(Command::new(binary), home), config)
+    }
+
     /// The same with these variables in its environment.
     pub fn start_in(config: &Path, home: &Path, environment: &[(&str, &str)]) -> Self {
         let mut command = command(home);

@@ -302,6 +302,11 @@ impl World {
         self.daemon = Some(Daemon::start(&self.config_file(), &self.home()));
     }
 
+    /// Starts another release's daemon on the same data.
+    pub fn start_daemon_of(&mut self, binary: &Path) {
+        self.daemon = Some(Daemon::start_binary(binary, &self.config_file(), &self.home()));
+    }
+
     /// Asks the daemon to stop, and waits until it has.
     pub fn stop_daemon(&mut self) -> std::process::ExitStatus {
         self.daemon.take().expect("the daemon runs").stop()

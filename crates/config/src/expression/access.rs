@@ -54,7 +54,9 @@ impl Evaluator<'_, '_> {
             }
             Value::Map(entries) => {
                 let value = entries.into_iter().find(|entry| entry.key == key).map(|entry| entry.value);
-                value.or_else(|| self.invalid(span, "the map has no such key", "check the spelling of the key"))
+                value.or_else(|| {
+                    self.invalid(span, "the map has no such key", "check the spelling of the key")
+                })
             }
             _ => self.invalid(span, format!("{kind} has no elements"), "index a list or a map"),
         }

@@ -11,7 +11,9 @@ impl Evaluator<'_, '_> {
     pub(super) fn repeat(&mut self, head: &Loop<'_>, output: &Output<'_>, span: &Span) -> Option<Value> {
         let value = match output {
             Output::List(item) => Value::List(self.each(head, span, |this| this.valid(item))?),
-            Output::Text(body) => Value::String(self.each(head, span, |this| this.valid(body)?.to_text())?.concat()),
+            Output::Text(body) => {
+                Value::String(self.each(head, span, |this| this.valid(body)?.to_text())?.concat())
+            }
             Output::Map { key, value, grouped } => {
                 let pairs = self.each(head, span, |this| Some((this.key(key)?, this.valid(value)?)))?;
                 Value::Map(self.entries(pairs, *grouped, span)?)
@@ -23,11 +25,18 @@ impl Evaluator<'_, '_> {
     }
 
     /// Evaluates `body` for each element that passes the filter, and stops at the first error.
-    fn each<T>(&mut self, head: &Loop<'_>, span: &Span, body: impl Fn(&mut Self) -> Option<T>) -> Option<Vec<T>> {
+    fn each<T>(
+        &mut self,
+        head: &Loop<'_>,
+        span: &Span,
+        body: impl Fn(&mut Self) -> Option<T>,
+    ) -> Option<Vec<T>> {
         let collection = self.valid(&head.collection)?;
         let elements: Vec<(Value, Node)> = match collection.value {
             Value::List(items) => (0_u64..).map(|index| Value::Number(index.into())).zip(items).collect(),
-            Value::Map(entries) => entries.into_iter().map(|entry| (Value::String(entry.key), entry.value)).collect(),
+            Value::Map(entries) => {
+                entries.into_iter().map(|entry| (Value::String(entry.key), entry.value)).collect()
+            }
             _ => {
                 let message = format!("`for` cannot iterate over {}", collection.kind());
                 return self.invalid(&collection.span, message, "write a list or a map");

@@ -19,7 +19,8 @@ const CALL_BYTES: usize = 4096;
 
 /// The value of an attribute. A part that has no value is reported and becomes [`Value::Invalid`].
 pub(crate) fn evaluate(expression: &Expression<'_>, context: &mut Context<'_>) -> Node {
-    let mut evaluator = Evaluator { context, variables: Vec::new(), has_call: false, has_computed_key: false };
+    let mut evaluator =
+        Evaluator { context, variables: Vec::new(), has_call: false, has_computed_key: false };
     let mut node = evaluator.node(expression);
     if evaluator.check_depth(&node).is_none() {
         node.value = Value::Invalid;
@@ -45,7 +46,9 @@ impl Evaluator<'_, '_> {
         let value = self.charge(NODE_BYTES, &span).and_then(|()| self.value(expression));
         let mut node = Node { span, value: value.unwrap_or(Value::Invalid), literal: false };
         match expression.kind {
-            Kind::Template(_) | Kind::Call(_) | Kind::Variable(_) | Kind::Operation(_) => node.mark_computed(),
+            Kind::Template(_) | Kind::Call(_) | Kind::Variable(_) | Kind::Operation(_) => {
+                node.mark_computed()
+            }
             _ => node.literal = true,
         }
         node
@@ -147,7 +150,10 @@ impl Evaluator<'_, '_> {
                 Part::Value(value) => self.valid(value).and_then(|node| {
                     node.to_text().or_else(|| {
                         let message = format!("{} can't be a part of a string", node.kind());
-                        self.fail(Issue::error(Code::WrongType, &node.span, message).help("write text, or a number"))
+                        self.fail(
+                            Issue::error(Code::WrongType, &node.span, message)
+                                .help("write text, or a number"),
+                        )
                     })
                 }),
             };

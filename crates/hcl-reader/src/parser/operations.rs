@@ -113,7 +113,13 @@ impl<'t> Parser<'t> {
     }
 
     /// Takes the operators whose precedence is at least `lowest`.
-    fn binary(&mut self, start: usize, first: Expression<'t>, lowest: u8, lines: Lines) -> Result<Expression<'t>> {
+    fn binary(
+        &mut self,
+        start: usize,
+        first: Expression<'t>,
+        lowest: u8,
+        lines: Lines,
+    ) -> Result<Expression<'t>> {
         let mut rest = Vec::new();
         while matches!(self.token.kind, Sign::Operator | Sign::Minus)
             && let Some((operator, precedence)) = Operator::parse(self.text_of(&self.token.span))

@@ -50,7 +50,12 @@ impl<'t> Parser<'t> {
     }
 
     /// What stands between `${` and `}`.
-    fn template_value(&mut self, opening: &Token, floor: usize, tags: &mut Vec<Tag<'t>>) -> Result<Expression<'t>> {
+    fn template_value(
+        &mut self,
+        opening: &Token,
+        floor: usize,
+        tags: &mut Vec<Tag<'t>>,
+    ) -> Result<Expression<'t>> {
         if self.operations {
             let (value, tag) = self.tag(opening, floor)?;
             tags.push(tag);
