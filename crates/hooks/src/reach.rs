@@ -25,6 +25,17 @@ const CLOUDS: [IpAddr; 3] = [
 ];
 
 impl Reach {
+    /// Checks every address of a URL's host, for programs that resolve the name themselves. A name that does not resolve
+    /// passes, because a proxy may know it.
+    ///
+    /// # Errors
+    /// If one of them is out of reach.
+    pub async fn check(self, url: &url::Url) -> Result<(), &'static str> {
+        let host = format!("{}:0", url.host_str().unwrap_or_default());
+        let mut addresses = tokio::net::lookup_host(host).await.into_iter().flatten();
+        if addresses.all(|address| self.has(address.ip())) { Ok(()) } else { Err(OUT_OF_REACH) }
+    }
+
     /// Whether messages go to this address.
     pub(crate) fn has(self, ip: IpAddr) -> bool {
         let ip = ip.to_canonical();

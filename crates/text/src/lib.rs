@@ -8,8 +8,10 @@ mod escape;
 mod nearest;
 pub mod terminal;
 pub mod time;
+mod wildcard;
 
 pub use amount::{bytes, count, hex, listed};
 pub use cause::innermost;
 pub use escape::{escaped, is_steering, shell_word, without_colours};
 pub use nearest::nearest;
+pub use wildcard::matches_wildcard;

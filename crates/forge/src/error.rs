@@ -1,0 +1,43 @@
+//! Why a request failed.
+
+use jiff::Timestamp;
+
+/// Why a request to a forge failed.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub enum Error {
+    /// No response arrived.
+    #[error("cannot reach the forge: {0}")]
+    Unreachable(String),
+    /// The forge asked for a pause.
+    #[error("the forge's rate limit is exhausted until {}", text::time::exact(*.0))]
+    RateLimited(Timestamp),
+    /// The forge answered with an error.
+    #[error("{request} returned {status}: {message}{}", advice(*status))]
+    Status {
+        /// The method and path.
+        request: String,
+        /// The HTTP status.
+        status: u16,
+        /// The forge's explanation.
+        message: String,
+    },
+    /// The response is not what the forge's API describes.
+    #[error("unexpected response from the forge: {0}; check the connection's kind and URL")]
+    Unexpected(String),
+}
+
+impl Error {
+    /// Whether the forge answered with this status.
+    pub fn has_status(&self, expected: u16) -> bool {
+        matches!(self, Self::Status { status, .. } if *status == expected)
+    }
+}
+
+const fn advice(status: u16) -> &'static str {
+    match status {
+        300..=399 => "; if the repository was renamed, update its URL",
+        401 => "; the credentials are invalid or have expired",
+        403 | 404 => "; check the repository's name and the permissions of the credentials",
+        _ => "",
+    }
+}

@@ -1,0 +1,164 @@
+//! Runs git in a mirror.
+
+use std::collections::HashMap;
+use std::io;
+use std::path::{Path, PathBuf};
+use std::process::Stdio;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
+
+use rustix::process::{Pid, Signal, kill_process_group};
+use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWriteExt as _};
+use tokio::process::Command;
+use tokio::sync::Mutex;
+use vcs::ModuleCalls;
+
+const MAX_OUTPUT: u64 = 128 << 20;
+const LOCAL_TIME_LIMIT: Duration = Duration::from_secs(600);
+
+/// Why git failed.
+#[derive(Debug, thiserror::Error)]
+pub enum Error {
+    /// It could not be started, or the mirror could not be written.
+    #[error("cannot run git: {0}")]
+    Io(#[from] io::Error),
+    /// It exited with an error, which these lines explain.
+    #[error("git failed: {0}")]
+    Failed(String),
+    /// It was killed at its time limit.
+    #[error("git did not finish in {}", text::time::took(*.0))]
+    TimedOut(Duration),
+    /// It printed too much.
+    #[error("git printed more than {}", text::bytes(MAX_OUTPUT))]
+    TooLarge,
+    /// A directory that was to be exported has this submodule.
+    #[error("{0} is a submodule, which is not fetched")]
+    Submodule(String),
+}
+
+impl Error {
+    /// Whether git says what it does about a repository that a crash has damaged.
+    pub(crate) fn shows_damage(&self) -> bool {
+        const SIGNS: [&str; 8] = [
+            ".lock': File exists",
+            "corrupt",
+            "bad object",
+            "object file",
+            "unable to unpack",
+            "unable to read tree",
+            "fatal: not a git repository",
+            "unable to resolve reference",
+        ];
+        matches!(self, Self::Failed(why) if SIGNS.iter().any(|sign| why.contains(sign)))
+    }
+}
+
+/// A bare repository, which the first fetch creates.
+#[derive(Debug)]
+pub struct Mirror {
+    path: PathBuf,
+    search_path: String,
+    /// Set when a read has found damage. The next fetch starts again from nothing.
+    pub(crate) is_damaged: AtomicBool,
+    /// Held while objects or refs are written.
+    pub(crate) writing: Mutex<()>,
+    /// The module calls of recently read files, by object name and whether the file is JSON.
+    pub(crate) calls: Mutex<HashMap<(String, bool), ModuleCalls>>,
+}
+
+impl Mirror {
+    /// `search_path` is the `PATH` in which git is found.
+    pub fn new(path: PathBuf, search_path: String) -> Self {
+        Self {
+            path,
+            search_path,
+            is_damaged: AtomicBool::new(false),
+            writing: Mutex::default(),
+            calls: Mutex::default(),
+        }
+    }
+
+    /// Its directory.
+    pub fn path(&self) -> &Path {
+        &self.path
+    }
+
+    pub(crate) fn command(&self, arguments: &[&str]) -> Command {
+        let mut command = Command::new("git");
+        command.env_clear().env("PATH", &self.search_path).current_dir("/");
+        for setting in [
+            "protocol.ext.allow=never",
+            "core.hooksPath=/dev/null",
+            "maintenance.auto=false",
+            "gc.autoDetach=false",
+        ] {
+            command.args(["-c", setting]);
+        }
+        command.args(["--no-replace-objects", "--git-dir"]).arg(&self.path).args(arguments);
+        command
+    }
+
+    /// The output of a command that needs no network.
+    pub(crate) async fn read(&self, arguments: &[&str], input: &[u8]) -> Result<Vec<u8>, Error> {
+        run(self.command(arguments), input, LOCAL_TIME_LIMIT).await.map_err(|error| self.note_damage(error))
+    }
+
+    pub(crate) fn note_damage(&self, error: Error) -> Error {
+        self.is_damaged.fetch_or(error.shows_damage(), Ordering::SeqCst);
+        error
+    }
+
+    pub(crate) async fn text(&self, arguments: &[&str]) -> Result<String, Error> {
+        Ok(String::from_utf8_lossy(&self.read(arguments, &[]).await?).trim_end_matches('\n').to_owned())
+    }
+}
+
+/// Kills a process group when it is dropped.
+struct Group(Option<Pid>);
+
+impl Drop for Group {
+    fn drop(&mut self) {
+        if let Some(leader) = self.0 {
+            let _ = kill_process_group(leader, Signal::KILL);
+        }
+    }
+}
+
+pub(crate) async fn run(mut command: Command, input: &[u8], limit: Duration) -> Result<Vec<u8>, Error> {
+    command.process_group(0).stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
+    let mut child = command.spawn()?;
+    let mut group = Group(child.id().and_then(|id| Pid::from_raw(id.try_into().ok()?)));
+    let stdin = child.stdin.take();
+    let write = async move {
+        if let Some(mut stdin) = stdin {
+            // If git has exited early, its status says why.
+            let _ = stdin.write_all(input).await;
+        }
+        Ok(())
+    };
+    let finished = async {
+        let ((), output, errors) =
+            tokio::try_join!(write, read_all(child.stdout.take()), read_all(child.stderr.take()))?;
+        let status = child.wait().await?;
+        group.0 = None;
+        if status.success() { Ok(output) } else { Err(Error::Failed(explanation(&errors))) }
+    };
+    tokio::time::timeout(limit, finished).await.map_err(|_| Error::TimedOut(limit))?
+}
+
+async fn read_all(pipe: Option<impl AsyncRead + Unpin>) -> Result<Vec<u8>, Error> {
+    let mut bytes = Vec::new();
+    if let Some(pipe) = pipe
+        && pipe.take(MAX_OUTPUT + 1).read_to_end(&mut bytes).await? as u64 > MAX_OUTPUT
+    {
+        return Err(Error::TooLarge);
+    }
+    Ok(bytes)
+}
+
+/// The beginning of git's own messages, on one line.
+fn explanation(errors: &[u8]) -> String {
+    let errors = String::from_utf8_lossy(errors);
+    let lines = errors.lines().map(str::trim).filter(|line| !line.is_empty() && !line.starts_with("remote:"));
+    text::escaped(&lines.take(3).collect::<Vec<_>>().join("; ").chars().take(600).collect::<String>())
+}

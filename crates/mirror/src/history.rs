@@ -1,0 +1,72 @@
+//! Reads a mirror's commits. Each argument that names a commit is a full hash.
+
+use std::collections::{BTreeSet, HashSet};
+
+use crate::git::{Error, Mirror};
+
+impl Mirror {
+    /// Whether the mirror has the commit.
+    ///
+    /// # Errors
+    /// See [`Error`].
+    pub async fn has_commit(&self, commit: &str) -> Result<bool, Error> {
+        let found =
+            self.read(&["cat-file", "--batch-check=%(objecttype)"], format!("{commit}\n").as_bytes()).await?;
+        Ok(found == b"commit\n")
+    }
+
+    /// The first line of a commit's message.
+    ///
+    /// # Errors
+    /// See [`Error`].
+    pub async fn subject(&self, commit: &str) -> Result<String, Error> {
+        self.text(&["log", "-1", "--format=%s", commit, "--"]).await
+    }
+
+    /// The paths that differ between two commits. A renamed file has both of its paths.
+    ///
+    /// # Errors
+    /// See [`Error`].
+    pub async fn changed_paths(&self, from: &str, to: &str) -> Result<BTreeSet<String>, Error> {
+        let listed = self
+            .text(&[
+                "diff-tree",
+                "-r",
+                "-z",
+                "--name-only",
+                "--no-renames",
+                "--ignore-submodules=none",
+                from,
+                to,
+                "--",
+            ])
+            .await?;
+        Ok(listed.split_terminator('\0').map(str::to_owned).collect())
+    }
+
+    /// The newest common ancestor, if git finds one.
+    pub async fn merge_base(&self, one: &str, other: &str) -> Option<String> {
+        self.text(&["merge-base", one, other]).await.ok()
+    }
+
+    /// How many commits `to` has that `from` lacks.
+    ///
+    /// # Errors
+    /// See [`Error`].
+    pub async fn distance(&self, from: &str, to: &str) -> Result<u64, Error> {
+        Ok(self
+            .text(&["rev-list", "--count", &format!("{from}..{to}"), "--"])
+            .await?
+            .parse()
+            .unwrap_or_default())
+    }
+
+    /// The newest 10,000 of those commits.
+    ///
+    /// # Errors
+    /// See [`Error`].
+    pub async fn commits(&self, from: &str, to: &str) -> Result<HashSet<String>, Error> {
+        let listed = self.text(&["rev-list", "--max-count=10000", &format!("{from}..{to}"), "--"]).await?;
+        Ok(listed.lines().map(str::to_owned).collect())
+    }
+}

@@ -1,0 +1,118 @@
+//! Reads the files of a commit.
+
+use std::collections::HashMap;
+
+use vcs::{ModuleCalls, Tree, is_configuration_file};
+
+use crate::git::{Error, Mirror};
+
+/// A larger configuration file is not parsed.
+const MAX_FILE_BYTES: usize = 4 << 20;
+/// How many files are in memory at once.
+const BATCH_BYTES: usize = 16 << 20;
+
+const LINK: &str = "120000";
+const SUBMODULE: &str = "160000";
+
+/// A line of `git ls-tree --long`.
+#[derive(Clone, Copy)]
+struct Entry<'a> {
+    mode: &'a str,
+    object: &'a str,
+    size: usize,
+    path: &'a str,
+}
+
+impl Entry<'_> {
+    fn cache_key(&self) -> (String, bool) {
+        (self.object.to_owned(), self.path.rsplit('.').next() == Some("json"))
+    }
+}
+
+fn entries(listed: &str) -> impl Iterator<Item = Entry<'_>> {
+    listed.split_terminator('\0').filter_map(|line| {
+        let (about, path) = line.split_once('\t')?;
+        let [mode, _, object, size] = about.split_whitespace().collect::<Vec<_>>()[..] else { return None };
+        Some(Entry { mode, object, size: size.parse().unwrap_or(usize::MAX), path })
+    })
+}
+
+impl Mirror {
+    async fn list(&self, tree: &str) -> Result<String, Error> {
+        self.text(&["ls-tree", "-r", "-z", "--long", tree]).await
+    }
+
+    /// The module calls and symbolic links of a commit. Only files that the previous call did not read are parsed.
+    ///
+    /// # Errors
+    /// See [`Error`].
+    pub async fn tree(&self, commit: &str) -> Result<Tree, Error> {
+        let listed = self.list(commit).await?;
+        let mut cache = self.calls.lock().await;
+        let (mut tree, mut used, mut unread) = (Tree::default(), HashMap::new(), Vec::new());
+        for entry in entries(&listed).filter(|entry| entry.mode == LINK || is_configuration_file(entry.path))
+        {
+            match cache.get(&entry.cache_key()) {
+                _ if entry.size > MAX_FILE_BYTES => {
+                    tree.add_file(entry.path.to_owned(), ModuleCalls::Unknown)
+                }
+                Some(calls) if entry.mode != LINK => {
+                    tree.add_file(entry.path.to_owned(), calls.clone());
+                    used.insert(entry.cache_key(), calls.clone());
+                }
+                _ => unread.push(entry),
+            }
+        }
+        let mut unread = unread.into_iter().peekable();
+        while unread.peek().is_some() {
+            let mut bytes = 0;
+            let fits = |entry: &Entry<'_>| {
+                bytes += entry.size + 1;
+                bytes <= BATCH_BYTES
+            };
+            let batch = take_while(&mut unread, fits);
+            let names: String = batch.iter().flat_map(|entry| [entry.object, "\n"]).collect();
+            let output = self.read(&["cat-file", "--batch=%(objecttype)"], names.as_bytes()).await?;
+            let mut rest = output.as_slice();
+            for entry in batch {
+                let content =
+                    rest.strip_prefix(b"blob\n").and_then(|rest| rest.split_at_checked(entry.size + 1));
+                let Some(([content @ .., b'\n'], after)) = content else {
+                    return Err(self.note_damage(Error::Failed(format!("bad object {}", entry.object))));
+                };
+                rest = after;
+                if entry.mode == LINK {
+                    tree.add_link(entry.path.to_owned(), String::from_utf8_lossy(content).into_owned());
+                } else {
+                    let calls = used
+                        .entry(entry.cache_key())
+                        .or_insert_with(|| ModuleCalls::read(entry.path, content));
+                    tree.add_file(entry.path.to_owned(), calls.clone());
+                }
+                tokio::task::coop::consume_budget().await;
+            }
+        }
+        *cache = used;
+        Ok(tree)
+    }
+
+    /// A directory of a commit as a `.tar.gz`.
+    ///
+    /// # Errors
+    /// If the directory does not exist or has a submodule, and see [`Error`].
+    pub async fn export(&self, commit: &str, directory: &str) -> Result<Vec<u8>, Error> {
+        let tree = format!("{commit}:{directory}");
+        if let Some(entry) = entries(&self.list(&tree).await?).find(|entry| entry.mode == SUBMODULE) {
+            return Err(Error::Submodule(text::escaped(entry.path)));
+        }
+        self.read(&["archive", "--format=tar.gz", "-1", &tree], &[]).await
+    }
+}
+
+/// Unlike [`Iterator::take_while`], this leaves the first item that fails the test.
+fn take_while<T>(
+    items: &mut std::iter::Peekable<impl Iterator<Item = T>>,
+    mut test: impl FnMut(&T) -> bool,
+) -> Vec<T> {
+    std::iter::from_fn(|| items.next_if(&mut test)).collect()
+}

@@ -1,0 +1,82 @@
+//! A mirror of a repository on this machine.
+
+#![cfg(test)]
+
+use std::path::Path;
+use std::process::Command;
+use std::time::Duration;
+
+use mirror::{Access, Error, Mirror};
+use vcs::{Changes, Root, Triggers};
+
+fn sh(directory: &Path, script: &str) -> String {
+    let mut command = Command::new("sh");
+    command.args(["-ec", script]).current_dir(directory).env("GIT_CONFIG_GLOBAL", "/dev/null");
+    for role in ["AUTHOR", "COMMITTER"] {
+        command.env(format!("GIT_{role}_NAME"), "Test").env(format!("GIT_{role}_EMAIL"), "test@example.com");
+    }
+    let output = command.output().expect("sh runs");
+    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+    String::from_utf8_lossy(&output.stdout).trim().to_owned()
+}
+
+fn mirror_of(directory: &Path, url: &str) -> (Mirror, Access) {
+    let access = Access {
+        url: url.to_owned(),
+        environment: Vec::new(),
+        time_limit: Duration::from_secs(60),
+        follow_redirects: false,
+    };
+    (Mirror::new(directory.join("mirror.git"), std::env::var("PATH").unwrap_or_default()), access)
+}
+
+#[tokio::test]
+async fn refs_changes_and_module_calls_are_read() {
+    let directory = tempfile::tempdir().unwrap();
+    let commit = |script: &str| {
+        sh(
+            directory.path(),
+            &format!("cd work; {script}; git add -A; git commit -qm Change; git rev-parse HEAD"),
+        )
+    };
+    sh(directory.path(), "git init -q -b trunk work");
+    let first = commit(
+        r#"mkdir app real; ln -s real linked; echo 'module "m" { source = "../linked" }' > app/main.tf; echo > real/old.tf"#,
+    );
+    let second = commit("git tag -am One v1; git mv real/old.tf 'real/new\nline.tf'");
+    let (mirror, access) = mirror_of(directory.path(), &directory.path().join("work").display().to_string());
+
+    let refs = mirror.fetch(&access, true).await.unwrap();
+    assert_eq!(
+        [refs.resolve("v1").unwrap().sha, refs.resolve("HEAD").unwrap().sha],
+        [first.clone(), second.clone()]
+    );
+    let paths = mirror.changed_paths(&first, &second).await.unwrap();
+    assert_eq!(paths.iter().collect::<Vec<_>>(), ["real/new\nline.tf", "real/old.tf"]);
+    let root = Root { directory: "app".to_owned(), ..Root::default() };
+    for _cached in [false, true] {
+        let tree = mirror.tree(&second).await.unwrap();
+        let reason = Triggers::of(&root, &tree).affected_by(&Changes::new(paths.clone(), &tree, [&root]));
+        assert!(reason.unwrap().contains("real is a module that app/main.tf calls"));
+    }
+    assert!(!mirror.has_commit(&"0".repeat(40)).await.unwrap());
+
+    let tree = sh(&directory.path().join("work"), &format!("git rev-parse {first}:real"));
+    sh(
+        mirror.path(),
+        &format!("rm -f objects/{0}/{1}; echo damaged > objects/{0}/{1}", &tree[..2], &tree[2..]),
+    );
+    assert!(mirror.changed_paths(&first, &second).await.is_err());
+    mirror.fetch(&access, false).await.unwrap();
+    assert_eq!(mirror.changed_paths(&first, &second).await.unwrap(), paths);
+}
+
+#[tokio::test]
+async fn a_server_that_never_answers_is_given_up() {
+    let directory = tempfile::tempdir().unwrap();
+    let silent = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+    let (mirror, access) =
+        mirror_of(directory.path(), &format!("git://{}/infra.git", silent.local_addr().unwrap()));
+    let fetched = mirror.fetch(&Access { time_limit: Duration::from_millis(100), ..access }, false).await;
+    assert!(matches!(fetched, Err(Error::TimedOut(_))), "{fetched:?}");
+}

@@ -1,0 +1,160 @@
+//! Cron schedules in a time zone, without I/O.
+//!
+//! The expression is evaluated on the wall clock. A time that daylight saving repeats occurs once, and a time that it skips
+//! occurs after the gap.
+
+use std::fmt;
+use std::sync::Arc;
+
+use cronexpr::Crontab;
+use jiff::tz::TimeZone;
+use jiff::{SignedDuration, Timestamp};
+
+/// The longest delay that spreads the starts of workspaces with the same schedule.
+const MAX_SPREAD: SignedDuration = SignedDuration::from_mins(5);
+
+/// An occurrence that is overdue by more than this was missed.
+const GRACE: SignedDuration = SignedDuration::from_mins(10);
+
+/// Why a schedule is invalid.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+pub enum Error {
+    /// The expression cannot be parsed.
+    #[error("not a cron expression with five fields")]
+    Expression,
+    /// No date matches it.
+    #[error("no date in the next four years matches it")]
+    Never,
+    /// The time zone is not in the system's database.
+    #[error("not a known time zone")]
+    TimeZone,
+}
+
+/// A cron expression and its time zone.
+#[derive(Debug, Clone)]
+pub struct Schedule {
+    text: String,
+    crontab: Arc<Crontab>,
+    zone: TimeZone,
+}
+
+/// Whether a schedule has an occurrence that has not been handled.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Due {
+    /// Not before this time.
+    Later(Timestamp),
+    /// Yes, a recent one.
+    Now,
+    /// Only occurrences that are long past, because the daemon was down.
+    Missed,
+}
+
+impl Schedule {
+    /// Parses a five-field cron expression and an IANA time zone name.
+    ///
+    /// # Errors
+    /// See [`Error`].
+    pub fn new(cron: &str, time_zone: &str) -> Result<Self, Error> {
+        let fields: Vec<&str> = cron.split_whitespace().collect();
+        if fields.len() != 5 || cron.len() > 512 {
+            return Err(Error::Expression);
+        }
+        let cron = fields.join(" ");
+        let crontab = cronexpr::parse_crontab(&format!("{cron} UTC")).map_err(|_| Error::Expression)?;
+        crontab.find_next(Timestamp::UNIX_EPOCH).map_err(|_| Error::Never)?;
+        let zone = TimeZone::get(time_zone).map_err(|_| Error::TimeZone)?;
+        Ok(Self { text: format!("{cron} {time_zone}"), crontab: Arc::new(crontab), zone })
+    }
+
+    /// The first occurrence after a time.
+    pub fn next(&self, after: Timestamp) -> Timestamp {
+        self.try_next(after).unwrap_or(Timestamp::MAX)
+    }
+
+    fn try_next(&self, after: Timestamp) -> Option<Timestamp> {
+        // The crontab's zone is UTC, which stands in for the wall clock.
+        let mut wall_clock = TimeZone::UTC.to_timestamp(self.zone.to_datetime(after)).ok()?;
+        loop {
+            let found = self.crontab.find_next(wall_clock).ok()?;
+            let at = self.zone.to_timestamp(found.datetime()).ok()?;
+            if at > after {
+                return Some(at);
+            }
+            wall_clock = found.timestamp();
+        }
+    }
+
+    /// What is due `now`, if the schedule last fired at `last`. Each `seed` delays the starts by its own fixed amount.
+    pub fn due(&self, last: Timestamp, now: Timestamp, seed: u16) -> Due {
+        let delay = self.delay(seed);
+        let start_after =
+            |time: Timestamp| self.next(time - delay).checked_add(delay).unwrap_or(Timestamp::MAX);
+        match start_after(last) {
+            start if start > now => Due::Later(start),
+            _ if start_after(last.max(now - GRACE)) <= now => Due::Now,
+            _ => Due::Missed,
+        }
+    }
+
+    fn delay(&self, seed: u16) -> SignedDuration {
+        let first = self.next(Timestamp::UNIX_EPOCH);
+        let spread = (self.next(first).duration_since(first) / 4).min(MAX_SPREAD);
+        SignedDuration::from_secs(i64::from(seed) % spread.as_secs().max(1))
+    }
+}
+
+impl PartialEq for Schedule {
+    fn eq(&self, other: &Self) -> bool {
+        self.text == other.text
+    }
+}
+
+impl fmt::Display for Schedule {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.text)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn at(text: &str) -> Timestamp {
+        text.parse().unwrap()
+    }
+
+    fn in_central_europe(cron: &str) -> Schedule {
+        let zone = TimeZone::posix("CET-1CEST,M3.5.0,M10.5.0/3").unwrap();
+        Schedule { zone, ..Schedule::new(cron, "UTC").unwrap() }
+    }
+
+    #[test]
+    fn a_time_that_daylight_saving_skips_or_repeats_occurs_once() {
+        let schedule = in_central_europe("30 2 * * *");
+        assert_eq!(schedule.next(at("2026-03-28T12:00Z")), at("2026-03-29T01:30Z"));
+        assert_eq!(schedule.next(at("2026-03-29T01:30Z")), at("2026-03-30T00:30Z"));
+        assert_eq!(schedule.next(at("2026-10-24T12:00Z")), at("2026-10-25T00:30Z"));
+        for after in ["2026-10-25T00:30Z", "2026-10-25T01:10Z"] {
+            assert_eq!(schedule.next(at(after)), at("2026-10-26T01:30Z"));
+        }
+    }
+
+    #[test]
+    fn each_occurrence_is_due_once_after_its_delay() {
+        let schedule = Schedule::new("0 6 * * MON-FRI", "UTC").unwrap();
+        let (last, start) = (at("2026-01-02T06:01:40Z"), at("2026-01-05T06:01:40Z"));
+        assert_eq!(schedule.due(last, at("2026-01-05T06:01Z"), 100), Due::Later(start));
+        assert_eq!(schedule.due(last, start, 100), Due::Now);
+        assert_eq!(schedule.due(start, start, 100), Due::Later(at("2026-01-06T06:01:40Z")));
+        assert_eq!(schedule.due(last, at("2026-01-20T12:00Z"), 100), Due::Missed);
+        assert_eq!(schedule.due(last, at("2026-01-20T06:05Z"), 100), Due::Now);
+    }
+
+    #[test]
+    fn invalid_schedules_are_refused() {
+        assert_eq!(Schedule::new("* * * *", "UTC"), Err(Error::Expression));
+        assert_eq!(Schedule::new("61 * * * *", "UTC"), Err(Error::Expression));
+        assert_eq!(Schedule::new("0 0 30 2 *", "UTC"), Err(Error::Never));
+        assert_eq!(Schedule::new("0 0 * * *", "Mars/Olympus"), Err(Error::TimeZone));
+    }
+}

@@ -1,0 +1,216 @@
+//! The pull request comment, in Markdown.
+
+use std::fmt::Write as _;
+
+use crate::status::{Outcome, StatusState};
+
+/// GitHub allows 65,536 characters.
+const MAX_BYTES: usize = 60_000;
+const MAX_ROWS: usize = 100;
+const MAX_ADDRESS_CHARS: usize = 300;
+
+/// What the comment reports.
+#[derive(Debug)]
+pub struct Comment<'a> {
+    /// The commit that was planned.
+    pub head: &'a str,
+    /// The target branch.
+    pub base: &'a str,
+    /// How many commits of the target branch the head lacks.
+    pub behind: u64,
+    /// The pull request's number.
+    pub number: u64,
+    /// The affected workspaces.
+    pub plans: Vec<Row<'a>>,
+    /// The runs that followed the merge.
+    pub applies: Vec<Row<'a>>,
+}
+
+/// One workspace's run.
+#[derive(Debug)]
+pub struct Row<'a> {
+    /// The workspace's name.
+    pub workspace: &'a str,
+    /// The run's page, if there is a run.
+    pub url: Option<String>,
+    /// How it went.
+    pub outcome: Outcome,
+    /// Actions and addresses, destructive ones first.
+    pub lines: &'a [Line],
+    /// How many further lines there are.
+    pub more: usize,
+    /// The `signalbox vcs` subcommand that starts the plan, if it waits for one.
+    pub command: Option<&'static str>,
+}
+
+/// A planned action, or a difference from the reviewed plan.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Line {
+    /// `-` for an action that destroys something, `+` for one that only creates, and otherwise `!`.
+    pub mark: char,
+    /// Such as `replace`.
+    pub action: String,
+    /// The address of the resource or output.
+    pub address: String,
+}
+
+/// The hidden first line, by which Signalbox finds its comment.
+pub fn marker(nonce: &str) -> String {
+    format!("<!-- signalbox:{nonce} -->")
+}
+
+impl Comment<'_> {
+    /// Renders it within the forges' size limit. Workspaces that destroy something come first, then failures.
+    pub fn render(mut self) -> String {
+        let destroys = |row: &Row<'_>| row.lines.first().is_some_and(|line| line.mark == '-');
+        for rows in [&mut self.plans, &mut self.applies] {
+            rows.sort_by_key(|row| {
+                (!destroys(row), std::cmp::Reverse(row.outcome.state), row.lines.is_empty(), row.workspace)
+            });
+        }
+        let mut text =
+            format!("### Terraform plan for {}\n\n", code(self.head.get(..10).unwrap_or(self.head)));
+        if self.plans.is_empty() {
+            text += "No workspace is affected.\n";
+        }
+        if self.behind > 0 {
+            let commits = text::count(usize::try_from(self.behind).unwrap_or(usize::MAX), "commit");
+            let _ = writeln!(
+                text,
+                "This commit was {commits} behind {}, so the plan after the merge may differ.\n",
+                code(self.base)
+            );
+        }
+        let limit = if self.applies.is_empty() { MAX_BYTES } else { MAX_BYTES * 2 / 3 };
+        self.section(&mut text, &self.plans, limit);
+        if !self.applies.is_empty() {
+            text += "\n### After the merge\n\n";
+            self.section(&mut text, &self.applies, MAX_BYTES);
+        }
+        text
+    }
+
+    fn section(&self, text: &mut String, rows: &[Row<'_>], limit: usize) {
+        if rows.is_empty() {
+            return;
+        }
+        *text += "| Workspace | Result |\n|---|---|\n";
+        let (table_limit, mut listed) = (text.len().midpoint(limit), 0);
+        for row in rows.iter().take(MAX_ROWS) {
+            if text.len() > table_limit {
+                break;
+            }
+            let name = code(row.workspace);
+            let name = row.url.as_ref().map_or(name.clone(), |url| format!("[{name}]({url})"));
+            let symbol = match row.outcome.state {
+                StatusState::Success => "✅",
+                StatusState::Pending => "⏳",
+                StatusState::Canceled => "🚫",
+                StatusState::Failure => "❌",
+            };
+            let _ = writeln!(text, "| {name} | {symbol} {} |", row.outcome.description);
+            listed += 1;
+        }
+        if rows.len() > listed {
+            let _ = writeln!(text, "\nNot listed: {}.", text::count(rows.len() - listed, "more workspace"));
+        }
+        for row in &rows[..listed] {
+            if text.len() > limit {
+                *text += "\nFurther changes are not listed. See the runs.\n";
+                break;
+            }
+            self.details(text, row, limit);
+        }
+    }
+
+    fn details(&self, text: &mut String, row: &Row<'_>, limit: usize) {
+        if let Some(command) = row.command {
+            let command =
+                format!("signalbox vcs {command} {} {} --commit {}", row.workspace, self.number, self.head);
+            let _ = writeln!(text, "\nTo plan this commit, run {}.", code(&command));
+        }
+        if row.lines.is_empty() {
+            return;
+        }
+        // Each line begins with its mark, so no address can close the fence or be read as a GitLab quick action.
+        let _ = writeln!(text, "\n**{}**\n\n```diff", code(row.workspace));
+        let mut omitted = row.more;
+        for Line { mark, action, address } in row.lines {
+            if text.len() > limit {
+                omitted += 1;
+            } else {
+                let _ = writeln!(text, "{mark} {:<8} {}", one_line(action), one_line(address));
+            }
+        }
+        if omitted > 0 {
+            let _ = writeln!(text, "# and {omitted} more");
+        }
+        *text += "```\n";
+    }
+}
+
+fn one_line(text: &str) -> String {
+    let short: String = text.chars().take(MAX_ADDRESS_CHARS).collect();
+    text::escaped(&short) + if short.len() < text.len() { "…" } else { "" }
+}
+
+/// Inline code that the text cannot end.
+fn code(text: &str) -> String {
+    let text = one_line(text);
+    match text.split(|char| char != '`').map(str::len).max() {
+        Some(longest @ 1..) => format!("{0} {text} {0}", "`".repeat(longest + 1)),
+        _ => format!("`{text}`"),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn row<'a>(workspace: &'a str, lines: &'a [Line]) -> Row<'a> {
+        let outcome = Outcome::new(StatusState::Success, "Planned");
+        Row {
+            workspace,
+            url: Some("https://signalbox.example/run".into()),
+            outcome,
+            lines,
+            more: 0,
+            command: None,
+        }
+    }
+
+    fn line(mark: char, address: &str) -> Line {
+        Line { mark, action: "action".into(), address: address.into() }
+    }
+
+    #[test]
+    fn text_from_users_cannot_become_markup() {
+        let lines = [line('+', "a.b[\"\n```\n/merge\r<img>\"]")];
+        let text = Comment {
+            head: "abc",
+            base: "x``@all`",
+            behind: 2,
+            number: 1,
+            plans: vec![row("a", &lines)],
+            applies: vec![],
+        }
+        .render();
+        assert!(text.contains("``` x``@all` ```"), "{text}");
+        assert_eq!(text.lines().filter(|line| line.starts_with("```")).count(), 2, "{text}");
+        assert!(!text.contains('\r') && !text.contains("\n/"), "{text}");
+    }
+
+    #[test]
+    fn a_long_comment_fits_and_keeps_what_is_destroyed() {
+        let (created, destroyed) =
+            (vec![line('+', &"\u{1}".repeat(1000)); 200], [line('-', "aws_db_instance.main")]);
+        let names: Vec<String> = (0..3000).map(|number| format!("{number:090}")).collect();
+        let rows = || names.iter().map(|name| row(name, &created)).chain([row("z", &destroyed)]).collect();
+        let text =
+            Comment { head: "abc", base: "main", behind: 0, number: 1, plans: rows(), applies: rows() }
+                .render();
+        assert!(text.len() < 65_000, "{}", text.len());
+        assert_eq!(text.matches("aws_db_instance.main").count(), 2);
+        assert_eq!(text.matches("```").count() % 2, 0);
+    }
+}

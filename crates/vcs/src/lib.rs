@@ -1,0 +1,29 @@
+//! The decisions of the git workflow, without I/O: which webhooks are genuine, which changes affect a workspace, and what a
+//! pull request's statuses and comment say.
+//!
+//! Invariants:
+//! - A webhook is only a hint to fetch. Nothing in it is used but the name of its repository.
+//! - When a configuration cannot be analyzed, every change affects it.
+//! - A comment contains addresses and actions, never values, and text from users cannot become markup.
+
+pub mod comment;
+mod credentials;
+mod module_calls;
+mod patterns;
+mod position;
+mod refs;
+mod site;
+mod status;
+mod tree;
+mod triggers;
+pub mod webhook;
+
+pub use credentials::{App, Credentials, Secret};
+pub use module_calls::{ModuleCalls, is_configuration_file};
+pub use patterns::{InvalidPattern, PathPatterns, TagFilter};
+pub use position::{Movement, Position};
+pub use refs::{GitName, Refs, Tip};
+pub use site::{Connection, ForgeKind, Site, check_identifier};
+pub use status::{Outcome, StatusState};
+pub use tree::Tree;
+pub use triggers::{Changes, Root, Triggers};

@@ -1,0 +1,116 @@
+//! Patterns for paths and tags.
+
+use globset::{GlobBuilder, GlobSet, GlobSetBuilder};
+use regex::{Regex, RegexBuilder};
+
+const MAX_PATTERNS: usize = 200;
+const MAX_PATTERN_BYTES: usize = 1024;
+
+/// Why a pattern is refused.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[error("{0}")]
+pub struct InvalidPattern(String);
+
+/// Globs over paths from the repository's root. A pattern that matches a directory matches everything in it.
+#[derive(Debug, Clone, Default)]
+pub struct PathPatterns {
+    patterns: Vec<String>,
+    /// Two globs for each pattern: itself, and its contents.
+    globs: GlobSet,
+}
+
+impl PathPatterns {
+    /// Compiles the patterns.
+    ///
+    /// # Errors
+    /// If one is malformed, or there are too many.
+    pub fn new(patterns: Vec<String>) -> Result<Self, InvalidPattern> {
+        if patterns.len() > MAX_PATTERNS || patterns.iter().any(|pattern| pattern.len() > MAX_PATTERN_BYTES) {
+            return Err(InvalidPattern(format!(
+                "the limit is {MAX_PATTERNS} patterns of {MAX_PATTERN_BYTES} bytes"
+            )));
+        }
+        let invalid = |error: globset::Error| InvalidPattern(error.kind().to_string());
+        let mut globs = GlobSetBuilder::new();
+        for pattern in &patterns {
+            if pattern.starts_with('!') || pattern.split('/').any(|part| part == "..") {
+                return Err(InvalidPattern("a pattern cannot be negated or contain `..`".to_owned()));
+            }
+            let path = match pattern.trim_start_matches("./").trim_matches('/') {
+                "" | "." => "**",
+                path => path,
+            };
+            for glob in [path, &format!("{path}/**")] {
+                globs.add(GlobBuilder::new(glob).literal_separator(true).build().map_err(invalid)?);
+            }
+        }
+        Ok(Self { patterns, globs: globs.build().map_err(invalid)? })
+    }
+
+    /// A pattern that matches exactly this path and its contents.
+    pub fn escape(path: &str) -> String {
+        globset::escape(path)
+    }
+
+    /// The patterns as they were written.
+    pub fn as_slice(&self) -> &[String] {
+        &self.patterns
+    }
+
+    /// The first pattern that matches the path.
+    pub(crate) fn matching(&self, path: &str) -> Option<&str> {
+        self.patterns.get(self.globs.matches(path).first()? / 2).map(String::as_str)
+    }
+}
+
+impl PartialEq for PathPatterns {
+    fn eq(&self, other: &Self) -> bool {
+        self.patterns == other.patterns
+    }
+}
+
+/// Selects the tags that start runs.
+#[derive(Debug, Clone)]
+pub enum TagFilter {
+    /// Patterns with `*` and `?`.
+    Wildcards(Vec<String>),
+    /// A regular expression, which may match anywhere in the name.
+    Regex(Regex),
+}
+
+impl TagFilter {
+    /// Compiles a regular expression.
+    ///
+    /// # Errors
+    /// If it is malformed or too large.
+    pub fn regex(text: &str) -> Result<Self, InvalidPattern> {
+        let regex = (text.len() <= MAX_PATTERN_BYTES)
+            .then(|| RegexBuilder::new(text).size_limit(1 << 20).build().ok());
+        let invalid =
+            || InvalidPattern(format!("not a regular expression of at most {MAX_PATTERN_BYTES} bytes"));
+        regex.flatten().map(Self::Regex).ok_or_else(invalid)
+    }
+
+    /// Whether it selects the tag.
+    pub fn matches(&self, tag: &str) -> bool {
+        match self {
+            Self::Wildcards(patterns) => patterns.iter().any(|pattern| text::matches_wildcard(pattern, tag)),
+            Self::Regex(regex) => regex.is_match(tag),
+        }
+    }
+}
+
+impl std::fmt::Display for TagFilter {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        match self {
+            Self::Wildcards(patterns) => f.write_str(&patterns.join(", ")),
+            Self::Regex(regex) => write!(f, "/{regex}/"),
+        }
+    }
+}
+
+impl PartialEq for TagFilter {
+    fn eq(&self, other: &Self) -> bool {
+        self.to_string() == other.to_string()
+    }
+}

@@ -1,0 +1,206 @@
+//! A forge's addresses, and which repositories belong to it.
+
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+use url::Url;
+
+use crate::credentials::{Credentials, Secret};
+
+/// The supported forge APIs.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum ForgeKind {
+    /// GitHub and GitHub Enterprise.
+    GitHub,
+    /// GitLab.
+    GitLab,
+    /// Gitea and Forgejo.
+    Gitea,
+}
+
+impl ForgeKind {
+    /// The ref at which the forge publishes a pull request's head.
+    pub fn pull_request_ref(self, number: u64) -> String {
+        match self {
+            Self::GitHub | Self::Gitea => format!("refs/pull/{number}/head"),
+            Self::GitLab => format!("refs/merge-requests/{number}/head"),
+        }
+    }
+}
+
+/// A forge and the credentials for it.
+#[derive(Debug, Clone, PartialEq)]
+pub struct Connection {
+    /// The last segment of its webhook URL.
+    pub name: String,
+    /// Its addresses.
+    pub site: Site,
+    /// For the API, and for git over HTTP.
+    pub credentials: Credentials,
+    /// A webhook must be signed with one of these. Without any, webhooks are refused.
+    pub webhook_secrets: Vec<Secret>,
+    /// Overrides the server's polling interval.
+    pub poll_interval: Option<Duration>,
+}
+
+/// The addresses of a forge.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Site {
+    /// Its API dialect.
+    pub kind: ForgeKind,
+    /// The web address.
+    pub url: Url,
+    /// The API's base address.
+    pub api_url: Url,
+}
+
+impl Site {
+    /// A forge whose API is at the usual place, unless `api_url` is given.
+    pub fn new(kind: ForgeKind, url: Url, api_url: Option<Url>) -> Self {
+        let api_url = api_url.unwrap_or_else(|| {
+            let host = url.host_str().unwrap_or_default();
+            let usual = match kind {
+                ForgeKind::GitHub if host == "github.com" || host.ends_with(".ghe.com") => {
+                    format!("https://api.{host}")
+                }
+                ForgeKind::GitHub => format!("{}/api/v3", base(&url)),
+                ForgeKind::GitLab => format!("{}/api/v4", base(&url)),
+                ForgeKind::Gitea => format!("{}/api/v1", base(&url)),
+            };
+            usual.parse().unwrap_or_else(|_| url.clone())
+        });
+        Self { kind, url, api_url }
+    }
+
+    /// Parses a forge's address.
+    ///
+    /// # Errors
+    /// What is wrong with it.
+    pub fn parse_url(text: &str) -> Result<Url, &'static str> {
+        let url = Url::parse(text).ok().filter(|url| matches!(url.scheme(), "http" | "https"));
+        let url = url.ok_or("not an http or https URL")?;
+        if !url.username().is_empty()
+            || url.password().is_some()
+            || url.query().is_some()
+            || url.fragment().is_some()
+        {
+            return Err("it must not contain a user, a password, a query or a fragment");
+        }
+        Ok(url)
+    }
+
+    /// The `owner/name` of a repository on this forge, from its HTTP or SSH clone URL.
+    pub fn identifier(&self, clone_url: &str) -> Option<String> {
+        let url = match clone_url.split_once(':') {
+            Some((host, path)) if !path.starts_with("//") => {
+                Url::parse(&format!("ssh://{host}/{}", path.trim_start_matches('/')))
+            }
+            _ => Url::parse(clone_url),
+        };
+        let url = url.ok()?;
+        let path = match url.scheme() {
+            "http" | "https" if self.serves(clone_url) => {
+                url.path().strip_prefix(self.url.path().trim_end_matches('/'))?
+            }
+            "ssh" | "git+ssh" | "ssh+git" if url.host_str()?.eq_ignore_ascii_case(self.url.host_str()?) => {
+                url.path()
+            }
+            _ => return None,
+        };
+        let path = path.strip_prefix('/')?.trim_end_matches('/');
+        let identifier = path.strip_suffix(".git").unwrap_or(path);
+        check_identifier(identifier).ok().map(|()| identifier.to_owned())
+    }
+
+    /// Whether a clone URL has this forge's scheme, host and port, so that it may be sent the token.
+    pub fn serves(&self, clone_url: &str) -> bool {
+        // Git does not read a backslash as a slash, as the URL standard does.
+        !clone_url.contains('\\') && Url::parse(clone_url).is_ok_and(|url| url.origin() == self.url.origin())
+    }
+
+    /// The repository's web page.
+    pub fn repository_url(&self, identifier: &str) -> String {
+        format!("{}/{identifier}", base(&self.url))
+    }
+
+    /// A page of the repository, such as `commit/SHA`.
+    pub fn page_url(&self, identifier: &str, page: &str) -> String {
+        let scope = if self.kind == ForgeKind::GitLab { "/-" } else { "" };
+        format!("{}{scope}/{page}", self.repository_url(identifier))
+    }
+
+    /// A pull request's web page.
+    pub fn pull_request_url(&self, identifier: &str, number: u64) -> String {
+        let list = match self.kind {
+            ForgeKind::GitHub => "pull",
+            ForgeKind::GitLab => "merge_requests",
+            ForgeKind::Gitea => "pulls",
+        };
+        self.page_url(identifier, &format!("{list}/{number}"))
+    }
+}
+
+fn base(url: &Url) -> &str {
+    url.as_str().trim_end_matches('/')
+}
+
+/// Checks a repository identifier, which becomes part of URLs.
+///
+/// # Errors
+/// What is wrong with it.
+pub fn check_identifier(identifier: &str) -> Result<(), &'static str> {
+    let is_name = |name: &str| {
+        !matches!(name, "" | "." | "..")
+            && name.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_.+".contains(&byte))
+    };
+    match identifier.len() <= 255 && identifier.contains('/') && identifier.split('/').all(is_name) {
+        true => Ok(()),
+        false => Err("not a repository name such as \"acme/infra\""),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn site(kind: ForgeKind, url: &str) -> Site {
+        Site::new(kind, url.parse().unwrap(), None)
+    }
+
+    #[test]
+    fn repositories_are_recognized_by_any_clone_url_of_their_forge() {
+        let forge = site(ForgeKind::GitLab, "https://git.example/lab/");
+        for url in [
+            "https://git.example/lab/acme/ops/infra.git",
+            "https://user:secret@GIT.example:443/lab/acme/ops/infra/",
+            "git@git.example:acme/ops/infra.git",
+            "ssh://git@git.example:2222/acme/ops/infra",
+        ] {
+            assert_eq!(forge.identifier(url).as_deref(), Some("acme/ops/infra"), "{url}");
+        }
+        for url in [
+            "http://git.example/lab/acme/infra.git",
+            "https://git.example.evil/lab/acme/infra.git",
+            "https://git.example\\@evil/lab/acme/infra.git",
+            "https://git.example/label/acme/infra.git",
+            "https://git.example/lab/acme/in%2Ffra.git",
+            "/srv/acme/infra.git",
+        ] {
+            assert_eq!(forge.identifier(url), None, "{url}");
+        }
+    }
+
+    #[test]
+    fn each_forge_has_its_usual_api_address() {
+        for (kind, url, api) in [
+            (ForgeKind::GitHub, "https://github.com", "https://api.github.com/"),
+            (ForgeKind::GitHub, "https://acme.ghe.com", "https://api.acme.ghe.com/"),
+            (ForgeKind::GitHub, "https://git.example", "https://git.example/api/v3"),
+            (ForgeKind::GitLab, "https://gitlab.com", "https://gitlab.com/api/v4"),
+            (ForgeKind::Gitea, "https://example.com/git/", "https://example.com/git/api/v1"),
+        ] {
+            assert_eq!(site(kind, url).api_url.as_str(), api);
+        }
+    }
+}

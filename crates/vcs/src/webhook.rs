@@ -1,0 +1,170 @@
+//! Verifies webhooks, and finds the repository that they are about.
+
+use base64::Engine as _;
+use base64::prelude::BASE64_STANDARD;
+use ring::hmac;
+use serde::Deserialize;
+
+use crate::credentials::Secret;
+use crate::site::ForgeKind;
+
+/// The largest delivery that is read. Polling finds what a larger one would have announced.
+pub const MAX_BYTES: u64 = 5 << 20;
+
+/// A delivery's proof of origin.
+#[derive(Debug)]
+pub struct Signature(Proof);
+
+#[derive(Debug)]
+enum Proof {
+    /// An HMAC of the body.
+    Body(Vec<u8>),
+    /// GitLab's secret token.
+    Token(Secret),
+    /// GitLab's signing token: HMACs of `id.timestamp.body`.
+    Message { prefix: String, tags: Vec<Vec<u8>> },
+}
+
+/// What a genuine delivery asks for.
+#[derive(Debug, PartialEq, Eq)]
+pub enum Hint {
+    /// Nothing: the event changes no ref and no pull request.
+    Nothing,
+    /// To fetch this repository.
+    Repository(String),
+    /// To fetch all repositories, because it names none.
+    Everything,
+}
+
+impl Signature {
+    /// The signatures in a request's headers, which `header` looks up by their lower-case names.
+    pub fn read<'h>(kind: ForgeKind, header: impl Fn(&str) -> Option<&'h str>) -> Vec<Self> {
+        let of_body = |name| {
+            let text = header(name)?;
+            decode_hex(text.strip_prefix("sha256=").unwrap_or(text)).map(Proof::Body)
+        };
+        let of_message = || {
+            let prefix = format!("{}.{}.", header("webhook-id")?, header("webhook-timestamp")?);
+            let tags = header("webhook-signature")?.split(' ').take(8);
+            let tags = tags.filter_map(|tag| BASE64_STANDARD.decode(tag.strip_prefix("v1,")?).ok()).collect();
+            Some(Proof::Message { prefix, tags })
+        };
+        let proofs = match kind {
+            ForgeKind::GitHub => [of_body("x-hub-signature-256"), None],
+            ForgeKind::Gitea => [of_body("x-forgejo-signature"), of_body("x-gitea-signature")],
+            ForgeKind::GitLab => {
+                [header("x-gitlab-token").and_then(Secret::new).map(Proof::Token), of_message()]
+            }
+        };
+        proofs.into_iter().flatten().map(Self).collect()
+    }
+
+    /// Whether it was made with this secret. The comparison takes constant time.
+    pub fn verify(&self, secret: &Secret, body: &[u8]) -> bool {
+        let secret = secret.expose();
+        let key = hmac::Key::new(hmac::HMAC_SHA256, secret.as_bytes());
+        match &self.0 {
+            Proof::Body(tag) => hmac::verify(&key, body, tag).is_ok(),
+            Proof::Token(token) => {
+                hmac::verify(&key, token.expose().as_bytes(), hmac::sign(&key, secret.as_bytes()).as_ref())
+                    .is_ok()
+            }
+            Proof::Message { prefix, tags } => {
+                let decoded = secret.strip_prefix("whsec_").and_then(|key| BASE64_STANDARD.decode(key).ok());
+                let key = decoded.map_or(key, |bytes| hmac::Key::new(hmac::HMAC_SHA256, &bytes));
+                let message = [prefix.as_bytes(), body].concat();
+                tags.iter().any(|tag| hmac::verify(&key, &message, tag).is_ok())
+            }
+        }
+    }
+}
+
+fn decode_hex(text: &str) -> Option<Vec<u8>> {
+    let bytes = (0..text.len()).step_by(2).map(|at| u8::from_str_radix(text.get(at..at + 2)?, 16).ok());
+    bytes.collect::<Option<Vec<u8>>>().filter(|bytes| bytes.len() == 32)
+}
+
+/// Reads a delivery whose signature has been verified.
+pub fn hint<'h>(header: impl Fn(&str) -> Option<&'h str>, body: &[u8]) -> Hint {
+    #[derive(Deserialize)]
+    struct Payload {
+        repository: Option<Named>,
+        project: Option<Named>,
+    }
+    #[derive(Deserialize)]
+    struct Named {
+        #[serde(alias = "path_with_namespace")]
+        full_name: Option<String>,
+    }
+    const EVENTS: [&str; 8] = [
+        "push",
+        "create",
+        "delete",
+        "pull_request",
+        "Push Hook",
+        "Tag Push Hook",
+        "Merge Request Hook",
+        "System Hook",
+    ];
+    let event =
+        ["x-forgejo-event", "x-gitea-event", "x-github-event", "x-gitlab-event"].into_iter().find_map(header);
+    if event.is_some_and(|event| !EVENTS.contains(&event)) {
+        return Hint::Nothing;
+    }
+    let named = serde_json::from_slice(body).ok().and_then(|Payload { repository, project }| {
+        [project, repository].into_iter().flatten().find_map(|named| named.full_name)
+    });
+    named.map_or(Hint::Everything, Hint::Repository)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const BODY: &[u8] = br#"{"repository":{"full_name":"acme/infra"}}"#;
+
+    fn mac(key: &[u8], message: &[u8]) -> Vec<u8> {
+        hmac::sign(&hmac::Key::new(hmac::HMAC_SHA256, key), message).as_ref().to_vec()
+    }
+
+    fn accepts(kind: ForgeKind, headers: &[(&str, &str)], secret: &str, body: &[u8]) -> bool {
+        let header = |name: &str| headers.iter().find(|(key, _)| *key == name).map(|(_, value)| *value);
+        Signature::read(kind, header)
+            .iter()
+            .any(|signature| signature.verify(&Secret::new(secret).unwrap(), body))
+    }
+
+    #[test]
+    fn a_signature_covers_the_body_and_needs_the_secret() {
+        let hex = text::hex(&mac(b"secret", BODY));
+        let prefixed = format!("sha256={hex}");
+        let signed =
+            format!("v1,AAAA v1,{}", BASE64_STANDARD.encode(mac(b"key", &[b"7.100.", BODY].concat())));
+        let standard = [("webhook-id", "7"), ("webhook-timestamp", "100"), ("webhook-signature", &*signed)];
+        for (kind, headers, secret) in [
+            (ForgeKind::GitHub, &[("x-hub-signature-256", &*prefixed)][..], "secret"),
+            (ForgeKind::Gitea, &[("x-gitea-signature", &*hex)], "secret"),
+            (ForgeKind::Gitea, &[("x-forgejo-signature", &*hex)], "secret"),
+            (ForgeKind::GitLab, &standard, "whsec_a2V5"),
+        ] {
+            assert!(accepts(kind, headers, secret, BODY), "{headers:?}");
+            assert!(!accepts(kind, headers, "other", BODY) && !accepts(kind, headers, secret, b"{}"));
+        }
+        assert!(accepts(ForgeKind::GitLab, &[("x-gitlab-token", "secret")], "secret", BODY));
+        assert!(!accepts(ForgeKind::GitLab, &[("x-gitlab-token", "secre")], "secret", BODY));
+        assert!(!accepts(ForgeKind::GitHub, &[("x-gitlab-token", "secret")], "secret", BODY));
+        for malformed in ["", "sha256=", "sha256=é", &hex[..62]] {
+            assert!(!accepts(ForgeKind::GitHub, &[("x-hub-signature-256", malformed)], "secret", BODY));
+        }
+    }
+
+    #[test]
+    fn only_events_that_change_refs_or_pull_requests_cause_a_fetch() {
+        let of = |event: &'static str, body: &[u8]| hint(|_| Some(event), body);
+        let project = br#"{"project":{"path_with_namespace":"a/b/c"},"repository":{"name":"c"}}"#;
+        assert_eq!(of("push", BODY), Hint::Repository("acme/infra".into()));
+        assert_eq!(of("Merge Request Hook", project), Hint::Repository("a/b/c".into()));
+        assert_eq!(of("push", b"payload=%7B%7D"), Hint::Everything);
+        assert_eq!(of("issue_comment", BODY), Hint::Nothing);
+    }
+}
