@@ -37,6 +37,9 @@ server {
   max_concurrent_runs          = 4 # plans and applies
   max_concurrent_fetches       = 4
   max_concurrent_policy_checks = 4
+  max_concurrent_drift_checks  = 1
+
+  vcs_poll_interval = "30s" # for watched repositories without webhooks
 
   cancel_grace       = "2m"  # how long an interrupted Terraform has to stop before it is killed
   force_cancel_after = "10s" # how long after a cancel a force-cancel is allowed
@@ -107,6 +110,16 @@ team "platform" {
   members = ["operator"]
 }
 
+# A connection to a forge, for pull requests and webhooks; see docs/guides/pull-requests.md.
+#vcs "company" {
+#  kind           = "gitea" # or "forgejo", "github" or "gitlab"
+#  url            = "https://git.example.com"
+#  api_url        = "https://git.example.com/api/v1"
+#  token          = env("GIT_TOKEN") # on GitHub, app_id and app_private_key can replace it
+#  webhook_secret = env("WEBHOOK_SECRET")
+#  poll_interval  = "5m"
+#}
+
 # A directory of Rego policies (with policies.hcl) or Sentinel policies (with sentinel.hcl).
 #policy_set "baseline" {
 #  path          = "./policies"
@@ -139,6 +152,35 @@ workspace "network-prod" {
     ref  = "main"                              # branch, tag, full ref or commit; the default is HEAD
     path = "network"                           # an alternative to working_directory
   }
+
+  # Plan pull requests, and start a run when a push changes files that the workspace uses.
+  #vcs {
+  #  push                = true
+  #  paths               = ["templates/**"] # in addition to its modules, var_files and backend files
+  #  auto_apply_reviewed = false            # true applies a merge whose plan matches the pull request's
+  #  connection          = "company"        # this and `repository` usually follow from the URL
+  #  repository          = "acme/infra"
+  #  tags                = null             # ["v*"] starts runs for tags instead of the branch
+  #  pull_requests {
+  #    plan            = true
+  #    drafts          = false
+  #    forks           = "approve" # or "skip"
+  #    comment         = true
+  #    cancel_outdated = true
+  #    environment     = { AWS_PROFILE = "read-only" } # replaces the workspace's environment
+  #  }
+  #}
+
+  #drift_detection {
+  #  cron   = "0 0 * * *"
+  #  ignore = ["aws_autoscaling_group.*"]
+  #}
+
+  #schedule "nightly" {
+  #  cron      = "0 6 * * MON-FRI"
+  #  time_zone = "UTC"
+  #  run       = "plan-and-apply" # or "plan-only", "refresh-only" or "destroy"
+  #}
 
   auto_apply = false # if true, plans are applied without confirmation, except destroy plans
 

@@ -191,17 +191,17 @@ async fn nothing_is_reached(setup: Setup, start: impl FnOnce(Setup) -> World) {
 
 #[tokio::test]
 async fn code_of_a_run_reaches_nothing_of_the_daemon_or_of_other_runs() {
-    nothing_is_reached(Setup::new(), Setup::start).await;
+    Box::pin(nothing_is_reached(Setup::new(), Setup::start)).await;
 }
 
 #[tokio::test]
 async fn code_of_a_run_of_an_ordinary_user_reaches_nothing_of_the_daemon_or_of_other_runs() {
-    nothing_is_reached(Setup::new(), Setup::start_as_nobody).await;
+    Box::pin(nothing_is_reached(Setup::new(), Setup::start_as_nobody)).await;
 }
 
 #[tokio::test]
 async fn code_of_a_run_reaches_nothing_where_nothing_can_be_mounted() {
-    nothing_is_reached(Setup::new(), start_where_nothing_can_be_mounted).await;
+    Box::pin(nothing_is_reached(Setup::new(), start_where_nothing_can_be_mounted)).await;
 }
 
 /// Does much of what configurations do.

@@ -7,22 +7,19 @@ use crate::jsonapi::ApiError;
 /// By the words that their paths have.
 const FEATURES: &[(&[&str], &str)] = &[
     (&["agents"], "there are no agents: runs are carried out by the daemon, or where terraform is called"),
-    (
-        &["assessments", "assessment-results", "current-assessment-result", "assess"],
-        "there are no health assessments: a refresh-only run shows what has drifted",
-    ),
     (&["cost-estimates"], "there are no cost estimates: a run task can make them"),
     (
-        &[
-            "oauth-clients",
-            "oauth-tokens",
-            "vcs",
-            "vcs-events",
-            "github-app",
-            "github-app-installations",
-            "github-app-oauth-tokens",
-        ],
-        "there is no connection to a host of repositories: a workspace of the config file can have a git source",
+        &["assessments", "assessment-results"],
+        "a drift check is a plan-only run: the result's `source` names the run, which has the log and the plan",
+    ),
+    (
+        &["oauth-clients", "oauth-tokens", "vcs"],
+        "a VCS connection belongs to a whole organization and has one token: set it with oauth-token-string",
+    ),
+    (&["vcs-events"], "there are no VCS events: `signalbox vcs explain` shows what was decided"),
+    (
+        &["github-app", "github-app-installations", "github-app-oauth-tokens"],
+        "a GitHub App is configured in a `vcs` block of the config file",
     ),
     (
         &["registry", "registry-modules", "registry-providers", "module-producers"],

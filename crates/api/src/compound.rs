@@ -19,8 +19,8 @@ use wire::{
 
 use crate::document::run_event::History;
 use crate::document::{
-    configuration_version, measures, policy_check, run, run_task, stage, state_version, user, variable,
-    workspace,
+    assessment, configuration_version, measures, policy_check, run, run_task, stage, state_version, user,
+    variable, workspace,
 };
 use crate::jsonapi::{Include, Result};
 use crate::org_queue::OrgQueue;
@@ -98,6 +98,7 @@ struct BesideWorkspaces {
     configurations: HashMap<WorkspaceId, lifecycle::id::ConfigurationVersionId>,
     settings: HashMap<WorkspaceId, PublicSettings>,
     tags: HashMap<String, BTreeMap<String, String>>,
+    assessments: HashMap<WorkspaceId, engine::Assessment>,
 }
 
 impl Reader {
@@ -320,7 +321,11 @@ impl Reader {
             };
             configurations.extend(version.map(|version| (*id, version)));
         }
-        Ok(BesideWorkspaces { current, configurations, settings, tags: store.tags(&ids).await? })
+        let assessments = match settings.values().any(|settings| settings.assessments_enabled) {
+            true => self.api.engine().assessments(Some(&ids)).await?,
+            false => HashMap::new(),
+        };
+        Ok(BesideWorkspaces { assessments, current, configurations, settings, tags: store.tags(&ids).await? })
     }
 
     /// The queue that these runs wait in; it is not read for runs of which none does.
@@ -402,6 +407,7 @@ impl Reader {
             tags: beside.tags.get(&workspace.id.to_string()),
             settings: beside.settings.get(&workspace.id),
             current_run: beside.current.get(&workspace.id),
+            assessment: beside.assessments.get(&workspace.id),
             configuration: beside.configurations.get(&workspace.id).copied(),
         };
         workspace::resource(workspace, &view)
@@ -449,6 +455,11 @@ impl Reader {
         for workspace in workspaces {
             if let Some(project) = projects.get(&workspace.project) {
                 included.add(project);
+            }
+            if let Some(result) =
+                beside.assessments.get(&workspace.id).filter(|_| include.has("current_assessment_result"))
+            {
+                included.add(&assessment::resource(workspace.id, result));
             }
             if include.has("organization") {
                 included.add(&self.organization_resource(workspace.organization));

@@ -77,6 +77,9 @@ fn who(operation: &Operation) -> String {
     match operation.right {
         Right::Public => "For anybody.".to_owned(),
         Right::SecretInPath => "For whoever has the address, which is good for a day.".to_owned(),
+        Right::Signature => {
+            "For a forge that signs the body with the connection's webhook secret.".to_owned()
+        }
         Right::Token => "For every user.".to_owned(),
         Right::Own => "For whose it is; for others there is nothing.".to_owned(),
         Right::Asked => {

@@ -263,6 +263,17 @@ impl Client {
         self.json(self.request(Method::GET, &url).query(query), &url).await
     }
 
+    /// Sends a body to an operation that waits for another system, and reads plain JSON.
+    pub(crate) async fn post_patiently<T: DeserializeOwned>(
+        &self,
+        url: Url,
+        body: &impl Serialize,
+    ) -> Result<T, ClientError> {
+        let response = self.send(self.posting(&url, body).timeout(4 * REQUEST_TIMEOUT), &url).await?;
+        let body = response.bytes().await.map_err(|error| self.unreachable(&error))?;
+        serde_json::from_slice(&body).map_err(|error| unexpected(&url, error))
+    }
+
     async fn one<T: FromDocument>(&self, request: RequestBuilder, url: &Url) -> Result<T, ClientError> {
         let One { data, included, .. }: One<T::Attributes> = self.json(request, url).await?;
         T::from_document_of(data, &included).map_err(|why| unexpected(url, why))

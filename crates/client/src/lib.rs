@@ -28,6 +28,7 @@ mod runs;
 pub mod sse;
 mod states;
 mod stream;
+mod vcs;
 mod workspace;
 mod workspaces;
 
@@ -41,8 +42,9 @@ pub use run::{Run, RunEvent, TaskStage, Tone};
 pub use runs::{RunAction, RunFilter};
 pub use stream::{LogChunk, Update};
 pub use wire::{
-    Account, Apply, CheckedPolicy, CheckedSet, NewRun, Plan, PolicyCheck, ResourceCounts, RunExtras,
-    RunState, StateOutput, StateVersion, WorkspaceSource,
+    Account, Apply, Assessment, CheckedPolicy, CheckedSet, DriftStatus, NewRun, Plan, PolicyCheck,
+    ResourceCounts, RunExtras, RunState, StateOutput, StateVersion, SyncedRepository, VcsExplanation,
+    WorkspaceSource,
 };
 pub use workspace::{LockedBy, Workspace};
 pub use workspaces::WorkspaceFilter;

@@ -128,6 +128,7 @@ fn decode(body: &Body<'_>, file: PathBuf, context: &mut Context<'_>) -> Config {
     let fields = Fields::read(body, "the config file".into(), &(0..0), &FILE, context);
     let users = labelled(&fields, "user", |names| &mut names.users, context);
     let teams = labelled(&fields, "team", |names| &mut names.teams, context);
+    let connections = labelled(&fields, "vcs", |names| &mut names.connections, context);
     let policy_sets = labelled(&fields, "policy_set", |names| &mut names.policy_sets, context);
     let workspaces = labelled(&fields, "workspace", |names| &mut names.workspaces, context);
 
@@ -138,15 +139,29 @@ fn decode(body: &Body<'_>, file: PathBuf, context: &mut Context<'_>) -> Config {
     let users = decoded(users, |name, block| sections::user(name, block, &mut known, context));
     sections::warn_without_owners(&teams, context);
     let teams = decoded(teams, |name, block| sections::team(name, block, context));
-    let policy_sets = decoded(policy_sets, |name, block| sections::policy_set(name, block, context));
+    let connections = decoded(connections, |name, block| sections::connection(name, block, context));
+    let policy_sets =
+        decoded(policy_sets, |name, block| sections::policy_set(name, block, &connections, context));
     let mut triggers: Vec<Trigger> = Vec::new();
     let workspaces = decoded(workspaces, |name, block| {
-        sections::workspace(name, block, server.retention, &mut triggers, context)
+        sections::workspace(name, block, server.retention, &connections, &mut triggers, context)
     });
     sections::refuse_circles(&triggers, context);
     let index = Index::of(&users, &teams);
     let secret_files = context.secret_files();
-    Config { file, server, engines, organization, users, teams, policy_sets, workspaces, secret_files, index }
+    Config {
+        file,
+        server,
+        engines,
+        organization,
+        users,
+        teams,
+        connections,
+        policy_sets,
+        workspaces,
+        secret_files,
+        index,
+    }
 }
 
 /// The blocks of one type with their names; the names are now known.

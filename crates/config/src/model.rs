@@ -9,6 +9,7 @@ use lifecycle::{AccessLevel, CommandOptions};
 use url::Url;
 use versions::{Constraint, Engine, EngineSettings};
 
+use crate::automation::{DriftConfig, ForgeLink, ScheduleConfig, VcsConfig};
 use crate::index::Index;
 use seal::Keyring;
 
@@ -36,6 +37,8 @@ pub struct Config {
     pub users: IndexMap<String, UserConfig>,
     /// Teams by name.
     pub teams: IndexMap<String, TeamConfig>,
+    /// The top-level `vcs` blocks by name.
+    pub connections: IndexMap<String, vcs::Connection>,
     /// Policy sets by name.
     pub policy_sets: IndexMap<String, PolicySetConfig>,
     /// Workspaces by name.
@@ -70,6 +73,10 @@ pub struct ServerConfig {
     pub max_concurrent_fetches: usize,
     /// How many policy checks may run at once.
     pub max_concurrent_policy_checks: usize,
+    /// How many drift checks may run at once.
+    pub max_concurrent_drift_checks: usize,
+    /// How often repositories without webhooks are fetched.
+    pub vcs_poll_interval: Duration,
     /// How long each command of a plan may take, `terraform init` included.
     pub plan_time_limit: Duration,
     /// How long `terraform apply` may take.
@@ -177,8 +184,8 @@ pub struct TeamConfig {
 pub struct PolicySetConfig {
     /// Unique.
     pub name: String,
-    /// The folder that holds it and all that it uses, absolute.
-    pub path: PathBuf,
+    /// The folder that holds it and all that it uses.
+    pub source: PolicySource,
     /// Where in that folder the set is, with `/` between its parts and no `..`; empty for the folder itself.
     pub policies_path: String,
     /// The workspaces it applies to: those that match any.
@@ -195,6 +202,20 @@ pub struct PolicySetConfig {
     pub http_hosts: Vec<HttpHost>,
     /// The block's header.
     pub defined_at: DefinedAt,
+}
+
+/// Where a policy set's files are.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum PolicySource {
+    /// An absolute path on this machine.
+    Directory(PathBuf),
+    /// A directory in a repository.
+    Git {
+        /// The repository and its ref.
+        repository: GitSource,
+        /// Empty for the repository's root.
+        path: String,
+    },
 }
 
 /// A `workspace` block.
@@ -235,6 +256,12 @@ pub struct WorkspaceConfig {
     pub remote_state_consumers: Vec<Pattern>,
     /// What is kept of it.
     pub retention: Retention,
+    /// How it follows its git source.
+    pub vcs: Option<VcsConfig>,
+    /// Its scheduled runs.
+    pub schedules: Vec<ScheduleConfig>,
+    /// When it is checked for drift.
+    pub drift_detection: Option<DriftConfig>,
     /// The block's header.
     pub defined_at: DefinedAt,
 }
@@ -280,6 +307,8 @@ pub struct GitSource {
     pub url: String,
     /// A branch, tag, full ref or commit; a legal ref name that never begins with `-`. The attribute is `ref`.
     pub reference: String,
+    /// Set for a watched repository that has a connection.
+    pub forge: Option<ForgeLink>,
 }
 
 impl ServerConfig {
@@ -311,9 +340,12 @@ impl TeamConfig {
 }
 
 impl PolicySetConfig {
-    /// The folder of the set itself.
-    pub fn folder(&self) -> PathBuf {
-        self.path.join(&self.policies_path).components().collect()
+    /// Its folder, if that is on this machine.
+    pub fn directory(&self) -> Option<&std::path::Path> {
+        match &self.source {
+            PolicySource::Directory(path) => Some(path),
+            PolicySource::Git { .. } => None,
+        }
     }
 
     /// Whether its policies are checked for runs of that workspace.

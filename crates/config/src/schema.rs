@@ -44,6 +44,7 @@ pub(crate) const FILE: Schema = Schema {
         entry("policy_set", "policy_set \"name\" { … }"),
         entry("workspace", "workspace \"name\" { … }"),
         entry("engine", "engine \"terraform\" { … }"),
+        entry("vcs", "vcs \"github\" { … }"),
     ],
 };
 
@@ -80,6 +81,8 @@ pub(crate) const SERVER: Schema = Schema {
         entry("keep_states_for", "\"365d\""),
         entry("max_connections_per_address", "512"),
         entry("max_requests_per_second", "200"),
+        entry("max_concurrent_drift_checks", "1"),
+        entry("vcs_poll_interval", "\"30s\""),
         entry("encryption_key", "file(\"encryption.key\")"),
         entry("previous_encryption_keys", "[file(\"previous.key\")]"),
     ],
@@ -124,7 +127,7 @@ pub(crate) const POLICY_SET: Schema = Schema {
         entry("parameters", "{ allowed_sizes = [\"small\"] }"),
         entry("sensitive_parameters", "{ api_token = env(\"API_TOKEN\") }"),
     ],
-    blocks: &[],
+    blocks: &[entry("source", "source \"git\" { … }")],
 };
 
 pub(crate) const WORKSPACE: Schema = Schema {
@@ -156,7 +159,12 @@ pub(crate) const WORKSPACE: Schema = Schema {
         entry("keep_states", "200"),
         entry("keep_states_for", "\"365d\""),
     ],
-    blocks: &[entry("source", "source \"directory\" { … }")],
+    blocks: &[
+        entry("source", "source \"directory\" { … }"),
+        entry("vcs", "vcs { … }"),
+        entry("schedule", "schedule \"name\" { … }"),
+        entry("drift_detection", "drift_detection { … }"),
+    ],
 };
 
 pub(crate) const ENGINE: Schema = Schema {
@@ -182,6 +190,80 @@ pub(crate) const GIT_SOURCE: Schema = Schema {
 pub(crate) const DIRECTORY_SOURCE: Schema =
     Schema { what: "a directory source", attributes: &[entry("path", "\"./infra/network\"")], blocks: &[] };
 
+pub(crate) const POLICY_SOURCE: Schema = Schema {
+    what: "a git source",
+    attributes: &[
+        entry("url", "\"https://git.example.com/policies.git\""),
+        entry("ref", "\"main\""),
+        entry("path", "\"terraform\""),
+        entry("connection", "\"github\""),
+        entry("repository", "\"acme/infra\""),
+    ],
+    blocks: &[],
+};
+
+pub(crate) const CONNECTION: Schema = Schema {
+    what: "a VCS connection",
+    attributes: &[
+        entry("kind", "\"github\""),
+        entry("url", "\"https://git.example.com\""),
+        entry("api_url", "\"https://git.example.com/api/v3\""),
+        entry("token", "env(\"VCS_TOKEN\")"),
+        entry("app_id", "\"123456\""),
+        entry("app_private_key", "file(\"app.private-key.pem\")"),
+        entry("webhook_secret", "env(\"WEBHOOK_SECRET\")"),
+        entry("poll_interval", "\"5m\""),
+    ],
+    blocks: &[],
+};
+
+pub(crate) const VCS: Schema = Schema {
+    what: "`vcs`",
+    attributes: &[
+        entry("push", "true"),
+        entry("tags", "[\"v*\"]"),
+        entry("paths", "[\"templates/**\"]"),
+        entry("auto_apply_reviewed", "true"),
+        entry("connection", "\"github\""),
+        entry("repository", "\"acme/infra\""),
+    ],
+    blocks: &[entry("pull_requests", "pull_requests { … }")],
+};
+
+pub(crate) const PULL_REQUESTS: Schema = Schema {
+    what: "`pull_requests`",
+    attributes: &[
+        entry("plan", "true"),
+        entry("drafts", "false"),
+        entry("forks", "\"approve\""),
+        entry("comment", "true"),
+        entry("cancel_outdated", "true"),
+        entry("environment", "{ AWS_PROFILE = \"read-only\" }"),
+        entry("sensitive_environment", "{ AWS_SECRET_ACCESS_KEY = env(\"READ_ONLY_KEY\") }"),
+    ],
+    blocks: &[],
+};
+
+pub(crate) const SCHEDULE: Schema = Schema {
+    what: "a schedule",
+    attributes: &[
+        entry("cron", "\"0 6 * * MON-FRI\""),
+        entry("time_zone", "\"UTC\""),
+        entry("run", "\"plan-and-apply\""),
+    ],
+    blocks: &[],
+};
+
+pub(crate) const DRIFT_DETECTION: Schema = Schema {
+    what: "`drift_detection`",
+    attributes: &[
+        entry("cron", "\"0 0 * * *\""),
+        entry("time_zone", "\"UTC\""),
+        entry("ignore", "[\"aws_autoscaling_group.*\"]"),
+    ],
+    blocks: &[],
+};
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -199,6 +281,12 @@ mod tests {
             &ENGINE,
             &GIT_SOURCE,
             &DIRECTORY_SOURCE,
+            &POLICY_SOURCE,
+            &CONNECTION,
+            &VCS,
+            &PULL_REQUESTS,
+            &SCHEDULE,
+            &DRIFT_DETECTION,
         ] {
             for attribute in schema.attributes {
                 let text = format!("{} = {}", attribute.name, attribute.example);

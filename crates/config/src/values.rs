@@ -74,29 +74,7 @@ impl Pattern {
 
     /// Whether the name matches as a whole.
     pub fn matches(&self, name: &str) -> bool {
-        // both are ASCII, see `from_text` and the rule for names; other names match no pattern but `*` and `?`
-        let (pattern, name) = (self.0.as_bytes(), name.as_bytes());
-        let (mut at, mut seen) = (0, 0);
-        let mut star = None;
-        while seen < name.len() {
-            match pattern.get(at) {
-                Some(b'*') => {
-                    star = Some((at + 1, seen));
-                    at += 1;
-                }
-                Some(&byte) if byte == b'?' || Some(&byte) == name.get(seen) => {
-                    at += 1;
-                    seen += 1;
-                }
-                _ => {
-                    // the last star takes one more
-                    let Some((after, taken)) = star else { return false };
-                    star = Some((after, taken + 1));
-                    (at, seen) = (after, taken + 1);
-                }
-            }
-        }
-        pattern.iter().skip(at).all(|&byte| byte == b'*')
+        ::text::matches_wildcard(&self.0, name)
     }
 }
 

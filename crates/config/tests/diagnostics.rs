@@ -204,7 +204,7 @@ fn a_file_on_disk_is_read_with_what_it_names() {
     std::fs::write(&path, text).unwrap();
     let loaded = Config::load(&path, &SystemHost).unwrap();
     assert_eq!(loaded.config.workspaces["w"].sensitive_variables["a"].expose(), "s3cret");
-    assert_eq!(loaded.config.policy_sets["p"].path, folder.path().join("policies"));
+    assert_eq!(loaded.config.policy_sets["p"].directory().unwrap(), folder.path().join("policies"));
     assert_eq!(loaded.warnings.iter().map(|warning| warning.code).collect::<Vec<_>>(), [Code::NoOwner]);
 }
 

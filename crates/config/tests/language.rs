@@ -82,7 +82,7 @@ fn the_example_loads_without_a_warning() {
     assert_eq!(config.server.engine.terraform.as_deref(), Some(Path::new("terraform")));
     assert_eq!(config.server.cancel_grace, Duration::from_secs(120));
     assert_eq!(config.users.keys().collect::<Vec<_>>(), ["owner", "operator"]);
-    assert_eq!(config.policy_sets["baseline"].path, Path::new("/etc/signalbox/policies"));
+    assert_eq!(config.policy_sets["baseline"].directory().unwrap(), Path::new("/etc/signalbox/policies"));
     assert_eq!(config.policy_sets["baseline"].policies_path, "baseline");
 
     let workspace = &config.workspaces["network-prod"];
@@ -348,7 +348,9 @@ fn the_shipped_file_loads_as_it_is_and_with_all_of_its_settings_on() {
     let all: String = text.lines().map(on).collect();
     let mut host = FakeHost::new();
     host.env.insert("AWS_SECRET_ACCESS_KEY".into(), "x".into());
-    host.env.insert("API_TOKEN".into(), "x".into());
+    for name in ["API_TOKEN", "GIT_TOKEN", "WEBHOOK_SECRET"] {
+        host.env.insert(name.into(), "x".into());
+    }
     host.files.insert("/etc/signalbox/api-key".into(), b"x\n".to_vec());
     let publisher = b"-----BEGIN PGP PUBLIC KEY BLOCK-----\n".to_vec();
     host.files.insert("/etc/signalbox/publisher.asc".into(), publisher);

@@ -9,6 +9,7 @@ use lifecycle::id::{RunId, WorkspaceId};
 use lifecycle::{Event, WorkspaceRights, step};
 use store::{Actor, Lock, LockError, RecordError, Run, RunUpdate, Workspace};
 
+use crate::automation::pushes::queue_current;
 use crate::queue_run::Asked;
 use crate::request::check_text;
 use crate::{Engine, Refusal, RunRequest};
@@ -133,7 +134,8 @@ impl Engine {
             self.workspace_for(user, workspace.id, Action::ForceUnlock).await?;
         }
         let rights = self.access(user, &workspace);
-        self.context.queue(&workspace, Asked { id: RunId::generate(), by: user, rights }, request).await
+        queue_current(&self.context, &workspace, Asked::by_user(RunId::generate(), user, rights), request)
+            .await
     }
 
     /// Does something to a run, and says how it is then. `comment` goes into the journal.

@@ -9,7 +9,11 @@ use crate::context::Context;
 
 /// Whether a run may be auto-applied now.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Decision(Result<(), Withheld>);
+pub(crate) struct Decision {
+    allowed: Result<(), Withheld>,
+    /// The merged pull request whose plan the run's plan matches.
+    matched: Option<u64>,
+}
 
 impl Decision {
     /// `plan` is the one that the run has, or is about to have.
@@ -20,11 +24,16 @@ impl Decision {
     ) -> Result<Self, store::Error> {
         let facts = run.facts;
         if facts.consent == Consent::None || facts.plan_only || facts.save_plan {
-            return Ok(Self(Err(Withheld::Off)));
+            return Ok(Self { allowed: Err(Withheld::Off), matched: None });
         }
         let workspace = context.store.workspace(run.workspace).await?;
         let settings = context.public_settings(&[&workspace]).await?.remove(&workspace.id);
+        let needs_review = settings.as_ref().is_some_and(|settings| settings.auto_apply_reviewed)
+            && run.options.commit.as_ref().is_some_and(|commit| commit.is_push());
+        let reviewed = plan.and_then(|plan| plan.reviewed.as_ref()).filter(|reviewed| reviewed.matches());
+        let matched = reviewed.map(|reviewed| reviewed.pull_request.number);
         let circumstances = Circumstances {
+            matches_review: needs_review.then_some(matched.is_some()),
             creator_may_apply: facts.queued_with_apply_right
                 && may_apply(context, &run.created_by, &workspace),
             settings: settings.map_or_else(AutoApplySettings::default, |settings| AutoApplySettings {
@@ -35,20 +44,24 @@ impl Decision {
             destroys: facts.destroy || plan.is_some_and(|plan| plan.destroys_all),
             restored: workspace.restored_at.is_some(),
         };
-        Ok(Self(facts.consent.check(circumstances)))
+        Ok(Self { allowed: facts.consent.check(circumstances), matched })
     }
 
     /// The permissions under which the run continues without a confirmation.
     pub(crate) const fn rights(self) -> WorkspaceRights {
-        if self.0.is_ok() { WorkspaceRights::WRITE } else { WorkspaceRights::NONE }
+        if self.allowed.is_ok() { WorkspaceRights::WRITE } else { WorkspaceRights::NONE }
     }
 
     /// For the run's timeline: who authorized the apply that `event` starts, or why the run waits in spite of its consent.
     pub(crate) fn note(self, run: &Run, event: Event) -> Option<String> {
         let transition = step(run.state, run.facts.held_by(self.rights()), event).ok()?;
-        match (self.0, transition.rule, transition.to) {
+        match (self.allowed, transition.rule, transition.to) {
             _ if run.facts.consent == Consent::None => None,
-            (Ok(()), Rule::T7 | Rule::T16, _) => Some(run.facts.consent.authority(&run.created_by)),
+            (Ok(()), Rule::T7 | Rule::T16, _) => {
+                let review =
+                    self.matched.map(|number| format!("; the plan matches that of pull request #{number}"));
+                Some(run.facts.consent.authority(&run.created_by) + &review.unwrap_or_default())
+            }
             (Err(reason), _, State::NeedsConfirmation | State::PolicyChecked) => {
                 Some(format!("not auto-applied, because {reason}"))
             }

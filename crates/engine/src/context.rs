@@ -18,6 +18,7 @@ use toolchain::Toolchain;
 use url::{Host, Url};
 
 use crate::RunDir;
+use crate::automation::watched::Watched;
 use crate::clean_up::{Unclean, clean_up};
 use crate::consent::Decision;
 use crate::directory::{Directory, Granted};
@@ -55,6 +56,9 @@ pub(crate) struct Context {
     pub(crate) can_mount: tokio::sync::OnceCell<bool>,
     /// Tells other systems.
     pub(crate) hooks: hooks::Sender,
+    /// The addresses that users of the API can make the daemon contact.
+    pub(crate) reach: Reach,
+    pub(crate) watched: Watched,
     /// When this daemon began to hear others. Who was silent before may have found nobody.
     pub(crate) hears_since: Timestamp,
     /// When the engine started, by the clock and by one that nobody sets.
@@ -119,6 +123,8 @@ impl Context {
             signer: tokio::sync::OnceCell::new(),
             can_mount: tokio::sync::OnceCell::new(),
             hooks: hooks::Sender::new(reach),
+            reach,
+            watched: Watched::default(),
             hears_since,
             began: (Timestamp::now(), std::time::Instant::now()),
             log_watch: LogWatch::new(),
@@ -219,6 +225,18 @@ impl Context {
         let creator = Decision::of(self, run, run.plan.as_ref()).await?.rights();
         let happened = RunEvent { run: run.id, event, creator, by, why, at: self.now(), update };
         self.write_down(run.state, Some(run.state), happened).await
+    }
+
+    /// Cancels a run on the daemon's behalf, unless it has ended.
+    pub(crate) async fn cancel(&self, run: RunId, why: &str) -> Result<(), store::Error> {
+        let Some(run) = self.store.runs_with(&[run]).await?.remove(&run) else { return Ok(()) };
+        match self
+            .record(&run, Event::Cancel, store::Actor::System, Some(why.to_owned()), RunUpdate::default())
+            .await
+        {
+            Err(RecordError::Store(error)) => Err(error),
+            _ => Ok(()),
+        }
     }
 
     /// The same for who knows what whoever queued the run may do, or that nothing depends on it.

@@ -6,6 +6,7 @@
 //!                                       supervisor  slots      queue     one driver
 //!                                                                          │
 //!  drive                       one run: read it, see what is due, do it, record what came of it
+//!  automation                  runs for pushes, pull requests, schedules and drift detection
 //!  stage                       what each stage executes, and what its end means
 //! ```
 //!
@@ -26,6 +27,7 @@
 
 mod act;
 mod actors;
+mod automation;
 mod clean_up;
 mod consent;
 mod context;
@@ -62,6 +64,7 @@ mod slot_loan;
 mod stage;
 mod state;
 mod state_keeper;
+mod stored_plan;
 mod supervise;
 mod sync_workspaces;
 mod terraform;
@@ -70,6 +73,10 @@ mod upload;
 mod variables;
 
 pub use act::RunAction;
+pub use automation::{
+    Assessment, ConnectionCheck, Explanation, PullRequestStatus, Synced, check_repositories,
+    check_trigger_settings,
+};
 pub use context::toolchain;
 pub use directory::{ActingRun, Directory, KnownTeam, Who, rights as rights_of, team_of_file};
 pub use engine::{Ended, Engine, Parts, StartError};
@@ -77,9 +84,9 @@ pub use host::HostEnvironment;
 pub use log::Log;
 pub use log_watch::LogTail;
 pub use manage::{
-    LONGEST_TAG, MAX_POLICY, NotificationChange, RunTaskChange, ShownNotification, ShownRunTask,
-    ShownVariable, TaskAnswer, TokenRequest, VariableChange, WorkspaceRequest, check_name, enforcement_level,
-    is_tag_key, membership_id, new_token,
+    LONGEST_TAG, MAX_POLICY, NotificationChange, OAuthClientChange, RunTaskChange, ShownNotification,
+    ShownRunTask, ShownVariable, TaskAnswer, TokenRequest, VariableChange, WorkspaceRequest, check_name,
+    enforcement_level, is_tag_key, membership_id, new_token,
 };
 pub use mask::Mask;
 pub use push::{StateAnnouncement, StatePush};

@@ -31,3 +31,17 @@ pub(crate) fn log(stage: Stage, bytes: u64) {
 pub(crate) fn restarted(actor: &'static str) {
     metrics::counter!(ACTOR_RESTARTS, "actor" => actor).increment(1);
 }
+
+/// A watched repository was fetched, or could not be.
+pub(crate) fn fetched(succeeded: bool) {
+    metrics::counter!("signalbox_vcs_fetches_total", "result" => result(succeeded)).increment(1);
+}
+
+/// A forge's pull requests, statuses and comments were brought up to date, or could not be.
+pub(crate) fn reported(succeeded: bool) {
+    metrics::counter!("signalbox_vcs_reports_total", "result" => result(succeeded)).increment(1);
+}
+
+const fn result(succeeded: bool) -> &'static str {
+    if succeeded { "ok" } else { "error" }
+}

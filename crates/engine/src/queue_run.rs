@@ -4,7 +4,10 @@ use lifecycle::access::{Action, DAEMON};
 use lifecycle::consent::{AutoApplySettings, Requester};
 use lifecycle::id::{ConfigurationVersionId, RunId};
 use lifecycle::{Consent, Facts, TaskStage, TaskStages, WorkspaceRights};
-use store::{Digest, ExecutionMode, NewRun, Origin, Run, Settings, Source, StateKeeper, Workspace};
+use store::{
+    DRIFT_CHECK, Digest, ExecutionMode, NewRun, Origin, Run, Settings, Source, StateKeeper, TrackedWrite,
+    Workspace,
+};
 use versions::Engine;
 
 use crate::context::Context;
@@ -17,6 +20,19 @@ pub(crate) struct Asked<'a> {
     pub(crate) id: RunId,
     pub(crate) by: &'a str,
     pub(crate) rights: WorkspaceRights,
+    /// Written in the same transaction as the run.
+    pub(crate) progress: Vec<TrackedWrite>,
+}
+
+impl<'a> Asked<'a> {
+    pub(crate) const fn by_user(id: RunId, by: &'a str, rights: WorkspaceRights) -> Self {
+        Self { id, by, rights, progress: Vec::new() }
+    }
+
+    /// For a run that the workspace's settings call for.
+    pub(crate) const fn by_daemon(id: RunId) -> Self {
+        Self::by_user(id, DAEMON, WorkspaceRights::WRITE)
+    }
 }
 
 impl Context {
@@ -30,10 +46,23 @@ impl Context {
         asked: Asked<'_>,
         request: &RunRequest,
     ) -> Result<Run, Refusal> {
-        let mut settings = self
-            .settings(workspace)
+        self.queue_with(workspace, self.settings_to_queue(workspace).await?, asked, request).await
+    }
+
+    pub(crate) async fn settings_to_queue(&self, workspace: &Workspace) -> Result<Settings, Refusal> {
+        self.settings(workspace)
             .await?
-            .ok_or_else(|| Refusal::not_found(format_args!("workspace {}", workspace.name)))?;
+            .ok_or_else(|| Refusal::not_found(format_args!("workspace {}", workspace.name)))
+    }
+
+    /// The same with these settings.
+    pub(crate) async fn queue_with(
+        &self,
+        workspace: &Workspace,
+        mut settings: Settings,
+        asked: Asked<'_>,
+        request: &RunRequest,
+    ) -> Result<Run, Refusal> {
         self.can_run(workspace, &settings, request)?;
         request.validate()?;
         self.is_no_other_name(workspace, &settings, request).await?;
@@ -56,17 +85,22 @@ impl Context {
             (None, None) => Some(self.current_configuration(workspace).await?),
             (named, _) => named,
         };
+        let tasks = if request.source == DRIFT_CHECK {
+            TaskStages::NONE
+        } else {
+            run_tasks::stages(self, workspace).await?
+        };
         let new = NewRun {
             id: asked.id,
             workspace: workspace.id,
-            facts: facts(request, &asked, &settings, run_tasks::stages(self, workspace).await?),
+            facts: facts(request, &asked, &settings, tasks),
             options: run_variables::move_to_snapshot(request.options.clone(), &mut settings),
             source: request.source.clone(),
             created_by: asked.by.to_owned(),
             created_at: self.now(),
             configuration_version,
         };
-        let run = self.create_run(new, settings).await.map_err(|error| match error {
+        let run = self.create_run(new, settings, asked.progress).await.map_err(|error| match error {
             store::Error::WorkspaceRemoved(_) => {
                 Refusal::not_found(format_args!("workspace {}", workspace.name))
             }
@@ -163,12 +197,19 @@ impl Context {
     }
 
     /// Records the run with what it is made with.
-    async fn create_run(&self, new: NewRun, settings: Settings) -> Result<Run, store::Error> {
+    async fn create_run(
+        &self,
+        new: NewRun,
+        settings: Settings,
+        progress: Vec<TrackedWrite>,
+    ) -> Result<Run, store::Error> {
         let run_dir = RunDir::new(&self.data_dir, new.id);
         // there before the run is, since its turn may come at once
         settings::write(self.store.blobs(), run_dir.clone(), settings).await?;
-        let (durable, run) =
-            tokio::join!(settings::make_durable(run_dir.clone()), self.store.create_run(new));
+        let (durable, run) = tokio::join!(
+            settings::make_durable(run_dir.clone()),
+            self.store.create_tracked_run(new, progress)
+        );
         if run.is_err() {
             settings::discard(run_dir).await;
         } else if let Err(error) = durable {
@@ -182,11 +223,14 @@ impl Context {
 /// What is fixed about a run when it is queued.
 fn facts(request: &RunRequest, asked: &Asked<'_>, settings: &Settings, tasks: TaskStages) -> Facts {
     let requester = match asked.by {
-        DAEMON => Requester::System,
+        DAEMON if request.options.triggered_by.is_some() => Requester::System,
         _ => Requester::User { auto_apply: request.auto_apply },
     };
-    let auto_apply =
-        AutoApplySettings { user_runs: settings.auto_apply, triggered_runs: settings.auto_apply_run_trigger };
+    let is_push = request.options.commit.as_ref().is_some_and(|commit| commit.is_push());
+    let auto_apply = AutoApplySettings {
+        user_runs: settings.auto_apply || (is_push && settings.auto_apply_reviewed),
+        triggered_runs: settings.auto_apply_run_trigger,
+    };
     let names_none = request.configuration_version.is_none();
     Facts {
         plan_only: request.plan_only,

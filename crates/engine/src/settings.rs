@@ -55,6 +55,12 @@ pub struct PublicSettings {
     pub command_options: CommandOptions,
     /// The names of the secret backend arguments.
     pub sensitive_backend_keys: Vec<String>,
+    /// See [`Settings::vcs_repo`].
+    pub vcs_repo: Option<store::VcsRepo>,
+    /// See [`Settings::assessments_enabled`].
+    pub assessments_enabled: bool,
+    /// See [`Settings::auto_apply_reviewed`].
+    pub auto_apply_reviewed: bool,
     /// See [`Settings::notes`].
     pub notes: BTreeMap<String, Value>,
 }
@@ -96,6 +102,9 @@ impl Context {
             global_remote_state: settings.global_remote_state,
             project_remote_state: settings.project_remote_state,
             ssh_key: settings.ssh_key,
+            vcs_repo: settings.vcs_repo,
+            assessments_enabled: settings.assessments_enabled,
+            auto_apply_reviewed: settings.auto_apply_reviewed,
             notes: settings.notes,
             description: settings.description,
             source: settings.source,
@@ -316,6 +325,9 @@ fn of_file(config: &Config, name: &str) -> Option<Settings> {
         run_triggers: _,
         remote_state_consumers: _,
         retention: _,
+        vcs: _,
+        schedules: _,
+        drift_detection: _,
         defined_at: _,
     } = workspace;
     let exposed = sensitive_variables.iter().map(|(name, value)| (name.clone(), value.expose().clone()));
@@ -354,6 +366,8 @@ fn without_values(config: &Config, workspace: &WorkspaceConfig) -> Settings {
             .collect(),
         auto_apply: workspace.auto_apply,
         auto_apply_run_trigger: workspace.auto_apply,
+        auto_apply_reviewed: workspace.vcs.as_ref().is_some_and(|vcs| vcs.auto_apply_reviewed),
+        assessments_enabled: workspace.drift_detection.is_some(),
         execution_mode: Some(ExecutionMode::Remote),
         ..Settings::default()
     }

@@ -19,6 +19,7 @@ pub(crate) async fn sync_workspaces(context: &Context) -> Result<(), store::Erro
         (workspace.name.clone(), access)
     });
     let synced = context.store.sync_workspaces(configured.collect(), context.now()).await?;
+    context.watched.invalidate();
     for workspace in synced.removed {
         tracing::info!(%workspace, "removed from the configuration");
     }

@@ -113,7 +113,7 @@ impl Engine {
         }
         let workspace = self.workspace_for(user, version.workspace, Action::QueueRun).await?;
         let rights = self.access(user, &workspace);
-        match self.context.queue(&workspace, Asked { id, by: user, rights }, &run_of(version)).await {
+        match self.context.queue(&workspace, Asked::by_user(id, user, rights), &run_of(version)).await {
             // somebody sent it at the same time
             Ok(_) | Err(Refusal::Failed(store::Error::Exists(_))) => Ok(()),
             Err(refusal) => Err(refusal),

@@ -35,6 +35,13 @@ pub struct CommandOptions {
     pub lock_timeout: Option<Duration>,
 }
 
+impl CommandOptions {
+    /// The variable and backend files, relative to the working directory.
+    pub fn files(&self) -> Vec<String> {
+        [&self.var_files[..], &self.backend_config_files].concat()
+    }
+}
+
 /// A value that a setting does not accept. The message never quotes the value, which may be a secret.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("{problem}; {fix}")]

@@ -13,7 +13,7 @@ pub enum Consent {
     None,
     /// The user who queued the run confirmed it in advance, whatever it plans.
     Creator,
-    /// The workspace's `auto-apply` setting, for a run that a user queued.
+    /// The workspace's `auto-apply` setting, for a run that a user or a push queued.
     WorkspaceSetting,
     /// The workspace's `auto-apply-run-trigger` setting, for a run that the daemon queued.
     TriggerSetting,
@@ -69,6 +69,8 @@ pub struct Circumstances {
     pub destroys: bool,
     /// Whether no plan has been reviewed since a backup was restored.
     pub restored: bool,
+    /// For a run of a push in a workspace that auto-applies only reviewed plans: whether its plan matches the pull request's.
+    pub matches_review: Option<bool>,
 }
 
 /// Why a run waits for a confirmation.
@@ -85,6 +87,8 @@ pub enum Withheld {
     Destroys,
     #[error("no user with write access has accepted the uploaded configuration")]
     NotAccepted,
+    #[error("the plan does not match the plan of a merged pull request")]
+    NotReviewed,
 }
 
 impl Consent {
@@ -112,7 +116,10 @@ impl Consent {
             _ if !now.creator_may_apply => Err(Withheld::NoPermission),
             _ if now.restored => Err(Withheld::Restored),
             (Self::Creator, _) => Ok(()),
-            (Self::WorkspaceSetting, _) if !now.settings.user_runs => Err(Withheld::Off),
+            _ if matches!(now.matches_review, Some(false)) => Err(Withheld::NotReviewed),
+            (Self::WorkspaceSetting, _) if !now.settings.user_runs && now.matches_review.is_none() => {
+                Err(Withheld::Off)
+            }
             (Self::TriggerSetting, _) if !now.settings.triggered_runs => Err(Withheld::Off),
             _ if now.destroys => Err(Withheld::Destroys),
             (_, Chosen | Accepted) | (Self::WorkspaceSetting, Undecided { uploader_may_apply: true }) => {
@@ -161,8 +168,14 @@ mod tests {
                 for [a, b, c, d, creator_may_apply, destroys, restored] in flags() {
                     let queued = AutoApplySettings { user_runs: a, triggered_runs: b };
                     let settings = AutoApplySettings { user_runs: c, triggered_runs: d };
-                    let now =
-                        Circumstances { creator_may_apply, settings, configuration, destroys, restored };
+                    let now = Circumstances {
+                        creator_may_apply,
+                        settings,
+                        configuration,
+                        destroys,
+                        restored,
+                        matches_review: None,
+                    };
                     let expected = creator_may_apply
                         && !restored
                         && allowed.contains(&configuration)
@@ -176,5 +189,23 @@ mod tests {
             }
         }
         assert_eq!(applied, 5 * 32 + 3 * 4 + 2 * 4);
+    }
+
+    #[test]
+    fn a_matching_review_replaces_only_the_auto_apply_setting() {
+        let check = |user_runs, matches, destroys, restored| {
+            Consent::WorkspaceSetting.check(Circumstances {
+                creator_may_apply: true,
+                settings: AutoApplySettings { user_runs, triggered_runs: false },
+                configuration: ConfigurationOrigin::Chosen,
+                destroys,
+                restored,
+                matches_review: Some(matches),
+            })
+        };
+        assert_eq!(check(false, true, false, false), Ok(()));
+        assert_eq!(check(true, false, false, false), Err(Withheld::NotReviewed));
+        assert_eq!(check(false, true, true, false), Err(Withheld::Destroys));
+        assert_eq!(check(false, true, false, true), Err(Withheld::Restored));
     }
 }

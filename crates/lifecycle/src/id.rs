@@ -98,6 +98,12 @@ kinds! {
     SigningKey SigningKeyId "sigkey-" "signing key";
     /// An SSH key.
     SshKey SshKeyId "sshkey-" "SSH key";
+    /// A VCS connection that is managed through the API.
+    OAuthClient OAuthClientId "oc-" "OAuth client";
+    /// The token of such a connection, which shares its suffix.
+    OAuthToken OAuthTokenId "ot-" "OAuth token";
+    /// The result of a drift check, which shares the suffix of its run.
+    Assessment AssessmentId "asmtres-" "assessment result";
     /// An agent pool.
     AgentPool AgentPoolId "apool-" "agent pool";
     /// A policy.

@@ -102,6 +102,15 @@ impl Pages {
     }
 }
 
+/// The badge of a workspace whose last drift check was not clean.
+pub(crate) const fn drift(drift: &wire::Drift) -> Option<&'static str> {
+    match (drift.status, drift.checked_at) {
+        (wire::DriftStatus::Clean, _) | (_, None) => None,
+        (wire::DriftStatus::Unknown, _) => Some("drift unknown"),
+        (status, _) => Some(status.as_str()),
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

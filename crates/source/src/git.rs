@@ -64,8 +64,25 @@ impl<'a> GitSource<'a> {
 
     /// Brings the commit here. What git needs for that lies in `scratch`, and is gone when the result is dropped.
     pub(crate) fn fetch(&self, scratch: &Path, log: &mut dyn Write) -> Result<Fetched, Error> {
-        let repository = Repository::create(scratch, &self.remote)?;
-        let revision = self.bring(&repository, log)?;
+        self.fetch_through(None, scratch, log)
+    }
+
+    /// The same, without a download if the mirror has the commit.
+    pub(crate) fn fetch_through(
+        &self,
+        mirror: Option<&Path>,
+        scratch: &Path,
+        log: &mut dyn Write,
+    ) -> Result<Fetched, Error> {
+        let mut repository = Repository::create(scratch, &self.remote)?;
+        let revision = match mirror.map(|mirror| repository.borrow(mirror, self.reference)) {
+            Some(true) => self.reference,
+            Some(false) => {
+                repository = Repository::create(scratch, &self.remote)?;
+                self.bring(&repository, log)?
+            }
+            None => self.bring(&repository, log)?,
+        };
         let commit =
             repository.commit(revision).map_err(|failure| failure.while_doing(&self.doing("read")))?;
         let listed = repository
@@ -248,8 +265,8 @@ fn wrong_url(url: &str) -> Option<&'static str> {
     }
 }
 
-/// By the rules of `git check-ref-format`, which a refspec and a revision such as `main~1` do not meet.
-fn wrong_reference(reference: &str) -> Option<&'static str> {
+/// Why the text is not a ref, by the rules of `git check-ref-format`. A refspec and a revision such as `main~1` are none.
+pub fn wrong_reference(reference: &str) -> Option<&'static str> {
     let forbidden =
         |char: char| char.is_control() || matches!(char, ' ' | ':' | '~' | '^' | '?' | '*' | '[' | '\\');
     let wrong = reference.is_empty()
@@ -307,7 +324,10 @@ impl Repository {
     fn create(scratch: &Path, remote: &Remote) -> Result<Self, Error> {
         let unwritable = |cause| Error::Unwritable { path: scratch.to_owned(), cause };
         let directory = tempfile::Builder::new().prefix(".git-").tempdir_in(scratch).map_err(unwritable)?;
-        let repository = Self { directory, environment: remote.environment() };
+        let repository = Self {
+            directory,
+            environment: remote.environment(std::env::var("GIT_CONFIG_COUNT").ok().as_deref()),
+        };
         repository
             .run(&["init", "--quiet", "--bare", "--template="])
             .map_err(|failure| failure.while_doing("start"))?;
@@ -316,6 +336,13 @@ impl Repository {
         fs::create_dir_all(&info).map_err(unwritable)?;
         fs::write(info.join("attributes"), "* -export-ignore -export-subst\n").map_err(unwritable)?;
         Ok(repository)
+    }
+
+    /// Reads objects from a mirror, and says whether the commit is among them.
+    fn borrow(&self, mirror: &Path, commit: &str) -> bool {
+        let alternates = self.directory.path().join("objects/info/alternates");
+        fs::write(alternates, mirror.join("objects").as_os_str().as_encoded_bytes()).is_ok()
+            && self.output(&["cat-file", "-e", &format!("{commit}^{{tree}}")]).is_ok()
     }
 
     fn commit(&self, revision: &str) -> Result<Commit, Failure> {

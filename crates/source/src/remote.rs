@@ -64,8 +64,8 @@ impl Remote {
         self.url.starts_with('/') || self.url.starts_with("file://")
     }
 
-    /// The variables by which git finds user and password, added to what configuration the environment gives already.
-    pub(crate) fn environment(&self) -> Variables {
+    /// The variables by which git finds user and password, added after the `GIT_CONFIG_COUNT` settings that git already gets.
+    pub(crate) fn environment(&self, count: Option<&str>) -> Variables {
         let Some(Login { scope, user, password }) = &self.login else { return Variables(Vec::new()) };
         let mut settings: Vec<(&str, OsString)> = Vec::new();
         let mut variables: Vec<(String, OsString)> = Vec::new();
@@ -78,8 +78,7 @@ impl Remote {
             }
             None => settings.push(("username", user.clone())),
         }
-        let given =
-            std::env::var("GIT_CONFIG_COUNT").ok().and_then(|count| count.parse().ok()).unwrap_or(0_usize);
+        let given = count.and_then(|count| count.parse().ok()).unwrap_or(0_usize);
         variables.push(("GIT_CONFIG_COUNT".to_owned(), (given + settings.len()).to_string().into()));
         for (index, (name, value)) in (given..).zip(settings) {
             variables.push((format!("GIT_CONFIG_KEY_{index}"), format!("credential.{scope}.{name}").into()));
@@ -87,6 +86,19 @@ impl Remote {
         }
         Variables(variables)
     }
+}
+
+type Environment = Vec<(String, OsString)>;
+
+/// Splits a URL into the argument for git, which has no password, and the variables that supply the password. `count` is the
+/// value of `GIT_CONFIG_COUNT` in git's environment.
+///
+/// # Errors
+/// Why the user and password cannot be given to git.
+pub fn git_access(url: &str, count: Option<&str>) -> Result<(String, Environment), &'static str> {
+    let remote = Remote::new(url)?;
+    let Variables(variables) = remote.environment(count);
+    Ok((remote.url, variables))
 }
 
 /// Variables for git, whose values are not shown.

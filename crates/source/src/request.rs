@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use serde::{Deserialize, Serialize};
 
 use crate::module_files::Dialect;
-use crate::report::StateKept;
+use crate::report::{GitRef, StateKept};
 
 /// The version of request and report that this build writes and reads.
 pub const FORMAT: u32 = 3;
@@ -75,6 +75,21 @@ pub struct Invocation {
     pub no_modules_marker: Option<PathBuf>,
     /// A file to create if the daemon stores the state.
     pub no_backend_marker: Option<PathBuf>,
+    /// For a git source whose reference is a commit that the daemon has already fetched.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub mirrored: Option<Mirrored>,
+    /// Whether the submodules of a git source are left empty.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub skip_submodules: bool,
+}
+
+/// Where the daemon has a commit.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Mirrored {
+    /// A bare repository. If it no longer has the commit, the commit is fetched from the source.
+    pub path: PathBuf,
+    /// The branch or tag that the commit was on.
+    pub git_ref: GitRef,
 }
 
 /// What decides the value of `terraform.workspace`.

@@ -212,8 +212,11 @@ fn fill(request: &TakeRequest, log: &mut dyn Write) -> Result<Filled, Error> {
         Source::Git { url, reference } => {
             say(log, &format!("Configuration: {} at {}{at}", without_credentials(url), escaped(reference)));
             let source = GitSource::new(url, reference)?;
-            let mut fetched = source.fetch(&request.scratch, log)?;
-            git_ref = source.resolved_ref(&fetched);
+            let mirrored = request.invocation.mirrored.as_ref();
+            let mut fetched =
+                source.fetch_through(mirrored.map(|mirrored| &*mirrored.path), &request.scratch, log)?;
+            git_ref =
+                mirrored.map(|mirrored| mirrored.git_ref.clone()).or_else(|| source.resolved_ref(&fetched));
             let commit = &fetched.commit;
             say(log, &format!("Commit: {} {}", commit.sha, escaped(commit.subject().unwrap_or_default())));
             let mut tree = Tree::new(emptied(&request.work)?, limits);
@@ -226,7 +229,9 @@ fn fill(request: &TakeRequest, log: &mut dyn Write) -> Result<Filled, Error> {
             let mut taking = Taking { limits, selection: &selection, tree: &mut tree, left: &mut left };
             fetched.repository.unpack(&source, &fetched.commit, top, &mut taking)?;
             let mut submodules = Submodules { scratch: &request.scratch, taking, log, count: 0 };
-            submodules.fetch(&source, &fetched, top, 1)?;
+            if !request.invocation.skip_submodules {
+                submodules.fetch(&source, &fetched, top, 1)?;
+            }
             (tree.finish()?, Some(fetched.commit))
         }
         Source::Archive { path } => {

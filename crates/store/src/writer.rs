@@ -52,7 +52,7 @@ impl Tx {
         self.extent = Some(Extent::Workspace(workspace));
     }
 
-    /// This whole write is about messages to other systems, which lie in no [`Extent`].
+    /// This whole write is about deliveries or progress records, which lie in no [`Extent`].
     pub(crate) fn stays_within_deliveries(&mut self) {
         self.extent = None;
     }

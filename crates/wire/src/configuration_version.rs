@@ -83,14 +83,29 @@ pub struct IngressAttributesAttributes {
     pub commit_sha: String,
     /// What its author said, or the beginning of it.
     pub commit_message: Option<String>,
-    /// Always `null`.
+    /// The commit's page, if the repository has a connection.
     pub commit_url: Option<String>,
-    /// The repository, without credentials.
+    /// The repository's `owner/name`, or else its URL without credentials.
     pub identifier: String,
-    /// Always false.
+    /// Whether the commit is the head of a pull request.
     pub is_pull_request: bool,
-    /// Always `null`: it is not known.
+    /// Whether its branch is the default branch, if that is known.
     pub on_default_branch: Option<bool>,
     /// The name of its author.
     pub sender_username: Option<String>,
+    /// The tag that started the run.
+    #[serde(default)]
+    pub tag: Option<String>,
+    /// The page with the changes that the run covers.
+    #[serde(default)]
+    pub compare_url: Option<String>,
+    /// The pull request's number.
+    #[serde(default)]
+    pub pull_request_number: Option<u64>,
+    /// Its page.
+    #[serde(default)]
+    pub pull_request_url: Option<String>,
+    /// The beginning of its title.
+    #[serde(default)]
+    pub pull_request_title: Option<String>,
 }

@@ -22,6 +22,7 @@
 //!
 //! To add a resource: a struct of attributes, one of relationships, and `impl Attributes` with the JSON:API type.
 
+mod assessment;
 mod beside;
 mod body;
 mod configuration_version;
@@ -31,6 +32,7 @@ mod error;
 mod limits;
 mod new_run;
 mod null_if_empty;
+mod oauth_client;
 mod organization;
 mod page;
 mod policy;
@@ -51,6 +53,7 @@ mod team;
 mod token;
 mod user;
 mod variable;
+mod vcs;
 mod workspace;
 
 /// A text that is often a constant.
@@ -62,6 +65,7 @@ pub type Timestamps = std::collections::BTreeMap<String, jiff::Timestamp>;
 /// What the reader of a document may do, by key: `can-update`.
 pub type Permissions = std::collections::BTreeMap<Text, bool>;
 
+pub use assessment::{Assessment, AssessmentAttributes, AssessmentRelationships, Drift, DriftStatus};
 pub use beside::{
     AgentPool, AgentPoolAttributes, AgentPoolRelationships, AgentPoolSettings, DeliveryResponse,
     Notification, NotificationAttributes, NotificationRelationships, NotificationSettings, ReservedTagKey,
@@ -79,6 +83,10 @@ pub use error::{ErrorEntry, ErrorSource, Errors};
 pub use limits::WorkspaceLimits;
 pub use new_run::{CreateRun, NewRun, RunExtras};
 pub use null_if_empty::NullIfEmpty;
+pub use oauth_client::{
+    OAuthClient, OAuthClientAttributes, OAuthClientRelationships, OAuthClientSettings, OAuthToken,
+    OAuthTokenAttributes, OAuthTokenRelationships,
+};
 pub use organization::{
     Capacity, CapacityAttributes, EntitlementSet, EntitlementSetAttributes, Organization,
     OrganizationAttributes, OrganizationRelationships,
@@ -137,6 +145,10 @@ pub use user::{Account, AccountAttributes, AccountSettings, TwoFactor, User, Use
 pub use variable::{
     Variable, VariableAttributes, VariableRelationships, VariableSet, VariableSetAttributes,
     VariableSetRelationships, VariableSetSettings, VariableSettings,
+};
+pub use vcs::{
+    PullRequest, PullRequestPlan, PullRequestPlanRequest, ReviewedPlan, RunCommit, SyncedRepository,
+    TriggerPath, VcsExplanation, VcsRepoSettings,
 };
 pub use workspace::{
     CommandSettings, SettingOverwrites, Workspace, WorkspaceActions, WorkspaceAttributes, WorkspaceCounts,

@@ -142,6 +142,9 @@ pub struct RunExtension {
     /// The addresses that the plan leaves out.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub exclude_addrs: Vec<String>,
+    /// Its commit, in a workspace that watches its repository.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub commit: Option<Box<crate::RunCommit>>,
 }
 
 /// The state of a run.

@@ -94,6 +94,7 @@ fn attributes() -> RunAttributes {
         trigger_reason: "manual".into(),
         variables: vec![],
         signalbox: RunExtension {
+            commit: None,
             source: "tfe-api".into(),
             state: RunState::Known(State::Pending),
             state_name: "Pending".into(),
@@ -156,6 +157,7 @@ pub fn workspace(name: &str) -> Workspace {
         permissions: WorkspacePermissions::default(),
         commands: crate::CommandSettings::default(),
         signalbox: WorkspaceExtension {
+            drift: None,
             state_kept_by: None,
             source: None,
             terraform_version_unknown: None,

@@ -69,7 +69,7 @@ pub struct WorkspaceSettings {
     /// `-lock-timeout` for plan and apply, such as `30s`.
     #[serde(skip_serializing_if = "Patch::is_kept")]
     pub lock_timeout: Patch<String>,
-    /// Refused unless false.
+    /// Whether it is checked for drift every day.
     #[serde(skip_serializing_if = "Patch::is_kept")]
     pub assessments_enabled: Patch<bool>,
     /// Refused unless `null`.
@@ -78,25 +78,25 @@ pub struct WorkspaceSettings {
     /// Refused unless `null`.
     #[serde(skip_serializing_if = "Patch::is_kept")]
     pub auto_destroy_activity_duration: Patch<String>,
-    /// Refused unless `null`.
+    /// The repository that it follows.
     #[serde(skip_serializing_if = "Patch::is_kept")]
-    pub vcs_repo: Patch<Value>,
+    pub vcs_repo: Patch<crate::VcsRepoSettings>,
     /// Refused unless `null`.
     #[serde(skip_serializing_if = "Patch::is_kept")]
     pub agent_pool_id: Patch<String>,
-    /// Kept, and of no effect without a connection to a host of repositories.
+    /// With a `vcs-repo`: whether only changes of its trigger paths start runs.
     #[serde(skip_serializing_if = "Patch::is_kept")]
     pub file_triggers_enabled: Patch<bool>,
-    /// The same.
+    /// With a `vcs-repo`: whether pushes start runs before the first manual run.
     #[serde(skip_serializing_if = "Patch::is_kept")]
     pub queue_all_runs: Patch<bool>,
-    /// The same.
+    /// With a `vcs-repo`: whether pull requests are planned.
     #[serde(skip_serializing_if = "Patch::is_kept")]
     pub speculative_enabled: Patch<bool>,
-    /// The same.
+    /// Directories that are trigger paths, in addition to the derived ones.
     #[serde(skip_serializing_if = "Patch::is_kept")]
     pub trigger_prefixes: Patch<Vec<String>>,
-    /// The same.
+    /// The same as globs.
     #[serde(skip_serializing_if = "Patch::is_kept")]
     pub trigger_patterns: Patch<Vec<String>>,
     /// What made it, for people.

@@ -37,7 +37,7 @@ pub struct WorkspaceAttributes {
     pub auto_apply_run_trigger: bool,
     /// Whether a run may destroy everything.
     pub allow_destroy_plan: bool,
-    /// Always false.
+    /// Whether it is checked for drift.
     pub assessments_enabled: bool,
     /// Always `null`.
     pub auto_destroy_at: Option<Timestamp>,
@@ -45,9 +45,9 @@ pub struct WorkspaceAttributes {
     pub auto_destroy_activity_duration: Option<String>,
     /// Always false.
     pub inherits_project_auto_destroy: bool,
-    /// Always `null`: there are no health assessments.
+    /// When its last drift check ended.
     pub last_assessment_result_at: Option<Timestamp>,
-    /// As it was given; of no effect without a connection to a host of repositories.
+    /// With a `vcs-repo`: whether only changes of its trigger paths start runs.
     pub file_triggers_enabled: bool,
     /// Whether every workspace of the organization may read its state.
     pub global_remote_state: bool,
@@ -57,23 +57,23 @@ pub struct WorkspaceAttributes {
     pub locked: bool,
     /// A person's words.
     pub locked_reason: String,
-    /// As it was given, and of no effect.
+    /// With a `vcs-repo`: whether pushes start runs before the first manual run.
     pub queue_all_runs: bool,
-    /// The same.
+    /// With a `vcs-repo`: whether pull requests are planned.
     pub speculative_enabled: bool,
     /// Always false: logs are as terraform writes them for people.
     pub structured_run_output_enabled: bool,
     /// The terraform that its runs use; `latest` if that is not known, with which no client compares its own.
     pub terraform_version: String,
-    /// The same.
+    /// Directories that are trigger paths, in addition to the derived ones.
     pub trigger_prefixes: Vec<String>,
-    /// The same.
+    /// The same as globs.
     pub trigger_patterns: Vec<String>,
     /// The keys of its tags.
     pub tag_names: Vec<String>,
-    /// Always `null`: with a connection to a host of repositories clients refuse to apply.
+    /// Its repository. `null` for a workspace of the config file, because terraform refuses to apply in one that has it.
     pub vcs_repo: Option<Value>,
-    /// Always `null`.
+    /// That repository's `owner/name`.
     pub vcs_repo_identifier: Option<String>,
     /// The folder of its source in which terraform runs; empty for its root.
     pub working_directory: String,
@@ -228,6 +228,9 @@ pub struct WorkspaceExtension {
     /// Where the config file has it: `signalbox.hcl:12`; `null` for one that was made through the API.
     #[serde(default)]
     pub defined_at: Option<String>,
+    /// Its drift, if it is checked for drift.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub drift: Option<crate::Drift>,
 }
 
 /// Where the terraform configuration of a workspace comes from.
@@ -274,7 +277,7 @@ pub struct WorkspaceRelationships {
     /// Its newest run, of whatever kind. Left out of lists.
     #[serde(skip_serializing_if = "Relationship::is_left_out")]
     pub latest_run: Relationship,
-    /// Always nothing: there are no health assessments.
+    /// The result of its last drift check.
     pub current_assessment_result: Relationship,
     /// The workspaces whose runs may read its state.
     pub remote_state_consumers: Relationship,

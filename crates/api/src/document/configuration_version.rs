@@ -1,7 +1,7 @@
 //! Configuration versions.
 
 use lifecycle::id;
-use store::{ConfigurationStatus, ConfigurationVersion};
+use store::{ConfigurationStatus, ConfigurationVersion, PinnedCommit};
 use wire::{
     ConfigurationVersionAttributes, ConfigurationVersionRelationships, Identifier, IngressAttributes,
     IngressAttributesAttributes, Relationship, Timestamps,
@@ -57,15 +57,23 @@ pub(crate) fn resource(version: &ConfigurationVersion) -> wire::ConfigurationVer
 /// The commit that it was taken from, if it was.
 pub(crate) fn ingress_attributes(version: &ConfigurationVersion) -> Option<IngressAttributes> {
     let commit = version.commit.as_ref()?;
+    let pinned = commit.pinned.as_deref();
+    let (links, pull_request) =
+        (pinned.and_then(|pinned| pinned.links.as_ref()), pinned.and_then(PinnedCommit::pull_request));
     let attributes = IngressAttributesAttributes {
         branch: commit.reference.clone(),
         clone_url: commit.url.clone(),
         commit_sha: commit.sha.clone(),
         commit_message: commit.message.clone(),
-        commit_url: None,
-        identifier: commit.url.clone(),
-        is_pull_request: false,
-        on_default_branch: None,
+        commit_url: links.map(|links| links.commit_url.clone()),
+        compare_url: links.and_then(|links| links.compare_url.clone()),
+        identifier: links.map_or(&commit.url, |links| &links.identifier).clone(),
+        is_pull_request: pull_request.is_some(),
+        on_default_branch: pinned.and_then(|pinned| pinned.on_default_branch),
+        pull_request_number: pull_request.map(|link| link.number),
+        pull_request_title: pull_request.map(|link| link.title.clone()),
+        pull_request_url: pull_request.map(|link| link.url.clone()),
+        tag: pinned.and_then(|pinned| pinned.reference.tag()).map(str::to_owned),
         sender_username: commit.author.clone(),
     };
     Some(IngressAttributes::new(ingress_id(version), attributes))
@@ -92,6 +100,7 @@ mod tests {
             source: "git".into(),
             status,
             commit: Some(Commit {
+                pinned: None,
                 sha: "0a".repeat(20),
                 reference: "main".into(),
                 url: "https://git.example/infra.git".into(),

@@ -51,6 +51,7 @@ pub(crate) fn plan() -> PlanSummary {
         masked_plan_json: None,
         destroys_all: false,
         plain_variables: None,
+        reviewed: None,
         terraform_version: "1.11.4".into(),
     }
 }
@@ -101,6 +102,7 @@ pub(crate) fn planned_run() -> Run {
         plan: Some(plan()),
         configuration_version: Some(ConfigurationVersionId::from_entropy([4; 16])),
         options: RunOptions {
+            commit: None,
             exclude_addrs: Vec::new(),
             force_unlock: None,
             variable_names: vec!["region".into()],

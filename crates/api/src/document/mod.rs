@@ -2,6 +2,8 @@
 //! the one run record, so they can't disagree.
 
 pub(crate) mod access;
+pub(crate) mod assessment;
+pub(crate) mod commit;
 pub(crate) mod configuration_version;
 pub(crate) mod measures;
 pub(crate) mod organization;

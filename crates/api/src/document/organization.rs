@@ -38,7 +38,8 @@ const MAY_NOT: [&str; 5] = [
 ];
 
 /// What the daemon does. `operations: false` would make clients run terraform themselves.
-const DOES: [&str; 7] = [
+const DOES: [&str; 8] = [
+    "vcs-integrations",
     "operations",
     "state-storage",
     "teams",
@@ -48,7 +49,7 @@ const DOES: [&str; 7] = [
     "global-run-tasks",
 ];
 
-const DOES_NOT: [&str; 13] = [
+const DOES_NOT: [&str; 12] = [
     "agents",
     "audit-logging",
     "configuration-designer",
@@ -61,7 +62,6 @@ const DOES_NOT: [&str; 13] = [
     "self-serve-billing",
     "sso",
     "usage-reporting",
-    "vcs-integrations",
 ];
 
 /// There is none of them.

@@ -31,7 +31,7 @@ pub(crate) fn exists(run: &Run, policies: bool) -> bool {
         State::NoChanges => false,
         // it waited for confirmation, and there was no check before that
         State::Discarded(stage) if stage != Stage::Pending => false,
-        _ => policies,
+        _ => policies && !run.is_drift_check(),
     }
 }
 

@@ -143,7 +143,7 @@ fn attributes(run: &Run, view: &View) -> RunAttributes {
         save_plan: run.facts.save_plan,
         source: super::source::of_run(&run.source).to_owned(),
         terraform_version: run.plan.as_ref().map(|plan| plan.terraform_version.clone()),
-        trigger_reason: if run.options.triggered_by.is_some() { "run_trigger" } else { "manual" }.into(),
+        trigger_reason: trigger_reason(run).into(),
         variables: run.options.variable_names.iter().map(variable).collect(),
         signalbox: RunExtension {
             source: run.source.clone(),
@@ -153,7 +153,18 @@ fn attributes(run: &Run, view: &View) -> RunAttributes {
             waits_for: view.waits_for.map(|waits| waits.to_string()),
             error: run.error.clone(),
             exclude_addrs: run.options.exclude_addrs.clone(),
+            commit: super::commit::of_run(run),
         },
+    }
+}
+
+fn trigger_reason(run: &Run) -> &'static str {
+    let commit = run.options.commit.as_ref().filter(|commit| commit.cause != store::Cause::Request);
+    match commit {
+        _ if run.options.triggered_by.is_some() => "run_trigger",
+        Some(commit) if commit.reference.tag().is_some() => "git_tag",
+        Some(_) => "matched",
+        None => "manual",
     }
 }
 

@@ -3,15 +3,17 @@
 /// The source of runs that the command line of this program started.
 pub(crate) const COMMAND_LINE: &str = "signalbox-cli";
 const API: &str = "tfe-api";
+/// Sources that clients have no word for.
+const OWN: [&str; 3] = [COMMAND_LINE, "schedule", store::DRIFT_CHECK];
 
 /// `source` of a run.
 pub(crate) fn of_run(recorded: &str) -> &str {
-    if recorded == COMMAND_LINE { API } else { recorded }
+    if OWN.contains(&recorded) { API } else { recorded }
 }
 
 /// What is recorded of runs that a filter means by this word.
 pub(crate) fn meant_by(word: &str) -> impl Iterator<Item = &str> {
-    std::iter::once(word).chain((word == API).then_some(COMMAND_LINE))
+    std::iter::once(word).chain(OWN.into_iter().filter(move |_| word == API))
 }
 
 /// `source` of a configuration version, which has fewer words than the run that left it.

@@ -13,7 +13,7 @@ use wire::{
     WorkspaceAttributes, WorkspaceExtension, WorkspacePermissions, WorkspaceRelationships, WorkspaceSource,
 };
 
-use super::user;
+use super::{assessment, user};
 
 /// What a workspace's document shows beside its record.
 #[derive(Debug, Clone)]
@@ -30,6 +30,8 @@ pub(crate) struct View<'a> {
     pub(crate) settings: Option<&'a PublicSettings>,
     /// The run that it shows.
     pub(crate) current_run: Option<&'a Run>,
+    /// The result of its last drift check.
+    pub(crate) assessment: Option<&'a engine::Assessment>,
     /// Its current configuration version.
     pub(crate) configuration: Option<lifecycle::id::ConfigurationVersionId>,
 }
@@ -63,6 +65,8 @@ fn permissions(access: WorkspaceRights, origin: Origin, may_force_delete: bool) 
         can_read_variable: may(Action::ReadVariables),
         can_update_variable: may(Action::WriteVariables) && origin == Origin::Api,
         can_manage_run_tasks: may(Action::ManageRunTasks),
+        can_manage_assessments: manages,
+        can_read_assessment_results: may(Action::Read),
         ..WorkspacePermissions::default()
     }
 }
@@ -87,7 +91,10 @@ pub(crate) fn resource(workspace: &Workspace, view: &View) -> wire::Workspace {
             view.settings.and_then(|settings| settings.ssh_key).map(Identifier::of::<SshKeyAttributes>),
         ),
         readme: Relationship::none(),
-        current_assessment_result: Relationship::none(),
+        current_assessment_result: Relationship::optional(
+            view.assessment
+                .map(|result| Identifier::of::<wire::AssessmentAttributes>(assessment::id(result))),
+        ),
         remote_state_consumers: Relationship::related(format!("{path}/relationships/remote-state-consumers")),
         tag_bindings: Relationship::related(format!("{path}/tag-bindings")),
         ..WorkspaceRelationships::default()
@@ -119,6 +126,8 @@ fn attributes(workspace: &Workspace, view: &View) -> WorkspaceAttributes {
     let text = |name: &str| note(name).and_then(|value| value.as_str().map(str::to_owned));
     let list =
         |name: &str| note(name).and_then(|value| serde_json::from_value(value).ok()).unwrap_or_default();
+    let assessments_enabled = settings.is_some_and(|settings| settings.assessments_enabled);
+    let repository = settings.and_then(|settings| settings.vcs_repo.as_ref());
     WorkspaceAttributes {
         name: workspace.name.clone(),
         description: settings.and_then(|settings| settings.description.clone()),
@@ -128,12 +137,12 @@ fn attributes(workspace: &Workspace, view: &View) -> WorkspaceAttributes {
         auto_apply: settings.is_some_and(|settings| settings.auto_apply),
         auto_apply_run_trigger: settings.is_some_and(|settings| settings.auto_apply_run_trigger),
         allow_destroy_plan: !settings.is_some_and(|settings| settings.forbid_destroy),
-        assessments_enabled: false,
+        assessments_enabled,
         auto_destroy_at: None,
         auto_destroy_activity_duration: None,
         inherits_project_auto_destroy: false,
-        last_assessment_result_at: None,
-        file_triggers_enabled: is_noted("file-triggers-enabled", false),
+        last_assessment_result_at: view.assessment.map(|assessment| assessment.at),
+        file_triggers_enabled: is_noted("file-triggers-enabled", repository.is_some()),
         global_remote_state: settings.is_some_and(|settings| settings.global_remote_state),
         project_remote_state: settings.is_some_and(|settings| settings.project_remote_state),
         locked: lock.is_some() || holder(view.current_run).is_some(),
@@ -146,9 +155,8 @@ fn attributes(workspace: &Workspace, view: &View) -> WorkspaceAttributes {
         trigger_prefixes: list("trigger-prefixes"),
         trigger_patterns: list("trigger-patterns"),
         tag_names: view.tags.map(|tags| tags.keys().cloned().collect()).unwrap_or_default(),
-        // the daemon has no connection to a host of repositories, and with one clients refuse to apply
-        vcs_repo: None,
-        vcs_repo_identifier: None,
+        vcs_repo: settings.and_then(vcs_repo),
+        vcs_repo_identifier: repository.map(|repository| repository.identifier.clone()),
         working_directory: settings.map(|settings| settings.working_directory.clone()).unwrap_or_default(),
         source: "tfe-api".into(),
         source_name: text("source-name"),
@@ -168,8 +176,25 @@ fn attributes(workspace: &Workspace, view: &View) -> WorkspaceAttributes {
             locked_at: lock.map(|lock| lock.at),
             removed_at: workspace.removed_at,
             defined_at: view.defined_at.clone(),
+            drift: assessments_enabled.then(|| assessment::drift(view.assessment)),
         },
     }
+}
+
+fn vcs_repo(settings: &PublicSettings) -> Option<serde_json::Value> {
+    let (Some(repository), Some(Source::Git { url, .. })) = (&settings.vcs_repo, &settings.source) else {
+        return None;
+    };
+    Some(serde_json::json!({
+        "identifier": repository.identifier,
+        "display-identifier": repository.identifier,
+        "branch": repository.branch,
+        "tags-regex": repository.tags_regex,
+        "tags": repository.tags_regex.is_some(),
+        "ingress-submodules": repository.ingress_submodules,
+        "oauth-token-id": repository.client.sibling::<lifecycle::id::OAuthToken>(),
+        "repository-http-url": url.strip_suffix(".git"),
+    }))
 }
 
 fn commands(settings: &PublicSettings, access: WorkspaceRights) -> wire::CommandSettings {
@@ -216,6 +241,9 @@ mod tests {
 
     fn settings(terraform_version: Result<String, String>) -> PublicSettings {
         PublicSettings {
+            assessments_enabled: false,
+            auto_apply_reviewed: false,
+            vcs_repo: None,
             engine: Default::default(),
             command_options: Default::default(),
             sensitive_backend_keys: Vec::new(),
@@ -241,6 +269,7 @@ mod tests {
         resource(
             workspace,
             &View {
+                assessment: None,
                 defined_at: None,
                 organization: "acme",
                 access,
@@ -290,6 +319,7 @@ mod tests {
         let version = |terraform_version| {
             let settings = settings(terraform_version);
             let view = View {
+                assessment: None,
                 defined_at: None,
                 organization: "acme",
                 access: WorkspaceRights::READ,

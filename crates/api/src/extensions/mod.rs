@@ -11,13 +11,14 @@ mod review;
 mod run;
 mod sse;
 mod tfrun;
+mod vcs;
 mod workspace_counts;
 
 use lifecycle::OrganizationRights;
 
 use crate::compound::RUN_INCLUDES;
 use crate::jsonapi::Parameter;
-use crate::operation::{Action, Operation, Visible, get};
+use crate::operation::{Action, Operation, Visible, get, post};
 
 const AFTER: [Parameter; 1] = [Parameter::new(
     "after",
@@ -71,6 +72,21 @@ pub(crate) fn operations() -> Vec<Operation> {
         get("/api/signalbox/v1/runs/{run}/tfrun", Action::ReadPlanJson)
             .says("Reads a run as policies see it.")
             .to(tfrun::show),
+        post("/api/signalbox/v1/organizations/{organization}/vcs/sync", Visible)
+            .says("Polls the repositories of the workspaces in which the caller may queue runs.")
+            .to(vcs::sync),
+        get("/api/signalbox/v1/workspaces/{workspace}/vcs", Action::Read)
+            .says("Explains why pushes and pull requests did or did not start runs.")
+            .conflicts()
+            .to(vcs::explain),
+        post("/api/signalbox/v1/workspaces/{workspace}/vcs/plan", Action::QueueRun)
+            .says("Plans a trusted pull request, or plans it again.")
+            .conflicts()
+            .to(vcs::plan::<false>),
+        post("/api/signalbox/v1/workspaces/{workspace}/vcs/approve", Action::Apply)
+            .says("Approves one commit of an untrusted pull request, and plans it.")
+            .conflicts()
+            .to(vcs::plan::<true>),
     ];
     all.into_iter().map(|operation| operation.of_group("Extensions")).collect()
 }

@@ -237,6 +237,16 @@ impl JsonBody for wire::LockReason {
     }
 }
 
+impl JsonBody for wire::PullRequestPlanRequest {
+    fn info() -> BodyInfo {
+        BodyInfo { required: true, schema: Some(SchemaGenerator::subschema_for::<Self>) }
+    }
+
+    fn parse(bytes: &[u8]) -> Result<Self> {
+        Ok(wire::read(&required(bytes)?)?)
+    }
+}
+
 /// Without a type it is taken to be JSON.
 fn check_media_type(headers: &HeaderMap) -> Result<()> {
     let Some(given) = headers.get(header::CONTENT_TYPE) else { return Ok(()) };

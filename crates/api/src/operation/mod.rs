@@ -38,7 +38,7 @@ use purpose::Bearer;
 pub(crate) use request::Ask;
 use request::{Rules, Serve};
 pub use right::Right;
-pub(crate) use right::{Action, Asked, Own, Public, Requirement, SecretInPath, Token, Visible};
+pub(crate) use right::{Action, Asked, Own, Public, Requirement, SecretInPath, Signed, Token, Visible};
 pub use scope::Variable;
 pub(crate) use scope::*;
 

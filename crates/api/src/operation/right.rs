@@ -18,6 +18,8 @@ pub enum Right {
     Public,
     /// The secret that is a part of the address.
     SecretInPath,
+    /// A signature of the body, which the handler verifies.
+    Signature,
     /// A valid token, whoever's.
     Token,
     /// A valid token, and what the path names is the caller's own.
@@ -37,7 +39,7 @@ pub enum Right {
 impl Right {
     /// Whether it takes a token.
     pub const fn has_token(self) -> bool {
-        !matches!(self, Self::Public | Self::SecretInPath)
+        !matches!(self, Self::Public | Self::SecretInPath | Self::Signature)
     }
 }
 
@@ -46,6 +48,7 @@ impl fmt::Display for Right {
         match self {
             Self::Public => f.write_str("anybody"),
             Self::SecretInPath => f.write_str("secret in path"),
+            Self::Signature => f.write_str("signature"),
             Self::Token => f.write_str("any user"),
             Self::Own => f.write_str("whose it is"),
             Self::Asked => f.write_str("who is asked"),
@@ -80,6 +83,10 @@ pub(crate) struct Public;
 #[derive(Clone, Copy)]
 pub(crate) struct SecretInPath;
 
+/// See [`Right::Signature`].
+#[derive(Clone, Copy)]
+pub(crate) struct Signed;
+
 /// See [`Right::Token`].
 #[derive(Clone, Copy)]
 pub(crate) struct Token;
@@ -113,6 +120,18 @@ impl Requirement for SecretInPath {
 
     fn right(self) -> Right {
         Right::SecretInPath
+    }
+
+    fn admit(api: &ApiState, _: &HeaderMap) -> Result<ApiState> {
+        Ok(api.clone())
+    }
+}
+
+impl Requirement for Signed {
+    type Caller = ApiState;
+
+    fn right(self) -> Right {
+        Right::Signature
     }
 
     fn admit(api: &ApiState, _: &HeaderMap) -> Result<ApiState> {

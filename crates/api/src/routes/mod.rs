@@ -1,12 +1,14 @@
 //! The operations of the dialect, one module for each kind of resource.
 
 mod agent_pools;
+mod assessments;
 mod command_settings;
 mod comments;
 mod configuration_versions;
 mod logs;
 mod meta;
 mod notifications;
+mod oauth_clients;
 mod organizations;
 mod plan_exports;
 pub(crate) mod plan_json;
@@ -33,6 +35,8 @@ mod teams;
 mod tokens;
 mod variable_sets;
 mod variables;
+mod vcs_repo;
+mod webhooks;
 mod workspace_list;
 mod workspace_settings;
 mod workspaces;
@@ -60,6 +64,9 @@ pub(crate) fn operations() -> Vec<Operation> {
         ("Run tasks", task_stages::operations()),
         ("Notifications", notifications::operations()),
         ("SSH keys", ssh_keys::operations()),
+        ("VCS connections", oauth_clients::operations()),
+        ("VCS connections", webhooks::operations()),
+        ("Assessment results", assessments::operations()),
         ("Agent pools", agent_pools::operations()),
         ("Plans and applies", plans::operations()),
         ("Plans and applies", plan_exports::operations()),

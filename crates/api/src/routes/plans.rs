@@ -42,7 +42,10 @@ async fn apply<K: Kind + 'static>(on: OnRun<K>, _: Ask) -> Result<One<ApplyAttri
 }
 
 /// With everything in it in the clear.
-async fn json_output<K: Kind + 'static>(on: OnRun<K>, ask: Ask) -> Result<Option<Download<TerraformJson>>> {
+pub(super) async fn json_output<K: Kind + 'static>(
+    on: OnRun<K>,
+    ask: Ask,
+) -> Result<Option<Download<TerraformJson>>> {
     match plan_json::whole(&on.run)? {
         Some(digest) => Download::blob(&on.reader.api, &ask.headers, digest).await.map(Some),
         None => Ok(None),

@@ -54,7 +54,7 @@ impl Reader {
             kinds.extend(
                 directory
                     .policy_sets_of(workspace)
-                    .map(|set| kind_of(policy::engine_in(&set.path, &set.policies_path))),
+                    .filter_map(|set| Some(kind_of(policy::engine_in(set.directory()?, &set.policies_path)))),
             );
             for set in directory.policy_sets_of_api(workspace) {
                 kinds.push(self.api.store().object::<PolicySet>(set).await?.data.kind);

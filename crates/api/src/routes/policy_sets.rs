@@ -15,7 +15,6 @@ use wire::{
 use super::organizations::refused;
 use super::policies::{checked_name, kind};
 use super::variables::change_of;
-use super::workspace_settings::names_repository;
 use crate::document::{policy, variable};
 use crate::jsonapi::{ApiError, Include, Parameter, Result, cut};
 use crate::operation::{
@@ -203,8 +202,10 @@ fn apply(
     } = settings;
     *name = new_name.apply(name.take());
     checked_name(name.as_deref().unwrap_or_default())?;
-    if names_repository(&vcs_repo) {
-        let why = "there is no connection to a host of repositories: send versions, or use a policy_set of the config file";
+    // Some clients send an empty object for none.
+    if matches!(&vcs_repo, wire::Patch::Set(repo) if repo.as_object().is_none_or(|fields| !fields.is_empty()))
+    {
+        let why = "only a policy_set of the config file can come from git; upload versions instead";
         return Err(refused("vcs-repo", why));
     }
     data.kind = kind(word, (!is_new).then_some(data.kind))?;

@@ -135,6 +135,7 @@ impl Wanted {
                 allow_new_state: run.allow_new_state,
                 generate_configuration: run.allow_config_generation,
                 triggered_by: None,
+                commit: None,
                 exclude_addrs: self.extras.exclude_addrs,
                 force_unlock: self.extras.force_unlock,
             },

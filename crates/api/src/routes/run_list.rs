@@ -207,7 +207,10 @@ mod tests {
     fn the_other_filters_are_taken_as_they_are() {
         let filter =
             found("filter[source]=tfe-api,terraform&search[user]=op&search[commit]=0a1b&search[basic]=net");
-        assert_eq!(filter.sources.unwrap(), ["tfe-api", "signalbox-cli", "terraform"]);
+        assert_eq!(
+            filter.sources.unwrap(),
+            ["tfe-api", "signalbox-cli", "schedule", "drift-check", "terraform"]
+        );
         assert_eq!(filter.created_by.as_deref(), Some("op"));
         assert_eq!(filter.commit.as_deref(), Some("0a1b"));
         assert_eq!(filter.search.as_deref(), Some("net"));

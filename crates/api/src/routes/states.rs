@@ -133,7 +133,11 @@ async fn document(
     include(reader, version, workspace, wanted, &mut included).await?;
     let mut resource = reader.state_version_resource(version, Some(&names));
     resource.attributes.contents = contents(reader, version).await?;
-    resource.attributes.vcs_commit_sha = commit(reader, version).await?;
+    if let Some(commit) = commit(reader, version).await? {
+        resource.attributes.vcs_commit_sha = Some(commit.sha);
+        resource.attributes.vcs_commit_url =
+            commit.pinned.and_then(|pinned| pinned.links).map(|links| links.commit_url);
+    }
     Ok(Document::from(resource).including(included))
 }
 
@@ -148,11 +152,11 @@ async fn contents(reader: &Reader, version: &StateVersion) -> Result<StateConten
 }
 
 /// The commit that the run was made of which wrote the state.
-async fn commit(reader: &Reader, version: &StateVersion) -> Result<Option<String>> {
+async fn commit(reader: &Reader, version: &StateVersion) -> Result<Option<store::Commit>> {
     let store = reader.api.store();
     let Some(run) = version.run else { return Ok(None) };
     let Some(configuration) = store.run(run).await?.configuration_version else { return Ok(None) };
-    Ok(store.configuration_version(configuration).await?.commit.map(|commit| commit.sha))
+    Ok(store.configuration_version(configuration).await?.commit)
 }
 
 async fn page(reader: &Reader, workspace: &Workspace, ask: &Ask) -> Result<Page<StateVersionAttributes>> {

@@ -16,11 +16,6 @@ fn set(place: &mut bool, patch: Patch<bool>, default: bool) {
     }
 }
 
-/// Whether a connection to a repository is asked for. Some clients send an empty one where they mean none.
-pub(super) fn names_repository(repo: &Patch<serde_json::Value>) -> bool {
-    matches!(repo, Patch::Set(repo) if repo.as_object().is_none_or(|fields| !fields.is_empty()))
-}
-
 /// Applies them.
 pub(super) fn apply(body: WorkspaceSettings, settings: &mut Settings) -> Result<()> {
     let WorkspaceSettings {
@@ -38,7 +33,8 @@ pub(super) fn apply(body: WorkspaceSettings, settings: &mut Settings) -> Result<
         assessments_enabled,
         auto_destroy_at,
         auto_destroy_activity_duration,
-        vcs_repo,
+        // see `vcs_repo`
+        vcs_repo: _,
         agent_pool_id,
         file_triggers_enabled,
         queue_all_runs,
@@ -60,18 +56,11 @@ pub(super) fn apply(body: WorkspaceSettings, settings: &mut Settings) -> Result<
     } = body;
 
     let refusals = [
-        (assessments_enabled == Patch::Set(true), "assessments-enabled", "there are no health assessments"),
         (matches!(auto_destroy_at, Patch::Set(_)), "auto-destroy-at", "auto-destroy is not supported"),
         (
             matches!(auto_destroy_activity_duration, Patch::Set(_)),
             "auto-destroy-activity-duration",
             "auto-destroy is not supported",
-        ),
-        (
-            names_repository(&vcs_repo),
-            "vcs-repo",
-            "there is no connection to a host of repositories: upload the configuration, or give the workspace a source in \
-             the config file",
         ),
         (matches!(agent_pool_id, Patch::Set(_)), "agent-pool-id", "there are no agents"),
     ];
@@ -93,6 +82,7 @@ pub(super) fn apply(body: WorkspaceSettings, settings: &mut Settings) -> Result<
         settings.execution_mode = None;
     }
     set(&mut settings.auto_apply, auto_apply, false);
+    set(&mut settings.assessments_enabled, assessments_enabled, false);
     set(&mut settings.auto_apply_run_trigger, auto_apply_run_trigger, false);
     set(&mut settings.global_remote_state, global_remote_state, false);
     set(&mut settings.project_remote_state, project_remote_state, false);
@@ -204,6 +194,7 @@ mod tests {
                 Settings { notes: notes("source-name", json!("ci")), ..plain() },
             ),
             (json!({ "vcs-repo": null, "agent-pool-id": null, "assessments-enabled": false }), plain()),
+            (json!({ "assessments-enabled": true }), Settings { assessments_enabled: true, ..plain() }),
             (json!({ "unknown": 1 }), plain()),
         ];
         for (attributes, expected) in honoured {
@@ -212,9 +203,7 @@ mod tests {
         let refused = [
             ("execution-mode", json!("agent")),
             ("execution-mode", json!("nonsense")),
-            ("assessments-enabled", json!(true)),
             ("auto-destroy-at", json!("2030-01-01T00:00:00Z")),
-            ("vcs-repo", json!({ "identifier": "a/b" })),
             ("agent-pool-id", json!("apool-1")),
             ("working-directory", json!("../x")),
             ("terraform-version", json!("new")),

@@ -7,6 +7,7 @@ use wire::{Body, Data, LockReason, One, Patch, WorkspaceAttributes, WorkspaceSet
 
 use super::command_settings::CommandPatch;
 use super::tags::bindings;
+use super::vcs_repo::RepositoryPatch;
 use super::{workspace_list, workspace_settings};
 use crate::jsonapi::{Result, identity};
 use crate::operation::{
@@ -15,7 +16,8 @@ use crate::operation::{
 };
 use crate::reader::Reader;
 
-const INCLUDES: [&str; 15] = [
+const INCLUDES: [&str; 16] = [
+    "current_assessment_result",
     "organization",
     "current_run",
     "current_run.plan",
@@ -130,7 +132,9 @@ async fn create(
         }
     }
     CommandPatch::new(engine, &attributes, &ask.headers).await?.apply(&mut request.settings)?;
+    let repository = RepositoryPatch::new(engine, on.organization, attributes.vcs_repo.clone()).await?;
     workspace_settings::apply(attributes, &mut request.settings)?;
+    repository.apply(&mut request.settings)?;
     let made = engine.create_workspace(&on.reader.user.name, on.organization, request).await?;
     Ok(Created(on.reader.workspace_document(&made, &ask.include).await?))
 }
@@ -149,12 +153,15 @@ async fn change<By>(
     let tags = relationships.get("tag-bindings").map(bindings).transpose()?;
     let project = relationships.id("project").map(identity).transpose()?;
     let commands = CommandPatch::new(engine, &attributes, &ask.headers).await?;
+    let repository =
+        RepositoryPatch::new(engine, on.workspace.organization, attributes.vcs_repo.clone()).await?;
     let change = move |workspace: &mut store::Workspace, settings: &mut Settings| {
         if let Patch::Set(name) = name {
             workspace.name = name;
         }
         // it was refused above if it is at all
         let _ = workspace_settings::apply(attributes, settings);
+        repository.apply(settings)?;
         commands.apply(settings)
     };
     let changed = engine.change_workspace(&user.name, on.workspace.id, project, tags, change).await?;

@@ -79,6 +79,7 @@ impl World {
         };
         let url = "https://git.example/infra.git".into();
         let commit = Commit {
+            pinned: None,
             sha: "0123456789".repeat(4),
             reference: "main".into(),
             url,
@@ -102,6 +103,7 @@ impl World {
             masked_plan_json: None,
             destroys_all: false,
             plain_variables: None,
+            reviewed: None,
             terraform_version: "1.11.4".into(),
         };
         let set = json!({ "name": "rules", "engine": "rego", "policies": [] });
@@ -119,6 +121,14 @@ impl World {
             configuration_version: Some(version.id),
             ..RunUpdate::default()
         };
+        let facts = lifecycle::Facts { plan_only: true, ..lifecycle::Facts::default() };
+        let check = Seed {
+            update: update.clone(),
+            facts,
+            source: store::DRIFT_CHECK,
+            ..Seed::new("network", State::PlannedAndFinished)
+        };
+        let check = seeding.run(check).await;
         let run = seeding.run(Seed { update, ..Seed::new("network", state) }).await;
         let blob = store.blobs().put_bytes(STATE).await.unwrap();
         let state = NewStateVersion {
@@ -183,6 +193,7 @@ impl World {
         let notification = made(&format!("workspaces/{workspace}/notification-configurations"), off).await;
         let comment = made(&format!("runs/{}/comments", run.id), json!({ "body": "why?" })).await;
         let ssh_key = made("organizations/acme/ssh-keys", json!({ "name": "git", "value": SSH_KEY })).await;
+        let oauth_client = made("organizations/acme/oauth-clients", oauth_client()).await;
         let agent_pool = made("organizations/acme/agent-pools", json!({ "name": "inside" })).await;
         let tag_key = made("organizations/acme/reserved-tag-keys", json!({ "key": "env" })).await;
         let policy = made("organizations/acme/policies", json!({ "name": "small" })).await;
@@ -226,6 +237,10 @@ impl World {
             ("notification_configuration", notification),
             ("comment", comment),
             ("ssh_key", ssh_key),
+            ("oauth_token", oauth_client.replace("oc-", "ot-")),
+            ("connection", oauth_client.clone()),
+            ("oauth_client", oauth_client),
+            ("assessment_result", check.id.sibling::<lifecycle::id::Assessment>().to_string()),
             ("agent_pool", agent_pool),
             ("reserved_tag_key", tag_key),
             ("plan_export", run.id.sibling::<lifecycle::id::PlanExport>().to_string()),
@@ -379,6 +394,9 @@ impl World {
             path if path.ends_with("/reserved-tag-keys") => {
                 json!({ "data": { "attributes": { "key": new } } }).to_string()
             }
+            path if path.ends_with("/oauth-clients") => {
+                json!({ "data": { "attributes": oauth_client() } }).to_string()
+            }
             path if path.ends_with("/ssh-keys") => {
                 json!({ "data": { "attributes": { "name": new, "value": SSH_KEY } } }).to_string()
             }
@@ -460,6 +478,7 @@ impl World {
             format!("{:?}", store.all_objects::<store::Notification>().await.unwrap()),
             format!("{:?}", store.all_objects::<store::Comment>().await.unwrap()),
             format!("{:?}", store.all_objects::<store::SshKey>().await.unwrap()),
+            format!("{:?}", store.all_objects::<store::OAuthClient>().await.unwrap()),
             format!("{:?}", store.all_objects::<store::AgentPool>().await.unwrap()),
             format!("{:?}", store.all_objects::<store::ReservedTagKey>().await.unwrap()),
             format!("{:?}", store.all_objects::<store::RunTask>().await.unwrap()),
@@ -475,6 +494,14 @@ impl World {
              {beside:?}"
         )
     }
+}
+
+/// A connection that no workspace uses, so nothing is ever sent to its address.
+fn oauth_client() -> Value {
+    json!({
+        "service-provider": "gitea", "http-url": "http://192.0.2.1", "api-url": "http://192.0.2.1/api/v1",
+        "oauth-token-string": "token", "webhook-secret": "secret",
+    })
 }
 
 /// The token that a run of the workspace has which is being planned, as its terraform reads it.
@@ -569,6 +596,7 @@ fn expected(operation: &Operation, rights: Option<WorkspaceRights>) -> BTreeSet<
     };
     match (operation.right, rights) {
         (Right::Public | Right::SecretInPath, _) => done(),
+        (Right::Signature, _) => BTreeSet::from([StatusCode::BAD_REQUEST]),
         (_, None) => BTreeSet::from([StatusCode::UNAUTHORIZED]),
         (Right::Token | Right::Visible, Some(_)) => done(),
         // all of it is the owner's
@@ -643,6 +671,11 @@ async fn check(
         assert_eq!((status, &after), (StatusCode::NOT_FOUND, &before), "{name}");
         assert!(words.starts_with("the token of a run reads states"), "{name}: {words}");
         return (status, after != untouched);
+    }
+    // Only those who may read the workspace learn that it has no result.
+    if words.contains("has had no drift check") {
+        assert!(rights.is_some_and(|rights| rights.allows(Action::Read)), "{name}");
+        return (status, false);
     }
     assert!(expected(operation, rights).contains(&status), "{name}: {status} {words}");
     if !status.is_success() {

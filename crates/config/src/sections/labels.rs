@@ -2,6 +2,7 @@ use hcl_reader::Block;
 
 use crate::context::{Context, Issue, Names, Span};
 use crate::diagnostic::Code;
+use crate::fields::Fields;
 use crate::suggest::quoted;
 use crate::text::{FromText, Name};
 
@@ -52,4 +53,23 @@ pub(crate) fn register<'a>(
     }
     names.insert(name.to_owned(), span);
     Some(name)
+}
+
+/// The block of this name, of which there may be one.
+pub(super) fn single_block<'f, 'a>(
+    fields: &'f Fields<'a>,
+    name: &str,
+    context: &mut Context<'_>,
+) -> Option<(&'f Block<'a>, Span)> {
+    let mut found: Option<(&Block<'a>, Span)> = None;
+    for block in fields.blocks(name) {
+        let span = block.header();
+        if let Some((_, first)) = &found {
+            let issue = Issue::error(Code::Duplicate, &span, format!("there are two `{name}` blocks"));
+            context.report(issue.label("again here").related(first, "first here").help("remove one of them"));
+            continue;
+        }
+        found = Some((block, span));
+    }
+    found
 }

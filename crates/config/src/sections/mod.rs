@@ -1,18 +1,22 @@
 //! One file for each kind of block.
 
 mod command_options;
+mod connection;
 mod engine;
 mod labels;
 mod policy_set;
 mod relations;
 mod retention;
+mod schedules;
 mod server;
 mod settings;
 mod source;
 mod team;
 mod user;
+mod vcs;
 mod workspace;
 
+pub(crate) use connection::connection;
 pub(crate) use engine::engines;
 pub(crate) use labels::register;
 pub(crate) use policy_set::policy_set;

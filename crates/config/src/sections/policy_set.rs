@@ -3,16 +3,18 @@ use std::time::Duration;
 
 use hcl_reader::Block;
 
-use super::settings::parameters;
-use super::workspace::hide_sensitive_literals;
+use super::connection::{Connections, forge_link};
+use super::labels::only_label;
+use super::settings::{hide_sensitive_literals, parameters};
+use super::source::repository;
 use crate::context::{Context, Issue};
 use crate::decode::List;
 use crate::diagnostic::Code;
 use crate::fields::Fields;
 use crate::git::InnerFolder;
-use crate::model::PolicySetConfig;
+use crate::model::{GitSource, PolicySetConfig, PolicySource};
 use crate::node::Value;
-use crate::schema::POLICY_SET;
+use crate::schema::{POLICY_SET, POLICY_SOURCE};
 use crate::suggest::quoted;
 use crate::text::{LocalPath, Program};
 use crate::values::{HttpHost, Pattern};
@@ -25,13 +27,14 @@ const TIME_LIMITS: RangeInclusive<Duration> = Duration::from_millis(100)..=Durat
 pub(crate) fn policy_set(
     name: &str,
     block: &Block<'_>,
+    connections: &Connections,
     context: &mut Context<'_>,
 ) -> Option<PolicySetConfig> {
     hide_sensitive_literals(block, context);
     let span = block.header();
     let fields =
         Fields::read(&block.body, format!("the policy set {}", quoted(name)), &span, &POLICY_SET, context);
-    let path = fields.required("path", context).map(|LocalPath(path)| path);
+    let source = source(&fields, connections, context);
     let policies_path = match fields.node("policies_path") {
         None => Some(String::new()),
         Some(_) => fields.optional("policies_path", context).map(|InnerFolder(path)| path),
@@ -69,7 +72,7 @@ pub(crate) fn policy_set(
     let List(hosts) = fields.optional::<List<HttpHost>>("http_hosts", context).unwrap_or(List(Vec::new()));
     let set = PolicySetConfig {
         name: name.to_owned(),
-        path: path?,
+        source: source?,
         policies_path: policies_path?,
         workspaces,
         time_limit,
@@ -83,14 +86,38 @@ pub(crate) fn policy_set(
     Some(set)
 }
 
+fn source(set: &Fields<'_>, connections: &Connections, context: &mut Context<'_>) -> Option<PolicySource> {
+    let mut blocks = set.blocks("source");
+    let Some(block) = blocks.next() else {
+        return set.required("path", context).map(|LocalPath(path)| PolicySource::Directory(path));
+    };
+    let span = block.header();
+    let (kind, _) = only_label(block, "source \"git\" { … }", context)?;
+    if kind != "git" || blocks.next().is_some() || set.node("path").is_some() {
+        let issue = Issue::error(
+            Code::InvalidValue,
+            &span,
+            "a policy set has either a `path` or one `source \"git\"`",
+        );
+        context.report(issue.help("for a directory in the repository, set `path` inside the source"));
+        return None;
+    }
+    let fields = Fields::read(&block.body, "this source".into(), &span, &POLICY_SOURCE, context);
+    let path = fields.optional("path", context).map(|InnerFolder(path)| path).unwrap_or_default();
+    let git = repository(&fields, context)?;
+    let forge = forge_link(&git.url, &fields, &span, connections, context);
+    Some(PolicySource::Git { repository: GitSource { forge, ..git }, path })
+}
+
 /// A folder that is not there is no reason not to run what is under way: runs that need the set fail closed, in their
 /// policy check.
 fn report_missing(set: &PolicySetConfig, fields: &Fields<'_>, context: &mut Context<'_>) {
-    let folder = set.folder();
+    let PolicySource::Directory(path) = &set.source else { return };
+    let folder: std::path::PathBuf = path.join(&set.policies_path).components().collect();
     if context.host.is_dir(&folder) {
         return;
     }
-    let attribute = if context.host.is_dir(&set.path) { "policies_path" } else { "path" };
+    let attribute = if context.host.is_dir(path) { "policies_path" } else { "path" };
     let Some(node) = fields.node(attribute) else { return };
     let message = match context.quotable(node) {
         Some(_) => format!("`{attribute}`: {} is not a directory", quoted(&folder.to_string_lossy())),

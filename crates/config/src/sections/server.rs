@@ -6,7 +6,9 @@ use hcl_reader::Block;
 use lifecycle::retention::Retention;
 use seal::{Key, Keyring};
 
+use super::connection::poll_interval;
 use super::engine::choice;
+use super::labels::single_block;
 use super::retention::retention;
 use crate::context::{Context, Issue, Span};
 use crate::decode::OneOrMore;
@@ -31,6 +33,8 @@ pub(crate) fn server<'a>(
         max_concurrent_runs: 4,
         max_concurrent_fetches: 4,
         max_concurrent_policy_checks: 4,
+        max_concurrent_drift_checks: 1,
+        vcs_poll_interval: Duration::from_secs(30),
         plan_time_limit: Duration::from_secs(2 * 60 * 60),
         apply_time_limit: Duration::from_secs(24 * 60 * 60),
         fetch_time_limit: Duration::from_secs(10 * 60),
@@ -81,6 +85,7 @@ fn read(block: &Block<'_>, settings: &mut ServerConfig, context: &mut Context<'_
         ("max_concurrent_runs", &mut settings.max_concurrent_runs),
         ("max_concurrent_fetches", &mut settings.max_concurrent_fetches),
         ("max_concurrent_policy_checks", &mut settings.max_concurrent_policy_checks),
+        ("max_concurrent_drift_checks", &mut settings.max_concurrent_drift_checks),
     ] {
         set(limit, fields.whole(name, 1..=1000, context).and_then(|number| usize::try_from(number).ok()));
     }
@@ -104,6 +109,7 @@ fn read(block: &Block<'_>, settings: &mut ServerConfig, context: &mut Context<'_
         &mut settings.max_configuration_files,
         fields.whole("max_configuration_files", 1..=10_000_000, context),
     );
+    set(&mut settings.vcs_poll_interval, poll_interval(&fields, "vcs_poll_interval", context));
     set(&mut settings.provider_cache, fields.optional("provider_cache", context));
     let connections = fields.whole("max_connections_per_address", 1..=100_000, context);
     set(
@@ -122,8 +128,9 @@ fn read(block: &Block<'_>, settings: &mut ServerConfig, context: &mut Context<'_
     }
     settings.metrics_listen = fields.optional("metrics_listen", context);
     settings.public_url = fields.optional("public_url", context);
-    settings.tls = only("tls", &fields, context).and_then(|(block, span)| tls(block, &span, context));
-    settings.oidc = only("oidc", &fields, context).and_then(|(block, span)| oidc(block, &span, context));
+    settings.tls = single_block(&fields, "tls", context).and_then(|(block, span)| tls(block, &span, context));
+    settings.oidc =
+        single_block(&fields, "oidc", context).and_then(|(block, span)| oidc(block, &span, context));
 
     if let Some(grace) = fields.optional::<Duration>("cancel_grace", context) {
         settings.cancel_grace = grace;
@@ -141,25 +148,6 @@ fn read(block: &Block<'_>, settings: &mut ServerConfig, context: &mut Context<'_
         context
             .report(issue.help("add `public_url = \"http://NAME:PORT\"`, with the name that clients know"));
     }
-}
-
-/// The block of this name, of which there may be one.
-fn only<'f, 'a>(
-    name: &str,
-    fields: &'f Fields<'a>,
-    context: &mut Context<'_>,
-) -> Option<(&'f Block<'a>, Span)> {
-    let mut found: Option<(&Block<'a>, Span)> = None;
-    for block in fields.blocks(name) {
-        let span = block.header();
-        if let Some((_, first)) = &found {
-            let issue = Issue::error(Code::Duplicate, &span, format!("there are two `{name}` blocks"));
-            context.report(issue.label("again here").related(first, "first here").help("remove one of them"));
-            continue;
-        }
-        found = Some((block, span));
-    }
-    found
 }
 
 fn tls(block: &Block<'_>, span: &Span, context: &mut Context<'_>) -> Option<TlsConfig> {

@@ -3,6 +3,7 @@
 
 use std::collections::HashMap;
 
+use hcl_reader::{Attribute, Block, Expression, Kind};
 use indexmap::IndexMap;
 
 use crate::context::{Context, Issue, Span};
@@ -44,6 +45,25 @@ pub fn check_environment_size(name: &str, value: &str) -> Result<(), String> {
 /// Values by name, those that may be seen and those that may not. No name is in both.
 pub(crate) type Values =
     (IndexMap<String, serde_json::Value>, IndexMap<String, Sensitive<serde_json::Value>>);
+
+/// Keeps what stands in sensitive attributes out of what is shown. Keys and calls stay: they say where to look.
+pub(super) fn hide_sensitive_literals(block: &Block<'_>, context: &mut Context<'_>) {
+    let sensitive = |attribute: &&Attribute<'_>| attribute.name.as_str().starts_with("sensitive_");
+    for attribute in block.body.attributes.iter().filter(sensitive) {
+        context.secret(&attribute.value.span);
+    }
+    let mut hide = |value: &Expression<'_>| {
+        if !matches!(value.kind, Kind::Call(_)) {
+            context.hide(&value.span);
+        }
+    };
+    for attribute in block.body.attributes.iter().filter(sensitive) {
+        match &attribute.value.kind {
+            Kind::Map(entries) => entries.iter().for_each(|entry| hide(&entry.value)),
+            _ => hide(&attribute.value),
+        }
+    }
+}
 
 /// `variables` and `sensitive_variables`; what can't be used has been reported.
 pub(crate) fn variables(fields: &Fields<'_>, context: &mut Context<'_>) -> Values {

@@ -85,6 +85,19 @@ fn git(
     context: &mut Context<'_>,
 ) -> Option<(Source, Option<String>)> {
     let fields = Fields::read(&block.body, "this source".into(), span, &GIT_SOURCE, context);
+    let source = repository(&fields, context);
+    let path = fields.optional("path", context).map(|InnerFolder(path)| path);
+    if let (Some(node), Some(first)) = (fields.node("path"), working_directory) {
+        let issue =
+            Issue::error(Code::Duplicate, &node.span, "the folder in which terraform runs is set twice");
+        let issue = issue.label("again here").related(first, "first here");
+        context.report(issue.help("keep `working_directory` of the workspace, or `path` of its source"));
+    }
+    Some((Source::Git(source?), path))
+}
+
+/// The `url` and `ref` of a git source.
+pub(super) fn repository(fields: &Fields<'_>, context: &mut Context<'_>) -> Option<GitSource> {
     let url = fields.required::<RepositoryUrl>("url", context);
     if let (Some(url), Some(node)) = (&url, fields.node("url"))
         && url.holds_password()
@@ -103,12 +116,5 @@ fn git(
         None => Some("HEAD".to_owned()),
         Some(_) => fields.optional("ref", context).map(|Reference(reference)| reference),
     };
-    let path = fields.optional("path", context).map(|InnerFolder(path)| path);
-    if let (Some(node), Some(first)) = (fields.node("path"), working_directory) {
-        let issue =
-            Issue::error(Code::Duplicate, &node.span, "the folder in which terraform runs is set twice");
-        let issue = issue.label("again here").related(first, "first here");
-        context.report(issue.help("keep `working_directory` of the workspace, or `path` of its source"));
-    }
-    Some((Source::Git(GitSource { url: url?.0, reference: reference? }), path))
+    Some(GitSource { url: url?.0, reference: reference?, forge: None })
 }

@@ -1,15 +1,18 @@
-use hcl_reader::{Attribute, Block, Expression, Kind};
+use hcl_reader::Block;
 use indexmap::IndexMap;
 use lifecycle::AccessLevel;
 use lifecycle::retention::Retention;
 
 use super::command_options::command_options;
+use super::connection::Connections;
 use super::engine::choice;
 use super::relations::{Trigger, remote_state_consumers, run_triggers};
 use super::retention::retention;
-use super::settings::{environment, variables, warn_about_variables_set_twice};
+use super::schedules::{drift_detection, schedules};
+use super::settings::{environment, hide_sensitive_literals, variables, warn_about_variables_set_twice};
 use super::source::source;
 use super::team::unknown;
+use super::vcs::vcs;
 use crate::context::{Context, Issue};
 use crate::decode::{Decode, mismatch};
 use crate::diagnostic::Code;
@@ -25,6 +28,7 @@ pub(crate) fn workspace(
     name: &str,
     block: &Block<'_>,
     default: Retention,
+    connections: &Connections,
     triggers: &mut Vec<Trigger>,
     context: &mut Context<'_>,
 ) -> Option<WorkspaceConfig> {
@@ -32,7 +36,9 @@ pub(crate) fn workspace(
     let span = block.header();
     let fields =
         Fields::read(&block.body, format!("the workspace {}", quoted(name)), &span, &WORKSPACE, context);
-    let source = source(name, &fields, context);
+    let mut source = source(name, &fields, context);
+    let vcs = vcs(&fields, source.as_mut().map(|(source, _)| source), connections, context);
+    let (schedules, drift_detection) = (schedules(&fields, context), drift_detection(&fields, context));
     let (variables, sensitive_variables) = variables(&fields, context);
     let (environment, sensitive_environment) = environment(&fields, context);
     warn_about_variables_set_twice(&fields, context);
@@ -65,27 +71,11 @@ pub(crate) fn workspace(
         command_options,
         sensitive_backend_config,
         retention,
+        vcs,
+        schedules,
+        drift_detection,
         defined_at: context.defined_at(&span),
     })
-}
-
-/// Keeps what stands in sensitive attributes out of what is shown. Keys and calls stay: they say where to look.
-pub(super) fn hide_sensitive_literals(block: &Block<'_>, context: &mut Context<'_>) {
-    let sensitive = |attribute: &&Attribute<'_>| attribute.name.as_str().starts_with("sensitive_");
-    for attribute in block.body.attributes.iter().filter(sensitive) {
-        context.secret(&attribute.value.span);
-    }
-    let mut hide = |value: &Expression<'_>| {
-        if !matches!(value.kind, Kind::Call(_)) {
-            context.hide(&value.span);
-        }
-    };
-    for attribute in block.body.attributes.iter().filter(sensitive) {
-        match &attribute.value.kind {
-            Kind::Map(entries) => entries.iter().for_each(|entry| hide(&entry.value)),
-            _ => hide(&attribute.value),
-        }
-    }
 }
 
 fn access(fields: &Fields<'_>, context: &mut Context<'_>) -> IndexMap<String, AccessLevel> {

@@ -5,6 +5,7 @@ use ractor::{Actor, ActorProcessingErr, ActorRef, SupervisionEvent};
 
 use super::STOP_GRACE;
 use super::workspaces::Workspaces;
+use crate::automation::Automation;
 use crate::context::Context;
 use crate::follow_up::FollowUp;
 use crate::supervise::{Children, Exhausted, Policy, Restart};
@@ -19,7 +20,12 @@ pub(crate) struct Only;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub(crate) struct OnlyFollowUp;
 
+/// The actor for pushes, pull requests and schedules.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+pub(crate) struct OnlyAutomation;
+
 pub(crate) enum RootMessage {
+    Automation(Restart<OnlyAutomation>),
     Workspaces(Restart<Only>),
     FollowUp(Restart<OnlyFollowUp>),
 }
@@ -36,10 +42,17 @@ impl From<Restart<OnlyFollowUp>> for RootMessage {
     }
 }
 
+impl From<Restart<OnlyAutomation>> for RootMessage {
+    fn from(restart: Restart<OnlyAutomation>) -> Self {
+        Self::Automation(restart)
+    }
+}
+
 /// What is below the root.
 pub(crate) struct RootState {
     workspaces: Children<Only, Workspaces>,
     follow_up: Children<OnlyFollowUp, FollowUp>,
+    automation: Children<OnlyAutomation, Automation>,
 }
 
 const POLICY: Policy = Policy {
@@ -63,12 +76,15 @@ impl Actor for Root {
         _myself: ActorRef<Self::Msg>,
         context: Self::Arguments,
     ) -> Result<Self::State, ActorProcessingErr> {
-        let followed = context.clone();
+        let (followed, automated) = (context.clone(), context.clone());
         Ok(RootState {
             workspaces: Children::new("supervisor of the workspaces", POLICY, move |_, _| {
                 (Workspaces, context.clone())
             }),
             follow_up: Children::new("follow-up actor", FOLLOW_UP, move |_, _| (FollowUp, followed.clone())),
+            automation: Children::new("automation actor", FOLLOW_UP, move |_, _| {
+                (Automation, automated.clone())
+            }),
         })
     }
 
@@ -78,6 +94,7 @@ impl Actor for Root {
         children: &mut Self::State,
     ) -> Result<(), ActorProcessingErr> {
         children.workspaces.ensure(&myself, &Only).await?;
+        children.automation.ensure(&myself, &OnlyAutomation).await?;
         children.follow_up.ensure(&myself, &OnlyFollowUp).await.map(drop)
     }
 
@@ -88,6 +105,7 @@ impl Actor for Root {
         children: &mut Self::State,
     ) -> Result<(), ActorProcessingErr> {
         match message {
+            RootMessage::Automation(restart) => children.automation.restart(&myself, restart).await,
             RootMessage::Workspaces(restart) => children.workspaces.restart(&myself, restart).await,
             RootMessage::FollowUp(restart) => children.follow_up.restart(&myself, restart).await,
         }
@@ -100,6 +118,7 @@ impl Actor for Root {
         children: &mut Self::State,
     ) -> Result<(), ActorProcessingErr> {
         children.workspaces.ended(&myself, &event)?;
+        children.automation.ended(&myself, &event)?;
         children.follow_up.ended(&myself, &event).map(drop)
     }
 

@@ -8,9 +8,18 @@ use store::{Delivery, Destination, JournalEntry, Notification, Object, ObjectFil
 
 use crate::context::Context;
 
-/// The moments of a run that can be told, by their words in the API.
-pub(crate) const TRIGGERS: [&str; 6] =
-    ["run:created", "run:planning", "run:needs_attention", "run:applying", "run:completed", "run:errored"];
+/// The events that a notification can subscribe to, by their names in the API.
+pub(crate) const TRIGGERS: [&str; 9] = [
+    "run:created",
+    "run:planning",
+    "run:needs_attention",
+    "run:applying",
+    "run:completed",
+    "run:errored",
+    "assessment:drifted",
+    "assessment:failed",
+    "assessment:check_failure",
+];
 
 /// Which moment an entry of the journal is, with what is said of it.
 fn moment(entry: &JournalEntry, facts: Facts) -> Option<(&'static str, &'static str)> {
@@ -46,12 +55,7 @@ pub(super) async fn of(
     else {
         return Ok(Vec::new());
     };
-    let parents = Some(vec![workspace.id.to_string(), workspace.project.to_string()]);
-    let filter = ObjectFilter { parents, ..ObjectFilter::default() };
-    let all: Vec<Object<Notification>> = context.store.all_matching(&filter).await?;
-    let told = all
-        .into_iter()
-        .filter(|one| one.data.enabled && one.data.triggers.iter().any(|known| known == trigger));
+    let told = subscribed(context, workspace, trigger).await?;
     let message = |notification: Object<Notification>| {
         let organization = context.directory().organization_name(workspace.organization).to_owned();
         let message = Message {
@@ -74,7 +78,20 @@ pub(super) async fn of(
             answer: None,
         }
     };
-    Ok(told.map(message).collect())
+    Ok(told.into_iter().map(message).collect())
+}
+
+/// The enabled notifications of a workspace and its project that have this trigger.
+pub(super) async fn subscribed(
+    context: &Context,
+    workspace: &Workspace,
+    trigger: &str,
+) -> Result<Vec<Object<Notification>>, store::Error> {
+    let parents = Some(vec![workspace.id.to_string(), workspace.project.to_string()]);
+    let mut all: Vec<Object<Notification>> =
+        context.store.all_matching(&ObjectFilter { parents, ..ObjectFilter::default() }).await?;
+    all.retain(|one| one.data.enabled && one.data.triggers.iter().any(|known| known == trigger));
+    Ok(all)
 }
 
 /// What a message says.
@@ -163,7 +180,7 @@ impl Message<'_> {
 }
 
 /// A text of a person, where `<`, `>` and `&` are a language.
-fn escaped(text: &str) -> String {
+pub(super) fn escaped(text: &str) -> String {
     text.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;")
 }
 

@@ -10,6 +10,7 @@
 //! So nothing is lost when the daemon dies in between, and nothing happens twice: a run that is there already is not queued again. A
 //! message may be sent twice, if the daemon dies between the answer and its record; it says the same then.
 
+mod assessments;
 mod messages;
 mod triggers;
 
@@ -24,6 +25,7 @@ use tokio::sync::broadcast;
 use tokio::sync::broadcast::error::RecvError;
 use tokio::task::AbortHandle;
 
+use crate::automation::drift;
 use crate::context::Context;
 
 pub(crate) use messages::{TRIGGERS, send, verification};
@@ -157,7 +159,10 @@ impl FollowUpState {
         };
         let workspace = self.context.store.workspace(run.workspace).await?;
         triggers::fire(&self.context, entry, &run, &workspace).await?;
-        messages::of(&self.context, entry, &run, &workspace).await
+        match drift::follow(&self.context, entry, &run, &workspace).await? {
+            Some(assessment) => assessments::messages(&self.context, &assessment, &workspace).await,
+            None => messages::of(&self.context, entry, &run, &workspace).await,
+        }
     }
 
     async fn send_due(&mut self, myself: &ActorRef<FollowUpMessage>) -> Result<(), store::Error> {

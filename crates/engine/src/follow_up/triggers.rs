@@ -1,12 +1,12 @@
 //! Run triggers: an apply that changed something queues runs of other workspaces.
 
-use lifecycle::access::DAEMON;
+use lifecycle::State;
 use lifecycle::id::{RunId, WorkspaceId};
-use lifecycle::{State, WorkspaceRights};
 use store::{
     Digest, JournalEntry, Object, ObjectFilter, Origin, Run, RunOptions, RunTrigger, TriggeredBy, Workspace,
 };
 
+use crate::automation::pushes::queue_current;
 use crate::context::Context;
 use crate::queue_run::Asked;
 use crate::{Refusal, RunRequest};
@@ -79,6 +79,5 @@ async fn queue(context: &Context, by: &Run, from: &Workspace, target: &Workspace
         ..RunRequest::default()
     };
     // whoever manages the workspace allowed it by the trigger, and by `auto-apply-run-trigger`
-    let asked = Asked { id, by: DAEMON, rights: WorkspaceRights::WRITE };
-    context.queue(target, asked, &request).await.map(drop)
+    queue_current(context, target, Asked::by_daemon(id), &request).await.map(drop)
 }

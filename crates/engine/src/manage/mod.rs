@@ -7,6 +7,7 @@ mod agent_pools;
 mod backing;
 mod comments;
 mod notifications;
+mod oauth_clients;
 mod objects;
 mod organizations;
 mod policies;
@@ -27,6 +28,7 @@ use lifecycle::id::{OrganizationId, ProjectId};
 use store::{Object, Project};
 
 pub use notifications::{NotificationChange, ShownNotification};
+pub use oauth_clients::OAuthClientChange;
 pub use policies::{MAX_POLICY, enforcement_level};
 pub use run_tasks::{RunTaskChange, ShownRunTask, TaskAnswer};
 pub use tags::{LONGEST_TAG, is_tag_key};

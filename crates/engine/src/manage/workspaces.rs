@@ -66,6 +66,7 @@ impl Engine {
         };
         let made =
             self.context.store.create_workspace(new).await.map_err(|error| taken(error, "workspace"))?;
+        self.context.watched.invalidate();
         if self.directory().knows_projects() {
             self.context.read_directory().await?;
         }
@@ -112,6 +113,7 @@ impl Engine {
             Refusal::Failed(error) => taken(error, "workspace"),
             other => other,
         })?;
+        self.context.watched.invalidate();
         // who may read its state may be another thing now
         self.context.read_directory().await?;
         Ok(changed)
@@ -217,6 +219,7 @@ impl Engine {
         for workspace in workspaces {
             let deleted = store.delete_workspace(workspace.id, self.context.now()).await;
             deleted.map_err(|error| taken(error, "workspace"))?;
+            self.context.watched.invalidate();
         }
         Ok(self.context.read_directory().await?)
     }

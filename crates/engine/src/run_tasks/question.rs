@@ -40,6 +40,8 @@ pub(super) fn question(
     let organization = directory.organization_name(workspace.organization);
     let app = format!("{address}/app/{organization}/workspaces/{}", workspace.name);
     let configuration = run.configuration_version;
+    let pinned = run.options.commit.as_deref();
+    let links = pinned.and_then(|commit| commit.links.as_ref());
     json!({
         "payload_version": 1,
         "stage": result.data.stage.as_str(),
@@ -60,10 +62,10 @@ pub(super) fn question(
         "task_result_callback_url": format!("{address}/api/v2/task-results/{}/callback", result.id),
         "task_result_enforcement_level": if result.data.is_mandatory { "mandatory" } else { "advisory" },
         "task_result_id": result.id,
-        "vcs_branch": null,
-        "vcs_commit_url": null,
-        "vcs_pull_request_url": null,
-        "vcs_repo_url": null,
+        "vcs_branch": pinned.and_then(|commit| commit.reference.branch()),
+        "vcs_commit_url": links.map(|links| &links.commit_url),
+        "vcs_pull_request_url": pinned.and_then(|commit| commit.pull_request()).map(|pull_request| &pull_request.url),
+        "vcs_repo_url": links.map(|links| &links.repository_url).or(pinned.map(|commit| &commit.url)),
         "workspace_app_url": app,
         "workspace_id": workspace.id,
         "workspace_name": workspace.name,

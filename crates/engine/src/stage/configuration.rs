@@ -2,13 +2,16 @@
 
 use executor::{ExecutionResult, Outcome, Step};
 use lifecycle::id::ConfigurationVersionId;
-use source::{Dialect, Invocation, StateKept, TakeReport, TakeRequest};
+use source::{Dialect, GitRef, Invocation, Mirrored, StateKept, TakeReport, TakeRequest};
 use store::{
     Commit, ConfigurationPurpose, ConfigurationResult, NewConfigurationVersion, Run, Settings, Source,
     StateKeeper, Workspace,
 };
+use vcs::GitName;
 
 use super::{admission, confinement, environment};
+use crate::automation::remote::mirror_path;
+use crate::automation::sources::clone_url;
 use crate::context::Context;
 use crate::place::Place;
 use crate::run_files::{StageError, open_own, read_json, write_private};
@@ -46,6 +49,16 @@ pub(super) async fn take_request(
         backend_path_is_absolute: path.map(|path| path.as_str().is_some_and(|path| path.starts_with('/'))),
         no_modules_marker: Some(run_dir.no_modules_marker()),
         no_backend_marker: Some(run_dir.no_backend_marker()),
+        mirrored: run.options.commit.as_ref().filter(|_| run.configuration_version.is_none()).map(|commit| {
+            Mirrored {
+                path: mirror_path(&context.data_dir, &commit.repository),
+                git_ref: match commit.reference.clone() {
+                    GitName::Branch(name) => GitRef::Branch(name),
+                    GitName::Tag(name) => GitRef::Tag(name),
+                },
+            }
+        }),
+        skip_submodules: settings.vcs_repo.as_ref().is_some_and(|repository| !repository.ingress_submodules),
     };
     Ok(TakeRequest {
         format: source::FORMAT,
@@ -92,7 +105,13 @@ pub(super) fn take(
         source::Source::Directory { .. } | source::Source::Git { .. } => None,
     };
     let agent = confinement::ssh_agent(&environment);
-    let visible = request.state.iter().cloned().chain(archive).chain(agent).collect();
+    let mirror = request
+        .invocation
+        .mirrored
+        .as_ref()
+        .map(|mirrored| mirrored.path.clone())
+        .filter(|path| path.exists());
+    let visible = request.state.iter().cloned().chain(archive).chain(mirror).chain(agent).collect();
     take.confinement = confinement::of_our_own(context, run_dir, Some(place), visible);
     take.environment = Some(environment);
     Ok(take)
@@ -117,7 +136,9 @@ async fn source(
     match &settings.source {
         Some(Source::Directory { path }) => Ok(source::Source::Directory { path: path.clone() }),
         Some(Source::Git { url, reference }) => {
-            Ok(source::Source::Git { url: url.clone(), reference: reference.clone() })
+            let pinned = run.options.commit.as_ref();
+            let url = clone_url(context, run.workspace, url, pinned.is_some()).await?;
+            Ok(source::Source::Git { url, reference: pinned.map_or(reference, |commit| &commit.sha).clone() })
         }
         None => Err(StageError::Impossible(
             "the workspace has no source: queue the run with a configuration version".to_owned(),
@@ -145,7 +166,7 @@ pub(super) async fn keep_configuration(
             ConfigurationResult::Uploaded {
                 digest: blob.digest,
                 size: blob.size,
-                commit: report.commit.as_ref().map(|commit| record_commit(commit, request.as_ref())),
+                commit: report.commit.as_ref().map(|commit| record_commit(commit, run, request.as_ref())),
             }
         }
         (None, Some(result)) => match &result.outcome {
@@ -168,9 +189,10 @@ pub(super) async fn keep_configuration(
     Ok(Some(id))
 }
 
-fn record_commit(commit: &source::Commit, request: Option<&TakeRequest>) -> Commit {
-    let (url, reference) = match request.map(|request| &request.source) {
-        Some(source::Source::Git { url, reference, .. }) => (url.clone(), reference.clone()),
+fn record_commit(commit: &source::Commit, run: &Run, request: Option<&TakeRequest>) -> Commit {
+    let (url, reference) = match (&run.options.commit, request.map(|request| &request.source)) {
+        (Some(pinned), _) => (pinned.url.clone(), pinned.reference.as_str().to_owned()),
+        (None, Some(source::Source::Git { url, reference, .. })) => (url.clone(), reference.clone()),
         _ => Default::default(),
     };
     Commit {
@@ -179,5 +201,6 @@ fn record_commit(commit: &source::Commit, request: Option<&TakeRequest>) -> Comm
         url: source::without_credentials(&url),
         message: commit.message.clone(),
         author: commit.author.clone(),
+        pinned: run.options.commit.clone(),
     }
 }

@@ -9,7 +9,7 @@ use source::{GitRef, TakeReport};
 use store::{Object, Project, Run, Settings, Workspace};
 
 use crate::context::Context;
-use crate::host::{HostEnvironment, PROXY_VARIABLES, is_network_variable};
+use crate::host::{HostEnvironment, is_network_variable, overlay};
 use crate::run_dir::RunDir;
 use crate::run_files::{StageError, read_json};
 
@@ -120,13 +120,7 @@ fn combine(host: &HostEnvironment, run_variables: Vec<(&str, String)>, settings:
         environment.insert(format!("TF_VAR_{name}"), value.clone());
         environment.insert(name.to_owned(), value);
     }
-    let own = || settings.environment.iter().chain(&settings.sensitive_environment);
-    for proxy in
-        PROXY_VARIABLES.iter().filter(|proxy| own().any(|(name, _)| name.eq_ignore_ascii_case(proxy)))
-    {
-        environment.retain(|name, _| !name.eq_ignore_ascii_case(proxy));
-    }
-    environment.extend(own().map(|(name, value)| (name.clone(), value.clone())));
+    overlay(&mut environment, settings.environment.iter().chain(&settings.sensitive_environment));
     // the socket that it names is exposed to the run, even if isolation hides it
     if settings.api_environment.contains(SSH_AGENT) {
         environment.remove(SSH_AGENT);
@@ -134,16 +128,6 @@ fn combine(host: &HostEnvironment, run_variables: Vec<(&str, String)>, settings:
     environment.retain(|name, _| {
         !is_options_variable(name) && !cli_config::SUPERSEDED_VARIABLES.contains(&name.as_str())
     });
-    // git reads only the second name of each pair
-    for (common, for_git) in [
-        ("SSL_CERT_FILE", "GIT_SSL_CAINFO"),
-        ("SSL_CERT_DIR", "GIT_SSL_CAPATH"),
-        ("HTTP_PROXY", "http_proxy"),
-    ] {
-        if let Some(value) = environment.get(common).filter(|value| !value.is_empty()).cloned() {
-            environment.entry(for_git.to_owned()).or_insert(value);
-        }
-    }
     environment.extend(
         settings.command_options.terraform_workspace.clone().map(|name| (WORKSPACE.to_owned(), name)),
     );

@@ -17,6 +17,7 @@ use super::install::{self, INSTALL, Provided, warning_about_state};
 use super::plan_files::{make_durable, read_plan};
 use super::stage_settings::StageSettings;
 use super::{Conclusion, Ended, admission, confinement, environment, provider_cache, verify};
+use crate::automation::reviewed;
 use crate::context::Context;
 use crate::identity::{self, Phase};
 use crate::place::Place;
@@ -247,12 +248,17 @@ pub(super) async fn conclude(context: &Context, run: &Run, ended: &Ended) -> Res
             verified => verified?,
         }
     }
-    let plan = plan.map(|plan| plan.summary(outcome));
+    let mut plan = plan.map(|plan| plan.summary(outcome));
+    if let Some(plan) = plan.as_mut().filter(|_| outcome != PlanOutcome::Failed)
+        && let Some(json) = plan.plan_json
+    {
+        plan.reviewed = reviewed::compare(context, run, json).await?.map(Box::new);
+    }
     if !run.entry().beside {
         secrets::remember(context, run, plan.as_ref()).await?;
     }
     let update = RunUpdate { configuration_version, plan, error: why.clone(), ..RunUpdate::default() };
-    let policies = context.directory().has_policies(workspace);
+    let policies = !run.is_drift_check() && context.directory().has_policies(workspace);
     Ok(Conclusion { event: Event::PlanEnded { outcome, policies }, why, update })
 }
 

@@ -45,6 +45,7 @@ impl Plan {
             state: self.state,
             generated_configuration: self.generated_configuration,
             plain_variables: self.plain_variables,
+            reviewed: None,
             destroys_all: self.file.destroys_all,
             terraform_version: self.file.terraform_version.clone(),
         }

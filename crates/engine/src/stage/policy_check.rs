@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::num::NonZeroUsize;
 use std::time::Duration;
 
-use config::PolicySetConfig;
+use config::{PolicySetConfig, PolicySource};
 use executor::{Spec, Step};
 use lifecycle::{Event, PolicyOutcome, Stage, State};
 use policy::{CheckRequest, Parameter, PolicyReport, SetRequest, SetSettings};
@@ -38,13 +38,20 @@ pub(super) async fn prepare(context: &Context, run: &Run, workspace: &Workspace)
         .and_then(|plan| plan.plan_json)
         .ok_or_else(|| StageError::Impossible("there is no plan to check".to_owned()))?;
     let plan_json = context.store.blobs().in_clear(plan_json, run_dir.copies().join("plan.json")).await?;
-    let of_file = directory.policy_sets_of(workspace).map(|set| SetRequest {
-        name: set.name.clone(),
-        path: set.path.clone(),
-        time_limit_ms: u64::try_from(set.time_limit.as_millis()).unwrap_or(u64::MAX),
-        settings: set_settings(set),
-    });
-    let mut sets: Vec<SetRequest> = of_file.collect();
+    let (mut sets, mut preamble) = (Vec::new(), String::new());
+    for set in directory.policy_sets_of(workspace) {
+        let path = match &set.source {
+            PolicySource::Directory(path) => path.clone(),
+            PolicySource::Git { repository, path } => {
+                let (folder, commit) =
+                    policy_sets::export(context, &run_dir, &set.name, &repository.reference, path).await?;
+                preamble.extend(["Policy set ", &set.name, ": commit ", &commit, "\n"]);
+                folder
+            }
+        };
+        let time_limit_ms = u64::try_from(set.time_limit.as_millis()).unwrap_or(u64::MAX);
+        sets.push(SetRequest { name: set.name.clone(), path, time_limit_ms, settings: set_settings(set) });
+    }
     for set in directory.policy_sets_of_api(workspace) {
         sets.extend(policy_sets::lay_out(context, &run_dir, set).await?);
     }
@@ -70,6 +77,7 @@ pub(super) async fn prepare(context: &Context, run: &Run, workspace: &Workspace)
     spec.environment = environment::minimal(&context.host);
     // OPA reads a copy of its policies from the temporary directory, so other runs must not be able to write there.
     spec.environment.insert("TMPDIR".to_owned(), run_dir.root().display().to_string());
+    spec.preamble = preamble;
     spec.repeatable = true;
     spec.steps = vec![step];
     Ok(spec)
@@ -171,12 +179,14 @@ fn run_input(
             "tag_bindings": place.tags.iter().map(|(key, value)| json!({ "key": key, "value": value })).collect::<Vec<_>>(),
             "working_directory": settings.map_or("", |settings| &settings.working_directory),
             "vcs_repo": git.map(|(url, reference)| {
-                let identifier = source::without_credentials(url);
+                // The identifier of a workspace in the config file is its URL, which existing policies compare.
+                let repository = settings.and_then(|settings| settings.vcs_repo.as_ref());
+                let identifier = repository.map_or_else(|| source::without_credentials(url), |repository| repository.identifier.clone());
                 json!({
                     "identifier": identifier,
                     "display_identifier": identifier,
                     "branch": reference,
-                    "ingress_submodules": false,
+                    "ingress_submodules": repository.is_none_or(|repository| repository.ingress_submodules),
                 })
             }),
         },

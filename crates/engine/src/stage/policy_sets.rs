@@ -1,4 +1,4 @@
-//! Lays the policy sets that were made through the API out as folders, since that is what a check reads.
+//! Lays the policy sets of the API and of git repositories out as folders, since that is what a check reads.
 
 use std::fmt::Write as _;
 use std::fs::File;
@@ -11,6 +11,7 @@ use policy::{EnforcementLevel, Parameter, SetRequest, SetSettings};
 use store::{Digest, Link, Object, ObjectFilter, Policy, PolicyKind, PolicySet, PolicySetVersion, Variable};
 
 use crate::RunDir;
+use crate::automation::sources;
 use crate::context::Context;
 use crate::run_files::{StageError, write_private_text};
 use crate::variables::literal;
@@ -26,11 +27,7 @@ pub(super) async fn lay_out(
     id: PolicySetId,
 ) -> Result<Option<SetRequest>, StageError> {
     let set: Object<PolicySet> = context.store.object(id).await?;
-    let folder = run_dir.policy_sets().join(id.to_string());
-    // a daemon that died, or a launch that failed, may have left some of it
-    files::remove_tree(&folder)
-        .and_then(|()| std::fs::create_dir_all(&folder))
-        .map_err(|error| StageError::file("make", &folder, &error))?;
+    let folder = empty_folder(run_dir, &id.to_string())?;
     let policies_path = match set.data.version {
         Some(version) => {
             let version: Object<PolicySetVersion> = context.store.object(version).await?;
@@ -64,10 +61,41 @@ async fn unpack(
 ) -> Result<(), StageError> {
     let packed =
         context.store.blobs().in_clear(content, run_dir.copies().join(format!("{content}.tar.gz"))).await?;
+    let file = File::open(&packed).map_err(|error| StageError::file("read", &packed, &error))?;
+    unpack_into(context, file, folder).await
+}
+
+/// Lays out a policy set of the config file that is in git. Returns its folder and its commit.
+pub(super) async fn export(
+    context: &Context,
+    run_dir: &RunDir,
+    name: &str,
+    reference: &str,
+    path: &str,
+) -> Result<(PathBuf, String), StageError> {
+    let (commit, archive) = sources::policy_set(context, name, reference, path).await?;
+    let folder = empty_folder(run_dir, &format!("{name}.git"))?;
+    unpack_into(context, std::io::Cursor::new(archive), folder.clone()).await?;
+    Ok((folder, commit))
+}
+
+fn empty_folder(run_dir: &RunDir, name: &str) -> Result<PathBuf, StageError> {
+    let folder = run_dir.policy_sets().join(name);
+    // a daemon that died, or a launch that failed, may have left some of it
+    files::remove_tree(&folder)
+        .and_then(|()| std::fs::create_dir_all(&folder))
+        .map_err(|error| StageError::file("make", &folder, &error))?;
+    Ok(folder)
+}
+
+async fn unpack_into(
+    context: &Context,
+    packed: impl std::io::Read + Send + 'static,
+    folder: PathBuf,
+) -> Result<(), StageError> {
     let limits = context.configuration_limits();
     let work = move || {
-        let file = File::open(&packed).map_err(|error| StageError::file("read", &packed, &error))?;
-        source::unpack(file, &folder, limits).map_err(|error| match error.can_pass() {
+        source::unpack(packed, &folder, limits).map_err(|error| match error.can_pass() {
             true => StageError::NotNow(error.to_string()),
             false => StageError::Impossible(error.to_string()),
         })

@@ -121,11 +121,11 @@ pub(crate) struct PolicySetFindings {
 /// Loads the policy sets of a configuration. Fetches what they name of remote sources, so it may take seconds.
 pub(crate) fn check_policy_sets(config: &Config) -> PolicySetFindings {
     let mut findings = PolicySetFindings::default();
-    for set in config.policy_sets.values() {
-        let of = |what: &dyn std::fmt::Display| {
-            format!("policy set {:?} in {}: {what}", set.name, set.path.display())
-        };
-        match policy::PolicySet::load(set.name.as_str(), &set.path, &engine::set_settings(set)) {
+    // A set in git is loaded by each policy check, from the commit of that moment.
+    for (set, path) in config.policy_sets.values().filter_map(|set| Some((set, set.directory()?))) {
+        let of =
+            |what: &dyn std::fmt::Display| format!("policy set {:?} in {}: {what}", set.name, path.display());
+        match policy::PolicySet::load(set.name.as_str(), path, &engine::set_settings(set)) {
             Ok(loaded) => findings.warnings.extend(loaded.warnings().iter().map(|warning| of(warning))),
             Err(error) => findings.broken.push(of(&error)),
         }

@@ -71,6 +71,7 @@ pub(crate) async fn run(file: &Path, deep: bool, output: Output) -> Result<Exit,
         look_at_engines(config, &mut findings).await;
         look_at_data(config, deep, &mut findings).await;
         look_at_address(config, &mut findings);
+        look_at_repositories(config, &mut findings).await;
     }
     look_at_git(&mut findings);
     if !http_client::has_system_certificates() {
@@ -89,6 +90,21 @@ pub(crate) async fn run(file: &Path, deep: bool, output: Output) -> Result<Exit,
         output.print(&shown(&all, output))?;
     }
     Ok(if is_bad { Exit::Errored } else { Exit::Success })
+}
+
+async fn look_at_repositories(config: &Config, findings: &mut Findings) {
+    for engine::ConnectionCheck { repository, result } in
+        engine::check_repositories(config, &HostEnvironment::of_this_process(None)).await
+    {
+        match result {
+            Ok(found) => findings.good("repository", format!("{repository}: {found}")),
+            Err(why) => findings.bad(
+                "repository",
+                format!("{repository}: {why}"),
+                "check the source's URL and the connection's credentials",
+            ),
+        }
+    }
 }
 
 fn shown(all: &[Finding], output: Output) -> String {

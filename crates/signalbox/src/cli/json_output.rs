@@ -46,6 +46,8 @@ pub(crate) struct RunShape<'a> {
     timestamps: &'a BTreeMap<String, Timestamp>,
     /// What it runs on, if that is from git and known.
     commit: Option<CommitShape<'a>>,
+    /// The commit that it was pinned to when it was queued, with its pull request.
+    vcs: SnakeCase<'a, Option<Box<wire::RunCommit>>>,
     /// Values for this run alone.
     variables: Vec<VariableShape<'a>>,
 }
@@ -69,6 +71,10 @@ fn in_snake_case<S: Serializer>(of_api: &impl Serialize, serializer: S) -> Resul
 /// What a plan would do: `run show`, and before a followed run waits for a person.
 #[derive(Serialize)]
 pub(crate) struct ReviewShape<'a>(#[serde(serialize_with = "in_snake_case")] pub(crate) &'a Review);
+
+/// Any other struct of the API.
+#[derive(Serialize)]
+pub(crate) struct SnakeCase<'a, T: Serialize>(#[serde(serialize_with = "in_snake_case")] pub(crate) &'a T);
 
 /// The commit that a run runs on.
 #[derive(Serialize)]
@@ -155,6 +161,7 @@ impl<'a> RunShape<'a> {
                 message: commit.commit_message.as_deref(),
                 author: commit.sender_username.as_deref(),
             }),
+            vcs: SnakeCase(&run.signalbox.commit),
             variables: run
                 .variables
                 .iter()
@@ -271,6 +278,8 @@ pub(crate) struct WorkspaceShape<'a> {
     current_run: Option<RunShape<'a>>,
     created_at: Timestamp,
     latest_change_at: Timestamp,
+    /// `null` without drift detection.
+    drift: SnakeCase<'a, Option<wire::Drift>>,
 }
 
 impl<'a> WorkspaceShape<'a> {
@@ -295,6 +304,7 @@ impl<'a> WorkspaceShape<'a> {
             current_run: workspace.current_run.as_deref().map(RunShape::new),
             created_at: workspace.created_at,
             latest_change_at: workspace.latest_change_at,
+            drift: SnakeCase(&workspace.signalbox.drift),
         }
     }
 }

@@ -16,6 +16,7 @@ pub(crate) mod context;
 pub(crate) mod credentials;
 #[cfg(daemon)]
 mod doctor;
+mod drift;
 #[cfg(daemon)]
 mod encryption;
 mod exact_json;
@@ -47,6 +48,7 @@ pub(crate) mod terraform;
 #[cfg(daemon)]
 pub(crate) mod token;
 mod variable;
+mod vcs;
 mod verbs;
 mod workspace;
 
@@ -101,6 +103,12 @@ pub(crate) fn main(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
         Command::State(command) => with_daemon(&global, output, async |context| {
             state::run(command, context).await.map(|()| Exit::Success)
         }),
+        Command::Vcs(command) => {
+            with_daemon(&global, output, async |context| vcs::run(command, context).await)
+        }
+        Command::Drift(command) => {
+            with_daemon(&global, output, async |context| drift::run(command, context).await)
+        }
         Command::Output(args) => with_daemon(&global, output, async |context| {
             outputs::run(&args, context).await.map(|()| Exit::Success)
         }),

@@ -51,3 +51,11 @@ pub(crate) fn state(run: &Run) -> Style {
         Tone::Plain => Style::new(),
     }
 }
+
+pub(crate) const fn drift(status: client::DriftStatus) -> Style {
+    match status {
+        client::DriftStatus::Clean => GOOD,
+        client::DriftStatus::Drifted | client::DriftStatus::ChecksFailed => BAD,
+        client::DriftStatus::Unknown => WAITS,
+    }
+}

@@ -60,7 +60,9 @@ fn list(workspaces: &[Workspace], context: &Context) -> Result<(), Failure> {
 }
 
 fn list_text(workspaces: &[Workspace], now: Timestamp, width: Option<usize>, paint: Paint) -> String {
-    let mut table = Table::new(["NAME", "STATE", "RUN", "CHANGED", "LOCKED BY"]);
+    let checks_drift = workspaces.iter().any(|workspace| workspace.signalbox.drift.is_some());
+    let mut table =
+        Table::new(["NAME", "STATE", "RUN", "CHANGED", "LOCKED BY", if checks_drift { "DRIFT" } else { "" }]);
     for workspace in workspaces {
         let run = workspace.current_run.as_deref();
         let locked_by = match &workspace.locked_by {
@@ -77,6 +79,10 @@ fn list_text(workspaces: &[Workspace], now: Timestamp, width: Option<usize>, pai
             run.map(|run| terminal::line(&run.id)).unwrap_or_default().into(),
             time::ago(workspace.latest_change_at, now).into(),
             Cell::styled(locked_by, paint::WAITS),
+            workspace.signalbox.drift.as_ref().map_or_else(
+                || String::new().into(),
+                |drift| Cell::styled(drift.status.as_str(), paint::drift(drift.status)),
+            ),
         ]);
     }
     table.render(width, paint)
@@ -104,6 +110,15 @@ fn show_text(workspace: &Workspace, now: Timestamp, paint: Paint) -> String {
     field("State", &run.map_or_else(|| "no runs yet".to_owned(), |run| paint.state(run)));
     field("Run", &run.map(|run| terminal::line(&run.id)).unwrap_or_default());
     field("Lock", &lock(workspace, now));
+    if let Some(drift) = &workspace.signalbox.drift {
+        let checked = drift
+            .checked_at
+            .map_or_else(|| "not checked yet".to_owned(), |at| format!("checked {}", time::ago(at, now)));
+        field(
+            "Drift",
+            &format!("{}, {checked}", paint.with(paint::drift(drift.status), drift.status.as_str())),
+        );
+    }
     field("Auto-apply", if workspace.auto_apply { "on" } else { "off" });
     match workspace.source() {
         Some(WorkspaceSource::Git { url, r#ref }) => {

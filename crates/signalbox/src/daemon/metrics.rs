@@ -57,6 +57,16 @@ pub(crate) fn install() -> Result<PrometheusHandle, String> {
         Unit::Seconds,
         "How long a write took, until the disk had it."
     );
+    describe_counter!("signalbox_vcs_fetches_total", "Fetches of watched repositories, by result.");
+    describe_counter!(
+        "signalbox_vcs_reports_total",
+        "Updates of pull requests, statuses and comments, by result."
+    );
+    describe_counter!(
+        "signalbox_vcs_webhooks_total",
+        "Webhook deliveries, by whether their signature was accepted."
+    );
+    describe_gauge!("signalbox_drift_workspaces", "Workspaces by the result of their last drift check.");
     describe_gauge!("signalbox_runs", "Runs that are not over, by the name of their state.");
     describe_gauge!("signalbox_executions", "Executions that go on, and those that wait for a slot.");
     describe_gauge!("signalbox_workspaces", "Workspaces that are configured.");
@@ -129,6 +139,15 @@ async fn look(engine: &Engine) -> Result<String, store::Error> {
     gauge!("signalbox_executions", "as" => "waiting").set(count(waiting as u64));
     let configured = names.values().filter(|workspace| workspace.removed_at.is_none()).count();
     gauge!("signalbox_workspaces").set(count(configured as u64));
+    let assessments = engine.assessments(None).await?;
+    for status in wire::DriftStatus::ALL {
+        let number = assessments
+            .values()
+            .filter(|one| wire::DriftStatus::of(one.result.as_ref().ok()) == status)
+            .count();
+        gauge!("signalbox_drift_workspaces", "status" => status.as_str().replace(' ', "_"))
+            .set(count(number as u64));
+    }
     if let Ok(free) = executor::space_left(store.data_dir()) {
         // bytes of a disk are fewer than what a double counts exactly
         #[expect(clippy::cast_precision_loss, reason = "a disk of nine petabytes is told to the byte")]

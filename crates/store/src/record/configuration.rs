@@ -3,6 +3,7 @@ use lifecycle::Backing;
 use lifecycle::id::{ConfigurationVersionId, WorkspaceId};
 use serde::{Deserialize, Serialize};
 
+use super::vcs::PinnedCommit;
 use crate::Digest;
 
 /// A configuration that runs can be made of: a tar.gz in the blobs.
@@ -140,6 +141,8 @@ pub struct Commit {
     pub message: Option<String>,
     /// The name of its author.
     pub author: Option<String>,
+    /// Where it came from, if it was pinned when its run was queued.
+    pub pinned: Option<Box<PinnedCommit>>,
 }
 
 /// A configuration to be announced.

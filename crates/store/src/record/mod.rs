@@ -11,9 +11,14 @@ mod run_task;
 mod settings;
 mod state_binding;
 mod state_version;
+mod tracked;
 mod variable;
+mod vcs;
 mod workspace;
 
+pub use self::vcs::{
+    Cause, ForgeLinks, OAuthClient, PinnedCommit, PullRequestLink, ReviewComparison, VcsRepo,
+};
 pub use configuration::{
     Commit, ConfigurationPurpose, ConfigurationResult, ConfigurationStatus, ConfigurationVersion,
     NewConfigurationVersion, Verdict,
@@ -29,13 +34,14 @@ pub use organization::{
 pub use policy::{Policy, PolicyKind, PolicySet, PolicySetVersion};
 pub(crate) use run::entry;
 pub use run::{
-    Cancel, NewRun, Operation, PlanSummary, PolicyCheckRecord, PolicyCounts, Run, RunEvent, RunFilter,
-    RunOptions, RunUpdate, TriggeredBy, Waiting,
+    Cancel, DRIFT_CHECK, NewRun, Operation, PlanSummary, PolicyCheckRecord, PolicyCounts, Run, RunEvent,
+    RunFilter, RunOptions, RunUpdate, TriggeredBy, Waiting,
 };
 pub use run_task::{AskedStage, RunTask, TaskResult, TaskStatus, TaskTerms, WorkspaceTask};
 pub use settings::{ExecutionMode, Settings, Source};
 pub use state_binding::{BackendLocation, RecordedOutputs, StateBinding};
 pub use state_version::{NewStateVersion, StateUpload, StateVersion};
+pub use tracked::{Tracked, TrackedWrite};
 pub use variable::{AppliedSet, Reach, SALT, Variable, VariableCategory, VariableSet, VariableValue};
 pub use workspace::{
     Lock, NamePattern, NewWorkspace, Origin, StateKeeper, Visibility, Workspace, WorkspaceFilter,

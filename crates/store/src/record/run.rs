@@ -7,8 +7,12 @@ use lifecycle::{
 };
 use serde::{Deserialize, Serialize};
 
+use super::vcs::{PinnedCommit, ReviewComparison};
 use super::{Actor, Visibility};
 use crate::Digest;
+
+/// The [`Run::source`] of a drift check.
+pub const DRIFT_CHECK: &str = "drift-check";
 
 /// A run.
 #[derive(Debug, Clone, PartialEq)]
@@ -73,6 +77,11 @@ impl Run {
         entry(self.id, self.state, self.facts, self.configuration_version.is_some())
     }
 
+    /// Whether it is a drift check.
+    pub fn is_drift_check(&self) -> bool {
+        self.source == DRIFT_CHECK
+    }
+
     /// What kind of run it is.
     pub const fn operation(&self) -> Operation {
         Operation::of(self.facts, self.options.plan.refresh_only)
@@ -110,6 +119,9 @@ pub struct RunOptions {
     /// What queued it, if a run trigger did.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub triggered_by: Option<TriggeredBy>,
+    /// The commit to run, in a workspace that watches its repository.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub commit: Option<Box<PinnedCommit>>,
 }
 
 /// The apply that a run follows.
@@ -226,6 +238,9 @@ pub struct PlanSummary {
     /// The blob with those of the run's own variables that are not secret.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub plain_variables: Option<Digest>,
+    /// For the run of a push: how it compares with the plan of the merged pull request.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub reviewed: Option<Box<ReviewComparison>>,
     /// The terraform that made it.
     pub terraform_version: String,
 }

@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use versions::{Engine, EngineSettings};
 
+use super::vcs::VcsRepo;
 use crate::Digest;
 
 /// Where the runs of a workspace are carried out.
@@ -46,7 +47,14 @@ pub struct Settings {
     pub project_remote_state: bool,
     /// The SSH key that its runs fetch modules with.
     pub ssh_key: Option<lifecycle::id::SshKeyId>,
-    /// What clients say of the workspace and no run depends on, by attribute: who made it, what a push would trigger.
+    /// The repository of a workspace that is managed through the API. [`Self::source`] follows from it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub vcs_repo: Option<VcsRepo>,
+    /// Whether it is checked for drift.
+    pub assessments_enabled: bool,
+    /// Whether runs of pushes are auto-applied if, and only if, their plan matches the pull request's.
+    pub auto_apply_reviewed: bool,
+    /// API attributes that are stored as they were given: who made the workspace, and what a push triggers.
     pub notes: BTreeMap<String, Value>,
     /// A line for people.
     pub description: Option<String>,

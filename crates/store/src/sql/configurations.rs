@@ -3,7 +3,7 @@ use lifecycle::id::{ConfigurationVersionId, RunId, WorkspaceId};
 use sqlx::sqlite::SqliteRow;
 use sqlx::{QueryBuilder, SqliteConnection};
 
-use super::read::{Record, exists, integer, time};
+use super::read::{Record, exists, integer, json, time};
 use super::{all, push_in, readable};
 use crate::Error;
 use crate::record::{
@@ -28,6 +28,7 @@ pub(super) fn read(row: &SqliteRow) -> Result<ConfigurationVersion, Error> {
             url: record.get("commit_url")?,
             message: record.get("commit_message")?,
             author: record.get("commit_author")?,
+            pinned: record.json_some("commit_pinned")?,
         }),
         None => None,
     };
@@ -173,7 +174,8 @@ pub(crate) async fn finish(
     };
     sqlx::query(
         "UPDATE configuration_versions SET status = $1, digest = $2, size = $3, error = $4, \
-         commit_sha = $5, commit_ref = $6, commit_url = $7, commit_message = $8, commit_author = $9, finished_at = $10 \
+         commit_sha = $5, commit_ref = $6, commit_url = $7, commit_message = $8, commit_author = $9, finished_at = $10, \
+         commit_pinned = $12 \
          WHERE id = $11 AND status = 'pending'",
     )
     .bind(status.as_str())
@@ -187,6 +189,7 @@ pub(crate) async fn finish(
     .bind(commit.map(|commit| &commit.author))
     .bind(time(now))
     .bind(id.to_string())
+    .bind(commit.and_then(|commit| commit.pinned.as_ref()).map(json).transpose()?)
     .execute(db)
     .await?;
     Ok(())

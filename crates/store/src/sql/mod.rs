@@ -18,6 +18,7 @@ pub(crate) mod state_bindings;
 pub(crate) mod state_uploads;
 pub(crate) mod states;
 pub(crate) mod tags;
+pub(crate) mod tracked;
 pub(crate) mod workspaces;
 
 use std::borrow::Cow;
@@ -46,7 +47,7 @@ const READERS: u32 = 4;
 const PATIENCE: Duration = Duration::from_secs(5);
 
 /// In their order; a migration that was released never changes.
-const MIGRATIONS: [(i64, &str, &str); 15] = [
+const MIGRATIONS: [(i64, &str, &str); 16] = [
     (1, "records", include_str!("../../migrations/0001_records.sql")),
     (2, "state keeper", include_str!("../../migrations/0002_state_keeper.sql")),
     (3, "state uploads", include_str!("../../migrations/0003_state_uploads.sql")),
@@ -62,6 +63,7 @@ const MIGRATIONS: [(i64, &str, &str); 15] = [
     (13, "state bindings", include_str!("../../migrations/0013_state_bindings.sql")),
     (14, "consent", include_str!("../../migrations/0014_consent.sql")),
     (15, "secrets", include_str!("../../migrations/0015_secrets.sql")),
+    (16, "automation", include_str!("../../migrations/0016_automation.sql")),
 ];
 
 /// The newest that this release knows.

@@ -14,10 +14,10 @@ use sqlx::{AssertSqlSafe, Row as _, SqliteConnection};
 use super::objects;
 use crate::digest::digests_in;
 use crate::record::{
-    AgentPool, AskedStage, Comment, Lock, Membership, Notification, ObjectData, Organization, PlanSummary,
-    Policy, PolicySet, PolicySetVersion, Project, ReservedTagKey, RunTask, RunTrigger, Settings, SigningKey,
-    SshKey, TaskResult, Team, TeamAccess, TeamProjectAccess, Token, Variable, VariableSet, VariableValue,
-    WorkspaceTask,
+    AgentPool, AskedStage, Comment, Lock, Membership, Notification, OAuthClient, ObjectData, Organization,
+    PlanSummary, Policy, PolicySet, PolicySetVersion, Project, ReservedTagKey, RunTask, RunTrigger, Settings,
+    SigningKey, SshKey, TaskResult, Team, TeamAccess, TeamProjectAccess, Token, Variable, VariableSet,
+    VariableValue, WorkspaceTask,
 };
 use crate::{Digest, Error};
 
@@ -142,6 +142,7 @@ impl References {
         self.of_kind(row, "secret", |task: TaskResult| [Some(task.url), task.hmac_key, Some(task.token)])?;
         self.of_kind(row, "private key", |key: SshKey| [Some(key.value)])?;
         self.of_kind(row, "private key", |key: SigningKey| [Some(key.key)])?;
+        self.of_kind(row, "secret", |client: OAuthClient| [Some(client.token), client.webhook_secret])?;
         self.of_kind(row, "code", |policy: Policy| [policy.code])?;
         self.of_kind(row, "archive", |version: PolicySetVersion| [version.content])?;
         // These have no blobs, and are only checked. A token's digest is the hash of its secret.

@@ -4,12 +4,16 @@ use jiff::{SignedDuration, Timestamp};
 use lifecycle::id::{RunId, StateVersionId, WorkspaceId};
 use lifecycle::retention::{Keep, Kept, expired};
 use sqlx::sqlite::SqliteRow;
-use sqlx::{QueryBuilder, Sqlite, SqliteConnection};
+use sqlx::{QueryBuilder, Row as _, Sqlite, SqliteConnection};
 
 use super::configurations::CURRENT;
 use super::push_in;
 use super::read::{Record, time};
 use crate::Error;
+use crate::record::DRIFT_CHECK;
+
+/// How many drift checks of a workspace are kept.
+const DRIFT_CHECKS: usize = 20;
 
 /// What is younger is needed: somebody may be reading it.
 const FRESH: SignedDuration = SignedDuration::from_hours(24);
@@ -26,13 +30,18 @@ pub(crate) async fn expired_runs(
 ) -> Result<Vec<RunId>, Error> {
     // the run that the workspace shows, and the one that made its current state, stay
     let select = format!(
-        "SELECT r.id, r.state_changed_at AS at, r.final = 1 AND ({DELETED} \
+        "SELECT r.id, r.source, r.state_changed_at AS at, r.final = 1 AND ({DELETED} \
            OR r.id IS NOT (SELECT current_run FROM workspaces WHERE id = $1) \
            AND r.id IS NOT (SELECT run FROM state_versions WHERE workspace = $1 ORDER BY seq DESC LIMIT 1)) AS may_go \
          FROM runs r WHERE r.workspace = $1 ORDER BY r.seq DESC",
     );
     let rows = sqlx::query(sqlx::AssertSqlSafe(select)).bind(workspace.to_string()).fetch_all(db).await?;
-    chosen(&rows, keep, now)
+    // Drift checks are counted separately, so that they never displace other runs.
+    let is_check = |row: &SqliteRow| row.try_get("source").is_ok_and(|source: &str| source == DRIFT_CHECK);
+    let (checks, others): (Vec<_>, Vec<_>) = rows.into_iter().partition(is_check);
+    let mut expired = chosen(&checks, Keep { newest: keep.newest.min(DRIFT_CHECKS), ..keep }, now)?;
+    expired.extend(chosen::<RunId>(&others, keep, now)?);
+    Ok(expired)
 }
 
 /// The state versions of the workspace that may go, the oldest last.

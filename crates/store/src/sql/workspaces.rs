@@ -394,6 +394,21 @@ pub(crate) async fn with_ssh_key(db: &mut SqliteConnection, key: SshKeyId) -> Re
     Ok(sqlx::query_scalar(select).bind(format!("%\"{key}\"%")).fetch_all(db).await?)
 }
 
+/// The workspaces that are managed through the API, and have a repository or drift detection.
+pub(crate) async fn automated(db: &mut SqliteConnection) -> Result<Vec<(Workspace, Settings)>, Error> {
+    let select = "SELECT id, settings FROM workspaces WHERE removed_at IS NULL \
+        AND (settings LIKE '%\"vcs-repo\":{%' OR settings LIKE '%\"assessments-enabled\":true%') ORDER BY seq";
+    let read = |row: &SqliteRow| {
+        let record = Record::new(row)?;
+        Ok((record.parse("id")?, record.json("settings")?))
+    };
+    let mut found = Vec::new();
+    for (id, settings) in super::readable(&sqlx::query(select).fetch_all(&mut *db).await?, read) {
+        found.push((by_id(db, id).await?, settings));
+    }
+    Ok(found)
+}
+
 /// The same of these workspaces; those of the config file are left out.
 pub(crate) async fn settings_with(
     db: &mut SqliteConnection,

@@ -9,6 +9,7 @@ mod retention;
 mod runs;
 mod state_bindings;
 mod states;
+mod tracked;
 mod variables;
 mod workspaces;
 

@@ -6,7 +6,7 @@ use lifecycle::{Rule, State, queue};
 
 use super::{Change, Records, Store};
 use crate::record::{
-    Actor, JournalEntry, NewRun, Page, PageRequest, Run, RunEvent, RunFilter, Slice, Waiting,
+    Actor, JournalEntry, NewRun, Page, PageRequest, Run, RunEvent, RunFilter, Slice, TrackedWrite, Waiting,
 };
 use crate::{Error, RecordError, sql, transition};
 
@@ -18,6 +18,14 @@ impl Store {
     /// configuration version that is another workspace's; [`Error::Exists`] for an id that was used;
     /// [`Error`] of the database.
     pub async fn create_run(&self, new: NewRun) -> Result<Run, Error> {
+        self.create_tracked_run(new, Vec::new()).await
+    }
+
+    /// Queues a run and records the progress that it stands for, in one transaction.
+    ///
+    /// # Errors
+    /// As [`create_run`](Self::create_run).
+    pub async fn create_tracked_run(&self, new: NewRun, progress: Vec<TrackedWrite>) -> Result<Run, Error> {
         self.write(move |tx| {
             Box::pin(async move {
                 let workspace = sql::workspaces::by_id(tx.sql(), new.workspace).await?;
@@ -30,6 +38,7 @@ impl Store {
                     return Err(Error::Refused(format!("{configuration} belongs to another workspace")));
                 }
                 let run = sql::runs::insert(tx.sql(), &transition::queued(new)).await?;
+                sql::tracked::write(tx.sql(), &progress).await?;
                 let by = Actor::User(run.created_by.clone());
                 sql::journal::insert(tx.sql(), &run, by, None, None, None).await?;
                 sql::workspaces::set_current_run(tx.sql(), run.workspace).await?;

@@ -340,6 +340,14 @@ impl Store {
 }
 
 impl Records {
+    /// The workspaces that are managed through the API, and have a repository or drift detection.
+    ///
+    /// # Errors
+    /// [`Error`] of the database.
+    pub async fn automated_workspaces(&self) -> Result<Vec<(Workspace, Settings)>, Error> {
+        sql::workspaces::automated(&mut *self.snapshot().await?).await
+    }
+
     /// The names of the workspaces whose runs use the key.
     ///
     /// # Errors

@@ -36,6 +36,7 @@ pub(crate) async fn a_configuration_is_announced_and_then_finished_once(store: S
     assert_eq!(pending.digest(), None);
 
     let commit = Commit {
+        pinned: None,
         sha: "c0ffee".into(),
         reference: "main".into(),
         url: "https://git.example".into(),

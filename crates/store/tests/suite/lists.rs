@@ -95,6 +95,7 @@ async fn configuration(store: &Store, workspace: &Workspace, sha: &str) -> Confi
     };
     store.create_configuration_version(new).await.unwrap();
     let commit = Commit {
+        pinned: None,
         sha: sha.into(),
         reference: "main".into(),
         url: "https://git.example/infra.git".into(),

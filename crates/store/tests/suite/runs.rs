@@ -26,6 +26,7 @@ pub(crate) async fn a_run_is_kept_with_everything_that_was_asked_for(store: Stor
             ..Facts::default()
         },
         options: RunOptions {
+            commit: None,
             exclude_addrs: Vec::new(),
             force_unlock: None,
             variable_names: vec!["password".into()],
@@ -197,6 +198,7 @@ pub(crate) async fn what_is_learnt_on_the_way_is_kept(store: Store) {
         masked_plan_json: None,
         destroys_all: false,
         plain_variables: None,
+        reviewed: None,
         terraform_version: "1.11.4".into(),
     };
     let planned = Event::PlanEnded { outcome: PlanOutcome::Changes, policies: true };

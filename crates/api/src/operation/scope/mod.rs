@@ -10,11 +10,13 @@ mod run;
 mod task;
 mod team;
 mod variable;
+mod vcs;
 mod version;
 mod workspace;
 
 use std::collections::VecDeque;
 
+pub(crate) use self::vcs::{OnAssessment, OnConnection, OnOAuthClient};
 use super::right::{Public, Requirement, Token};
 use crate::ApiState;
 use crate::jsonapi::{ApiError, Identity, Result, identity};

@@ -174,12 +174,13 @@ pub struct Seed {
     pub state: State,
     pub update: RunUpdate,
     pub facts: Facts,
+    pub source: &'static str,
 }
 
 impl Seed {
     pub fn new(workspace: &'static str, state: State) -> Self {
         let facts = Facts { queued_with_apply_right: true, ..Facts::default() };
-        Self { workspace, state, update: RunUpdate::default(), facts }
+        Self { workspace, state, update: RunUpdate::default(), facts, source: "tfe-api" }
     }
 }
 
@@ -209,7 +210,7 @@ impl Seeding {
             workspace: self.workspace(seed.workspace).await,
             facts: seed.facts,
             options: RunOptions { message: "a change".into(), ..RunOptions::default() },
-            source: "tfe-api".into(),
+            source: seed.source.into(),
             created_by: "operator".into(),
             created_at: Timestamp::now(),
             configuration_version: None,
@@ -238,6 +239,7 @@ impl Seeding {
             masked_plan_json: None,
             destroys_all: false,
             plain_variables: None,
+            reviewed: None,
             terraform_version: "1.11.4".into(),
         };
         let update = RunUpdate { plan: Some(plan), ..RunUpdate::default() };

@@ -3,6 +3,7 @@
 #[cfg(daemon)]
 pub(crate) mod admin;
 mod run;
+pub(crate) mod vcs;
 
 use std::path::PathBuf;
 
@@ -161,6 +162,12 @@ pub(crate) enum Command {
     /// List, pull and push the state of a workspace
     #[command(subcommand)]
     State(StateCommand),
+    /// Poll repositories, explain triggers, and plan pull requests
+    #[command(subcommand)]
+    Vcs(vcs::VcsCommand),
+    /// Show and check the drift of a workspace
+    #[command(subcommand)]
+    Drift(vcs::DriftCommand),
     /// Test, apply and format Sentinel policies
     #[command(subcommand)]
     Sentinel(SentinelCommand),

@@ -154,12 +154,24 @@ fn fields(
         }
         _ => String::new(),
     };
+    let pinned = run.signalbox.commit.as_deref();
     vec![
         ("Waits for", terminal::line(run.waits_for().unwrap_or_default())),
         ("Workspace", terminal::line(run.workspace_name.as_deref().unwrap_or_default())),
         ("Message", terminal::line(&run.message)),
         ("Queued", queued),
         ("Commit", commit(run)),
+        (
+            "Link",
+            terminal::line(
+                pinned
+                    .and_then(|commit| {
+                        commit.pull_request.as_ref().map(|link| &link.url).or(commit.url.as_ref())
+                    })
+                    .map_or("", String::as_str),
+            ),
+        ),
+        ("Review", pinned.and_then(|commit| commit.reviewed.as_ref()).map(reviewed).unwrap_or_default()),
         ("Kind", kind(run)),
         ("Variables", variables(run)),
         ("Targets", terminal::line(&run.options.target_addrs.join(", "))),
@@ -175,12 +187,35 @@ fn fields(
 
 /// As `1a2b3c4 Widen the quay, by Ada (main of https://git.example/infra.git)`.
 fn commit(run: &Run) -> String {
-    let Some(commit) = &run.commit else { return String::new() };
+    let Some(commit) = &run.commit else {
+        let pinned = run
+            .signalbox
+            .commit
+            .as_ref()
+            .map(|commit| format!("{:.SHORT_SHA$} ({})", commit.sha, commit.reference));
+        return terminal::line(&pinned.unwrap_or_default());
+    };
     let sha: String = commit.commit_sha.chars().take(SHORT_SHA).collect();
     let subject = commit.commit_message.as_deref().and_then(|message| message.lines().next());
     let subject = subject.map(|subject| format!(" {subject}")).unwrap_or_default();
     let author = commit.sender_username.as_ref().map(|author| format!(", by {author}")).unwrap_or_default();
     terminal::line(&format!("{sha}{subject}{author} ({} of {})", commit.branch, commit.clone_url))
+}
+
+/// How the plan compares with the merged pull request's, with one line for each difference.
+fn reviewed(plan: &wire::ReviewedPlan) -> String {
+    let verb = if plan.matches { "matches" } else { "differs from" };
+    let head =
+        format!("{verb} the plan of pull request #{} ({})", plan.pull_request.number, plan.pull_request.url);
+    let differences = plan.differences.iter().map(|one| format!("{}: {}", one.address, one.detail));
+    let more = plan
+        .difference_count
+        .checked_sub(plan.differences.len())
+        .filter(|more| *more > 0)
+        .map(|more| format!("and {more} more"));
+    let lines: Vec<String> =
+        std::iter::once(head).chain(differences).chain(more).map(|line| terminal::line(&line)).collect();
+    lines.join(&format!("\n{:14}", ""))
 }
 
 /// Those of this run alone.

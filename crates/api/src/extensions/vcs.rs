@@ -1,0 +1,64 @@
+//! Polling, explanations and pull request plans.
+
+use engine::{Explanation, Synced};
+use wire::{
+    One, PullRequestPlan, PullRequestPlanRequest, RunAttributes, SyncedRepository, TriggerPath,
+    VcsExplanation,
+};
+
+use crate::document::commit::pull_request;
+use crate::jsonapi::Result;
+use crate::operation::{Ask, Created, InOrganization, OnWorkspace, Plain};
+
+pub(super) async fn sync(on: InOrganization, _: Ask) -> Result<Plain<Vec<SyncedRepository>>> {
+    let synced = on.reader.api.engine().sync(&on.reader.user.name, on.id).await?;
+    Ok(Plain(
+        synced
+            .into_iter()
+            .map(|Synced { repository, error }| SyncedRepository { repository, error })
+            .collect(),
+    ))
+}
+
+pub(super) async fn explain(on: OnWorkspace, _: Ask) -> Result<Plain<VcsExplanation>> {
+    let Explanation {
+        repository,
+        follows,
+        fetched_at,
+        errors,
+        commit,
+        decision,
+        trigger_paths,
+        pull_requests,
+    } = on.reader.api.engine().explain(&on.workspace).await?;
+    let trigger_paths =
+        trigger_paths.into_iter().map(|(path, reason)| TriggerPath { path, reason }).collect();
+    let plans = pull_requests.into_iter().map(|one| PullRequestPlan {
+        pull_request: pull_request(&one.link),
+        commit: one.commit,
+        status: one.outcome.description,
+        reason: one.reason,
+        run: one.run.map(|run| run.to_string()),
+    });
+    Ok(Plain(VcsExplanation {
+        repository,
+        follows,
+        fetched_at,
+        errors,
+        commit,
+        decision,
+        trigger_paths,
+        pull_requests: plans.collect(),
+    }))
+}
+
+pub(super) async fn plan<const APPROVES: bool>(
+    on: OnWorkspace,
+    ask: Ask<PullRequestPlanRequest>,
+) -> Result<Created<One<RunAttributes>>> {
+    let (engine, PullRequestPlanRequest { number, commit }) = (on.reader.api.engine(), ask.body);
+    let run = engine
+        .plan_pull_request(&on.reader.user.name, on.workspace.id, number, commit.as_deref(), APPROVES)
+        .await?;
+    Ok(Created(on.reader.run_document(&engine.store().run(run).await?, &on.workspace, &ask.include).await?))
+}

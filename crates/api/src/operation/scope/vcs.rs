@@ -1,0 +1,90 @@
+//! VCS connections, and the results of drift checks.
+
+use std::marker::PhantomData;
+use std::sync::Arc;
+
+use ::vcs::Connection;
+use engine::Assessment;
+use lifecycle::OrganizationRights;
+use lifecycle::id::{self, AssessmentId, Id, Kind, WorkspaceId};
+use store::{OAuthClient, Object};
+
+use super::super::right::{Action, Signed};
+use super::{Names, Scope, Variable, id_variable, path_variable};
+use crate::ApiState;
+use crate::jsonapi::{ApiError, Result};
+use crate::reader::{Reader, present};
+
+/// A connection, by its own ID or its token's, for whoever has the declared right in its organization.
+pub(crate) struct OnOAuthClient<K = id::OAuthClient> {
+    pub(crate) reader: Reader,
+    pub(crate) client: Object<OAuthClient>,
+    by: PhantomData<fn() -> K>,
+}
+
+impl<K: Kind + 'static> Scope for OnOAuthClient<K> {
+    type Right = OrganizationRights;
+    const NAME: &'static str = K::NAME;
+
+    fn variables() -> Vec<Variable> {
+        vec![id_variable::<Id<K>>()]
+    }
+
+    async fn resolve(reader: Reader, mut names: Names, right: OrganizationRights) -> Result<Self> {
+        let id: Id<K> = names.id()?;
+        let client: Object<OAuthClient> =
+            present(reader.api.store().object(id.sibling()).await, || ApiError::not_found(id.described()))?;
+        reader.api.engine().authorize_in_organization(&reader.user.name, client.organization, right)?;
+        Ok(Self { reader, client, by: PhantomData })
+    }
+}
+
+/// The connection that a webhook is addressed to. Nothing has been verified yet.
+pub(crate) struct OnConnection {
+    pub(crate) api: ApiState,
+    pub(crate) connection: Arc<Connection>,
+}
+
+impl Scope for OnConnection {
+    type Right = Signed;
+    const NAME: &'static str = "VCS connection";
+
+    fn variables() -> Vec<Variable> {
+        vec![path_variable("connection", "The name of a `vcs` block, or the ID of an OAuth client.")]
+    }
+
+    async fn resolve(api: ApiState, mut names: Names, _: Signed) -> Result<Self> {
+        let name = names.name()?;
+        let connection = api.engine().connection(&name).await?;
+        Ok(Self {
+            api,
+            connection: connection
+                .ok_or_else(|| ApiError::not_found(format_args!("VCS connection {name:.90}")))?,
+        })
+    }
+}
+
+/// The result of a drift check, for whoever has the declared right in its workspace.
+pub(crate) struct OnAssessment {
+    pub(crate) workspace: WorkspaceId,
+    pub(crate) assessment: Assessment,
+    _checked: (),
+}
+
+impl Scope for OnAssessment {
+    type Right = Action;
+    const NAME: &'static str = "assessment result";
+
+    fn variables() -> Vec<Variable> {
+        vec![id_variable::<AssessmentId>()]
+    }
+
+    async fn resolve(reader: Reader, mut names: Names, right: Action) -> Result<Self> {
+        let id: AssessmentId = names.id()?;
+        let not_found = || ApiError::not_found(id.described());
+        let (workspace, assessment) =
+            reader.api.engine().assessment(id.sibling()).await?.ok_or_else(not_found)?;
+        reader.within(workspace, right, not_found).await?;
+        Ok(Self { workspace, assessment, _checked: () })
+    }
+}

@@ -1,0 +1,43 @@
+//! The results of drift checks.
+
+use lifecycle::id;
+use wire::{AssessmentAttributes, One};
+
+use super::plans::json_output;
+use crate::document::assessment::resource;
+use crate::jsonapi::{ApiError, Result};
+use crate::operation::{Action, Ask, NoContent, OnAssessment, OnWorkspace, Operation, get, post};
+
+pub(super) fn operations() -> Vec<Operation> {
+    vec![
+        get("/api/v2/assessment-results/{assessment_result}", Action::Read)
+            .says("Reads the result of a drift check.")
+            .to(read),
+        get("/api/v2/assessment-results/{assessment_result}/json-output", Action::ReadPlanJson)
+            .says("Reads the plan of a drift check as terraform shows it.")
+            .to(json_output::<id::Assessment>),
+        get("/api/v2/workspaces/{workspace}/current-assessment-result", Action::Read)
+            .says("Reads the result of a workspace's last drift check.")
+            .to(current),
+        post("/api/v2/workspaces/{workspace}/actions/assess", Action::QueueRun)
+            .says("Checks a workspace for drift as soon as it is idle.")
+            .conflicts()
+            .to(assess),
+    ]
+}
+
+async fn read(on: OnAssessment, _: Ask) -> Result<One<AssessmentAttributes>> {
+    Ok(resource(on.workspace, &on.assessment).into())
+}
+
+async fn current(on: OnWorkspace, _: Ask) -> Result<One<AssessmentAttributes>> {
+    let id = on.workspace.id;
+    let assessment = on.reader.api.engine().assessments(Some(&[id])).await?.remove(&id);
+    Ok(resource(id, &assessment.ok_or_else(|| ApiError::absent("this workspace has had no drift check"))?)
+        .into())
+}
+
+async fn assess(on: OnWorkspace, _: Ask) -> Result<NoContent> {
+    on.reader.api.engine().request_drift_check(&on.reader.user.name, on.workspace.id).await?;
+    Ok(NoContent)
+}

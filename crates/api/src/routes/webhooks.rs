@@ -1,0 +1,51 @@
+//! Webhooks from forges. A genuine one makes the next fetch happen now, and nothing else.
+
+use std::io::{self, Read as _};
+use std::time::Duration;
+
+use vcs::webhook::{MAX_BYTES, Signature, hint};
+
+use crate::jsonapi::{ApiError, Result};
+use crate::operation::{Accepted, Ask, OnConnection, Operation, Signed, Upload, post};
+use crate::spool::{self, Limits};
+
+/// Forges give up after ten seconds.
+const LIMITS: Limits = Limits { size: MAX_BYTES, time: Duration::from_secs(10) };
+
+pub(super) fn operations() -> Vec<Operation> {
+    vec![post("/webhooks/vcs/{connection}", Signed).says("Receives a webhook from a forge.").to(receive)]
+}
+
+async fn receive(on: OnConnection, ask: Ask<Upload>) -> Result<Accepted> {
+    let OnConnection { api, connection } = on;
+    let Ask { headers, body: Upload(body), .. } = ask;
+    let header = |name: &str| headers.get(name)?.to_str().ok();
+    let signatures = Signature::read(connection.site.kind, header);
+    let refused = |why: &str| {
+        metrics::counter!("signalbox_vcs_webhooks_total", "result" => "refused").increment(1);
+        ApiError::bad_request(why)
+    };
+    if connection.webhook_secrets.is_empty() {
+        return Err(refused("this connection accepts no webhooks; set its webhook secret"));
+    }
+    // The sender is unknown until the whole body is here, so a large one waits on disk.
+    let scratch = spool::receive(&headers, body, LIMITS, api.store().blobs().scratch()).await?;
+    let blob = tokio::task::spawn_blocking(|| scratch.finish()).await.map_err(io::Error::other)??;
+    let _share = api.budget().take(2 * blob.len()).await?;
+    let secrets = connection.clone();
+    let verify = move || {
+        let mut body = Vec::new();
+        blob.reader().read_to_end(&mut body)?;
+        let is_genuine = signatures
+            .iter()
+            .any(|signature| secrets.webhook_secrets.iter().any(|secret| signature.verify(secret, &body)));
+        Ok::<_, io::Error>(is_genuine.then(|| hint(|name| headers.get(name)?.to_str().ok(), &body)))
+    };
+    let hint = tokio::task::spawn_blocking(verify).await.map_err(io::Error::other)??;
+    let hint = hint.ok_or_else(|| {
+        refused("the signature is missing or wrong; give the webhook the connection's secret")
+    })?;
+    metrics::counter!("signalbox_vcs_webhooks_total", "result" => "accepted").increment(1);
+    api.engine().take_hint(&connection, &hint);
+    Ok(Accepted)
+}

@@ -1,0 +1,83 @@
+//! Watched repositories and drift checks.
+
+use wire::{
+    Assessment, AssessmentAttributes, One, PullRequestPlanRequest, RunAttributes, SyncedRepository,
+    VcsExplanation,
+};
+
+use crate::{Client, ClientError, Run};
+
+impl Client {
+    /// Polls the watched repositories now, and waits until their runs are queued.
+    ///
+    /// # Errors
+    /// [`ClientError`].
+    pub async fn sync_repositories(&self) -> Result<Vec<SyncedRepository>, ClientError> {
+        self.post_patiently(self.own(["organizations", self.organization().await?, "vcs", "sync"]), &()).await
+    }
+
+    /// Why pushes and pull requests did or did not start runs of a workspace.
+    ///
+    /// # Errors
+    /// [`ClientError::Conflict`] if it watches no repository, and the others.
+    pub async fn explain_workspace(&self, id: &str) -> Result<VcsExplanation, ClientError> {
+        self.plain(self.own(["workspaces", id, "vcs"]), &[]).await
+    }
+
+    /// Plans a trusted pull request. If `commit` is given, it must be the head.
+    ///
+    /// # Errors
+    /// [`ClientError::Conflict`] if it is untrusted or has another head, and the others.
+    pub async fn plan_pull_request(
+        &self,
+        workspace: &str,
+        number: u64,
+        commit: Option<&str>,
+    ) -> Result<Run, ClientError> {
+        self.request_plan(workspace, "plan", number, commit).await
+    }
+
+    /// Approves the head of an untrusted pull request, and plans it.
+    ///
+    /// # Errors
+    /// [`ClientError::Conflict`] if it has another head, and the others.
+    pub async fn approve_pull_request(
+        &self,
+        workspace: &str,
+        number: u64,
+        commit: &str,
+    ) -> Result<Run, ClientError> {
+        self.request_plan(workspace, "approve", number, Some(commit)).await
+    }
+
+    async fn request_plan(
+        &self,
+        workspace: &str,
+        action: &str,
+        number: u64,
+        commit: Option<&str>,
+    ) -> Result<Run, ClientError> {
+        let request = PullRequestPlanRequest { number, commit: commit.map(str::to_owned) };
+        let queued: One<RunAttributes> =
+            self.post_patiently(self.own(["workspaces", workspace, "vcs", action]), &request).await?;
+        self.run(&queued.data.id).await
+    }
+
+    /// The result of a workspace's last drift check.
+    ///
+    /// # Errors
+    /// [`ClientError::NotFound`] if there has been none, and the others.
+    pub async fn current_assessment(&self, workspace: &str) -> Result<Assessment, ClientError> {
+        let found: One<AssessmentAttributes> =
+            self.plain(self.v2(["workspaces", workspace, "current-assessment-result"]), &[]).await?;
+        Ok(found.data)
+    }
+
+    /// Has a workspace checked for drift as soon as it is idle.
+    ///
+    /// # Errors
+    /// [`ClientError::Conflict`] if it has no drift detection or nothing applied, and the others.
+    pub async fn check_for_drift(&self, workspace: &str) -> Result<(), ClientError> {
+        self.act(self.v2(["workspaces", workspace, "actions", "assess"]), &()).await
+    }
+}

@@ -1,0 +1,93 @@
+//! The settings that start runs without a user: pushes, pull requests, schedules and drift detection.
+
+use indexmap::IndexMap;
+use schedule::Schedule;
+use vcs::{PathPatterns, TagFilter};
+
+use crate::sensitive::Sensitive;
+
+/// A workspace's `vcs` block.
+#[derive(Debug, Clone, PartialEq)]
+pub struct VcsConfig {
+    /// Whether pushes start runs.
+    pub push: bool,
+    /// If set, matching tags start runs instead of the branch.
+    pub tags: Option<TagFilter>,
+    /// Trigger paths, in addition to the derived ones.
+    pub paths: PathPatterns,
+    /// Whether a push's run is auto-applied if, and only if, its plan matches the pull request's.
+    pub auto_apply_reviewed: bool,
+    /// Set if pull requests are planned. The source then has a [`ForgeLink`].
+    pub pull_requests: Option<PullRequestConfig>,
+}
+
+/// A repository's place on a forge.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ForgeLink {
+    /// The name of a top-level `vcs` block.
+    pub connection: String,
+    /// The repository's `owner/name`.
+    pub identifier: String,
+}
+
+/// A `pull_requests` block.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct PullRequestConfig {
+    /// Whether drafts are planned.
+    pub drafts: bool,
+    /// Whether a user may approve an untrusted commit. Otherwise it is never planned.
+    pub approve_forks: bool,
+    /// Whether the workspace appears in the comment.
+    pub comment: bool,
+    /// Whether a new commit cancels the plan of the previous one.
+    pub cancel_outdated: bool,
+    /// Replaces the workspace's environment variables.
+    pub environment: Option<Environment>,
+}
+
+impl Default for PullRequestConfig {
+    fn default() -> Self {
+        Self { drafts: false, approve_forks: true, comment: true, cancel_outdated: true, environment: None }
+    }
+}
+
+/// Plain and sensitive environment variables.
+pub(crate) type Environment = (IndexMap<String, String>, IndexMap<String, Sensitive<String>>);
+
+/// A `drift_detection` block.
+#[derive(Debug, Clone, PartialEq)]
+pub struct DriftConfig {
+    /// When to check.
+    pub schedule: Schedule,
+    /// Patterns of addresses whose changes are not drift.
+    pub ignore: Vec<String>,
+}
+
+impl DriftConfig {
+    /// The default cron expression.
+    pub const DAILY: &str = "0 0 * * *";
+}
+
+/// A `schedule` block.
+#[derive(Debug, Clone, PartialEq)]
+pub struct ScheduleConfig {
+    /// Unique in its workspace.
+    pub name: String,
+    /// When to queue a run.
+    pub schedule: Schedule,
+    /// What to queue.
+    pub run: ScheduledRun,
+}
+
+/// The kinds of run that a schedule can queue.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum ScheduledRun {
+    /// An ordinary run.
+    PlanAndApply,
+    /// A run that is never applied.
+    PlanOnly,
+    /// A run that only updates the state.
+    RefreshOnly,
+    /// A destroy run, which always waits for a confirmation.
+    Destroy,
+}

@@ -1,0 +1,128 @@
+//! A workspace's `vcs` block.
+
+use std::path::Path;
+
+use ::vcs::{PathPatterns, TagFilter};
+
+use super::connection::{Connections, forge_link};
+use super::labels::single_block;
+use super::settings::environment;
+use crate::automation::{PullRequestConfig, VcsConfig};
+use crate::context::{Context, Issue, Span};
+use crate::decode::OneOrMore;
+use crate::diagnostic::Code;
+use crate::fields::Fields;
+use crate::model::Source;
+use crate::schema::{PULL_REQUESTS, VCS};
+use crate::text::{Fault, FromText, Line};
+
+/// Reads the block, and links the source to its forge.
+pub(super) fn vcs(
+    workspace: &Fields<'_>,
+    source: Option<&mut Option<Source>>,
+    connections: &Connections,
+    context: &mut Context<'_>,
+) -> Option<VcsConfig> {
+    let (block, span) = single_block(workspace, "vcs", context)?;
+    let errors = context.errors();
+    let fields = Fields::read(&block.body, "`vcs`".into(), &span, &VCS, context);
+    let tags = texts(&fields, "tags", context);
+    let config = VcsConfig {
+        push: fields.optional("push", context).unwrap_or(!tags.is_empty()),
+        tags: (!tags.is_empty()).then_some(TagFilter::Wildcards(tags)),
+        paths: paths(&fields, context),
+        auto_apply_reviewed: fields.optional("auto_apply_reviewed", context).unwrap_or(false),
+        pull_requests: pull_requests(&fields, context),
+    };
+    let Some(Source::Git(git)) = source? else {
+        return refuse(
+            &span,
+            "`vcs` needs a git source",
+            "add `source \"git\" { … }` to the workspace",
+            context,
+        );
+    };
+    git.forge = forge_link(&git.url, &fields, &span, connections, context);
+    let is_commit =
+        matches!(git.reference.len(), 40 | 64) && git.reference.bytes().all(|byte| byte.is_ascii_hexdigit());
+    let (message, help) = match &config {
+        _ if context.errors() > errors || connections.len() < context.names.connections.len() => return None,
+        _ if is_commit => ("`vcs` cannot follow a source whose `ref` is a commit", "set `ref` to a branch"),
+        VcsConfig { pull_requests: Some(_), .. } if git.forge.is_none() => (
+            "`pull_requests` needs a connection to the source's forge",
+            "add a top-level block such as `vcs \"github\" { token = env(\"GITHUB_TOKEN\") }`",
+        ),
+        VcsConfig { push: false, tags: Some(_), .. } => {
+            ("`tags` has no effect with `push = false`", "remove one of them")
+        }
+        VcsConfig { auto_apply_reviewed: true, push, pull_requests, .. }
+            if !push || pull_requests.is_none() =>
+        {
+            (
+                "`auto_apply_reviewed` needs runs on push and pull request plans",
+                "add `push = true` and `pull_requests {}`",
+            )
+        }
+        VcsConfig { push: false, pull_requests: None, .. }
+            if fields.node("push").is_none() && fields.blocks("pull_requests").next().is_none() =>
+        {
+            ("this `vcs` block starts no runs", "add `push = true` or `pull_requests {}`")
+        }
+        _ => return Some(config),
+    };
+    refuse(&span, message, help, context)
+}
+
+fn refuse<T>(span: &Span, message: &str, help: &str, context: &mut Context<'_>) -> Option<T> {
+    context.report(Issue::error(Code::InvalidValue, span, message).help(help));
+    None
+}
+
+/// A string or a list of strings; empty if it is not set.
+pub(super) fn texts(fields: &Fields<'_>, name: &str, context: &mut Context<'_>) -> Vec<String> {
+    let lines = fields.optional::<OneOrMore<Line>>(name, context);
+    lines.into_iter().flat_map(|lines| lines.0).map(|(Line(text), _)| text).collect()
+}
+
+fn paths(fields: &Fields<'_>, context: &mut Context<'_>) -> PathPatterns {
+    let patterns = PathPatterns::new(texts(fields, "paths", context)).or_else(|error| {
+        let help = "write globs from the repository's root, such as \"templates/**\"";
+        fields
+            .node("paths")
+            .and_then(|node| refuse(&node.span, &format!("invalid `paths`: {error}"), help, context))
+            .ok_or(())
+    });
+    patterns.unwrap_or_default()
+}
+
+fn pull_requests(vcs: &Fields<'_>, context: &mut Context<'_>) -> Option<PullRequestConfig> {
+    let (block, span) = single_block(vcs, "pull_requests", context)?;
+    super::settings::hide_sensitive_literals(block, context);
+    let fields = Fields::read(&block.body, "`pull_requests`".into(), &span, &PULL_REQUESTS, context);
+    let default = PullRequestConfig::default();
+    let has_environment = fields.node("environment").or(fields.node("sensitive_environment")).is_some();
+    let config = PullRequestConfig {
+        drafts: fields.optional("drafts", context).unwrap_or(default.drafts),
+        approve_forks: fields
+            .optional("forks", context)
+            .map_or(default.approve_forks, |Forks { approve }| approve),
+        comment: fields.optional("comment", context).unwrap_or(default.comment),
+        cancel_outdated: fields.optional("cancel_outdated", context).unwrap_or(default.cancel_outdated),
+        environment: has_environment.then(|| environment(&fields, context)),
+    };
+    fields.optional("plan", context).unwrap_or(true).then_some(config)
+}
+
+struct Forks {
+    approve: bool,
+}
+
+impl FromText for Forks {
+    fn from_text(text: &str, _: &Path) -> Result<Self, Fault> {
+        match text {
+            "approve" => Ok(Self { approve: true }),
+            "skip" => Ok(Self { approve: false }),
+            _ => Err(Fault::new("not a policy for forks", "write \"approve\" or \"skip\"")),
+        }
+    }
+}

@@ -1,0 +1,62 @@
+//! The blocks for pushes, pull requests, schedules and drift detection.
+
+#![cfg(test)]
+
+use config::{Checked, Config, Severity, Source, SystemHost};
+
+const HEAD: &str = r#"
+organization = "acme"
+vcs "github" { token = "secret-token" }
+"#;
+
+fn check(text: &str) -> Checked {
+    let directory = tempfile::tempdir().unwrap();
+    let file = directory.path().join("signalbox.hcl");
+    std::fs::write(&file, format!("{HEAD}{text}\n")).unwrap();
+    Config::check(&file, &SystemHost)
+}
+
+fn workspace(url: &str, blocks: &str) -> String {
+    format!("workspace \"app\" {{\nsource \"git\" {{ url = \"{url}\" }}\n{blocks}\n}}")
+}
+
+#[test]
+fn a_source_finds_its_connection_by_host() {
+    for (url, expected) in [
+        ("https://github.com/acme/infra.git", Some("acme/infra")),
+        ("git@github.com:acme/infra.git", Some("acme/infra")),
+        ("https://github.com.example/acme/infra.git", None),
+        ("http://github.com/acme/infra.git", None),
+    ] {
+        let config = check(&workspace(url, "vcs { push = true }")).config.unwrap();
+        let Some(Source::Git(git)) = &config.workspaces["app"].source else { panic!("{url}") };
+        assert_eq!(git.forge.as_ref().map(|link| link.identifier.as_str()), expected, "{url}");
+        assert!(!format!("{config:?}").contains("secret-token"));
+    }
+}
+
+#[test]
+fn settings_that_could_have_no_effect_are_refused() {
+    let on_github = |blocks| workspace("https://github.com/acme/infra", blocks);
+    for (text, expected) in [
+        ("workspace \"app\" {\nvcs { push = true }\n}".to_owned(), "needs a git source"),
+        (workspace("https://git.example/a/b", "vcs {\npull_requests {}\n}"), "needs a connection"),
+        (on_github("vcs {}"), "starts no runs"),
+        (
+            on_github("vcs {\npush = true\nauto_apply_reviewed = true\n}"),
+            "needs runs on push and pull request plans",
+        ),
+        (on_github("vcs {\npush = true\npaths = [\"!docs\"]\n}"), "cannot be negated"),
+        (on_github("vcs {\npush = true\nconnection = \"gitlab\"\n}"), "gitlab"),
+        (on_github("schedule \"a\" { cron = \"0 0 30 2 *\" }"), "invalid `cron`"),
+        (on_github("drift_detection { time_zone = \"Mars/Olympus\" }"), "invalid `time_zone`"),
+        ("vcs \"gitea\" { token = \"secret-token\" }".to_owned(), "url"),
+        ("vcs \"gitlab\" { tokn = \"secret-token\" }".to_owned(), "tokn"),
+    ] {
+        let Checked { findings, .. } = check(&text);
+        assert!(findings.count(Severity::Error) > 0, "{text}");
+        let findings = findings.to_string();
+        assert!(findings.contains(expected), "{text}\n{findings}");
+        assert!(!findings.contains("secret-token"), "{findings}");
+    }
+}

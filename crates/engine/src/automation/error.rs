@@ -1,0 +1,25 @@
+//! Why a repository could not be followed.
+
+use crate::Refusal;
+
+/// Each of these may pass, so the work is tried again.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum Error {
+    #[error(transparent)]
+    Store(#[from] store::Error),
+    #[error(transparent)]
+    Git(#[from] mirror::Error),
+    #[error(transparent)]
+    Forge(#[from] forge::Error),
+    #[error("{0}")]
+    Other(String),
+}
+
+impl From<Error> for Refusal {
+    fn from(error: Error) -> Self {
+        match error {
+            Error::Store(error) => Self::Failed(error),
+            other => Self::Conflict(other.to_string()),
+        }
+    }
+}

@@ -1,0 +1,110 @@
+//! Why a workspace did or did not run.
+
+use jiff::Timestamp;
+use lifecycle::id::RunId;
+use store::{PullRequestLink, Workspace};
+use vcs::{Outcome, StatusState, Triggers};
+
+use super::pull_requests::PullRequests;
+use super::records::Cursor;
+use super::requests::not_watched;
+use crate::{Engine, Refusal};
+
+/// How a workspace follows its repository.
+#[derive(Debug)]
+pub struct Explanation {
+    /// The repository's `owner/name` or URL.
+    pub repository: String,
+    /// The ref, or the tag patterns.
+    pub follows: String,
+    /// When the repository was last fetched.
+    pub fetched_at: Option<Timestamp>,
+    /// What currently fails: fetching, listing pull requests or reporting.
+    pub errors: Vec<String>,
+    /// The workspace's current commit.
+    pub commit: Option<String>,
+    /// What was decided for it, and why.
+    pub decision: Option<String>,
+    /// The trigger paths at that commit, each with its reason.
+    pub trigger_paths: Vec<(String, String)>,
+    /// The repository's open pull requests.
+    pub pull_requests: Vec<PullRequestStatus>,
+}
+
+/// What an open pull request means for one workspace.
+#[derive(Debug)]
+pub struct PullRequestStatus {
+    /// Its number, title and page.
+    pub link: PullRequestLink,
+    /// Its head.
+    pub commit: String,
+    /// How its plan stands.
+    pub outcome: Outcome,
+    /// Why it affects the workspace.
+    pub reason: Option<String>,
+    /// Its plan's run.
+    pub run: Option<RunId>,
+}
+
+impl Engine {
+    /// Explains a workspace's last decisions. The caller has checked that the user may read it.
+    ///
+    /// # Errors
+    /// [`Refusal::Conflict`] if it watches no repository.
+    pub async fn explain(&self, workspace: &Workspace) -> Result<Explanation, Refusal> {
+        let registry = self.context.registry().await?;
+        let (repository, watch) = registry.watch_of(workspace.id).ok_or_else(|| not_watched(workspace))?;
+        let live = &repository.live;
+        let cursor = self.context.store.tracked::<Cursor>(workspace.id).await?.pop();
+        let (commit, decision) =
+            cursor.map(|cursor| (cursor.position.tip.map(|tip| tip.sha), cursor.decision)).unzip();
+        let commit = commit.flatten();
+        let mut trigger_paths = Vec::new();
+        if let (Some(root), Some(commit)) = (&watch.root, &commit)
+            && let Ok(tree) = live.mirror.tree(commit).await
+        {
+            trigger_paths.extend(Triggers::of(root, &tree).describe());
+        }
+        let records =
+            match PullRequests::of(&self.context, repository).filter(|_| watch.pull_requests.is_some()) {
+                Some(pull_requests) => pull_requests.all().await?,
+                None => [].into(),
+            };
+        let pull_requests =
+            records.into_values().filter(|record| record.closed.is_none()).map(|mut record| {
+                let entry = record.plans.remove(&workspace.id);
+                let unaffected = || {
+                    Outcome::new(
+                        StatusState::Success,
+                        "Not planned: it has another target branch, or changes no trigger path",
+                    )
+                };
+                PullRequestStatus {
+                    link: record.link,
+                    commit: record.head,
+                    outcome: entry.as_ref().map_or_else(unaffected, |entry| entry.progress.outcome()),
+                    run: entry.as_ref().and_then(|entry| entry.progress.run()),
+                    reason: entry.map(|entry| entry.reason),
+                }
+            });
+        let mut errors: Vec<String> =
+            [live.fetches.error(), live.listings.error(), live.report_error.borrow().clone()]
+                .into_iter()
+                .flatten()
+                .collect();
+        errors.dedup();
+        Ok(Explanation {
+            repository: repository.remote.name(),
+            follows: watch
+                .tags
+                .as_ref()
+                .map_or_else(|| watch.reference.clone(), |tags| format!("tags {tags}")),
+            fetched_at: live.fetched.borrow().as_ref().map(|(_, at)| *at),
+            errors,
+            commit,
+            decision,
+            trigger_paths,
+            pull_requests: pull_requests.collect(),
+        })
+    }
+}

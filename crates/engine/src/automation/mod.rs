@@ -1,0 +1,41 @@
+//! Runs that no user queues: for pushes, pull requests, schedules and drift detection.
+//!
+//! ```text
+//!  webhook, poll, user ──> fetch ──> pushes ──> runs
+//!                            └─────> pull_requests ──> runs
+//!  changes of runs ────────────────> reports ──> statuses and comments
+//!  clock ──> schedules ──> drift ──> runs
+//! ```
+//!
+//! * Runs follow from refs and stored records, never from events. A webhook only makes the next fetch happen sooner.
+//! * A record is written in the same transaction as its run, or before it with the run's ID. So a crash neither loses nor repeats one.
+//! * What a forge should show is derived from the records, and sent until the forge has accepted it.
+
+mod actor;
+mod api_settings;
+mod comments;
+pub(crate) mod drift;
+mod error;
+mod explain;
+mod follow;
+mod outcome;
+mod pull_requests;
+pub(crate) mod pushes;
+mod records;
+mod registry;
+pub(crate) mod remote;
+mod reports;
+mod requests;
+pub(crate) mod reviewed;
+mod schedules;
+pub(crate) mod sources;
+mod statuses;
+mod triggers;
+pub(crate) mod watched;
+
+pub(crate) use actor::Automation;
+pub use api_settings::check_trigger_settings;
+pub use explain::{Explanation, PullRequestStatus};
+pub use records::Assessment;
+pub use remote::{ConnectionCheck, check_repositories};
+pub use requests::Synced;

@@ -1,0 +1,243 @@
+//! Builds the [`Registry`] from the config file and the store, and removes what has left it.
+
+use std::collections::{HashMap, HashSet};
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+
+use config::{Config, DriftConfig, PolicySource};
+use lifecycle::id::OAuthClientId;
+use mirror::Mirror;
+use schedule::Schedule;
+use store::{ExecutionMode, OAuthClient, Object, Origin, Settings, Workspace};
+use vcs::{Connection, Credentials, Root, Secret, Site};
+
+use super::api_settings;
+use super::remote::{Link, Remote, Tenant, mirror_path, mirrors_directory};
+use super::watched::{Live, OnPush, Registry, Repository, Timetable, Watch};
+use crate::context::Context;
+
+impl Context {
+    /// What is watched now.
+    pub(super) async fn registry(&self) -> Result<Arc<Registry>, store::Error> {
+        let mut built_from = self.watched.built_from.lock().await;
+        let config = self.config();
+        let is_stale = self.watched.stale.swap(false, Ordering::SeqCst);
+        if is_stale || built_from.as_ref().is_none_or(|before| !Arc::ptr_eq(before, &config)) {
+            *built_from = None;
+            let before = self.watched.latest();
+            let mut builder = Builder { context: self, before: &before, registry: Registry::default() };
+            builder.add_config(&config).await?;
+            builder.add_api().await?;
+            self.watched.current.send_replace(Arc::new(builder.registry));
+            for repository in self.watched.latest().repositories.values() {
+                let is_same =
+                    |old: &Repository| old.remote == repository.remote && old.watches == repository.watches;
+                if !before.repositories.get(&repository.key).is_some_and(is_same) {
+                    repository.live.fetches.request();
+                }
+            }
+            *built_from = Some(config);
+        }
+        Ok(self.watched.latest())
+    }
+}
+
+struct Builder<'a> {
+    context: &'a Context,
+    before: &'a Registry,
+    registry: Registry,
+}
+
+impl Builder<'_> {
+    async fn add_config(&mut self, config: &Config) -> Result<(), store::Error> {
+        self.registry.connections.extend(
+            config.connections.iter().map(|(name, connection)| (name.clone(), Arc::new(connection.clone()))),
+        );
+        let automated: Vec<_> = config
+            .workspaces
+            .values()
+            .filter(|one| one.vcs.is_some() || one.drift_detection.is_some() || !one.schedules.is_empty())
+            .collect();
+        let stored = if automated.is_empty() { Vec::new() } else { self.context.store.workspaces().await? };
+        let of_file =
+            stored.iter().filter(|one| one.origin == Origin::ConfigFile && one.removed_at.is_none());
+        let ids: HashMap<_, _> = of_file.map(|one| (one.name.as_str(), one.id)).collect();
+        for workspace in automated {
+            let Some(&id) = ids.get(workspace.name.as_str()) else {
+                self.registry.incomplete = true;
+                continue;
+            };
+            if workspace.drift_detection.is_some() || !workspace.schedules.is_empty() {
+                let timetable = Timetable {
+                    schedules: workspace.schedules.clone(),
+                    drift: workspace.drift_detection.clone(),
+                };
+                self.registry.timetables.insert(id, timetable);
+            }
+            let (Some(config::Source::Git(git)), Some(vcs)) = (&workspace.source, &workspace.vcs) else {
+                continue;
+            };
+            let watch = Watch {
+                workspace: id,
+                name: workspace.name.clone(),
+                url: source::without_credentials(&git.url),
+                reference: git.reference.clone(),
+                tags: vcs.tags.clone(),
+                push: if vcs.push { OnPush::Always } else { OnPush::Never },
+                root: Some(Root {
+                    directory: workspace.working_directory.clone(),
+                    files: workspace.command_options.files(),
+                    patterns: vcs.paths.clone(),
+                }),
+                pull_requests: vcs.pull_requests.clone(),
+            };
+            self.add_watch(Remote::of_config(config, git, Some(workspace)), watch);
+        }
+        for set in config.policy_sets.values() {
+            if let PolicySource::Git { repository, .. } = &set.source {
+                let key = self
+                    .repository(Remote::of_config(config, repository, None), &repository.reference)
+                    .key
+                    .clone();
+                self.registry.policy_sets.insert(set.name.clone(), key);
+            }
+        }
+        Ok(())
+    }
+
+    async fn add_api(&mut self) -> Result<(), store::Error> {
+        let mut clients = HashMap::new();
+        for client in self.context.store.readable_objects::<OAuthClient>().await? {
+            match self.connection(&client).await {
+                Ok(connection) => {
+                    self.registry
+                        .connections
+                        .entry(connection.name.clone())
+                        .or_insert_with(|| connection.clone());
+                    clients.insert(client.id, (connection, client.data));
+                }
+                Err(error) if error.can_pass() => return Err(error),
+                Err(error) => tracing::error!(%error, client = %client.id, "cannot read an OAuth client"),
+            }
+        }
+        for (workspace, settings) in self.context.store.automated_workspaces().await? {
+            if self.context.execution_mode(&workspace, &settings) == ExecutionMode::Local {
+                continue;
+            }
+            if settings.assessments_enabled {
+                let drift = Schedule::new(DriftConfig::DAILY, "UTC")
+                    .ok()
+                    .map(|schedule| DriftConfig { schedule, ignore: Vec::new() });
+                self.registry.timetables.insert(workspace.id, Timetable { schedules: Vec::new(), drift });
+            }
+            if settings.vcs_repo.is_some() && self.add_api_watch(&workspace, &settings, &clients).is_none() {
+                tracing::error!(workspace = %workspace.name, "cannot watch the workspace's repository; set its vcs-repo again");
+                self.registry.incomplete = true;
+            }
+        }
+        Ok(())
+    }
+
+    fn add_api_watch(
+        &mut self,
+        workspace: &Workspace,
+        settings: &Settings,
+        clients: &HashMap<OAuthClientId, (Arc<Connection>, OAuthClient)>,
+    ) -> Option<()> {
+        let repository = settings.vcs_repo.as_ref()?;
+        let (connection, client) = clients.get(&repository.client)?;
+        let url = client.clone_url(&repository.identifier);
+        let watch = api_settings::watch(workspace, settings, repository, &url).ok()?;
+        let organization = self.context.directory().organization_name(workspace.organization).to_owned();
+        let tenant = Some(Tenant { organization, reach: self.context.reach });
+        let link =
+            Some(Link { connection: connection.clone(), identifier: repository.identifier.clone(), tenant });
+        self.add_watch(Remote { url, link, environment: [].into() }, watch);
+        Some(())
+    }
+
+    async fn connection(&self, client: &Object<OAuthClient>) -> Result<Arc<Connection>, store::Error> {
+        let damaged =
+            |reason: &str| store::Error::Damaged { id: client.id.described(), reason: reason.to_owned() };
+        let secret = |text: String| Secret::new(&text).ok_or_else(|| damaged("a secret is empty"));
+        let url = |text| Site::parse_url(text).map_err(damaged);
+        let webhook_secrets = match client.data.webhook_secret {
+            Some(blob) => vec![secret(self.context.reveal(blob).await?)?],
+            None => Vec::new(),
+        };
+        Ok(Arc::new(Connection {
+            name: client.id.to_string(),
+            site: Site::new(client.data.kind, url(&client.data.http_url)?, Some(url(&client.data.api_url)?)),
+            credentials: Credentials::Token(secret(self.context.reveal(client.data.token).await?)?),
+            webhook_secrets,
+            poll_interval: None,
+        }))
+    }
+
+    fn add_watch(&mut self, remote: Remote, watch: Watch) {
+        let id = watch.workspace;
+        let repository = self.repository(remote, &watch.reference);
+        repository.watches.insert(id, watch);
+        let key = repository.key.clone();
+        self.registry.workspaces.insert(id, key);
+    }
+
+    fn repository(&mut self, remote: Remote, reference: &str) -> &mut Repository {
+        let (context, key) = (self.context, remote.key());
+        let before = self.before.repositories.get(&key);
+        let repository = self.registry.repositories.entry(key.clone()).or_insert_with(|| Repository {
+            // The client remembers tokens and rate limits.
+            forge: match before.filter(|before| before.remote.link == remote.link) {
+                Some(before) => before.forge.clone(),
+                None => remote.link.as_ref().map(|link| Arc::new(link.client())),
+            },
+            live: match before {
+                Some(before) => before.live.clone(),
+                None => Arc::new(Live::new(Mirror::new(
+                    mirror_path(&context.data_dir, &key),
+                    context.host.path.clone(),
+                ))),
+            },
+            key,
+            remote,
+            watches: [].into(),
+            needs_default_branch: false,
+        });
+        repository.needs_default_branch |= reference == "HEAD";
+        repository
+    }
+}
+
+/// Deletes the records and mirrors of what is no longer watched.
+#[derive(Default)]
+pub(super) struct Sweeper {
+    /// What the previous sweep found unused. Waiting for a second one lets a reload be undone.
+    unused: HashSet<(String, String)>,
+}
+
+impl Sweeper {
+    pub(super) async fn sweep(&mut self, context: &Context) -> Result<(), store::Error> {
+        const MIRROR: &str = "mirror";
+        let mut present = context.store.tracked_owners().await?;
+        let directories =
+            std::fs::read_dir(mirrors_directory(&context.data_dir)).into_iter().flatten().flatten();
+        present.extend(directories.filter_map(|entry| {
+            Some((MIRROR.to_owned(), entry.file_name().to_str()?.strip_suffix(".git")?.to_owned()))
+        }));
+        let registry = context.registry().await?;
+        present.retain(|(kind, owner)| {
+            !registry.incomplete && !super::records::is_in_use(&registry, kind, owner)
+        });
+        let unused: HashSet<_> = present.into_iter().collect();
+        let (mirrors, records): (Vec<_>, Vec<_>) =
+            unused.intersection(&self.unused).cloned().partition(|(kind, _)| kind == MIRROR);
+        self.unused = unused;
+        for (_, key) in mirrors {
+            let path = mirror_path(&context.data_dir, &key);
+            if let Ok(Err(error)) = tokio::task::spawn_blocking(move || files::remove_tree(&path)).await {
+                tracing::warn!(%error, key, "cannot remove an unused mirror");
+            }
+        }
+        if records.is_empty() { Ok(()) } else { context.store.untrack(records).await }
+    }
+}

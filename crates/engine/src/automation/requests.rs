@@ -1,0 +1,260 @@
+//! What users and forges can ask of watched repositories and drift detection.
+
+use std::collections::HashMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use lifecycle::access::Action;
+use lifecycle::id::{OrganizationId, RunId, WorkspaceId};
+use store::{Tracked as _, Workspace};
+use vcs::Connection;
+use vcs::webhook::Hint;
+
+use super::drift;
+use super::pull_requests::PullRequests;
+use super::records::{Assessment, CheckRequested, CheckRunning, Entry, Hold, Progress, PullRequest};
+use super::watched::Repository;
+use crate::{Engine, Refusal};
+
+/// For each of a sync's two steps.
+const SYNC_TIME_LIMIT: Duration = Duration::from_secs(25);
+
+/// The result of polling one repository.
+#[derive(Debug)]
+pub struct Synced {
+    /// Its `owner/name` or URL.
+    pub repository: String,
+    /// Why it failed.
+    pub error: Option<String>,
+}
+
+pub(super) fn not_watched(workspace: &Workspace) -> Refusal {
+    Refusal::Conflict(format!(
+        "workspace {} does not watch a repository; add a `vcs` block, or set its vcs-repo",
+        workspace.name
+    ))
+}
+
+impl Engine {
+    /// The connection that a webhook URL names.
+    ///
+    /// # Errors
+    /// Of the store.
+    pub async fn connection(&self, name: &str) -> Result<Option<Arc<Connection>>, store::Error> {
+        Ok(self.context.registry().await?.connections.get(name).cloned())
+    }
+
+    /// Has the repository of a verified webhook fetched soon.
+    pub fn take_hint(&self, connection: &Connection, hint: &Hint) {
+        for repository in self.context.watched.latest().repositories.values() {
+            let is_meant = repository.remote.link.as_ref().is_some_and(|link| {
+                // Two connections of the config file can share a repository.
+                let is_same_forge = link.connection.name == connection.name
+                    || (link.tenant.is_none()
+                        && link.connection.site == connection.site
+                        && self.config().connections.contains_key(&connection.name));
+                is_same_forge
+                    && match hint {
+                        Hint::Nothing => false,
+                        Hint::Repository(name) => name.eq_ignore_ascii_case(&link.identifier),
+                        Hint::Everything => true,
+                    }
+            });
+            if is_meant {
+                repository.live.fetches.request();
+            }
+        }
+    }
+
+    /// Polls the repositories of the organization's workspaces in which the user may queue runs, and waits until their runs are queued.
+    ///
+    /// # Errors
+    /// Of the store.
+    pub async fn sync(&self, user: &str, organization: OrganizationId) -> Result<Vec<Synced>, Refusal> {
+        let registry = self.context.registry().await?;
+        let mut repositories: HashMap<&str, &Repository> = HashMap::new();
+        for workspace in
+            self.context.store.workspaces().await?.iter().filter(|one| one.organization == organization)
+        {
+            if let Some((repository, _)) = registry.watch_of(workspace.id)
+                && !repositories.contains_key(repository.key.as_str())
+                && self.access(user, workspace).allows(Action::QueueRun)
+            {
+                repositories.insert(&repository.key, repository);
+            }
+        }
+        let syncs: Vec<_> = repositories
+            .into_values()
+            .map(|repository| async move {
+                Synced { repository: repository.remote.name(), error: sync(repository).await.err() }
+            })
+            .collect();
+        let mut synced = futures::future::join_all(syncs).await;
+        synced.sort_by(|one, other| one.repository.cmp(&other.repository));
+        Ok(synced)
+    }
+
+    /// Plans a pull request's head in one workspace. An untrusted head needs `approves`, its full hash, and permission to apply.
+    ///
+    /// # Errors
+    /// [`Refusal`]: no permission, no such open pull request, or another head.
+    pub async fn plan_pull_request(
+        &self,
+        user: &str,
+        id: WorkspaceId,
+        number: u64,
+        commit: Option<&str>,
+        approves: bool,
+    ) -> Result<RunId, Refusal> {
+        let workspace =
+            self.workspace_for(user, id, if approves { Action::Apply } else { Action::QueueRun }).await?;
+        let registry = self.context.registry().await?;
+        let (repository, watch) = registry.watch_of(id).ok_or_else(|| not_watched(&workspace))?;
+        let (Some(pull_requests), Some(config)) =
+            (PullRequests::of(&self.context, repository), &watch.pull_requests)
+        else {
+            return Err(Refusal::Conflict(format!(
+                "workspace {} does not plan pull requests",
+                workspace.name
+            )));
+        };
+        let synced = sync(repository).await;
+        let (Some(seen), Some(refs)) = (
+            pull_requests.all().await?.remove(&number).filter(|record| record.closed.is_none()),
+            repository.live.refs(),
+        ) else {
+            return Err(synced.map_or_else(Refusal::Conflict, |()| {
+                Refusal::not_found(format_args!("open pull request {number}"))
+            }));
+        };
+        let head = &seen.head;
+        let refusal = match (seen.hold(config), commit) {
+            (_, Some(commit)) if commit != head => Some(format!(
+                "the head of pull request {number} is {head}; review that commit, and give its full hash"
+            )),
+            _ if refs.resolve(&watch.reference).is_none_or(|tip| tip.name.branch() != Some(&seen.base)) => {
+                Some(format!("pull request {number} targets a branch that the workspace does not follow"))
+            }
+            (Some(Hold::Untrusted), _) => {
+                Some("this workspace never plans untrusted pull requests (`forks = \"skip\"`)".to_owned())
+            }
+            (Some(Hold::NeedsApproval), commit) if commit.is_none() || !approves => Some(format!(
+                "pull request {number} is untrusted, and planning runs its code; review it, then run `signalbox vcs approve {} {number} --commit {head}`",
+                workspace.name
+            )),
+            _ => None,
+        };
+        if let Some(why) = refusal {
+            return Err(Refusal::Conflict(why));
+        }
+        pull_requests.fetch_head(&seen, &refs).await?;
+        let run = RunId::generate();
+        let reason = format!("{user} {}", if approves { "approved this commit" } else { "asked for a plan" });
+        let entry = Entry {
+            workspace: workspace.name.clone(),
+            reason,
+            progress: Progress::Requested { run, by: user.to_owned() },
+        };
+        let request = |record: Option<PullRequest>| {
+            let mut record = record
+                .filter(|record| (&record.head, &record.base, &record.closed) == (head, &seen.base, &None))?;
+            record.outdated.extend(record.plans.insert(id, entry).and_then(|old| old.progress.active_run()));
+            Some(PullRequest { dormant: false, ..record })
+        };
+        pull_requests.change(number, request).await?;
+        match pull_requests.all().await?.remove(&number).and_then(|mut record| record.plans.remove(&id)) {
+            Some(Entry { progress: Progress::Held(Hold::Refused), reason, .. }) => {
+                Err(Refusal::Conflict(reason))
+            }
+            Some(entry) if entry.progress.run() == Some(run) => Ok(run),
+            _ => Err(Refusal::Conflict(format!("pull request {number} has just changed; try again"))),
+        }
+    }
+
+    /// Has a workspace checked for drift as soon as it is idle.
+    ///
+    /// # Errors
+    /// [`Refusal`]: no permission, no drift detection, or nothing applied.
+    pub async fn request_drift_check(&self, user: &str, id: WorkspaceId) -> Result<(), Refusal> {
+        let name = self.workspace_for(user, id, Action::QueueRun).await?.name;
+        if self
+            .context
+            .registry()
+            .await?
+            .timetables
+            .get(&id)
+            .is_none_or(|timetable| timetable.drift.is_none())
+        {
+            return Err(Refusal::Conflict(format!(
+                "workspace {name} has no drift detection; add a `drift_detection` block, or set assessments-enabled"
+            )));
+        }
+        if drift::last_applied(&self.context, id).await?.is_none() {
+            return Err(Refusal::Conflict(format!(
+                "workspace {name} has no applied configuration to check; apply a run first"
+            )));
+        }
+        // A check in progress may have read the infrastructure before the change that the user is asking about.
+        let running: Vec<CheckRunning> = self.context.store.tracked(id).await?;
+        let replaced = running.iter().map(|check| check.removed(id));
+        self.context
+            .store
+            .track(replaced.chain([CheckRequested { at: self.now() }.saved(id)]).collect())
+            .await?;
+        for check in running {
+            self.context.cancel(check.run, "a newer drift check was requested").await?;
+        }
+        Ok(())
+    }
+
+    /// The current drift results of these workspaces, or of all.
+    ///
+    /// # Errors
+    /// Of the store.
+    pub async fn assessments(
+        &self,
+        workspaces: Option<&[WorkspaceId]>,
+    ) -> Result<HashMap<WorkspaceId, Assessment>, store::Error> {
+        let registry = self.context.registry().await?;
+        let is_checked =
+            |id: &WorkspaceId| registry.timetables.get(id).is_some_and(|timetable| timetable.drift.is_some());
+        let owners: Option<Vec<String>> =
+            workspaces.map(|ids| ids.iter().filter(|id| is_checked(id)).map(ToString::to_string).collect());
+        if owners.as_ref().is_some_and(Vec::is_empty) {
+            return Ok(HashMap::new());
+        }
+        let stored = self.context.store.tracked_of(owners.as_deref()).await?;
+        Ok(stored
+            .into_iter()
+            .filter_map(|(owner, assessment)| Some((owner.parse().ok().filter(is_checked)?, assessment)))
+            .collect())
+    }
+
+    /// The result of the drift check with this run ID, and its workspace.
+    ///
+    /// # Errors
+    /// Of the store.
+    pub async fn assessment(&self, run: RunId) -> Result<Option<(WorkspaceId, Assessment)>, store::Error> {
+        let Some(run) = self.context.store.runs_with(&[run]).await?.remove(&run) else {
+            // A check that could not be started has no run.
+            return Ok(self
+                .assessments(None)
+                .await?
+                .into_iter()
+                .find(|(_, assessment)| assessment.run == run));
+        };
+        if !run.is_drift_check() || !run.state.is_final() {
+            return Ok(None);
+        }
+        let findings = drift::findings(&self.context, &run).await?;
+        Ok(Some((run.workspace, Assessment::after(None, run.id, run.state_changed_at, findings))))
+    }
+}
+
+async fn sync(repository: &Repository) -> Result<(), String> {
+    repository.live.fetches.complete(SYNC_TIME_LIMIT).await?;
+    match repository.forge {
+        Some(_) => repository.live.listings.complete(SYNC_TIME_LIMIT).await,
+        None => Ok(()),
+    }
+}

@@ -1,0 +1,146 @@
+//! Queues scheduled runs, and requests drift checks, when they are due.
+
+use std::collections::HashMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use config::ScheduledRun;
+use futures::StreamExt as _;
+use jiff::Timestamp;
+use lifecycle::PlanOptions;
+use lifecycle::id::{RunId, WorkspaceId};
+use schedule::{Due, Schedule};
+use store::{Digest, RunOptions, Tracked as _};
+
+use super::drift;
+use super::pushes::{QUEUED_AT_ONCE, queue_current};
+use super::records::{CheckRequested, Fired};
+use super::watched::Registry;
+use crate::context::Context;
+use crate::queue_run::Asked;
+use crate::{Refusal, RunRequest};
+
+const SOURCE: &str = "schedule";
+
+/// One schedule of a workspace.
+struct Job<'r> {
+    workspace: WorkspaceId,
+    /// Empty for drift detection.
+    name: &'r str,
+    schedule: &'r Schedule,
+    /// `None` for drift detection.
+    run: Option<ScheduledRun>,
+}
+
+pub(super) async fn run_for_ever(context: Arc<Context>) {
+    let (mut seen, mut next) = (Arc::default(), Timestamp::MIN);
+    loop {
+        tokio::time::sleep(Duration::from_secs(1)).await;
+        let registry = context.watched.latest();
+        if registry.timetables.is_empty() {
+            continue;
+        }
+        let tick = async {
+            if !Arc::ptr_eq(&seen, &registry) || context.now() >= next {
+                next = fire_due(&context, &registry).await?;
+                seen = registry.clone();
+            }
+            drift::start_requested(&context, &registry).await
+        };
+        if let Err(error) = tick.await {
+            tracing::error!(%error, "cannot start scheduled runs; retrying");
+        }
+    }
+}
+
+/// Returns when to look again.
+async fn fire_due(context: &Context, registry: &Registry) -> Result<Timestamp, store::Error> {
+    let stored = context.store.tracked_of::<Fired>(None).await?;
+    let mut records: HashMap<_, _> =
+        stored.into_iter().map(|(owner, fired)| ((owner, fired.name.clone()), fired)).collect();
+    let jobs = registry.timetables.iter().flat_map(|(&workspace, timetable)| {
+        let runs = timetable.schedules.iter().map(move |one| Job {
+            workspace,
+            name: &one.name,
+            schedule: &one.schedule,
+            run: Some(one.run),
+        });
+        runs.chain(timetable.drift.iter().map(move |drift| Job {
+            workspace,
+            name: "",
+            schedule: &drift.schedule,
+            run: None,
+        }))
+    });
+    let (now, mut next, mut writes, mut runs) = (context.now(), Timestamp::MAX, Vec::new(), Vec::new());
+    for job in jobs {
+        let owner = job.workspace.to_string();
+        let [first, second, ..] = *Digest::of(owner.as_bytes()).as_bytes();
+        let stored = records.remove(&(owner.clone(), job.name.to_owned()));
+        let fired = Fired {
+            name: job.name.to_owned(),
+            schedule: job.schedule.to_string(),
+            at: now,
+            run: stored.as_ref().and_then(|stored| stored.run),
+        };
+        // A record from the future was written while the clock was wrong.
+        let last = stored.filter(|stored| {
+            stored.schedule == fired.schedule && stored.at.duration_since(now).as_hours() < 24
+        });
+        match (last.map(|last| job.schedule.due(last.at, now, u16::from_le_bytes([first, second]))), job.run)
+        {
+            (Some(Due::Later(at)), _) => {
+                next = next.min(at);
+                continue;
+            }
+            (_, None) => writes.extend([fired.saved(&owner), CheckRequested { at: now }.saved(&owner)]),
+            (None, Some(_)) | (Some(Due::Missed), Some(ScheduledRun::Destroy)) => {
+                writes.push(fired.saved(&owner))
+            }
+            (Some(Due::Now | Due::Missed), Some(run)) => runs.push(queue(context, job.workspace, run, fired)),
+        }
+        next = now;
+    }
+    writes.extend(
+        records.iter().filter(|_| !registry.incomplete).map(|((owner, _), removed)| removed.removed(owner)),
+    );
+    context.store.track(writes).await?;
+    let results: Vec<_> = futures::stream::iter(runs).buffer_unordered(QUEUED_AT_ONCE).collect().await;
+    results.into_iter().collect::<Result<(), _>>()?;
+    Ok(next)
+}
+
+/// Queues a schedule's run, unless its previous one has not ended.
+async fn queue(
+    context: &Context,
+    id: WorkspaceId,
+    kind: ScheduledRun,
+    fired: Fired,
+) -> Result<(), store::Error> {
+    let workspace = context.store.workspace(id).await?;
+    let request = RunRequest {
+        options: RunOptions {
+            message: format!("Scheduled by {}", fired.name),
+            plan: PlanOptions { refresh_only: kind == ScheduledRun::RefreshOnly, ..PlanOptions::default() },
+            ..RunOptions::default()
+        },
+        source: SOURCE.to_owned(),
+        plan_only: kind == ScheduledRun::PlanOnly,
+        destroy: kind == ScheduledRun::Destroy,
+        ..RunRequest::default()
+    };
+    let why = if context.store.queue(id).await?.iter().any(|entry| Some(entry.run) == fired.run) {
+        "its previous run has not ended".to_owned()
+    } else {
+        let run = RunId::generate();
+        let progress = vec![Fired { run: Some(run), ..fired.clone() }.saved(id)];
+        match queue_current(context, &workspace, Asked { progress, ..Asked::by_daemon(run) }, &request).await
+        {
+            Ok(_) => return Ok(()),
+            Err(Refusal::Failed(error)) if error.can_pass() => return Err(error),
+            Err(why) => why.to_string(),
+        }
+    };
+    tracing::warn!(workspace = %workspace.name, schedule = fired.name, why, "skipped a scheduled run");
+    context.store.track(vec![fired.saved(id)]).await
+}

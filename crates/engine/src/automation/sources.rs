@@ -1,0 +1,54 @@
+//! What the stages of a run get from watched repositories.
+
+use std::time::Duration;
+
+use lifecycle::id::WorkspaceId;
+
+use crate::context::Context;
+use crate::run_files::StageError;
+
+const POLICY_FETCH_TIME_LIMIT: Duration = Duration::from_secs(60);
+
+/// The URL that a run's git uses, with the token of the workspace's connection if there is one.
+pub(crate) async fn clone_url(
+    context: &Context,
+    workspace: WorkspaceId,
+    url: &str,
+    is_mirrored: bool,
+) -> Result<String, StageError> {
+    let registry = context.registry().await?;
+    let Some((repository, _)) = registry.watch_of(workspace) else { return Ok(url.to_owned()) };
+    match repository.remote.with_token(url, repository.forge.as_deref()).await {
+        // Only submodules and large files would need it.
+        Err(_) if is_mirrored => Ok(url.to_owned()),
+        with_token => with_token.map_err(|error| StageError::NotNow(error.to_string())),
+    }
+}
+
+/// The current commit of a policy set, and its directory as a `.tar.gz`. Policies that may be outdated are never used.
+pub(crate) async fn policy_set(
+    context: &Context,
+    name: &str,
+    reference: &str,
+    path: &str,
+) -> Result<(String, Vec<u8>), StageError> {
+    let cannot = |why: &dyn std::fmt::Display| format!("cannot read the policy set {name} from git: {why}");
+    let registry = context.registry().await?;
+    let repository = registry.policy_sets.get(name).and_then(|key| registry.repositories.get(key));
+    let live =
+        &repository.ok_or_else(|| StageError::NotNow(cannot(&"the configuration is being reloaded")))?.live;
+    live.fetches.complete(POLICY_FETCH_TIME_LIMIT).await.map_err(|why| StageError::NotNow(cannot(&why)))?;
+    let is_commit = reference.len() == 40 && reference.bytes().all(|byte| byte.is_ascii_hexdigit());
+    let commit = match live.refs().and_then(|refs| refs.resolve(reference)) {
+        _ if is_commit => reference.to_owned(),
+        Some(tip) => tip.sha,
+        None => {
+            return Err(StageError::Impossible(cannot(&format_args!(
+                "it has no branch or tag for {reference}"
+            ))));
+        }
+    };
+    let archive =
+        live.mirror.export(&commit, path).await.map_err(|error| StageError::Impossible(cannot(&error)))?;
+    Ok((commit, archive))
+}

@@ -1,0 +1,77 @@
+//! The commit statuses that a repository should have.
+
+use std::collections::BTreeMap;
+
+use lifecycle::id::{RunId, WorkspaceId};
+use store::Tracked as _;
+use vcs::{Outcome, StatusState};
+
+use super::records::{PostedStatus, PullRequest, Pushed};
+
+/// How many workspaces get a status of their own on one commit. The summary covers all.
+const MAX_PER_COMMIT: usize = 50;
+
+/// The page of a workspace, or of one of its runs.
+pub(super) type Pages<'a> = dyn Fn(WorkspaceId, &str, Option<RunId>) -> String + Sync + 'a;
+
+/// By record name. `context` names the summary status, and `home` is the page that it links to if it covers several workspaces.
+pub(super) fn wanted(
+    context: &str,
+    home: &str,
+    pages: &Pages<'_>,
+    pull_requests: &[PullRequest],
+    pushes: &[Pushed],
+) -> BTreeMap<String, PostedStatus> {
+    let mut ranked: BTreeMap<String, (_, PostedStatus)> = BTreeMap::new();
+    for record in pull_requests.iter().filter(|record| !record.dormant) {
+        let status = |context: String, url: String, outcome: Outcome| PostedStatus {
+            commit: record.head.clone(),
+            reference: record.head_branch.clone(),
+            context,
+            url,
+            outcome: Some(outcome),
+        };
+        let own = record.plans.iter().map(|(id, entry)| {
+            status(
+                format!("{context}/{}", entry.workspace),
+                pages(*id, &entry.workspace, entry.progress.run()),
+                entry.progress.outcome(),
+            )
+        });
+        let mut statuses: Vec<PostedStatus> = own.collect();
+        let summary = Outcome::summary(
+            &statuses.iter().filter_map(|status| status.outcome.as_ref()).collect::<Vec<_>>(),
+        );
+        let url = if let [only] = statuses.as_slice() { only.url.clone() } else { home.to_owned() };
+        statuses.sort_by(|one, other| one.context.cmp(&other.context));
+        statuses.truncate(MAX_PER_COMMIT);
+        statuses.push(status(context.to_owned(), url, summary));
+        // Several pull requests can have the same head. One that affects nothing must not pass another, and a stranger's copy of a
+        // branch must not block the original.
+        let is_open = record.closed.is_none();
+        for status in statuses {
+            let state = status.outcome.as_ref().map_or(StatusState::Pending, |outcome| outcome.state);
+            let rank = (is_open, record.trusted && !record.plans.is_empty(), state);
+            if ranked.get(&status.name()).is_none_or(|(other, _)| *other < rank) {
+                ranked.insert(status.name(), (rank, status));
+            }
+        }
+    }
+    let mut all: BTreeMap<_, _> = ranked.into_iter().map(|(name, (_, status))| (name, status)).collect();
+    let mut counts: BTreeMap<&str, usize> = BTreeMap::new();
+    for push in pushes {
+        let status = PostedStatus {
+            commit: push.tip.sha.clone(),
+            context: format!("{context}/{} (apply)", push.name),
+            reference: push.tip.name.as_str().to_owned(),
+            url: pages(push.workspace, &push.name, Some(push.followed.run)),
+            outcome: Some(push.followed.outcome.clone()),
+        };
+        let count = counts.entry(&push.tip.sha).or_default();
+        *count += 1;
+        if *count <= MAX_PER_COMMIT {
+            all.insert(status.name(), status);
+        }
+    }
+    all
+}

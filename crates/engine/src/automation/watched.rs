@@ -1,0 +1,200 @@
+//! The repositories and schedules that the daemon looks after, as data.
+
+use std::collections::{BTreeMap, HashMap};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
+
+use config::{Config, DriftConfig, PullRequestConfig, ScheduleConfig};
+use forge::Forge;
+use jiff::Timestamp;
+use lifecycle::id::WorkspaceId;
+use mirror::Mirror;
+use tokio::sync::{Mutex, Notify, watch};
+use vcs::{Connection, Refs, Root, TagFilter};
+
+use super::remote::Remote;
+
+/// The latest [`Registry`].
+#[derive(Default)]
+pub(crate) struct Watched {
+    pub(super) current: watch::Sender<Arc<Registry>>,
+    /// Held during a rebuild, with the configuration that the last one read.
+    pub(super) built_from: Mutex<Option<Arc<Config>>>,
+    pub(super) stale: AtomicBool,
+}
+
+impl Watched {
+    /// Notes that workspaces or connections have changed.
+    pub(crate) fn invalidate(&self) {
+        self.stale.store(true, Ordering::SeqCst);
+    }
+
+    pub(super) fn latest(&self) -> Arc<Registry> {
+        self.current.borrow().clone()
+    }
+}
+
+/// Everything that is watched at one moment.
+#[derive(Default)]
+pub(crate) struct Registry {
+    /// By the last segment of their webhook URLs.
+    pub(super) connections: HashMap<String, Arc<Connection>>,
+    /// By key.
+    pub(super) repositories: HashMap<String, Repository>,
+    /// The repository key of each workspace that has one.
+    pub(super) workspaces: HashMap<WorkspaceId, String>,
+    /// The same for policy sets, by name.
+    pub(super) policy_sets: HashMap<String, String>,
+    pub(super) timetables: HashMap<WorkspaceId, Timetable>,
+    /// Whether something could not be read, so that absence from here proves nothing.
+    pub(super) incomplete: bool,
+}
+
+impl Registry {
+    pub(super) fn watch_of(&self, workspace: WorkspaceId) -> Option<(&Repository, &Watch)> {
+        let repository = self.repositories.get(self.workspaces.get(&workspace)?)?;
+        Some((repository, repository.watches.get(&workspace)?))
+    }
+}
+
+/// A workspace's schedules.
+pub(super) struct Timetable {
+    pub(super) schedules: Vec<ScheduleConfig>,
+    pub(super) drift: Option<DriftConfig>,
+}
+
+/// A repository, and the workspaces that follow it.
+pub(super) struct Repository {
+    pub(super) key: String,
+    pub(super) remote: Remote,
+    /// Set if the remote has a link.
+    pub(super) forge: Option<Arc<Forge>>,
+    pub(super) watches: BTreeMap<WorkspaceId, Watch>,
+    /// Whether anything follows `HEAD`.
+    pub(super) needs_default_branch: bool,
+    pub(super) live: Arc<Live>,
+}
+
+impl Repository {
+    /// The workspaces that plan pull requests.
+    pub(super) fn reviewers(&self) -> impl Iterator<Item = (&Watch, &PullRequestConfig)> {
+        self.watches.values().filter_map(|watch| Some((watch, watch.pull_requests.as_ref()?)))
+    }
+}
+
+/// How one workspace follows its repository.
+#[derive(PartialEq)]
+pub(super) struct Watch {
+    pub(super) workspace: WorkspaceId,
+    pub(super) name: String,
+    /// Its clone URL, without credentials.
+    pub(super) url: String,
+    pub(super) reference: String,
+    pub(super) tags: Option<TagFilter>,
+    pub(super) push: OnPush,
+    /// `None` if every change affects it.
+    pub(super) root: Option<Root>,
+    pub(super) pull_requests: Option<PullRequestConfig>,
+}
+
+/// Whether pushes start runs.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum OnPush {
+    Never,
+    Always,
+    /// The API's `queue-all-runs = false`.
+    AfterFirstRun,
+    /// The API's `queue-all-runs = true`: a workspace without runs also gets one for the current commit.
+    FromCreation,
+}
+
+/// The state of a repository that outlasts changes of its settings.
+pub(super) struct Live {
+    pub(super) mirror: Mirror,
+    /// The result of the last successful fetch.
+    pub(super) fetched: watch::Sender<Option<(Arc<Refs>, Timestamp)>>,
+    /// Fetches, each followed by the runs of its pushes.
+    pub(super) fetches: Rounds,
+    /// Listings of pull requests, each followed by their runs.
+    pub(super) listings: Rounds,
+    /// Signaled when a run or a record has changed.
+    pub(super) report: Notify,
+    /// Why the forge has not accepted the last statuses and comments.
+    pub(super) report_error: watch::Sender<Option<String>>,
+    /// Held from reading a cursor until its run is queued, so that runs are queued in the order of their commits.
+    pub(super) cursors: Mutex<()>,
+    /// Held while pull request records are changed.
+    pub(super) pull_requests: Mutex<()>,
+}
+
+impl Live {
+    pub(super) fn new(mirror: Mirror) -> Self {
+        Self {
+            mirror,
+            fetched: watch::Sender::default(),
+            fetches: Rounds::default(),
+            listings: Rounds::default(),
+            report: Notify::new(),
+            report_error: watch::Sender::default(),
+            cursors: Mutex::default(),
+            pull_requests: Mutex::default(),
+        }
+    }
+
+    pub(super) fn refs(&self) -> Option<Arc<Refs>> {
+        self.fetched.borrow().as_ref().map(|(refs, _)| refs.clone())
+    }
+}
+
+/// Work that one task repeats. Any number of requests that arrive during one round are served by the next.
+#[derive(Default)]
+pub(super) struct Rounds {
+    requested: watch::Sender<u64>,
+    /// The last request that was served, and the error of that round.
+    finished: watch::Sender<(u64, Option<String>)>,
+}
+
+impl Rounds {
+    pub(super) fn request(&self) -> u64 {
+        let mut number = 0;
+        self.requested.send_modify(|last| {
+            *last += 1;
+            number = *last;
+        });
+        number
+    }
+
+    /// Requests a round that starts after this call, and waits for its result.
+    pub(super) async fn complete(&self, limit: Duration) -> Result<(), String> {
+        let (number, mut finished) = (self.request(), self.finished.subscribe());
+        match tokio::time::timeout(limit, finished.wait_for(|(served, _)| *served >= number)).await {
+            Ok(Ok(round)) => round.1.clone().map_or(Ok(()), Err),
+            _ => Err(format!("still in progress after {}", text::time::took(limit))),
+        }
+    }
+
+    /// The number to pass to [`finish`](Self::finish) for a round that starts now.
+    pub(super) fn begin(&self) -> u64 {
+        *self.requested.borrow()
+    }
+
+    /// Records a round's result, and says whether it differs from the previous one.
+    pub(super) fn finish(&self, number: u64, error: Option<&String>) -> bool {
+        self.finished.send_replace((number, error.cloned())).1.as_ref() != error
+    }
+
+    pub(super) fn is_requested(&self) -> bool {
+        self.begin() > self.finished.borrow().0
+    }
+
+    /// Waits for a request that has not been served.
+    pub(super) async fn requested(&self) {
+        let served = self.finished.borrow().0;
+        let _ = self.requested.subscribe().wait_for(|number| *number > served).await;
+    }
+
+    pub(super) fn error(&self) -> Option<String> {
+        self.finished.borrow().1.clone()
+    }
+}

@@ -1,0 +1,56 @@
+//! The arguments of `signalbox vcs` and `signalbox drift`.
+
+use clap::Subcommand;
+
+use super::WorkspaceArg;
+
+#[derive(Debug, Subcommand)]
+pub(crate) enum VcsCommand {
+    /// Poll the watched repositories now
+    ///
+    /// Covers the workspaces in which you may queue runs, and returns when their runs are queued.
+    Sync,
+    /// Show why pushes and pull requests did or did not start runs
+    Explain {
+        #[command(flatten)]
+        workspace: WorkspaceArg,
+    },
+    /// Plan a pull request, or plan it again
+    Plan {
+        #[command(flatten)]
+        workspace: WorkspaceArg,
+        /// Number of the pull request
+        number: u64,
+        /// Refuse unless this full hash is its head
+        #[arg(long, value_name = "SHA")]
+        commit: Option<String>,
+    },
+    /// Approve one commit of an untrusted pull request, and plan it
+    ///
+    /// Planning runs the commit's code with the workspace's credentials, so review it first. Needs permission to apply.
+    Approve {
+        #[command(flatten)]
+        workspace: WorkspaceArg,
+        /// Number of the pull request
+        number: u64,
+        /// Full hash of the commit that you reviewed
+        #[arg(long, value_name = "SHA")]
+        commit: String,
+    },
+}
+
+#[derive(Debug, Subcommand)]
+pub(crate) enum DriftCommand {
+    /// Show the result of the last drift check
+    Show {
+        #[command(flatten)]
+        workspace: WorkspaceArg,
+    },
+    /// Check for drift now, and wait for the result
+    ///
+    /// The check starts when the workspace is idle and unlocked. The exit status is 0 only if the workspace is clean.
+    Check {
+        #[command(flatten)]
+        workspace: WorkspaceArg,
+    },
+}

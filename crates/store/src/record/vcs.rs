@@ -1,0 +1,159 @@
+//! What runs, configurations and workspaces record about their repository.
+
+use lifecycle::id::{self, OAuthClientId, RunId};
+use review::Difference;
+use serde::{Deserialize, Serialize};
+use vcs::{ForgeKind, GitName};
+
+use super::object::ObjectData;
+use crate::digest::Digest;
+
+/// The commit that a run was pinned to when it was queued.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub struct PinnedCommit {
+    /// The full hash.
+    pub sha: String,
+    /// The branch or tag that it was on. For a pull request, this is the source branch.
+    pub reference: GitName,
+    /// The key of the repository, which names its mirror.
+    pub repository: String,
+    /// The workspace's clone URL, without credentials.
+    pub url: String,
+    /// Whether the branch is the repository's default, if that is known.
+    pub on_default_branch: Option<bool>,
+    /// Why the run was queued.
+    pub cause: Cause,
+    /// Pages on the forge, if the repository has a connection.
+    pub links: Option<ForgeLinks>,
+}
+
+/// Why a run of a commit was queued.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Cause {
+    /// A user, a run trigger or a schedule asked for the current commit.
+    Request,
+    /// The tracked branch moved, or a matching tag appeared.
+    Push {
+        /// The run covers the commits after this one.
+        previous: Option<String>,
+    },
+    /// It is the head of a pull request.
+    PullRequest(PullRequestLink),
+}
+
+impl PinnedCommit {
+    /// The pull request whose head it is.
+    pub const fn pull_request(&self) -> Option<&PullRequestLink> {
+        match &self.cause {
+            Cause::PullRequest(link) => Some(link),
+            Cause::Request | Cause::Push { .. } => None,
+        }
+    }
+
+    /// Whether a push queued the run.
+    pub const fn is_push(&self) -> bool {
+        matches!(self.cause, Cause::Push { .. })
+    }
+}
+
+/// A pull request, for display.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct PullRequestLink {
+    /// Its number.
+    pub number: u64,
+    /// The beginning of its title.
+    pub title: String,
+    /// The user who opened it.
+    pub author: String,
+    /// Its page.
+    pub url: String,
+}
+
+/// A commit's pages on its forge.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub struct ForgeLinks {
+    /// The repository's `owner/name`.
+    pub identifier: String,
+    /// The repository's page.
+    pub repository_url: String,
+    /// The commit's page.
+    pub commit_url: String,
+    /// The page with the changes that the run covers.
+    pub compare_url: Option<String>,
+}
+
+/// How the plan after a merge compares with the pull request's plan.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub struct ReviewComparison {
+    /// The merged pull request.
+    pub pull_request: PullRequestLink,
+    /// Its speculative run.
+    pub run: RunId,
+    /// How many addresses differ.
+    pub difference_count: usize,
+    /// The first of them.
+    pub differences: Vec<Difference>,
+}
+
+impl ReviewComparison {
+    /// Whether both plans do exactly the same.
+    pub const fn matches(&self) -> bool {
+        self.difference_count == 0
+    }
+}
+
+/// The `vcs-repo` of a workspace that is managed through the API.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub struct VcsRepo {
+    /// The connection.
+    pub client: OAuthClientId,
+    /// The repository's `owner/name`.
+    pub identifier: String,
+    /// Empty for the default branch.
+    pub branch: String,
+    /// If set, matching tags start runs instead of the branch.
+    pub tags_regex: Option<String>,
+    /// Whether submodules are fetched.
+    pub ingress_submodules: bool,
+}
+
+impl VcsRepo {
+    /// The ref that is followed.
+    pub fn reference(&self) -> String {
+        if self.branch.is_empty() { "HEAD".to_owned() } else { self.branch.clone() }
+    }
+}
+
+/// A VCS connection that is managed through the API.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub struct OAuthClient {
+    /// The API's word for the forge, such as `gitlab_hosted`.
+    pub service_provider: String,
+    /// Its API dialect.
+    pub kind: ForgeKind,
+    /// Its web address.
+    pub http_url: String,
+    /// Its API address.
+    pub api_url: String,
+    /// The blob with the access token.
+    pub token: Digest,
+    /// The blob with the webhook secret.
+    pub webhook_secret: Option<Digest>,
+}
+
+impl OAuthClient {
+    /// The clone URL of one of its repositories.
+    pub fn clone_url(&self, identifier: &str) -> String {
+        format!("{}/{identifier}.git", self.http_url.trim_end_matches('/'))
+    }
+}
+
+impl ObjectData for OAuthClient {
+    type Kind = id::OAuthClient;
+}

@@ -1,0 +1,103 @@
+//! Progress records.
+
+use super::{Change, Records, Store};
+use crate::record::{Tracked, TrackedWrite};
+use crate::{Error, sql};
+
+impl Store {
+    /// Stores and deletes progress records in one transaction.
+    ///
+    /// # Errors
+    /// [`Error`] of the database.
+    pub async fn track(&self, writes: Vec<TrackedWrite>) -> Result<(), Error> {
+        self.track_for(None, writes).await
+    }
+
+    /// The same, for records that the document of a workspace shows.
+    ///
+    /// # Errors
+    /// [`Error`] of the database.
+    pub async fn track_for(
+        &self,
+        shown_in: Option<lifecycle::id::WorkspaceId>,
+        writes: Vec<TrackedWrite>,
+    ) -> Result<(), Error> {
+        if writes.is_empty() {
+            return Ok(());
+        }
+        self.write(move |tx| {
+            Box::pin(async move {
+                match shown_in {
+                    Some(id) => {
+                        tx.stays_within(id);
+                        tx.changed(Change::Workspace { id });
+                    }
+                    None => tx.stays_within_deliveries(),
+                }
+                sql::tracked::write(tx.sql(), &writes).await
+            })
+        })
+        .await
+    }
+
+    /// Deletes all records of these kinds and owners.
+    ///
+    /// # Errors
+    /// [`Error`] of the database.
+    pub async fn untrack(&self, owners: Vec<(String, String)>) -> Result<(), Error> {
+        self.write(move |tx| {
+            Box::pin(async move {
+                for (kind, owner) in &owners {
+                    sql::tracked::remove_all(tx.sql(), kind, owner).await?;
+                }
+                Ok(())
+            })
+        })
+        .await
+    }
+}
+
+impl Records {
+    /// The records of one owner.
+    ///
+    /// # Errors
+    /// [`Error`] of the database.
+    pub async fn tracked<T: Tracked>(&self, owner: impl ToString + Send) -> Result<Vec<T>, Error> {
+        Ok(self.tracked_of(Some(&[owner.to_string()])).await?.into_iter().map(|(_, record)| record).collect())
+    }
+
+    /// One record.
+    ///
+    /// # Errors
+    /// [`Error`] of the database.
+    pub async fn tracked_named<T: Tracked>(&self, owner: &str, name: &str) -> Result<Option<T>, Error> {
+        let data = sql::tracked::named(&mut *self.reader().await?, T::KIND, owner, name).await?;
+        Ok(data.and_then(|data| decode(owner, &data)))
+    }
+
+    /// The records of these owners, or of all, each with its owner. One that cannot be decoded is logged and left out.
+    ///
+    /// # Errors
+    /// [`Error`] of the database.
+    pub async fn tracked_of<T: Tracked>(&self, owners: Option<&[String]>) -> Result<Vec<(String, T)>, Error> {
+        let rows = sql::tracked::read(&mut *self.snapshot().await?, T::KIND, owners).await?;
+        Ok(rows
+            .into_iter()
+            .filter_map(|(owner, data)| decode(&owner, &data).map(|record| (owner, record)))
+            .collect())
+    }
+
+    /// The kinds and owners that have records.
+    ///
+    /// # Errors
+    /// [`Error`] of the database.
+    pub async fn tracked_owners(&self) -> Result<Vec<(String, String)>, Error> {
+        sql::tracked::owners(&mut *self.reader().await?).await
+    }
+}
+
+fn decode<T: Tracked>(owner: &str, data: &str) -> Option<T> {
+    serde_json::from_str(data)
+        .inspect_err(|error| tracing::error!(%error, owner, kind = T::KIND, "a record is damaged"))
+        .ok()
+}

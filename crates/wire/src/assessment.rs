@@ -1,0 +1,102 @@
+//! The results of drift checks.
+
+use jiff::Timestamp;
+use review::Findings;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use crate::{Attributes, Relationship, Relationships, Resource};
+
+/// The result of a drift check.
+pub type Assessment = Resource<AssessmentAttributes>;
+
+impl Attributes for AssessmentAttributes {
+    const TYPE: &'static str = "assessment-results";
+    type Relationships = AssessmentRelationships;
+}
+
+/// What a drift check found. If it failed, everything is `null`, which means unknown.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+pub struct AssessmentAttributes {
+    /// Whether the check could plan.
+    pub succeeded: bool,
+    /// Why it could not.
+    pub error_msg: Option<String>,
+    /// Whether an apply of the last applied configuration would change resources.
+    pub drifted: Option<bool>,
+    /// How many.
+    pub resources_drifted: Option<usize>,
+    /// Whether all checks and conditions hold.
+    pub all_checks_succeeded: Option<bool>,
+    /// How many fail.
+    pub checks_failed: Option<usize>,
+    /// When the check ended.
+    pub created_at: Timestamp,
+    /// Signalbox's own: the addresses and actions.
+    pub findings: Option<Findings>,
+}
+
+/// What an assessment result belongs to.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case", default)]
+pub struct AssessmentRelationships {
+    /// Its workspace.
+    pub workspace: Relationship,
+    /// The run that checked.
+    pub source: Relationship,
+}
+
+impl Relationships for AssessmentRelationships {}
+
+/// A workspace's drift, in short.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+pub struct Drift {
+    /// The result of the last check.
+    pub status: DriftStatus,
+    /// When it ended.
+    pub checked_at: Option<Timestamp>,
+    /// Its run.
+    pub run: Option<String>,
+}
+
+/// The result of a workspace's last drift check.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+pub enum DriftStatus {
+    /// Nothing has drifted, and all checks hold.
+    Clean,
+    /// An apply would change resources.
+    Drifted,
+    /// Nothing has drifted, but a check block or condition fails.
+    ChecksFailed,
+    /// The check failed, or there has been none.
+    #[serde(other)]
+    Unknown,
+}
+
+impl DriftStatus {
+    /// Every variant.
+    pub const ALL: [Self; 4] = [Self::Clean, Self::Drifted, Self::ChecksFailed, Self::Unknown];
+
+    /// The status of these findings; `None` stands for a check that failed.
+    pub const fn of(findings: Option<&Findings>) -> Self {
+        match findings {
+            None => Self::Unknown,
+            Some(Findings { drifted: 1.., .. }) => Self::Drifted,
+            Some(Findings { checks_failed: 1.., .. }) => Self::ChecksFailed,
+            Some(_) => Self::Clean,
+        }
+    }
+
+    /// For display.
+    pub const fn as_str(self) -> &'static str {
+        match self {
+            Self::Clean => "clean",
+            Self::Drifted => "drifted",
+            Self::ChecksFailed => "checks failed",
+            Self::Unknown => "unknown",
+        }
+    }
+}
