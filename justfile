@@ -74,7 +74,7 @@ dist:
 
 # Overhead, latency, throughput, memory and policies, in one table measured in one run. SENTINEL_CORPUS names a corpus.
 # PARTS choose: overhead confirm throughput memory scale logs load retention policies.
-# `just bench providers [--rounds N]` compares an AWS run with terraform by hand, and needs micromamba.
+# `just bench providers` compares an AWS run with terraform by hand, and `just bench vcs` times webhooks. Both need micromamba.
 bench *PARTS:
     .ci/bench {{PARTS}}
 

@@ -29,15 +29,16 @@ class Daemon(Account):
         self._workspaces = {}
         self._process = None
 
-    def workspace(self, name, source=None, **settings):
+    def workspace(self, name, source=None, blocks="", **settings):
         """Declares or replaces a workspace, and returns its source directory.
 
         `source` is a directory, a dict of files to write, or None for a CLI-driven workspace.
+        `blocks` is further HCL.
         """
         if isinstance(source, dict):
             source = write_files(self.directory / "sources" / name, source)
         block = f'  source "directory" {{ path = "{source}" }}\n' if source else ""
-        self._workspaces[name] = f'workspace "{name}" {{\n{block}{hcl_attributes(settings)}}}\n'
+        self._workspaces[name] = f'workspace "{name}" {{\n{block}{blocks}{hcl_attributes(settings)}}}\n'
         return source
 
     def start(self):
@@ -66,6 +67,10 @@ class Daemon(Account):
 
         wait_for("the daemon to start", is_ready)
 
+    @property
+    def pid(self):
+        return self._process.pid
+
     def stop(self, how=signal.SIGTERM):
         if self._process:
             self._process.send_signal(how)
@@ -81,8 +86,8 @@ class Daemon(Account):
     def log(self):
         return self.log_file.read_text() if self.log_file.exists() else ""
 
-    def cli(self, *arguments, **options):
-        env = self.env | {"SIGNALBOX_ADDRESS": self.url, "SIGNALBOX_TOKEN": self.token}
+    def cli(self, *arguments, token=None, **options):
+        env = self.env | {"SIGNALBOX_ADDRESS": self.url, "SIGNALBOX_TOKEN": token or self.token}
         return execute("signalbox", *arguments, env=env, **options)
 
     def json(self, *arguments):

@@ -2,11 +2,12 @@
 
 import itertools
 import json
+import os
 import subprocess
 import textwrap
 import time
 
-TIMEOUT_SECONDS = 600
+TIMEOUT_SECONDS = int(os.environ.get("SIGNALBOX_TEST_TIMEOUT") or 600)
 
 _ports = itertools.count(20000)
 

@@ -1,0 +1,134 @@
+"""A real Gitea."""
+
+import base64
+import json
+import os
+import subprocess
+import urllib.error
+import urllib.request
+
+from .git import Clone
+from .tools import TOOLS
+from .util import TIMEOUT_SECONDS, execute, unused_port, wait_for, write_files
+
+PASSWORD = "password-of-every-test-user"
+SETTINGS = """
+WORK_PATH = {directory}
+[server]
+HTTP_ADDR = 127.0.0.1
+HTTP_PORT = {port}
+ROOT_URL = http://127.0.0.1:{port}/
+DISABLE_SSH = true
+OFFLINE_MODE = true
+[database]
+DB_TYPE = sqlite3
+SQLITE_JOURNAL_MODE = WAL
+[security]
+INSTALL_LOCK = true
+PASSWORD_HASH_ALGO = pbkdf2_v1
+[webhook]
+ALLOWED_HOST_LIST = loopback
+[cron.update_checker]
+ENABLED = false
+[queue.webhook_sender]
+TYPE = channel
+[queue.push_update]
+TYPE = channel
+"""
+
+
+class Gitea:
+    """`maintainer` owns `acme`. `signalbox` can write to its repositories, and `outsider` can read them."""
+
+    def __init__(self, directory):
+        port = unused_port()
+        self.url = f"http://127.0.0.1:{port}"
+        write_files(directory, {"app.ini": SETTINGS.format(directory=directory, port=port)})
+        gitea = (TOOLS / "gitea/bin/gitea", "--config", directory / "app.ini")
+        env = {"PATH": os.environ["PATH"], "USER": os.environ["USER"], "HOME": str(directory)}
+        execute(*gitea, "migrate", env=env)
+        for user in ("maintainer", "signalbox", "outsider"):
+            account = (f"--username={user}", f"--password={PASSWORD}", f"--email={user}@example.com")
+            execute(*gitea, "admin", "user", "create", *account, "--must-change-password=false", env=env)
+        with (directory / "log").open("w") as log:
+            self._process = subprocess.Popen((*gitea, "web"), env=env, stdout=log, stderr=log)
+        wait_for("Gitea to start", self._is_ready)
+        self.api("orgs", {"username": "acme"})
+        scopes = {"name": "reports", "scopes": ["write:repository", "write:issue"]}
+        self.token = self.api("users/signalbox/tokens", scopes, user="signalbox")["sha1"]
+
+    def _is_ready(self):
+        assert self._process.poll() is None, "Gitea exited"
+        try:
+            return self.api("version")
+        except OSError:
+            return False
+
+    def close(self):
+        self._process.kill()
+        self._process.wait()
+
+    def api(self, path, body=None, method=None, user="maintainer"):
+        login = base64.b64encode(f"{user}:{PASSWORD}".encode()).decode()
+        headers = {"Authorization": f"Basic {login}", "Content-Type": "application/json"}
+        data = None if body is None else json.dumps(body).encode()
+        request = urllib.request.Request(f"{self.url}/api/v1/{path}", data, headers, method=method)
+        with urllib.request.urlopen(request, timeout=TIMEOUT_SECONDS) as response:
+            return json.loads(response.read() or "null")
+
+    def clone_url(self, repository, user):
+        return f"{self.url.replace('//', f'//{user}:{PASSWORD}@')}/{repository}.git"
+
+
+class Repository:
+    """A private repository of `acme`."""
+
+    def __init__(self, gitea, name, directory):
+        self.gitea = gitea
+        self.name = name
+        self.url = f"{gitea.url}/acme/{name}.git"
+        gitea.api("orgs/acme/repos", {"name": name, "private": True, "default_branch": "main"})
+        self.api("collaborators/signalbox", {"permission": "write"}, "PUT")
+        self.api("collaborators/outsider", {"permission": "read"}, "PUT")
+        self.clone = Clone(directory, gitea.clone_url(f"acme/{name}", "maintainer"))
+
+    def api(self, path, *arguments, **options):
+        return self.gitea.api(f"repos/acme/{self.name}/{path}", *arguments, **options)
+
+    def send_webhooks(self, url, secret):
+        config = {"url": url, "content_type": "json", "secret": secret}
+        self.api(
+            "hooks", {"type": "gitea", "active": True, "events": ["push", "pull_request"], "config": config}
+        )
+
+    def open(self, head, title="Change the configuration", user="maintainer"):
+        """Opens a pull request, and returns its number. Gitea learns about a pushed branch asynchronously."""
+        body = {"head": head, "base": "main", "title": title}
+        return wait_for("the branch", lambda: self._unless((404,), "pulls", body, user=user) or None)[
+            "number"
+        ]
+
+    def merge(self, number, style="merge"):
+        """Returns the resulting commit. Gitea refuses a merge while it checks for conflicts."""
+        wait_for("the merge", lambda: self.try_merge(number, style))
+        return self.api(f"pulls/{number}")["merge_commit_sha"]
+
+    def try_merge(self, number, style="merge"):
+        body = {"Do": style, "delete_branch_after_merge": True}
+        return self._unless((405,), f"pulls/{number}/merge", body) is not False
+
+    def _unless(self, statuses, *arguments, **options):
+        try:
+            return self.api(*arguments, **options)
+        except urllib.error.HTTPError as error:
+            if error.code not in statuses:
+                raise
+            return False
+
+    def statuses(self, sha):
+        """The latest state and description of each context."""
+        statuses = self.api(f"commits/{sha}/status")["statuses"] or []
+        return {status["context"]: (status["status"], status["description"]) for status in statuses}
+
+    def comments(self, number):
+        return [comment["body"] for comment in self.api(f"issues/{number}/comments")]

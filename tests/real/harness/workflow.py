@@ -1,0 +1,77 @@
+"""Workspaces that watch a repository, and what tests of the git workflow wait for."""
+
+import http.client
+
+from .daemon import Run
+from .util import hcl_attributes, wait_for
+
+MODULE = 'variable "size" {}\nresource "terraform_data" "server" { input = var.size }\n'
+
+
+def root(size):
+    return f'module "app" {{\n  source = "../../modules/app"\n  size   = "{size}"\n}}\n'
+
+
+def monorepo(*names):
+    """Files with one root per name, which all call one module."""
+    return {"modules/app/main.tf": MODULE} | {f"envs/{name}/main.tf": root("small") for name in names}
+
+
+def connect(daemon, settings):
+    daemon.extra_config += f'vcs "forge" {{\n{hcl_attributes(settings)}}}\n'
+
+
+def watch(daemon, name, url, vcs="push = true\npull_requests {}", ref="main", **settings):
+    blocks = f'source "git" {{\n{hcl_attributes({"url": url, "ref": ref})}}}\nvcs {{\n{vcs}\n}}\n'
+    daemon.workspace(name, blocks=blocks, **{"working_directory": f"envs/{name}"} | settings)
+
+
+def runs(daemon, workspace):
+    """The attributes of a workspace's runs, oldest first."""
+    id = daemon.api(f"organizations/acme/workspaces/{workspace}")["data"]["id"]
+    query = "page[size]=100&filter[operation]=plan_only,plan_and_apply,refresh_only,destroy"
+    return [
+        run["attributes"] | {"id": run["id"]}
+        for run in reversed(daemon.api(f"workspaces/{id}/runs?{query}")["data"])
+    ]
+
+
+def commits(daemon, workspace):
+    return [run["signalbox"]["commit"]["sha"] for run in runs(daemon, workspace)]
+
+
+def run_of(daemon, workspace, sha):
+    """Waits for the newest run of a commit."""
+
+    def find():
+        found = [
+            run for run in runs(daemon, workspace) if run["signalbox"].get("commit", {}).get("sha") == sha
+        ]
+        return found and Run(daemon, found[-1]["id"])
+
+    return wait_for(f"a run of {sha} in {workspace}", find)
+
+
+def await_status(forge, sha, state, context="signalbox", description=""):
+    def matches():
+        found = forge.statuses(sha).get(context, ("", ""))
+        return found[0] == state and description in found[1]
+
+    wait_for(f"{context} of {sha} to be {state} {description}", matches)
+
+
+def await_comment(read, number, text):
+    """Waits until the pull request's one comment contains the text."""
+    comments = wait_for(f"a comment with {text!r}", lambda: [one for one in read(number) if text in one])
+    assert len(read(number)) == 1
+    return comments[0]
+
+
+def deliver(daemon, body, headers, connection="forge"):
+    """Sends a webhook, and returns the status."""
+    client = http.client.HTTPConnection(daemon.host)
+    try:
+        client.request("POST", f"/webhooks/vcs/{connection}", body, headers)
+        return client.getresponse().status
+    finally:
+        client.close()

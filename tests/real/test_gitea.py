@@ -1,0 +1,190 @@
+"""The git workflow against a real Gitea."""
+
+import hashlib
+import itertools
+import socket
+from contextlib import closing
+
+import pytest
+
+from harness.daemon import Run
+from harness.git import Clone
+from harness.gitea import Gitea, Repository
+from harness.util import wait_for, write_files
+from harness.workflow import (
+    MODULE,
+    await_comment,
+    await_status,
+    commits,
+    connect,
+    monorepo,
+    root,
+    run_of,
+    runs,
+    watch,
+)
+
+POLICY = {
+    "sentinel.hcl": 'policy "size" { enforcement_level = "hard-mandatory" }\n',
+    "size.sentinel": """
+        import "tfplan/v2" as tfplan
+        main = rule { all tfplan.resource_changes as _, change { change.change.after.input is not "huge" } }
+    """,
+}
+_names = (f"infra-{number}" for number in itertools.count(1))
+
+
+@pytest.fixture(scope="module")
+def gitea(tmp_path_factory):
+    with closing(Gitea(tmp_path_factory.mktemp("gitea"))) as server:
+        yield server
+
+
+@pytest.fixture
+def repository(gitea, tmp_path):
+    repository = Repository(gitea, next(_names), tmp_path / "clone")
+    repository.clone.push(monorepo("prod", "staging"))
+    return repository
+
+
+def start(daemon, repository, webhooks=True):
+    """With webhooks the daemon polls only once an hour, so they must be what starts the runs."""
+    settings = {"webhook_secret": "secret", "poll_interval": "1h"} if webhooks else {"poll_interval": "1s"}
+    connect(
+        daemon, {"kind": "gitea", "url": repository.gitea.url, "token": repository.gitea.token} | settings
+    )
+    daemon.start()
+    daemon.cli("vcs", "sync")
+    if webhooks:
+        repository.send_webhooks(f"{daemon.url}/webhooks/vcs/forge", "secret")
+
+
+def test_a_pull_request_is_blocked_by_a_policy_then_fixed_merged_and_applied(daemon, repository, tmp_path):
+    for name in ("prod", "staging"):
+        watch(daemon, name, repository.url)
+    daemon.extra_config += (
+        f'policy_set "limits" {{ path = "{write_files(tmp_path / "policies", POLICY)}" }}\n'
+    )
+    start(daemon, repository)
+    protection = {"rule_name": "main", "enable_status_check": True, "status_check_contexts": ["signalbox"]}
+    repository.api("branch_protections", protection)
+    assert (
+        "the connection's user has write access"
+        in daemon.cli("doctor", "--config", daemon.config, status=None).stdout
+    )
+
+    failing = repository.clone.push({"envs/prod/main.tf": root("huge")}, "resize")
+    number = repository.open("resize", "Resize <b>prod</b> | @maintainer")
+    await_status(repository, failing, "failure", description="The policy check failed")
+    assert repository.statuses(failing).keys() == {"signalbox", "signalbox/prod"}
+    await_comment(repository.comments, number, "The policy check failed")
+    wait_for("Gitea's conflict check", lambda: repository.api(f"pulls/{number}")["mergeable"])
+    assert not repository.try_merge(number)
+
+    fixed = repository.clone.push({"envs/prod/main.tf": root("value-to-hide")}, "resize")
+    await_status(repository, fixed, "success")
+    comment = await_comment(repository.comments, number, "Planned: 1 to add")
+    assert "+ create   module.app.terraform_data.server" in comment
+    assert "value-to-hide" not in comment
+    assert run_of(daemon, "prod", fixed).show()["vcs"]["pull_request"]["number"] == number
+
+    merged = repository.merge(number)
+    run = run_of(daemon, "prod", merged).expect("Policy Checked")
+    assert run.show()["vcs"]["reviewed"]["matches"]
+    await_status(repository, merged, "pending", "signalbox/prod (apply)", "Waiting for confirmation")
+    run.confirm().expect("Applied")
+    await_status(repository, merged, "success", "signalbox/prod (apply)")
+    await_comment(
+        repository.comments, number, "Applied: 1 to add, 0 to change, 0 to destroy; matches the reviewed plan"
+    )
+    assert (commits(daemon, "prod"), runs(daemon, "staging")) == ([failing, fixed, merged], [])
+    assert repository.gitea.token not in daemon.log() + run.log() + str(run.show())
+
+
+def test_a_force_push_cancels_the_outdated_plan(daemon, repository):
+    watch(daemon, "prod", repository.url)
+    start(daemon, repository, webhooks=False)
+    # `terraform init` waits for a module from a server that never answers.
+    with socket.create_server(("127.0.0.1", 0)) as silent:
+        slow = f'module "slow" {{ source = "http://127.0.0.1:{silent.getsockname()[1]}/module.zip" }}\n'
+        first = repository.clone.push({"envs/prod/slow.tf": slow}, "topic")
+        number = repository.open("topic")
+        await_status(repository, first, "pending")
+        outdated = run_of(daemon, "prod", first)
+        second = repository.clone.reset().push({"envs/prod/main.tf": root("large")}, "topic")
+        await_status(repository, second, "success")
+        outdated.expect("Canceled")
+    await_status(repository, first, "error", description="Superseded")
+    assert second[:10] in await_comment(repository.comments, number, "Planned")
+
+
+@pytest.mark.parametrize("origin", ["fork", "refs/for"])
+def test_an_untrusted_commit_runs_only_after_its_approval(daemon, repository, tmp_path, origin):
+    daemon.extra_config += f'user "planner" {{ token_sha256 = "{hashlib.sha256(b"planner").hexdigest()}" }}\n'
+    daemon.extra_config += 'team "planners" { members = ["planner"] }\n'
+    watch(daemon, "prod", repository.url, access={"planners": "plan"})
+    start(daemon, repository, webhooks=False)
+    owner, branch = ("outsider", "topic") if origin == "fork" else ("acme", "refs/for/main/topic")
+    if origin == "fork":
+        repository.api("forks", {}, user="outsider")
+    clone = Clone(
+        tmp_path / "outsider", repository.gitea.clone_url(f"{owner}/{repository.name}", "outsider")
+    ).reset()
+    first = clone.push({"envs/prod/main.tf": root("large")}, branch)
+    number = repository.open("outsider:topic", user="outsider") if origin == "fork" else 1
+    await_status(repository, first, "pending", description="Waiting for approval")
+    await_comment(repository.comments, number, f"signalbox vcs approve prod {number} --commit {first}")
+
+    def refusal(*arguments, **options):
+        return daemon.cli(
+            "vcs", arguments[0], "prod", str(number), *arguments[1:], status=1, **options
+        ).stderr
+
+    assert "is untrusted" in refusal("plan", "--commit", first)
+    assert "not authorized" in refusal("approve", "--commit", first, token="planner")
+    assert "full hash" in refusal("approve", "--commit", first[:12])
+    assert runs(daemon, "prod") == []
+    Run(daemon, daemon.json("vcs", "approve", "prod", str(number), "--commit", first)["id"]).expect(
+        "Planned and Finished"
+    )
+    await_status(repository, first, "success")
+
+    second = clone.push({"envs/prod/main.tf": root("other")}, branch)
+    await_status(repository, second, "pending", description="Waiting for approval")
+    assert second in refusal("approve", "--commit", first)
+    repository.api(f"pulls/{number}", {"state": "closed"}, "PATCH")
+    await_status(repository, second, "error", description="Closed without a plan")
+    assert commits(daemon, "prod") == [first]
+
+
+def test_a_merge_while_the_daemon_is_down_is_applied_only_where_it_matches_the_review(daemon, repository):
+    reviewed = "push = true\nauto_apply_reviewed = true\npull_requests {}"
+    extra = 'variable "extra" {}\nresource "terraform_data" "extra" { input = var.extra }\n'
+    repository.clone.push({"envs/staging/extra.tf": extra})
+    watch(daemon, "prod", repository.url, reviewed)
+    watch(daemon, "staging", repository.url, reviewed, variables={"extra": "reviewed"})
+    start(daemon, repository)
+    head = repository.clone.push(
+        {"modules/app/main.tf": MODULE + "# Both roots call this module.\n"}, "topic"
+    )
+    number = repository.open("topic")
+    await_status(repository, head, "success", description="Planned 2 workspaces")
+
+    daemon.kill()
+    merged = repository.merge(number, "squash")
+    watch(daemon, "staging", repository.url, reviewed, variables={"extra": "changed"})
+    daemon.start()
+    applied = run_of(daemon, "prod", merged).expect("Applied")
+    assert f"matches that of pull request #{number}" in str(applied.show()["events"])
+    waiting = run_of(daemon, "staging", merged)
+    await_comment(repository.comments, number, "terraform_data.extra: create with other values for input")
+    wait_for(
+        "the timeline",
+        lambda: "does not match the plan of a merged pull request" in str(waiting.show()["events"]),
+    )
+    assert waiting.show()["state"] == "Needs Confirmation"
+
+    direct = repository.clone.reset().push({"envs/prod/main.tf": root("unreviewed")})
+    unreviewed = run_of(daemon, "prod", direct)
+    wait_for("the timeline", lambda: "does not match" in str(unreviewed.show()["events"]))
+    assert (unreviewed.show()["state"], unreviewed.show()["vcs"]["reviewed"]) == ("Needs Confirmation", None)

@@ -1,0 +1,209 @@
+"""Runs on push from a plain git repository, policy sets from git, schedules and drift results."""
+
+import json
+import shutil
+
+import pytest
+
+from harness.daemon import Run
+from harness.git import Clone
+from harness.tools import TOOLS
+from harness.util import execute, wait_for, write_files
+from harness.workflow import MODULE, commits, monorepo, root, run_of, runs, watch
+
+PUSH = "push = true"
+DATA = {"main.tf": 'resource "terraform_data" "this" {}\n'}
+
+
+@pytest.fixture
+def clone(tmp_path):
+    execute("git", "init", "--quiet", "--bare", "--initial-branch=main", tmp_path / "infra.git")
+    clone = Clone(tmp_path / "clone", str(tmp_path / "infra.git"))
+    clone.push(monorepo("prod", "staging"))
+    return clone
+
+
+def start(daemon):
+    daemon.start()
+    daemon.cli("vcs", "sync")
+
+
+def decision(daemon, name="prod"):
+    daemon.cli("vcs", "sync")
+    return daemon.json("vcs", "explain", name)["decision"]
+
+
+def test_polling_runs_only_the_workspaces_that_a_push_affects(daemon, clone):
+    daemon.server["vcs_poll_interval"] = "1s"
+    clone.push({"vars/prod.tfvars": "\n"})
+    watch(daemon, "prod", clone.url, PUSH, var_files=["../../vars/prod.tfvars"], auto_apply=True)
+    watch(daemon, "staging", clone.url, PUSH + '\npaths = ["templates/**"]', auto_apply=True)
+    daemon.workspace(
+        "unwatched", blocks=f'source "git" {{ url = "{clone.url}" }}\n', working_directory="envs/prod"
+    )
+    start(daemon)
+
+    module = clone.push({"modules/app/main.tf": MODULE + "# A comment.\n"})
+    for name in ("prod", "staging"):
+        run_of(daemon, name, module).expect("Applied")
+    assert "modules/app is a module that envs/prod/main.tf calls" in decision(daemon)
+    variables = clone.push({"vars/prod.tfvars": "# A comment.\n"})
+    run_of(daemon, "prod", variables).expect("No Changes")
+    template = clone.push({"templates/a/b.txt": "Text\n"})
+    run_of(daemon, "staging", template).expect("No Changes")
+    assert "none in its trigger paths" in decision(daemon)
+    assert (commits(daemon, "prod"), commits(daemon, "staging")) == ([module, variables], [module, template])
+    assert runs(daemon, "unwatched") == []
+
+
+def test_a_run_keeps_its_commit_and_a_newer_push_supersedes_a_pending_one(daemon, clone):
+    watch(daemon, "prod", clone.url, PUSH)
+    start(daemon)
+    daemon.cli("workspace", "lock", "prod")
+    manual = daemon.run("prod")
+    for size in ("first", "second"):
+        sha = clone.push({"envs/prod/main.tf": root(size)})
+        daemon.cli("vcs", "sync")
+    # Runs take their commits from the mirror.
+    shutil.rmtree(clone.url)
+    daemon.cli("workspace", "unlock", "prod")
+    assert (
+        manual.expect("Needs Confirmation").plan_json()["resource_changes"][0]["change"]["after"]["input"]
+        == "small"
+    )
+    manual.act("discard")
+    run_of(daemon, "prod", sha).expect("Needs Confirmation")
+    superseded = Run(daemon, runs(daemon, "prod")[1]["id"]).expect("Discarded")
+    assert "superseded by" in str(superseded.show()["events"])
+
+
+def test_tags_start_runs_and_a_manual_run_uses_the_latest_tag(daemon, clone):
+    watch(daemon, "prod", clone.url, 'tags = ["v*"]', auto_apply=True)
+    start(daemon)
+    assert "no tag that matches" in daemon.cli("run", "start", "prod", status=1).stderr
+    tagged = clone.push({"envs/prod/main.tf": root("released")})
+    for tag in ("v1", "other"):
+        clone.git("tag", "--annotate", "--message", tag, tag)
+    clone.git("push", "--quiet", "--tags", clone.url)
+    clone.push({"envs/prod/main.tf": root("unreleased")})
+    daemon.cli("vcs", "sync")
+    run_of(daemon, "prod", tagged).expect("Applied")
+    daemon.run("prod").expect("No Changes")
+    assert commits(daemon, "prod") == [tagged, tagged]
+
+
+def test_a_changed_default_branch_starts_nothing_until_a_user_accepts_it(daemon, clone):
+    watch(daemon, "prod", clone.url, PUSH, ref="HEAD", auto_apply=True)
+    start(daemon)
+    accepted = clone.push({"envs/prod/main.tf": root("next")}, "next")
+    execute("git", "--git-dir", clone.url, "symbolic-ref", "HEAD", "refs/heads/next")
+    assert "start a run to accept" in decision(daemon)
+    daemon.apply("prod")
+    pushed = clone.push({"envs/prod/main.tf": root("later")}, "next")
+    daemon.cli("vcs", "sync")
+    assert commits(daemon, "prod") == [accepted, pushed]
+
+
+def test_a_damaged_mirror_and_a_rewritten_history_are_survived(daemon, clone):
+    watch(daemon, "prod", clone.url, PUSH, auto_apply=True)
+    start(daemon)
+    (mirror,) = (daemon.data_dir / "mirrors").iterdir()
+    (mirror / "refs/heads/main.lock").touch()
+    clone.git("checkout", "--quiet", "--orphan", "rewritten")
+    probe = f'output "sees_mirror" {{ value = fileexists("{mirror}/HEAD") }}\n'
+    rewritten = clone.push({"envs/prod/probe.tf": probe})
+    assert "cannot be compared" in decision(daemon)
+    run_of(daemon, "prod", rewritten).expect("Applied")
+    assert daemon.outputs("prod") == {"sees_mirror": False}
+
+
+def test_a_push_after_a_restore_is_not_auto_applied(daemon, clone, tmp_path):
+    watch(daemon, "prod", clone.url, PUSH, auto_apply=True)
+    start(daemon)
+    daemon.cli("backup", "--config", daemon.config, tmp_path / "backup.tar.gz")
+    sha = clone.push({"envs/prod/main.tf": root("large")})
+    daemon.cli("vcs", "sync")
+    run_of(daemon, "prod", sha).expect("Applied")
+    daemon.stop()
+    shutil.rmtree(daemon.data_dir)
+    daemon.cli("restore", "--config", daemon.config, tmp_path / "backup.tar.gz")
+    start(daemon)
+    again = run_of(daemon, "prod", sha)
+    wait_for("the timeline", lambda: "not auto-applied" in str(again.show()["events"]))
+    assert again.show()["state"] == "Needs Confirmation"
+
+
+def test_a_policy_set_comes_from_the_current_commit(daemon, clone):
+    manifest = {"policies/sentinel.hcl": 'policy "rule" { enforcement_level = "hard-mandatory" }\n'}
+    clone.push(manifest | {"policies/rule.sentinel": "main = false\n"})
+    daemon.workspace("app", DATA)
+    daemon.extra_config = (
+        f'policy_set "rules" {{\nsource "git" {{\nurl = "{clone.url}"\npath = "policies"\n}}\n}}\n'
+    )
+    daemon.start()
+    assert "rules/rule failed" in daemon.run("app").expect("Plan Errored").show()["error"]
+    sha = clone.push({"policies/rule.sentinel": "main = true\n"})
+    assert f"Policy set rules: commit {sha}" in daemon.apply("app").log()
+    clone.git("rm", "--quiet", "-r", "policies")
+    clone.push({})
+    assert (
+        "cannot read the policy set rules"
+        in daemon.run("app", "--destroy").expect("Plan Errored").show()["error"]
+    )
+
+
+def test_after_downtime_a_schedule_catches_up_once_but_never_destroys(daemon):
+    blocks = "".join(
+        f'schedule "{kind}" {{\ncron = "0 0 29 2 *"\nrun = "{kind}"\n}}\n'
+        for kind in ("plan-and-apply", "destroy")
+    )
+    daemon.workspace("app", DATA, blocks=blocks)
+
+    def query(statement):
+        sqlite = (TOOLS / "sqlite/bin/sqlite3", "-cmd", ".timeout 10000", daemon.data_dir / "signalbox.db")
+        return execute(*sqlite, statement).stdout.splitlines()
+
+    def skip_years():
+        daemon.kill()
+        query("UPDATE tracked SET data = json_set(data, '$.at', '2001-01-01T00:00:00Z')")
+        daemon.serve()
+        wait_for("the schedules", lambda: not query("SELECT 1 FROM tracked WHERE data LIKE '%2001-01-01%'"))
+
+    daemon.start()
+    wait_for("the schedules", lambda: len(query("SELECT 1 FROM tracked")) == 2)
+    skip_years()
+    (run,) = runs(daemon, "app")
+    assert (run["message"], run["is-destroy"]) == ("Scheduled by plan-and-apply", False)
+    Run(daemon, run["id"]).expect("Needs Confirmation")
+    skip_years()
+    assert len(runs(daemon, "app")) == 1
+    assert "its previous run has not ended" in daemon.log()
+
+
+def test_a_failed_drift_check_is_unknown_and_ignored_addresses_are_clean(daemon, scratch, tmp_path):
+    write_files(scratch, {"kept": "one", "ignored": "one"})
+    main = "".join(
+        f'resource "terraform_data" "{name}" {{ input = file("{scratch}/{name}") }}\n'
+        for name in ("kept", "ignored")
+    )
+    daemon.workspace("app", {"main.tf": main}, blocks='drift_detection { ignore = ["*.ignored"] }\n')
+    daemon.start()
+    assert "apply a run first" in daemon.cli("drift", "check", "app", status=1).stderr
+    daemon.apply("app")
+    # Policies judge changes, and a drift check makes none.
+    failing = {
+        "sentinel.hcl": 'policy "no" { enforcement_level = "hard-mandatory" }\n',
+        "no.sentinel": "main = false\n",
+    }
+    daemon.extra_config = f'policy_set "rules" {{ path = "{write_files(tmp_path / "policies", failing)}" }}\n'
+    daemon.restart()
+
+    def check(status):
+        return json.loads(daemon.cli("--json", "drift", "check", "app", status=status).stdout)
+
+    write_files(scratch, {"ignored": "two"})
+    assert check(0)["status"] == "clean"
+    (scratch / "kept").unlink()
+    failed = check(1)
+    assert (failed["status"], failed["findings"]) == ("unknown", None)
+    assert daemon.json("workspace", "show", "app")["drift"]["status"] == "unknown"
