@@ -1,7 +1,10 @@
 """Fixtures. `tmp_path` is outside the system's temporary directory, so runs cannot write to it."""
 
+import json
 import tempfile
+import threading
 from contextlib import closing
+from http.server import BaseHTTPRequestHandler, HTTPServer
 from pathlib import Path
 
 import pytest
@@ -67,3 +70,20 @@ def keys(tmp_path_factory):
 def registry(keys):
     with closing(Registry(keys)) as server:
         yield server
+
+
+@pytest.fixture
+def receiver():
+    """A URL, and the JSON documents that were posted to it."""
+    received = []
+
+    class Handler(BaseHTTPRequestHandler):
+        def do_POST(self):
+            received.append(json.loads(self.rfile.read(int(self.headers["Content-Length"]))))
+            self.send_response(200)
+            self.end_headers()
+
+    with HTTPServer(("127.0.0.1", 0), Handler) as server:
+        threading.Thread(target=server.serve_forever, args=(0.05,), daemon=True).start()
+        yield f"http://127.0.0.1:{server.server_port}/", received
+        server.shutdown()

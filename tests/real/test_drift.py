@@ -1,10 +1,6 @@
 """Drift detection with the AWS provider."""
 
 import json
-import threading
-from http.server import BaseHTTPRequestHandler, HTTPServer
-
-import pytest
 
 from harness.util import wait_for, write_files
 
@@ -16,23 +12,6 @@ resource "aws_ssm_parameter" "level" {
   insecure_value = var.level
 }
 """
-
-
-@pytest.fixture
-def receiver():
-    """A URL, and the notifications that were posted to it."""
-    received = []
-
-    class Handler(BaseHTTPRequestHandler):
-        def do_POST(self):
-            received.append(json.loads(self.rfile.read(int(self.headers["Content-Length"]))))
-            self.send_response(200)
-            self.end_headers()
-
-    with HTTPServer(("127.0.0.1", 0), Handler) as server:
-        threading.Thread(target=server.serve_forever, args=(0.05,), daemon=True).start()
-        yield f"http://127.0.0.1:{server.server_port}/", received
-        server.shutdown()
 
 
 def test_a_change_behind_terraforms_back_is_reported_once_and_clears_after_repair(daemon, moto, receiver):

@@ -167,6 +167,27 @@ def test_a_pull_request_gets_its_own_environment_and_no_token(daemon, github):
     assert plan["output_changes"]["seen"]["after"] == ["read-only", "unset", False]
 
 
+def test_a_run_task_receives_the_commit_and_the_pull_request(daemon, github, receiver):
+    url, received = receiver
+    start(daemon, github)
+    task = daemon.api("organizations/acme/tasks", {"data": {"attributes": {"name": "scan", "url": url}}})[
+        "data"
+    ]
+    workspace = daemon.api("organizations/acme/workspaces/prod")["data"]["id"]
+    relationships = {"task": {"data": {"type": "tasks", "id": task["id"]}}}
+    daemon.api(f"workspaces/{workspace}/tasks", {"data": {"relationships": relationships}})
+    number, head = github.open("topic", change("large"))
+    daemon.cli("vcs", "sync")
+    (question,) = wait_for("the run task", lambda: [one for one in received if one["stage"] != "test"])
+    page = f"{github.url}/acme/infra"
+    assert {name: value for name, value in question.items() if name.startswith("vcs_")} == {
+        "vcs_branch": "topic",
+        "vcs_commit_url": f"{page}/commit/{head}",
+        "vcs_pull_request_url": f"{page}/pull/{number}",
+        "vcs_repo_url": page,
+    }
+
+
 def test_a_workspace_of_the_api_follows_its_vcs_repo(daemon, github):
     daemon.start()
 
