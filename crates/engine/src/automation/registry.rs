@@ -63,7 +63,10 @@ impl Builder<'_> {
             stored.iter().filter(|one| one.origin == Origin::ConfigFile && one.removed_at.is_none());
         let ids: HashMap<_, _> = of_file.map(|one| (one.name.as_str(), one.id)).collect();
         for workspace in automated {
-            let Some(&id) = ids.get(workspace.name.as_str()) else {
+            // Right after a reload, the store may still have the old name.
+            let old_name =
+                workspace.renamed_from.as_deref().filter(|old| !config.workspaces.contains_key(*old));
+            let Some(&id) = ids.get(workspace.name.as_str()).or_else(|| ids.get(old_name?)) else {
                 self.registry.incomplete = true;
                 continue;
             };
