@@ -3,17 +3,14 @@
 //! All of them are in the run's settings snapshot, which is deleted when the run ends. Once the plan shows which ones are
 //! neither sensitive nor ephemeral, those go into a blob for display. The database has only their names.
 
-use std::collections::BTreeMap;
-use std::io::BufReader;
-
 use lifecycle::RunVariable;
-use serde::Deserialize;
 use serde_json::Value;
 use source::TakeReport;
 use store::{Digest, Run, RunOptions, Settings};
 
 use crate::context::Context;
 use crate::run_files::{StageError, read_json};
+use crate::stored_plan::PlanVariables;
 use crate::{RunDir, settings, variables};
 
 /// Copies the values into the snapshot. The options that remain can be echoed to the user who sent them.
@@ -91,21 +88,10 @@ pub(crate) async fn upgrade(context: &Context) -> Result<(), store::Error> {
 
 /// The run's variables whose values its masked plan shows, and does not declare sensitive. A plan has no ephemeral values.
 async fn plain_in_plan(context: &Context, run: &Run) -> Vec<RunVariable> {
-    #[derive(Default, Deserialize)]
-    #[serde(default)]
-    struct Part {
-        variables: BTreeMap<String, Value>,
-        #[serde(rename = "configuration", alias = "root_module")]
-        inner: Option<Box<Part>>,
-    }
-    let read = async {
-        let plan = run.plan.as_ref()?;
-        let json = context.store.blobs().open(plan.masked_plan_json.or(plan.plan_json)?).await.ok()?;
-        let parse = move || serde_json::from_reader::<_, Part>(BufReader::new(json.reader())).ok();
-        let plan = tokio::task::spawn_blocking(parse).await.ok()??;
-        Some((plan.variables, plan.inner?.inner?.variables))
+    let Some(json) = run.plan.as_ref().and_then(|plan| plan.masked_plan_json.or(plan.plan_json)) else {
+        return Vec::new();
     };
-    let (planned, declared) = read.await.unwrap_or_default();
+    let PlanVariables { planned, declared } = context.plan_variables(json).await.unwrap_or_default();
     // terraform converts between strings, numbers and booleans
     let loose = |value: &Value| value.to_string().replace('"', "");
     let is_plain = |RunVariable { key, value }: &&RunVariable| {

@@ -1,22 +1,35 @@
 //! Reads the JSON of stored plans.
 
-use std::io::BufReader;
+use std::collections::BTreeMap;
+use std::fmt::Display;
+use std::io::{BufReader, Read};
 
 use review::Review;
-use store::{Blob, Digest, Run};
+use serde::Deserialize;
+use serde_json::Value;
+use store::{Digest, Run};
 
 use crate::context::Context;
 
+/// The root module's variables in a plan, by name.
+#[derive(Default)]
+pub(crate) struct PlanVariables {
+    /// Objects with a `value`.
+    pub(crate) planned: BTreeMap<String, Value>,
+    /// Their declarations.
+    pub(crate) declared: BTreeMap<String, Value>,
+}
+
 impl Context {
     /// Parses a plan's JSON on a thread that may block.
-    pub(crate) async fn read_plan<T: Send + 'static>(
+    pub(crate) async fn read_plan<T: Send + 'static, E: Display>(
         &self,
         json: Digest,
-        parse: impl FnOnce(Blob) -> Result<T, String> + Send + 'static,
+        parse: impl FnOnce(BufReader<&mut dyn Read>) -> Result<T, E> + Send + 'static,
     ) -> Result<T, store::Error> {
         let blob = self.store.blobs().open(json).await?;
-        let parsed =
-            tokio::task::spawn_blocking(move || parse(blob)).await.map_err(|_| store::Error::Closed)?;
+        let parse = move || parse(BufReader::new(&mut blob.reader())).map_err(|error| error.to_string());
+        let parsed = tokio::task::spawn_blocking(parse).await.map_err(|_| store::Error::Closed)?;
         parsed.map_err(|reason| store::Error::Damaged { id: format!("plan {json}"), reason })
     }
 
@@ -25,10 +38,19 @@ impl Context {
         let Some(json) = run.plan.as_ref().and_then(|plan| plan.masked_plan_json.or(plan.plan_json)) else {
             return Ok(None);
         };
-        self.read_plan(json, |blob| {
-            Review::read(BufReader::new(blob.reader())).map_err(|error| error.to_string())
-        })
-        .await
-        .map(Some)
+        self.read_plan(json, |json| Review::read(json)).await.map(Some)
+    }
+
+    pub(crate) async fn plan_variables(&self, json: Digest) -> Result<PlanVariables, store::Error> {
+        #[derive(Default, Deserialize)]
+        #[serde(default)]
+        struct Part {
+            variables: BTreeMap<String, Value>,
+            #[serde(rename = "configuration", alias = "root_module")]
+            inner: Option<Box<Part>>,
+        }
+        let plan: Part = self.read_plan(json, |json| serde_json::from_reader(json)).await?;
+        let root_module = plan.inner.and_then(|configuration| configuration.inner).unwrap_or_default();
+        Ok(PlanVariables { planned: plan.variables, declared: root_module.variables })
     }
 }

@@ -1,13 +1,11 @@
 //! Drift checks: plan-only runs of the last applied configuration and variables.
 
-use std::collections::{BTreeMap, HashSet};
-use std::io::BufReader;
+use std::collections::HashSet;
 
 use lifecycle::id::{RunId, WorkspaceId};
 use lifecycle::queue::is_applied;
 use lifecycle::{Stage, State};
 use review::Findings;
-use serde::Deserialize;
 use serde_json::Value;
 use store::{
     DRIFT_CHECK, JournalEntry, Operation, PageRequest, Run, RunFilter, RunOptions, Settings, Tracked as _,
@@ -18,6 +16,7 @@ use super::records::{Assessment, Basis, CheckRequested, CheckRunning};
 use super::watched::Registry;
 use crate::context::Context;
 use crate::queue_run::Asked;
+use crate::stored_plan::PlanVariables;
 use crate::{Refusal, RunRequest};
 
 /// The newest run that applied the whole plan or found nothing to apply, unless it was a destroy.
@@ -146,25 +145,9 @@ async fn use_applied_variables(
     applied: &Run,
     settings: &mut Settings,
 ) -> Result<(), store::Error> {
-    #[derive(Default, Deserialize)]
-    #[serde(default)]
-    struct Part {
-        variables: BTreeMap<String, Value>,
-        #[serde(rename = "configuration", alias = "root_module")]
-        inner: Option<Box<Part>>,
-    }
     let Some(json) = applied.plan.as_ref().and_then(|plan| plan.plan_json) else { return Ok(()) };
-    let plan: Part = context
-        .read_plan(json, |blob| {
-            serde_json::from_reader(BufReader::new(blob.reader())).map_err(|error| error.to_string())
-        })
-        .await?;
-    let declared = plan
-        .inner
-        .and_then(|configuration| configuration.inner)
-        .map(|module| module.variables)
-        .unwrap_or_default();
-    for (name, mut variable) in plan.variables {
+    let PlanVariables { planned, declared } = context.plan_variables(json).await?;
+    for (name, mut variable) in planned {
         if settings.sensitive_variables.contains_key(&name)
             || settings.sensitive_environment.contains_key(&format!("TF_VAR_{name}"))
         {

@@ -1,7 +1,6 @@
 //! Compares the plan after a merge with the plan of the pull request.
 
 use std::collections::HashSet;
-use std::io::BufReader;
 use std::time::Duration;
 
 use lifecycle::State;
@@ -25,11 +24,7 @@ pub(crate) async fn compare(
 ) -> Result<Option<ReviewComparison>, store::Error> {
     let Some((pull_request, reviewed)) = reviewed_run(context, run).await? else { return Ok(None) };
     let Some(reviewed_plan) = reviewed.plan.and_then(|plan| plan.plan_json) else { return Ok(None) };
-    let fingerprint = |json| {
-        context.read_plan(json, |blob| {
-            Fingerprint::read(BufReader::new(blob.reader())).map_err(|error| error.to_string())
-        })
-    };
+    let fingerprint = |json| context.read_plan(json, |json| Fingerprint::read(json));
     let mut differences = match tokio::try_join!(fingerprint(plan), fingerprint(reviewed_plan)) {
         Ok((now, then)) => now.differences_from(&then),
         Err(error) if error.can_pass() => return Err(error),
