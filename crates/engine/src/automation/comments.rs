@@ -30,13 +30,7 @@ pub(super) fn shown<'a>(
     repository: &'a Repository,
     entries: &'a BTreeMap<WorkspaceId, Entry>,
 ) -> impl Iterator<Item = (&'a WorkspaceId, &'a Entry)> {
-    entries.iter().filter(|(id, _)| {
-        repository
-            .watches
-            .get(id)
-            .and_then(|watch| watch.pull_requests.as_ref())
-            .is_some_and(|config| config.comment)
-    })
+    entries.iter().filter(|(id, _)| repository.reviewer(**id).is_some_and(|(_, config)| config.comment))
 }
 
 impl Comments {

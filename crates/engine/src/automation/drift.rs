@@ -72,11 +72,7 @@ pub(super) async fn start_requested(context: &Context, registry: &Registry) -> R
         .saturating_sub(runs.values().filter(|run| !run.state.is_final()).count());
     requested.sort_by_key(|(_, request)| request.at);
     for (owner, request) in requested {
-        let Some(id) = owner
-            .parse()
-            .ok()
-            .filter(|id| registry.timetables.get(id).is_some_and(|one| one.drift.is_some()))
-        else {
+        let Some(id) = owner.parse().ok().filter(|id| registry.drift_of(*id).is_some()) else {
             continue;
         };
         if room == 0 {
@@ -203,7 +199,7 @@ pub(super) async fn findings(context: &Context, run: &Run) -> Result<Result<Find
         return Ok(Err(run.error.clone().unwrap_or_else(|| "the check was canceled".to_owned())));
     }
     let registry = context.registry().await?;
-    let config = registry.timetables.get(&run.workspace).and_then(|timetable| timetable.drift.as_ref());
+    let config = registry.drift_of(run.workspace);
     match context.masked_review(run).await {
         Ok(Some(review)) => Ok(Ok(Findings::of(review, config.map_or(&[], |config| &config.ignore)))),
         Ok(None) => Ok(Err("the check has no plan".to_owned())),

@@ -2,6 +2,7 @@
 
 use lifecycle::id::RunId;
 use lifecycle::{Stage, State};
+use review::Counts;
 use store::{PlanSummary, Run};
 use vcs::Outcome;
 use vcs::StatusState::{Canceled, Failure, Pending, Success};
@@ -77,13 +78,10 @@ fn of_run(run: &Run) -> Outcome {
 }
 
 fn changes(plan: &PlanSummary) -> String {
-    let PlanSummary { additions, changes, destructions, imports, .. } = plan;
-    let counts = match imports {
-        _ if !plan.has_changes => "no changes".to_owned(),
-        0 => format!("{additions} to add, {changes} to change, {destructions} to destroy"),
-        _ => {
-            format!("{imports} to import, {additions} to add, {changes} to change, {destructions} to destroy")
-        }
+    let PlanSummary { additions, changes, destructions, imports, .. } = *plan;
+    let counts = match plan.has_changes {
+        true => Counts { imports, additions, changes, destructions, forgets: 0 }.to_string(),
+        false => "no changes".to_owned(),
     };
     match &plan.reviewed {
         Some(reviewed) if reviewed.matches() => format!("{counts}; matches the reviewed plan"),

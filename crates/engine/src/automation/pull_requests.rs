@@ -137,13 +137,7 @@ impl<'a> PullRequests<'a> {
             outdated: Vec::new(),
         };
         self.find_affected(&mut new, &refs).await?;
-        let cancels = |id| {
-            self.repository
-                .watches
-                .get(&id)
-                .and_then(|watch| watch.pull_requests.as_ref())
-                .is_none_or(|config| config.cancel_outdated)
-        };
+        let cancels = |id| self.repository.reviewer(id).is_none_or(|(_, config)| config.cancel_outdated);
         self.change(listed.number, |old| Some(new.succeed(old, cancels))).await
     }
 
@@ -276,9 +270,9 @@ impl<'a> PullRequests<'a> {
     }
 
     async fn queue(&self, record: &PullRequest, id: WorkspaceId, asked: Asked<'_>) -> Result<(), Refusal> {
-        let watch =
-            self.repository.watches.get(&id).and_then(|watch| Some((watch, watch.pull_requests.as_ref()?)));
-        let (watch, config) = watch
+        let (watch, config) = self
+            .repository
+            .reviewer(id)
             .ok_or_else(|| Refusal::Conflict("the workspace no longer plans pull requests".to_owned()))?;
         let workspace = self.context.store.workspace(id).await?;
         let mut settings = self.context.settings_to_queue(&workspace).await?;

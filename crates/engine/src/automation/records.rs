@@ -16,11 +16,10 @@ pub(super) fn is_in_use(registry: &Registry, kind: &str, owner: &str) -> bool {
     let Ok(workspace) = owner.parse::<WorkspaceId>() else {
         return registry.repositories.contains_key(owner);
     };
-    let timetable = registry.timetables.get(&workspace);
     match kind {
         Cursor::KIND => registry.workspaces.contains_key(&workspace),
-        Fired::KIND => timetable.is_some(),
-        _ => timetable.is_some_and(|timetable| timetable.drift.is_some()),
+        Fired::KIND => registry.timetables.contains_key(&workspace),
+        _ => registry.drift_of(workspace).is_some(),
     }
 }
 

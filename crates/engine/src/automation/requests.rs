@@ -177,14 +177,7 @@ impl Engine {
     /// [`Refusal`]: no permission, no drift detection, or nothing applied.
     pub async fn request_drift_check(&self, user: &str, id: WorkspaceId) -> Result<(), Refusal> {
         let name = self.workspace_for(user, id, Action::QueueRun).await?.name;
-        if self
-            .context
-            .registry()
-            .await?
-            .timetables
-            .get(&id)
-            .is_none_or(|timetable| timetable.drift.is_none())
-        {
+        if self.context.registry().await?.drift_of(id).is_none() {
             return Err(Refusal::Conflict(format!(
                 "workspace {name} has no drift detection; add a `drift_detection` block, or set assessments-enabled"
             )));
@@ -216,8 +209,7 @@ impl Engine {
         workspaces: Option<&[WorkspaceId]>,
     ) -> Result<HashMap<WorkspaceId, Assessment>, store::Error> {
         let registry = self.context.registry().await?;
-        let is_checked =
-            |id: &WorkspaceId| registry.timetables.get(id).is_some_and(|timetable| timetable.drift.is_some());
+        let is_checked = |id: &WorkspaceId| registry.drift_of(*id).is_some();
         let owners: Option<Vec<String>> =
             workspaces.map(|ids| ids.iter().filter(|id| is_checked(id)).map(ToString::to_string).collect());
         if owners.as_ref().is_some_and(Vec::is_empty) {

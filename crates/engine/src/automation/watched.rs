@@ -56,6 +56,11 @@ impl Registry {
         let repository = self.repositories.get(self.workspaces.get(&workspace)?)?;
         Some((repository, repository.watches.get(&workspace)?))
     }
+
+    /// `None` if the workspace has no drift detection.
+    pub(super) fn drift_of(&self, workspace: WorkspaceId) -> Option<&DriftConfig> {
+        self.timetables.get(&workspace)?.drift.as_ref()
+    }
 }
 
 /// A workspace's schedules.
@@ -80,6 +85,12 @@ impl Repository {
     /// The workspaces that plan pull requests.
     pub(super) fn reviewers(&self) -> impl Iterator<Item = (&Watch, &PullRequestConfig)> {
         self.watches.values().filter_map(|watch| Some((watch, watch.pull_requests.as_ref()?)))
+    }
+
+    /// `None` if the workspace does not plan this repository's pull requests.
+    pub(super) fn reviewer(&self, workspace: WorkspaceId) -> Option<(&Watch, &PullRequestConfig)> {
+        let watch = self.watches.get(&workspace)?;
+        Some((watch, watch.pull_requests.as_ref()?))
     }
 }
 
