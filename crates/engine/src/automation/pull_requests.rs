@@ -200,6 +200,10 @@ impl<'a> PullRequests<'a> {
         }
     }
 
+    pub(super) async fn one(&self, number: u64) -> Result<Option<PullRequest>, store::Error> {
+        self.context.store.tracked_named(&self.repository.key, &number.to_string()).await
+    }
+
     /// Changes one record, and then starts and cancels the runs that it asks for.
     pub(super) async fn change(
         &self,
@@ -207,11 +211,8 @@ impl<'a> PullRequests<'a> {
         change: impl FnOnce(Option<PullRequest>) -> Option<PullRequest>,
     ) -> Result<(), Error> {
         let _alone = self.repository.live.pull_requests.lock().await;
-        let key = &self.repository.key;
-        let Some(record) = change(self.context.store.tracked_named(key, &number.to_string()).await?) else {
-            return Ok(());
-        };
-        self.context.store.track(vec![record.saved(key)]).await?;
+        let Some(record) = change(self.one(number).await?) else { return Ok(()) };
+        self.context.store.track(vec![record.saved(&self.repository.key)]).await?;
         self.repository.live.report.notify_one();
         Ok(self.settle(record).await.map(drop)?)
     }

@@ -120,7 +120,7 @@ impl Engine {
         };
         let synced = sync(repository).await;
         let (Some(seen), Some(refs)) = (
-            pull_requests.all().await?.remove(&number).filter(|record| record.closed.is_none()),
+            pull_requests.one(number).await?.filter(|record| record.closed.is_none()),
             repository.live.refs(),
         ) else {
             return Err(synced.map_or_else(Refusal::Conflict, |()| {
@@ -162,7 +162,7 @@ impl Engine {
             Some(PullRequest { dormant: false, ..record })
         };
         pull_requests.change(number, request).await?;
-        match pull_requests.all().await?.remove(&number).and_then(|mut record| record.plans.remove(&id)) {
+        match pull_requests.one(number).await?.and_then(|mut record| record.plans.remove(&id)) {
             Some(Entry { progress: Progress::Held(Hold::Refused), reason, .. }) => {
                 Err(Refusal::Conflict(reason))
             }
