@@ -26,6 +26,7 @@ pub(crate) enum Answer {
     #[default]
     Person,
     /// It is confirmed and overridden without asking.
+    #[cfg_attr(not(any(daemon, test)), expect(dead_code, reason = "only the demo answers for the user"))]
     Yes,
     /// Nobody here: it is said that it waits, and followed until somebody elsewhere has decided.
     Nobody,
