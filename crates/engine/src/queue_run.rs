@@ -55,7 +55,7 @@ impl Context {
             .ok_or_else(|| Refusal::not_found(format_args!("workspace {}", workspace.name)))
     }
 
-    /// The same with these settings.
+    /// Queues a run with these settings. The caller has checked permissions.
     pub(crate) async fn queue_with(
         &self,
         workspace: &Workspace,

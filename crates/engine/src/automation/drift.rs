@@ -19,7 +19,7 @@ use crate::queue_run::Asked;
 use crate::stored_plan::PlanVariables;
 use crate::{Refusal, RunRequest};
 
-/// The newest run that applied the whole plan or found nothing to apply, unless it was a destroy.
+/// The newest run that applied its plan or found nothing to apply, unless it was a destroy.
 pub(super) async fn last_applied(
     context: &Context,
     workspace: WorkspaceId,

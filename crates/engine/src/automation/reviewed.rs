@@ -73,7 +73,7 @@ async fn reviewed_run(context: &Context, run: &Run) -> Result<Option<(PullReques
     else {
         return Ok(None);
     };
-    // Nobody can have reviewed a plan that ended after the merge.
+    // Nobody can have reviewed a plan that ended after the merge. The time of the merge is unknown, but precedes this run.
     let was_reviewed = |plan: &Run| {
         matches!(plan.state, State::PlannedAndFinished | State::NoChanges | State::PolicySoftFailed)
             && plan.state_changed_at <= run.created_at

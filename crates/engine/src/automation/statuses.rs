@@ -46,7 +46,7 @@ pub(super) fn wanted(
         statuses.sort_by(|one, other| one.context.cmp(&other.context));
         statuses.truncate(MAX_PER_COMMIT);
         statuses.push(status(context.to_owned(), url, summary));
-        // Several pull requests can have the same head. One that affects nothing must not pass another, and a stranger's copy of a
+        // Several pull requests can have the same head. One that affects nothing must not pass another, and an untrusted copy of a
         // branch must not block the original.
         let is_open = record.closed.is_none();
         for status in statuses {
