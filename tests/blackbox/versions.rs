@@ -32,7 +32,7 @@ fn path_without_terraform(below: &Path) -> PathBuf {
     let bin = below.join("bin");
     std::fs::create_dir(&bin).unwrap();
     for program in ["sh", "git", "cat", "echo", "sleep", "env"] {
-        let found = engine::find_program(Path::new(program), &std::env::var("PATH").unwrap());
+        let found = runner::find_program(Path::new(program), &std::env::var("PATH").unwrap());
         std::os::unix::fs::symlink(found.unwrap().canonicalize().unwrap(), bin.join(program)).unwrap();
     }
     bin

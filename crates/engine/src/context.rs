@@ -1,7 +1,7 @@
 //! What the engine works with, for every actor and every caller.
 
 use std::collections::BTreeSet;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::sync::Arc;
 
 use config::Config;
@@ -12,24 +12,42 @@ use lifecycle::id::RunId;
 use lifecycle::slots::{SlotLimits, Slots};
 use lifecycle::waiting::LowSpace;
 use lifecycle::{Event, Facts, Stage, State, WorkspaceRights};
+use runner::{HostEnvironment, RunDir, Runner};
 use store::{RecordError, Run, RunEvent, RunUpdate, Store, Workspace};
 use tokio::sync::watch;
-use toolchain::Toolchain;
 use url::{Host, Url};
 
-use crate::RunDir;
 use crate::automation::watched::Watched;
-use crate::clean_up::{Unclean, clean_up};
-use crate::consent::Decision;
 use crate::directory::{Directory, Granted};
-use crate::engine::Parts;
-use crate::host::HostEnvironment;
 use crate::identity::Signer;
-use crate::log_watch::LogWatch;
+use crate::local::{BlobKeys, Local, machine_settings};
+use crate::logs::watch::LogWatch;
 use crate::measure;
-use crate::place::Places;
-use crate::stage::RunTokens;
-use crate::terraform::Programs;
+use crate::runs::consent::Decision;
+use crate::runs::tokens::RunTokens;
+use crate::upkeep::clean_up::{Unclean, clean_up};
+
+/// What the engine is made of.
+pub struct Parts {
+    /// Where everything is kept; its data directory has to be the configuration's.
+    pub store: Store,
+    /// What runs stages.
+    pub executor: Arc<dyn Executor>,
+    /// The configuration to start with.
+    pub config: Arc<Config>,
+    /// The binary whose hidden subcommands `take-configuration` and `policy-check` are steps of executions.
+    pub program: PathBuf,
+    /// Files and directories that no code of a run may see, beside the data directory: what holds secrets of the daemon.
+    pub hidden: Vec<PathBuf>,
+    /// What the daemon's environment lends to terraform.
+    pub host: HostEnvironment,
+    /// Where clients reach the daemon.
+    pub public_url: url::Url,
+    /// Whether what is not kept any more is removed every hour, and not only when that is asked for ([`Engine::sweep`]).
+    pub sweeps: bool,
+    /// Since when others can reach the daemon.
+    pub hears_since: jiff::Timestamp,
+}
 
 /// What every actor shares. Nothing in it is truth: that is in the store.
 pub(crate) struct Context {
@@ -41,19 +59,14 @@ pub(crate) struct Context {
     pub(crate) reading_directory: tokio::sync::Mutex<()>,
     /// Absolute.
     pub(crate) data_dir: PathBuf,
-    /// The binary whose hidden subcommands are steps of executions.
-    pub(crate) program: PathBuf,
+    pub(crate) runner: Runner,
     /// What no code of a run may see beside the data directory.
     pub(crate) hidden: Vec<PathBuf>,
-    pub(crate) host: HostEnvironment,
     /// Where clients reach the daemon, without a slash at its end.
     address: String,
-    pub(crate) programs: Programs,
     pub(crate) run_tokens: RunTokens,
     /// What tokens of runs for others are signed with, once it is known.
     pub(crate) signer: tokio::sync::OnceCell<Signer>,
-    /// Whether steps can have their own mounts; probed on first use.
-    pub(crate) can_mount: tokio::sync::OnceCell<bool>,
     /// Tells other systems.
     pub(crate) hooks: hooks::Sender,
     /// The addresses that users of the API can make the daemon contact.
@@ -64,7 +77,6 @@ pub(crate) struct Context {
     /// When the engine started, by the clock and by one that nobody sets.
     began: (Timestamp, std::time::Instant),
     pub(crate) log_watch: LogWatch,
-    pub(crate) places: Places,
     pub(crate) unclean: Unclean,
     /// Whether what is not kept any more is removed by itself.
     pub(crate) sweeps: bool,
@@ -85,11 +97,6 @@ pub(crate) fn slot_limits(config: &Config) -> SlotLimits {
     }
 }
 
-/// The versions that a daemon with this data directory uses: its own, and those of its user.
-pub fn toolchain(data_dir: &Path, of_user: Option<PathBuf>) -> Toolchain {
-    Toolchain::new(data_dir.join("toolchain"), of_user)
-}
-
 /// Whether everybody who reaches the daemon is on its machine.
 fn is_on_loopback(address: &Url) -> bool {
     match address.host() {
@@ -106,7 +113,8 @@ impl Context {
         let address = public_url.as_str().trim_end_matches('/').to_owned();
         let slots = watch::Sender::new(Slots::new(slot_limits(&config)));
         let reach = if is_on_loopback(&public_url) { Reach::ThisMachineToo } else { Reach::OtherMachines };
-        let programs = Programs::new(toolchain(&config.server.data_dir, host.toolchain.clone()));
+        let runner =
+            Runner::new(config.server.data_dir.clone(), program, host, machine_settings(&config, &hidden));
         Self {
             slots,
             store,
@@ -114,21 +122,17 @@ impl Context {
             data_dir: config.server.data_dir.clone(),
             directory: watch::Sender::new(Arc::new(Directory::new(config, Arc::new(granted)))),
             reading_directory: tokio::sync::Mutex::default(),
-            program,
+            runner,
             hidden,
-            host,
             address,
-            programs,
             run_tokens: RunTokens::default(),
             signer: tokio::sync::OnceCell::new(),
-            can_mount: tokio::sync::OnceCell::new(),
             hooks: hooks::Sender::new(reach),
             reach,
             watched: Watched::default(),
             hears_since,
             began: (Timestamp::now(), std::time::Instant::now()),
             log_watch: LogWatch::new(),
-            places: Places::default(),
             unclean: Unclean::default(),
             sweeps,
             sweeping: tokio::sync::Mutex::default(),
@@ -159,6 +163,14 @@ impl Context {
         let (at, instant) = self.began;
         let passed = SignedDuration::try_from(instant.elapsed()).unwrap_or_default();
         self.now().duration_since(at) - passed
+    }
+
+    pub(crate) fn cipher(&self) -> BlobKeys<'_> {
+        BlobKeys(self.store.blobs())
+    }
+
+    pub(crate) fn local(&self) -> Local<'_> {
+        Local { store: &self.store, keys: self.cipher(), directory: self.directory() }
     }
 
     pub(crate) fn address(&self) -> &str {
@@ -292,7 +304,7 @@ impl Context {
     pub(crate) async fn clean_up(&self, run: RunId, logs: BTreeSet<Stage>) {
         self.run_tokens.take_back(run);
         let run_dir = RunDir::new(&self.data_dir, run);
-        self.places.leave(run_dir.clone()).await;
+        self.runner.leave_place(run).await;
         clean_up(&self.unclean, run_dir, run, logs).await;
     }
 

@@ -1,46 +1,28 @@
 use std::collections::{HashMap, HashSet};
-use std::path::PathBuf;
 use std::sync::Arc;
 
 use config::{Config, TokenDigest};
-use executor::{ExecutionResult, Executor};
+use executor::ExecutionResult;
 use lifecycle::Stage;
 use lifecycle::id::{RunId, WorkspaceId};
 use lifecycle::slots::SlotFacts;
 use lifecycle::waiting::LowSpace;
 use ractor::{Actor as _, ActorRef};
-use store::{Records, Run, Store, Workspace};
+use runner::{Log, Mask, RunDir, reserve};
+use store::{Records, Run, Workspace};
 use tokio::task::JoinHandle;
 
 use crate::actors::{Root, RootMessage};
-use crate::context::Context;
+use crate::context::{Context, Parts};
 use crate::directory::{Directory, Granted};
-use crate::retention::{Removed, sweep};
-use crate::settings::PublicSettings;
-use crate::sync_workspaces::sync_workspaces;
-use crate::{HostEnvironment, Log, LogTail, Mask, RunDir, log, reserve, run_variables, secrets};
-
-/// What the engine is made of.
-pub struct Parts {
-    /// Where everything is kept; its data directory has to be the configuration's.
-    pub store: Store,
-    /// What runs stages.
-    pub executor: Arc<dyn Executor>,
-    /// The configuration to start with.
-    pub config: Arc<Config>,
-    /// The binary whose hidden subcommands `take-configuration` and `policy-check` are steps of executions.
-    pub program: PathBuf,
-    /// Files and directories that no code of a run may see, beside the data directory: what holds secrets of the daemon.
-    pub hidden: Vec<PathBuf>,
-    /// What the daemon's environment lends to terraform.
-    pub host: HostEnvironment,
-    /// Where clients reach the daemon.
-    pub public_url: url::Url,
-    /// Whether what is not kept any more is removed every hour, and not only when that is asked for ([`Engine::sweep`]).
-    pub sweeps: bool,
-    /// Since when others can reach the daemon.
-    pub hears_since: jiff::Timestamp,
-}
+use crate::local::machine_settings;
+use crate::logs::log;
+use crate::logs::secrets;
+use crate::runs::run_variables;
+use crate::upkeep::retention::{Removed, sweep};
+use crate::workspaces::settings::PublicSettings;
+use crate::workspaces::sync::sync_workspaces;
+use crate::{LogTail, stage};
 
 /// A running engine: a handle that is cheap to clone.
 #[derive(Clone)]
@@ -79,7 +61,7 @@ impl Engine {
         sync_workspaces(&context).await?;
         run_variables::upgrade(&context).await?;
         ask_for_versions(&context);
-        context.run_tokens.read(&context).await?;
+        stage::recover_tokens(&context).await?;
         let data_dir = context.data_dir.clone();
         // now, so that no apply waits for it; it tries again by itself
         tokio::task::spawn_blocking(move || reserve::set_aside(&data_dir));
@@ -205,6 +187,7 @@ impl Engine {
     /// What is decided about it follows the configuration as it is then: who may act on it (and so whether it is
     /// auto-applied), which policy sets are checked, and the grace period of a cancel.
     pub fn reconfigure(&self, config: Arc<Config>) {
+        self.context.runner.reconfigure(machine_settings(&config, &self.context.hidden));
         self.context.directory.send_modify(|now| *now = Arc::new(Directory::new(config, now.granted())));
         ask_for_versions(&self.context);
     }
@@ -223,7 +206,7 @@ fn ask_for_versions(context: &Arc<Context>) {
         let own = config.workspaces.values().map(|workspace| config.engine_of(workspace));
         let all: HashSet<_> = own.chain([config.default_engine()]).collect();
         for settings in all {
-            context.programs.find(&settings, &context.host).await;
+            context.runner.programs().find(&settings, context.runner.host()).await;
         }
     });
 }

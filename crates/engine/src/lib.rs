@@ -25,11 +25,8 @@
 //! is driven to its end in another mode (`drive::Mode`), with its processes gone, and its workspace goes on; a workspace is
 //! retried for ever; when the tree itself keeps failing the root ends, and the daemon with it.
 
-mod act;
 mod actors;
 mod automation;
-mod clean_up;
-mod consent;
 mod context;
 mod directory;
 mod drive;
@@ -37,65 +34,38 @@ mod engine;
 mod fault;
 mod follow_up;
 mod hidden;
-mod host;
 mod identity;
-mod log;
-mod log_watch;
-mod make_way;
+mod local;
+mod logs;
 mod manage;
-mod mask;
 mod measure;
-mod place;
-mod push;
-mod queue_run;
 mod refusal;
-mod request;
-mod reserve;
-mod restored;
-mod retention;
-mod roll_back;
-mod run_dir;
-mod run_files;
 mod run_tasks;
-mod run_variables;
-mod secrets;
-mod settings;
-mod slot_loan;
+mod runs;
 mod stage;
 mod state;
-mod state_keeper;
-mod stored_plan;
-mod supervise;
-mod sync_workspaces;
-mod terraform;
-mod trouble;
-mod upload;
-mod variables;
+mod upkeep;
+mod workspaces;
 
-pub use act::RunAction;
 pub use automation::{
     Assessment, ConnectionCheck, Explanation, PullRequestStatus, Synced, check_repositories,
     check_trigger_settings,
 };
-pub use context::toolchain;
+pub use context::Parts;
 pub use directory::{ActingRun, Directory, KnownTeam, Who, rights as rights_of, team_of_file};
-pub use engine::{Ended, Engine, Parts, StartError};
-pub use host::HostEnvironment;
-pub use log::Log;
-pub use log_watch::LogTail;
+pub use engine::{Ended, Engine, StartError};
+pub use logs::watch::LogTail;
 pub use manage::{
     LONGEST_TAG, MAX_POLICY, NotificationChange, OAuthClientChange, RunTaskChange, ShownNotification,
     ShownRunTask, ShownVariable, TaskAnswer, TokenRequest, VariableChange, WorkspaceRequest, check_name,
     enforcement_level, is_tag_key, membership_id, new_token,
 };
-pub use mask::Mask;
-pub use push::{StateAnnouncement, StatePush};
 pub use refusal::Refusal;
-pub use request::RunRequest;
-pub use restored::end_what_was_under_way;
-pub use retention::Removed;
-pub use run_dir::{RunDir, sealed_files};
-pub use settings::PublicSettings;
+pub use runner::{HostEnvironment, Log, Mask, RunDir};
+pub use runs::act::RunAction;
+pub use runs::request::RunRequest;
 pub use stage::set_settings;
-pub use terraform::{Program, install_command, look_up as find_program, programs_of};
-pub use variables::run_write_variables;
+pub use state::push::{StateAnnouncement, StatePush};
+pub use upkeep::restored::end_what_was_under_way;
+pub use upkeep::retention::Removed;
+pub use workspaces::settings::PublicSettings;

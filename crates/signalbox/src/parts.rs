@@ -36,7 +36,7 @@ fn part(name: &OsStr) -> Option<Part> {
         "take-configuration" => Some(source::run_take),
         "install-engine" => Some(toolchain::run_install),
         "install-providers" => Some(providers::run_install),
-        "write-variables" => Some(engine::run_write_variables),
+        "write-variables" => Some(runner::variables::run_write_variables),
         _ => None,
     }
 }

@@ -177,6 +177,12 @@ impl Error {
     }
 }
 
+impl From<Error> for lifecycle::StageError {
+    fn from(error: Error) -> Self {
+        if error.can_pass() { Self::NotNow(error.to_string()) } else { Self::Impossible(error.to_string()) }
+    }
+}
+
 impl From<sqlx::Error> for Error {
     fn from(error: sqlx::Error) -> Self {
         let kind = match &error {

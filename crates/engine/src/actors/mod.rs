@@ -26,6 +26,7 @@
 
 mod root;
 mod run;
+pub(crate) mod supervise;
 mod workspace;
 mod workspaces;
 

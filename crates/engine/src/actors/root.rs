@@ -5,10 +5,10 @@ use ractor::{Actor, ActorProcessingErr, ActorRef, SupervisionEvent};
 
 use super::STOP_GRACE;
 use super::workspaces::Workspaces;
+use crate::actors::supervise::{Children, Exhausted, Policy, Restart};
 use crate::automation::Automation;
 use crate::context::Context;
 use crate::follow_up::FollowUp;
-use crate::supervise::{Children, Exhausted, Policy, Restart};
 
 /// The top of the tree. When what is below fails again and again it fails too, and the daemon ends.
 pub(crate) struct Root;

@@ -6,7 +6,7 @@ use tokio::sync::Notify;
 use tokio::task::{AbortHandle, JoinError};
 
 use crate::context::Context;
-use crate::drive::{Driver, Mode};
+use crate::drive::driver::{Driver, Mode};
 
 /// Executes one run: owns the [`Driver`] that takes it to its end, and wakes it when there may be something to do. No
 /// message waits for what the driver does.

@@ -10,10 +10,10 @@ use store::{RecordError, RunUpdate};
 use super::STOP_GRACE;
 use super::run::{Run, RunMessage};
 use super::workspaces::WorkspacesMessage;
+use crate::actors::supervise::{Children, Exhausted, Policy, Restart};
 use crate::context::Context;
-use crate::drive::Mode;
+use crate::drive::driver::Mode;
 use crate::fault;
-use crate::supervise::{Children, Exhausted, Policy, Restart};
 
 /// Owns the queue of one workspace: lets runs go (T1) and has an actor drive each that is under way. It is there as long
 /// as its workspace has a run that is not over.

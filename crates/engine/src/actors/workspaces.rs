@@ -15,13 +15,13 @@ use tokio::time::Instant;
 
 use super::STOP_GRACE;
 use super::workspace::{Workspace, WorkspaceArguments, WorkspaceMessage};
-use crate::clean_up::{clean_up_after_final_runs, clean_up_again};
+use crate::actors::supervise::{Children, Exhausted, Policy, Restart};
 use crate::context::{Context, slot_limits};
 use crate::directory::Directory;
 use crate::fault;
-use crate::retention::sweep;
-use crate::supervise::{Children, Exhausted, Policy, Restart};
-use crate::sync_workspaces::sync_workspaces;
+use crate::upkeep::clean_up::{clean_up_after_final_runs, clean_up_again};
+use crate::upkeep::retention::sweep;
+use crate::workspaces::sync::sync_workspaces;
 
 /// Supervises the actors of the workspaces: one for each that has a run which is not over, from the moment at which it has
 /// one. Owns the execution slots.

@@ -15,8 +15,8 @@ use store::{
 use super::records::{Assessment, Basis, CheckRequested, CheckRunning};
 use super::watched::Registry;
 use crate::context::Context;
-use crate::queue_run::Asked;
-use crate::stored_plan::PlanVariables;
+use crate::runs::queue::Asked;
+use crate::runs::stored_plan::PlanVariables;
 use crate::{Refusal, RunRequest};
 
 /// The newest run that applied its plan or found nothing to apply, unless it was a destroy.

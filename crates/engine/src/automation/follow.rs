@@ -12,9 +12,9 @@ use super::pull_requests::PullRequests;
 use super::pushes;
 use super::reports::{Reporter, pause_after};
 use super::watched::{Live, Repository};
+use crate::actors::supervise::jitter;
 use crate::context::Context;
 use crate::measure;
-use crate::supervise::jitter;
 
 /// The least time between the starts of two fetches, however many webhooks arrive.
 const FETCH_GAP: Duration = Duration::from_millis(200);
@@ -62,8 +62,10 @@ async fn fetch(context: &Context, repository: &Repository, permits: &Semaphore) 
         return Err(Error::Other("the data directory has less free space than min_free_space".to_owned()));
     }
     let (live, forge) = (&repository.live, repository.forge.as_deref());
-    let access =
-        repository.remote.access(forge, &context.host, context.config().server.fetch_time_limit).await?;
+    let access = repository
+        .remote
+        .access(forge, context.runner.host(), context.config().server.fetch_time_limit)
+        .await?;
     let mut fetching = pin!(live.mirror.fetch(&access, repository.needs_default_branch));
     let permit = permits.acquire().await;
     let fetched = timeout(SLOW_FETCH, &mut fetching).await;

@@ -19,7 +19,7 @@ use super::remote::Link;
 use super::triggers::{Diffs, Verdict};
 use super::watched::Repository;
 use crate::context::Context;
-use crate::queue_run::Asked;
+use crate::runs::queue::Asked;
 use crate::{Refusal, RunRequest};
 
 /// How long the record of a closed pull request is kept.
@@ -188,7 +188,11 @@ impl<'a> PullRequests<'a> {
         let access = self
             .repository
             .remote
-            .access(Some(self.forge), &self.context.host, self.context.config().server.fetch_time_limit)
+            .access(
+                Some(self.forge),
+                self.context.runner.host(),
+                self.context.config().server.fetch_time_limit,
+            )
             .await?;
         mirror.fetch_commits(&access, &self.link.connection.site.kind.pull_request_ref(number)).await?;
         match mirror.has_commit(&record.head).await? {

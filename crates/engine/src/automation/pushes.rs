@@ -16,7 +16,7 @@ use super::records::{Cursor, Followed, Pushed};
 use super::triggers::{Diffs, Verdict};
 use super::watched::{OnPush, Repository, Watch};
 use crate::context::Context;
-use crate::queue_run::Asked;
+use crate::runs::queue::Asked;
 use crate::{Refusal, RunRequest};
 
 /// The source of runs of pushes and pull requests, as in Terraform Enterprise.

@@ -198,7 +198,7 @@ impl Builder<'_> {
                 Some(before) => before.live.clone(),
                 None => Arc::new(Live::new(Mirror::new(
                     mirror_path(&context.data_dir, &key),
-                    context.host.path.clone(),
+                    context.runner.host().path.clone(),
                 ))),
             },
             key,

@@ -16,7 +16,7 @@ use url::Url;
 use vcs::Connection;
 
 use super::error::Error;
-use crate::host::HostEnvironment;
+use runner::HostEnvironment;
 
 /// With webhooks, polling only catches lost deliveries.
 const POLL_WITH_WEBHOOKS: Duration = Duration::from_mins(5);

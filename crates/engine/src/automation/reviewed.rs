@@ -10,7 +10,7 @@ use store::{Cause, Digest, PinnedCommit, PullRequestLink, ReviewComparison, Run}
 use super::pull_requests::PullRequests;
 use super::records::PullRequest;
 use crate::context::Context;
-use crate::secrets::Secrets;
+use crate::logs::secrets;
 
 /// How long a plan waits for the forge to say which pull request was merged.
 const LISTING_TIME_LIMIT: Duration = Duration::from_secs(10);
@@ -32,7 +32,7 @@ pub(crate) async fn compare(
     };
     let difference_count = differences.len();
     differences.truncate(MAX_DIFFERENCES);
-    if let Some(mask) = Secrets::of(context, run).await?.and_then(|secrets| secrets.mask()) {
+    if let Some(mask) = secrets::of_run(context, run).await?.and_then(|secrets| secrets.mask()) {
         for text in differences.iter_mut().flat_map(|one| [&mut one.address, &mut one.detail]) {
             let mut bytes = std::mem::take(text).into_bytes();
             mask.apply(&mut bytes);

@@ -17,7 +17,7 @@ use super::pushes::{QUEUED_AT_ONCE, queue_current};
 use super::records::{CheckRequested, Fired};
 use super::watched::Registry;
 use crate::context::Context;
-use crate::queue_run::Asked;
+use crate::runs::queue::Asked;
 use crate::{Refusal, RunRequest};
 
 const SOURCE: &str = "schedule";

@@ -5,7 +5,7 @@ use std::time::Duration;
 use lifecycle::id::WorkspaceId;
 
 use crate::context::Context;
-use crate::run_files::StageError;
+use lifecycle::StageError;
 
 const POLICY_FETCH_TIME_LIMIT: Duration = Duration::from_secs(60);
 

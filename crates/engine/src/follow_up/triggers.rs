@@ -8,7 +8,7 @@ use store::{
 
 use crate::automation::pushes::queue_current;
 use crate::context::Context;
-use crate::queue_run::Asked;
+use crate::runs::queue::Asked;
 use crate::{Refusal, RunRequest};
 
 /// What triggered runs say of where they come from.

@@ -10,74 +10,52 @@
 //! The plan and the apply have tokens of their own, so that a cloud may let the plan read and the apply write.
 
 mod signer;
-mod wanted;
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
 use config::ServerConfig;
+use lifecycle::StageError;
 use lifecycle::id::{OrganizationId, TokenId};
+use runner::identity::{Issued, Phase, Wanted, wanted};
 use serde_json::{Value, json};
 use store::{Object, Project, Run, SigningKey, Workspace};
 
 use crate::context::Context;
-use crate::run_files::{StageError, write_private_text};
-use crate::{Engine, Refusal, RunDir};
+use crate::{Engine, Refusal};
 pub(crate) use signer::Signer;
 
 /// The most that clouds take: Google's refuses a token that is good for longer.
 const LONGEST: Duration = Duration::from_hours(24);
 
-/// What a token is for.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Phase {
-    Plan,
-    Apply,
+/// A token lasts as long as its stage may, because providers present it again when their credentials expire.
+fn lifetime(phase: Phase, server: &ServerConfig) -> Duration {
+    let limit = match phase {
+        Phase::Plan => server.plan_time_limit,
+        Phase::Apply => server.apply_time_limit,
+    };
+    limit.min(LONGEST)
 }
 
-impl Phase {
-    const fn as_str(self) -> &'static str {
-        match self {
-            Self::Plan => "plan",
-            Self::Apply => "apply",
-        }
-    }
-
-    /// How long its tokens are good: as long as it may last, since a cloud gives credentials for an hour or so, and is shown the token
-    /// again for the next ones.
-    fn time(self, server: &ServerConfig) -> Duration {
-        let limit = match self {
-            Self::Plan => server.plan_time_limit,
-            Self::Apply => server.apply_time_limit,
-        };
-        limit.min(LONGEST)
-    }
-}
-
-/// Gives the run the tokens that its environment asks for, and tells those who need them.
-pub(crate) async fn provide(
+/// Signs the tokens that the run's environment asks for.
+pub(crate) async fn issue(
     context: &Context,
     run: &Run,
     workspace: &Workspace,
     phase: Phase,
-    environment: &mut BTreeMap<String, String>,
-) -> Result<(), StageError> {
-    let wanted = wanted::wanted(environment, phase).map_err(StageError::Impossible)?;
+    environment: &BTreeMap<String, String>,
+) -> Result<Vec<Issued>, StageError> {
+    let wanted = wanted(environment, phase).map_err(StageError::Impossible)?;
     if wanted.is_empty() {
-        return Ok(());
+        return Ok(Vec::new());
     }
     let signer = signer(context).await.map_err(|refusal| StageError::NotNow(refusal.to_string()))?;
     let project: Object<Project> = context.store.object(workspace.project).await?;
-    let run_dir = RunDir::new(&context.data_dir, run.id);
-    for (index, one) in wanted.into_iter().enumerate() {
-        let token = signer
-            .sign(&claims(context, run, workspace, &project, phase, &one.audience))
-            .map_err(StageError::NotNow)?;
-        let file = run_dir.identity_token(phase.as_str(), index);
-        write_private_text(&file, &token)?;
-        one.tell(&token, &file, &run.id.to_string(), environment);
-    }
-    Ok(())
+    let sign = |wanted: Wanted| {
+        let token = signer.sign(&claims(context, run, workspace, &project, phase, &wanted.audience));
+        Ok(Issued { phase, wanted, token: token.map_err(StageError::NotNow)? })
+    };
+    wanted.into_iter().map(sign).collect()
 }
 
 /// What a token says, by the names of HCP Terraform.
@@ -92,7 +70,7 @@ fn claims(
     let directory = context.directory();
     let organization = directory.organization_name(workspace.organization);
     let full = format!("organization:{organization}:project:{}:workspace:{}", project.name(), workspace.name);
-    let (now, time) = (context.now().as_second(), phase.time(&context.config().server).as_secs());
+    let (now, time) = (context.now().as_second(), lifetime(phase, &context.config().server).as_secs());
     let phase = phase.as_str();
     json!({
         "jti": TokenId::generate(),

@@ -2,7 +2,7 @@
 
 use store::{Comment, Object, Run, Workspace};
 
-use crate::request::check_text;
+use crate::runs::request::check_text;
 use crate::{Engine, Refusal};
 
 impl Engine {

@@ -5,8 +5,9 @@ use std::collections::{BTreeMap, HashSet};
 use lifecycle::id::{OrganizationId, VariableId, VariableSetId};
 use store::{Digest, Object, ObjectFilter, Origin, Variable, VariableCategory, VariableValue, Workspace};
 
-use crate::variables::{is_name, layers, literal};
+use crate::workspaces::layers::layers;
 use crate::{Engine, Refusal};
+use runner::variables::{is_name, literal};
 
 /// What a request makes of a variable. `None` is what it says nothing of.
 #[derive(Debug, Clone, Default)]

@@ -21,9 +21,9 @@ use store::{
 };
 
 use crate::context::Context;
+use crate::drive::trouble::Trouble;
 use crate::manage::new_token;
-use crate::run_files::StageError;
-use crate::trouble::Trouble;
+use lifecycle::StageError;
 use look::{Due, TRIES};
 pub(crate) use question::{refusal, send, trial};
 
@@ -159,7 +159,7 @@ pub(crate) async fn log_of_objection(
         TaskStage::PreApply => lifecycle::Stage::Apply,
         TaskStage::PostPlan | TaskStage::PostApply => return Ok(None),
     };
-    let log = format!("{}\nError: {}\n", crate::log::NOT_STARTED, text::escaped(why));
+    let log = format!("{}\nError: {}\n", crate::logs::log::NOT_STARTED, text::escaped(why));
     Ok(Some((kept_back, context.store.blobs().put_bytes(log).await?.digest)))
 }
 

@@ -1,71 +1,17 @@
-//! The apply stage: `terraform apply` of the very plan that was approved.
+//! What the end of an apply means for its run and its workspace.
 
-use executor::{FileDigest, Spec, Step};
-use lifecycle::{ApplyOutcome, Event, Stage};
+use lifecycle::{ApplyOutcome, Event, StageError};
+use runner::run_files::read_json;
+use runner::{Ended, RunDir};
 use source::{StateKept, TakeReport};
-use store::{Lock, Run, RunUpdate, Workspace};
-use versions::Engine;
+use store::{Lock, Run, RunUpdate};
 
-use super::commands::Commands;
-use super::stage_settings::StageSettings;
-use super::{Conclusion, Ended, confinement, install, verify};
+use super::conclusion::{Conclusion, explained};
+use super::verify;
 use crate::context::Context;
-use crate::identity::{self, Phase};
-use crate::place::Place;
-use crate::run_files::{StageError, read_json};
 use crate::state::check::{After, End};
+use crate::state::keeper::{self, Keeper};
 use crate::state::outputs;
-use crate::state_keeper::Keeper;
-use crate::terraform::preamble;
-use crate::{RunDir, reserve, secrets, state_keeper};
-
-pub(super) async fn prepare(context: &Context, run: &Run, workspace: &Workspace) -> Result<Spec, StageError> {
-    let run_dir = RunDir::new(&context.data_dir, run.id);
-    let mut settings = StageSettings::read(context.store.blobs(), &run_dir)?;
-    identity::provide(context, run, workspace, Phase::Apply, &mut settings.environment).await?;
-    let plan =
-        run.plan.as_ref().ok_or_else(|| StageError::Impossible("there is no plan to apply".to_owned()))?;
-    let place = Place::of(&context.data_dir, &run_dir)?;
-    let confinement =
-        confinement::of_terraform(context, &run_dir, &place, &settings.environment, settings.relocated);
-    if settings.relocated && confinement.is_none() {
-        let why = "isolation was turned off after this plan was saved; create a new plan";
-        return Err(StageError::Impossible(why.to_owned()));
-    }
-    let report: Option<TakeReport> = read_json(&run_dir.take_report())?;
-    if let Some(report) = &report {
-        verify::target(context, run, report, &settings)
-            .await?
-            .bind(&context.store, run, workspace, true)
-            .await?;
-    }
-    if run.facts.save_plan {
-        secrets::remember(context, run, Some(plan)).await?;
-    }
-    let (terraform, config) = (settings.terraform(), context.config());
-    let commands = Commands { run_dir: &run_dir, stages: &settings };
-    let mut apply = Step { confinement: confinement.clone(), ..commands.apply(&plan.terraform_version) };
-    apply.limit_time(config.server.apply_time_limit, "apply_time_limit in the server block");
-    apply.time_limit_grace = config.server.cancel_grace;
-    apply.require = vec![FileDigest { path: run_dir.plan(), sha256: plan.plan_digest.to_string() }];
-
-    let mut spec = Spec::new(format!("{}/{}", run.id, Stage::Apply), &settings.root);
-    spec.steps = install::again(context, &run_dir, &terraform)?.into_iter().chain([apply]).collect();
-    // OpenTofu may encrypt the state
-    if keeper(report.as_ref()) != Keeper::Daemon || terraform.engine == Engine::Tofu {
-        let mut pull = Step { confinement, ..commands.pull() };
-        pull.limit_time(config.server.fetch_time_limit, "fetch_time_limit in the server block");
-        spec.steps.push(pull);
-    }
-    let regular = report
-        .and_then(|report| report.state_file)
-        .unwrap_or_else(|| settings.root.join(state_keeper::REGULAR));
-    spec.preamble = preamble(&terraform);
-    spec.salvage = vec![settings.root.join(state_keeper::ERRORED), regular];
-    spec.environment = settings.environment;
-    spec.reserve = Some(reserve::of_apply(&context.data_dir));
-    Ok(spec)
-}
 
 /// What the executor says of its end decides, and what terraform left is looked for where the executor made it durable.
 /// Nothing that lies beside them in the run's directory can change that.
@@ -81,7 +27,7 @@ pub(super) async fn conclude(context: &Context, run: &Run, ended: &Ended) -> Res
         Err(error) => return Err(error),
     };
     let keeper = keeper(report.as_ref());
-    let kept = state_keeper::take_back(context, run, &keeper, ended.salvaged()).await?;
+    let kept = keeper::take_back(context, run, &keeper, ended.salvaged()).await?;
     if ended.never_ran() {
         return Ok(conclusion(context, run, ended, None).await);
     }
@@ -93,7 +39,7 @@ pub(super) async fn conclude(context: &Context, run: &Run, ended: &Ended) -> Res
     let pulled = verify::pulled(&run_dir).await;
     if let Some(report) = report {
         let workspace = context.store.workspace(run.workspace).await?;
-        state_keeper::remember(context, &workspace, &report.state).await?;
+        keeper::remember(context, &workspace, &report.state).await?;
         if pulled.is_some() {
             outputs::record(&context.store, run.workspace, &report.state, &run_dir.pulled_state()).await?;
         }
@@ -146,7 +92,7 @@ pub(super) async fn give_up(
 
 async fn conclusion(context: &Context, run: &Run, ended: &Ended, trouble: Option<String>) -> Conclusion {
     let outcome = if ended.failure().is_none() { ApplyOutcome::Succeeded } else { ApplyOutcome::Failed };
-    let words: Vec<String> = ended.explained(context, run).await.into_iter().chain(trouble).collect();
+    let words: Vec<String> = explained(ended, context, run).await.into_iter().chain(trouble).collect();
     let why = (!words.is_empty()).then(|| words.join("\n"));
     let update = RunUpdate { error: why.clone(), ..RunUpdate::default() };
     Conclusion { event: Event::ApplyEnded(outcome), why, update }

@@ -1,34 +1,33 @@
-//! Puts a run's configuration into its working directory, and records it.
+//! Chooses a run's configuration, and records the one that was taken.
 
-use executor::{ExecutionResult, Outcome, Step};
+use executor::{ExecutionResult, Outcome};
+use lifecycle::StageError;
 use lifecycle::id::ConfigurationVersionId;
-use source::{Dialect, GitRef, Invocation, Mirrored, StateKept, TakeReport, TakeRequest};
+use runner::RunDir;
+use runner::job::{Take, TakeSource};
+use runner::run_files::{open_own, read_json, write_private};
+use runner::steps::TAKE;
+use source::{GitRef, Invocation, Mirrored, StateKept, TakeReport, TakeRequest};
 use store::{
     Commit, ConfigurationPurpose, ConfigurationResult, NewConfigurationVersion, Run, Settings, Source,
     StateKeeper, Workspace,
 };
 use vcs::GitName;
 
-use super::{admission, confinement, environment};
 use crate::automation::remote::mirror_path;
 use crate::automation::sources::clone_url;
 use crate::context::Context;
-use crate::place::Place;
-use crate::run_files::{StageError, open_own, read_json, write_private};
 use crate::state::terraform_workspace;
-use crate::{RunDir, state_keeper};
 
-pub(super) const TAKE: &str = "take-configuration";
-
-pub(super) async fn take_request(
+/// What to take. Notes the state that the plan is made on in [`RunDir::planned_on`].
+pub(super) async fn take(
     context: &Context,
     run: &Run,
     workspace: &Workspace,
     settings: &Settings,
-    run_dir: &RunDir,
-    place: &Place,
-    dialect: Dialect,
-) -> Result<TakeRequest, StageError> {
+) -> Result<Take, StageError> {
+    let run_dir = RunDir::new(&context.data_dir, run.id);
+    let dialect = context.runner.programs().expected(&settings.engine, context.runner.host()).await.dialect();
     let (options, secrets) = (&settings.command_options, &settings.sensitive_backend_config);
     let path = options.backend_config.get("path").or_else(|| secrets.get("path"));
     let scratch = run_dir.copies().join("last-applied");
@@ -47,8 +46,6 @@ pub(super) async fn take_request(
         backend_config_files: options.backend_config_files.clone(),
         has_backend_config: !options.backend_config.is_empty() || !secrets.is_empty(),
         backend_path_is_absolute: path.map(|path| path.as_str().is_some_and(|path| path.starts_with('/'))),
-        no_modules_marker: Some(run_dir.no_modules_marker()),
-        no_backend_marker: Some(run_dir.no_backend_marker()),
         mirrored: run.options.commit.as_ref().filter(|_| run.configuration_version.is_none()).map(|commit| {
             Mirrored {
                 path: mirror_path(&context.data_dir, &commit.repository),
@@ -59,20 +56,17 @@ pub(super) async fn take_request(
             }
         }),
         skip_submodules: settings.vcs_repo.as_ref().is_some_and(|repository| !repository.ingress_submodules),
+        ..Invocation::default()
     };
-    Ok(TakeRequest {
-        format: source::FORMAT,
-        source: source(context, run, settings, run_dir).await?,
+    let state = context.store.current_state(workspace.id).await?;
+    write_private(&run_dir.planned_on(), &state.as_ref().map(|version| version.id))?;
+    Ok(Take {
+        source: source(context, run, settings).await?,
         working_directory: settings.working_directory.clone(),
-        work: place.directory().to_owned(),
-        scratch: run_dir.root().to_owned(),
-        archive: run.configuration_version.is_none().then(|| run_dir.archive()),
-        state: state_keeper::current(context, workspace, run_dir).await?,
+        state: state.map(|version| version.digest.to_string()),
         workspace: workspace.name.clone(),
         kept: workspace.state_keeper.as_ref().map(kept),
         allow_new_state: run.options.allow_new_state,
-        report: run_dir.take_report(),
-        leave_out: confinement::hidden_files(context),
         limits: context.configuration_limits(),
         invocation,
     })
@@ -85,60 +79,24 @@ fn kept(keeper: &StateKeeper) -> StateKept {
     }
 }
 
-pub(super) fn take(
-    context: &Context,
-    run_dir: &RunDir,
-    place: &Place,
-    request: &TakeRequest,
-    settings: &Settings,
-) -> Result<Step, StageError> {
-    write_private(&run_dir.take_request(), request)?;
-    let mut environment = environment::of_source(context, run_dir, settings)?;
-    admission::to_repositories(run_dir, settings, &mut environment)?;
-    let arguments = [TAKE.to_owned(), run_dir.take_request().display().to_string()];
-    let mut take = Step::new(TAKE, &context.program).arguments(arguments);
-    take.must_write = vec![run_dir.take_report()];
-    // the configuration comes into its directory only now
-    take.working_dir = Some(run_dir.root().to_owned());
-    let archive = match &request.source {
-        source::Source::Archive { path } => Some(path.clone()),
-        source::Source::Directory { .. } | source::Source::Git { .. } => None,
-    };
-    let agent = confinement::ssh_agent(&environment);
-    let mirror = request
-        .invocation
-        .mirrored
-        .as_ref()
-        .map(|mirrored| mirrored.path.clone())
-        .filter(|path| path.exists());
-    let visible = request.state.iter().cloned().chain(archive).chain(mirror).chain(agent).collect();
-    take.confinement = confinement::of_our_own(context, run_dir, Some(place), visible);
-    take.environment = Some(environment);
-    Ok(take)
-}
-
 /// Where the configuration comes from: an upload that the run was queued with, or else the workspace's source.
-async fn source(
-    context: &Context,
-    run: &Run,
-    settings: &Settings,
-    run_dir: &RunDir,
-) -> Result<source::Source, StageError> {
+async fn source(context: &Context, run: &Run, settings: &Settings) -> Result<TakeSource, StageError> {
     if let Some(id) = run.configuration_version {
         let version = context.store.configuration_version(id).await?;
         let digest = version
             .digest()
             .ok_or_else(|| StageError::Impossible(format!("configuration version {id} has no content")))?;
-        let path =
-            context.store.blobs().in_clear(digest, run_dir.copies().join("configuration.tar.gz")).await?;
-        return Ok(source::Source::Archive { path });
+        return Ok(TakeSource::Upload(digest.to_string()));
     }
     match &settings.source {
-        Some(Source::Directory { path }) => Ok(source::Source::Directory { path: path.clone() }),
+        Some(Source::Directory { path }) => {
+            Ok(TakeSource::Workspace(source::Source::Directory { path: path.clone() }))
+        }
         Some(Source::Git { url, reference }) => {
             let pinned = run.options.commit.as_ref();
             let url = clone_url(context, run.workspace, url, pinned.is_some()).await?;
-            Ok(source::Source::Git { url, reference: pinned.map_or(reference, |commit| &commit.sha).clone() })
+            let reference = pinned.map_or(reference, |commit| &commit.sha).clone();
+            Ok(TakeSource::Workspace(source::Source::Git { url, reference }))
         }
         None => Err(StageError::Impossible(
             "the workspace has no source: queue the run with a configuration version".to_owned(),

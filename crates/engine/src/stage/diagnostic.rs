@@ -8,7 +8,7 @@ use lifecycle::Stage;
 use store::Run;
 
 use crate::context::Context;
-use crate::log;
+use crate::logs::log;
 
 /// What is read of the end of a log. Terraform prints its errors last.
 const TAIL: u64 = 256 * 1024;

@@ -1,41 +1,36 @@
 //! The stages of a run as executions: what each is asked to do, and what its end means.
 //!
-//! For each stage there is a `prepare`, which writes what the stage needs and gives the spec of its steps, and
-//! a `conclude`, which turns the end of its execution into the event for [`lifecycle::step`](fn@lifecycle::step).
-//! Both may be repeated: a daemon can die anywhere in between.
+//! `job` describes a stage to the runner, and each `conclude` turns the end of its execution into the event for
+//! [`lifecycle::step`](fn@lifecycle::step). Both may be repeated: a daemon can die anywhere in between.
 
-mod admission;
 mod apply;
-mod commands;
+mod conclusion;
 mod configuration;
-mod confinement;
 mod diagnostic;
-mod environment;
-mod install;
+mod job;
 mod plan;
 mod plan_files;
 mod policy_check;
 mod policy_sets;
-mod provider_cache;
 mod provider_schemas;
-mod stage_settings;
+mod recover;
 mod verify;
 
-pub(crate) use admission::RunTokens;
+pub(crate) use conclusion::{Conclusion, failed};
 pub(crate) use policy_check::run_document;
 pub use policy_check::set_settings;
+pub(crate) use recover::recover_tokens;
 
 use std::path::PathBuf;
 
-use executor::{ExecutionResult, Lost, Outcome, Salvaged, Spec, StepEnd};
+use executor::Spec;
 use lifecycle::queue::Fetch;
 use lifecycle::slots::Pool;
-use lifecycle::{Event, Stage};
-use store::{Run, RunUpdate, Workspace};
+use lifecycle::{Stage, StageError};
+use runner::{Ended, RunDir};
+use store::{Run, Workspace};
 
-use crate::RunDir;
 use crate::context::Context;
-use crate::run_files::StageError;
 
 /// What is executed for a run: a stage, or a part of its plan that comes before.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -81,108 +76,6 @@ impl Job {
     }
 }
 
-/// Whether this step of a plan waits for the network rather than for the CPU.
-pub(crate) fn is_download(step: &str) -> bool {
-    step.starts_with(commands::INIT)
-        || [install::INSTALL, commands::GET, provider_cache::STEP].contains(&step)
-}
-
-/// How an execution ended, as it was observed. Nothing that it started is alive.
-#[derive(Debug)]
-pub(crate) enum Ended {
-    /// Its executor wrote a result.
-    Finished(Box<ExecutionResult>),
-    /// Its executor died without one.
-    Lost(Lost),
-    /// Nothing can be said of it, for this reason.
-    Unknown(String),
-}
-
-impl Ended {
-    /// What a person has to know about its end: why it failed, unless they wanted that.
-    fn reason(&self, run: &Run) -> Option<String> {
-        match self {
-            Self::Finished(result)
-                if result.outcome == Outcome::Interrupted && run.cancel.is_some() && !result.killed =>
-            {
-                None
-            }
-            _ => self.failure(),
-        }
-    }
-
-    /// The same in words for a person who does not read the log: with terraform's own, where a step of it failed.
-    async fn explained(&self, context: &Context, run: &Run) -> Option<String> {
-        let why = self.reason(run)?;
-        Some(match self {
-            Self::Finished(result) if matches!(result.outcome, Outcome::Failed { .. }) => {
-                diagnostic::explained(context, run, run.state.stage(), why).await
-            }
-            _ => why,
-        })
-    }
-
-    /// Whether its program was killed, and had no time to write down what it was at.
-    pub(crate) fn was_cut_short(&self) -> bool {
-        match self {
-            Self::Finished(result) => {
-                // terraform exits with 1 after an error or an interrupt, and with a higher code after a crash
-                result.killed
-                    || result.step(commands::APPLY).is_some_and(|step| {
-                        matches!(step.ended, StepEnd::Signaled { .. } | StepEnd::Exited { code: 2.. })
-                    })
-            }
-            Self::Lost(_) => true,
-            Self::Unknown(_) => false,
-        }
-    }
-
-    fn result(&self) -> Option<&ExecutionResult> {
-        match self {
-            Self::Finished(result) => Some(result),
-            Self::Lost(_) | Self::Unknown(_) => None,
-        }
-    }
-
-    /// Whether it was taken back before its first step.
-    pub(crate) fn never_ran(&self) -> bool {
-        matches!(self, Self::Finished(result) if result.steps.is_empty())
-    }
-
-    /// The files that may hold a state, as they were when nothing was alive any more. Empty if nothing ever ran.
-    fn salvaged(&self) -> &[Salvaged] {
-        match self {
-            Self::Finished(result) => &result.salvaged,
-            Self::Lost(lost) => &lost.salvaged,
-            Self::Unknown(_) => &[],
-        }
-    }
-
-    /// Why it did not succeed, in words; `None` if it did.
-    pub(crate) fn failure(&self) -> Option<String> {
-        match self {
-            Self::Finished(result) => match &result.outcome {
-                Outcome::Succeeded => None,
-                Outcome::Failed { why, .. } => Some(why.clone()),
-                Outcome::Interrupted if result.killed => Some("its processes were killed".to_owned()),
-                Outcome::Interrupted => Some("it was interrupted".to_owned()),
-            },
-            // the step starts only after `terraform apply` has succeeded
-            Self::Lost(lost) if lost.step.as_deref() == Some(commands::PULL) => None,
-            Self::Lost(lost) => Some(lost.reason.clone()),
-            Self::Unknown(why) => Some(format!("it is not known how it ended: {why}")),
-        }
-    }
-}
-
-/// What the end of a stage means for the run.
-#[derive(Debug)]
-pub(crate) struct Conclusion {
-    pub(crate) event: Event,
-    pub(crate) why: Option<String>,
-    pub(crate) update: RunUpdate,
-}
-
 /// Writes what the stage needs, and says what is to be executed.
 pub(crate) async fn prepare(
     context: &Context,
@@ -190,15 +83,16 @@ pub(crate) async fn prepare(
     workspace: &Workspace,
     job: Job,
 ) -> Result<Spec, StageError> {
-    match job {
-        Job::Fetch => plan::prepare_fetch(context, run, workspace).await,
-        Job::Stage(Stage::Plan) => plan::prepare(context, run, workspace).await,
-        Job::Stage(Stage::PolicyCheck) => policy_check::prepare(context, run, workspace).await,
-        Job::Stage(Stage::Apply) => apply::prepare(context, run, workspace).await,
+    let spec = match job {
+        Job::Fetch => job::fetch(context, run, workspace).await?,
+        Job::Stage(Stage::Plan) => job::plan(context, run, workspace).await?,
+        Job::Stage(Stage::Apply) => job::apply(context, run, workspace).await?,
+        Job::Stage(Stage::PolicyCheck) => return policy_check::prepare(context, run, workspace).await,
         Job::Stage(Stage::Pending | Stage::Tasks) => {
-            Err(StageError::Impossible("a pending run executes nothing".to_owned()))
+            return Err(StageError::Impossible("a pending run executes nothing".to_owned()));
         }
-    }
+    };
+    context.runner.prepare(&spec, &context.local()).await
 }
 
 /// Takes what the stage left behind, and says what its end means.
@@ -228,17 +122,4 @@ pub(crate) async fn conclude(
         Err(StageError::Impossible(why)) => Ok(failed(run.state.stage(), why)),
         other => other,
     }
-}
-
-/// The conclusion for a stage that could not even be prepared, or that is given up.
-pub(crate) fn failed(stage: Stage, why: String) -> Conclusion {
-    let event = match stage {
-        Stage::PolicyCheck => Event::PolicyCheckEnded(lifecycle::PolicyOutcome::HardFailed),
-        Stage::Apply => Event::ApplyEnded(lifecycle::ApplyOutcome::Failed),
-        Stage::Pending | Stage::Plan | Stage::Tasks => {
-            Event::PlanEnded { outcome: lifecycle::PlanOutcome::Failed, policies: false }
-        }
-    };
-    let update = RunUpdate { error: Some(why.clone()), ..RunUpdate::default() };
-    Conclusion { event, why: Some(why), update }
 }

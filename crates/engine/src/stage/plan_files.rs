@@ -12,11 +12,12 @@ use review::Summary;
 use store::{Digest, PlanSummary, Run};
 
 use super::provider_schemas;
-use crate::RunDir;
 use crate::context::Context;
-use crate::place::Place;
-use crate::run_files::{StageError, open_needed, open_own, read_json};
-use crate::secrets::Secrets;
+use crate::logs::secrets;
+use lifecycle::StageError;
+use runner::Place;
+use runner::RunDir;
+use runner::run_files::{open_needed, open_own, read_json};
 
 pub(super) struct Plan {
     pub(super) file: Summary,
@@ -55,7 +56,7 @@ impl Plan {
 pub(super) async fn read_plan(context: &Context, run: &Run, run_dir: &RunDir) -> Result<Plan, StageError> {
     let blobs = context.store.blobs();
     let path = run_dir.plan_json();
-    let mask = Secrets::of(context, run).await?.and_then(|secrets| secrets.mask());
+    let mask = secrets::of_run(context, run).await?.and_then(|secrets| secrets.mask());
     let schemas = run.facts.save_plan.then(|| run_dir.provider_schemas());
     open_needed(&run_dir.plan())?;
     let mut file = open_needed(&path)?;
@@ -82,7 +83,7 @@ pub(super) async fn read_plan(context: &Context, run: &Run, run_dir: &RunDir) ->
         json: json.digest,
         masked_json: keep(masked).await?,
         provider_schemas: keep(schemas).await?,
-        plain_variables: crate::run_variables::store_plain(context, run, run_dir).await?,
+        plain_variables: crate::runs::run_variables::store_plain(context, run, run_dir).await?,
         state: read_json(&run_dir.planned_on())?.flatten(),
         generated_configuration: run.options.generate_configuration
             && open_own(&run_dir.generated())?.is_some(),
@@ -92,7 +93,7 @@ pub(super) async fn read_plan(context: &Context, run: &Run, run_dir: &RunDir) ->
 /// Has the disk keep what an apply needs beside the plan: a person may confirm it days later, and after a power cut.
 pub(super) async fn make_durable(context: &Context, run: &Run, run_dir: &RunDir) -> Result<(), StageError> {
     let run_dir = run_dir.clone();
-    let claim = if run.entry().beside { Place::claim_of(&context.data_dir, &run_dir) } else { None };
+    let claim = if run.entry().beside { Place::claim_of(&context.data_dir, &run_dir.work()) } else { None };
     let flush = move || {
         let runs = run_dir.root().parent().map(Path::to_owned);
         let cannot = |error: std::io::Error| StageError::file("make durable", run_dir.root(), &error);

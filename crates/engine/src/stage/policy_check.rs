@@ -8,13 +8,16 @@ use config::{PolicySetConfig, PolicySource};
 use executor::{Spec, Step};
 use lifecycle::{Event, PolicyOutcome, Stage, State};
 use policy::{CheckRequest, Parameter, PolicyReport, SetRequest, SetSettings};
+use runner::Ended;
 use serde_json::{Map, Value, json};
 use store::{Object, PolicyCheckRecord, PolicyCounts, Project, Run, RunUpdate, Settings, Source, Workspace};
 
-use super::{Conclusion, Ended, confinement, environment, failed, policy_sets};
-use crate::RunDir;
+use super::conclusion::{Conclusion, failed, reason};
+use super::policy_sets;
 use crate::context::Context;
-use crate::run_files::{StageError, open_needed, write_private};
+use lifecycle::StageError;
+use runner::RunDir;
+use runner::run_files::{open_needed, write_private};
 
 const STEP: &str = "policy-check";
 /// Of the whole check. Each policy has its own limit; this is the end of an engine that does not keep it.
@@ -67,14 +70,14 @@ pub(super) async fn prepare(context: &Context, run: &Run, workspace: &Workspace)
         report: run_dir.policy_report(),
     };
     write_private(&run_dir.policy_request(), &request)?;
-    let mut step = Step::new(STEP, &context.program)
+    let mut step = Step::new(STEP, context.runner.program())
         .arguments([STEP.to_owned(), run_dir.policy_request().display().to_string()]);
     step.must_write = vec![run_dir.policy_report()];
     step.time_limit = Some(TIME_LIMIT);
     step.memory_limit = Some(MEMORY_LIMIT);
-    step.confinement = confinement::of_our_own(context, &run_dir, None, vec![plan_json]);
+    step.confinement = context.runner.confinement(&run_dir, vec![plan_json]);
     let mut spec = Spec::new(format!("{}/{}", run.id, Stage::PolicyCheck), run_dir.root());
-    spec.environment = environment::minimal(&context.host);
+    spec.environment = context.runner.minimal_environment();
     // OPA reads a copy of its policies from the temporary directory, so other runs must not be able to write there.
     spec.environment.insert("TMPDIR".to_owned(), run_dir.root().display().to_string());
     spec.preamble = preamble;
@@ -219,7 +222,7 @@ fn variables_input(settings: Option<&Settings>, run: &Run) -> Map<String, Value>
 pub(super) async fn conclude(context: &Context, run: &Run, ended: &Ended) -> Result<Conclusion, StageError> {
     if let Some(failure) = ended.failure() {
         let conclusion = failed(Stage::PolicyCheck, failure);
-        return Ok(match ended.reason(run) {
+        return Ok(match reason(ended, run) {
             Some(_) => conclusion,
             None => Conclusion { why: None, update: RunUpdate::default(), ..conclusion },
         });

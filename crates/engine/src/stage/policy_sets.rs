@@ -10,11 +10,12 @@ use lifecycle::id::PolicySetId;
 use policy::{EnforcementLevel, Parameter, SetRequest, SetSettings};
 use store::{Digest, Link, Object, ObjectFilter, Policy, PolicyKind, PolicySet, PolicySetVersion, Variable};
 
-use crate::RunDir;
 use crate::automation::sources;
 use crate::context::Context;
-use crate::run_files::{StageError, write_private_text};
-use crate::variables::literal;
+use lifecycle::StageError;
+use runner::RunDir;
+use runner::run_files::write_private_text;
+use runner::variables::literal;
 
 /// For each policy: the config file has a setting for it, and the API none.
 const TIME_LIMIT: Duration = Duration::from_secs(10);

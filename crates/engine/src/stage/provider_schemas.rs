@@ -7,7 +7,8 @@ use std::path::Path;
 use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 
-use crate::run_files::{StageError, open_needed};
+use lifecycle::StageError;
+use runner::run_files::open_needed;
 
 /// The resources in `terraform show -json` of a plan.
 #[derive(Deserialize)]

@@ -1,22 +1,37 @@
 //! Collects the facts for the checks in [`crate::state`], after a plan and around an apply.
 
+use std::collections::BTreeMap;
 use std::io::Read as _;
 
 use lifecycle::{PlanOutcome, Stage};
+use runner::run_files::blocking;
+use runner::{StageSettings, TERRAFORM_WORKSPACE};
 use source::TakeReport;
 use store::{ReadStateError, Run, StateResource, Workspace};
 
-use super::environment;
-use super::stage_settings::StageSettings;
 use crate::context::Context;
-use crate::place::Place;
-use crate::run_dir::RunDir;
-use crate::run_files::{StageError, open_needed, open_own, read_json};
-use crate::secrets::Secrets;
+use crate::logs::secrets;
 use crate::state::binding::Target;
 use crate::state::check::{self, After, End, Planned};
+use crate::state::keeper::{self, Keeper, Kept};
 use crate::state::{apply_log, outputs, terraform_workspace};
-use crate::state_keeper::{self, Keeper, Kept};
+use lifecycle::StageError;
+use runner::RunDir;
+use runner::run_files::{open_needed, open_own, read_json};
+
+/// How the engine was set up for the run's plan.
+pub(super) struct PlanContext {
+    pub(super) environment: BTreeMap<String, String>,
+    /// Whether it saw its directory at the workspace's usual path.
+    relocated: bool,
+}
+
+impl PlanContext {
+    pub(super) fn of(context: &Context, run: &Run) -> Result<Self, StageError> {
+        let stages = StageSettings::read(&context.cipher(), &RunDir::new(&context.data_dir, run.id))?;
+        Ok(Self { environment: stages.environment, relocated: stages.relocated })
+    }
+}
 
 /// Checks that a successful plan used the workspace's own state and path, and records what it establishes.
 pub(super) async fn plan(
@@ -27,21 +42,21 @@ pub(super) async fn plan(
 ) -> Result<(), StageError> {
     let run_dir = RunDir::new(&context.data_dir, run.id);
     let Some(report) = read_json::<TakeReport>(&run_dir.take_report())? else { return Ok(()) };
-    let stages = StageSettings::read(context.store.blobs(), &run_dir)?;
+    let stages = PlanContext::of(context, run)?;
     if run.facts.save_plan && !stages.relocated {
         refuse_temporary_path(context, &run_dir).await?;
     }
-    let target = target(context, run, &report, &stages).await?;
+    let target = target(context, run, &report, &stages.environment).await?;
     // no apply follows a plan without changes
     let is_settled = outcome == PlanOutcome::NoChanges && !run.entry().beside;
     // later uploads use the Terraform workspace that the source implies
     let is_implied = matches!(target, Target::Daemon(_))
         && terraform_workspace::is_from_source(run)
-        && !stages.environment.contains_key(environment::WORKSPACE)
+        && !stages.environment.contains_key(TERRAFORM_WORKSPACE)
         && !matches!(workspace.state_keeper, Some(store::StateKeeper::Backend(_)));
     target.bind(&context.store, run, workspace, is_settled || is_implied).await?;
     if is_settled || workspace.state_keeper.is_none() && !run.entry().beside {
-        state_keeper::remember(context, workspace, &report.state).await?;
+        keeper::remember(context, workspace, &report.state).await?;
     }
     if is_settled {
         outputs::record(&context.store, workspace.id, &report.state, &run_dir.plan_json()).await?;
@@ -54,15 +69,15 @@ pub(super) async fn target(
     context: &Context,
     run: &Run,
     report: &TakeReport,
-    stages: &StageSettings,
+    environment: &BTreeMap<String, String>,
 ) -> Result<Target, StageError> {
-    let mask = Secrets::of(context, run).await?.and_then(|secrets| secrets.mask());
-    Target::read(report, &stages.environment, mask.as_deref())
+    let mask = secrets::of_run(context, run).await?.and_then(|secrets| secrets.mask());
+    Target::read(report, environment, mask.as_deref())
 }
 
 /// Without mounts, a saved plan runs at another path than the workspace's other runs, and must not depend on it.
 async fn refuse_temporary_path(context: &Context, run_dir: &RunDir) -> Result<(), StageError> {
-    let directory = Place::of(&context.data_dir, run_dir)?.directory().to_owned();
+    let directory = run_dir.place()?.directory().to_owned();
     let temporary = directory.strip_prefix(&context.data_dir).unwrap_or(&directory).display().to_string();
     let path = run_dir.plan_json();
     blocking(move || {
@@ -125,7 +140,7 @@ pub(super) async fn apply(
     let Some(json) = plan.plan_json else { return Ok(None) };
     let json = context.store.blobs().open(json).await?;
     let log = RunDir::new(&context.data_dir, run.id).log(Stage::Apply);
-    let mask = Secrets::of(context, run).await?.and_then(|secrets| secrets.mask());
+    let mask = secrets::of_run(context, run).await?.and_then(|secrets| secrets.mask());
     blocking(move || {
         let unreadable = |error| StageError::Impossible(format!("cannot read the plan: {error}"));
         let planned = Planned::read(json.reader()).map_err(unreadable)?;
@@ -143,10 +158,4 @@ pub(super) async fn apply(
         }))
     })
     .await
-}
-
-async fn blocking<T: Send + 'static>(
-    work: impl FnOnce() -> Result<T, StageError> + Send + 'static,
-) -> Result<T, StageError> {
-    tokio::task::spawn_blocking(work).await.map_err(|error| StageError::broken_off(&error))?
 }

@@ -7,8 +7,9 @@ use source::{StateKept, TakeReport};
 use store::{BackendLocation, Run, Store, Workspace};
 
 use super::location::Backend;
-use crate::mask::Mask;
-use crate::run_files::{StageError, read_json};
+use lifecycle::StageError;
+use runner::Mask;
+use runner::run_files::read_json;
 
 /// The state that a run was initialized with.
 pub(crate) enum Target {

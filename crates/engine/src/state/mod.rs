@@ -3,6 +3,9 @@
 pub(crate) mod apply_log;
 pub(crate) mod binding;
 pub(crate) mod check;
+pub(crate) mod keeper;
 mod location;
 pub(crate) mod outputs;
+pub(crate) mod push;
+pub(crate) mod roll_back;
 pub(crate) mod terraform_workspace;

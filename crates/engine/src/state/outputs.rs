@@ -9,7 +9,8 @@ use serde_json::value::RawValue;
 use source::StateKept;
 use store::{RecordedOutputs, Store};
 
-use crate::run_files::{StageError, open_needed};
+use lifecycle::StageError;
+use runner::run_files::open_needed;
 
 /// A state file has `outputs`. The JSON of a plan has them in `prior_state.values`.
 #[derive(Deserialize)]

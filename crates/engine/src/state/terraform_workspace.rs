@@ -8,12 +8,12 @@ use std::path::Path;
 use source::{Dialect, Limits, TerraformWorkspace};
 use store::{PageRequest, Run, Settings, Source, Store, Workspace};
 
-use crate::run_files::StageError;
+use lifecycle::StageError;
 
 /// Whether the run takes its configuration from the workspace's source, and not from an upload.
 pub(crate) fn is_from_source(run: &Run) -> bool {
     // a run that an upload queued also shares its ID with its configuration
-    run.source != crate::upload::BY_UPLOAD
+    run.source != crate::runs::upload::BY_UPLOAD
         && run.configuration_version.is_none_or(|id| id == run.id.sibling())
 }
 

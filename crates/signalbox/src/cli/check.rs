@@ -88,13 +88,13 @@ pub(crate) fn check_surroundings(config: &Config) -> Vec<String> {
             None => {}
         }
         if let Some(terraform) =
-            workspace.engine.terraform.as_ref().filter(|it| engine::find_program(it, &path).is_none())
+            workspace.engine.terraform.as_ref().filter(|it| runner::find_program(it, &path).is_none())
         {
             is_missing(format!("its terraform, {}, was not found", terraform.display()));
         }
     }
     let of_server = config.server.engine.terraform.as_ref();
-    if let Some(terraform) = of_server.filter(|it| engine::find_program(it, &path).is_none()) {
+    if let Some(terraform) = of_server.filter(|it| runner::find_program(it, &path).is_none()) {
         missing.push(format!("the terraform of the server block, {}, was not found", terraform.display()));
     }
     missing

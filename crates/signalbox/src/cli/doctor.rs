@@ -6,8 +6,8 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
 use config::{Checked, Config, Severity, SystemHost};
-use engine::{HostEnvironment, Program};
 use executor::Isolation;
+use runner::{HostEnvironment, Program};
 use rustix::process::{Resource, getrlimit};
 use serde::Serialize;
 use serde_json::json;
@@ -178,7 +178,7 @@ fn look_at_surroundings(config: &Config, findings: &mut Findings) {
 
 async fn look_at_engines(config: &Config, findings: &mut Findings) {
     let host = HostEnvironment::of_this_process(terraform::of_user());
-    for Program { settings, found } in engine::programs_of(config, &host).await {
+    for Program { settings, found } in runner::programs_of(config, &host).await {
         let engine = settings.engine;
         match found {
             Some((program, Ok(version))) => {
@@ -193,7 +193,7 @@ async fn look_at_engines(config: &Config, findings: &mut Findings) {
             None => {
                 let found = format!("{settings} is not installed");
                 let command =
-                    engine::install_command(engine, settings.terraform_version.as_ref(), &config.file);
+                    runner::install_command(engine, settings.terraform_version.as_ref(), &config.file);
                 match config.engine(engine).install {
                     true => findings.warn(
                         "terraform",

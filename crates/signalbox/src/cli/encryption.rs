@@ -30,7 +30,7 @@ pub(crate) fn key(output: Output) -> Result<(), Failure> {
 pub(crate) fn rotate(file: &Path, output: Output) -> Result<Exit, Failure> {
     let Some(config) = loaded(file, output) else { return Ok(Exit::Usage) };
     let (data_dir, keys) = (&config.server.data_dir, &config.server.encryption);
-    let beside = engine::sealed_files(data_dir).map_err(|error| {
+    let beside = runner::sealed_files(data_dir).map_err(|error| {
         Failure::Local(format!("can't read {}: {error}", terminal::line(&data_dir.display().to_string())))
     })?;
     let bar = bar(output);

@@ -153,7 +153,7 @@ fn toolchain_for(
         return Ok(Some((Toolchain::new(place, []), None)));
     };
     Ok(loaded(file, output)
-        .map(|config| (engine::toolchain(&config.server.data_dir, of_user()), Some(config))))
+        .map(|config| (runner::toolchain(&config.server.data_dir, of_user()), Some(config))))
 }
 
 /// Where versions are that are installed for all that this user starts: `$XDG_DATA_HOME/signalbox/toolchain`, by default below
@@ -244,7 +244,7 @@ fn failure(error: toolchain::Error) -> Failure {
 /// Sees that there is a terraform for what needs one and says nothing of its version, with a word before one is downloaded.
 pub(crate) async fn provide(output: Output) -> Result<(), Failure> {
     let path = std::env::var("PATH").unwrap_or_default();
-    let in_path = engine::find_program(Path::new(Engine::Terraform.as_str()), &path).is_some();
+    let in_path = runner::find_program(Path::new(Engine::Terraform.as_str()), &path).is_some();
     let place = of_user();
     let toolchain = place.map(|place| Toolchain::new(place, []));
     let is_installed =

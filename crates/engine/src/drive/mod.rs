@@ -1,0 +1,5 @@
+//! Drives one run: reads it, does what is due, and records the result.
+
+pub(crate) mod driver;
+pub(crate) mod slot_loan;
+pub(crate) mod trouble;

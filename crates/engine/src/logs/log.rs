@@ -1,0 +1,107 @@
+//! The log of a stage, wherever it is: beside its execution until that is over, and a blob from then on.
+
+use std::fs::OpenOptions;
+use std::io;
+
+use files::Found;
+use lifecycle::{Stage, StageError};
+use runner::{Log, RunDir, StoredLog, open_file};
+use store::{Blob, Digest, Run};
+
+use crate::context::Context;
+use crate::logs::secrets;
+
+#[derive(Debug)]
+struct InBlob(Blob);
+
+impl StoredLog for InBlob {
+    fn size(&self) -> u64 {
+        self.0.len()
+    }
+
+    fn read_exact_at(&self, buffer: &mut [u8], offset: u64) -> io::Result<()> {
+        self.0.read_exact_at(buffer, offset)
+    }
+}
+
+/// What [`Engine::open_log`](crate::Engine::open_log) gives.
+pub(crate) async fn open(context: &Context, run: &Run, stage: Stage) -> Result<Option<Log>, store::Error> {
+    let Some(log) = open_unmasked(context, run, stage).await? else { return Ok(None) };
+    Ok(Some(log.masking(secrets::of_run(context, run).await?)))
+}
+
+async fn open_unmasked(context: &Context, run: &Run, stage: Stage) -> Result<Option<Log>, store::Error> {
+    let Context { store, data_dir, .. } = context;
+    let blob = async |run: &Run| match run.logs.get(&stage) {
+        Some(digest) => Ok(Some(Log::stored(InBlob(store.blobs().open(*digest).await?)))),
+        None => Ok(None),
+    };
+    if let Some(log) = blob(run).await? {
+        return Ok(Some(log));
+    }
+    let path = RunDir::new(data_dir, run.id).log(stage);
+    match open_file(&path).await {
+        Ok(Found::File(log)) => Ok(Some(Log::from(log))),
+        // its name may have gone since the record was read
+        Ok(Found::Nothing) => blob(&store.run(run.id).await?).await,
+        Ok(Found::Other(_)) => Ok(None),
+        Err(error) => Err(store::Error::file(path, &error)),
+    }
+}
+
+/// Makes the log of a stage that is over a blob, which the record of its end has to name. Doing it again changes
+/// nothing. What ran may have removed it or put something else in its place, on which no end depends.
+pub(crate) async fn keep(
+    context: &Context,
+    run: &Run,
+    stage: Stage,
+) -> Result<Option<(Stage, Digest)>, StageError> {
+    let path = RunDir::new(&context.data_dir, run.id).log(stage);
+    match open_file(&path).await {
+        Ok(Found::File(_)) => {
+            if let Some(mask) = secrets::of_run(context, run).await?.and_then(|secrets| secrets.mask()) {
+                // it outlives the settings that say what is sensitive
+                let file = path.clone();
+                let masked = move || mask.rewrite(&OpenOptions::new().read(true).write(true).open(file)?);
+                let masked = tokio::task::spawn_blocking(masked).await.map_err(io::Error::other);
+                masked.flatten().map_err(|error| StageError::file("write", &path, &error))?;
+            }
+            let kept = context.store.blobs().adopt_file(path).await?;
+            crate::measure::log(stage, kept.size);
+            Ok(Some((stage, kept.digest)))
+        }
+        // an execution that was taken back has written nothing
+        Ok(Found::Nothing) => Ok(None),
+        Ok(Found::Other(_)) => {
+            tracing::warn!(run = %run.id, %stage, "the log is not a regular file any more, and is not kept");
+            Ok(None)
+        }
+        Err(error) => Err(StageError::file("read", &path, &error)),
+    }
+}
+
+/// The log of a stage that never started. Terraform drops the first three lines of an apply log.
+pub(crate) const NOT_STARTED: &str = "Terraform was not started.\n\n";
+
+/// Appends an error to the log of a plan or an apply: a terraform client shows only the log. The run's record has the error
+/// too, so a log that cannot be extended is returned unchanged.
+pub(crate) async fn with_error(
+    context: &Context,
+    stage: Stage,
+    log: Option<(Stage, Digest)>,
+    error: &str,
+) -> Option<(Stage, Digest)> {
+    const MAX_COPIED: u64 = 32 << 20;
+    let blobs = context.store.blobs();
+    let extended = async {
+        let mut bytes = match log {
+            _ if stage == Stage::PolicyCheck => return None,
+            Some((_, digest)) if blobs.open(digest).await.ok()?.len() > MAX_COPIED => return None,
+            Some((_, digest)) => blobs.read(digest).await.ok()?,
+            None => NOT_STARTED.into(),
+        };
+        bytes.extend(format!("\nError: {}\n", text::escaped(error)).bytes());
+        Some((stage, blobs.put_bytes(bytes).await.ok()?.digest))
+    };
+    extended.await.or(log)
+}

@@ -1,0 +1,5 @@
+//! The logs of stages, and the secrets that are masked in them.
+
+pub(crate) mod log;
+pub(crate) mod secrets;
+pub(crate) mod watch;

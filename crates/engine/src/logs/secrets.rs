@@ -1,0 +1,93 @@
+//! Collects the values to mask for a run or a workspace.
+
+use std::collections::BTreeSet;
+
+use lifecycle::StageError;
+use lifecycle::id::WorkspaceId;
+use runner::mask::leaves;
+use runner::{Mask, RunDir, Secrets, variables};
+use store::{PlanSummary, Run, Settings, Workspace};
+
+use crate::context::Context;
+
+/// The sensitive values in these settings, with a run's own values for variables that the workspace calls sensitive.
+fn secret_texts(settings: &Settings) -> Vec<String> {
+    let mut texts = Vec::new();
+    settings.sensitive_variables.values().for_each(|value| leaves(value, &mut texts));
+    settings.sensitive_backend_config.values().for_each(|value| leaves(value, &mut texts));
+    texts.extend(settings.sensitive_environment.values().cloned());
+    let own = settings.run_variables.iter().filter(|own| settings.sensitive_variables.contains_key(&own.key));
+    texts.extend(own.flat_map(|own| variables::secret_texts(&own.value)));
+    texts
+}
+
+/// The secrets of the run, if it has settings that define them.
+pub(crate) async fn of_run(context: &Context, run: &Run) -> Result<Option<Secrets>, store::Error> {
+    let Some(settings) = context.settings_of_run(run).await? else { return Ok(None) };
+    let mut texts = known(context, run, &settings).await?;
+    texts.extend(context.runner.host().proxy_passwords());
+    Ok(Some(Secrets::new(texts, settings.run_variables, RunDir::new(&context.data_dir, run.id))))
+}
+
+/// The values that are secret on any machine, before the run's configuration is read.
+pub(crate) async fn known(
+    context: &Context,
+    run: &Run,
+    settings: &Settings,
+) -> Result<Vec<String>, store::Error> {
+    let mut texts = secret_texts(settings);
+    texts.extend(in_state(context, run.workspace).await?);
+    Ok(texts)
+}
+
+/// The mask for a workspace's outputs.
+pub(crate) async fn of_workspace(
+    context: &Context,
+    workspace: &Workspace,
+) -> Result<Option<Mask>, store::Error> {
+    let mut texts = context.settings(workspace).await?.as_ref().map(secret_texts).unwrap_or_default();
+    texts.extend(in_state(context, workspace.id).await?);
+    Ok(Mask::of(&texts))
+}
+
+/// The current and former secrets that the workspace's state may contain.
+async fn in_state(context: &Context, workspace: WorkspaceId) -> Result<BTreeSet<String>, store::Error> {
+    let Some(blob) = context.store.state_binding(workspace).await?.secrets else {
+        return Ok(BTreeSet::new());
+    };
+    match context.reveal_json(blob).await {
+        // otherwise no run could ever replace it
+        Err(error) if !error.can_pass() => {
+            tracing::error!(%error, %workspace, "cannot read the workspace's former secrets; they are no longer masked");
+            Ok(BTreeSet::new())
+        }
+        read => read,
+    }
+}
+
+/// Records the secrets that occur in a plan, which includes the prior state. So a secret that is changed or removed stays masked
+/// until it has left the state, and one that never enters the state is not stored.
+pub(crate) async fn remember(
+    context: &Context,
+    run: &Run,
+    plan: Option<&PlanSummary>,
+) -> Result<(), StageError> {
+    let Some(json) = plan.and_then(|plan| plan.plan_json) else { return Ok(()) };
+    let before = in_state(context, run.workspace).await?;
+    let mut texts = before.clone();
+    texts.extend(context.settings_of_run(run).await?.as_ref().map(secret_texts).unwrap_or_default());
+    if texts.is_empty() {
+        return Ok(());
+    }
+    let json = context.store.blobs().read(json).await?;
+    let filtered = tokio::task::spawn_blocking(move || {
+        texts.retain(|text| Mask::of(std::slice::from_ref(text)).is_some_and(|mask| mask.occurs_in(&json)));
+        texts
+    });
+    let texts = filtered.await.map_err(|error| StageError::broken_off(&error))?;
+    if texts != before {
+        let blob = if texts.is_empty() { None } else { Some(context.hide_json(&texts).await?) };
+        context.store.set_state_secrets(run.workspace, blob).await?;
+    }
+    Ok(())
+}

@@ -1,0 +1,58 @@
+//! Letting a run go first that waits behind others.
+
+use lifecycle::access::Action;
+use lifecycle::id::RunId;
+use lifecycle::queue::{NoWay, is_applied, making_way};
+use lifecycle::{Event, step};
+use store::{Actor, RecordError, RunUpdate};
+
+use crate::runs::request::check_text;
+use crate::{Engine, Refusal};
+
+impl Engine {
+    /// Has a pending run go first: those ahead of it are declined, or canceled where they are at work. An apply is not stopped.
+    /// `comment` says why, in the journals of those that make way.
+    ///
+    /// # Errors
+    /// [`Refusal`]: no such run, no right, or nobody who could make way. Who has made way by then stays ended.
+    pub async fn make_way(&self, user: &str, run: RunId, comment: Option<String>) -> Result<(), Refusal> {
+        check_text("/comment", comment.as_deref().unwrap_or_default())?;
+        let (run, workspace) = self.run_for(user, run, Action::Apply).await?;
+        let queue = self.context.store.queue(workspace.id).await?;
+        for other in making_way(&queue, run.id).map_err(no_way)? {
+            let why = match &comment {
+                Some(comment) => format!("{} goes first: {comment}", run.id),
+                None => format!("{} goes first", run.id),
+            };
+            self.end(user, other, why).await?;
+        }
+        Ok(())
+    }
+
+    async fn end(&self, user: &str, run: RunId, why: String) -> Result<(), Refusal> {
+        loop {
+            let (current, workspace) = self.run_for(user, run, Action::Read).await?;
+            // somebody confirmed it in between
+            if is_applied(current.state) {
+                return Err(no_way(NoWay::Applying(run)));
+            }
+            let can_be_declined = step(current.state, current.facts, Event::Discard).is_ok();
+            let event = if can_be_declined { Event::Discard } else { Event::Cancel };
+            self.authorize_on(user, &current, &workspace, Action::Cancel)?;
+            let update =
+                RunUpdate { force_cancel_from: Some(self.force_cancel_from()), ..RunUpdate::default() };
+            let (by, why) = (Actor::User(user.to_owned()), Some(why.clone()));
+            match self.context.record_decision(&current, event, by, why, update).await {
+                // it has ended, or is about to
+                Ok(_) | Err(RecordError::Illegal(_)) => return Ok(()),
+                Err(RecordError::GoneOn(_)) => {}
+                Err(RecordError::Store(error)) => return Err(error.into()),
+                Err(error) => return Err(Refusal::Conflict(error.to_string())),
+            }
+        }
+    }
+}
+
+fn no_way(why: NoWay) -> Refusal {
+    Refusal::Conflict(why.to_string())
+}

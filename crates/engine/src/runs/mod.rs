@@ -1,0 +1,11 @@
+//! What users and triggers ask of runs: queueing, decisions and consent.
+
+pub(crate) mod act;
+pub(crate) mod consent;
+pub(crate) mod make_way;
+pub(crate) mod queue;
+pub(crate) mod request;
+pub(crate) mod run_variables;
+pub(crate) mod stored_plan;
+pub(crate) mod tokens;
+pub(crate) mod upload;

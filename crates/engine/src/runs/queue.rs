@@ -1,0 +1,256 @@
+//! Queueing a run, for a person or for another run.
+
+use lifecycle::access::{Action, DAEMON};
+use lifecycle::consent::{AutoApplySettings, Requester};
+use lifecycle::id::{ConfigurationVersionId, RunId};
+use lifecycle::{Consent, Facts, TaskStage, TaskStages, WorkspaceRights};
+use store::{
+    DRIFT_CHECK, Digest, ExecutionMode, NewRun, Origin, Run, Settings, Source, StateKeeper, TrackedWrite,
+    Workspace,
+};
+use versions::Engine;
+
+use crate::context::Context;
+use crate::runs::request::EXCLUDE;
+use crate::runs::run_variables;
+use crate::workspaces::settings;
+use crate::{Refusal, RunRequest, run_tasks};
+use runner::RunDir;
+
+/// Who asks for a run, and what they may do in its workspace.
+pub(crate) struct Asked<'a> {
+    /// Of the new run. One that is there already is refused.
+    pub(crate) id: RunId,
+    pub(crate) by: &'a str,
+    pub(crate) rights: WorkspaceRights,
+    /// Written in the same transaction as the run.
+    pub(crate) progress: Vec<TrackedWrite>,
+}
+
+impl<'a> Asked<'a> {
+    pub(crate) const fn by_user(id: RunId, by: &'a str, rights: WorkspaceRights) -> Self {
+        Self { id, by, rights, progress: Vec::new() }
+    }
+
+    /// For a run that the workspace's settings call for.
+    pub(crate) const fn by_daemon(id: RunId) -> Self {
+        Self::by_user(id, DAEMON, WorkspaceRights::WRITE)
+    }
+}
+
+impl Context {
+    /// Queues a run with the settings that the workspace has now. That they may do it was checked.
+    ///
+    /// # Errors
+    /// [`Refusal`]: a request that contradicts itself or the workspace; [`store::Error::Exists`] for a run that is there.
+    pub(crate) async fn queue(
+        &self,
+        workspace: &Workspace,
+        asked: Asked<'_>,
+        request: &RunRequest,
+    ) -> Result<Run, Refusal> {
+        self.queue_with(workspace, self.settings_to_queue(workspace).await?, asked, request).await
+    }
+
+    pub(crate) async fn settings_to_queue(&self, workspace: &Workspace) -> Result<Settings, Refusal> {
+        self.settings(workspace)
+            .await?
+            .ok_or_else(|| Refusal::not_found(format_args!("workspace {}", workspace.name)))
+    }
+
+    /// Queues a run with these settings. The caller has checked permissions.
+    pub(crate) async fn queue_with(
+        &self,
+        workspace: &Workspace,
+        mut settings: Settings,
+        asked: Asked<'_>,
+        request: &RunRequest,
+    ) -> Result<Run, Refusal> {
+        self.can_run(workspace, &settings, request)?;
+        request.validate()?;
+        self.is_no_other_name(workspace, &settings, request).await?;
+        if request.options.force_unlock.is_some() {
+            self.check_force_unlock(workspace).await?;
+        }
+        if !request.options.exclude_addrs.is_empty()
+            && self.runner.programs().expected(&settings.engine, self.runner.host()).await.engine
+                != Engine::Tofu
+        {
+            let detail =
+                "only OpenTofu can exclude resources; use targets, or set `engine = \"tofu\"`".to_owned();
+            return Err(Refusal::Invalid { pointer: EXCLUDE, detail });
+        }
+        if request.terraform_version.is_some() {
+            settings.engine.terraform_version.clone_from(&request.terraform_version);
+            settings.engine.engine = self.runner.programs().engine(&settings.engine, self.runner.host());
+            settings.engine.terraform = None;
+        }
+        let configuration_version = match (request.configuration_version, &settings.source) {
+            (None, None) => Some(self.current_configuration(workspace).await?),
+            (named, _) => named,
+        };
+        let tasks = if request.source == DRIFT_CHECK {
+            TaskStages::NONE
+        } else {
+            run_tasks::stages(self, workspace).await?
+        };
+        let new = NewRun {
+            id: asked.id,
+            workspace: workspace.id,
+            facts: facts(request, &asked, &settings, tasks),
+            options: run_variables::move_to_snapshot(request.options.clone(), &mut settings),
+            source: request.source.clone(),
+            created_by: asked.by.to_owned(),
+            created_at: self.now(),
+            configuration_version,
+        };
+        let run = self.create_run(new, settings, asked.progress).await.map_err(|error| match error {
+            store::Error::WorkspaceRemoved(_) => {
+                Refusal::not_found(format_args!("workspace {}", workspace.name))
+            }
+            store::Error::Refused(reason) => Refusal::Conflict(reason),
+            other => Refusal::Failed(other),
+        })?;
+        if let Err(error) = run_tasks::settle(self, &run, workspace).await {
+            tracing::warn!(%error, "whom a run asks can't be settled yet; it is when it comes to that");
+        }
+        tracing::info!(run = %run.id, workspace = %workspace.name, by = asked.by, "queued");
+        Ok(run)
+    }
+
+    /// Refuses to release a backend lock that one of the workspace's own runs may be holding. A later run has a new lock ID.
+    async fn check_force_unlock(&self, workspace: &Workspace) -> Result<(), Refusal> {
+        let name = &workspace.name;
+        if workspace.state_keeper == Some(StateKeeper::Daemon) {
+            return Err(Refusal::Conflict(format!(
+                "{name} has no backend lock, because Signalbox stores its state; use `signalbox workspace unlock {name}`"
+            )));
+        }
+        let queue = self.store.queue(workspace.id).await?;
+        match queue.iter().find(|entry| !entry.beside && entry.state.execution().is_some()) {
+            Some(entry) => Err(Refusal::Conflict(format!(
+                "{} is in progress and may hold the lock; wait for it, or cancel it",
+                entry.run
+            ))),
+            None => Ok(()),
+        }
+    }
+
+    /// Refuses what the workspace's settings exclude.
+    fn can_run(
+        &self,
+        workspace: &Workspace,
+        settings: &Settings,
+        request: &RunRequest,
+    ) -> Result<(), Refusal> {
+        if self.execution_mode(workspace, settings) == ExecutionMode::Local {
+            let detail = format!(
+                "workspace {} has the execution mode local: its runs are carried out where people call terraform",
+                workspace.name
+            );
+            return Err(Refusal::Invalid { pointer: "/data/relationships/workspace", detail });
+        }
+        if request.destroy && settings.forbid_destroy {
+            let detail =
+                format!("workspace {} does not allow destroy plans (allow-destroy-plan)", workspace.name);
+            return Err(Refusal::Invalid { pointer: "/data/attributes/is-destroy", detail });
+        }
+        if request.destroy && !request.plan_only && settings.auto_apply && request.relies_on_auto_apply {
+            let detail = format!(
+                "a destroy waits for a person, and with backend \"remote\" terraform asks nobody in a workspace with auto-apply: use \
+                 a cloud block, or signalbox run start {} --destroy",
+                workspace.name
+            );
+            return Err(Refusal::Invalid { pointer: "/data/attributes/is-destroy", detail });
+        }
+        Ok(())
+    }
+
+    /// Refuses to make again what a workspace has made that is in the config file no more: the same under its old name, most likely.
+    async fn is_no_other_name(
+        &self,
+        workspace: &Workspace,
+        settings: &Settings,
+        request: &RunRequest,
+    ) -> Result<(), Refusal> {
+        let (Origin::ConfigFile, Some(source)) = (workspace.origin, &settings.source) else { return Ok(()) };
+        let source = serde_json::to_vec(&(source, &settings.working_directory)).unwrap_or_default();
+        let before = self.store.made_of(workspace.id, Digest::of(&source)).await?;
+        let is_new = workspace.current_state_version.is_none() && !request.options.allow_new_state;
+        let Some(before) = before.filter(|_| is_new) else { return Ok(()) };
+        let name = &workspace.name;
+        Err(Refusal::Conflict(format!(
+            "the workspace {before} was made of this source, and is in the config file no more: {name} has no state, and would make \
+             everything a second time. If it is the same workspace, write `renamed_from = \"{before}\"` into the block of {name}; if \
+             not, start the run with --allow-new-state"
+        )))
+    }
+
+    /// What a run gets that names no configuration, in a workspace without a source.
+    async fn current_configuration(&self, workspace: &Workspace) -> Result<ConfigurationVersionId, Refusal> {
+        let current = self.store.current_configuration_version(workspace.id).await?;
+        current.map(|version| version.id).ok_or_else(|| Refusal::Invalid {
+            pointer: "/data/relationships/configuration-version",
+            // the provider tfe looks for the first words
+            detail: format!(
+                "Configuration version is missing: workspace {} has no source, and nothing was uploaded yet; run terraform \
+                 with a cloud block that names it, or add a source block to it",
+                workspace.name
+            ),
+        })
+    }
+
+    /// Records the run with what it is made with.
+    async fn create_run(
+        &self,
+        new: NewRun,
+        settings: Settings,
+        progress: Vec<TrackedWrite>,
+    ) -> Result<Run, store::Error> {
+        let run_dir = RunDir::new(&self.data_dir, new.id);
+        // there before the run is, since its turn may come at once
+        settings::write(self.store.blobs(), run_dir.clone(), settings).await?;
+        let (durable, run) = tokio::join!(
+            settings::make_durable(run_dir.clone()),
+            self.store.create_tracked_run(new, progress)
+        );
+        if run.is_err() {
+            settings::discard(run_dir).await;
+        } else if let Err(error) = durable {
+            // a power cut in the next seconds could take them, and the run would say so
+            tracing::warn!(%error, "the settings of a new run can't be made durable");
+        }
+        run
+    }
+}
+
+/// What is fixed about a run when it is queued.
+fn facts(request: &RunRequest, asked: &Asked<'_>, settings: &Settings, tasks: TaskStages) -> Facts {
+    let requester = match asked.by {
+        DAEMON if request.options.triggered_by.is_some() => Requester::System,
+        _ => Requester::User { auto_apply: request.auto_apply },
+    };
+    let is_push = request.options.commit.as_ref().is_some_and(|commit| commit.is_push());
+    let auto_apply = AutoApplySettings {
+        user_runs: settings.auto_apply || (is_push && settings.auto_apply_reviewed),
+        triggered_runs: settings.auto_apply_run_trigger,
+    };
+    let names_none = request.configuration_version.is_none();
+    Facts {
+        plan_only: request.plan_only,
+        destroy: request.destroy,
+        consent: if request.plan_only { Consent::None } else { Consent::of(requester, auto_apply) },
+        queued_with_apply_right: asked.rights.allows(Action::Apply),
+        allow_empty_apply: request.allow_empty_apply,
+        fetches: names_none
+            && match settings.source {
+                Some(Source::Git { .. }) => true,
+                // pre-plan tasks review the very files that are planned
+                Some(Source::Directory { .. }) => tasks.has(TaskStage::PrePlan),
+                None => false,
+            },
+        reuses_upload: names_none && settings.source.is_none(),
+        save_plan: request.save_plan,
+        tasks,
+    }
+}

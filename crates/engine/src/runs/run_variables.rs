@@ -1,0 +1,108 @@
+//! Where the values of a run's own variables are stored.
+//!
+//! All of them are in the run's settings snapshot, which is deleted when the run ends. Once the plan shows which ones are
+//! neither sensitive nor ephemeral, those go into a blob for display. The database has only their names.
+
+use lifecycle::RunVariable;
+use serde_json::Value;
+use source::TakeReport;
+use store::{Digest, Run, RunOptions, Settings};
+
+use crate::context::Context;
+use crate::runs::stored_plan::PlanVariables;
+use crate::workspaces::settings;
+use lifecycle::StageError;
+use runner::RunDir;
+use runner::run_files::read_json;
+use runner::variables;
+
+/// Copies the values into the snapshot. The options that remain can be echoed to the user who sent them.
+pub(crate) fn move_to_snapshot(mut options: RunOptions, snapshot: &mut Settings) -> RunOptions {
+    snapshot.run_variables.clone_from(&options.variables);
+    options.variable_names = options.variables.iter().map(|variable| variable.key.clone()).collect();
+    options.variables.retain(|variable| !snapshot.sensitive_variables.contains_key(&variable.key));
+    options
+}
+
+/// Stores the values that may be shown.
+pub(crate) async fn store_plain(
+    context: &Context,
+    run: &Run,
+    run_dir: &RunDir,
+) -> Result<Option<Digest>, StageError> {
+    if run.options.variable_names.is_empty() {
+        return Ok(None);
+    }
+    let snapshot = settings::of_run(context.store.blobs(), run_dir)?;
+    let report: Option<TakeReport> = read_json(&run_dir.take_report())?;
+    let (Some(mut snapshot), Some(report)) = (snapshot, report) else { return Ok(None) };
+    snapshot.run_variables.retain(|RunVariable { key, .. }| {
+        report.variables.get(key).is_some_and(|declared| !declared.is_secret)
+            && !snapshot.sensitive_variables.contains_key(key)
+    });
+    Ok(put(context, &snapshot.run_variables).await?)
+}
+
+async fn put(context: &Context, plain: &[RunVariable]) -> Result<Option<Digest>, store::Error> {
+    if plain.is_empty() {
+        return Ok(None);
+    }
+    context.hide_json(&plain).await.map(Some)
+}
+
+/// The values that may be shown. There are none before the plan has finished.
+pub(crate) async fn plain(context: &Context, run: &Run) -> Result<Vec<RunVariable>, store::Error> {
+    match run.plan.as_ref().and_then(|plan| plan.plain_variables) {
+        Some(blob) => context.reveal_json(blob).await,
+        None => Ok(Vec::new()),
+    }
+}
+
+/// Moves the values out of the rows that an earlier release wrote. It continues where it was interrupted.
+pub(crate) async fn upgrade(context: &Context) -> Result<(), store::Error> {
+    let runs = context.store.runs_with_plaintext().await?;
+    if runs.is_empty() {
+        return Ok(());
+    }
+    for id in runs {
+        let mut run = match context.store.run(id).await {
+            Ok(run) if !run.options.variables.is_empty() => run,
+            Ok(_) | Err(store::Error::NotFound(_) | store::Error::Damaged { .. }) => continue,
+            Err(error) => return Err(error),
+        };
+        let run_dir = RunDir::new(&context.data_dir, id);
+        let mut snapshot = settings::of_run(context.store.blobs(), &run_dir).ok().flatten();
+        let plain = put(context, &plain_in_plan(context, &run).await).await?;
+        run.options = move_to_snapshot(run.options, snapshot.as_mut().unwrap_or(&mut Settings::default()));
+        if let Some(snapshot) = snapshot {
+            settings::write(context.store.blobs(), run_dir.clone(), snapshot).await?;
+            settings::make_durable(run_dir).await?;
+        }
+        if let Some(plan) = &mut run.plan {
+            plan.plain_variables = plain;
+        }
+        context.store.rewrite_without_plaintext(run).await?;
+    }
+    if let Err(error) = context.store.erase_plaintext().await {
+        tracing::warn!(%error, "the database file may still contain old run variables; the next start tries again");
+    }
+    Ok(())
+}
+
+/// The run's variables whose values its masked plan shows, and does not declare sensitive. A plan has no ephemeral values.
+async fn plain_in_plan(context: &Context, run: &Run) -> Vec<RunVariable> {
+    let Some(json) = run.plan.as_ref().and_then(|plan| plan.masked_plan_json.or(plan.plan_json)) else {
+        return Vec::new();
+    };
+    let PlanVariables { planned, declared } = context.plan_variables(json).await.unwrap_or_default();
+    // terraform converts between strings, numbers and booleans
+    let loose = |value: &Value| value.to_string().replace('"', "");
+    let is_plain = |RunVariable { key, value }: &&RunVariable| {
+        declared.get(key).is_some_and(|declaration| declaration["sensitive"] != true)
+            && planned
+                .get(key)
+                .zip(variables::literal(value).ok())
+                .is_some_and(|(planned, given)| loose(&planned["value"]) == loose(&given))
+    };
+    run.options.variables.iter().filter(is_plain).cloned().collect()
+}

@@ -1,0 +1,52 @@
+//! The API tokens of runs and run tasks. A run's token reads the states that are shared with its workspace
+//! (`terraform_remote_state`), and is revoked when the run ends.
+
+use std::collections::HashMap;
+use std::sync::{PoisonError, RwLock};
+
+use config::TokenDigest;
+use lifecycle::id::{RunId, TaskResultId};
+use store::{Run, Workspace};
+
+use crate::directory::{ActingRun, Who};
+
+/// The tokens of runs that go on, and who acts with each. In memory alone: what a run needs of its own lies in its directory.
+#[derive(Default)]
+pub(crate) struct RunTokens(RwLock<HashMap<TokenDigest, (RunId, String)>>);
+
+impl RunTokens {
+    pub(crate) fn give(&self, token: &str, run: &Run, workspace: &Workspace) {
+        self.give_to(token, Who::Run(acting(run, workspace)), run);
+    }
+
+    /// Another system is asked about the run, and answers with this token.
+    pub(crate) fn give_task(&self, token: &str, result: TaskResultId, run: &Run, workspace: &Workspace) {
+        self.give_to(token, Who::Task(result, acting(run, workspace)), run);
+    }
+
+    fn give_to(&self, token: &str, who: Who<'_>, run: &Run) {
+        let name = who.name();
+        let mut tokens = self.0.write().unwrap_or_else(PoisonError::into_inner);
+        tokens.insert(TokenDigest::of(token), (run.id, name));
+    }
+
+    /// The name of the run that has this token.
+    pub(crate) fn who_has(&self, token: &TokenDigest) -> Option<String> {
+        let tokens = self.0.read().unwrap_or_else(PoisonError::into_inner);
+        tokens.get(token).map(|(_, name)| name.clone())
+    }
+
+    /// The run is over.
+    pub(crate) fn take_back(&self, run: RunId) {
+        self.0.write().unwrap_or_else(PoisonError::into_inner).retain(|_, (of, _)| *of != run);
+    }
+}
+
+fn acting<'w>(run: &Run, workspace: &'w Workspace) -> ActingRun<'w> {
+    ActingRun {
+        run: run.id,
+        workspace: workspace.id,
+        organization: workspace.organization,
+        name: &workspace.name,
+    }
+}

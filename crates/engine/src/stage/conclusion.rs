@@ -1,0 +1,53 @@
+//! The end of a stage as an event of its run.
+
+use executor::Outcome;
+use lifecycle::{Event, Stage};
+use runner::Ended;
+use store::{Run, RunUpdate};
+
+use super::diagnostic;
+use crate::context::Context;
+
+/// What the end of a stage means for the run.
+#[derive(Debug)]
+pub(crate) struct Conclusion {
+    pub(crate) event: Event,
+    pub(crate) why: Option<String>,
+    pub(crate) update: RunUpdate,
+}
+
+/// The conclusion for a stage that could not even be prepared, or that is given up.
+pub(crate) fn failed(stage: Stage, why: String) -> Conclusion {
+    let event = match stage {
+        Stage::PolicyCheck => Event::PolicyCheckEnded(lifecycle::PolicyOutcome::HardFailed),
+        Stage::Apply => Event::ApplyEnded(lifecycle::ApplyOutcome::Failed),
+        Stage::Pending | Stage::Plan | Stage::Tasks => {
+            Event::PlanEnded { outcome: lifecycle::PlanOutcome::Failed, policies: false }
+        }
+    };
+    let update = RunUpdate { error: Some(why.clone()), ..RunUpdate::default() };
+    Conclusion { event, why: Some(why), update }
+}
+
+/// What a person has to know about its end: why it failed, unless they wanted that.
+pub(super) fn reason(ended: &Ended, run: &Run) -> Option<String> {
+    match ended {
+        Ended::Finished(result)
+            if result.outcome == Outcome::Interrupted && run.cancel.is_some() && !result.killed =>
+        {
+            None
+        }
+        _ => ended.failure(),
+    }
+}
+
+/// The same in words for a person who does not read the log: with terraform's own, where a step of it failed.
+pub(super) async fn explained(ended: &Ended, context: &Context, run: &Run) -> Option<String> {
+    let why = reason(ended, run)?;
+    Some(match ended {
+        Ended::Finished(result) if matches!(result.outcome, Outcome::Failed { .. }) => {
+            diagnostic::explained(context, run, run.state.stage(), why).await
+        }
+        _ => why,
+    })
+}

@@ -1,0 +1,218 @@
+//! Describes a run's next execution to a runner.
+
+use std::collections::BTreeMap;
+
+use lifecycle::StageError;
+use lifecycle::queue::Fetch;
+use runner::identity::{Issued, Phase};
+use runner::job::{
+    self, Access, Apply, Configuration, Installation, JobSpec, Plan, Releases, Setup, TimeLimits, Work,
+};
+use runner::run_files::read_json;
+use runner::variables::Values;
+use runner::{RunDir, TERRAFORM_WORKSPACE};
+use source::{GitRef, TakeReport};
+use store::{Object, Project, Run, Settings, Workspace};
+use versions::Engine;
+
+use super::configuration::take;
+use super::verify;
+use crate::context::Context;
+use crate::identity;
+use crate::logs::secrets;
+use crate::manage::new_token;
+use crate::workspaces::settings;
+
+pub(super) async fn fetch(
+    context: &Context,
+    run: &Run,
+    workspace: &Workspace,
+) -> Result<JobSpec, StageError> {
+    let settings = settings_of(context, run)?;
+    let take = take(context, run, workspace, &settings).await?;
+    let fetch = job::Fetch { access: access(&settings), engine: settings.engine, take };
+    Ok(spec(context, run, Vec::new(), Work::Fetch(Box::new(fetch))))
+}
+
+pub(super) async fn plan(context: &Context, run: &Run, workspace: &Workspace) -> Result<JobSpec, StageError> {
+    let settings = settings_of(context, run)?;
+    let setup = setup(context, run, workspace, &settings).await?;
+    let identity = identity::issue(context, run, workspace, Phase::Plan, &setup.access.environment).await?;
+    let mut notes = String::new();
+    let configuration = if run.entry().fetch == Fetch::Done {
+        Configuration::Fetched
+    } else {
+        if run.source.starts_with("terraform") && context.address().starts_with("http://") {
+            // terraform prints the address of the run with https, whatever the daemon speaks
+            let organization = context.directory().organization_name(workspace.organization).to_owned();
+            let (address, name) = (context.address(), &workspace.name);
+            notes = format!("This run: {address}/app/{organization}/workspaces/{name}/runs/{}\n", run.id);
+        }
+        Configuration::Take(Box::new(take(context, run, workspace, &settings).await?))
+    };
+    let state = context.store.current_state(workspace.id).await?;
+    let may_create_workspace = setup.access.environment.contains_key(TERRAFORM_WORKSPACE)
+        && (run.options.allow_new_state
+            || context.store.state_binding(run.workspace).await?.backend.is_none());
+    let plan = Plan {
+        setup,
+        configuration,
+        arguments: plan_arguments(run),
+        force_unlock: run.options.force_unlock.clone(),
+        generate_configuration: run.options.generate_configuration,
+        provider_schemas: run.facts.save_plan,
+        may_create_workspace,
+        state_written_by: state.map(|state| state.meta.terraform_version),
+        notes,
+    };
+    Ok(spec(context, run, identity, Work::Plan(Box::new(plan))))
+}
+
+/// Also makes the state that the plan used the workspace's own.
+pub(super) async fn apply(
+    context: &Context,
+    run: &Run,
+    workspace: &Workspace,
+) -> Result<JobSpec, StageError> {
+    let plan =
+        run.plan.as_ref().ok_or_else(|| StageError::Impossible("there is no plan to apply".to_owned()))?;
+    let environment = verify::PlanContext::of(context, run)?.environment;
+    let identity = identity::issue(context, run, workspace, Phase::Apply, &environment).await?;
+    let run_dir = RunDir::new(&context.data_dir, run.id);
+    run_dir.place()?;
+    if let Some(report) = read_json::<TakeReport>(&run_dir.take_report())? {
+        verify::target(context, run, &report, &environment)
+            .await?
+            .bind(&context.store, run, workspace, true)
+            .await?;
+    }
+    if run.facts.save_plan {
+        secrets::remember(context, run, Some(plan)).await?;
+    }
+    let apply =
+        Apply { plan_digest: plan.plan_digest.to_string(), engine_version: plan.terraform_version.clone() };
+    Ok(spec(context, run, identity, Work::Apply(apply)))
+}
+
+fn spec(context: &Context, run: &Run, identity: Vec<Issued>, work: Work) -> JobSpec {
+    let config = context.config();
+    let server = &config.server;
+    let releases = |engine| {
+        let config::EngineConfig { install, mirror, key } = config.engine(engine);
+        Releases { install, mirror, key }
+    };
+    JobSpec {
+        run: run.id,
+        workspace: run.workspace,
+        beside: run.entry().beside,
+        limits: TimeLimits {
+            fetch: server.fetch_time_limit,
+            plan: server.plan_time_limit,
+            apply: server.apply_time_limit,
+            cancel_grace: server.cancel_grace,
+        },
+        installation: Installation {
+            terraform: releases(Engine::Terraform),
+            tofu: releases(Engine::Tofu),
+            config_file: config.file.clone(),
+        },
+        identity,
+        work,
+    }
+}
+
+fn settings_of(context: &Context, run: &Run) -> Result<Settings, StageError> {
+    settings::of_run(context.store.blobs(), &RunDir::new(&context.data_dir, run.id))?.ok_or_else(|| {
+        StageError::Impossible(
+            "the settings that the run was queued with are gone: queue it again".to_owned(),
+        )
+    })
+}
+
+/// Also creates the run's API token.
+async fn setup(
+    context: &Context,
+    run: &Run,
+    workspace: &Workspace,
+    settings: &Settings,
+) -> Result<Setup, StageError> {
+    let values = Values::combine(
+        &settings.variables,
+        &settings.sensitive_variables,
+        &settings.fixed_variables,
+        &settings.run_variables,
+        &run.options.command_line_variables,
+    );
+    let token = new_token().map_err(StageError::NotNow)?;
+    context.run_tokens.give(&token, run, workspace);
+    Ok(Setup {
+        engine: settings.engine.clone(),
+        working_directory: settings.working_directory.clone(),
+        access: access(settings),
+        run_environment: run_variables(context, run, workspace).await?,
+        command_options: settings.command_options.clone(),
+        sensitive_backend_config: settings.sensitive_backend_config.clone(),
+        values: values.map_err(StageError::Impossible)?,
+        address: context.address().to_owned(),
+        token,
+    })
+}
+
+fn access(settings: &Settings) -> Access {
+    let mut environment: BTreeMap<_, _> = settings.environment.clone();
+    environment.extend(settings.sensitive_environment.clone());
+    let mut api_environment = settings.api_environment.clone();
+    if let Some(name) = &settings.command_options.terraform_workspace {
+        environment.insert(TERRAFORM_WORKSPACE.to_owned(), name.clone());
+        api_environment.remove(TERRAFORM_WORKSPACE);
+    }
+    Access { environment, api_environment, ssh_private_key: settings.ssh_private_key.clone() }
+}
+
+/// The options of `terraform plan` that the run asks for.
+fn plan_arguments(run: &Run) -> Vec<String> {
+    let mut arguments = Vec::new();
+    if run.facts.destroy {
+        arguments.push("-destroy".to_owned());
+    }
+    if run.entry().beside {
+        // beside an apply of the same state, in whose way it must not stand
+        arguments.push("-lock=false".to_owned());
+    }
+    arguments.extend(run.options.plan.arguments());
+    arguments.extend(run.options.exclude_addrs.iter().map(|address| format!("-exclude={address}")));
+    arguments
+}
+
+/// The variables that HCP Terraform provides to a run. An empty one does not apply to this run, and is not set.
+async fn run_variables(
+    context: &Context,
+    run: &Run,
+    workspace: &Workspace,
+) -> Result<Vec<(String, String)>, StageError> {
+    let project: Object<Project> = context.store.object(workspace.project).await?;
+    let commit = match run.configuration_version {
+        Some(id) => context.store.configuration_version(id).await?.commit,
+        None => None,
+    };
+    let report: Option<TakeReport> = read_json(&RunDir::new(&context.data_dir, run.id).take_report())?;
+    let (branch, tag) = match report.and_then(|report| report.git_ref) {
+        Some(GitRef::Branch(name)) => (name, String::new()),
+        Some(GitRef::Tag(name)) => (String::new(), name),
+        None => Default::default(),
+    };
+    let slug =
+        format!("{}/{}", context.directory().organization_name(workspace.organization), workspace.name);
+    let variables = [
+        ("TFC_RUN_ID", run.id.to_string()),
+        ("TFC_WORKSPACE_ID", workspace.id.to_string()),
+        ("TFC_WORKSPACE_NAME", workspace.name.clone()),
+        ("TFC_WORKSPACE_SLUG", slug),
+        ("TFC_PROJECT_ID", project.id.to_string()),
+        ("TFC_PROJECT_NAME", project.name().to_owned()),
+        ("TFC_CONFIGURATION_VERSION_GIT_COMMIT_SHA", commit.map(|commit| commit.sha).unwrap_or_default()),
+        ("TFC_CONFIGURATION_VERSION_GIT_BRANCH", branch),
+        ("TFC_CONFIGURATION_VERSION_GIT_TAG", tag),
+    ];
+    Ok(variables.map(|(name, value)| (name.to_owned(), value)).into())
+}

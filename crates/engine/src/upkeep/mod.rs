@@ -1,0 +1,5 @@
+//! Maintenance of the data directory.
+
+pub(crate) mod clean_up;
+pub(crate) mod restored;
+pub(crate) mod retention;

@@ -1,0 +1,5 @@
+//! The settings of workspaces, from the config file or the API.
+
+pub(crate) mod layers;
+pub(crate) mod settings;
+pub(crate) mod sync;

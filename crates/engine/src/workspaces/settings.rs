@@ -1,0 +1,381 @@
+//! The settings of a workspace, wherever they live, and those that a run took from it when it was queued.
+//!
+//! What a run is made with is what its workspace was when somebody asked for the run, whatever changes until its turn
+//! comes. It lies in the run's directory and not in the database, since it holds secrets, which must not outlive the run:
+//! a file is gone when it is removed, and a database has its log.
+
+use std::collections::{BTreeMap, HashMap};
+use std::fs::File;
+
+use config::{Config, WorkspaceConfig};
+use lifecycle::CommandOptions;
+use lifecycle::id::{SshKeyId, WorkspaceId};
+use runner::variables::literal;
+use serde_json::Value;
+use store::{
+    Blobs, ExecutionMode, Object, ObjectFilter, Origin, Run, Settings, Source, SshKey, Variable,
+    VariableCategory, VariableValue, Workspace,
+};
+use versions::{Engine, EngineSettings, Version};
+
+use crate::context::Context;
+use crate::local::BlobKeys;
+use crate::workspaces::layers::layers;
+use lifecycle::StageError;
+use runner::RunDir;
+use runner::run_files::{read_sealed, write_sealed};
+
+/// What of a workspace's settings everybody sees who may read the workspace.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct PublicSettings {
+    /// A line for people.
+    pub description: Option<String>,
+    /// See [`Settings::source`]. The URL of a repository may have credentials in it.
+    pub source: Option<Source>,
+    /// See [`Settings::working_directory`].
+    pub working_directory: String,
+    /// See [`Settings::auto_apply`].
+    pub auto_apply: bool,
+    /// The version of the terraform that runs use, or why that is not known.
+    pub terraform_version: Result<String, String>,
+    /// See [`Settings::execution_mode`]; that of the organization where the workspace has none of its own.
+    pub execution_mode: ExecutionMode,
+    /// Whether the workspace has an execution mode of its own.
+    pub own_execution_mode: bool,
+    /// See [`Settings::auto_apply_run_trigger`].
+    pub auto_apply_run_trigger: bool,
+    /// See [`Settings::forbid_destroy`].
+    pub forbid_destroy: bool,
+    /// See [`Settings::global_remote_state`].
+    pub global_remote_state: bool,
+    /// See [`Settings::project_remote_state`].
+    pub project_remote_state: bool,
+    /// See [`Settings::ssh_key`].
+    pub ssh_key: Option<SshKeyId>,
+    /// The configured engine.
+    pub engine: Engine,
+    /// See [`Settings::command_options`].
+    pub command_options: CommandOptions,
+    /// The names of the secret backend arguments.
+    pub sensitive_backend_keys: Vec<String>,
+    /// See [`Settings::vcs_repo`].
+    pub vcs_repo: Option<store::VcsRepo>,
+    /// See [`Settings::assessments_enabled`].
+    pub assessments_enabled: bool,
+    /// See [`Settings::auto_apply_reviewed`].
+    pub auto_apply_reviewed: bool,
+    /// See [`Settings::notes`].
+    pub notes: BTreeMap<String, Value>,
+}
+
+impl Context {
+    /// What everybody sees of the settings of these workspaces as they are now; one that was removed has none.
+    pub(crate) async fn public_settings(
+        &self,
+        workspaces: &[&Workspace],
+    ) -> Result<HashMap<WorkspaceId, PublicSettings>, store::Error> {
+        let config = self.config();
+        let (of_config_file, others): (Vec<&Workspace>, Vec<&Workspace>) =
+            workspaces.iter().copied().partition(|workspace| workspace.origin == Origin::ConfigFile);
+        let others: Vec<_> = others.into_iter().map(|workspace| workspace.id).collect();
+        let others =
+            if others.is_empty() { HashMap::new() } else { self.store.settings_with(&others).await? };
+        let mode = |id: WorkspaceId, settings: &Settings| {
+            let workspace = workspaces.iter().find(|workspace| workspace.id == id);
+            workspace.map(|workspace| self.execution_mode(workspace, settings)).unwrap_or_default()
+        };
+        // most workspaces have the same, and finding out looks at files
+        let mut versions = HashMap::<EngineSettings, Result<String, String>>::new();
+        let mut public = |id: WorkspaceId, settings: Settings| PublicSettings {
+            execution_mode: mode(id, &settings),
+            engine: settings.engine.engine,
+            command_options: settings.command_options,
+            sensitive_backend_keys: settings
+                .backend_secrets
+                .into_keys()
+                .chain(settings.sensitive_backend_config.into_keys())
+                .collect(),
+            terraform_version: versions
+                .entry(settings.engine)
+                .or_insert_with_key(|engine| self.runner.programs().known(engine, self.runner.host()))
+                .clone(),
+            own_execution_mode: settings.execution_mode.is_some(),
+            auto_apply_run_trigger: settings.auto_apply_run_trigger,
+            forbid_destroy: settings.forbid_destroy,
+            global_remote_state: settings.global_remote_state,
+            project_remote_state: settings.project_remote_state,
+            ssh_key: settings.ssh_key,
+            vcs_repo: settings.vcs_repo,
+            assessments_enabled: settings.assessments_enabled,
+            auto_apply_reviewed: settings.auto_apply_reviewed,
+            notes: settings.notes,
+            description: settings.description,
+            source: settings.source,
+            working_directory: settings.working_directory,
+            auto_apply: settings.auto_apply,
+        };
+        let mut found: HashMap<_, _> = others
+            .into_iter()
+            .map(|(id, settings)| (id, public(id, self.with_server_engine(settings))))
+            .collect();
+        found.extend(of_config_file.into_iter().filter_map(|workspace| {
+            let here = config.workspaces.get(&workspace.name)?;
+            Some((workspace.id, public(workspace.id, without_values(&config, here))))
+        }));
+        Ok(found)
+    }
+
+    /// Gives a workspace that is managed through the API the server's program, unless it requires another.
+    fn with_server_engine(&self, mut settings: Settings) -> Settings {
+        let server = self.config().default_engine();
+        let has_version = |wanted: &versions::Constraint| {
+            let version = self
+                .runner
+                .programs()
+                .known(&server, self.runner.host())
+                .ok()
+                .and_then(|known| Version::parse(&known).ok());
+            server.terraform.is_some() && version.is_some_and(|version| wanted.allows(&version))
+        };
+        let inherits = match settings.chosen_engine {
+            None => settings.engine == EngineSettings::default(),
+            Some(chosen) => {
+                chosen == self.runner.programs().engine(&server, self.runner.host())
+                    && settings.engine.terraform_version.as_ref().is_none_or(has_version)
+            }
+        };
+        if inherits {
+            settings.engine = server;
+        }
+        settings.engine.engine = settings.chosen_engine.unwrap_or(settings.engine.engine);
+        settings
+    }
+
+    /// Where the runs of a workspace with these settings are carried out: as it says, or else its organization.
+    pub(crate) fn execution_mode(&self, workspace: &Workspace, settings: &Settings) -> ExecutionMode {
+        let of_organization =
+            || Some(self.directory().organization(workspace.organization)?.data.default_execution_mode);
+        settings.execution_mode.or_else(of_organization).unwrap_or_default()
+    }
+
+    /// The settings of the workspace as they are now; `None` for one that was removed.
+    pub(crate) async fn settings(&self, workspace: &Workspace) -> Result<Option<Settings>, store::Error> {
+        let own = match workspace.origin {
+            Origin::ConfigFile => of_file(&self.config(), &workspace.name),
+            Origin::Api => {
+                let settings = self.store.workspace_settings(workspace.id).await?;
+                settings.map(|settings| self.with_server_engine(settings))
+            }
+        };
+        let Some(mut settings) = own else { return Ok(None) };
+        self.add_variables(workspace, &mut settings).await?;
+        for (name, digest) in &settings.backend_secrets {
+            settings.sensitive_backend_config.insert(name.clone(), self.reveal_json(*digest).await?);
+        }
+        if let Some(key) = settings.ssh_key {
+            let key: Object<SshKey> = self.store.object(key).await?;
+            settings.ssh_private_key = Some(self.reveal(key.data.value).await?);
+        }
+        Ok(Some(settings))
+    }
+
+    /// Adds the variables that were made through the API: those of the workspace, and those of sets. What the config file says of
+    /// its workspace is above all of them.
+    async fn add_variables(
+        &self,
+        workspace: &Workspace,
+        settings: &mut Settings,
+    ) -> Result<(), store::Error> {
+        let of_file = settings.clone();
+        let own: Vec<Object<Variable>> = match workspace.origin {
+            Origin::ConfigFile => Vec::new(),
+            Origin::Api => self.store.all_matching(&ObjectFilter::within(workspace.id)).await?,
+        };
+        let sets = self.store.variable_sets_of(workspace).await?;
+        let layers = layers(&sets);
+        for variable in layers.below.into_iter().chain(&own).chain(layers.above.iter().copied()) {
+            if !has(&of_file, variable.data.category, &variable.data.key) {
+                let text = self.value_of(&variable.data).await?;
+                put(settings, variable, text)?;
+            }
+        }
+        let fixed = layers.above.iter().filter(|above| above.data.category == VariableCategory::Terraform);
+        let fixed = fixed.map(|above| above.data.key.clone());
+        settings.fixed_variables =
+            fixed.filter(|key| !has(&of_file, VariableCategory::Terraform, key)).collect();
+        Ok(())
+    }
+
+    /// The text of a variable's value, wherever it is.
+    pub(crate) async fn value_of(&self, variable: &Variable) -> Result<String, store::Error> {
+        match &variable.value {
+            VariableValue::Clear(text) => Ok(text.clone()),
+            VariableValue::Sensitive(digest) => self.reveal(*digest).await,
+        }
+    }
+}
+
+fn has(settings: &Settings, category: VariableCategory, key: &str) -> bool {
+    match category {
+        VariableCategory::Terraform => {
+            settings.variables.contains_key(key) || settings.sensitive_variables.contains_key(key)
+        }
+        VariableCategory::Env => {
+            settings.environment.contains_key(key) || settings.sensitive_environment.contains_key(key)
+        }
+    }
+}
+
+/// Lays a variable over those that are there.
+fn put(settings: &mut Settings, variable: &Object<Variable>, text: String) -> Result<(), store::Error> {
+    let (key, is_sensitive) = (variable.data.key.clone(), variable.data.is_sensitive());
+    match variable.data.category {
+        VariableCategory::Env => {
+            settings.api_environment.insert(key.clone());
+            let (clear, sensitive) = (&mut settings.environment, &mut settings.sensitive_environment);
+            let (into, from) = if is_sensitive { (sensitive, clear) } else { (clear, sensitive) };
+            from.remove(&key);
+            into.insert(key, text);
+        }
+        VariableCategory::Terraform => {
+            let value = if variable.data.hcl {
+                let damaged = |reason| store::Error::Damaged { id: variable.id.described(), reason };
+                literal(&text).map_err(damaged)?
+            } else {
+                Value::String(text)
+            };
+            let (clear, sensitive) = (&mut settings.variables, &mut settings.sensitive_variables);
+            let (into, from) = if is_sensitive { (sensitive, clear) } else { (clear, sensitive) };
+            from.remove(&key);
+            into.insert(key, value);
+        }
+    }
+    Ok(())
+}
+
+/// Writes down what a run is made with. [`make_durable`] has to follow.
+pub(crate) async fn write(blobs: &Blobs, run_dir: RunDir, settings: Settings) -> Result<(), store::Error> {
+    let blobs = blobs.clone();
+    blocking(move || {
+        let path = run_dir.settings();
+        write_sealed(&BlobKeys(&blobs), &path, &settings).map_err(|error| store::Error::file(path, &error))
+    })
+    .await
+}
+
+/// Has the disk keep what [`write`] wrote.
+pub(crate) async fn make_durable(run_dir: RunDir) -> Result<(), store::Error> {
+    blocking(move || {
+        let path = run_dir.settings();
+        let paths = [Some(path.as_path()), Some(run_dir.root()), run_dir.root().parent()];
+        let open = paths.into_iter().flatten().map(File::open).collect::<Result<Vec<_>, _>>();
+        let synced = open.and_then(|files| executor::sync_together(&files));
+        synced.map_err(|error| store::Error::file(path, &error))
+    })
+    .await
+}
+
+/// Takes back what [`write`] wrote for a run that is not recorded after all.
+pub(crate) async fn discard(run_dir: RunDir) {
+    let removed = blocking(move || std::fs::remove_dir_all(run_dir.root())).await;
+    if let Err(error) = removed {
+        tracing::warn!(%error, "the settings of a run that was not queued can't be removed");
+    }
+}
+
+async fn blocking<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> T {
+    match tokio::task::spawn_blocking(work).await {
+        Ok(done) => done,
+        Err(broken) => match broken.try_into_panic() {
+            Ok(panic) => std::panic::resume_unwind(panic),
+            // the runtime is shutting down, and nobody will poll this again
+            Err(_) => std::future::pending().await,
+        },
+    }
+}
+
+/// What the run is made with; `None` when it is over, and if what ran there has removed it.
+pub(crate) fn of_run(blobs: &Blobs, run_dir: &RunDir) -> Result<Option<Settings>, StageError> {
+    read_sealed(&BlobKeys(blobs), &run_dir.settings())
+}
+
+impl Context {
+    /// What the run is made with, or else the settings of its workspace now.
+    pub(crate) async fn settings_of_run(&self, run: &Run) -> Result<Option<Settings>, store::Error> {
+        // damaged or gone: the workspace's are the best that is left
+        if let Ok(Some(settings)) = of_run(self.store.blobs(), &RunDir::new(&self.data_dir, run.id)) {
+            return Ok(Some(settings));
+        }
+        let workspace = self.store.workspace(run.workspace).await?;
+        self.settings(&workspace).await
+    }
+}
+
+/// What the config file says of its workspace.
+fn of_file(config: &Config, name: &str) -> Option<Settings> {
+    let workspace = config.workspaces.get(name)?;
+    let WorkspaceConfig {
+        name: _,
+        description: _,
+        source: _,
+        working_directory: _,
+        engine: _,
+        auto_apply: _,
+        variables,
+        sensitive_variables,
+        environment,
+        sensitive_environment,
+        command_options: _,
+        sensitive_backend_config,
+        access: _,
+        renamed_from: _,
+        run_triggers: _,
+        remote_state_consumers: _,
+        retention: _,
+        vcs: _,
+        schedules: _,
+        drift_detection: _,
+        defined_at: _,
+    } = workspace;
+    let exposed = sensitive_variables.iter().map(|(name, value)| (name.clone(), value.expose().clone()));
+    let exposed_environment =
+        sensitive_environment.iter().map(|(name, value)| (name.clone(), value.expose().clone()));
+    Some(Settings {
+        variables: variables.iter().map(|(name, value)| (name.clone(), value.clone())).collect(),
+        sensitive_variables: exposed.collect(),
+        environment: environment.iter().map(|(name, value)| (name.clone(), value.clone())).collect(),
+        sensitive_environment: exposed_environment.collect(),
+        sensitive_backend_config: sensitive_backend_config
+            .iter()
+            .map(|(name, value)| (name.clone(), value.expose().clone()))
+            .collect(),
+        ..without_values(config, workspace)
+    })
+}
+
+/// The same without variables and environment, which lists need not copy.
+fn without_values(config: &Config, workspace: &WorkspaceConfig) -> Settings {
+    Settings {
+        description: workspace.description.clone(),
+        source: workspace.source.as_ref().map(|source| match source {
+            config::Source::Directory { path } => Source::Directory { path: path.clone() },
+            config::Source::Git(git) => {
+                Source::Git { url: git.url.clone(), reference: git.reference.clone() }
+            }
+        }),
+        working_directory: workspace.working_directory.clone(),
+        engine: config.engine_of(workspace),
+        command_options: workspace.command_options.clone(),
+        sensitive_backend_config: workspace
+            .sensitive_backend_config
+            .keys()
+            .map(|name| (name.clone(), Value::Null))
+            .collect(),
+        auto_apply: workspace.auto_apply,
+        auto_apply_run_trigger: workspace.auto_apply,
+        auto_apply_reviewed: workspace.vcs.as_ref().is_some_and(|vcs| vcs.auto_apply_reviewed),
+        assessments_enabled: workspace.drift_detection.is_some(),
+        execution_mode: Some(ExecutionMode::Remote),
+        ..Settings::default()
+    }
+}

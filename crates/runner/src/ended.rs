@@ -1,0 +1,69 @@
+use executor::{ExecutionResult, Lost, Outcome, Salvaged, StepEnd};
+
+use crate::steps;
+
+/// How an execution ended, as it was observed. Nothing that it started is alive.
+#[derive(Debug)]
+pub enum Ended {
+    /// Its executor wrote a result.
+    Finished(Box<ExecutionResult>),
+    /// Its executor died without one.
+    Lost(Lost),
+    /// Nothing can be said of it, for this reason.
+    Unknown(String),
+}
+
+impl Ended {
+    /// Whether its program was killed, and had no time to write down what it was at.
+    pub fn was_cut_short(&self) -> bool {
+        match self {
+            Self::Finished(result) => {
+                // terraform exits with 1 after an error or an interrupt, and with a higher code after a crash
+                result.killed
+                    || result.step(steps::APPLY).is_some_and(|step| {
+                        matches!(step.ended, StepEnd::Signaled { .. } | StepEnd::Exited { code: 2.. })
+                    })
+            }
+            Self::Lost(_) => true,
+            Self::Unknown(_) => false,
+        }
+    }
+
+    /// The executor's result, if it wrote one.
+    pub fn result(&self) -> Option<&ExecutionResult> {
+        match self {
+            Self::Finished(result) => Some(result),
+            Self::Lost(_) | Self::Unknown(_) => None,
+        }
+    }
+
+    /// Whether it was taken back before its first step.
+    pub fn never_ran(&self) -> bool {
+        matches!(self, Self::Finished(result) if result.steps.is_empty())
+    }
+
+    /// The files that may hold a state, as they were when nothing was alive any more. Empty if nothing ever ran.
+    pub fn salvaged(&self) -> &[Salvaged] {
+        match self {
+            Self::Finished(result) => &result.salvaged,
+            Self::Lost(lost) => &lost.salvaged,
+            Self::Unknown(_) => &[],
+        }
+    }
+
+    /// Why it did not succeed, in words; `None` if it did.
+    pub fn failure(&self) -> Option<String> {
+        match self {
+            Self::Finished(result) => match &result.outcome {
+                Outcome::Succeeded => None,
+                Outcome::Failed { why, .. } => Some(why.clone()),
+                Outcome::Interrupted if result.killed => Some("its processes were killed".to_owned()),
+                Outcome::Interrupted => Some("it was interrupted".to_owned()),
+            },
+            // the step starts only after `terraform apply` has succeeded
+            Self::Lost(lost) if lost.step.as_deref() == Some(steps::PULL) => None,
+            Self::Lost(lost) => Some(lost.reason.clone()),
+            Self::Unknown(why) => Some(format!("it is not known how it ended: {why}")),
+        }
+    }
+}

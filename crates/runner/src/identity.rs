@@ -1,0 +1,255 @@
+//! Workload identity: the tokens that a run's environment asks for, and how providers receive them.
+
+use std::collections::BTreeMap;
+use std::path::Path;
+
+use lifecycle::StageError;
+use serde::{Deserialize, Serialize};
+use serde_json::json;
+
+use crate::run_dir::RunDir;
+use crate::run_files::write_private_text;
+
+/// The stage that a token is for.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Phase {
+    /// The plan.
+    Plan,
+    /// The apply.
+    Apply,
+}
+
+impl Phase {
+    /// Its name in claims and file names.
+    pub const fn as_str(self) -> &'static str {
+        match self {
+            Self::Plan => "plan",
+            Self::Apply => "apply",
+        }
+    }
+}
+
+/// A signed token.
+#[derive(Clone, Serialize, Deserialize)]
+pub struct Issued {
+    /// The stage that it is for.
+    pub phase: Phase,
+    /// The request that it answers.
+    pub wanted: Wanted,
+    /// The JWT.
+    pub token: String,
+}
+
+/// Writes the tokens into the run's directory, where masking finds them, and adds the variables that refer to them.
+pub fn provide(
+    tokens: &[Issued],
+    run_dir: &RunDir,
+    environment: &mut BTreeMap<String, String>,
+) -> Result<(), StageError> {
+    for (index, Issued { phase, wanted, token }) in tokens.iter().enumerate() {
+        let file = run_dir.identity_token(phase.as_str(), index);
+        write_private_text(&file, token)?;
+        wanted.tell(token, &file, &run_dir.run().to_string(), environment);
+    }
+    Ok(())
+}
+
+type Environment = BTreeMap<String, String>;
+
+/// A token that is wanted.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Wanted {
+    /// For whom it is.
+    pub audience: String,
+    to: To,
+}
+
+/// Who reads it, and what else they have to know.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+enum To {
+    /// Whoever knows the variable of that name.
+    Variable(String),
+    Aws {
+        role: String,
+    },
+    Google {
+        provider: String,
+        account: Option<String>,
+    },
+    Azure {
+        client: String,
+    },
+}
+
+const AUDIENCE: &str = "TFC_WORKLOAD_IDENTITY_AUDIENCE";
+const TOKEN: &str = "TFC_WORKLOAD_IDENTITY_TOKEN";
+
+/// The tokens that this environment asks for.
+///
+/// # Errors
+/// In words: something is missing, or can't be given.
+pub fn wanted(environment: &Environment, phase: Phase) -> Result<Vec<Wanted>, String> {
+    let mut wanted = Vec::new();
+    for (name, audience) in environment {
+        let Some(tag) = name.strip_prefix(AUDIENCE).filter(|tag| tag.is_empty() || tag.starts_with('_'))
+        else {
+            continue;
+        };
+        wanted.push(Wanted { audience: audience.clone(), to: To::Variable(format!("{TOKEN}{tag}")) });
+    }
+    for cloud in ["AWS", "GCP", "AZURE"] {
+        let tagged = format!("TFC_{cloud}_PROVIDER_AUTH_");
+        if let Some(name) = environment.keys().find(|name| name.starts_with(&tagged)) {
+            return Err(format!(
+                "{name} is not supported: a run acts as one account of a cloud; give other providers a token of their own \
+                 (docs/guides/workload-identity.md)"
+            ));
+        }
+        let get =
+            |name: &str| environment.get(&format!("TFC_{cloud}_{name}")).filter(|value| !value.is_empty());
+        if get("PROVIDER_AUTH").is_none_or(|value| value != "true") {
+            continue;
+        }
+        // what is said of the plan or the apply alone comes first
+        let of_phase = |name: &str| {
+            get(&format!("{}_{name}", phase.as_str().to_uppercase())).or(get(&format!("RUN_{name}")))
+        };
+        let needed = |name: &str| {
+            let missing =
+                || format!("TFC_{cloud}_PROVIDER_AUTH is on, and TFC_{cloud}_RUN_{name} is missing");
+            of_phase(name).cloned().ok_or_else(missing)
+        };
+        let (audience, to) = match cloud {
+            "AWS" => ("aws.workload.identity".to_owned(), To::Aws { role: needed("ROLE_ARN")? }),
+            "AZURE" => ("api://AzureADTokenExchange".to_owned(), To::Azure { client: needed("CLIENT_ID")? }),
+            _ => {
+                let parts = [get("PROJECT_NUMBER"), get("WORKLOAD_POOL_ID"), get("WORKLOAD_PROVIDER_ID")];
+                let provider = match (get("WORKLOAD_PROVIDER_NAME"), parts) {
+                    (Some(name), _) => name.clone(),
+                    (None, [Some(project), Some(pool), Some(provider)]) => format!(
+                        "projects/{project}/locations/global/workloadIdentityPools/{pool}/providers/{provider}"
+                    ),
+                    _ => {
+                        return Err(
+                            "TFC_GCP_PROVIDER_AUTH is on, and TFC_GCP_WORKLOAD_PROVIDER_NAME is missing"
+                                .to_owned(),
+                        );
+                    }
+                };
+                let account = of_phase("SERVICE_ACCOUNT_EMAIL").cloned();
+                (format!("//iam.googleapis.com/{provider}"), To::Google { provider, account })
+            }
+        };
+        let audience = get("WORKLOAD_IDENTITY_AUDIENCE").cloned().unwrap_or(audience);
+        wanted.push(Wanted { audience, to });
+    }
+    if environment.get("TFC_VAULT_PROVIDER_AUTH").is_some_and(|value| value == "true") {
+        return Err("TFC_VAULT_PROVIDER_AUTH is not supported: give the vault provider an auth_login_jwt block, and set \
+                    TFC_WORKLOAD_IDENTITY_AUDIENCE_VAULT (docs/guides/workload-identity.md)"
+            .to_owned());
+    }
+    Ok(wanted)
+}
+
+impl Wanted {
+    /// Tells those who read the token of it: it lies in this file.
+    fn tell(&self, token: &str, file: &Path, session: &str, environment: &mut Environment) {
+        let path = file.display().to_string();
+        let told: Vec<(&str, String)> = match &self.to {
+            To::Variable(name) => vec![(name, token.to_owned())],
+            To::Aws { role } => vec![
+                ("AWS_ROLE_ARN", role.clone()),
+                ("AWS_WEB_IDENTITY_TOKEN_FILE", path),
+                ("AWS_ROLE_SESSION_NAME", session.to_owned()),
+            ],
+            To::Google { provider, account } => {
+                let mut credentials = json!({
+                    "type": "external_account",
+                    "audience": format!("//iam.googleapis.com/{provider}"),
+                    "subject_token_type": "urn:ietf:params:oauth:token-type:jwt",
+                    "token_url": "https://sts.googleapis.com/v1/token",
+                    "credential_source": { "file": path },
+                });
+                if let Some(account) = account {
+                    credentials["service_account_impersonation_url"] = format!(
+                        "https://iamcredentials.googleapis.com/v1/projects/-/serviceAccounts/{account}:generateAccessToken"
+                    )
+                    .into();
+                }
+                vec![("GOOGLE_CREDENTIALS", credentials.to_string())]
+            }
+            To::Azure { client } => vec![
+                ("ARM_USE_OIDC", "true".to_owned()),
+                ("ARM_OIDC_TOKEN_FILE_PATH", path),
+                ("ARM_CLIENT_ID", client.clone()),
+            ],
+        };
+        for (name, value) in told {
+            environment.insert(name.to_owned(), value);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn environment(text: &str) -> Environment {
+        let pairs = text.split_whitespace().map(|pair| pair.split_once('=').unwrap());
+        pairs.map(|(name, value)| (name.to_owned(), value.to_owned())).collect()
+    }
+
+    /// What is told in the plan and in the apply.
+    fn told(text: &str) -> Result<[Environment; 2], String> {
+        let told = |phase| {
+            let mut told = Environment::new();
+            for one in wanted(&environment(text), phase)? {
+                one.tell(&format!("for {}", one.audience), Path::new("/x"), "run-1", &mut told);
+            }
+            Ok::<_, String>(told)
+        };
+        Ok([told(Phase::Plan)?, told(Phase::Apply)?])
+    }
+
+    #[test]
+    fn whoever_is_named_gets_a_token_and_nobody_else() {
+        assert_eq!(
+            told("TFC_WORKLOAD_IDENTITY_AUDIENCES=x TFC_AWS_PROVIDER_AUTH=false"),
+            Ok(Default::default())
+        );
+        let [plan, _] =
+            told("TFC_WORKLOAD_IDENTITY_AUDIENCE=a TFC_WORKLOAD_IDENTITY_AUDIENCE_VAULT=v").unwrap();
+        assert_eq!(plan[TOKEN], "for a");
+        assert_eq!(plan["TFC_WORKLOAD_IDENTITY_TOKEN_VAULT"], "for v");
+    }
+
+    #[test]
+    fn clouds_are_told_where_the_token_lies_and_as_whom_to_act() {
+        let aws = "TFC_AWS_PROVIDER_AUTH=true TFC_AWS_RUN_ROLE_ARN=both TFC_AWS_PLAN_ROLE_ARN=reads";
+        let [plan, apply] = told(aws).unwrap();
+        assert_eq!((&*plan["AWS_ROLE_ARN"], &*apply["AWS_ROLE_ARN"]), ("reads", "both"));
+        assert_eq!(plan["AWS_WEB_IDENTITY_TOKEN_FILE"], "/x");
+        let google = "TFC_GCP_PROVIDER_AUTH=true TFC_GCP_PROJECT_NUMBER=1 TFC_GCP_WORKLOAD_POOL_ID=a \
+                      TFC_GCP_WORKLOAD_PROVIDER_ID=b TFC_GCP_RUN_SERVICE_ACCOUNT_EMAIL=c@d";
+        let [plan, _] = told(google).unwrap();
+        let credentials: serde_json::Value = serde_json::from_str(&plan["GOOGLE_CREDENTIALS"]).unwrap();
+        let provider = "//iam.googleapis.com/projects/1/locations/global/workloadIdentityPools/a/providers/b";
+        assert_eq!(credentials["audience"], provider);
+        assert!(credentials["service_account_impersonation_url"].as_str().unwrap().contains("/c@d:"));
+        let [_, apply] = told("TFC_AZURE_PROVIDER_AUTH=true TFC_AZURE_RUN_CLIENT_ID=id").unwrap();
+        assert_eq!((&*apply["ARM_CLIENT_ID"], &*apply["ARM_USE_OIDC"]), ("id", "true"));
+    }
+
+    #[test]
+    fn what_is_missing_is_said_by_name() {
+        for (text, missing) in [
+            ("TFC_AWS_PROVIDER_AUTH=true", "TFC_AWS_RUN_ROLE_ARN"),
+            ("TFC_GCP_PROVIDER_AUTH=true", "TFC_GCP_WORKLOAD_PROVIDER_NAME"),
+            ("TFC_AZURE_PROVIDER_AUTH=true", "TFC_AZURE_RUN_CLIENT_ID"),
+            ("TFC_VAULT_PROVIDER_AUTH=true", "auth_login_jwt"),
+            ("TFC_AWS_PROVIDER_AUTH_OTHER=true", "TFC_AWS_PROVIDER_AUTH_OTHER is not supported"),
+        ] {
+            assert!(told(text).unwrap_err().contains(missing), "{text}");
+        }
+    }
+}

@@ -1,0 +1,199 @@
+//! The input of a runner: everything that a stage needs, without paths of the machine that describes it.
+//!
+//! These types hold secrets, so none implements `Debug`.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::PathBuf;
+use std::time::Duration;
+
+use lifecycle::CommandOptions;
+use lifecycle::id::{RunId, WorkspaceId};
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+use source::{Invocation, Limits, StateKept};
+use url::Url;
+use versions::EngineSettings;
+
+use crate::identity::Issued;
+use crate::variables::Values;
+
+/// One execution of a run.
+#[derive(Clone, Serialize, Deserialize)]
+pub struct JobSpec {
+    /// The run.
+    pub run: RunId,
+    /// Its workspace.
+    pub workspace: WorkspaceId,
+    /// Whether other runs of the workspace may execute at the same time.
+    pub beside: bool,
+    /// The server's time limits.
+    pub limits: TimeLimits,
+    /// How missing engine versions are installed.
+    pub installation: Installation,
+    /// The stage's workload identity tokens.
+    pub identity: Vec<Issued>,
+    /// What to execute.
+    pub work: Work,
+}
+
+/// The server settings of the same names.
+#[derive(Clone, Copy, Serialize, Deserialize)]
+pub struct TimeLimits {
+    /// `fetch_time_limit`.
+    pub fetch: Duration,
+    /// `plan_time_limit`.
+    pub plan: Duration,
+    /// `apply_time_limit`.
+    pub apply: Duration,
+    /// `cancel_grace`.
+    pub cancel_grace: Duration,
+}
+
+/// The `engine` blocks of the config file.
+#[derive(Clone, Serialize, Deserialize)]
+pub struct Installation {
+    /// For Terraform.
+    pub terraform: Releases,
+    /// For OpenTofu.
+    pub tofu: Releases,
+    /// The config file, for error messages.
+    pub config_file: PathBuf,
+}
+
+/// Where the releases of one engine come from.
+#[derive(Clone, Serialize, Deserialize)]
+pub struct Releases {
+    /// Whether a missing version is installed.
+    pub install: bool,
+    /// A replacement for the publisher's address.
+    pub mirror: Option<Url>,
+    /// A replacement for the publisher's OpenPGP key.
+    pub key: Option<String>,
+}
+
+/// The kinds of job.
+#[derive(Clone, Serialize, Deserialize)]
+pub enum Work {
+    /// Takes the configuration ahead of the plan.
+    Fetch(Box<Fetch>),
+    /// Plans.
+    Plan(Box<Plan>),
+    /// Applies the approved plan.
+    Apply(Apply),
+}
+
+/// See [`Work::Fetch`].
+#[derive(Clone, Serialize, Deserialize)]
+pub struct Fetch {
+    /// The engine, which the log names.
+    pub engine: EngineSettings,
+    /// The workspace's environment.
+    pub access: Access,
+    /// What to take.
+    pub take: Take,
+}
+
+/// See [`Work::Plan`].
+#[derive(Clone, Serialize, Deserialize)]
+pub struct Plan {
+    /// What every engine command needs.
+    pub setup: Setup,
+    /// Where the configuration is.
+    pub configuration: Configuration,
+    /// The run's own arguments for `terraform plan`.
+    pub arguments: Vec<String>,
+    /// The ID of a backend lock to release first.
+    pub force_unlock: Option<String>,
+    /// Whether to generate configuration for imports.
+    pub generate_configuration: bool,
+    /// Whether to record provider schemas, which clients need to show a saved plan.
+    pub provider_schemas: bool,
+    /// Whether a missing Terraform workspace may be created in an external backend.
+    pub may_create_workspace: bool,
+    /// The engine version that wrote the current state.
+    pub state_written_by: Option<String>,
+    /// Lines for the start of the log.
+    pub notes: String,
+}
+
+/// Where a plan finds its configuration.
+#[derive(Clone, Serialize, Deserialize)]
+pub enum Configuration {
+    /// The plan's first step takes it.
+    Take(Box<Take>),
+    /// A fetch on this machine has put it in place.
+    Fetched,
+}
+
+/// See [`Work::Apply`].
+#[derive(Clone, Serialize, Deserialize)]
+pub struct Apply {
+    /// The SHA-256 of the approved plan file.
+    pub plan_digest: String,
+    /// The engine version that made it.
+    pub engine_version: String,
+}
+
+/// The workspace's settings that the engine's commands need.
+#[derive(Clone, Serialize, Deserialize)]
+pub struct Setup {
+    /// The engine to use.
+    pub engine: EngineSettings,
+    /// The directory of the configuration in which the engine runs.
+    pub working_directory: String,
+    /// The workspace's environment.
+    pub access: Access,
+    /// `TFC_RUN_ID` and similar variables.
+    pub run_environment: Vec<(String, String)>,
+    /// Options of the engine's commands.
+    pub command_options: CommandOptions,
+    /// Secret backend arguments.
+    pub sensitive_backend_config: BTreeMap<String, Value>,
+    /// Terraform variables.
+    pub values: Values,
+    /// The daemon's public address.
+    pub address: String,
+    /// The run's API token.
+    pub token: String,
+}
+
+/// The workspace's environment variables and SSH key.
+#[derive(Clone, Default, Serialize, Deserialize)]
+pub struct Access {
+    /// Plain and sensitive variables, with `TF_WORKSPACE` if the workspace has a `terraform_workspace`.
+    pub environment: BTreeMap<String, String>,
+    /// The names of those that were set through the API, and not by the operator.
+    pub api_environment: BTreeSet<String>,
+    /// The key that git uses.
+    pub ssh_private_key: Option<String>,
+}
+
+/// How a configuration is put into the working directory. See [`source::TakeRequest`].
+#[derive(Clone, Serialize, Deserialize)]
+pub struct Take {
+    /// Where it comes from.
+    pub source: TakeSource,
+    /// The directory in which the engine runs.
+    pub working_directory: String,
+    /// The digest of the current state, if the daemon stores one.
+    pub state: Option<String>,
+    /// The workspace's name.
+    pub workspace: String,
+    /// Where the state was stored before.
+    pub kept: Option<StateKept>,
+    /// Whether the run may start a new state.
+    pub allow_new_state: bool,
+    /// The configuration's size limits.
+    pub limits: Limits,
+    /// How the engine will be called. The runner adds the marker paths.
+    pub invocation: Invocation,
+}
+
+/// Where a configuration comes from.
+#[derive(Clone, Serialize, Deserialize)]
+pub enum TakeSource {
+    /// An upload, by digest.
+    Upload(String),
+    /// The workspace's directory or repository. What is taken is also packed, for the record.
+    Workspace(source::Source),
+}

@@ -1,0 +1,45 @@
+//! Turns a job into an execution on this machine. It knows nothing of the store.
+//!
+//! ```text
+//!  JobSpec ── Runner::prepare ──> executor::Spec ── executor ──> Ended, and the files of a RunDir
+//!  (IDs, digests, settings)       (paths, programs, isolation)
+//! ```
+//!
+//! The runner resolves everything that depends on the machine: engine binaries, the CLI configuration, the provider cache,
+//! working directories and isolation. Its [`Owner`] supplies inputs by digest. Preparing a job again is safe until its
+//! execution has started.
+
+mod ended;
+mod host;
+pub mod identity;
+pub mod job;
+mod log;
+mod machine;
+pub mod mask;
+mod owner;
+mod place;
+mod places;
+mod prepare;
+pub mod reserve;
+mod run_dir;
+pub mod run_files;
+mod secrets;
+mod stage_settings;
+pub mod steps;
+mod terraform;
+pub mod variables;
+
+pub use ended::Ended;
+pub use host::HostEnvironment;
+pub use log::{Log, StoredLog};
+pub use machine::{MachineSettings, Runner};
+pub use mask::Mask;
+pub use owner::Owner;
+pub use place::Place;
+pub use prepare::{ERRORED_STATE, REGULAR_STATE, TERRAFORM_WORKSPACE, local_states};
+pub use run_dir::{RunDir, open_file, sealed_files};
+pub use secrets::Secrets;
+pub use stage_settings::StageSettings;
+pub use terraform::{
+    Program, Programs, Terraform, install_command, look_up as find_program, programs_of, toolchain,
+};

@@ -1,0 +1,118 @@
+//! Reads a log with its secrets masked.
+
+use std::fmt::Debug;
+use std::fs::File;
+use std::io;
+use std::os::unix::fs::FileExt as _;
+
+use crate::secrets::Secrets;
+
+/// The stored bytes of a finished log.
+pub trait StoredLog: Debug + Send + Sync {
+    /// Its size in bytes.
+    fn size(&self) -> u64;
+
+    /// Fills the buffer from this offset.
+    fn read_exact_at(&self, buffer: &mut [u8], offset: u64) -> io::Result<()>;
+}
+
+/// An open log. Values of sensitive variables are starred out of what is read, byte for byte.
+#[derive(Debug)]
+pub struct Log {
+    bytes: Bytes,
+    secrets: Option<Secrets>,
+}
+
+/// Where the bytes of a log are.
+#[derive(Debug)]
+enum Bytes {
+    /// In a file that may grow.
+    Growing(File),
+    Kept(Box<dyn StoredLog>),
+}
+
+impl Bytes {
+    fn len(&self) -> io::Result<u64> {
+        match self {
+            Self::Growing(file) => Ok(file.metadata()?.len()),
+            Self::Kept(blob) => Ok(blob.size()),
+        }
+    }
+
+    fn read_exact_at(&self, buffer: &mut [u8], offset: u64) -> io::Result<()> {
+        match self {
+            Self::Growing(file) => file.read_exact_at(buffer, offset),
+            Self::Kept(blob) => blob.read_exact_at(buffer, offset),
+        }
+    }
+}
+
+/// A log that hides nothing.
+impl From<File> for Log {
+    fn from(file: File) -> Self {
+        Self { bytes: Bytes::Growing(file), secrets: None }
+    }
+}
+
+impl Log {
+    /// A finished log that masks nothing.
+    pub fn stored(bytes: impl StoredLog + 'static) -> Self {
+        Self { bytes: Bytes::Kept(Box::new(bytes)), secrets: None }
+    }
+
+    /// The same log, with these secrets masked.
+    #[must_use]
+    pub fn masking(self, secrets: Option<Secrets>) -> Self {
+        Self { secrets, ..self }
+    }
+
+    /// How many bytes of it can be read. Unless it is `over`, its end is held back as long as that may be the beginning of
+    /// what is starred out.
+    ///
+    /// # Errors
+    /// When the file can't be read.
+    pub fn len(&self, over: bool) -> io::Result<u64> {
+        let length = self.bytes.len()?;
+        let Some(mask) = self.secrets.as_ref().filter(|_| !over).and_then(Secrets::mask) else {
+            return Ok(length);
+        };
+        let from = length.saturating_sub(mask.margin() as u64);
+        let held = mask.unfinished(&self.part(from, length)?);
+        Ok(length - held as u64)
+    }
+
+    /// Whether only the last lines of a log that grows lie behind `offset`: the kernel has those in memory, as a rule.
+    pub fn is_at_hand(&self, offset: u64) -> bool {
+        const LAST_LINES: u64 = 8 * 1024;
+        matches!(self.bytes, Bytes::Growing(_))
+            && self.bytes.len().is_ok_and(|length| length.saturating_sub(offset) <= LAST_LINES)
+    }
+
+    /// At most `limit` bytes from `offset`; fewer only at its end.
+    ///
+    /// # Errors
+    /// When the file can't be read.
+    pub fn read(&self, offset: u64, limit: u64) -> io::Result<Vec<u8>> {
+        let length = self.bytes.len()?;
+        let end = offset.saturating_add(limit).min(length);
+        if offset >= end {
+            return Ok(Vec::new());
+        }
+        // secrets are made before they can be printed: those that there are now are all that the log has up to here
+        let Some(mask) = self.secrets.as_ref().and_then(Secrets::mask) else { return self.part(offset, end) };
+        // what reaches in from either side has to be seen as a whole
+        let margin = mask.margin() as u64;
+        let from = offset.saturating_sub(margin);
+        let mut bytes = self.part(from, end.saturating_add(margin).min(length))?;
+        mask.apply(&mut bytes);
+        let place = |at: u64| usize::try_from(at - from).map_err(io::Error::other);
+        bytes.truncate(place(end)?);
+        Ok(bytes.split_off(place(offset)?))
+    }
+
+    fn part(&self, from: u64, to: u64) -> io::Result<Vec<u8>> {
+        let mut bytes = vec![0; usize::try_from(to - from).map_err(io::Error::other)?];
+        self.bytes.read_exact_at(&mut bytes, from)?;
+        Ok(bytes)
+    }
+}

@@ -1,0 +1,120 @@
+//! How a value may stand in what terraform prints.
+
+use base64::Engine as _;
+use base64::prelude::BASE64_STANDARD_NO_PAD;
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_encode};
+use serde_json::Value;
+
+use super::{LEAST, length};
+
+/// Letters and digits that a line needs to be looked for by itself: `}` and `---` stand everywhere.
+const LEAST_TELLING: usize = 4;
+
+/// What `urlencode` leaves as it is.
+const PLAIN_IN_URLS: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'_').remove(b'.').remove(b'~');
+
+/// A text as it is, and as JSON, terraform's language, base64 and addresses write it; by its lines, since a text of several is
+/// shown line by line. A text that is JSON is shown as a structure as well, by what is in it.
+pub(super) fn spellings(text: &str) -> Vec<String> {
+    let mut texts = vec![text.to_owned()];
+    if let Ok(value @ (Value::Array(_) | Value::Object(_))) = serde_json::from_str(text) {
+        leaves(&value, &mut texts);
+    }
+    let mut all = Vec::new();
+    // escapes and letters of base64 make no more of a short one
+    for text in texts.iter().filter(|text| length(text) >= LEAST) {
+        all.extend(parts(text).iter().flat_map(|part| quoted(part)));
+        all.extend(quoted(text.trim()));
+        all.extend(encoded(text));
+    }
+    all
+}
+
+/// Every text and number in a value.
+pub fn leaves(value: &Value, texts: &mut Vec<String>) {
+    match value {
+        Value::Null | Value::Bool(_) => {}
+        Value::Number(number) => texts.push(number.to_string()),
+        Value::String(text) => texts.push(text.clone()),
+        Value::Array(items) => items.iter().for_each(|item| leaves(item, texts)),
+        Value::Object(entries) => entries.values().for_each(|entry| leaves(entry, texts)),
+    }
+}
+
+/// The lines of a text of several: each that tells something by itself, and any other with its neighbours.
+fn parts(text: &str) -> Vec<String> {
+    let tells = |part: &str| {
+        length(part) >= LEAST && part.chars().filter(|char| char.is_alphanumeric()).count() >= LEAST_TELLING
+    };
+    let lines: Vec<&str> = text.lines().map(str::trim).filter(|line| !line.is_empty()).collect();
+    let joined = |at: usize| {
+        let behind = (at + 1..=lines.len()).map(|end| lines[at..end].join("\n")).find(|part| tells(part));
+        behind.or_else(|| (0..at).rev().map(|start| lines[start..=at].join("\n")).find(|part| tells(part)))
+    };
+    (0..lines.len()).filter_map(joined).collect()
+}
+
+/// A text as it is, and in each way in which terraform quotes it.
+fn quoted(text: &str) -> [String; 5] {
+    let json = Value::from(text).to_string();
+    let json = json[1..json.len() - 1].to_owned();
+    // as Go writes JSON, by default and in plans
+    let go = json
+        .replace('<', "\\u003c")
+        .replace('>', "\\u003e")
+        .replace('&', "\\u0026")
+        .replace('\u{2028}', "\\u2028")
+        .replace('\u{2029}', "\\u2029");
+    let template = |text: &str| text.replace("${", "$${").replace("%{", "%%{");
+    [text.to_owned(), template(&json), template(&go), json, go]
+}
+
+/// As `urlencode` writes it, and `base64encode`, also where it is a part of what is encoded.
+fn encoded(text: &str) -> Vec<String> {
+    let url = percent_encode(text.as_bytes(), PLAIN_IN_URLS).to_string();
+    let mut all = vec![url.replace("%20", "+"), url];
+    // three bytes become four letters, of which those at the ends depend on what is beside them
+    for before in 0..3 {
+        let bytes = [&[0_u8; 2][..before], text.as_bytes()].concat();
+        let letters = BASE64_STANDARD_NO_PAD.encode(&bytes);
+        let own = (before * 8).div_ceil(6)..bytes.len() * 8 / 6;
+        all.extend(letters.get(own).map(str::to_owned));
+    }
+    all
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn lines_that_tell_nothing_are_looked_for_with_their_neighbours() {
+        let table: &[(&str, &[&str])] = &[
+            ("hunter2", &["hunter2"]),
+            ("ada:pa55word1\n  bob:hunter22\n", &["ada:pa55word1", "bob:hunter22"]),
+            ("ab1\ncd2\nef3", &["ab1\ncd2", "cd2\nef3"]),
+            (
+                "{\n  \"key\": \"value\"\n}",
+                &["{\n\"key\": \"value\"", "\"key\": \"value\"", "\"key\": \"value\"\n}"],
+            ),
+            ("ab", &[]),
+            ("{\n}\n", &[]),
+        ];
+        for (text, expected) in table {
+            let mut found = parts(text);
+            found.dedup();
+            assert_eq!(found, *expected, "{text}");
+        }
+    }
+
+    #[test]
+    fn a_text_is_found_in_base64_wherever_it_stands_in_what_is_encoded() {
+        for before in ["", "a", "ab", "user: "] {
+            for after in ["", "z", "zy", "\n"] {
+                let letters = BASE64_STANDARD_NO_PAD.encode(format!("{before}hunter2{after}"));
+                assert!(encoded("hunter2").iter().any(|own| letters.contains(own)), "{before} {after}");
+            }
+        }
+        assert!(encoded("a b/c~d").contains(&"a+b%2Fc~d".to_owned()));
+    }
+}

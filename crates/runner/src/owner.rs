@@ -1,0 +1,21 @@
+use std::path::PathBuf;
+
+use lifecycle::StageError;
+use lifecycle::id::RunId;
+
+use crate::run_files::Cipher;
+
+/// What a runner needs from the process that uses it.
+pub trait Owner: Sync {
+    /// Encrypts the files that only the owner reads.
+    fn cipher(&self) -> &impl Cipher;
+
+    /// A readable file with the content of this digest. If a copy is needed, it is written to `copy`.
+    fn input(&self, digest: &str, copy: PathBuf) -> impl Future<Output = Result<PathBuf, StageError>> + Send;
+
+    /// Whether this run no longer needs its working directory.
+    fn is_over(&self, run: RunId) -> impl Future<Output = Result<bool, StageError>> + Send;
+
+    /// Whether the daemon accepts this token. Such tokens are removed from a run's CLI configuration.
+    fn is_daemon_token(&self, token: &str) -> bool;
+}

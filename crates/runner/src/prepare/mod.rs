@@ -1,0 +1,52 @@
+//! Writes the files that a job needs, and builds its steps.
+
+mod apply;
+mod commands;
+mod confinement;
+mod environment;
+mod install;
+mod plan;
+mod provider_cache;
+mod setup;
+mod take;
+
+use executor::{Confinement, Spec};
+use lifecycle::StageError;
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+
+pub use apply::{ERRORED_STATE, REGULAR_STATE, local_states};
+pub use environment::WORKSPACE as TERRAFORM_WORKSPACE;
+
+use crate::job::{JobSpec, Work};
+use crate::machine::Runner;
+use crate::owner::Owner;
+use crate::run_dir::RunDir;
+
+impl Runner {
+    /// Writes what the job needs, and returns what to execute.
+    pub async fn prepare(&self, job: &JobSpec, owner: &impl Owner) -> Result<Spec, StageError> {
+        match &job.work {
+            Work::Fetch(fetch) => plan::fetch(self, job, fetch, owner).await,
+            Work::Plan(plan) => plan::plan(self, job, plan, owner).await,
+            Work::Apply(apply) => apply::apply(self, job, apply, owner),
+        }
+    }
+
+    /// The isolation of a step that uses only the run's directory and the `visible` files.
+    pub fn confinement(&self, run_dir: &RunDir, visible: Vec<PathBuf>) -> Option<Confinement> {
+        confinement::of_our_own(self, run_dir, None, visible)
+    }
+
+    /// The environment of a step that gets no workspace variable.
+    pub fn minimal_environment(&self) -> BTreeMap<String, String> {
+        environment::minimal(self.host())
+    }
+
+    /// Has the next run verify the cached providers of a plan that failed with this error, if one may be corrupt.
+    pub fn suspect_providers(&self, run_dir: &RunDir, error: &str) {
+        if ["plugin", "provider"].iter().any(|word| error.contains(word)) {
+            provider_cache::suspect(self, run_dir);
+        }
+    }
+}

@@ -1,0 +1,123 @@
+//! The steps of a plan: take the configuration, `init`, `plan`, `show -json`.
+
+use std::path::PathBuf;
+
+use executor::{Spec, Step};
+use lifecycle::{Stage, StageError};
+
+use super::commands::Commands;
+use super::environment::{self, Environment};
+use super::install::{self, Provided, warning_about_state};
+use super::setup::{self, Ready};
+use super::{confinement, provider_cache, take};
+use crate::job::{Configuration, Fetch, JobSpec, Plan};
+use crate::machine::Runner;
+use crate::owner::Owner;
+use crate::place::Place;
+use crate::run_dir::RunDir;
+use crate::run_files::create_directory;
+use crate::stage_settings::StageSettings;
+use crate::terraform::preamble;
+
+/// Takes the configuration, as the first part of a plan.
+pub(super) async fn fetch(
+    runner: &Runner,
+    job: &JobSpec,
+    fetch: &Fetch,
+    owner: &impl Owner,
+) -> Result<Spec, StageError> {
+    let run_dir = runner.run_dir(job.run);
+    let place = runner.places.take(&run_dir, job, owner).await?;
+    let mut spec = spec(job, &place);
+    // one that is missing is installed when the plan starts
+    spec.preamble = preamble(&runner.programs().expected(&fetch.engine, runner.host()).await);
+    spec.log = Some(shared_log(&run_dir)?);
+    let mut take = take::step(runner, &run_dir, &place, &fetch.take, &fetch.access, owner).await?;
+    take.limit_time(job.limits.fetch, "fetch_time_limit in the server block");
+    spec.steps = vec![take];
+    Ok(spec)
+}
+
+pub(super) async fn plan(
+    runner: &Runner,
+    job: &JobSpec,
+    plan: &Plan,
+    owner: &impl Owner,
+) -> Result<Spec, StageError> {
+    let run_dir = runner.run_dir(job.run);
+    let Provided { terraform, install } = install::provide(runner, job, &plan.setup.engine).await?;
+    let place = match plan.configuration {
+        Configuration::Fetched => run_dir.place()?,
+        Configuration::Take(_) => runner.places.take(&run_dir, job, owner).await?,
+    };
+    let mut spec = spec(job, &place);
+    match &plan.configuration {
+        // the fetch has written the head of the log
+        Configuration::Fetched => spec.log = Some(shared_log(&run_dir)?),
+        Configuration::Take(take) => {
+            spec.preamble = preamble(&terraform);
+            spec.steps.push(take::step(runner, &run_dir, &place, take, &plan.setup.access, owner).await?);
+        }
+    }
+    spec.preamble += &plan.notes;
+    spec.preamble.extend(plan.state_written_by.as_ref().and_then(|by| warning_about_state(&terraform, by)));
+    let Ready { stages, scope, variables, warnings } =
+        setup::write(runner, job, &plan.setup, terraform, &place, owner).await?;
+    spec.preamble += &warnings;
+    let providers = provider_cache::step(runner, &run_dir, &stages, scope)?;
+    spec.steps.extend(variables);
+    spec.steps.extend(terraform_steps(runner, plan, &run_dir, &place, &stages, providers));
+    spec.steps
+        .iter_mut()
+        .for_each(|step| step.limit_time(job.limits.plan, "plan_time_limit in the server block"));
+    spec.steps.splice(..0, install);
+    spec.environment = stages.environment;
+    Ok(spec)
+}
+
+/// The steps from installing modules to showing the plan.
+fn terraform_steps(
+    runner: &Runner,
+    plan: &Plan,
+    run_dir: &RunDir,
+    place: &Place,
+    stages: &StageSettings,
+    providers: Option<Step>,
+) -> Vec<Step> {
+    let confined = |step: Step, environment: &Environment| Step {
+        confinement: confinement::of_terraform(runner, run_dir, place, environment, stages.relocated),
+        environment: Some(environment.clone()),
+        ..step
+    };
+    let commands = Commands { run_dir, stages };
+    let downloads = environment::for_downloads(runner.host(), stages.environment.clone());
+    let mut steps = Vec::new();
+    let mut init = commands.init();
+    if let Some(providers) = providers {
+        init = provider_cache::fast_init(init, runner.program(), run_dir, &stages.terraform());
+        steps.extend([confined(commands.get(), &downloads), providers]);
+    }
+    let mut in_default = downloads.clone();
+    if let Some(name) = in_default.remove(environment::WORKSPACE).filter(|name| name != "default")
+        && plan.may_create_workspace
+    {
+        steps.extend(commands.create_workspace(&name, init.clone()).map(|step| confined(step, &in_default)));
+    }
+    steps.push(confined(init, &downloads));
+    steps.extend(commands.plan(plan).into_iter().map(|step| confined(step, &stages.environment)));
+    steps
+}
+
+/// A spec without steps.
+fn spec(job: &JobSpec, place: &Place) -> Spec {
+    let mut spec = Spec::new(format!("{}/{}", job.run, Stage::Plan), place.directory());
+    // a plan that was lost in a power cut before its end was recorded is made again
+    spec.repeatable = true;
+    spec
+}
+
+/// The log of the plan, which fetching the configuration begins.
+fn shared_log(run_dir: &RunDir) -> Result<PathBuf, StageError> {
+    create_directory(&run_dir.execution(Stage::Plan))?;
+    Ok(run_dir.log(Stage::Plan))
+}

@@ -1,0 +1,90 @@
+//! The step that links a run's providers from the shared cache before `terraform init`.
+
+use std::path::{Path, PathBuf};
+
+use cli_config::ReadScope;
+use executor::Step;
+use lifecycle::StageError;
+use providers::InstallRequest;
+use versions::Engine;
+
+use super::setup::CLI_CONFIG;
+use crate::machine::Runner;
+use crate::run_dir::RunDir;
+use crate::run_files::write_private;
+use crate::stage_settings::StageSettings;
+use crate::steps::PROVIDERS;
+use crate::terraform::{Terraform, is_since};
+
+fn cache_dir(runner: &Runner) -> PathBuf {
+    runner.data_dir.join("providers")
+}
+
+/// `None` if the run does not use the cache.
+pub(super) fn step(
+    runner: &Runner,
+    run_dir: &RunDir,
+    stages: &StageSettings,
+    scope: ReadScope,
+) -> Result<Option<Step>, StageError> {
+    // the step follows and completes the lock file, which these options forbid
+    let bypassed = stages
+        .options
+        .init
+        .iter()
+        .any(|option| ["-upgrade", "-lockfile=readonly"].contains(&option.as_str()));
+    let size = runner.settings().provider_cache_bytes.filter(|_| !bypassed);
+    let Some((cli_config, max_cache_bytes)) = stages.environment.get(CLI_CONFIG).zip(size) else {
+        return Ok(None);
+    };
+    let packages_dir = run_dir.providers();
+    std::fs::create_dir_all(&packages_dir)
+        .map_err(|error| StageError::file("create", &packages_dir, &error))?;
+    let request = InstallRequest {
+        engine: stages.terraform().engine,
+        working_dir: stages.root.clone(),
+        cli_config: stages.root.join(cli_config),
+        environment: providers::relevant_environment(&stages.environment),
+        scope,
+        cache_dir: cache_dir(runner),
+        max_cache_bytes,
+        packages_dir,
+    };
+    let path = run_dir.providers_request();
+    write_private(&path, &request)?;
+    // Not confined, because hard links cannot cross mounts. It enforces `scope` itself, and no workspace variable reaches it.
+    let mut step =
+        Step::new(PROVIDERS, runner.program()).arguments([PROVIDERS.to_owned(), path.display().to_string()]);
+    step.environment = Some(Default::default());
+    step.working_dir = Some(run_dir.root().to_owned());
+    Ok(Some(step))
+}
+
+/// Runs `init` through [`providers::exec_init`]. That relies on undocumented behaviour, so only tested versions use it.
+pub(super) fn fast_init(mut init: Step, program: &Path, run_dir: &RunDir, terraform: &Terraform) -> Step {
+    let (first, untested) = match terraform.engine {
+        Engine::Terraform => ((1, 5), (1, 16)),
+        Engine::Tofu => ((1, 11), (1, 12)),
+    };
+    if terraform
+        .version
+        .as_deref()
+        .is_some_and(|version| is_since(version, first) && !is_since(version, untested))
+    {
+        let engine = std::mem::replace(&mut init.program, program.to_owned());
+        let wrapper = [
+            "init-engine".to_owned(),
+            run_dir.providers().display().to_string(),
+            engine.display().to_string(),
+        ];
+        init.arguments.splice(..0, wrapper);
+    }
+    init
+}
+
+/// Has the next run verify the cached providers of a failed plan, in case one is corrupt.
+pub(super) fn suspect(runner: &Runner, run_dir: &RunDir) {
+    if let Err(error) = providers::request_verification(&cache_dir(runner), &run_dir.providers()) {
+        tracing::debug!(%error, "cannot mark cached providers for verification");
+    }
+}

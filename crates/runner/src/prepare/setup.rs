@@ -1,0 +1,157 @@
+//! Writes the credentials, variables and options that the engine's commands use.
+
+use std::path::Path;
+
+use cli_config::login::{SERVICES, host, services_at};
+use cli_config::{CliConfig, ReadScope};
+use executor::Step;
+use lifecycle::StageError;
+use url::Url;
+
+use super::environment::{self, Environment};
+use super::{commands, confinement};
+use crate::identity;
+use crate::job::{Access, JobSpec, Setup};
+use crate::machine::Runner;
+use crate::owner::Owner;
+use crate::place::Place;
+use crate::run_dir::RunDir;
+use crate::run_files::{write_private, write_private_text};
+use crate::stage_settings::StageSettings;
+use crate::terraform::Terraform;
+use crate::variables::{Values, WRITE_STEP, WriteRequest};
+
+pub(super) const CLI_CONFIG: &str = "TF_CLI_CONFIG_FILE";
+const GIT_SSH: &str = "GIT_SSH_COMMAND";
+
+/// A run directory that is ready for the engine.
+pub(super) struct Ready {
+    pub(super) stages: StageSettings,
+    pub(super) scope: ReadScope,
+    /// The step that writes the variables that depend on the configuration.
+    pub(super) variables: Option<Step>,
+    /// Lines for the log.
+    pub(super) warnings: String,
+}
+
+pub(super) async fn write(
+    runner: &Runner,
+    job: &JobSpec,
+    setup: &Setup,
+    terraform: Terraform,
+    place: &Place,
+    owner: &impl Owner,
+) -> Result<Ready, StageError> {
+    let run_dir = runner.run_dir(job.run);
+    let root = match setup.working_directory.as_str() {
+        "" => place.directory().to_owned(),
+        folder => place.directory().join(folder),
+    };
+    let mut environment = environment::of_run(runner.host(), &run_dir, setup)?;
+    provide_ssh_key(&run_dir, &setup.access, &mut environment)?;
+    identity::provide(&job.identity, &run_dir, &mut environment)?;
+    let options = commands::options(setup, &run_dir)?;
+    let relocated = job.beside && confinement::can_relocate(runner).await;
+    let mut stages =
+        StageSettings::new(terraform, environment, root, setup.token.clone(), options, relocated);
+    let scope = confinement::read_scope(runner, &run_dir, place);
+    let mut warnings = write_cli_config(runner, owner, &setup.address, &run_dir, &scope, &mut stages)?;
+    warnings.extend(environment::warnings(&setup.access));
+    let variables = write_variables(runner, &run_dir, setup.values.clone(), &mut stages)?;
+    stages.write(owner.cipher(), &run_dir)?;
+    let warnings = warnings
+        .iter()
+        .map(|warning| format!("Warning: {}\n", text::escaped(warning)))
+        .collect::<Vec<_>>()
+        .concat();
+    Ok(Ready { stages, scope, variables, warnings })
+}
+
+/// Has git use the key of the workspace. What the workspace's environment says of it counts.
+pub(super) fn provide_ssh_key(
+    run_dir: &RunDir,
+    access: &Access,
+    environment: &mut Environment,
+) -> Result<(), StageError> {
+    let Some(key) = access.ssh_private_key.as_deref().filter(|_| !environment.contains_key(GIT_SSH)) else {
+        return Ok(());
+    };
+    let path = run_dir.ssh_key();
+    // ssh takes no key whose last line has no end
+    write_private_text(&path, &format!("{}\n", key.trim_end()))?;
+    let known_hosts = path.with_file_name("known-hosts");
+    let command = format!(
+        "ssh -i {} -o IdentitiesOnly=yes -o UserKnownHostsFile={} -o StrictHostKeyChecking=accept-new",
+        text::shell_word(&path.to_string_lossy()),
+        text::shell_word(&known_hosts.to_string_lossy())
+    );
+    environment.insert(GIT_SSH.to_owned(), command);
+    Ok(())
+}
+
+/// Writes the run's CLI configuration: the one that the engine would read, with the run's token in place of every other token
+/// for this daemon. Returns warnings for the log.
+fn write_cli_config(
+    runner: &Runner,
+    owner: &impl Owner,
+    address: &str,
+    run_dir: &RunDir,
+    scope: &ReadScope,
+    stages: &mut StageSettings,
+) -> Result<Vec<String>, StageError> {
+    // a file in the configuration does not exist yet, and terraform reads it as it is
+    if stages
+        .environment
+        .get(CLI_CONFIG)
+        .is_some_and(|path| !path.is_empty() && Path::new(path).is_relative())
+    {
+        return Ok(Vec::new());
+    }
+    let loaded = CliConfig::load(
+        stages.terraform().engine,
+        &runner.host().variables,
+        &stages.environment,
+        &stages.root,
+        scope,
+    );
+    let mut config = loaded.map_err(|error| StageError::Impossible(error.to_string()))?;
+    // by value, because the daemon may be known under other host names
+    config.retain_credentials(|_, token| !owner.is_daemon_token(token.trim()));
+    if let (Ok(url), Some(token)) = (Url::parse(address), &stages.token) {
+        let host = host(&url);
+        config.set_credentials(&host, token);
+        if let Some(api) = services_at(&url) {
+            SERVICES.iter().for_each(|service| config.set_service(&host, service, &api));
+        }
+    }
+    let path = run_dir.cli_config();
+    write_private_text(&path, &config.render())?;
+    stages.environment.insert(CLI_CONFIG.to_owned(), path.display().to_string());
+    Ok(config.warnings().to_vec())
+}
+
+/// Writes the values for `-var-file`. Returns the step that writes those which need the configuration, if there are any.
+fn write_variables(
+    runner: &Runner,
+    run_dir: &RunDir,
+    values: Values,
+    stages: &mut StageSettings,
+) -> Result<Option<Step>, StageError> {
+    write_private(&run_dir.variables(), &values.known)?;
+    if values.unevaluated.is_empty() {
+        return Ok(None);
+    }
+    stages.options.has_run_variables = true;
+    let request = WriteRequest {
+        report: run_dir.take_report(),
+        values: values.unevaluated,
+        file: run_dir.run_variables(),
+    };
+    let path = run_dir.variables_request();
+    write_private(&path, &request)?;
+    let mut step = Step::new(WRITE_STEP, runner.program())
+        .arguments([WRITE_STEP.to_owned(), path.display().to_string()]);
+    step.environment = Some(Environment::new());
+    step.working_dir = Some(run_dir.root().to_owned());
+    Ok(Some(step))
+}

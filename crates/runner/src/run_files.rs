@@ -1,0 +1,113 @@
+//! The files by which the stages of a run hand on to each other. What ran in between may have removed or replaced them.
+
+use std::fs::File;
+use std::io::{self, Read as _, Write as _};
+use std::os::unix::fs::DirBuilderExt as _;
+use std::path::Path;
+
+use files::{Found, Replacement};
+use lifecycle::StageError;
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+
+/// Encrypts the files that only the runner's owner reads, if encryption is on.
+pub trait Cipher {
+    /// The bytes to write.
+    ///
+    /// # Errors
+    /// If encryption fails.
+    fn seal(&self, bytes: Vec<u8>) -> io::Result<Vec<u8>>;
+
+    /// The content of the file at `path`, given its bytes.
+    ///
+    /// # Errors
+    /// If the key is missing, or the file is damaged.
+    fn unseal(&self, bytes: Vec<u8>, path: &Path) -> Result<Vec<u8>, StageError>;
+}
+
+/// Runs work on a thread that may block.
+pub async fn blocking<T: Send + 'static>(
+    work: impl FnOnce() -> Result<T, StageError> + Send + 'static,
+) -> Result<T, StageError> {
+    tokio::task::spawn_blocking(work).await.map_err(|error| StageError::broken_off(&error))?
+}
+
+/// Creates a directory and its parents, for this user alone.
+pub fn create_directory(path: &Path) -> Result<(), StageError> {
+    let created = std::fs::DirBuilder::new().recursive(true).mode(0o700).create(path);
+    created.map_err(|error| StageError::file("create", path, &error))
+}
+
+/// Writes a file that only this user may read, whole or not at all.
+///
+/// It is not flushed to the disk, since every run would wait for that. What an apply needs after a power cut is among
+/// the files that the executor of the plan makes durable when it ends.
+pub fn write_private(path: &Path, content: &impl Serialize) -> Result<(), StageError> {
+    try_write_private(path, content).map_err(|error| StageError::file("write", path, &error))
+}
+
+/// The same of a text.
+pub fn write_private_text(path: &Path, text: &str) -> Result<(), StageError> {
+    replace(path, text.as_bytes()).map_err(|error| StageError::file("write", path, &error))
+}
+
+fn try_write_private(path: &Path, content: &impl Serialize) -> io::Result<()> {
+    replace(path, &serde_json::to_vec_pretty(content)?)
+}
+
+/// The same of what nobody but the daemon reads: sealed where blobs are.
+pub fn write_sealed(cipher: &impl Cipher, path: &Path, content: &impl Serialize) -> io::Result<()> {
+    replace(path, &cipher.seal(serde_json::to_vec_pretty(content)?)?)
+}
+
+fn replace(path: &Path, bytes: &[u8]) -> io::Result<()> {
+    if let Some(parent) = path.parent() {
+        std::fs::DirBuilder::new().recursive(true).mode(0o700).create(parent)?;
+    }
+    let mut new = Replacement::begin(path)?;
+    new.file().write_all(bytes)?;
+    new.commit()
+}
+
+/// Opens a file that an earlier stage wrote; `None` if there is none.
+pub fn open_own(path: &Path) -> Result<Option<File>, StageError> {
+    match files::open(path) {
+        Ok(Found::File(file)) => Ok(Some(file)),
+        Ok(Found::Nothing) => Ok(None),
+        Ok(Found::Other(_)) => Err(StageError::Impossible(format!(
+            "{} is not a regular file: what ran here has replaced it",
+            path.display()
+        ))),
+        Err(error) => Err(StageError::file("read", path, &error)),
+    }
+}
+
+/// Opens a file that an earlier stage wrote, and without which the run can't go on.
+pub fn open_needed(path: &Path) -> Result<File, StageError> {
+    open_own(path)?.ok_or_else(|| {
+        StageError::Impossible(format!("{} is gone: what ran here has removed it", path.display()))
+    })
+}
+
+/// Reads a file that an earlier stage wrote.
+pub fn read_json<T: DeserializeOwned>(path: &Path) -> Result<Option<T>, StageError> {
+    read_bytes(path)?.map(|bytes| parsed(path, &bytes)).transpose()
+}
+
+/// Reads what [`write_sealed`] wrote.
+pub fn read_sealed<T: DeserializeOwned>(cipher: &impl Cipher, path: &Path) -> Result<Option<T>, StageError> {
+    let Some(bytes) = read_bytes(path)? else { return Ok(None) };
+    parsed(path, &cipher.unseal(bytes, path)?).map(Some)
+}
+
+fn read_bytes(path: &Path) -> Result<Option<Vec<u8>>, StageError> {
+    let Some(mut file) = open_own(path)? else { return Ok(None) };
+    let mut bytes = Vec::new();
+    file.read_to_end(&mut bytes).map_err(|error| StageError::file("read", path, &error))?;
+    Ok(Some(bytes))
+}
+
+fn parsed<T: DeserializeOwned>(path: &Path, bytes: &[u8]) -> Result<T, StageError> {
+    serde_json::from_slice(bytes)
+        .map_err(|error| StageError::Impossible(format!("{} is damaged: {error}", path.display())))
+}

@@ -1,0 +1,95 @@
+//! What is not to be seen of a run. It may grow while a log is read: the configuration declares which variables are secret, and
+//! the tokens that say which run it is are made right before the stage that has them.
+
+use std::collections::HashSet;
+use std::os::unix::fs::DirEntryExt as _;
+use std::sync::{Arc, Mutex, PoisonError};
+
+use lifecycle::RunVariable;
+use source::TakeReport;
+
+use crate::mask::Mask;
+use crate::run_dir::RunDir;
+use crate::run_files::read_json;
+use crate::variables::secret_texts;
+
+/// The secrets of one run.
+pub struct Secrets {
+    run_dir: RunDir,
+    known: Mutex<Known>,
+}
+
+struct Known {
+    texts: Vec<String>,
+    /// The run's variables, until its configuration says which of them are secret.
+    unclassified: Vec<RunVariable>,
+    /// The token files that were read. One that takes the place of another has an inode of its own.
+    tokens: HashSet<u64>,
+    mask: Option<Arc<Mask>>,
+}
+
+impl std::fmt::Debug for Secrets {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("Secrets").finish_non_exhaustive()
+    }
+}
+
+impl Secrets {
+    /// `unclassified`: the run's own variables, which are masked if the configuration declares them secret.
+    pub fn new(texts: Vec<String>, unclassified: Vec<RunVariable>, run_dir: RunDir) -> Self {
+        let mask = Mask::of(&texts).map(Arc::new);
+        Self { run_dir, known: Mutex::new(Known { texts, unclassified, tokens: HashSet::new(), mask }) }
+    }
+
+    /// What stars them out: all that there are now, and all that there were. Nothing if there is none.
+    pub fn mask(&self) -> Option<Arc<Mask>> {
+        let known = &mut *self.known.lock().unwrap_or_else(PoisonError::into_inner);
+        let before = known.texts.len();
+        for file in self.run_dir.identity_tokens() {
+            if !known.tokens.contains(&file.ino())
+                && let Ok(token) = std::fs::read_to_string(file.path())
+            {
+                known.tokens.insert(file.ino());
+                known.texts.push(token);
+            }
+        }
+        if !known.unclassified.is_empty()
+            && let Ok(Some(report)) = read_json::<TakeReport>(&self.run_dir.take_report())
+        {
+            let is_secret =
+                |own: &RunVariable| report.variables.get(&own.key).is_some_and(|declared| declared.is_secret);
+            known.texts.extend(
+                known.unclassified.drain(..).filter(is_secret).flat_map(|own| secret_texts(&own.value)),
+            );
+        }
+        if known.texts.len() > before {
+            known.mask = Mask::of(&known.texts).map(Arc::new);
+        }
+        known.mask.clone()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use lifecycle::id::RunId;
+
+    use super::*;
+    use crate::run_files::write_private_text;
+
+    #[test]
+    fn a_token_that_is_made_or_made_anew_while_a_log_is_read_is_starred_out() {
+        let dir = tempfile::tempdir().unwrap();
+        let run_dir = RunDir::new(dir.path(), RunId::generate());
+        let secrets = Secrets::new(Vec::new(), Vec::new(), run_dir.clone());
+        assert!(secrets.mask().is_none());
+        let starred = |text: &str| {
+            let mut bytes = text.as_bytes().to_vec();
+            secrets.mask().unwrap().apply(&mut bytes);
+            !String::from_utf8(bytes).unwrap().contains(text)
+        };
+        write_private_text(&run_dir.identity_token("plan", 0), "first-token").unwrap();
+        assert!(starred("first-token"));
+        write_private_text(&run_dir.identity_token("plan", 0), "second-token").unwrap();
+        assert!(starred("first-token") && starred("second-token"));
+    }
+}

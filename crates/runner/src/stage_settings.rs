@@ -1,0 +1,102 @@
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+
+use lifecycle::StageError;
+use serde::{Deserialize, Serialize};
+use versions::Engine;
+
+use crate::run_dir::RunDir;
+use crate::run_files::{Cipher, read_sealed, write_sealed};
+use crate::terraform::Terraform;
+
+/// What a run's stages need, fixed when its plan starts: the apply has to see what the plan saw, and a run
+/// goes on to its end even if its workspace is changed or removed meanwhile.
+///
+/// Holds secrets: the file is private, and goes when the run is over.
+#[derive(Serialize, Deserialize)]
+pub struct StageSettings {
+    format: u32,
+    /// Which engine it is.
+    #[serde(default)]
+    engine: Engine,
+    /// Its program.
+    terraform: PathBuf,
+    /// Its version, for the head of logs.
+    terraform_version: Option<String>,
+    /// The whole environment of the run's processes.
+    pub environment: BTreeMap<String, String>,
+    /// The directory in which terraform runs.
+    pub(crate) root: PathBuf,
+    /// What lets the run's terraform in at the daemon.
+    #[serde(default)]
+    pub token: Option<String>,
+    /// The workspace's options of terraform commands.
+    #[serde(default)]
+    pub(crate) options: Options,
+    /// Whether terraform sees its directory at the workspace's usual path.
+    #[serde(default)]
+    pub relocated: bool,
+}
+
+/// Arguments that follow from the workspace's settings.
+#[derive(Default, Serialize, Deserialize)]
+pub(crate) struct Options {
+    pub(crate) var_files: Vec<String>,
+    /// Whether [`RunDir::run_variables`] is written.
+    #[serde(default)]
+    pub(crate) has_run_variables: bool,
+    pub(crate) init: Vec<String>,
+    pub(crate) plan: Vec<String>,
+    pub(crate) apply: Vec<String>,
+}
+
+const FORMAT: u32 = 1;
+
+impl StageSettings {
+    pub(crate) fn new(
+        terraform: Terraform,
+        environment: BTreeMap<String, String>,
+        root: PathBuf,
+        token: String,
+        options: Options,
+        relocated: bool,
+    ) -> Self {
+        Self {
+            format: FORMAT,
+            engine: terraform.engine,
+            terraform: terraform.program,
+            terraform_version: terraform.version,
+            environment,
+            root,
+            token: Some(token),
+            options,
+            relocated,
+        }
+    }
+
+    /// What carries the stages out.
+    pub(crate) fn terraform(&self) -> Terraform {
+        let Self { engine, terraform, terraform_version, .. } = self;
+        Terraform { engine: *engine, program: terraform.clone(), version: terraform_version.clone() }
+    }
+
+    pub(crate) fn write(&self, cipher: &impl Cipher, run_dir: &RunDir) -> Result<(), StageError> {
+        let path = run_dir.stage_settings();
+        write_sealed(cipher, &path, self).map_err(|error| StageError::file("write", &path, &error))
+    }
+
+    /// Reads those of a run whose plan started on this machine.
+    pub fn read(cipher: &impl Cipher, run_dir: &RunDir) -> Result<Self, StageError> {
+        let path = run_dir.stage_settings();
+        let settings: Self = read_sealed(cipher, &path)?.ok_or_else(|| {
+            StageError::Impossible(format!("{} is missing: queue the run again", path.display()))
+        })?;
+        match settings.format {
+            FORMAT => Ok(settings),
+            newer => Err(StageError::Impossible(format!(
+                "{} has format {newer}, which this release does not know",
+                path.display()
+            ))),
+        }
+    }
+}

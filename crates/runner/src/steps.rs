@@ -1,0 +1,18 @@
+//! The names of steps. A name without a space is also the hidden subcommand that runs the step.
+
+/// Installs the engine.
+pub const INSTALL: &str = "install-engine";
+/// Puts the configuration into the working directory.
+pub const TAKE: &str = "take-configuration";
+/// Creates the plan.
+pub const PLAN: &str = "terraform plan";
+pub(crate) const PROVIDERS: &str = "install-providers";
+pub(crate) const GET: &str = "terraform get";
+pub(crate) const INIT: &str = "terraform init";
+pub(crate) const APPLY: &str = "terraform apply";
+pub(crate) const PULL: &str = "terraform state pull";
+
+/// Whether this step of a plan waits for the network rather than for the CPU.
+pub fn is_download(step: &str) -> bool {
+    step.starts_with(INIT) || [INSTALL, GET, PROVIDERS].contains(&step)
+}

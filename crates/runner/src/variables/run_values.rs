@@ -1,0 +1,109 @@
+//! Combines a workspace's variables with a run's own.
+
+use std::collections::{BTreeMap, BTreeSet, HashSet};
+
+use hcl_reader::{Expression, Kind};
+use lifecycle::RunVariable;
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+
+use super::literal::{MAX_BYTES, literal};
+use super::unevaluated::Unevaluated;
+
+/// The variables of a run. No name is in both maps.
+#[derive(Clone, Serialize, Deserialize)]
+pub struct Values {
+    /// For the JSON file. It is the last `-var-file`, so no text in the other can override a fixed variable.
+    pub(crate) known: BTreeMap<String, Value>,
+    /// For the `.tfvars` file.
+    pub(crate) unevaluated: BTreeMap<String, Unevaluated>,
+}
+
+impl Values {
+    /// The run's `own` values win over the workspace's `plain` and `sensitive` ones, except for `fixed` variables.
+    /// Those named in `command_line` are read as
+    /// `terraform -var` reads them.
+    ///
+    /// # Errors
+    /// A sensitive variable has a value that could not be masked.
+    pub fn combine(
+        plain: &BTreeMap<String, Value>,
+        sensitive: &BTreeMap<String, Value>,
+        fixed: &BTreeSet<String>,
+        own: &[RunVariable],
+        command_line: &[String],
+    ) -> Result<Self, String> {
+        let mut values = Self { known: plain.clone(), unevaluated: BTreeMap::new() };
+        values.known.extend(sensitive.clone());
+        let command_line: HashSet<_> = command_line.iter().collect();
+        for RunVariable { key, value } in own.iter().filter(|own| !fixed.contains(&own.key)) {
+            let is_allowed = |text: &str| !sensitive.contains_key(key) || is_literal(text);
+            if !is_allowed(value) {
+                return Err(format!(
+                    "the value of {key} is an expression, and its result could not be masked in logs; give this sensitive variable a \
+                 literal value"
+                ));
+            }
+            let known = literal(value);
+            let argument = command_line.contains(key).then(|| match &known {
+                Ok(Value::String(text)) => text.clone(),
+                _ => value.clone(),
+            });
+            values.known.remove(key);
+            values.unevaluated.remove(key);
+            match (known, argument.filter(|text| is_allowed(text))) {
+                (Ok(known), None) => drop(values.known.insert(key.clone(), known)),
+                // no configuration can declare it, and it would make the file invalid
+                _ if !hcl_reader::is_identifier(key) => {}
+                (_, argument) => {
+                    values
+                        .unevaluated
+                        .insert(key.clone(), Unevaluated { expression: value.clone(), argument });
+                }
+            }
+        }
+        Ok(values)
+    }
+}
+
+/// What to mask for a run's value of a sensitive variable, in every way that terraform may read or quote it.
+pub fn secret_texts(value: &str) -> Vec<String> {
+    let mut texts = Vec::new();
+    let source = match literal(value) {
+        Ok(Value::String(text)) => text,
+        _ => value.to_owned(),
+    };
+    if let Ok(expression) = hcl_reader::expression(&source, MAX_BYTES) {
+        collect_leaves(&expression, &source, &mut texts);
+    }
+    texts.push(source);
+    texts
+}
+
+fn is_literal(text: &str) -> bool {
+    hcl_reader::expression(text, MAX_BYTES)
+        .is_ok_and(|expression| collect_leaves(&expression, text, &mut Vec::new()))
+}
+
+/// Collects the strings and numbers, and returns whether nothing has to be evaluated.
+fn collect_leaves(expression: &Expression<'_>, source: &str, texts: &mut Vec<String>) -> bool {
+    let parts: Vec<_> = match &expression.kind {
+        Kind::Null | Kind::Bool(_) => Vec::new(),
+        Kind::Number(number) => {
+            texts.extend(
+                number.to_text().into_iter().chain(source.get(expression.span.clone()).map(str::to_owned)),
+            );
+            Vec::new()
+        }
+        Kind::String(text) => {
+            texts.push(text.to_string());
+            Vec::new()
+        }
+        Kind::List(items) => items.iter().collect(),
+        Kind::Map(entries) => entries.iter().map(|entry| &entry.value).collect(),
+        Kind::Template(_) | Kind::Call(_) | Kind::Variable(_) | Kind::Computed(_) | Kind::Operation(_) => {
+            return false;
+        }
+    };
+    parts.into_iter().filter(|part| !collect_leaves(part, source, texts)).count() == 0
+}
