@@ -61,7 +61,8 @@ mod expression;
 mod fields;
 mod git;
 mod host;
-mod index;
+mod identities;
+mod isolation;
 mod load;
 mod model;
 mod node;
@@ -79,10 +80,12 @@ mod values;
 pub use automation::{DriftConfig, ForgeLink, PullRequestConfig, ScheduleConfig, ScheduledRun, VcsConfig};
 pub use diagnostic::{Code, Diagnostic, Diagnostics, Related, Severity};
 pub use host::{Host, SystemHost};
+pub use identities::{OWNERS, TeamConfig, UserConfig};
+pub use isolation::IsolationMode;
 pub use load::{Checked, Loaded};
 pub use model::{
-    Config, EngineChoice, EngineConfig, GitSource, IsolationMode, OWNERS, OidcConfig, PolicySetConfig,
-    PolicySource, ServerConfig, Source, TeamConfig, TlsConfig, UserConfig, WorkspaceConfig,
+    Config, EngineChoice, EngineConfig, GitSource, OidcConfig, PolicySetConfig, PolicySource, ServerConfig,
+    Source, TlsConfig, WorkspaceConfig,
 };
 pub use sections::{check_environment_size, forbidden_environment};
 pub use sensitive::Sensitive;

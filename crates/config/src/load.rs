@@ -9,7 +9,7 @@ use crate::context::{Context, Names};
 use crate::diagnostic::{Code, Counts, Diagnostic, Diagnostics, Severity};
 use crate::fields::Fields;
 use crate::host::Host;
-use crate::index::Index;
+use crate::identities::Index;
 use crate::model::Config;
 use crate::parse::parse;
 use crate::schema::FILE;

@@ -6,19 +6,16 @@ use std::time::Duration;
 use indexmap::IndexMap;
 use lifecycle::retention::Retention;
 use lifecycle::{AccessLevel, CommandOptions};
+use seal::Keyring;
 use url::Url;
 use versions::{Constraint, Engine, EngineSettings};
 
 use crate::automation::{DriftConfig, ForgeLink, ScheduleConfig, VcsConfig};
-use crate::index::Index;
-use seal::Keyring;
-
+use crate::identities::{Index, OWNERS, TeamConfig, UserConfig};
+use crate::isolation::IsolationMode;
 use crate::sensitive::Sensitive;
 use crate::source::DefinedAt;
 use crate::values::{HttpHost, Pattern, TokenDigest};
-
-/// The name of the team whose members may do everything.
-pub const OWNERS: &str = "owners";
 
 /// A whole configuration. Every map is in the order of the file.
 ///
@@ -46,18 +43,6 @@ pub struct Config {
     /// The files that sensitive values and keys were read from: no code of a run is to see them.
     pub secret_files: BTreeSet<PathBuf>,
     pub(crate) index: Index,
-}
-
-/// Whether the code of runs is kept from what is not theirs.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub enum IsolationMode {
-    /// As far as the kernel can.
-    #[default]
-    On,
-    /// Wholly: the daemon does not start where the kernel can't.
-    Required,
-    /// Not at all.
-    Off,
 }
 
 /// The `server` block.
@@ -152,31 +137,6 @@ impl Default for EngineConfig {
     fn default() -> Self {
         Self { install: true, mirror: None, key: None }
     }
-}
-
-/// A `user` block.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct UserConfig {
-    /// Unique.
-    pub name: String,
-    /// The digests of the tokens that authenticate this user; none for somebody who signs in with an account alone. No two users
-    /// share one.
-    pub tokens: Vec<TokenDigest>,
-    /// The address to which invitations go, in lower case. No two users share one.
-    pub email: Option<String>,
-    /// The block's header.
-    pub defined_at: DefinedAt,
-}
-
-/// A `team` block.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct TeamConfig {
-    /// Unique; [`OWNERS`] may do everything.
-    pub name: String,
-    /// Names of users that are defined.
-    pub members: Vec<String>,
-    /// The block's header.
-    pub defined_at: DefinedAt,
 }
 
 /// A `policy_set` block.
@@ -329,13 +289,6 @@ impl ServerConfig {
         let scheme = if self.tls.is_some() { "https" } else { "http" };
         #[expect(clippy::expect_used, reason = "an IP address with a port is a URL's authority")]
         Url::parse(&format!("{scheme}://{reachable}/")).expect("a URL")
-    }
-}
-
-impl TeamConfig {
-    /// Whether its members may do everything.
-    pub fn is_owners(&self) -> bool {
-        self.name == OWNERS
     }
 }
 

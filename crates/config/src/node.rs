@@ -1,6 +1,6 @@
 //! Values with their places: what an attribute's expression evaluates to.
 
-use crate::context::Span;
+use hcl_reader::Span;
 
 /// The memory that a node is assumed to take, without its text.
 pub(crate) const NODE_BYTES: usize = 64;

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::context::Span;
+use hcl_reader::Span;
 
 /// Bytes of the file, as spans that don't touch each other.
 #[derive(Debug, Default)]

@@ -6,7 +6,7 @@ use crate::context::{Context, Issue, Names, Span};
 use crate::decode::List;
 use crate::diagnostic::Code;
 use crate::fields::Fields;
-use crate::model::{OWNERS, TeamConfig};
+use crate::identities::{OWNERS, TeamConfig};
 use crate::schema::TEAM;
 use crate::suggest::{listed, quoted};
 

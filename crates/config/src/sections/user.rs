@@ -7,7 +7,7 @@ use crate::context::{Context, Issue, Span};
 use crate::decode::OneOrMore;
 use crate::diagnostic::Code;
 use crate::fields::Fields;
-use crate::model::UserConfig;
+use crate::identities::UserConfig;
 use crate::node::Value;
 use crate::schema::USER;
 use crate::suggest::quoted;

@@ -1,9 +1,46 @@
+//! Users and teams, and the index that authenticates requests.
+
 use std::collections::HashMap;
 
 use indexmap::IndexMap;
 
-use crate::model::{TeamConfig, UserConfig};
+use crate::source::DefinedAt;
 use crate::values::TokenDigest;
+
+/// The name of the team whose members may do everything.
+pub const OWNERS: &str = "owners";
+
+/// A `user` block.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct UserConfig {
+    /// Unique.
+    pub name: String,
+    /// The digests of the tokens that authenticate this user; none for somebody who signs in with an account alone. No two users
+    /// share one.
+    pub tokens: Vec<TokenDigest>,
+    /// The address to which invitations go, in lower case. No two users share one.
+    pub email: Option<String>,
+    /// The block's header.
+    pub defined_at: DefinedAt,
+}
+
+/// A `team` block.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct TeamConfig {
+    /// Unique; [`OWNERS`] may do everything.
+    pub name: String,
+    /// Names of users that are defined.
+    pub members: Vec<String>,
+    /// The block's header.
+    pub defined_at: DefinedAt,
+}
+
+impl TeamConfig {
+    /// Whether its members may do everything.
+    pub fn is_owners(&self) -> bool {
+        self.name == OWNERS
+    }
+}
 
 /// What requests look up, so that none of them walks through users or teams. It follows from the rest of the configuration.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
