@@ -97,6 +97,7 @@ pub(crate) type Names = IndexMap<String, Span>;
 pub(crate) struct Registry {
     pub(crate) users: Names,
     pub(crate) teams: Names,
+    pub(crate) agent_pools: Names,
     pub(crate) connections: Names,
     pub(crate) policy_sets: Names,
     pub(crate) workspaces: Names,

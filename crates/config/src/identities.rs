@@ -1,4 +1,4 @@
-//! Users and teams, and the index that authenticates requests.
+//! Users, teams and agent pools, and the index that authenticates requests.
 
 use std::collections::HashMap;
 
@@ -33,6 +33,15 @@ pub struct TeamConfig {
     pub members: Vec<String>,
     /// The block's header.
     pub defined_at: DefinedAt,
+}
+
+/// An `agent_pool` block.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct AgentPoolConfig {
+    /// Unique.
+    pub name: String,
+    /// The digests of the tokens that authenticate its agents. There is at least one, and no user or other pool has it.
+    pub tokens: Vec<TokenDigest>,
 }
 
 impl TeamConfig {

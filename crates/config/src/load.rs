@@ -128,6 +128,7 @@ fn decode(body: &Body<'_>, file: PathBuf, context: &mut Context<'_>) -> Config {
     let fields = Fields::read(body, "the config file".into(), &(0..0), &FILE, context);
     let users = labelled(&fields, "user", |names| &mut names.users, context);
     let teams = labelled(&fields, "team", |names| &mut names.teams, context);
+    let agent_pools = labelled(&fields, "agent_pool", |names| &mut names.agent_pools, context);
     let connections = labelled(&fields, "vcs", |names| &mut names.connections, context);
     let policy_sets = labelled(&fields, "policy_set", |names| &mut names.policy_sets, context);
     let workspaces = labelled(&fields, "workspace", |names| &mut names.workspaces, context);
@@ -137,6 +138,8 @@ fn decode(body: &Body<'_>, file: PathBuf, context: &mut Context<'_>) -> Config {
     let engines = sections::engines(fields.blocks("engine"), context);
     let mut known = Identities::default();
     let users = decoded(users, |name, block| sections::user(name, block, &mut known, context));
+    let agent_pools =
+        decoded(agent_pools, |name, block| sections::agent_pool(name, block, &mut known.tokens, context));
     sections::warn_without_owners(&teams, context);
     let teams = decoded(teams, |name, block| sections::team(name, block, context));
     let connections = decoded(connections, |name, block| sections::connection(name, block, context));
@@ -156,6 +159,7 @@ fn decode(body: &Body<'_>, file: PathBuf, context: &mut Context<'_>) -> Config {
         organization,
         users,
         teams,
+        agent_pools,
         connections,
         policy_sets,
         workspaces,

@@ -11,7 +11,7 @@ use url::Url;
 use versions::{Constraint, Engine, EngineSettings};
 
 use crate::automation::{DriftConfig, ForgeLink, ScheduleConfig, VcsConfig};
-use crate::identities::{Index, OWNERS, TeamConfig, UserConfig};
+use crate::identities::{AgentPoolConfig, Index, OWNERS, TeamConfig, UserConfig};
 use crate::isolation::IsolationMode;
 use crate::sensitive::Sensitive;
 use crate::source::DefinedAt;
@@ -34,6 +34,8 @@ pub struct Config {
     pub users: IndexMap<String, UserConfig>,
     /// Teams by name.
     pub teams: IndexMap<String, TeamConfig>,
+    /// Agent pools by name.
+    pub agent_pools: IndexMap<String, AgentPoolConfig>,
     /// The top-level `vcs` blocks by name.
     pub connections: IndexMap<String, vcs::Connection>,
     /// Policy sets by name.
@@ -192,6 +194,8 @@ pub struct WorkspaceConfig {
     pub working_directory: String,
     /// The program of its runs, as far as it is not the server's.
     pub engine: EngineChoice,
+    /// The pool whose agents execute its runs, which is defined; `None` if the daemon executes them.
+    pub agent_pool: Option<String>,
     /// Whether runs that can be auto-applied are.
     pub auto_apply: bool,
     /// Terraform variables.

@@ -45,6 +45,7 @@ pub(crate) const FILE: Schema = Schema {
         entry("workspace", "workspace \"name\" { … }"),
         entry("engine", "engine \"terraform\" { … }"),
         entry("vcs", "vcs \"github\" { … }"),
+        entry("agent_pool", "agent_pool \"name\" { … }"),
     ],
 };
 
@@ -112,6 +113,9 @@ pub(crate) const USER: Schema = Schema {
     blocks: &[],
 };
 
+pub(crate) const AGENT_POOL: Schema =
+    Schema { what: "an agent pool", attributes: &[entry("token_sha256", "\"…\"")], blocks: &[] };
+
 pub(crate) const TEAM: Schema =
     Schema { what: "a team", attributes: &[entry("members", "[\"name\"]")], blocks: &[] };
 
@@ -151,6 +155,7 @@ pub(crate) const WORKSPACE: Schema = Schema {
         entry("parallelism", "10"),
         entry("lock_timeout", "\"30s\""),
         entry("access", "{ platform = \"write\" }"),
+        entry("agent_pool", "\"private\""),
         entry("renamed_from", "\"net\""),
         entry("run_triggers", "[\"network\"]"),
         entry("remote_state_consumers", "[\"app-*\"]"),
@@ -275,6 +280,7 @@ mod tests {
             &SERVER,
             &TLS,
             &USER,
+            &AGENT_POOL,
             &TEAM,
             &POLICY_SET,
             &WORKSPACE,

@@ -372,3 +372,18 @@ fn the_shipped_file_loads_as_it_is_and_with_all_of_its_settings_on() {
     assert!(workspace.sensitive_variables.contains_key("api_key"));
     assert!(workspace.sensitive_environment.contains_key("AWS_SECRET_ACCESS_KEY"));
 }
+
+#[test]
+fn a_workspace_selects_an_agent_pool_whose_tokens_authenticate_no_user() {
+    let tokens = ["old", "new"].map(TokenDigest::of);
+    let text = format!(
+        "organization = \"acme\"\nworkspace \"remote\" {{ agent_pool = \"private\" }}\nworkspace \"local\" {{}}\n\
+         agent_pool \"private\" {{ token_sha256 = [\"{}\", \"{}\"] }}\n",
+        tokens[0], tokens[1]
+    );
+    let config = parse(&text).unwrap().config;
+    assert_eq!(config.agent_pools["private"].tokens, tokens);
+    assert_eq!(config.workspaces["remote"].agent_pool.as_deref(), Some("private"));
+    assert_eq!(config.workspaces["local"].agent_pool, None);
+    assert!(config.user_by_token(&tokens[0]).is_none());
+}

@@ -1,5 +1,6 @@
 //! One file for each kind of block.
 
+mod agent_pool;
 mod command_options;
 mod connection;
 mod engine;
@@ -12,10 +13,12 @@ mod server;
 mod settings;
 mod source;
 mod team;
+mod tokens;
 mod user;
 mod vcs;
 mod workspace;
 
+pub(crate) use agent_pool::agent_pool;
 pub(crate) use connection::connection;
 pub(crate) use engine::engines;
 pub(crate) use labels::register;

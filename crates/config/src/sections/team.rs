@@ -39,7 +39,9 @@ pub(crate) fn unknown(kind: &str, name: &str, span: &Span, known: &Names) -> Iss
     let names = || known.keys().map(String::as_str);
     let help = match nearest(name, names()) {
         Some(near) => format!("did you mean {}?", quoted(near)),
-        None if known.is_empty() => format!("no {kind} is defined: add `{kind} \"name\" {{ … }}`"),
+        None if known.is_empty() => {
+            format!("no {kind} is defined: add `{} \"name\" {{ … }}`", kind.replace(' ', "_"))
+        }
         None => format!("the {kind}s are {}", listed(names(), "and")),
     };
     Issue::error(Code::UnknownReference, span, format!("there is no {kind} {}", quoted(name)))

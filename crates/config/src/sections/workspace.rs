@@ -3,6 +3,7 @@ use indexmap::IndexMap;
 use lifecycle::AccessLevel;
 use lifecycle::retention::Retention;
 
+use super::agent_pool::selected_pool;
 use super::command_options::command_options;
 use super::connection::Connections;
 use super::engine::choice;
@@ -46,6 +47,7 @@ pub(crate) fn workspace(
     let (command_options, sensitive_backend_config) = command_options(&fields, context);
     let description = fields.optional("description", context).map(|Line(description)| description);
     let engine = choice(&fields, context);
+    let agent_pool = selected_pool(&fields, context);
     let auto_apply = fields.optional("auto_apply", context).unwrap_or(false);
     let access = access(&fields, context);
     let renamed_from = fields.optional("renamed_from", context);
@@ -58,6 +60,7 @@ pub(crate) fn workspace(
         name: name.to_owned(),
         description,
         engine,
+        agent_pool,
         auto_apply,
         access,
         renamed_from,

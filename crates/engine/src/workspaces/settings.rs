@@ -320,6 +320,7 @@ fn of_file(config: &Config, name: &str) -> Option<Settings> {
         source: _,
         working_directory: _,
         engine: _,
+        agent_pool: _,
         auto_apply: _,
         variables,
         sensitive_variables,

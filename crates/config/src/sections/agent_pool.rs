@@ -1,0 +1,36 @@
+//! `agent_pool` blocks, and a workspace's reference to one.
+
+use hcl_reader::Block;
+
+use super::team::unknown;
+use super::tokens::{Holder, Tokens, hide_what_is_no_digest};
+use crate::context::Context;
+use crate::fields::Fields;
+use crate::identities::AgentPoolConfig;
+use crate::schema::AGENT_POOL;
+use crate::suggest::quoted;
+
+pub(crate) fn agent_pool(
+    name: &str,
+    block: &Block<'_>,
+    known: &mut Tokens,
+    context: &mut Context<'_>,
+) -> Option<AgentPoolConfig> {
+    hide_what_is_no_digest(block, context);
+    let subject = format!("the agent pool {}", quoted(name));
+    let fields = Fields::read(&block.body, subject, &block.header(), &AGENT_POOL, context);
+    let holder = Holder { kind: "agent pool", name: name.to_owned() };
+    let tokens = known.read(&holder, &fields, context)?;
+    Some(AgentPoolConfig { name: holder.name, tokens })
+}
+
+/// A workspace's `agent_pool` attribute.
+pub(super) fn selected_pool(workspace: &Fields<'_>, context: &mut Context<'_>) -> Option<String> {
+    let name: String = workspace.optional("agent_pool", context)?;
+    if context.names.agent_pools.contains_key(&name) {
+        return Some(name);
+    }
+    let span = &workspace.node("agent_pool")?.span;
+    context.report_error(|context| unknown("agent pool", &name, span, &context.names.agent_pools));
+    None
+}
