@@ -3,6 +3,7 @@
 use std::process::Command;
 
 use client::{Run, RunFilter, Stage};
+use serde_json::Value;
 
 use crate::support::{Setup, World, auto_apply, terraform};
 use crate::years::done;
@@ -85,6 +86,38 @@ async fn unfinished_runs_of_format_1_fail_without_applying_and_free_their_worksp
     }
     assert!(world.state("waiting").await.is_none());
     world.auto_applies("waiting", "Applied").await;
+}
+
+/// A backup by commit 2521ad9, whose last migration is 16.
+///
+/// `stranger` is in a team that has write access to the workspace `direct`, read access to the project of `inherited`, and none to
+/// `hidden`. `direct` has a sensitive variable, the tag `cdn` and the tag binding `env=prod`. The digests of the team's, the user's
+/// and the organization's tokens were replaced with those of `kept-team`, `kept-user` and `kept-organization`.
+const MIGRATION_16: &[u8] = include_bytes!("../kept/migration-16.tar.gz");
+
+#[tokio::test]
+async fn tokens_and_team_access_of_an_earlier_backup_still_apply() {
+    let mut world = Setup::new().at_rest();
+    let backup = world.path().join("backup.tar.gz");
+    std::fs::write(&backup, MIGRATION_16).unwrap();
+    done(&world, &["restore", backup.to_str().unwrap()]);
+    world.start_daemon();
+    let read = async |user: &str, name: &str| {
+        let (status, body) =
+            world.api(user, "GET", &format!("organizations/acme/workspaces/{name}"), Value::Null).await;
+        (status, body["data"]["attributes"].clone())
+    };
+    for user in ["stranger", "kept-user", "kept-team"] {
+        assert_eq!(read(user, "direct").await.1["permissions"]["can-queue-apply"], true, "{user}");
+        assert_eq!(read(user, "inherited").await.1["permissions"]["can-queue-apply"], false, "{user}");
+        assert_eq!(read(user, "hidden").await.0, 404, "{user}");
+    }
+    assert_eq!(read("kept-organization", "hidden").await.0, 200);
+
+    let revoked = world.api("owner", "DELETE", "organizations/acme/authentication-token", Value::Null).await;
+    assert_eq!((revoked.0, read("kept-organization", "hidden").await.0), (204, 401));
+    assert_eq!(read("kept-team", "direct").await.0, 200);
+    assert!(done(&world, &["doctor", "--deep"]).contains("all intact"));
 }
 
 #[tokio::test]

@@ -18,7 +18,7 @@ use config::{Config, OWNERS, PolicySetConfig, TokenDigest};
 use jiff::Timestamp;
 use lifecycle::access::{Action, DAEMON, ORGANIZATION_ACCESS, ProjectRights};
 use lifecycle::id::{
-    AgentPoolId, OrganizationId, PolicySetId, ProjectId, RunId, TaskResultId, TeamId, WorkspaceId,
+    AgentPoolId, OrganizationId, PolicySetId, ProjectId, RunId, TaskResultId, TeamId, TokenId, WorkspaceId,
 };
 use lifecycle::{OrganizationRights, WorkspaceRights};
 use store::{
@@ -141,9 +141,25 @@ impl KnownTeam {
     }
 }
 
-/// What the store says of who may do what.
+/// The stored tokens and grants. A change of one token shares the grants with the previous value.
 #[derive(Debug, Default)]
 pub(crate) struct Granted {
+    grants: Arc<Grants>,
+    /// By the digests of their secrets.
+    tokens: HashMap<Digest, Arc<Object<Token>>>,
+}
+
+impl Granted {
+    pub(crate) async fn read(store: &Records) -> Result<Self, store::Error> {
+        let grants = Arc::new(Grants::read(store).await?);
+        let tokens = store.readable_objects::<Token>().await?.into_iter();
+        Ok(Self { grants, tokens: tokens.map(|token| (token.data.digest, Arc::new(token))).collect() })
+    }
+}
+
+/// Stored organizations, teams, access, state sharing and policy scopes.
+#[derive(Debug, Default)]
+struct Grants {
     organizations: BTreeMap<OrganizationId, Object<Organization>>,
     teams: HashMap<TeamId, KnownTeam>,
     teams_of: HashMap<String, Vec<TeamId>>,
@@ -163,12 +179,10 @@ pub(crate) struct Granted {
     /// By policy set: the ids of what it applies to, and of what it leaves out.
     policy_sets_for: HashMap<String, HashSet<String>>,
     policy_sets_not_for: HashMap<String, HashSet<String>>,
-    /// By the digests of their secrets.
-    tokens: HashMap<String, Object<Token>>,
 }
 
-impl Granted {
-    pub(crate) async fn read(store: &Records) -> Result<Self, store::Error> {
+impl Grants {
+    async fn read(store: &Records) -> Result<Self, store::Error> {
         let mut granted = Self::default();
         for organization in store.readable_objects::<Organization>().await? {
             granted.organizations.insert(organization.id, organization);
@@ -230,9 +244,6 @@ impl Granted {
                 links.entry(set).or_default().insert(to);
             }
         }
-        for token in store.readable_objects::<Token>().await? {
-            granted.tokens.insert(token.data.digest.to_string(), token);
-        }
         Ok(granted)
     }
 }
@@ -272,12 +283,24 @@ impl Directory {
         self.granted.clone()
     }
 
+    fn grants(&self) -> &Grants {
+        &self.granted.grants
+    }
+
+    /// The same directory with this token stored, or revoked if it is `None`.
+    pub(crate) fn with_token(&self, id: TokenId, token: Option<Object<Token>>) -> Self {
+        let mut tokens = self.granted.tokens.clone();
+        tokens.retain(|_, known| known.id != id);
+        tokens.extend(token.map(|token| (token.data.digest, Arc::new(token))));
+        Self::new(self.config.clone(), Arc::new(Granted { grants: self.granted.grants.clone(), tokens }))
+    }
+
     /// The name of who has this token, if it is good now.
     pub fn who_has(&self, token: &TokenDigest, now: Timestamp) -> Option<String> {
         if let Some(user) = self.config.user_by_token(token) {
             return Some(user.name.clone());
         }
-        let token = self.granted.tokens.get(&token.to_string())?;
+        let token = self.granted.tokens.get(&token.to_string().parse::<Digest>().ok()?)?;
         let is_good = token.data.expires_at.is_none_or(|at| now < at);
         let is_there = match Who::of(&token.data.who) {
             Who::Team(team) => self.team(team).is_some(),
@@ -295,12 +318,16 @@ impl Directory {
         if self.config.organization == name {
             return Some(OrganizationId::OF_FILE);
         }
-        self.granted.organizations.values().find(|organization| organization.name() == name).map(|one| one.id)
+        self.grants()
+            .organizations
+            .values()
+            .find(|organization| organization.name() == name)
+            .map(|one| one.id)
     }
 
     /// The name of the organization; empty for one that is gone.
     pub fn organization_name(&self, id: OrganizationId) -> &str {
-        match self.granted.organizations.get(&id) {
+        match self.grants().organizations.get(&id) {
             _ if id == OrganizationId::OF_FILE => &self.config.organization,
             Some(organization) => organization.name(),
             None => "",
@@ -309,12 +336,12 @@ impl Directory {
 
     /// What is kept of an organization that was made through the API.
     pub fn organization(&self, id: OrganizationId) -> Option<&Object<Organization>> {
-        self.granted.organizations.get(&id)
+        self.grants().organizations.get(&id)
     }
 
     /// The organizations that they see, in the order of their names.
     pub fn organizations(&self, who: &str) -> Vec<OrganizationId> {
-        let all = std::iter::once(OrganizationId::OF_FILE).chain(self.granted.organizations.keys().copied());
+        let all = std::iter::once(OrganizationId::OF_FILE).chain(self.grants().organizations.keys().copied());
         let mut seen: Vec<_> =
             all.filter(|id| self.organization_rights(who, *id).contains(OrganizationRights::SEE)).collect();
         seen.sort_by_key(|id| self.organization_name(*id).to_lowercase());
@@ -327,7 +354,7 @@ impl Directory {
             let team = self.config.teams.values().find(|team| team_of_file(&team.name) == id)?;
             Some(self.known(&team.name))
         };
-        self.granted.teams.get(&id).cloned().or_else(of_file)
+        self.grants().teams.get(&id).cloned().or_else(of_file)
     }
 
     /// A team of the config file.
@@ -348,7 +375,7 @@ impl Directory {
     /// The teams of an organization, in the order of their names.
     pub fn teams_in(&self, organization: OrganizationId) -> Vec<KnownTeam> {
         let of_file = self.config.teams.keys().filter(|_| organization == OrganizationId::OF_FILE);
-        let made = self.granted.teams.values().filter(|team| team.organization == organization).cloned();
+        let made = self.grants().teams.values().filter(|team| team.organization == organization).cloned();
         let mut teams: Vec<_> = of_file.map(|name| self.known(name)).chain(made).collect();
         teams.sort_by_key(|team| team.name.to_lowercase());
         teams
@@ -361,8 +388,8 @@ impl Directory {
             Who::User(user) => {
                 let of_file = self.config.teams(user).map(|name| self.known(name));
                 let made =
-                    self.handles(user).filter_map(|handle| self.granted.teams_of.get(handle)).flatten();
-                let made = made.filter_map(|team| self.granted.teams.get(team).cloned());
+                    self.handles(user).filter_map(|handle| self.grants().teams_of.get(handle)).flatten();
+                let made = made.filter_map(|team| self.grants().teams.get(team).cloned());
                 of_file.chain(made).collect()
             }
             Who::Organization(_) | Who::AgentPool(_) | Who::Run(_) | Who::Task(..) => Vec::new(),
@@ -373,13 +400,13 @@ impl Directory {
     /// What they may do in the organization.
     pub fn organization_rights(&self, who: &str, organization: OrganizationId) -> OrganizationRights {
         let is_file = organization == OrganizationId::OF_FILE;
-        if !is_file && !self.granted.organizations.contains_key(&organization) {
+        if !is_file && !self.grants().organizations.contains_key(&organization) {
             return OrganizationRights::NONE;
         }
         let own = match Who::of(who) {
             Who::User(user) if self.config.is_owner(user) => return OrganizationRights::OWNER,
             Who::User(user) => {
-                let mut invited = self.handles(user).filter_map(|handle| self.granted.members.get(handle));
+                let mut invited = self.handles(user).filter_map(|handle| self.grants().members.get(handle));
                 let is_member = (is_file && self.config.users.contains_key(user))
                     || invited.any(|of| of.contains(&organization));
                 if is_member { OrganizationRights::MEMBER } else { OrganizationRights::NONE }
@@ -404,7 +431,7 @@ impl Directory {
         project: ProjectId,
     ) -> ProjectRights {
         let through_organization = self.organization_rights(who, organization).in_projects();
-        let of_team = |team: &KnownTeam| self.granted.in_projects.get(&team.id)?.get(&project);
+        let of_team = |team: &KnownTeam| self.grants().in_projects.get(&team.id)?.get(&project);
         let teams = self.teams_of(who, organization);
         teams
             .iter()
@@ -449,18 +476,18 @@ impl Directory {
 
     /// The workspaces whose runs may read the state of this one, as far as the API was told.
     pub fn state_consumers(&self, workspace: WorkspaceId) -> Vec<WorkspaceId> {
-        if self.granted.shared_in_project.contains(&workspace) {
-            let project = self.granted.projects.get(&workspace);
+        if self.grants().shared_in_project.contains(&workspace) {
+            let project = self.grants().projects.get(&workspace);
             let within =
                 |(other, of): &(&WorkspaceId, &ProjectId)| **other != workspace && Some(*of) == project;
-            return self.granted.projects.iter().filter(within).map(|(other, _)| *other).collect();
+            return self.grants().projects.iter().filter(within).map(|(other, _)| *other).collect();
         }
-        self.granted.shared_with.get(&workspace).into_iter().flatten().copied().collect()
+        self.grants().shared_with.get(&workspace).into_iter().flatten().copied().collect()
     }
 
     /// Whether it depends on projects who may read which state: then it has to know of every new workspace.
     pub(crate) fn knows_projects(&self) -> bool {
-        !self.granted.shared_in_project.is_empty()
+        !self.grants().shared_in_project.is_empty()
     }
 
     /// Whether runs of another workspace may read the state of this one.
@@ -470,13 +497,13 @@ impl Directory {
         }
         let of_file =
             self.config.workspaces.get(&workspace.name).filter(|_| workspace.origin == Origin::ConfigFile);
-        if self.granted.shared_in_project.contains(&workspace.id) {
-            return self.granted.projects.get(&with.workspace) == Some(&workspace.project);
+        if self.grants().shared_in_project.contains(&workspace.id) {
+            return self.grants().projects.get(&with.workspace) == Some(&workspace.project);
         }
         of_file.is_some_and(|one| one.remote_state_consumers.iter().any(|pattern| pattern.matches(with.name)))
-            || self.granted.shared_with_all.contains(&workspace.id)
+            || self.grants().shared_with_all.contains(&workspace.id)
             || self
-                .granted
+                .grants()
                 .shared_with
                 .get(&workspace.id)
                 .is_some_and(|consumers| consumers.contains(&with.workspace))
@@ -498,8 +525,8 @@ impl Directory {
         let of_file =
             || self.config.level(&team.name, &workspace.name, &workspace.access).map(|level| level.rights());
         let of_file = if team.of_file && workspace.origin == Origin::ConfigFile { of_file() } else { None };
-        let here = self.granted.in_workspaces.get(&team.id).and_then(|of| of.get(&workspace.id)).copied();
-        let in_project = self.granted.in_projects.get(&team.id).and_then(|of| of.get(&workspace.project));
+        let here = self.grants().in_workspaces.get(&team.id).and_then(|of| of.get(&workspace.id)).copied();
+        let in_project = self.grants().in_projects.get(&team.id).and_then(|of| of.get(&workspace.project));
         let in_project = in_project.map(|(_, rights)| *rights);
         [of_file, here, in_project].into_iter().flatten().fold(WorkspaceRights::NONE, WorkspaceRights::union)
     }
@@ -511,7 +538,7 @@ impl Directory {
             Who::Run(acting) | Who::Task(_, acting) => return Visibility::Workspaces(vec![acting.workspace]),
             _ if everywhere.allows(Action::Read) => {
                 // without others there is nothing to leave out
-                let is_alone = self.granted.organizations.is_empty();
+                let is_alone = self.grants().organizations.is_empty();
                 return if is_alone { Visibility::All } else { Visibility::Organization(organization) };
             }
             _ => {}
@@ -519,9 +546,9 @@ impl Directory {
         let teams = self.teams_of(who, organization);
         let of_file = teams.iter().filter(|team| organization == OrganizationId::OF_FILE && team.of_file);
         let of_file = Visibility::Teams(of_file.map(|team| team.name.clone()).collect());
-        let workspaces = teams.iter().filter_map(|team| self.granted.in_workspaces.get(&team.id));
+        let workspaces = teams.iter().filter_map(|team| self.grants().in_workspaces.get(&team.id));
         let workspaces: Vec<_> = workspaces.flat_map(|of| of.keys().copied()).collect();
-        let projects = teams.iter().filter_map(|team| self.granted.in_projects.get(&team.id));
+        let projects = teams.iter().filter_map(|team| self.grants().in_projects.get(&team.id));
         let projects: Vec<_> = projects.flat_map(|of| of.keys().copied()).collect();
         if workspaces.is_empty() && projects.is_empty() {
             return of_file;
@@ -547,12 +574,12 @@ impl Directory {
         };
         let applies = |set: &&Object<PolicySet>| {
             set.organization == workspace.organization
-                && (set.data.global || is_among(&self.granted.policy_sets_for, set))
-                && !is_among(&self.granted.policy_sets_not_for, set)
+                && (set.data.global || is_among(&self.grants().policy_sets_for, set))
+                && !is_among(&self.grants().policy_sets_not_for, set)
         };
-        let mut sets: Vec<_> = self.granted.policy_sets.iter().filter(applies).collect();
+        let mut sets: Vec<_> = self.grants().policy_sets.iter().filter(applies).collect();
         sets.sort_by_key(|set| set.name().to_owned());
-        let damaged = self.granted.damaged_policy_sets.iter();
+        let damaged = self.grants().damaged_policy_sets.iter();
         let damaged =
             damaged.filter(|(_, organization)| organization.is_none_or(|id| id == workspace.organization));
         sets.into_iter().map(|set| set.id).chain(damaged.map(|(id, _)| *id)).collect()
@@ -565,8 +592,8 @@ impl Directory {
 
     /// The tokens that let this name in.
     pub fn tokens_of(&self, who: &str) -> Vec<Object<Token>> {
-        let mut tokens: Vec<_> =
-            self.granted.tokens.values().filter(|token| token.data.who == who).cloned().collect();
+        let own = self.granted.tokens.values().filter(|token| token.data.who == who);
+        let mut tokens: Vec<_> = own.map(|token| Object::clone(token)).collect();
         tokens.sort_by_key(|token| token.created_at);
         tokens
     }
@@ -617,11 +644,11 @@ impl Directory {
     /// Who belongs to the organization, by their handles, whether there is a user for them yet or not.
     pub fn members(&self, organization: OrganizationId) -> Vec<String> {
         let of_file = self.config.users.keys().filter(|_| organization == OrganizationId::OF_FILE).cloned();
-        let invited = self.granted.members.iter().filter(|(_, of)| of.contains(&organization));
-        let in_teams = self.granted.teams_of.iter().filter(|(_, teams)| {
+        let invited = self.grants().members.iter().filter(|(_, of)| of.contains(&organization));
+        let in_teams = self.grants().teams_of.iter().filter(|(_, teams)| {
             teams
                 .iter()
-                .any(|team| self.granted.teams.get(team).is_some_and(|one| one.organization == organization))
+                .any(|team| self.grants().teams.get(team).is_some_and(|one| one.organization == organization))
         });
         let made = invited.map(|(handle, _)| handle).chain(in_teams.map(|(handle, _)| handle));
         // a person is listed once, by their name if there is one
@@ -635,7 +662,7 @@ impl Directory {
         if team.of_file {
             return self.config.teams.get(&team.name).map(|team| team.members.clone()).unwrap_or_default();
         }
-        let in_it = self.granted.teams_of.iter().filter(|(_, teams)| teams.contains(&team.id));
+        let in_it = self.grants().teams_of.iter().filter(|(_, teams)| teams.contains(&team.id));
         let mut members: Vec<String> =
             in_it.map(|(handle, _)| self.user_known_as(handle).unwrap_or(handle).to_owned()).collect();
         members.sort();
@@ -651,7 +678,7 @@ impl Directory {
         project: ProjectId,
     ) -> WorkspaceRights {
         let through_organization = self.organization_rights(who, organization).in_workspaces();
-        let of_team = |team: &KnownTeam| Some(self.granted.in_projects.get(&team.id)?.get(&project)?.1);
+        let of_team = |team: &KnownTeam| Some(self.grants().in_projects.get(&team.id)?.get(&project)?.1);
         let teams = self.teams_of(who, organization);
         teams.iter().filter_map(of_team).fold(through_organization, WorkspaceRights::union)
     }

@@ -4,7 +4,7 @@ use files::Failure;
 use lifecycle::id::RunId;
 use lifecycle::{BackingRefused, Illegal};
 
-use crate::record::Lock;
+use crate::record::lock::Lock;
 
 /// Why the store could not do something. Nothing was changed, except where it says otherwise.
 ///

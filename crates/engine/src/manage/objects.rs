@@ -1,7 +1,7 @@
 //! Records that belong to organizations, projects and workspaces.
 
 use lifecycle::id::{Id, Kind, OrganizationId, ProjectId, WorkspaceId};
-use store::{Link, Object, ObjectData, Project, Relink};
+use store::{Link, Object, ObjectData, Project, Relink, Token};
 
 use super::{found, taken};
 use crate::{Engine, Refusal};
@@ -14,7 +14,7 @@ impl Engine {
     pub async fn keep<D: ObjectData>(&self, new: Object<D>) -> Result<Object<D>, Refusal> {
         let kind = D::Kind::NAME;
         let made = self.context.store.create(new).await.map_err(|error| taken(error, kind))?;
-        self.granted::<D>().await?;
+        self.granted::<D>(made.id).await?;
         Ok(made)
     }
 
@@ -33,7 +33,7 @@ impl Engine {
             Refusal::Failed(error) => taken(error, kind),
             other => other,
         })?;
-        self.granted::<D>().await?;
+        self.granted::<D>(id).await?;
         Ok(changed)
     }
 
@@ -43,11 +43,14 @@ impl Engine {
     /// Of the store.
     pub async fn discard<D: ObjectData>(&self, id: Id<D::Kind>) -> Result<(), Refusal> {
         self.context.store.remove(id).await?;
-        self.granted::<D>().await
+        self.granted::<D>(id).await
     }
 
-    async fn granted<D: ObjectData>(&self) -> Result<(), Refusal> {
-        if D::GRANTS {
+    /// Updates the directory after this object was written or deleted.
+    async fn granted<D: ObjectData>(&self, id: Id<D::Kind>) -> Result<(), Refusal> {
+        if D::KIND == Token::KIND {
+            self.reload_token(id.sibling()).await?;
+        } else if D::GRANTS {
             self.context.read_directory().await?;
         }
         Ok(())

@@ -125,8 +125,7 @@ impl Engine {
             ));
         }
         self.has_all(who, team.organization, team.rights)?;
-        self.context.store.remove_team(team.id).await?;
-        Ok(self.context.read_directory().await?)
+        self.discard::<Team>(team.id).await
     }
 
     /// Changes who is in a team, by handles: names of users, or addresses of people who were invited.

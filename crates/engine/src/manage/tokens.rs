@@ -1,5 +1,7 @@
 //! Tokens that are made through the API: of people, teams, organizations and agent pools.
 
+use std::sync::Arc;
+
 use base64::Engine as _;
 use base64::prelude::BASE64_URL_SAFE_NO_PAD;
 use config::TOKEN_PREFIX;
@@ -11,9 +13,6 @@ use store::{AgentPool, Digest, Object, Token};
 
 use super::found;
 use crate::{Engine, Refusal, Who};
-
-/// What the tokens of people lie in.
-const USERS: &str = "users";
 
 /// How long a token is good of which nothing else is said, as in HCP Terraform. Those of the config file are good until they are taken
 /// out of it.
@@ -74,7 +73,7 @@ impl Engine {
                     found(self.context.store.object(pool).await, || pool.described())?;
                 (pool.organization, pool.id.to_string())
             }
-            Who::User(_) => (OrganizationId::OF_FILE, USERS.to_owned()),
+            Who::User(_) => (OrganizationId::OF_FILE, Token::USERS.to_owned()),
             Who::Run(_) | Who::Task(..) => {
                 return Err(Refusal::not_found("an account that tokens can be made for".to_owned()));
             }
@@ -94,6 +93,17 @@ impl Engine {
         }
         tracing::info!(of = %made.data.who, by, "a token was made");
         Ok((made, secret))
+    }
+
+    /// Updates one token in the directory, without reading any other grant.
+    pub(super) async fn reload_token(&self, id: TokenId) -> Result<(), store::Error> {
+        let _alone = self.context.reading_directory.lock().await;
+        let token = match self.context.store.object(id).await {
+            Err(store::Error::NotFound(_)) => None,
+            found => Some(found?),
+        };
+        self.context.directory.send_modify(|now| *now = Arc::new(now.with_token(id, token)));
+        Ok(())
     }
 
     /// A token that they may see and take back: their own, that of a team whose members and tokens they manage, that of an

@@ -2,6 +2,7 @@
 
 mod configuration;
 mod journal;
+pub(crate) mod lock;
 mod notification;
 mod object;
 mod organization;
@@ -24,6 +25,7 @@ pub use configuration::{
     NewConfigurationVersion, Verdict,
 };
 pub use journal::{Actor, JournalEntry};
+pub use lock::Lock;
 pub use notification::{
     AgentPool, Comment, Delivery, Destination, Notification, ReservedTagKey, RunTrigger, SigningKey, SshKey,
 };
@@ -44,8 +46,7 @@ pub use state_version::{NewStateVersion, StateUpload, StateVersion};
 pub use tracked::{Tracked, TrackedWrite};
 pub use variable::{AppliedSet, Reach, SALT, Variable, VariableCategory, VariableSet, VariableValue};
 pub use workspace::{
-    Lock, NamePattern, NewWorkspace, Origin, StateKeeper, Visibility, Workspace, WorkspaceFilter,
-    WorkspaceOrder,
+    NamePattern, NewWorkspace, Origin, StateKeeper, Visibility, Workspace, WorkspaceFilter, WorkspaceOrder,
 };
 
 /// Which part of a list.

@@ -1,12 +1,14 @@
-//! What clients keep through the API and what has no table of its own: organizations, projects, teams, variables.
+//! Records that clients manage through the API, such as organizations, projects, teams and variables.
 //!
-//! Each is an [`Object`]: a name, what it lies in, and data of its own type. To keep a new kind of thing, give it an id in
-//! [`lifecycle::id`], a struct, and `impl ObjectData` for that.
+//! Each is an [`Object`]: a name, a parent, and data of its own type. To add a kind, give it an ID in [`lifecycle::id`], a
+//! struct, and `impl ObjectData`. Tokens and team access have their own tables, so their `impl` is in `sql/`.
 
 use jiff::Timestamp;
 use lifecycle::id::{Id, Kind, OrganizationId};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
+
+use crate::sql::table::Table;
 
 /// What an object holds beside its name.
 pub trait ObjectData:
@@ -18,6 +20,9 @@ pub trait ObjectData:
     const KIND: &'static str = Self::Kind::PREFIX;
     /// Whether it decides who may do what.
     const GRANTS: bool = false;
+    /// Where it is stored.
+    #[doc(hidden)]
+    const TABLE: Table<Self> = Table::OBJECTS;
 }
 
 /// Something that is kept.

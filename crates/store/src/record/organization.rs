@@ -65,11 +65,6 @@ pub struct TeamAccess {
     pub access: Access,
 }
 
-impl ObjectData for TeamAccess {
-    type Kind = id::TeamAccess;
-    const GRANTS: bool = true;
-}
-
 /// What a team may do in a project and its workspaces; its parent is the project.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
@@ -82,11 +77,6 @@ pub struct TeamProjectAccess {
     pub project: u32,
     /// In each of its workspaces.
     pub workspaces: Access,
-}
-
-impl ObjectData for TeamProjectAccess {
-    type Kind = id::TeamProjectAccess;
-    const GRANTS: bool = true;
 }
 
 /// What a team may do in a workspace.
@@ -109,8 +99,8 @@ impl ObjectData for Membership {
     const GRANTS: bool = true;
 }
 
-/// A token. Its secret is shown once and kept nowhere. Its parent is what it goes with: a team, an organization, or `users` for those
-/// of people.
+/// A token. Its secret is shown once and kept nowhere. Its parent is what it goes with: a team, an organization, an agent pool,
+/// or [`Token::USERS`].
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub struct Token {
@@ -126,7 +116,7 @@ pub struct Token {
     pub expires_at: Option<jiff::Timestamp>,
 }
 
-impl ObjectData for Token {
-    type Kind = id::Token;
-    const GRANTS: bool = true;
+impl Token {
+    /// The parent of users' tokens.
+    pub const USERS: &str = "users";
 }

@@ -5,9 +5,9 @@ use std::str::FromStr;
 use jiff::Timestamp;
 use lifecycle::id::{OrganizationId, ProjectId, StateVersionId, WorkspaceId};
 use lifecycle::{AccessLevel, State};
-use serde::{Deserialize, Serialize};
 
 use super::Settings;
+use super::lock::Lock;
 
 /// Where a workspace comes from, and with it who says what its settings are.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
@@ -140,22 +140,6 @@ impl FromStr for StateKeeper {
             _ => Err(format!("unknown keeper {text:?}: the record was written by a newer release")),
         }
     }
-}
-
-/// A person's lock on a workspace.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Lock {
-    /// The user's name.
-    pub by: String,
-    /// Why, in their words; may be empty.
-    pub reason: String,
-    /// Since when.
-    pub at: Timestamp,
-}
-
-impl Lock {
-    /// [`Lock::by`] of a lock that the daemon set itself, since a run left a state that it could not keep.
-    pub const DAEMON: &str = lifecycle::access::DAEMON;
 }
 
 /// The workspaces that a reader sees.

@@ -1,7 +1,8 @@
 use lifecycle::Backing;
 use lifecycle::id::{ConfigurationVersionId, StateVersionId};
-use sqlx::SqliteConnection;
+use sqlx::{AssertSqlSafe, SqliteConnection};
 
+use super::blob_refs::{self, Holder};
 use crate::Error;
 
 /// Whose file.
@@ -12,12 +13,11 @@ pub(crate) enum Of {
 }
 
 pub(crate) async fn set(db: &mut SqliteConnection, of: Of, backing: Backing) -> Result<(), Error> {
-    let (update, id) = match of {
-        Of::Configuration(id) => {
-            ("UPDATE configuration_versions SET backing = $1 WHERE id = $2", id.to_string())
-        }
-        Of::State(id) => ("UPDATE state_versions SET backing = $1 WHERE id = $2", id.to_string()),
+    let (holder, id) = match of {
+        Of::Configuration(id) => (Holder::ConfigurationVersion, id.to_string()),
+        Of::State(id) => (Holder::StateVersion, id.to_string()),
     };
-    sqlx::query(update).bind(backing.as_str()).bind(id).execute(db).await?;
-    Ok(())
+    let update = AssertSqlSafe(format!("UPDATE {} SET backing = $1 WHERE id = $2", holder.table()));
+    sqlx::query(update).bind(backing.as_str()).bind(&id).execute(&mut *db).await?;
+    blob_refs::refresh(db, holder, id).await
 }

@@ -3,6 +3,7 @@ use lifecycle::id::{ConfigurationVersionId, RunId, WorkspaceId};
 use sqlx::sqlite::SqliteRow;
 use sqlx::{QueryBuilder, SqliteConnection};
 
+use super::blob_refs::{self, Holder};
 use super::read::{Record, exists, integer, json, time};
 use super::{all, push_in, readable};
 use crate::Error;
@@ -190,7 +191,7 @@ pub(crate) async fn finish(
     .bind(time(now))
     .bind(id.to_string())
     .bind(commit.and_then(|commit| commit.pinned.as_ref()).map(json).transpose()?)
-    .execute(db)
+    .execute(&mut *db)
     .await?;
-    Ok(())
+    blob_refs::refresh(db, Holder::ConfigurationVersion, id).await
 }

@@ -7,8 +7,11 @@ use sha2::{Digest as _, Sha384};
 use sqlx::sqlite::SqliteRow;
 use sqlx::{AssertSqlSafe, SqliteConnection};
 
-use super::{MIGRATIONS, configurations, follow_up, journal, runs, state_uploads, states, workspaces};
+use super::{
+    MIGRATIONS, configurations, follow_up, journal, object_rows, runs, state_uploads, states, workspaces,
+};
 use crate::Error;
+use crate::record::{ObjectData as _, TeamAccess, TeamProjectAccess, Token};
 
 /// Checks that this release can open the database, and returns whether all migrations have been applied.
 pub(crate) async fn is_migrated(db: &mut SqliteConnection, database: &Path) -> Result<bool, Error> {
@@ -45,14 +48,17 @@ pub(crate) async fn structure(db: &mut SqliteConnection, deep: bool) -> Result<V
 
 type Decoder = fn(&SqliteRow) -> Result<(), Error>;
 
-/// Objects are decoded along with their references.
-const TABLES: [(&str, Decoder); 6] = [
+/// Rows of `objects` are decoded along with their references.
+const TABLES: [(&str, Decoder); 9] = [
     ("runs", |row| runs::read(row).map(drop)),
     ("journal", |row| journal::read(row).map(drop)),
     ("state_versions", |row| states::read(row).map(drop)),
     ("state_uploads", |row| state_uploads::read(row).map(drop)),
     ("configuration_versions", |row| configurations::read(row).map(drop)),
     ("deliveries", |row| follow_up::read(row).map(drop)),
+    (Token::TABLE.name, |row| object_rows::read::<Token>(row).map(drop)),
+    (TeamAccess::TABLE.name, |row| object_rows::read::<TeamAccess>(row).map(drop)),
+    (TeamProjectAccess::TABLE.name, |row| object_rows::read::<TeamProjectAccess>(row).map(drop)),
 ];
 
 /// The records that cannot be decoded. Requires the current schema.

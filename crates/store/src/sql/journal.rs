@@ -1,13 +1,15 @@
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 
 use lifecycle::id::{RunEventId, RunId};
 use lifecycle::{Rule, State};
 use sqlx::sqlite::SqliteRow;
 use sqlx::{QueryBuilder, SqliteConnection};
 
+use super::blob_refs::{self, Holder};
 use super::read::{Record, time};
 use super::{all, grouped, push_in};
 use crate::Error;
+use crate::digest::digests_in;
 use crate::record::{Actor, JournalEntry, Run};
 
 pub(super) fn read(row: &SqliteRow) -> Result<JournalEntry, Error> {
@@ -80,10 +82,12 @@ pub(crate) async fn insert(
     rule: Option<Rule>,
     why: Option<String>,
 ) -> Result<(), Error> {
+    let (id, mut digests) = (RunEventId::generate(), HashSet::new());
+    digests_in(why.as_deref().unwrap_or_default(), &mut digests);
     sqlx::query(
         "INSERT INTO journal (id, run, at, by_user, from_state, to_state, rule, why) VALUES ($1, $2, $3, $4, $5, $6, $7, $8)",
     )
-    .bind(RunEventId::generate().to_string())
+    .bind(id.to_string())
     .bind(run.id.to_string())
     .bind(time(run.state_changed_at))
     .bind(by.user())
@@ -91,9 +95,9 @@ pub(crate) async fn insert(
     .bind(run.state.as_str())
     .bind(rule.map(|rule| rule.to_string()))
     .bind(why)
-    .execute(db)
+    .execute(&mut *db)
     .await?;
-    Ok(())
+    if digests.is_empty() { Ok(()) } else { blob_refs::refresh(db, Holder::JournalEntry, id).await }
 }
 
 #[cfg(test)]

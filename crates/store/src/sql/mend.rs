@@ -7,6 +7,7 @@ use lifecycle::id::{ConfigurationVersionId, RunId, WorkspaceId};
 use lifecycle::{Execution, Facts, Stage, State, Work};
 use sqlx::{QueryBuilder, Row as _, SqliteConnection};
 
+use super::blob_refs::{self, Holder};
 use super::read::{Record, json, time};
 use super::runs::read_policy;
 use crate::record::{Cancel, Operation, PlanSummary, RunOptions};
@@ -87,7 +88,8 @@ pub(crate) async fn mend(db: &mut SqliteConnection, run: RunId, now: Timestamp) 
     // and what follows from it: whether it is over, and holds its workspace
     let mut mended = sql::runs::by_id(db, run).await?;
     mended.version += 1;
-    sql::runs::update(db, &mended).await
+    sql::runs::update(db, &mended).await?;
+    blob_refs::refresh(db, Holder::Run, run).await
 }
 
 /// The state that the journal knows last. If that can't be read either, the one in which nothing is begun and nothing that may

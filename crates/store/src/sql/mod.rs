@@ -1,12 +1,14 @@
 //! All SQL, and nothing that decides anything. What PostgreSQL needs otherwise will stand beside it here.
 
 pub(crate) mod backing;
+pub(crate) mod blob_refs;
 pub(crate) mod configurations;
 pub(crate) mod follow_up;
 mod format1;
 pub(crate) mod integrity;
 pub(crate) mod journal;
 pub(crate) mod mend;
+mod object_rows;
 pub(crate) mod objects;
 mod pattern;
 pub(crate) mod plaintext;
@@ -17,7 +19,10 @@ pub(crate) mod runs;
 pub(crate) mod state_bindings;
 pub(crate) mod state_uploads;
 pub(crate) mod states;
+pub(crate) mod table;
 pub(crate) mod tags;
+mod team_access;
+mod tokens;
 pub(crate) mod tracked;
 pub(crate) mod workspaces;
 
@@ -47,7 +52,7 @@ const READERS: u32 = 4;
 const PATIENCE: Duration = Duration::from_secs(5);
 
 /// In their order; a migration that was released never changes.
-const MIGRATIONS: [(i64, &str, &str); 16] = [
+const MIGRATIONS: [(i64, &str, &str); 17] = [
     (1, "records", include_str!("../../migrations/0001_records.sql")),
     (2, "state keeper", include_str!("../../migrations/0002_state_keeper.sql")),
     (3, "state uploads", include_str!("../../migrations/0003_state_uploads.sql")),
@@ -64,6 +69,7 @@ const MIGRATIONS: [(i64, &str, &str); 16] = [
     (14, "consent", include_str!("../../migrations/0014_consent.sql")),
     (15, "secrets", include_str!("../../migrations/0015_secrets.sql")),
     (16, "automation", include_str!("../../migrations/0016_automation.sql")),
+    (17, "references", include_str!("../../migrations/0017_references.sql")),
 ];
 
 /// The newest that this release knows.

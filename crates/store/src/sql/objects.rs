@@ -1,94 +1,152 @@
-use lifecycle::id::{Id, Kind, OrganizationId};
+use lifecycle::id::{AgentPoolId, Id, Kind, OrganizationId, TeamId};
 use sqlx::sqlite::SqliteRow;
-use sqlx::{QueryBuilder, Sqlite, SqliteConnection};
+use sqlx::{AssertSqlSafe, QueryBuilder, Sqlite, SqliteConnection};
 
+use super::blob_refs::{self, Holder};
+use super::object_rows::read;
 use super::pattern::literal;
 use super::push_in;
-use super::read::{Record, exists, json, time};
+use super::read::{Record, exists, time};
+use super::table::{Columns, Value};
 use crate::Error;
-use crate::record::{Link, Object, ObjectData, ObjectFilter, Page, PageRequest, Relink};
+use crate::record::{
+    Link, Object, ObjectData, ObjectFilter, Organization, Page, PageRequest, Relink, TeamAccess,
+    TeamProjectAccess, Token,
+};
 
-const SELECT: &str =
-    "SELECT o.id, o.organization, o.parent, o.name, o.data, o.created_at, o.updated_at FROM objects o";
+/// The tables of the kinds that are not in `objects`.
+const OWN_TABLES: [&str; 3] = [Token::TABLE.name, TeamAccess::TABLE.name, TeamProjectAccess::TABLE.name];
 
-pub(super) fn read<D: ObjectData>(row: &SqliteRow) -> Result<Object<D>, Error> {
-    let record = Record::new(row)?;
-    Ok(Object {
-        id: record.parse("id")?,
-        organization: record.parse("organization")?,
-        parent: record.get("parent")?,
-        name: record.get("name")?,
-        data: record.json("data")?,
-        created_at: record.parse("created_at")?,
-        updated_at: record.parse("updated_at")?,
-    })
+/// Fails unless the parent, or other record, with this ID exists.
+async fn require(db: &mut SqliteConnection, organization: OrganizationId, id: &str) -> Result<(), Error> {
+    // These can be defined in the config file, which the store does not see.
+    let needs_no_row = id == Token::USERS
+        || id.parse() == Ok(OrganizationId::OF_FILE)
+        || id.parse::<TeamId>().is_ok()
+        || id.parse::<AgentPoolId>().is_ok();
+    if organization == OrganizationId::OF_FILE && needs_no_row {
+        return Ok(());
+    }
+    let select = "SELECT 1 FROM objects WHERE id = $1 UNION ALL SELECT 1 FROM runs WHERE id = $1 \
+        UNION ALL SELECT 1 FROM workspaces WHERE id = $1 AND (removed_at IS NULL OR origin = 'config-file')";
+    sqlx::query(select).bind(id).fetch_optional(db).await?.map(drop).ok_or_else(|| Error::not_found(id))
+}
+
+/// The columns that an update can change. Fails if a record that they refer to does not exist.
+async fn checked_columns<D: ObjectData>(
+    db: &mut SqliteConnection,
+    object: &Object<D>,
+) -> Result<Columns, Error> {
+    if D::KIND != Organization::KIND {
+        require(db, object.organization, &object.parent).await?;
+    }
+    let mut columns = (D::TABLE.write)(&object.parent, &object.data)?;
+    for (_, value) in &columns {
+        if let Value::Record(id) = value {
+            require(db, object.organization, id).await?;
+        }
+    }
+    columns.push(("parent", Value::text(&object.parent)));
+    columns.push(("updated_at", Value::text(time(object.updated_at))));
+    if D::TABLE.is_shared() {
+        columns.extend([("kind", Value::text(D::KIND)), ("name", Value::Text(object.name.clone()))]);
+    }
+    Ok(columns)
+}
+
+fn push_value(sql: &mut QueryBuilder<Sqlite>, value: Value) {
+    match value {
+        Value::Text(text) => sql.push_bind(text),
+        Value::Integer(number) => sql.push_bind(number),
+        Value::Record(id) => sql.push("(SELECT r.id FROM objects r WHERE r.id = ").push_bind(id).push(")"),
+    };
+}
+
+/// Runs the statement that writes the object.
+async fn write<D: ObjectData>(
+    db: &mut SqliteConnection,
+    mut statement: QueryBuilder<Sqlite>,
+    object: &Object<D>,
+) -> Result<(), Error> {
+    let written = statement.build().execute(&mut *db).await;
+    written.map_err(|error| exists(error, format_args!("{} {}", D::Kind::NAME, object.name())))?;
+    if D::TABLE.is_shared() {
+        blob_refs::refresh(db, Holder::Object, object.id).await?;
+    }
+    Ok(())
 }
 
 pub(crate) async fn insert<D: ObjectData>(db: &mut SqliteConnection, new: &Object<D>) -> Result<(), Error> {
-    sqlx::query(
-        "INSERT INTO objects (id, kind, organization, parent, name, data, created_at, updated_at) \
-         VALUES ($1, $2, $3, $4, $5, $6, $7, $7)",
-    )
-    .bind(new.id.to_string())
-    .bind(D::KIND)
-    .bind(new.organization.to_string())
-    .bind(&new.parent)
-    .bind(&new.name)
-    .bind(json(&new.data)?)
-    .bind(time(new.created_at))
-    .execute(db)
-    .await
-    .map_err(|error| exists(error, format_args!("{} {}", D::Kind::NAME, new.name())))?;
-    Ok(())
+    let (names, values): (Vec<_>, Vec<_>) = checked_columns(db, new).await?.into_iter().unzip();
+    let (table, names) = (D::TABLE.name, names.join(", "));
+    let mut insert =
+        QueryBuilder::new(format!("INSERT INTO {table} (id, organization, created_at, {names}) VALUES ("));
+    insert.push_bind(new.id.to_string()).push(", ").push_bind(new.organization.to_string());
+    insert.push(", ").push_bind(time(new.created_at));
+    for value in values {
+        push_value(insert.push(", "), value);
+    }
+    insert.push(")");
+    write(db, insert, new).await
 }
 
 pub(crate) async fn update<D: ObjectData>(
     db: &mut SqliteConnection,
     object: &Object<D>,
 ) -> Result<(), Error> {
-    sqlx::query("UPDATE objects SET name = $1, data = $2, updated_at = $3, parent = $4 WHERE id = $5")
-        .bind(&object.name)
-        .bind(json(&object.data)?)
-        .bind(time(object.updated_at))
-        .bind(&object.parent)
-        .bind(object.id.to_string())
-        .execute(db)
-        .await
-        .map_err(|error| exists(error, format_args!("{} {}", D::Kind::NAME, object.name())))?;
-    Ok(())
+    let mut update = QueryBuilder::new(format!("UPDATE {} SET ", D::TABLE.name));
+    for (index, (name, value)) in checked_columns(db, object).await?.into_iter().enumerate() {
+        push_value(update.push(if index == 0 { "" } else { ", " }).push(name).push(" = "), value);
+    }
+    update.push(" WHERE id = ").push_bind(object.id.to_string());
+    write(db, update, object).await
+}
+
+/// Selects from all objects `o` of a kind. Further conditions start with `AND`.
+fn select<D: ObjectData>(what: &str) -> QueryBuilder<Sqlite> {
+    let mut select = QueryBuilder::new(format!("SELECT {what} FROM {} o WHERE ", D::TABLE.name));
+    if D::TABLE.is_shared() {
+        select.push("o.kind = ").push_bind(D::KIND);
+    } else {
+        select.push("1 = 1");
+    }
+    select
+}
+
+/// The expression for the name of an object `o`.
+fn name<D: ObjectData>() -> &'static str {
+    if D::TABLE.is_shared() { "o.name" } else { "CAST(NULL AS TEXT)" }
 }
 
 pub(crate) async fn by_id<D: ObjectData>(
     db: &mut SqliteConnection,
     id: Id<D::Kind>,
 ) -> Result<Object<D>, Error> {
-    let mut select = QueryBuilder::<Sqlite>::new(SELECT);
-    select.push(" WHERE o.id = ").push_bind(id.to_string());
-    let row = select.build().fetch_optional(db).await?;
+    let select = AssertSqlSafe(format!("SELECT * FROM {} WHERE id = $1", D::TABLE.name));
+    let row = sqlx::query(select).bind(id.to_string()).fetch_optional(db).await?;
     read(&row.ok_or_else(|| Error::not_found(id.described()))?)
 }
 
-async fn rows_of_kind(db: &mut SqliteConnection, kind: &'static str) -> Result<Vec<SqliteRow>, Error> {
-    let mut select = QueryBuilder::<Sqlite>::new(SELECT);
-    select.push(" WHERE o.kind = ").push_bind(kind).push(" ORDER BY o.seq");
-    Ok(select.build().fetch_all(db).await?)
+async fn rows_of_kind<D: ObjectData>(db: &mut SqliteConnection) -> Result<Vec<SqliteRow>, Error> {
+    let mut select = select::<D>("o.*");
+    Ok(select.push(" ORDER BY o.seq").build().fetch_all(db).await?)
 }
 
 /// All of a kind, in the order in which they were made.
 pub(crate) async fn all<D: ObjectData>(db: &mut SqliteConnection) -> Result<Vec<Object<D>>, Error> {
-    super::all(&rows_of_kind(db, D::KIND).await?, read)
+    super::all(&rows_of_kind::<D>(db).await?, read)
 }
 
 /// The same, without the damaged ones.
 pub(crate) async fn readable<D: ObjectData>(db: &mut SqliteConnection) -> Result<Vec<Object<D>>, Error> {
-    Ok(super::readable(&rows_of_kind(db, D::KIND).await?, read))
+    Ok(super::readable(&rows_of_kind::<D>(db).await?, read))
 }
 
 /// The IDs of the damaged ones, each with its organization if that is readable.
 pub(crate) async fn damaged<D: ObjectData>(
     db: &mut SqliteConnection,
 ) -> Result<Vec<(Id<D::Kind>, Option<OrganizationId>)>, Error> {
-    let mut rows = rows_of_kind(db, D::KIND).await?;
+    let mut rows = rows_of_kind::<D>(db).await?;
     rows.retain(|row| read::<D>(row).is_err());
     super::all(&rows, |row| {
         let record = Record::new(row)?;
@@ -96,8 +154,8 @@ pub(crate) async fn damaged<D: ObjectData>(
     })
 }
 
-fn push_conditions<D: ObjectData>(sql: &mut QueryBuilder<Sqlite>, filter: &ObjectFilter) {
-    sql.push(" WHERE o.kind = ").push_bind(D::KIND);
+fn filtered<D: ObjectData>(what: &str, filter: &ObjectFilter) -> QueryBuilder<Sqlite> {
+    let mut sql = select::<D>(what);
     if let Some(organization) = filter.organization {
         sql.push(" AND o.organization = ").push_bind(organization.to_string());
     }
@@ -105,13 +163,14 @@ fn push_conditions<D: ObjectData>(sql: &mut QueryBuilder<Sqlite>, filter: &Objec
         push_in(sql.push(" AND o.parent"), parents);
     }
     if let Some(names) = &filter.names {
-        push_in(sql.push(" AND o.name"), names);
+        push_in(sql.push(" AND ").push(name::<D>()), names);
     }
     if let Some(ids) = &filter.ids {
         push_in(sql.push(" AND o.id"), ids);
     }
     if let Some(text) = &filter.search {
-        sql.push(" AND lower(o.name) LIKE ").push_bind(format!("%{}%", literal(&text.to_lowercase())));
+        sql.push(format_args!(" AND lower({}) LIKE ", name::<D>()));
+        sql.push_bind(format!("%{}%", literal(&text.to_lowercase())));
         sql.push(r" ESCAPE '\'");
     }
     if let Some((link, other)) = &filter.linked_to {
@@ -119,6 +178,14 @@ fn push_conditions<D: ObjectData>(sql: &mut QueryBuilder<Sqlite>, filter: &Objec
         push_in(sql.push(" AND l.other"), other);
         sql.push(")");
     }
+    sql
+}
+
+/// Orders by name, and objects without one by creation.
+fn ordered<D: ObjectData>(filter: &ObjectFilter) -> QueryBuilder<Sqlite> {
+    let mut select = filtered::<D>("o.*", filter);
+    select.push(format_args!(" ORDER BY lower({}), o.seq", name::<D>()));
+    select
 }
 
 /// All that pass the filter, by name.
@@ -126,9 +193,7 @@ pub(crate) async fn matching<D: ObjectData>(
     db: &mut SqliteConnection,
     filter: &ObjectFilter,
 ) -> Result<Vec<Object<D>>, Error> {
-    let mut select = QueryBuilder::<Sqlite>::new(SELECT);
-    push_conditions::<D>(&mut select, filter);
-    select.push(" ORDER BY lower(o.name), o.seq");
+    let mut select = ordered::<D>(filter);
     super::all(&select.build().fetch_all(db).await?, read)
 }
 
@@ -137,13 +202,10 @@ pub(crate) async fn page<D: ObjectData>(
     filter: &ObjectFilter,
     page: PageRequest,
 ) -> Result<Page<Object<D>>, Error> {
-    let mut count = QueryBuilder::<Sqlite>::new("SELECT count(*) FROM objects o");
-    push_conditions::<D>(&mut count, filter);
+    let mut count = filtered::<D>("count(*)", filter);
     let total: i64 = count.build_query_scalar().fetch_one(&mut *db).await?;
-    let mut select = QueryBuilder::<Sqlite>::new(SELECT);
-    push_conditions::<D>(&mut select, filter);
-    // what has a name is in the order of names, and the rest as it came
-    select.push(" ORDER BY lower(o.name), o.seq LIMIT ").push_bind(page.limit());
+    let mut select = ordered::<D>(filter);
+    select.push(" LIMIT ").push_bind(page.limit());
     select.push(" OFFSET ").push_bind(page.offset());
     let items = super::all(&select.build().fetch_all(db).await?, read)?;
     Ok(Page { items, total: total.unsigned_abs() })
@@ -159,22 +221,21 @@ pub(crate) async fn remove(db: &mut SqliteConnection, id: &str) -> Result<(), Er
         "DELETE FROM deliveries WHERE notification IN gone",
         "DELETE FROM objects WHERE id IN gone",
     ] {
-        let statement = sqlx::query(sqlx::AssertSqlSafe(format!("{GONE}{rest}")));
-        statement.bind(id).execute(&mut *db).await?;
+        sqlx::query(AssertSqlSafe(format!("{GONE}{rest}"))).bind(id).execute(&mut *db).await?;
+    }
+    // A deleted workspace keeps its row, so its foreign keys do not cascade yet.
+    sqlx::query("DELETE FROM team_workspace_access WHERE parent = $1").bind(id).execute(&mut *db).await?;
+    for table in OWN_TABLES {
+        let delete = AssertSqlSafe(format!("DELETE FROM {table} WHERE id = $1"));
+        sqlx::query(delete).bind(id).execute(&mut *db).await?;
     }
     Ok(())
 }
 
-/// Removes objects of these kinds whose data name this id.
-pub(crate) async fn remove_naming(
-    db: &mut SqliteConnection,
-    kinds: &[&'static str],
-    id: impl ToString,
-) -> Result<(), Error> {
-    let mut delete = QueryBuilder::<Sqlite>::new("DELETE FROM objects WHERE kind");
-    push_in(&mut delete, kinds);
-    delete.push(" AND data LIKE ").push_bind(format!("%\"{}\"%", id.to_string()));
-    delete.build().execute(db).await?;
+/// Removes the objects of a kind that have this name, whatever their parent.
+pub(crate) async fn remove_named<D: ObjectData>(db: &mut SqliteConnection, name: &str) -> Result<(), Error> {
+    let delete = sqlx::query("DELETE FROM objects WHERE kind = $1 AND name = $2");
+    delete.bind(D::KIND).bind(name).execute(db).await?;
     Ok(())
 }
 

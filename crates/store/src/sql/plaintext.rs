@@ -5,6 +5,7 @@ use std::path::Path;
 use lifecycle::id::RunId;
 use sqlx::{Connection as _, Executor as _, SqliteConnection};
 
+use super::blob_refs::{self, Holder};
 use super::read::json;
 use crate::Error;
 use crate::record::Run;
@@ -19,9 +20,9 @@ pub(crate) async fn rewrite(db: &mut SqliteConnection, run: &Run) -> Result<(), 
         .bind(run.id.to_string())
         .bind(json(&run.options)?)
         .bind(run.plan.as_ref().map(json).transpose()?)
-        .execute(db)
+        .execute(&mut *db)
         .await?;
-    Ok(())
+    blob_refs::refresh(db, Holder::Run, run.id).await
 }
 
 /// SQLite leaves replaced content in free pages and in its write-ahead log.

@@ -1,4 +1,4 @@
-//! The blobs that records refer to. The sweep, `doctor`, `backup` and `restore` all use this one list.
+//! Decodes the blobs that records refer to, for `blob_refs`, `doctor`, `backup` and `restore`.
 //!
 //! A record field that names a blob must be added here, or its blob is swept. Columns are read one by one, because the
 //! database may have the schema of an earlier release.
@@ -11,7 +11,8 @@ use serde::de::DeserializeOwned;
 use sqlx::sqlite::SqliteRow;
 use sqlx::{AssertSqlSafe, Row as _, SqliteConnection};
 
-use super::objects;
+use super::object_rows::read_from;
+use super::table::Table;
 use crate::digest::digests_in;
 use crate::record::{
     AgentPool, AskedStage, Comment, Lock, Membership, Notification, OAuthClient, ObjectData, Organization,
@@ -36,47 +37,92 @@ pub(crate) struct References {
     workspace_names: HashMap<String, String>,
 }
 
+/// A type of record that can refer to blobs.
+#[derive(Debug, Clone, Copy)]
+pub(crate) enum Holder {
+    Workspace,
+    StateVersion,
+    StateUpload,
+    ConfigurationVersion,
+    Run,
+    JournalEntry,
+    Object,
+}
+
 type Reader = fn(&mut References, &SqliteRow) -> Result<(), Error>;
 
-/// Workspaces come first, because other descriptions use their names.
-const TABLES: [(&str, Reader); 7] = [
-    ("workspaces", References::workspace),
-    ("state_versions", References::state_version),
-    ("state_uploads", References::state_upload),
-    ("configuration_versions", References::configuration_version),
-    ("runs", References::run),
-    ("journal", References::journal_entry),
-    ("objects", References::object),
-];
+impl Holder {
+    /// Workspaces come first, because other descriptions use their names.
+    pub(crate) const ALL: [Self; 7] = [
+        Self::Workspace,
+        Self::StateVersion,
+        Self::StateUpload,
+        Self::ConfigurationVersion,
+        Self::Run,
+        Self::JournalEntry,
+        Self::Object,
+    ];
+
+    const fn parts(self) -> (&'static str, &'static str, Reader) {
+        match self {
+            Self::Workspace => ("workspaces", "workspace", References::workspace),
+            Self::StateVersion => ("state_versions", "state_version", References::state_version),
+            Self::StateUpload => ("state_uploads", "state_upload", References::state_upload),
+            Self::ConfigurationVersion => {
+                ("configuration_versions", "configuration_version", References::configuration_version)
+            }
+            Self::Run => ("runs", "run", References::run),
+            Self::JournalEntry => ("journal", "journal_entry", References::journal_entry),
+            Self::Object => ("objects", "object", References::object),
+        }
+    }
+
+    pub(super) const fn table(self) -> &'static str {
+        self.parts().0
+    }
+
+    /// Its column in `blob_refs`.
+    pub(super) const fn column(self) -> &'static str {
+        self.parts().1
+    }
+
+    /// Every digest whose blob a row of its table keeps.
+    pub(super) fn digests(self, row: &SqliteRow) -> HashSet<Digest> {
+        let mut found = References::default();
+        found.add(self, row);
+        found.mentioned.extend(found.required.into_keys());
+        found.mentioned
+    }
+}
 
 /// Reads all references.
 pub(crate) async fn of(db: &mut SqliteConnection) -> Result<References, Error> {
     let tables: Vec<String> =
         sqlx::query_scalar("SELECT name FROM sqlite_master WHERE type = 'table'").fetch_all(&mut *db).await?;
     let mut found = References::default();
-    for (table, read) in TABLES {
+    for holder in Holder::ALL {
+        let table = holder.table();
         if !tables.iter().any(|name| name == table) {
             continue;
         }
         let mut rows = sqlx::query(AssertSqlSafe(format!("SELECT * FROM {table}"))).fetch(&mut *db);
         while let Some(row) = rows.try_next().await? {
-            if let Err(error) = read(&mut found, &row) {
-                found.damaged.push(error);
-                // keep every blob that the damaged row might refer to
-                for bytes in (0..row.len()).filter_map(|column| row.try_get::<&[u8], _>(column).ok()) {
-                    digests_in(&String::from_utf8_lossy(bytes), &mut found.mentioned);
-                }
-            }
+            found.add(holder, &row);
         }
     }
     Ok(found)
 }
 
 impl References {
-    /// Every digest whose blob must be kept.
-    pub(crate) fn into_digests(mut self) -> HashSet<Digest> {
-        self.mentioned.extend(self.required.into_keys());
-        self.mentioned
+    fn add(&mut self, holder: Holder, row: &SqliteRow) {
+        let (.., read) = holder.parts();
+        if let Err(error) = read(self, row) {
+            self.damaged.push(error);
+            // keep every blob that the damaged row might refer to
+            for bytes in (0..row.len()).filter_map(|column| row.try_get::<&[u8], _>(column).ok()) {
+                digests_in(&String::from_utf8_lossy(bytes), &mut self.mentioned);
+            }
+        }
     }
 
     fn workspace(&mut self, row: &SqliteRow) -> Result<(), Error> {
@@ -145,7 +191,8 @@ impl References {
         self.of_kind(row, "secret", |client: OAuthClient| [Some(client.token), client.webhook_secret])?;
         self.of_kind(row, "code", |policy: Policy| [policy.code])?;
         self.of_kind(row, "archive", |version: PolicySetVersion| [version.content])?;
-        // These have no blobs, and are only checked. A token's digest is the hash of its secret.
+        // These have no blobs, and are only checked. Tokens and team access are here only in an earlier schema, or if
+        // they were too damaged to migrate.
         for decode in [
             decoded::<Token>,
             decoded::<Organization>,
@@ -209,7 +256,7 @@ fn data<D: ObjectData>(row: &SqliteRow) -> Result<Option<D>, Error> {
     if text(row, "kind")? != Some(D::KIND) {
         return Ok(None);
     }
-    Ok(Some(objects::read::<D>(row)?.data))
+    Ok(Some(read_from(&Table::<D>::OBJECTS, row)?.data))
 }
 
 fn decoded<D: ObjectData>(row: &SqliteRow) -> Result<(), Error> {

@@ -1,6 +1,7 @@
 use lifecycle::id::WorkspaceId;
 use sqlx::SqliteConnection;
 
+use super::blob_refs::{self, Holder};
 use super::read::Record;
 use crate::record::{BackendLocation, RecordedOutputs, StateBinding};
 use crate::{Digest, Error};
@@ -50,9 +51,9 @@ pub(crate) async fn set_backend(
         .bind(id.to_string())
         .bind(location.fingerprint.to_string())
         .bind(&location.description)
-        .execute(db)
+        .execute(&mut *db)
         .await?;
-    Ok(())
+    blob_refs::refresh(db, Holder::Workspace, id).await
 }
 
 pub(crate) async fn set_terraform_workspace(
@@ -74,9 +75,9 @@ pub(crate) async fn set_outputs(
         .bind(id.to_string())
         .bind(outputs.blob.to_string())
         .bind(outputs.state.map(|state| state.to_string()))
-        .execute(db)
+        .execute(&mut *db)
         .await?;
-    Ok(())
+    blob_refs::refresh(db, Holder::Workspace, id).await
 }
 
 pub(crate) async fn set_secrets(
@@ -85,6 +86,6 @@ pub(crate) async fn set_secrets(
     blob: Option<Digest>,
 ) -> Result<(), Error> {
     let update = sqlx::query("UPDATE workspaces SET state_secrets = $2 WHERE id = $1");
-    update.bind(id.to_string()).bind(blob.map(|blob| blob.to_string())).execute(db).await?;
-    Ok(())
+    update.bind(id.to_string()).bind(blob.map(|blob| blob.to_string())).execute(&mut *db).await?;
+    blob_refs::refresh(db, Holder::Workspace, id).await
 }

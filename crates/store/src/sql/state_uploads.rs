@@ -3,6 +3,7 @@ use lifecycle::id::StateVersionId;
 use sqlx::SqliteConnection;
 use sqlx::sqlite::SqliteRow;
 
+use super::blob_refs::{self, Holder};
 use super::read::{Record, exists, time};
 use crate::record::StateUpload;
 use crate::{Digest, Error};
@@ -44,10 +45,10 @@ pub(crate) async fn insert(db: &mut SqliteConnection, new: &StateUpload) -> Resu
     .bind(new.json.map(|digest| digest.to_string()))
     .bind(time(new.created_at))
     .bind(&new.created_by)
-    .execute(db)
+    .execute(&mut *db)
     .await
     .map_err(|error| exists(error, new.id))?;
-    Ok(())
+    blob_refs::refresh(db, Holder::StateUpload, new.id).await
 }
 
 pub(crate) async fn set_json(
@@ -62,7 +63,8 @@ pub(crate) async fn set_json(
     ] {
         sqlx::query(update).bind(id.to_string()).bind(json.to_string()).execute(&mut *db).await?;
     }
-    Ok(())
+    blob_refs::refresh(db, Holder::StateUpload, id).await?;
+    blob_refs::refresh(db, Holder::StateVersion, id).await
 }
 
 pub(crate) async fn remove(db: &mut SqliteConnection, id: StateVersionId) -> Result<(), Error> {

@@ -4,6 +4,7 @@ use lifecycle::id::{RunId, StateVersionId, WorkspaceId};
 use sqlx::sqlite::SqliteRow;
 use sqlx::{QueryBuilder, SqliteConnection};
 
+use super::blob_refs::{self, Holder};
 use super::read::{Record, exists, integer, time};
 use super::{all, grouped, push_in, readable};
 use crate::record::{NewStateVersion, Page, PageRequest, StateVersion};
@@ -120,8 +121,8 @@ pub(crate) async fn insert(db: &mut SqliteConnection, new: &NewStateVersion) -> 
     .bind(time(new.created_at))
     .bind(&new.created_by)
     .bind(new.json.map(|digest| digest.to_string()))
-    .execute(db)
+    .execute(&mut *db)
     .await
     .map_err(|error| exists(error, new.id))?;
-    Ok(())
+    blob_refs::refresh(db, Holder::StateVersion, new.id).await
 }

@@ -7,6 +7,7 @@ use lifecycle::{AccessLevel, State};
 use sqlx::sqlite::SqliteRow;
 use sqlx::{QueryBuilder, Sqlite, SqliteConnection};
 
+use super::blob_refs::{self, Holder};
 use super::pattern::literal;
 use super::read::{Record, exists, json, time};
 use super::{all as all_of, push_in};
@@ -85,10 +86,7 @@ async fn fetch(db: &mut SqliteConnection, mut select: QueryBuilder<Sqlite>) -> R
     let mut rows = select.build().fetch(db);
     while let Some(row) = rows.try_next().await? {
         let record = Record::new(&row)?;
-        let level = record.get::<&str>("level")?;
-        let level = AccessLevel::ALL.into_iter().find(|known| known.as_str() == level);
-        let level =
-            level.ok_or_else(|| record.damaged("level", "it is none of read, plan, write and admin"))?;
+        let level = super::team_access::level(&record, "level")?;
         access.entry(record.parse("id")?).or_default().insert(record.get("team")?, level);
     }
     let own = |(workspace, stands): (Workspace, bool)| {
@@ -316,6 +314,9 @@ pub(crate) async fn insert(
     .execute(&mut *db)
     .await
     .map_err(|error| exists(error, format_args!("workspace {name}")))?;
+    if own {
+        blob_refs::refresh(db, Holder::Workspace, id).await?;
+    }
     if !tags.is_empty() {
         super::tags::change(db, &id.to_string(), tags, Relink::Add).await?;
     }
@@ -337,10 +338,10 @@ pub(crate) async fn update(
     .bind(json(settings)?)
     .bind(time(now))
     .bind(workspace.id.to_string())
-    .execute(db)
+    .execute(&mut *db)
     .await
     .map_err(|error| exists(error, format_args!("workspace {}", workspace.name)))?;
-    Ok(())
+    blob_refs::refresh(db, Holder::Workspace, workspace.id).await
 }
 
 /// Puts these workspaces into the project.
@@ -487,9 +488,9 @@ pub(crate) async fn set_lock(
     .bind(lock.map(|lock| time(lock.at)))
     .bind(time(now))
     .bind(id.to_string())
-    .execute(db)
+    .execute(&mut *db)
     .await?;
-    Ok(())
+    blob_refs::refresh(db, Holder::Workspace, id).await
 }
 
 /// Removes a workspace that never had a run or a state; false: it had.

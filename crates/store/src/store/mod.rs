@@ -16,6 +16,7 @@ mod workspaces;
 use std::ops::Deref;
 use std::path::Path;
 use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
 use std::time::SystemTime;
 
 use lifecycle::id::{RunId, WorkspaceId};
@@ -75,6 +76,7 @@ pub struct Store {
     records: Records,
     writer: Writer,
     blobs: BlobStore,
+    blob_refs_repaired: Arc<AtomicBool>,
 }
 
 impl Deref for Store {
@@ -144,7 +146,7 @@ impl Store {
         let blobs_reader = blobs.reader().clone();
         let records =
             Records { readers, changes, revisions, blobs: blobs_reader, path, claimed_at, in_clear };
-        Ok(Self { records, writer, blobs })
+        Ok(Self { records, writer, blobs, blob_refs_repaired: Arc::default() })
     }
 
     /// Waits until every write that was begun is done, closes the database and frees the data directory.

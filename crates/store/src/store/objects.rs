@@ -3,12 +3,12 @@
 use std::collections::{BTreeMap, HashMap};
 
 use jiff::Timestamp;
-use lifecycle::id::{Id, OrganizationId, ProjectId, TeamId};
+use lifecycle::id::{Id, OrganizationId, ProjectId};
 
 use super::{Records, Store};
 use crate::record::{
     Link, Membership, Object, ObjectData, ObjectFilter, Organization, Page, PageRequest, Project, Relink,
-    Team, TeamAccess, TeamProjectAccess,
+    Team,
 };
 use crate::{Error, sql};
 
@@ -16,7 +16,7 @@ impl Store {
     /// Keeps a new object.
     ///
     /// # Errors
-    /// [`Error::Exists`] for a name that is taken; [`Error`] of the database.
+    /// [`Error::Exists`] for a name that is taken; [`Error::NotFound`] if its parent is gone; [`Error`] of the database.
     pub async fn create<D: ObjectData>(&self, new: Object<D>) -> Result<Object<D>, Error> {
         self.write(move |tx| {
             Box::pin(async move {
@@ -56,21 +56,6 @@ impl Store {
     pub async fn remove(&self, id: impl ToString) -> Result<(), Error> {
         let id = id.to_string();
         self.write(move |tx| Box::pin(async move { sql::objects::remove(tx.sql(), &id).await })).await
-    }
-
-    /// Removes a team with its tokens, its members and what it may do.
-    ///
-    /// # Errors
-    /// [`Error`] of the database.
-    pub async fn remove_team(&self, id: TeamId) -> Result<(), Error> {
-        self.write(move |tx| {
-            Box::pin(async move {
-                sql::objects::remove_naming(tx.sql(), &[TeamAccess::KIND, TeamProjectAccess::KIND], id)
-                    .await?;
-                sql::objects::remove(tx.sql(), &id.to_string()).await
-            })
-        })
-        .await
     }
 
     /// Removes the memberships of these handles in the organization.

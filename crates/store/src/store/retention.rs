@@ -1,3 +1,4 @@
+use std::sync::atomic::Ordering;
 use std::time::SystemTime;
 
 use jiff::{SignedDuration, Timestamp};
@@ -6,6 +7,7 @@ use lifecycle::retention::Retention;
 
 use super::{Change, Records, Store};
 use crate::blobs::Swept;
+use crate::sql::blob_refs::Holder;
 use crate::{Error, sql};
 
 /// The most that one write removes: others wait for it.
@@ -71,12 +73,42 @@ impl Store {
         .await
     }
 
-    /// Removes blobs that no record refers to, and that were put more than a day ago.
+    /// Compares `blob_refs` with every record and corrects it. Returns how many records it corrected: all that have
+    /// blobs after an upgrade, and otherwise only those that were edited outside of the store.
+    ///
+    /// # Errors
+    /// [`Error`] of the database.
+    pub async fn repair_blob_refs(&self) -> Result<usize, Error> {
+        let mut repaired = 0;
+        for holder in Holder::ALL {
+            let outdated = sql::blob_refs::outdated(&mut *self.snapshot().await?, holder).await?;
+            repaired += outdated.len();
+            for ids in outdated.chunks(AT_ONCE).map(<[String]>::to_vec) {
+                self.write::<(), Error, _>(move |tx| {
+                    Box::pin(async move {
+                        for id in ids {
+                            sql::blob_refs::refresh(tx.sql(), holder, id).await?;
+                        }
+                        Ok(())
+                    })
+                })
+                .await?;
+            }
+        }
+        Ok(repaired)
+    }
+
+    /// Removes blobs that no record refers to, and that were put more than a day ago. The first call after opening the
+    /// store also [repairs](Self::repair_blob_refs) the references.
     ///
     /// # Errors
     /// [`Error`] of the database or of the directory of the blobs.
     pub async fn sweep_blobs(&self, now: SystemTime) -> Result<Swept, Error> {
-        let referred_to = sql::references::of(&mut *self.snapshot().await?).await?.into_digests();
+        if !self.blob_refs_repaired.load(Ordering::Acquire) {
+            self.repair_blob_refs().await?;
+            self.blob_refs_repaired.store(true, Ordering::Release);
+        }
+        let referred_to = sql::blob_refs::all(&mut *self.reader().await?).await?;
         let blobs = self.blobs.clone();
         crate::blocking(move || blobs.sweep(&referred_to, now)).await
     }

@@ -6,7 +6,8 @@ use lifecycle::{Rule, State, queue};
 
 use super::{Change, Records, Store};
 use crate::record::{
-    Actor, JournalEntry, NewRun, Page, PageRequest, Run, RunEvent, RunFilter, Slice, TrackedWrite, Waiting,
+    Actor, JournalEntry, NewRun, Page, PageRequest, Run, RunEvent, RunFilter, RunUpdate, Slice, TrackedWrite,
+    Waiting,
 };
 use crate::{Error, RecordError, sql, transition};
 
@@ -96,6 +97,10 @@ impl Store {
                     sql::runs::enters_queue(tx.sql(), run.id).await?;
                 }
                 sql::runs::update(tx.sql(), &run).await?;
+                // most events change only the state
+                if happened.update != RunUpdate::default() {
+                    sql::blob_refs::refresh(tx.sql(), sql::blob_refs::Holder::Run, run.id).await?;
+                }
                 if matches!(run.state, State::Applied | State::NoChanges) {
                     sql::workspaces::was_looked_at(tx.sql(), run.workspace).await?;
                 }

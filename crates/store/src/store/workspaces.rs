@@ -6,8 +6,8 @@ use lifecycle::{AccessLevel, State, queue};
 
 use super::{Change, Records, Store};
 use crate::record::{
-    Lock, NewWorkspace, ObjectData as _, Origin, Page, PageRequest, Project, Relink, RunTrigger, Settings,
-    StateKeeper, Visibility, Workspace, WorkspaceFilter, WorkspaceOrder,
+    Lock, NewWorkspace, Origin, Page, PageRequest, Project, Relink, RunTrigger, Settings, StateKeeper,
+    Visibility, Workspace, WorkspaceFilter, WorkspaceOrder,
 };
 use crate::sync::{self, Step};
 use crate::{Digest, Error, LockError, sql};
@@ -186,7 +186,7 @@ impl Store {
                 sql::workspaces::set_removed(tx.sql(), id, Some(now), now).await?;
                 sql::workspaces::set_lock(tx.sql(), id, None, now).await?;
                 sql::objects::remove(tx.sql(), &id.to_string()).await?;
-                sql::objects::remove_naming(tx.sql(), &[RunTrigger::KIND], id).await?;
+                sql::objects::remove_named::<RunTrigger>(tx.sql(), &id.to_string()).await?;
                 tx.changed(Change::Workspace { id });
                 Ok(())
             })

@@ -1,6 +1,7 @@
 //! A backup or a restore that reports no problem is complete.
 
 mod fixture;
+mod upgrade;
 
 use std::fs::{self, File};
 use std::io::{Cursor, Read as _};
@@ -98,6 +99,7 @@ async fn every_kind_of_blob_is_required_and_other_digests_are_not() {
     let (dir, keys) = (tempfile::tempdir().unwrap(), Keyring::default());
     let store = populated(dir.path(), &keys).await;
     let next_week = SystemTime::now() + Duration::from_secs(7 * 86_400);
+    assert_eq!(store.repair_blob_refs().await, Ok(0));
     assert_eq!(store.sweep_blobs(next_week).await.unwrap().files, 0);
     assert_eq!(store::examine(dir.path(), &keys, true).await.unwrap().problems, []);
     let count = blobs(read_files(dir.path())).len();

@@ -3,6 +3,7 @@
 pub(crate) mod configurations;
 pub(crate) mod deliveries;
 pub(crate) mod lists;
+pub(crate) mod objects;
 pub(crate) mod property;
 pub(crate) mod retention;
 pub(crate) mod runs;
@@ -25,7 +26,8 @@ macro_rules! conformance {
                 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
                 async fn $rule() {
                     let (store, _bed) = crate::$open().await;
-                    crate::suite::$group::$rule(store).await;
+                    crate::suite::$group::$rule(store.clone()).await;
+                    assert_eq!(store.repair_blob_refs().await, Ok(0), "a write left blob_refs outdated");
                 }
             )*
         }
@@ -85,6 +87,12 @@ macro_rules! conformance_of {
                 a_file_that_is_taken_away_comes_back_until_it_is_gone_for_good
                 a_blob_that_only_an_error_names_stays
                 nothing_that_is_put_fails_for_a_sweep;
+            objects:
+                tokens_and_access_are_stored_changed_and_listed
+                a_team_has_one_grant_per_workspace_and_project
+                deleting_a_parent_or_team_deletes_its_tokens_and_access
+                an_object_needs_its_parent
+                a_blob_is_kept_until_its_last_reference_is_gone;
             deliveries:
                 a_message_waits_until_the_one_before_it_was_tried;
             property:

@@ -1,0 +1,26 @@
+//! Decodes the row of an object.
+
+use sqlx::sqlite::SqliteRow;
+
+use super::read::Record;
+use super::table::Table;
+use crate::Error;
+use crate::record::{Object, ObjectData};
+
+/// Reads a row of the kind's table.
+pub(super) fn read<D: ObjectData>(row: &SqliteRow) -> Result<Object<D>, Error> {
+    read_from(&D::TABLE, row)
+}
+
+pub(super) fn read_from<D: ObjectData>(table: &Table<D>, row: &SqliteRow) -> Result<Object<D>, Error> {
+    let record = Record::new(row)?;
+    Ok(Object {
+        id: record.parse("id")?,
+        organization: record.parse("organization")?,
+        parent: record.get("parent")?,
+        name: if table.is_shared() { record.get("name")? } else { None },
+        data: (table.read)(&record)?,
+        created_at: record.parse("created_at")?,
+        updated_at: record.parse("updated_at")?,
+    })
+}
