@@ -22,8 +22,8 @@
 //!
 //! To add a resource: a struct of attributes, one of relationships, and `impl Attributes` with the JSON:API type.
 
+mod agent_pool;
 mod assessment;
-mod beside;
 mod body;
 mod configuration_version;
 mod discovery;
@@ -31,6 +31,7 @@ mod document;
 mod error;
 mod limits;
 mod new_run;
+mod notification;
 mod null_if_empty;
 mod oauth_client;
 mod organization;
@@ -39,13 +40,16 @@ mod policy;
 mod policy_check;
 mod policy_evaluation;
 mod project;
+mod reserved_tag_key;
 mod resource;
 mod run;
 mod run_event;
 mod run_task;
+mod run_trigger;
 #[cfg(feature = "samples")]
 pub mod samples;
 mod settings;
+mod ssh_key;
 mod stage;
 mod state_version;
 mod stream;
@@ -65,13 +69,8 @@ pub type Timestamps = std::collections::BTreeMap<String, jiff::Timestamp>;
 /// What the reader of a document may do, by key: `can-update`.
 pub type Permissions = std::collections::BTreeMap<Text, bool>;
 
+pub use agent_pool::{AgentPool, AgentPoolAttributes, AgentPoolRelationships, AgentPoolSettings};
 pub use assessment::{Assessment, AssessmentAttributes, AssessmentRelationships, Drift, DriftStatus};
-pub use beside::{
-    AgentPool, AgentPoolAttributes, AgentPoolRelationships, AgentPoolSettings, DeliveryResponse,
-    Notification, NotificationAttributes, NotificationRelationships, NotificationSettings, ReservedTagKey,
-    ReservedTagKeyAttributes, ReservedTagKeySettings, RunTrigger, RunTriggerAttributes,
-    RunTriggerRelationships, SshKey, SshKeyAttributes, SshKeyChoice, SshKeySettings,
-};
 pub use body::{Body, Comment, Data, Linked, LockReason, Misfit, Patch, Related, RelatedTo, read};
 pub use configuration_version::{
     ConfigurationVersion, ConfigurationVersionAttributes, ConfigurationVersionRelationships,
@@ -82,6 +81,9 @@ pub use document::{Document, Included, Many, One, Primary};
 pub use error::{ErrorEntry, ErrorSource, Errors};
 pub use limits::WorkspaceLimits;
 pub use new_run::{CreateRun, NewRun, RunExtras};
+pub use notification::{
+    DeliveryResponse, Notification, NotificationAttributes, NotificationRelationships, NotificationSettings,
+};
 pub use null_if_empty::NullIfEmpty;
 pub use oauth_client::{
     OAuthClient, OAuthClientAttributes, OAuthClientRelationships, OAuthClientSettings, OAuthToken,
@@ -110,6 +112,7 @@ pub use project::{
     ProjectSettingOverwrites, ProjectSettings, Tag, TagAttributes, TagBinding, TagBindingAttributes,
     TagRelationships,
 };
+pub use reserved_tag_key::{ReservedTagKey, ReservedTagKeyAttributes, ReservedTagKeySettings};
 pub use resource::{Attributes, Identifier, Links, NoRelationships, Relationship, Relationships, Resource};
 pub use run::{
     Run, RunActions, RunAttributes, RunExtension, RunPermissions, RunRelationships, RunState, ShownVariable,
@@ -122,7 +125,9 @@ pub use run_task::{
     TaskResultAttributes, TaskResultRelationships, TaskStage, TaskStageAttributes, TaskStageRelationships,
     WorkspaceTask, WorkspaceTaskAttributes, WorkspaceTaskRelationships, WorkspaceTaskSettings,
 };
+pub use run_trigger::{RunTrigger, RunTriggerAttributes, RunTriggerRelationships};
 pub use settings::{OrganizationSettings, OverwritePatch, WorkspaceSettings};
+pub use ssh_key::{SshKey, SshKeyAttributes, SshKeyChoice, SshKeySettings};
 pub use stage::{
     Apply, ApplyAttributes, ApplyRelationships, ExecutedStep, ExecutionDetails, NewPlanExport, Plan,
     PlanActions, PlanAttributes, PlanExport, PlanExportAttributes, PlanExportRelationships, PlanPermissions,

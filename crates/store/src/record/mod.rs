@@ -1,5 +1,7 @@
 //! What the store keeps, one module for each record.
 
+mod agent_pool;
+mod comment;
 mod configuration;
 mod journal;
 pub(crate) mod lock;
@@ -7,9 +9,13 @@ mod notification;
 mod object;
 mod organization;
 mod policy;
+mod reserved_tag_key;
 mod run;
 mod run_task;
+mod run_trigger;
 mod settings;
+mod signing_key;
+mod ssh_key;
 mod state_binding;
 mod state_version;
 mod tracked;
@@ -20,27 +26,31 @@ mod workspace;
 pub use self::vcs::{
     Cause, ForgeLinks, OAuthClient, PinnedCommit, PullRequestLink, ReviewComparison, VcsRepo,
 };
+pub use agent_pool::AgentPool;
+pub use comment::Comment;
 pub use configuration::{
     Commit, ConfigurationPurpose, ConfigurationResult, ConfigurationStatus, ConfigurationVersion,
     NewConfigurationVersion, Verdict,
 };
 pub use journal::{Actor, JournalEntry};
 pub use lock::Lock;
-pub use notification::{
-    AgentPool, Comment, Delivery, Destination, Notification, ReservedTagKey, RunTrigger, SigningKey, SshKey,
-};
+pub use notification::{Delivery, Destination, Notification};
 pub use object::{Link, Object, ObjectData, ObjectFilter, Relink};
 pub use organization::{
     Access, Membership, Organization, Project, Team, TeamAccess, TeamProjectAccess, Token,
 };
 pub use policy::{Policy, PolicyKind, PolicySet, PolicySetVersion};
+pub use reserved_tag_key::ReservedTagKey;
 pub(crate) use run::entry;
 pub use run::{
     Cancel, DRIFT_CHECK, NewRun, Operation, PlanSummary, PolicyCheckRecord, PolicyCounts, Run, RunEvent,
     RunFilter, RunOptions, RunUpdate, TriggeredBy, Waiting,
 };
 pub use run_task::{AskedStage, RunTask, TaskResult, TaskStatus, TaskTerms, WorkspaceTask};
+pub use run_trigger::RunTrigger;
 pub use settings::{ExecutionMode, Settings, Source};
+pub use signing_key::SigningKey;
+pub use ssh_key::SshKey;
 pub use state_binding::{BackendLocation, RecordedOutputs, StateBinding};
 pub use state_version::{NewStateVersion, StateUpload, StateVersion};
 pub use tracked::{Tracked, TrackedWrite};

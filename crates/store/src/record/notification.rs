@@ -1,25 +1,12 @@
-//! What belongs to runs and workspaces: comments, keys, and what follows from runs: other runs, and messages to other systems.
+//! Notification configurations and their deliveries.
 
 use jiff::Timestamp;
-use lifecycle::id::{self, NotificationId, WorkspaceId};
+use lifecycle::id::{self, NotificationId};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use super::ObjectData;
 use crate::Digest;
-
-/// Queues a run in the workspace that is its parent, whenever an apply of another changed something. Its name is the id of that
-/// other workspace, so that there are no two for the same.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case")]
-pub struct RunTrigger {
-    /// The other workspace.
-    pub source: WorkspaceId,
-}
-
-impl ObjectData for RunTrigger {
-    type Kind = id::RunTrigger;
-}
 
 /// To what a message is sent, which decides what it looks like.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -76,66 +63,4 @@ pub struct Delivery {
     pub due_at: Option<Timestamp>,
     /// What came of the last try.
     pub answer: Option<Value>,
-}
-
-/// What somebody said of a run, which is its parent, beside an action.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case")]
-pub struct Comment {
-    /// Who.
-    pub by: String,
-    /// What.
-    pub body: String,
-}
-
-impl ObjectData for Comment {
-    type Kind = id::Comment;
-}
-
-/// A private key that runs get code with.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case")]
-pub struct SshKey {
-    /// The key itself, kept as a sensitive value is.
-    pub value: Digest,
-}
-
-impl ObjectData for SshKey {
-    type Kind = id::SshKey;
-}
-
-/// A key of tags that the organization keeps for a purpose of its own. It is the object's name.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case")]
-pub struct ReservedTagKey {
-    /// Whether the value that a project gives it holds for all of its workspaces.
-    pub disable_overrides: bool,
-}
-
-impl ObjectData for ReservedTagKey {
-    type Kind = id::ReservedTagKey;
-}
-
-/// An agent pool. There are no agents yet: it is kept for clients that manage it with the rest of an organization.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case")]
-pub struct AgentPool {
-    /// Whether every workspace of the organization may use it.
-    pub organization_scoped: bool,
-}
-
-impl ObjectData for AgentPool {
-    type Kind = id::AgentPool;
-}
-
-/// What the daemon signs the tokens of runs with.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case")]
-pub struct SigningKey {
-    /// The key itself, kept as a sensitive value is.
-    pub key: Digest,
-}
-
-impl ObjectData for SigningKey {
-    type Kind = id::SigningKey;
 }

@@ -1,0 +1,235 @@
+//! The permissions of a principal in organizations, projects and workspaces.
+
+use lifecycle::access::{Action, DAEMON, ProjectRights};
+use lifecycle::id::{OrganizationId, ProjectId, WorkspaceId};
+use lifecycle::{OrganizationRights, WorkspaceRights};
+use store::{Object, Organization, Origin, VariableSet, Visibility, Workspace};
+
+use super::Directory;
+use super::grants::KnownTeam;
+use super::principals::{ActingRun, Who};
+
+impl Directory {
+    /// The organizations that they see, in the order of their names.
+    pub fn organizations(&self, who: &str) -> Vec<OrganizationId> {
+        let all = std::iter::once(OrganizationId::OF_FILE).chain(self.grants().organizations.keys().copied());
+        let mut seen: Vec<_> =
+            all.filter(|id| self.organization_rights(who, *id).contains(OrganizationRights::SEE)).collect();
+        seen.sort_by_key(|id| self.organization_name(*id).to_lowercase());
+        seen
+    }
+
+    /// What they may do in the organization.
+    pub fn organization_rights(&self, who: &str, organization: OrganizationId) -> OrganizationRights {
+        let is_file = organization == OrganizationId::OF_FILE;
+        if !is_file && !self.grants().organizations.contains_key(&organization) {
+            return OrganizationRights::NONE;
+        }
+        let own = match Who::of(who) {
+            Who::User(user) if self.config.is_owner(user) => return OrganizationRights::OWNER,
+            Who::User(user) => {
+                let mut invited = self.handles(user).filter_map(|handle| self.grants().members.get(handle));
+                let is_member = (is_file && self.config.users.contains_key(user))
+                    || invited.any(|of| of.contains(&organization));
+                if is_member { OrganizationRights::MEMBER } else { OrganizationRights::NONE }
+            }
+            // it may do what the owners do, but for runs and states: see `workspace_rights`
+            Who::Organization(id) if id == organization => return OrganizationRights::OWNER,
+            // the organization is there for them; which workspaces are is another question
+            Who::Run(acting) | Who::Task(_, acting) if acting.organization == organization => {
+                OrganizationRights::MEMBER
+            }
+            Who::Run(_) | Who::Task(..) => OrganizationRights::NONE,
+            Who::Organization(_) | Who::Team(_) | Who::AgentPool(_) => OrganizationRights::NONE,
+        };
+        self.teams_of(who, organization).iter().fold(own, |rights, team| rights | team.rights)
+    }
+
+    /// What they may do in the project.
+    pub fn project_rights(
+        &self,
+        who: &str,
+        organization: OrganizationId,
+        project: ProjectId,
+    ) -> ProjectRights {
+        let through_organization = self.organization_rights(who, organization).in_projects();
+        let of_team = |team: &KnownTeam| self.grants().in_projects.get(&team.id)?.get(&project);
+        let teams = self.teams_of(who, organization);
+        teams
+            .iter()
+            .filter_map(of_team)
+            .fold(through_organization, |rights, (in_project, _)| rights | *in_project)
+    }
+
+    /// What they may do with the variable set: through the organization, and through the project that it belongs to.
+    pub fn variable_set_rights(&self, who: &str, set: &Object<VariableSet>) -> OrganizationRights {
+        let through_organization = self.organization_rights(who, set.organization);
+        let Ok(project) = set.parent.parse() else { return through_organization };
+        let in_project = self.project_rights(who, set.organization, project);
+        [
+            (ProjectRights::READ_VARIABLE_SETS, OrganizationRights::READ_VARIABLE_SETS),
+            (ProjectRights::MANAGE_VARIABLE_SETS, OrganizationRights::MANAGE_VARIABLE_SETS),
+        ]
+        .into_iter()
+        .filter(|(here, _)| in_project.contains(*here))
+        .fold(through_organization, |rights, (_, there)| rights | there)
+    }
+
+    /// What they may do in the workspace: what they have through the organization, the project and the workspace adds up.
+    pub fn workspace_rights(&self, who: &str, workspace: &Workspace) -> WorkspaceRights {
+        if workspace.origin == Origin::Api && workspace.removed_at.is_some() {
+            return WorkspaceRights::NONE;
+        }
+        match Who::of(who) {
+            Who::Run(acting) if acting.workspace == workspace.id || self.shares_state(workspace, acting) => {
+                return CONSUMER;
+            }
+            Who::Task(_, acting) if acting.workspace == workspace.id => return ASKED,
+            Who::Run(_) | Who::Task(..) => return WorkspaceRights::NONE,
+            Who::Organization(organization) if organization == workspace.organization => return ORGANIZATION,
+            // a run that another triggered is applied by itself where its workspace allows that
+            Who::User(DAEMON) => return WorkspaceRights::WRITE,
+            _ => {}
+        }
+        let through_organization = self.organization_rights(who, workspace.organization).in_workspaces();
+        let teams = self.teams_of(who, workspace.organization);
+        teams.iter().fold(through_organization, |rights, team| rights | self.rights_of_team(team, workspace))
+    }
+
+    /// What a team has in the workspace and its project.
+    fn rights_of_team(&self, team: &KnownTeam, workspace: &Workspace) -> WorkspaceRights {
+        let of_file =
+            || self.config.level(&team.name, &workspace.name, &workspace.access).map(|level| level.rights());
+        let of_file = if team.of_file && workspace.origin == Origin::ConfigFile { of_file() } else { None };
+        let here = self.grants().in_workspaces.get(&team.id).and_then(|of| of.get(&workspace.id)).copied();
+        let in_project = self.grants().in_projects.get(&team.id).and_then(|of| of.get(&workspace.project));
+        let in_project = in_project.map(|(_, rights)| *rights);
+        [of_file, here, in_project].into_iter().flatten().fold(WorkspaceRights::NONE, WorkspaceRights::union)
+    }
+
+    /// What they may do in each workspace of the project, as far as that comes from the organization and the project.
+    pub fn rights_in_workspaces_of(
+        &self,
+        who: &str,
+        organization: OrganizationId,
+        project: ProjectId,
+    ) -> WorkspaceRights {
+        let through_organization = self.organization_rights(who, organization).in_workspaces();
+        let of_team = |team: &KnownTeam| Some(self.grants().in_projects.get(&team.id)?.get(&project)?.1);
+        let teams = self.teams_of(who, organization);
+        teams.iter().filter_map(of_team).fold(through_organization, WorkspaceRights::union)
+    }
+
+    /// The workspaces whose runs may read the state of this one, as far as the API was told.
+    pub fn state_consumers(&self, workspace: WorkspaceId) -> Vec<WorkspaceId> {
+        if self.grants().shared_in_project.contains(&workspace) {
+            let project = self.grants().projects.get(&workspace);
+            let within =
+                |(other, of): &(&WorkspaceId, &ProjectId)| **other != workspace && Some(*of) == project;
+            return self.grants().projects.iter().filter(within).map(|(other, _)| *other).collect();
+        }
+        self.grants().shared_with.get(&workspace).into_iter().flatten().copied().collect()
+    }
+
+    /// Whether it depends on projects who may read which state: then it has to know of every new workspace.
+    pub(crate) fn knows_projects(&self) -> bool {
+        !self.grants().shared_in_project.is_empty()
+    }
+
+    /// Whether runs of another workspace may read the state of this one.
+    fn shares_state(&self, workspace: &Workspace, with: ActingRun<'_>) -> bool {
+        if workspace.organization != with.organization {
+            return false;
+        }
+        let of_file =
+            self.config.workspaces.get(&workspace.name).filter(|_| workspace.origin == Origin::ConfigFile);
+        if self.grants().shared_in_project.contains(&workspace.id) {
+            return self.grants().projects.get(&with.workspace) == Some(&workspace.project);
+        }
+        of_file.is_some_and(|one| one.remote_state_consumers.iter().any(|pattern| pattern.matches(with.name)))
+            || self.grants().shared_with_all.contains(&workspace.id)
+            || self
+                .grants()
+                .shared_with
+                .get(&workspace.id)
+                .is_some_and(|consumers| consumers.contains(&with.workspace))
+    }
+
+    /// Whether they may delete the workspace although terraform still manages something by its state: who manages all
+    /// workspaces may, and its admins where the organization allows that.
+    pub fn may_force_delete(&self, who: &str, workspace: &Workspace) -> bool {
+        let organization = workspace.organization;
+        let manages = OrganizationRights::MANAGE_WORKSPACES | OrganizationRights::MANAGE_PROJECTS;
+        let allows = |kept: &Object<Organization>| kept.data.allow_force_delete_workspaces;
+        self.organization_rights(who, organization).intersects(manages)
+            || self.organization(organization).is_some_and(allows)
+                && self.workspace_rights(who, workspace).allows(Action::Manage)
+    }
+
+    /// The workspaces of the organization that they may see.
+    pub fn visible(&self, who: &str, organization: OrganizationId) -> Visibility {
+        let everywhere = self.organization_rights(who, organization).in_workspaces();
+        match Who::of(who) {
+            Who::Run(acting) | Who::Task(_, acting) => return Visibility::Workspaces(vec![acting.workspace]),
+            _ if everywhere.allows(Action::Read) => {
+                // without others there is nothing to leave out
+                let is_alone = self.grants().organizations.is_empty();
+                return if is_alone { Visibility::All } else { Visibility::Organization(organization) };
+            }
+            _ => {}
+        }
+        let teams = self.teams_of(who, organization);
+        let of_file = teams.iter().filter(|team| organization == OrganizationId::OF_FILE && team.of_file);
+        let of_file = Visibility::Teams(of_file.map(|team| team.name.clone()).collect());
+        let workspaces = teams.iter().filter_map(|team| self.grants().in_workspaces.get(&team.id));
+        let workspaces: Vec<_> = workspaces.flat_map(|of| of.keys().copied()).collect();
+        let projects = teams.iter().filter_map(|team| self.grants().in_projects.get(&team.id));
+        let projects: Vec<_> = projects.flat_map(|of| of.keys().copied()).collect();
+        if workspaces.is_empty() && projects.is_empty() {
+            return of_file;
+        }
+        Visibility::Any(vec![of_file, Visibility::Workspaces(workspaces), Visibility::Projects(projects)])
+    }
+
+    /// Whether the team is there for them: secret ones are for their members and for who manages teams.
+    pub fn sees_team(&self, who: &str, team: &KnownTeam) -> bool {
+        let rights = self.organization_rights(who, team.organization);
+        let manages = OrganizationRights::MANAGE_TEAMS | OrganizationRights::ACCESS_SECRET_TEAMS;
+        rights.contains(OrganizationRights::SEE)
+            && (!team.secret
+                || rights.intersects(manages)
+                || self.teams_of(who, team.organization).iter().any(|own| own.id == team.id))
+    }
+
+    /// Whether they may make, list and take back the tokens of this one.
+    pub fn may_manage_tokens_of(&self, who: &str, whose: Who<'_>) -> bool {
+        match whose {
+            Who::User(name) => name == who,
+            Who::Organization(id) => self.organization_rights(who, id).contains(OrganizationRights::OWN),
+            // who manages pools: see `Engine::token_for`
+            Who::AgentPool(_) | Who::Run(_) | Who::Task(..) => false,
+            Who::Team(id) => self.team(id).is_some_and(|team| {
+                let rights = self.organization_rights(who, team.organization);
+                let is_member = || self.teams_of(who, team.organization).iter().any(|own| own.id == id);
+                rights.contains(team.for_tokens()) || team.members_make_tokens && is_member()
+            }),
+        }
+    }
+}
+
+/// What the token of a run may do in its workspace, and in those that share their state with it. Who may read a state may read how
+/// it came about.
+const CONSUMER: WorkspaceRights =
+    WorkspaceRights::READ_RUNS.union(WorkspaceRights::READ_OUTPUTS).union(WorkspaceRights::READ_STATE);
+
+/// What another system may do that is asked about a run of the workspace: read the plan, as JSON too.
+const ASKED: WorkspaceRights = WorkspaceRights::READ_RUNS.union(WorkspaceRights::READ_PLAN_JSON);
+
+/// What the token of an organization may do in its workspaces: manage them, and neither run them nor touch their states.
+const ORGANIZATION: WorkspaceRights = WorkspaceRights::READ_RUNS
+    .union(WorkspaceRights::READ_VARIABLES)
+    .union(WorkspaceRights::WRITE_VARIABLES)
+    .union(WorkspaceRights::MANAGE_RUN_TASKS)
+    .union(WorkspaceRights::MANAGE)
+    .union(WorkspaceRights::DELETE)
+    .union(WorkspaceRights::MOVE);

@@ -1,0 +1,174 @@
+//! The stored grants, loaded into memory.
+
+use std::collections::{BTreeMap, HashMap, HashSet};
+use std::sync::Arc;
+
+use config::OWNERS;
+use lifecycle::access::{ORGANIZATION_ACCESS, ProjectRights};
+use lifecycle::id::{OrganizationId, PolicySetId, ProjectId, TeamId, WorkspaceId};
+use lifecycle::{OrganizationRights, WorkspaceRights};
+use store::{
+    Access, Digest, Link, Membership, Object, Organization, PolicySet, Records, Team, TeamAccess,
+    TeamProjectAccess, Token,
+};
+
+/// The id of a team of the config file: its name makes it, so that it is the same on every start.
+pub fn team_of_file(name: &str) -> TeamId {
+    let digest = Digest::of(format!("team/{name}").as_bytes());
+    TeamId::from_entropy(std::array::from_fn(|index| digest.as_bytes()[index]))
+}
+
+/// A team, wherever it was made.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct KnownTeam {
+    /// Its id.
+    pub id: TeamId,
+    /// Where it is.
+    pub organization: OrganizationId,
+    /// Unique in its organization.
+    pub name: String,
+    /// Whether it is the config file's.
+    pub of_file: bool,
+    /// What its members may do in the organization.
+    pub rights: OrganizationRights,
+    /// Whether only its members see it.
+    pub secret: bool,
+    /// Whether its members may make tokens for it.
+    pub members_make_tokens: bool,
+    /// What a provider of single sign-on calls it.
+    pub sso: Option<String>,
+}
+
+impl KnownTeam {
+    /// What it takes to make tokens for it: they do what its members may do. Who those are in a team of the config file is for that to
+    /// say, so that only owners give others its rights.
+    pub fn for_tokens(&self) -> OrganizationRights {
+        let manages = if self.of_file { OrganizationRights::OWN } else { OrganizationRights::MANAGE_TEAMS };
+        self.rights | manages
+    }
+}
+
+/// The stored tokens and grants. A change of one token shares the grants with the previous value.
+#[derive(Debug, Default)]
+pub(crate) struct Granted {
+    pub(super) grants: Arc<Grants>,
+    /// By the digests of their secrets.
+    pub(super) tokens: HashMap<Digest, Arc<Object<Token>>>,
+}
+
+impl Granted {
+    pub(crate) async fn read(store: &Records) -> Result<Self, store::Error> {
+        let grants = Arc::new(Grants::read(store).await?);
+        let tokens = store.readable_objects::<Token>().await?.into_iter();
+        Ok(Self { grants, tokens: tokens.map(|token| (token.data.digest, Arc::new(token))).collect() })
+    }
+}
+
+/// Stored organizations, teams, access, state sharing and policy scopes.
+#[derive(Debug, Default)]
+pub(super) struct Grants {
+    pub(super) organizations: BTreeMap<OrganizationId, Object<Organization>>,
+    pub(super) teams: HashMap<TeamId, KnownTeam>,
+    pub(super) teams_of: HashMap<String, Vec<TeamId>>,
+    pub(super) members: HashMap<String, HashSet<OrganizationId>>,
+    pub(super) in_workspaces: HashMap<TeamId, HashMap<WorkspaceId, WorkspaceRights>>,
+    pub(super) in_projects: HashMap<TeamId, HashMap<ProjectId, (ProjectRights, WorkspaceRights)>>,
+    /// Workspaces whose state every run of their organization may read.
+    pub(super) shared_with_all: HashSet<WorkspaceId>,
+    /// Workspaces whose state every run of their project may read; and the project of every workspace, if there are any such.
+    pub(super) shared_in_project: HashSet<WorkspaceId>,
+    pub(super) projects: HashMap<WorkspaceId, ProjectId>,
+    /// Workspaces, and those whose runs may read their state.
+    pub(super) shared_with: HashMap<WorkspaceId, HashSet<WorkspaceId>>,
+    pub(super) policy_sets: Vec<Object<PolicySet>>,
+    /// Their scope is unknown, so they apply to their whole organization, where every policy check fails on them.
+    pub(super) damaged_policy_sets: Vec<(PolicySetId, Option<OrganizationId>)>,
+    /// By policy set: the ids of what it applies to, and of what it leaves out.
+    pub(super) policy_sets_for: HashMap<String, HashSet<String>>,
+    pub(super) policy_sets_not_for: HashMap<String, HashSet<String>>,
+}
+
+impl Grants {
+    async fn read(store: &Records) -> Result<Self, store::Error> {
+        let mut granted = Self::default();
+        for organization in store.readable_objects::<Organization>().await? {
+            granted.organizations.insert(organization.id, organization);
+        }
+        for team in store.readable_objects::<Team>().await? {
+            let name = team.name().to_owned();
+            let rights = organization_rights_of(&name, &team.data);
+            let known = KnownTeam {
+                id: team.id,
+                organization: team.organization,
+                name,
+                of_file: false,
+                rights,
+                secret: team.data.secret,
+                members_make_tokens: team.data.allow_member_token_management,
+                sso: team.data.sso_team_id.clone(),
+            };
+            granted.teams.insert(team.id, known);
+        }
+        for (team, user) in store.all_links(Link::Member).await? {
+            if let Ok(team) = team.parse() {
+                granted.teams_of.entry(user).or_default().push(team);
+            }
+        }
+        for membership in store.readable_objects::<Membership>().await? {
+            let handle = membership.name().to_owned();
+            granted.members.entry(handle).or_default().insert(membership.organization);
+        }
+        for access in store.readable_objects::<TeamAccess>().await? {
+            if let Ok(workspace) = access.parent.parse() {
+                let of_team = granted.in_workspaces.entry(access.data.team).or_default();
+                of_team.insert(workspace, rights(access.data.access));
+            }
+        }
+        for access in store.readable_objects::<TeamProjectAccess>().await? {
+            if let Ok(project) = access.parent.parse() {
+                let of_team = granted.in_projects.entry(access.data.team).or_default();
+                let in_project = ProjectRights::from_bits_truncate(access.data.project);
+                of_team.insert(project, (in_project, rights(access.data.workspaces)));
+            }
+        }
+        granted.shared_with_all = store.workspaces_with_global_state().await?;
+        granted.shared_in_project = store.workspaces_with_project_state().await?;
+        if !granted.shared_in_project.is_empty() {
+            granted.projects = store.projects_of_workspaces().await?;
+        }
+        for (workspace, consumer) in store.all_links(Link::StateConsumer).await? {
+            if let (Ok(workspace), Ok(consumer)) = (workspace.parse(), consumer.parse()) {
+                granted.shared_with.entry(workspace).or_default().insert(consumer);
+            }
+        }
+        granted.policy_sets = store.readable_objects().await?;
+        granted.damaged_policy_sets = store.damaged_objects::<PolicySet>().await?;
+        for (link, links) in [
+            (Link::PolicySet, &mut granted.policy_sets_for),
+            (Link::PolicySetExclusion, &mut granted.policy_sets_not_for),
+        ] {
+            for (set, to) in store.all_links(link).await? {
+                links.entry(set).or_default().insert(to);
+            }
+        }
+        Ok(granted)
+    }
+}
+
+/// What the members of such a team may do in the organization.
+pub(crate) fn organization_rights_of(name: &str, team: &Team) -> OrganizationRights {
+    let given =
+        ORGANIZATION_ACCESS.iter().filter(|(key, _)| team.organization_access.iter().any(|one| one == key));
+    match name {
+        OWNERS => OrganizationRights::OWNER,
+        _ => given.fold(OrganizationRights::MEMBER, |rights, (_, right)| rights | *right),
+    }
+}
+
+/// What an access is, as a set of rights.
+pub fn rights(access: Access) -> WorkspaceRights {
+    match access {
+        Access::Level(level) => level.rights(),
+        Access::Custom(bits) => WorkspaceRights::from_bits_truncate(bits),
+    }
+}

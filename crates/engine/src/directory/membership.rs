@@ -1,0 +1,136 @@
+//! Looks up organizations, teams and their members.
+
+use std::collections::BTreeSet;
+
+use config::OWNERS;
+use lifecycle::OrganizationRights;
+use lifecycle::id::{OrganizationId, TeamId};
+use store::{Object, Organization};
+
+use super::Directory;
+use super::grants::{KnownTeam, team_of_file};
+use super::principals::Who;
+
+impl Directory {
+    /// The organization of that name.
+    pub fn organization_named(&self, name: &str) -> Option<OrganizationId> {
+        if self.config.organization == name {
+            return Some(OrganizationId::OF_FILE);
+        }
+        self.grants()
+            .organizations
+            .values()
+            .find(|organization| organization.name() == name)
+            .map(|one| one.id)
+    }
+
+    /// The name of the organization; empty for one that is gone.
+    pub fn organization_name(&self, id: OrganizationId) -> &str {
+        match self.grants().organizations.get(&id) {
+            _ if id == OrganizationId::OF_FILE => &self.config.organization,
+            Some(organization) => organization.name(),
+            None => "",
+        }
+    }
+
+    /// What is kept of an organization that was made through the API.
+    pub fn organization(&self, id: OrganizationId) -> Option<&Object<Organization>> {
+        self.grants().organizations.get(&id)
+    }
+
+    /// The team with this id.
+    pub fn team(&self, id: TeamId) -> Option<KnownTeam> {
+        let of_file = || {
+            let team = self.config.teams.values().find(|team| team_of_file(&team.name) == id)?;
+            Some(self.known(&team.name))
+        };
+        self.grants().teams.get(&id).cloned().or_else(of_file)
+    }
+
+    /// A team of the config file.
+    fn known(&self, name: &str) -> KnownTeam {
+        let is_owners = name == OWNERS;
+        KnownTeam {
+            id: team_of_file(name),
+            organization: OrganizationId::OF_FILE,
+            name: name.to_owned(),
+            of_file: true,
+            rights: if is_owners { OrganizationRights::OWNER } else { OrganizationRights::MEMBER },
+            secret: false,
+            members_make_tokens: false,
+            sso: None,
+        }
+    }
+
+    /// The teams of an organization, in the order of their names.
+    pub fn teams_in(&self, organization: OrganizationId) -> Vec<KnownTeam> {
+        let of_file = self.config.teams.keys().filter(|_| organization == OrganizationId::OF_FILE);
+        let made = self.grants().teams.values().filter(|team| team.organization == organization).cloned();
+        let mut teams: Vec<_> = of_file.map(|name| self.known(name)).chain(made).collect();
+        teams.sort_by_key(|team| team.name.to_lowercase());
+        teams
+    }
+
+    /// The teams that they act for in the organization.
+    pub fn teams_of(&self, who: &str, organization: OrganizationId) -> Vec<KnownTeam> {
+        let teams: Vec<KnownTeam> = match Who::of(who) {
+            Who::Team(team) => self.team(team).into_iter().collect(),
+            Who::User(user) => {
+                let of_file = self.config.teams(user).map(|name| self.known(name));
+                let made =
+                    self.handles(user).filter_map(|handle| self.grants().teams_of.get(handle)).flatten();
+                let made = made.filter_map(|team| self.grants().teams.get(team).cloned());
+                of_file.chain(made).collect()
+            }
+            Who::Organization(_) | Who::AgentPool(_) | Who::Run(_) | Who::Task(..) => Vec::new(),
+        };
+        teams.into_iter().filter(|team| team.organization == organization).collect()
+    }
+
+    /// What a user is known by: their name, and their address.
+    pub(super) fn handles<'a>(&'a self, user: &'a str) -> impl Iterator<Item = &'a str> {
+        let address = self.config.users.get(user).and_then(|user| user.email.as_deref());
+        std::iter::once(user).chain(address)
+    }
+
+    /// The name of the user whom a handle means, if there is one.
+    pub fn user_known_as(&self, handle: &str) -> Option<&str> {
+        let by_name = self.config.users.get(handle);
+        by_name.or_else(|| self.config.user_by_email(handle)).map(|user| user.name.as_str())
+    }
+
+    /// All that the person with this handle is known by.
+    pub fn handles_of(&self, handle: &str) -> Vec<String> {
+        let known = self.user_known_as(handle).unwrap_or(handle);
+        self.handles(known).map(str::to_owned).collect()
+    }
+
+    /// Who belongs to the organization, by their handles, whether there is a user for them yet or not.
+    pub fn members(&self, organization: OrganizationId) -> Vec<String> {
+        let of_file = self.config.users.keys().filter(|_| organization == OrganizationId::OF_FILE).cloned();
+        let invited = self.grants().members.iter().filter(|(_, of)| of.contains(&organization));
+        let in_teams = self.grants().teams_of.iter().filter(|(_, teams)| {
+            teams
+                .iter()
+                .any(|team| self.grants().teams.get(team).is_some_and(|one| one.organization == organization))
+        });
+        let made = invited.map(|(handle, _)| handle).chain(in_teams.map(|(handle, _)| handle));
+        // a person is listed once, by their name if there is one
+        let named = made.map(|handle| self.user_known_as(handle).unwrap_or(handle).to_owned());
+        let all: BTreeSet<String> = of_file.chain(named).collect();
+        all.into_iter().collect()
+    }
+
+    /// Who is in the team, by their handles.
+    pub fn members_of(&self, team: &KnownTeam) -> Vec<String> {
+        if team.of_file {
+            return self.config.teams.get(&team.name).map(|team| team.members.clone()).unwrap_or_default();
+        }
+        let in_it = self.grants().teams_of.iter().filter(|(_, teams)| teams.contains(&team.id));
+        let mut members: Vec<String> =
+            in_it.map(|(handle, _)| self.user_known_as(handle).unwrap_or(handle).to_owned()).collect();
+        members.sort();
+        members.dedup();
+        members
+    }
+}

@@ -1,0 +1,48 @@
+//! Authenticates and lists tokens.
+
+use std::sync::Arc;
+
+use config::TokenDigest;
+use jiff::Timestamp;
+use lifecycle::id::TokenId;
+use store::{Digest, Object, Token};
+
+use super::Directory;
+use super::grants::Granted;
+use super::principals::Who;
+
+impl Directory {
+    /// The same directory with this token stored, or revoked if it is `None`.
+    pub(crate) fn with_token(&self, id: TokenId, token: Option<Object<Token>>) -> Self {
+        let mut tokens = self.granted.tokens.clone();
+        tokens.retain(|_, known| known.id != id);
+        tokens.extend(token.map(|token| (token.data.digest, Arc::new(token))));
+        Self::new(self.config.clone(), Arc::new(Granted { grants: self.granted.grants.clone(), tokens }))
+    }
+
+    /// The name of who has this token, if it is good now.
+    pub fn who_has(&self, token: &TokenDigest, now: Timestamp) -> Option<String> {
+        if let Some(user) = self.config.user_by_token(token) {
+            return Some(user.name.clone());
+        }
+        let token = self.granted.tokens.get(&token.to_string().parse::<Digest>().ok()?)?;
+        let is_good = token.data.expires_at.is_none_or(|at| now < at);
+        let is_there = match Who::of(&token.data.who) {
+            Who::Team(team) => self.team(team).is_some(),
+            Who::User(name) => self.config.users.contains_key(name),
+            Who::Organization(_) => true,
+            Who::AgentPool(_) => false,
+            // theirs end with the run, and are kept nowhere
+            Who::Run(_) | Who::Task(..) => false,
+        };
+        (is_good && is_there).then(|| token.data.who.clone())
+    }
+
+    /// The tokens that let this name in.
+    pub fn tokens_of(&self, who: &str) -> Vec<Object<Token>> {
+        let own = self.granted.tokens.values().filter(|token| token.data.who == who);
+        let mut tokens: Vec<_> = own.map(|token| Object::clone(token)).collect();
+        tokens.sort_by_key(|token| token.created_at);
+        tokens
+    }
+}
