@@ -10,7 +10,7 @@ use toolchain::mirror::{Mirror, Releases, public_key};
 use crate::support::{Setup, Workspace, World, auto_apply, command, terraform};
 
 /// The terraform of these tests, and its version.
-fn real() -> (Vec<u8>, String) {
+pub fn real() -> (Vec<u8>, String) {
     let path = std::env::var_os("PATH").unwrap();
     let program =
         std::env::split_paths(&path).map(|place| place.join("terraform")).find(|path| path.is_file());
@@ -28,7 +28,7 @@ fn mirror() -> (Mirror, String) {
 }
 
 /// A `PATH` with what a small machine has, and no terraform.
-fn path_without_terraform(below: &Path) -> PathBuf {
+pub fn path_without_terraform(below: &Path) -> PathBuf {
     let bin = below.join("bin");
     std::fs::create_dir(&bin).unwrap();
     for program in ["sh", "git", "cat", "echo", "sleep", "env"] {

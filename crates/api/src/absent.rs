@@ -6,7 +6,7 @@ use crate::jsonapi::ApiError;
 
 /// By the words that their paths have.
 const FEATURES: &[(&[&str], &str)] = &[
-    (&["agents"], "there are no agents: runs are carried out by the daemon, or where terraform is called"),
+    (&["agents"], "single agents cannot be read or deleted; list them at /api/v2/agent-pools/ID/agents"),
     (&["cost-estimates"], "there are no cost estimates: a run task can make them"),
     (
         &["assessments", "assessment-results"],

@@ -343,7 +343,7 @@ impl Reader {
         )
     }
 
-    fn run_view<'v>(&'v self, run: &Run, workspace: &'v Workspace, queue: &OrgQueue) -> run::View<'v> {
+    fn run_view<'v>(&'v self, run: &'v Run, workspace: &'v Workspace, queue: &OrgQueue) -> run::View<'v> {
         let waits = run::waits(run.state);
         run::View {
             access: self.user.access(workspace),
@@ -360,7 +360,15 @@ impl Reader {
         }
     }
 
-    fn waits_for<'w>(&self, run: &Run, workspace: &'w Workspace, queue: &OrgQueue) -> Option<WaitsFor<'w>> {
+    fn waits_for<'w>(
+        &self,
+        run: &'w Run,
+        workspace: &'w Workspace,
+        queue: &OrgQueue,
+    ) -> Option<WaitsFor<'w>> {
+        if let Some((stage, pool)) = run.entry().awaits_agent().zip(run.options.agent_pool.as_ref()) {
+            return Some(WaitsFor::Agent { pool: &pool.name, stage });
+        }
         let lock = workspace.lock.as_ref();
         let lock = lock.map(|lock| LockFacts { by: &lock.by, since: lock.at, reason: &lock.reason });
         let slots = self.api.engine().slots_beside(run.id);

@@ -80,6 +80,9 @@ fn who(operation: &Operation) -> String {
         Right::Signature => {
             "For a forge that signs the body with the connection's webhook secret.".to_owned()
         }
+        Right::Agent => {
+            "For `signalbox agent`, with the token of an agent pool. Not a stable interface.".to_owned()
+        }
         Right::Token => "For every user.".to_owned(),
         Right::Own => "For whose it is; for others there is nothing.".to_owned(),
         Right::Asked => {

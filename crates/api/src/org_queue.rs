@@ -109,7 +109,13 @@ mod tests {
         Waiting {
             seq: i64::from(n),
             workspace: WorkspaceId::from_entropy([workspace; 16]),
-            entry: Entry { run: RunId::from_entropy([n; 16]), state, beside: false, fetch: Fetch::None },
+            entry: Entry {
+                run: RunId::from_entropy([n; 16]),
+                state,
+                beside: false,
+                fetch: Fetch::None,
+                on_agent: false,
+            },
         }
     }
 

@@ -12,6 +12,7 @@ use axum::extract::{Request, State};
 use axum::http::{HeaderName, HeaderValue, header};
 use axum::middleware::Next;
 use axum::response::{IntoResponse as _, Response};
+use runner::protocol::{KEY_HEADER, PATH};
 
 use crate::ApiState;
 use crate::jsonapi::ApiError;
@@ -85,7 +86,10 @@ impl Counted {
 pub(crate) async fn count(State(counted): State<Counted>, request: Request, next: Next) -> Response {
     let Some(token) = request.headers().get(header::AUTHORIZATION) else { return next.run(request).await };
     let limit = counted.api.engine().config().server.max_requests_per_second;
-    let left = counted.rates.count(token.as_bytes(), limit, Instant::now());
+    // the agents of a pool share a token
+    let agent = request.headers().get(KEY_HEADER).filter(|_| request.uri().path().starts_with(PATH));
+    let caller = [token.as_bytes(), agent.map_or(&[], HeaderValue::as_bytes)].concat();
+    let left = counted.rates.count(&caller, limit, Instant::now());
     let mut response =
         if left.allowed { next.run(request).await } else { ApiError::too_often(limit).into_response() };
     let headers = [

@@ -72,7 +72,7 @@ impl Client {
         let http = http_client::build(|builder| {
             let builder = builder.connect_timeout(CONNECT_TIMEOUT);
             // a proxy has another loopback, and would be shown the token
-            if is_loopback(&base) { builder.no_proxy() } else { builder }
+            if http_client::is_loopback(&base) { builder.no_proxy() } else { builder }
         });
         let http = http.map_err(|error| bad_address(text::innermost(&error)))?;
         let organization = Arc::default();
@@ -373,16 +373,6 @@ fn authorization(token: &str) -> Result<HeaderValue, ClientError> {
     Ok(value)
 }
 
-/// Whether it is this machine that is meant.
-fn is_loopback(address: &Url) -> bool {
-    match address.host() {
-        Some(url::Host::Domain(name)) => name == "localhost" || name.ends_with(".localhost"),
-        Some(url::Host::Ipv4(address)) => address.is_loopback(),
-        Some(url::Host::Ipv6(address)) => address.is_loopback(),
-        None => false,
-    }
-}
-
 pub(crate) fn unexpected(url: &Url, why: impl std::fmt::Display) -> ClientError {
     ClientError::Unexpected { url: url.clone(), why: why.to_string() }
 }
@@ -421,7 +411,7 @@ mod tests {
             ("http://10.0.0.1", false),
             ("https://signalbox.example", false),
         ] {
-            assert_eq!(is_loopback(&Url::parse(address).unwrap()), loopback, "{address}");
+            assert_eq!(http_client::is_loopback(&Url::parse(address).unwrap()), loopback, "{address}");
         }
     }
 

@@ -60,6 +60,14 @@ impl Client {
         self.of_organization("policy-sets", &[]).await
     }
 
+    /// The agent pools, with their agents.
+    ///
+    /// # Errors
+    /// [`ClientError`].
+    pub async fn agent_pools(&self) -> Result<Vec<wire::AgentPoolStatus>, ClientError> {
+        self.plain(self.own(["organizations", self.organization().await?, "agent-pools"]), &[]).await
+    }
+
     /// The policy sets of the config file.
     ///
     /// # Errors

@@ -17,6 +17,7 @@ use store::{RecordError, Run, RunEvent, RunUpdate, Store, Workspace};
 use tokio::sync::watch;
 use url::{Host, Url};
 
+use crate::agents::board::Board;
 use crate::automation::watched::Watched;
 use crate::directory::{Directory, Granted};
 use crate::identity::Signer;
@@ -60,6 +61,7 @@ pub(crate) struct Context {
     /// Absolute.
     pub(crate) data_dir: PathBuf,
     pub(crate) runner: Runner,
+    pub(crate) agents: Board,
     /// What no code of a run may see beside the data directory.
     pub(crate) hidden: Vec<PathBuf>,
     /// Where clients reach the daemon, without a slash at its end.
@@ -123,6 +125,7 @@ impl Context {
             directory: watch::Sender::new(Arc::new(Directory::new(config, Arc::new(granted)))),
             reading_directory: tokio::sync::Mutex::default(),
             runner,
+            agents: Board::default(),
             hidden,
             address,
             run_tokens: RunTokens::default(),

@@ -7,6 +7,7 @@
 //!                                                                          │
 //!  drive                       one run: read it, see what is due, do it, record what came of it
 //!  automation                  runs for pushes, pull requests, schedules and drift detection
+//!  agents                      plans and applies on other machines
 //!  stage                       what each stage executes, and what its end means
 //! ```
 //!
@@ -26,6 +27,7 @@
 //! retried for ever; when the tree itself keeps failing the root ends, and the daemon with it.
 
 mod actors;
+mod agents;
 mod automation;
 mod context;
 mod directory;
@@ -47,6 +49,7 @@ mod state;
 mod upkeep;
 mod workspaces;
 
+pub use agents::{AgentCaller, AgentError, JobInput, PoolStatus};
 pub use automation::{
     Assessment, ConnectionCheck, Explanation, PullRequestStatus, Synced, check_repositories,
     check_trigger_settings,

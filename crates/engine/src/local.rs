@@ -66,6 +66,7 @@ impl Owner for Local<'_> {
     }
 
     fn is_daemon_token(&self, token: &str) -> bool {
-        self.directory.who_has(&TokenDigest::of(token), Timestamp::now()).is_some()
+        let (token, now) = (TokenDigest::of(token), Timestamp::now());
+        self.directory.who_has(&token, now).is_some() || self.directory.pool_with(&token, now).is_some()
     }
 }

@@ -53,6 +53,15 @@ impl From<Contradiction> for Refusal {
     }
 }
 
+impl From<Refusal> for lifecycle::StageError {
+    fn from(refusal: Refusal) -> Self {
+        match refusal {
+            Refusal::Failed(error) => error.into(),
+            other => Self::Impossible(other.to_string()),
+        }
+    }
+}
+
 impl Refusal {
     /// `what`: as it was asked for.
     pub fn not_found(what: impl std::fmt::Display) -> Self {

@@ -203,7 +203,12 @@ fn new_content<'p, T: Serialize>(path: &'p Path, content: &T) -> io::Result<Repl
 /// # Errors
 /// [`Error`] when its result can't be read.
 pub fn result_in(directory: &Path) -> Result<Option<ExecutionResult>, Error> {
-    read_versioned(&directory.join("result.json"))
+    read_versioned(&result_path(directory))
+}
+
+/// The file that [`result_in`] reads.
+pub fn result_path(directory: &Path) -> PathBuf {
+    Directory { path: directory.to_owned() }.result()
 }
 
 /// Reads a file of this crate; `None` if there is none, or one that was never completed.

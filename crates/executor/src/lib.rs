@@ -77,7 +77,7 @@ mod spec;
 mod standby;
 
 pub use confinement::{Confinement, Isolation, Relocation};
-pub use directory::{expendable, result_in, sync_together};
+pub use directory::{expendable, result_in, result_path, sync_together};
 pub use error::Error;
 pub use local::LocalExecutor;
 pub use observation::{BoxFuture, Delivery, Executor, Launched, Lost, Observation, Running};

@@ -38,7 +38,7 @@ pub struct Running {
 }
 
 /// An execution that has lost its executor.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub struct Lost {
     /// In words, fit to be shown as they are.
     pub reason: String,

@@ -1,6 +1,7 @@
 //! Builds every outgoing HTTP client, with the same TLS provider and user agent.
 
 use reqwest::{Client, ClientBuilder};
+use url::Url;
 
 /// Builds a client with the settings that `configure` adds.
 ///
@@ -16,6 +17,16 @@ pub fn build(configure: impl Fn(ClientBuilder) -> ClientBuilder) -> reqwest::Res
 /// Whether this machine has CA certificates.
 pub fn has_system_certificates() -> bool {
     builder().build().is_ok()
+}
+
+/// Whether the address names this machine.
+pub fn is_loopback(address: &Url) -> bool {
+    match address.host() {
+        Some(url::Host::Domain(name)) => name == "localhost" || name.ends_with(".localhost"),
+        Some(url::Host::Ipv4(address)) => address.is_loopback(),
+        Some(url::Host::Ipv6(address)) => address.is_loopback(),
+        None => false,
+    }
 }
 
 fn builder() -> ClientBuilder {

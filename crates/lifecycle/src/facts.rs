@@ -27,6 +27,9 @@ pub struct Facts {
     pub save_plan: bool,
     /// When it asks other systems whether it may go on.
     pub tasks: TaskStages,
+    /// Its plan and its apply execute on agents.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub on_agent: bool,
 }
 
 /// [`Facts`] in the database. Rows of formats 1 and 2 have two flags instead of `consent`.
@@ -49,12 +52,14 @@ struct Stored {
     save_plan: bool,
     #[serde(default)]
     tasks: TaskStages,
+    #[serde(default)]
+    on_agent: bool,
 }
 
 impl From<Stored> for Facts {
     fn from(stored: Stored) -> Self {
         let Stored { plan_only, destroy, queued_with_apply_right, allow_empty_apply, .. } = stored;
-        let Stored { fetches, reuses_upload, save_plan, tasks, .. } = stored;
+        let Stored { fetches, reuses_upload, save_plan, tasks, on_agent, .. } = stored;
         let consent = stored.consent.unwrap_or(match (stored.auto_apply, stored.auto_apply_asked) {
             (false, _) => Consent::None,
             (true, true) => Consent::Creator,
@@ -70,6 +75,7 @@ impl From<Stored> for Facts {
             reuses_upload,
             save_plan,
             tasks,
+            on_agent,
         }
     }
 }
@@ -89,6 +95,7 @@ impl Facts {
                 reuses_upload: false,
                 save_plan: bits & 4 != 0,
                 tasks,
+                on_agent: false,
             },
         )
     }

@@ -104,6 +104,8 @@ kinds! {
     OAuthToken OAuthTokenId "ot-" "OAuth token";
     /// The result of a drift check, which shares the suffix of its run.
     Assessment AssessmentId "asmtres-" "assessment result";
+    /// An agent.
+    Agent AgentId "agent-" "agent";
     /// An agent pool.
     AgentPool AgentPoolId "apool-" "agent pool";
     /// A policy.

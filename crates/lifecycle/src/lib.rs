@@ -36,6 +36,7 @@ mod event;
 mod facts;
 pub mod history;
 pub mod id;
+pub mod job;
 mod plan_options;
 mod progress;
 pub mod queue;

@@ -3,7 +3,7 @@
 use thiserror::Error;
 
 use crate::id::RunId;
-use crate::{State, TaskStage};
+use crate::{Stage, State, TaskStage, Work};
 
 /// A run of the workspace that is not over, as far as the queue cares.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -17,6 +17,19 @@ pub struct Entry {
     pub beside: bool,
     /// Whether its configuration is fetched from elsewhere, and was.
     pub fetch: Fetch,
+    /// See [`Facts::on_agent`](crate::Facts::on_agent).
+    pub on_agent: bool,
+}
+
+impl Entry {
+    /// The stage that stays queued until an agent starts it, if there is one.
+    pub fn awaits_agent(&self) -> Option<Stage> {
+        match self.state {
+            State::Planning(Work::Queued) if self.on_agent && self.fetch != Fetch::Due => Some(Stage::Plan),
+            State::Applying(Work::Queued) if self.on_agent => Some(Stage::Apply),
+            _ => None,
+        }
+    }
 }
 
 /// How far a run is with fetching its configuration.
@@ -109,10 +122,10 @@ pub const fn is_applied(state: State) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{Execution, Work};
+    use crate::Execution;
 
     fn entry(n: u8, state: State, beside: bool) -> Entry {
-        Entry { run: RunId::from_entropy([n; 16]), state, beside, fetch: Fetch::None }
+        Entry { run: RunId::from_entropy([n; 16]), state, beside, fetch: Fetch::None, on_agent: false }
     }
 
     #[test]

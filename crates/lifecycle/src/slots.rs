@@ -22,11 +22,13 @@ pub enum Pool {
     Fetch,
     /// Policy checks.
     PolicyCheck,
+    /// Plans and applies on agents. The daemon does not limit them; each agent has its own slots.
+    Agent,
 }
 
 impl Pool {
     /// Every one.
-    pub const ALL: [Self; 3] = [Self::Terraform, Self::Fetch, Self::PolicyCheck];
+    pub const ALL: [Self; 4] = [Self::Terraform, Self::Fetch, Self::PolicyCheck, Self::Agent];
 }
 
 /// How many slots each pool has.
@@ -51,6 +53,7 @@ impl SlotLimits {
             Pool::Terraform => self.terraform,
             Pool::Fetch => self.fetch,
             Pool::PolicyCheck => self.policy_check,
+            Pool::Agent => usize::MAX,
         }
     }
 }
@@ -64,6 +67,17 @@ pub enum Urgency {
     Plan,
     /// Nobody waits behind it.
     PlanOnly,
+}
+
+impl Urgency {
+    /// `beside`: see [`Entry::beside`].
+    pub const fn of(stage: Stage, beside: bool) -> Self {
+        match (stage, beside) {
+            (_, true) => Self::PlanOnly,
+            (Stage::Apply, false) => Self::Apply,
+            (_, false) => Self::Plan,
+        }
+    }
 }
 
 /// A run that needs a slot.
@@ -93,14 +107,11 @@ pub fn demands(entries: &[Entry], startable: &[RunId]) -> Vec<Demand> {
             (State::Pending, _) if startable.contains(&entry.run) => (Stage::Plan, false),
             _ => return None,
         };
-        let urgency = match (stage, entry.beside) {
-            (_, true) => Urgency::PlanOnly,
-            (Stage::Apply, false) => Urgency::Apply,
-            (_, false) => Urgency::Plan,
-        };
+        let urgency = Urgency::of(stage, entry.beside);
         let pool = match (stage, entry.fetch) {
             (Stage::PolicyCheck, _) => Pool::PolicyCheck,
             (Stage::Plan, Fetch::Due) => Pool::Fetch,
+            _ if entry.on_agent => Pool::Agent,
             _ => Pool::Terraform,
         };
         Some(Demand { run: entry.run, pool, urgency, executing })
@@ -192,7 +203,7 @@ impl Slots {
 
     /// How many slots are taken.
     pub fn held(&self) -> usize {
-        self.0.values().map(Line::held).sum()
+        self.0.iter().filter(|(pool, _)| **pool != Pool::Agent).map(|(_, line)| line.held()).sum()
     }
 
     /// How many runs wait for one.
@@ -472,11 +483,12 @@ mod tests {
             (State::Applied, false, Fetch::None, None),
         ];
         for (state, beside, fetch, expected) in table {
-            let entry = Entry { run: run(1), state, beside, fetch };
+            let entry = Entry { run: run(1), state, beside, fetch, on_agent: false };
             let needed = demands(&[entry], &[]).first().map(|d| (d.pool, d.urgency, d.executing));
             assert_eq!(needed, expected, "{state:?} {fetch:?}");
         }
-        let pending = Entry { run: run(1), state: State::Pending, beside: false, fetch: Fetch::None };
+        let pending =
+            Entry { run: run(1), state: State::Pending, beside: false, fetch: Fetch::None, on_agent: false };
         let demand = Demand { run: run(1), pool: Pool::Terraform, urgency: Plan, executing: false };
         assert_eq!(demands(&[pending], &[run(1)]), [demand]);
     }

@@ -242,6 +242,8 @@ fn row(state: State, facts: Facts, event: Event) -> Option<(Rule, State)> {
         // pre-plan tasks need the configuration, so it is fetched first
         (Planning(Executing(Running)), Fetched) if facts.fetches && facts.tasks.has(PrePlan)
                                                            => (Rule::Fetched, Tasks(PrePlan)),
+        (Planning(Executing(Running)), Fetched) if facts.fetches && facts.on_agent
+                                                           => (Rule::Fetched, Planning(Queued)),
         (Planning(Executing(Running)), Fetched) if facts.fetches
                                                            => (Rule::Fetched, Planning(Executing(Running))),
         (Planning(Queued), Cancel)                         => (T4, Canceled(Stage::Plan)),

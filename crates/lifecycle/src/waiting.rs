@@ -8,7 +8,7 @@ use jiff::Timestamp;
 use crate::id::RunId;
 use crate::queue::{Entry, holder, startable};
 use crate::slots::{Pool, SlotFacts};
-use crate::{State, Work};
+use crate::{Stage, State, Work};
 
 /// A workspace's lock.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -46,6 +46,13 @@ pub enum WaitsFor<'a> {
     Space(LowSpace),
     /// It is its turn, and as many executions as there may be are running.
     Slot(SlotFacts),
+    /// No agent has started its plan or its apply.
+    Agent {
+        /// The name of the pool.
+        pool: &'a str,
+        /// Which of the two.
+        stage: Stage,
+    },
 }
 
 /// What the run waits for; `None` for one that is not queued, or goes on at once.
@@ -106,9 +113,13 @@ impl fmt::Display for WaitsFor<'_> {
                     mib(least)
                 )
             }
+            Self::Agent { pool, stage: Stage::Apply } => {
+                write!(f, "an agent in pool {pool} with the platform and data directory that the plan used")
+            }
+            Self::Agent { pool, .. } => write!(f, "an agent in pool {pool}"),
             Self::Slot(SlotFacts { pool, held, limit, .. }) => {
                 let what = match pool {
-                    Pool::Terraform => "a free execution slot",
+                    Pool::Terraform | Pool::Agent => "a free execution slot",
                     Pool::Fetch => "a free slot to fetch its configuration",
                     Pool::PolicyCheck => "a free slot for its policy check",
                 };
@@ -138,8 +149,13 @@ mod tests {
 
     /// What the last of these runs waits for.
     fn words(states: &[State], lock: Option<LockFacts<'_>>, slots: SlotFacts) -> Option<String> {
-        let entry =
-            |(n, state): (u8, &State)| Entry { run: id(n), state: *state, beside: false, fetch: Fetch::None };
+        let entry = |(n, state): (u8, &State)| Entry {
+            run: id(n),
+            state: *state,
+            beside: false,
+            fetch: Fetch::None,
+            on_agent: false,
+        };
         let entries: Vec<_> = (1..).zip(states).map(entry).collect();
         waits_for(&entries, entries.last().unwrap().run, lock, slots, None).map(|waits| waits.to_string())
     }
@@ -198,8 +214,14 @@ mod tests {
     #[test]
     fn a_plan_only_run_waits_for_a_slot_alone() {
         let entries = [
-            Entry { run: id(1), state: State::NeedsConfirmation, beside: false, fetch: Fetch::None },
-            Entry { run: id(2), state: State::Pending, beside: true, fetch: Fetch::None },
+            Entry {
+                run: id(1),
+                state: State::NeedsConfirmation,
+                beside: false,
+                fetch: Fetch::None,
+                on_agent: false,
+            },
+            Entry { run: id(2), state: State::Pending, beside: true, fetch: Fetch::None, on_agent: false },
         ];
         assert_eq!(waits_for(&entries, id(2), Some(lock()), FREE, None), None);
         assert_eq!(waits_for(&entries, id(2), Some(lock()), FULL, None), Some(WaitsFor::Slot(FULL)));
@@ -212,8 +234,14 @@ mod tests {
         for first in State::all() {
             for locked in [None, Some(lock())] {
                 let entries = [
-                    Entry { run: id(1), state: first, beside: false, fetch: Fetch::None },
-                    Entry { run: id(2), state: State::Pending, beside: false, fetch: Fetch::None },
+                    Entry { run: id(1), state: first, beside: false, fetch: Fetch::None, on_agent: false },
+                    Entry {
+                        run: id(2),
+                        state: State::Pending,
+                        beside: false,
+                        fetch: Fetch::None,
+                        on_agent: false,
+                    },
                 ];
                 let may = startable(&entries, locked.is_some()).contains(&id(2));
                 let waits = waits_for(&entries, id(2), locked, FREE, None);

@@ -26,6 +26,7 @@
 
 #[cfg(feature = "oidc")]
 mod account;
+mod agents;
 mod assets;
 mod changes;
 mod codes;
@@ -78,6 +79,7 @@ pub fn router(site: Site) -> Router {
         .route("/app/assets/{version}/{name}", get(assets::show))
         .route("/app/{organization}", get(workspaces::of_organization))
         .route("/app/{organization}/workspaces", get(workspaces::list))
+        .route("/app/{organization}/agents", get(agents::show))
         .route("/app/{organization}/people", get(organization::people))
         .route("/app/{organization}/policies", get(organization::policies))
         .route("/app/{organization}/workspaces/{workspace}", get(workspace::show))

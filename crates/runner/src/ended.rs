@@ -1,9 +1,11 @@
 use executor::{ExecutionResult, Lost, Outcome, Salvaged, StepEnd};
+use serde::{Deserialize, Serialize};
 
 use crate::steps;
 
 /// How an execution ended, as it was observed. Nothing that it started is alive.
-#[derive(Debug)]
+#[derive(Debug, Clone, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
 pub enum Ended {
     /// Its executor wrote a result.
     Finished(Box<ExecutionResult>),
@@ -14,6 +16,31 @@ pub enum Ended {
 }
 
 impl Ended {
+    /// The end of a job that was revoked before any machine started it.
+    pub fn never_started(now: jiff::Timestamp) -> Self {
+        Self::Finished(Box::new(ExecutionResult {
+            format: executor::FORMAT,
+            label: String::new(),
+            outcome: Outcome::Interrupted,
+            exit_code: None,
+            steps: Vec::new(),
+            interrupted: true,
+            killed: false,
+            swept: 0,
+            salvaged: Vec::new(),
+            started_at: now,
+            ended_at: now,
+        }))
+    }
+
+    pub(crate) fn salvaged_mut(&mut self) -> &mut [Salvaged] {
+        match self {
+            Self::Finished(result) => &mut result.salvaged,
+            Self::Lost(lost) => &mut lost.salvaged,
+            Self::Unknown(_) => &mut [],
+        }
+    }
+
     /// Whether its program was killed, and had no time to write down what it was at.
     pub fn was_cut_short(&self) -> bool {
         match self {

@@ -15,6 +15,7 @@ use url::Url;
 use versions::EngineSettings;
 
 use crate::identity::Issued;
+use crate::transfer::Snapshot;
 use crate::variables::Values;
 
 /// One execution of a run.
@@ -34,6 +35,33 @@ pub struct JobSpec {
     pub identity: Vec<Issued>,
     /// What to execute.
     pub work: Work,
+}
+
+impl JobSpec {
+    /// The digests of the files that it reads.
+    pub fn inputs(&self) -> Vec<&str> {
+        match &self.work {
+            Work::Fetch(fetch) => fetch.take.inputs(),
+            Work::Plan(plan) => match &plan.configuration {
+                Configuration::Take(take) => take.inputs(),
+                Configuration::Fetched => Vec::new(),
+                Configuration::Snapshot(snapshot) => vec![snapshot.archive.as_str()],
+            },
+            Work::Apply(Apply { restore: Some(restore), plan_digest, .. }) => {
+                vec![plan_digest, restore.snapshot.archive.as_str()]
+            }
+            Work::Apply(_) => Vec::new(),
+        }
+    }
+
+    /// The settings of its engine commands, unless it uses those that its plan left on this machine.
+    pub fn setup(&self) -> Option<&Setup> {
+        match &self.work {
+            Work::Fetch(_) => None,
+            Work::Plan(plan) => Some(&plan.setup),
+            Work::Apply(apply) => apply.restore.as_ref().map(|restore| &restore.setup),
+        }
+    }
 }
 
 /// The server settings of the same names.
@@ -123,6 +151,8 @@ pub enum Configuration {
     Take(Box<Take>),
     /// A fetch on this machine has put it in place.
     Fetched,
+    /// A fetch on another machine has packed it.
+    Snapshot(Box<Snapshot>),
 }
 
 /// See [`Work::Apply`].
@@ -132,6 +162,19 @@ pub struct Apply {
     pub plan_digest: String,
     /// The engine version that made it.
     pub engine_version: String,
+    /// `None` if the plan's working directory is still on this machine.
+    pub restore: Option<Box<Restore>>,
+}
+
+/// What rebuilds a plan's working directory.
+#[derive(Clone, Serialize, Deserialize)]
+pub struct Restore {
+    /// As for the plan.
+    pub setup: Setup,
+    /// The directory after the plan.
+    pub snapshot: Snapshot,
+    /// Lines for the start of the log.
+    pub notes: String,
 }
 
 /// The workspace's settings that the engine's commands need.
@@ -187,6 +230,16 @@ pub struct Take {
     pub limits: Limits,
     /// How the engine will be called. The runner adds the marker paths.
     pub invocation: Invocation,
+}
+
+impl Take {
+    fn inputs(&self) -> Vec<&str> {
+        let upload = match &self.source {
+            TakeSource::Upload(digest) => Some(digest),
+            TakeSource::Workspace(_) => None,
+        };
+        upload.into_iter().chain(&self.state).map(String::as_str).collect()
+    }
 }
 
 /// Where a configuration comes from.

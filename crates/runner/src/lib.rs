@@ -8,6 +8,9 @@
 //! The runner resolves everything that depends on the machine: engine binaries, the CLI configuration, the provider cache,
 //! working directories and isolation. Its [`Owner`] supplies inputs by digest. Preparing a job again is safe until its
 //! execution has started.
+//!
+//! The daemon reads a local result where it is. An agent packs the same files into a [`transfer::JobResult`], which the daemon
+//! unpacks into its own directory of the run. [`protocol`] has their messages.
 
 mod ended;
 mod host;
@@ -20,13 +23,16 @@ mod owner;
 mod place;
 mod places;
 mod prepare;
+pub mod protocol;
 pub mod reserve;
 mod run_dir;
 pub mod run_files;
 mod secrets;
 mod stage_settings;
+mod state_files;
 pub mod steps;
 mod terraform;
+pub mod transfer;
 pub mod variables;
 
 pub use ended::Ended;
@@ -36,10 +42,11 @@ pub use machine::{MachineSettings, Runner};
 pub use mask::Mask;
 pub use owner::Owner;
 pub use place::Place;
-pub use prepare::{ERRORED_STATE, REGULAR_STATE, TERRAFORM_WORKSPACE, local_states};
+pub use prepare::TERRAFORM_WORKSPACE;
 pub use run_dir::{RunDir, open_file, sealed_files};
 pub use secrets::Secrets;
 pub use stage_settings::StageSettings;
+pub use state_files::{BACKEND_RECORD, ERRORED_STATE, REGULAR_STATE, local_states};
 pub use terraform::{
     Program, Programs, Terraform, install_command, look_up as find_program, programs_of, toolchain,
 };

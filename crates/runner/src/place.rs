@@ -15,10 +15,12 @@ use std::path::{Component, Path, PathBuf};
 
 use files::Replacement;
 use lifecycle::StageError;
-use lifecycle::id::RunId;
+use lifecycle::id::{RunId, WorkspaceId};
 
 /// The place of the runs that hold their workspace.
 pub(crate) const MAIN: &str = "main";
+/// What the names of the other places begin with.
+pub(crate) const BESIDE: &str = "plan-only-";
 /// How often a place is claimed anew while others clean up around it.
 const ATTEMPTS: u32 = 100;
 
@@ -62,6 +64,11 @@ impl Place {
     /// What a disk has to keep for the place to stay the run's.
     pub fn claim_of(data_dir: &Path, link: &Path) -> Option<PathBuf> {
         Some(Self::at(data_dir, &fs::read_link(link).ok()?)?.claim)
+    }
+
+    /// What the paths of a workspace's other places than the usual one contain, in any data directory.
+    pub fn temporary_prefix(workspace: WorkspaceId) -> String {
+        format!("work/{workspace}/{BESIDE}")
     }
 
     /// Absolute.

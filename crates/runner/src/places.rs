@@ -7,7 +7,7 @@ use tokio::sync::Mutex;
 
 use crate::job::JobSpec;
 use crate::owner::Owner;
-use crate::place::{MAIN, Place};
+use crate::place::{BESIDE, MAIN, Place};
 use crate::run_dir::RunDir;
 
 /// The working directories of one data directory.
@@ -37,7 +37,7 @@ impl Places {
     ) -> Result<Place, StageError> {
         let _taking = self.taking.lock().await;
         for number in 1_u64.. {
-            let name = if job.beside { format!("plan-only-{number}") } else { MAIN.to_owned() };
+            let name = if job.beside { format!("{BESIDE}{number}") } else { MAIN.to_owned() };
             let place = Place::new(run_dir.data_dir(), job.workspace.to_string(), &name);
             let cannot = |error: io::Error| StageError::file("use", place.directory(), &error);
             if let Some(other) = place.owner().map_err(cannot)?.filter(|other| *other != job.run) {

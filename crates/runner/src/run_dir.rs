@@ -90,6 +90,16 @@ impl RunDir {
         self.root.join("terraform")
     }
 
+    /// The job that an agent received for this stage. Holds secrets.
+    pub fn job(&self, stage: Stage) -> PathBuf {
+        self.root.join(format!("{stage}-job.json"))
+    }
+
+    /// Files on their way between the daemon and agents, each named by its digest.
+    pub fn transfers(&self) -> PathBuf {
+        self.root.join("transfers")
+    }
+
     /// What is asked of the step that takes the configuration.
     pub fn take_request(&self) -> PathBuf {
         self.root.join("take.json")
@@ -287,6 +297,8 @@ impl RunDir {
         let secrets = [
             self.settings(),
             self.stage_settings(),
+            self.job(Stage::Plan),
+            self.job(Stage::Apply),
             self.variables(),
             self.run_variables(),
             self.variables_request(),
@@ -361,7 +373,11 @@ pub fn sealed_files(data_dir: &Path) -> io::Result<Vec<PathBuf>> {
         let name = run?.file_name();
         if let Some(id) = name.to_str().and_then(|name| name.parse().ok()) {
             let run = RunDir::new(data_dir, id);
-            files.extend([run.settings(), run.stage_settings()].into_iter().filter(|file| file.exists()));
+            files.extend(
+                [run.settings(), run.stage_settings(), run.job(Stage::Plan), run.job(Stage::Apply)]
+                    .into_iter()
+                    .filter(|file| file.exists()),
+            );
         }
     }
     Ok(files)

@@ -18,6 +18,11 @@ impl Digest {
         Self(bytes)
     }
 
+    /// Entropy for an ID that follows from a name.
+    pub fn first_half(&self) -> [u8; 16] {
+        std::array::from_fn(|index| self.0[index])
+    }
+
     /// The raw 32 bytes.
     pub const fn as_bytes(&self) -> &[u8; 32] {
         &self.0

@@ -63,18 +63,18 @@ pub use error::{
 };
 pub use examine::{Examined, Problem, examine};
 pub use record::{
-    Access, Actor, AgentPool, AppliedSet, AskedStage, BackendLocation, Cancel, Cause, Comment, Commit,
-    ConfigurationPurpose, ConfigurationResult, ConfigurationStatus, ConfigurationVersion, DRIFT_CHECK,
-    Delivery, Destination, ExecutionMode, ForgeLinks, JournalEntry, Link, Lock, Membership, NamePattern,
-    NewConfigurationVersion, NewRun, NewStateVersion, NewWorkspace, Notification, OAuthClient, Object,
-    ObjectData, ObjectFilter, Operation, Organization, Origin, Page, PageRequest, PinnedCommit, PlanSummary,
-    Policy, PolicyCheckRecord, PolicyCounts, PolicyKind, PolicySet, PolicySetVersion, Project,
-    PullRequestLink, Reach, RecordedOutputs, Relink, ReservedTagKey, ReviewComparison, Run, RunEvent,
-    RunFilter, RunOptions, RunTask, RunTrigger, RunUpdate, SALT, Settings, SigningKey, Slice, Source, SshKey,
-    StateBinding, StateKeeper, StateUpload, StateVersion, TaskResult, TaskStatus, TaskTerms, Team,
-    TeamAccess, TeamProjectAccess, Token, Tracked, TrackedWrite, TriggeredBy, Variable, VariableCategory,
-    VariableSet, VariableValue, VcsRepo, Verdict, Visibility, Waiting, Workspace, WorkspaceFilter,
-    WorkspaceOrder, WorkspaceTask,
+    Access, Actor, Agent, AgentDescription, AgentPool, AppliedSet, AskedStage, BackendLocation, Cancel,
+    Cause, ChosenPool, Comment, Commit, ConfigurationPurpose, ConfigurationResult, ConfigurationStatus,
+    ConfigurationVersion, DRIFT_CHECK, Delivery, Destination, ExecutionMode, ForgeLinks, JobRecord,
+    JobUpdate, JournalEntry, Link, Lock, Membership, NamePattern, NewConfigurationVersion, NewRun,
+    NewStateVersion, NewWorkspace, Notification, OAuthClient, Object, ObjectData, ObjectFilter, Operation,
+    Organization, Origin, Page, PageRequest, PinnedCommit, PlanSummary, Policy, PolicyCheckRecord,
+    PolicyCounts, PolicyKind, PolicySet, PolicySetVersion, Project, PullRequestLink, Reach, RecordedOutputs,
+    Relink, ReservedTagKey, ReviewComparison, Run, RunEvent, RunFilter, RunOptions, RunTask, RunTrigger,
+    RunUpdate, SALT, Settings, SigningKey, Slice, Source, SshKey, StateBinding, StateKeeper, StateUpload,
+    StateVersion, TaskResult, TaskStatus, TaskTerms, Team, TeamAccess, TeamProjectAccess, Token, Tracked,
+    TrackedWrite, TriggeredBy, Variable, VariableCategory, VariableSet, VariableValue, VcsRepo, Verdict,
+    Visibility, Waiting, Workspace, WorkspaceFilter, WorkspaceOrder, WorkspaceTask,
 };
 pub use restore::{Restoring, restore};
 pub use revision::{Extent, Revision};

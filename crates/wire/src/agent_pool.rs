@@ -22,7 +22,7 @@ pub struct AgentPoolAttributes {
     pub name: String,
     /// Whether every workspace of the organization may use it.
     pub organization_scoped: bool,
-    /// How many agents it has: always 0, there are none.
+    /// How many of its agents are connected.
     pub agent_count: usize,
     /// When it was made.
     pub created_at: Timestamp,
@@ -34,7 +34,7 @@ pub struct AgentPoolAttributes {
 pub struct AgentPoolRelationships {
     /// Its organization.
     pub organization: Relationship,
-    /// The workspaces whose runs it carries out: none, there are no agents.
+    /// The workspaces that use it.
     pub workspaces: Relationship,
     /// The workspaces that may use it.
     pub allowed_workspaces: Relationship,

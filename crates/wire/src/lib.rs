@@ -22,6 +22,7 @@
 //!
 //! To add a resource: a struct of attributes, one of relationships, and `impl Attributes` with the JSON:API type.
 
+mod agent;
 mod agent_pool;
 mod assessment;
 mod body;
@@ -69,6 +70,7 @@ pub type Timestamps = std::collections::BTreeMap<String, jiff::Timestamp>;
 /// What the reader of a document may do, by key: `can-update`.
 pub type Permissions = std::collections::BTreeMap<Text, bool>;
 
+pub use agent::{Agent, AgentAttributes, AgentPoolStatus, AgentStatus};
 pub use agent_pool::{AgentPool, AgentPoolAttributes, AgentPoolRelationships, AgentPoolSettings};
 pub use assessment::{Assessment, AssessmentAttributes, AssessmentRelationships, Drift, DriftStatus};
 pub use body::{Body, Comment, Data, Linked, LockReason, Misfit, Patch, Related, RelatedTo, read};

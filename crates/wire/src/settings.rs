@@ -81,7 +81,7 @@ pub struct WorkspaceSettings {
     /// The repository that it follows.
     #[serde(skip_serializing_if = "Patch::is_kept")]
     pub vcs_repo: Patch<crate::VcsRepoSettings>,
-    /// Refused unless `null`.
+    /// The pool for the execution mode `agent`.
     #[serde(skip_serializing_if = "Patch::is_kept")]
     pub agent_pool_id: Patch<String>,
     /// With a `vcs-repo`: whether only changes of its trigger paths start runs.

@@ -102,6 +102,7 @@ pub(crate) fn planned_run() -> Run {
         plan: Some(plan()),
         configuration_version: Some(ConfigurationVersionId::from_entropy([4; 16])),
         options: RunOptions {
+            agent_pool: None,
             commit: None,
             exclude_addrs: Vec::new(),
             force_unlock: None,

@@ -2,6 +2,7 @@
 //! the one run record, so they can't disagree.
 
 pub(crate) mod access;
+pub(crate) mod agent;
 pub(crate) mod assessment;
 pub(crate) mod commit;
 pub(crate) mod configuration_version;

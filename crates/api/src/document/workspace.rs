@@ -86,7 +86,11 @@ pub(crate) fn resource(workspace: &Workspace, view: &View) -> wire::Workspace {
         locked_by: Relationship::optional(locked_by(workspace, view)),
         outputs: Relationship::related(format!("{path}/current-state-version-outputs")),
         project: Relationship::one::<ProjectAttributes>(workspace.project),
-        agent_pool: Relationship::none(),
+        agent_pool: Relationship::optional(
+            view.settings
+                .and_then(|settings| settings.execution_mode.agent_pool())
+                .map(Identifier::of::<wire::AgentPoolAttributes>),
+        ),
         ssh_key: Relationship::optional(
             view.settings.and_then(|settings| settings.ssh_key).map(Identifier::of::<SshKeyAttributes>),
         ),
@@ -133,7 +137,7 @@ fn attributes(workspace: &Workspace, view: &View) -> WorkspaceAttributes {
         description: settings.and_then(|settings| settings.description.clone()),
         environment: "default".into(),
         execution_mode: mode.as_str().into(),
-        operations: mode == ExecutionMode::Remote,
+        operations: mode != ExecutionMode::Local,
         auto_apply: settings.is_some_and(|settings| settings.auto_apply),
         auto_apply_run_trigger: settings.is_some_and(|settings| settings.auto_apply_run_trigger),
         allow_destroy_plan: !settings.is_some_and(|settings| settings.forbid_destroy),

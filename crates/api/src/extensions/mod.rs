@@ -2,6 +2,8 @@
 //! as policies see it.
 
 mod addresses;
+mod agent;
+mod agent_pools;
 mod changes;
 mod execution;
 mod limits;
@@ -59,6 +61,9 @@ pub(crate) fn operations() -> Vec<Operation> {
         get("/api/signalbox/v1/organizations/{organization}/policy-sets", OrganizationRights::SEE)
             .says("Lists the policy sets of the config file.")
             .to(policy_sets::configured),
+        get("/api/signalbox/v1/organizations/{organization}/agent-pools", OrganizationRights::SEE)
+            .says("Lists the agent pools of the config file and of the API, with their agents.")
+            .to(agent_pools::list),
         get("/api/signalbox/v1/organizations/{organization}/workspace-counts", Visible)
             .says("Counts the workspaces by the status of their runs.")
             .to(workspace_counts::show),
@@ -88,5 +93,5 @@ pub(crate) fn operations() -> Vec<Operation> {
             .conflicts()
             .to(vcs::plan::<true>),
     ];
-    all.into_iter().map(|operation| operation.of_group("Extensions")).collect()
+    all.into_iter().chain(agent::operations()).map(|operation| operation.of_group("Extensions")).collect()
 }

@@ -72,7 +72,7 @@ impl User {
     }
 }
 
-fn bearer(headers: &HeaderMap<HeaderValue>) -> Option<&str> {
+pub(crate) fn bearer(headers: &HeaderMap<HeaderValue>) -> Option<&str> {
     let (scheme, token) = headers.get(AUTHORIZATION)?.to_str().ok()?.split_once(' ')?;
     let token = token.trim();
     (scheme.eq_ignore_ascii_case("bearer") && !token.is_empty()).then_some(token)

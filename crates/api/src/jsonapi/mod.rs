@@ -10,7 +10,7 @@ mod secret;
 
 use axum::http::HeaderValue;
 
-pub(crate) use auth::User;
+pub(crate) use auth::{User, bearer};
 pub(crate) use error::{ApiError, Fault, Result};
 pub(crate) use layers::layered;
 pub(crate) use path::{Identity, identity};

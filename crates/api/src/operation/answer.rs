@@ -234,6 +234,8 @@ pub(crate) trait Media: 'static {
 pub(crate) enum TerraformJson {}
 /// A tar.gz.
 pub(crate) enum Archive {}
+/// Bytes of any kind.
+pub(crate) enum Binary {}
 /// Text.
 pub(crate) enum PlainText {}
 /// Events, as they happen. The schema is that of their data.
@@ -245,6 +247,10 @@ impl Media for TerraformJson {
 
 impl Media for Archive {
     const TYPE: &'static str = "application/x-gzip";
+}
+
+impl Media for Binary {
+    const TYPE: &'static str = "application/octet-stream";
 }
 
 impl Media for PlainText {

@@ -28,8 +28,8 @@ pub use crate::jsonapi::Parameter;
 use crate::jsonapi::Result;
 
 pub(crate) use answer::{
-    Accepted, Answer, Archive, Created, Download, EventStream, NoContent, Nothing, Page, Plain, PlainText,
-    Raw, TerraformJson,
+    Accepted, Answer, Archive, Binary, Created, Download, EventStream, NoContent, Nothing, Page, Plain,
+    PlainText, Raw, TerraformJson,
 };
 pub use answer::{Content, SchemaOf, Success};
 pub use body::BodyInfo;
@@ -38,7 +38,9 @@ use purpose::Bearer;
 pub(crate) use request::Ask;
 use request::{Rules, Serve};
 pub use right::Right;
-pub(crate) use right::{Action, Asked, Own, Public, Requirement, SecretInPath, Signed, Token, Visible};
+pub(crate) use right::{
+    Action, Asked, Own, PoolToken, Public, Requirement, SecretInPath, Signed, Token, Visible,
+};
 pub use scope::Variable;
 pub(crate) use scope::*;
 

@@ -20,6 +20,8 @@ pub enum Right {
     SecretInPath,
     /// A signature of the body, which the handler verifies.
     Signature,
+    /// The token of an agent pool.
+    Agent,
     /// A valid token, whoever's.
     Token,
     /// A valid token, and what the path names is the caller's own.
@@ -49,6 +51,7 @@ impl fmt::Display for Right {
             Self::Public => f.write_str("anybody"),
             Self::SecretInPath => f.write_str("secret in path"),
             Self::Signature => f.write_str("signature"),
+            Self::Agent => f.write_str("agent"),
             Self::Token => f.write_str("any user"),
             Self::Own => f.write_str("whose it is"),
             Self::Asked => f.write_str("who is asked"),
@@ -86,6 +89,10 @@ pub(crate) struct SecretInPath;
 /// See [`Right::Signature`].
 #[derive(Clone, Copy)]
 pub(crate) struct Signed;
+
+/// See [`Right::Agent`].
+#[derive(Clone, Copy)]
+pub(crate) struct PoolToken;
 
 /// See [`Right::Token`].
 #[derive(Clone, Copy)]

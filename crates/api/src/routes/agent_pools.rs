@@ -1,4 +1,4 @@
-//! Agent pools: records of clients that manage them with the rest of an organization. Runs are carried out by the daemon.
+//! Agent pools, their tokens and their agents.
 
 use engine::Who;
 use lifecycle::OrganizationRights;
@@ -6,8 +6,9 @@ use lifecycle::access::Action;
 use lifecycle::id::AgentPoolId;
 use store::{AgentPool, Link, Object, ObjectFilter, Project};
 use wire::{
-    AgentPoolAttributes, AgentPoolRelationships, AgentPoolSettings, Body, Identifier, NewToken, One,
-    OrganizationAttributes, ProjectAttributes, Related, Relationship, TokenAttributes, WorkspaceAttributes,
+    AgentAttributes, AgentPoolAttributes, AgentPoolRelationships, AgentPoolSettings, AgentStatus, Body,
+    Identifier, NewToken, One, OrganizationAttributes, ProjectAttributes, Related, Relationship,
+    TokenAttributes, WorkspaceAttributes,
 };
 
 use super::tokens;
@@ -35,14 +36,15 @@ pub(super) fn operations() -> Vec<Operation> {
     const TOKENS: &str = "/api/v2/agent-pools/{agent_pool}/authentication-tokens";
     vec![
         get(ALL, SEE).says("Lists the agent pools.").parameters(&FILTERS).to(list),
-        post(ALL, MANAGE)
-            .says("Makes an agent pool. There are no agents, and no workspace can choose one.")
-            .to(create),
+        post(ALL, MANAGE).says("Creates an agent pool.").to(create),
         get(ONE, SEE).says("Reads an agent pool.").to(read),
         patch(ONE, MANAGE).says("Changes an agent pool.").to(change),
-        delete(ONE, MANAGE).says("Removes an agent pool with its tokens.").to(remove),
+        delete(ONE, MANAGE).says("Deletes an unused agent pool with its tokens.").refuses().to(remove),
+        get("/api/v2/agent-pools/{agent_pool}/agents", SEE)
+            .says("Lists the agents of a pool.")
+            .to(list_agents),
         get(TOKENS, MANAGE).says("Lists the tokens of an agent pool.").to(list_tokens),
-        post(TOKENS, MANAGE).says("Makes a token for an agent pool. It lets nobody in.").to(create_token),
+        post(TOKENS, MANAGE).says("Creates a token with which agents join the pool.").to(create_token),
     ]
 }
 
@@ -67,7 +69,9 @@ impl Reader {
             organization: Relationship::one::<OrganizationAttributes>(
                 self.user.directory.organization_name(pool.organization),
             ),
-            workspaces: Relationship::many(Vec::new()),
+            workspaces: workspaces(
+                store.workspaces_of_pool(pool.id).await?.iter().map(ToString::to_string).collect(),
+            ),
             allowed_workspaces: workspaces(linked(Link::AgentPoolWorkspace).await?),
             allowed_projects: Relationship::many(
                 projects.into_iter().map(Identifier::of::<ProjectAttributes>).collect(),
@@ -80,12 +84,27 @@ impl Reader {
         let attributes = AgentPoolAttributes {
             name: pool.name().to_owned(),
             organization_scoped: pool.data.organization_scoped,
-            agent_count: 0,
+            agent_count: self
+                .agents_of(pool.id)
+                .await?
+                .iter()
+                .filter(|agent| {
+                    !matches!(agent.attributes.status, AgentStatus::Unknown | AgentStatus::Exited)
+                })
+                .count(),
             created_at: pool.created_at,
         };
         Ok(wire::AgentPool::new(pool.id, attributes)
             .related(relationships)
             .link("self", format!("/api/v2/agent-pools/{}", pool.id)))
+    }
+
+    async fn agents_of(&self, pool: AgentPoolId) -> Result<Vec<wire::Agent>> {
+        let pools = self.api.engine().agent_pools().await?;
+        let agents = pools.iter().filter(|status| status.id == pool).flat_map(|status| &status.agents);
+        Ok(agents
+            .map(|agent| wire::Agent::new(agent.0.id, crate::document::agent::attributes(agent)))
+            .collect())
     }
 
     async fn link_agent_pool(&self, pool: &Object<AgentPool>, related: &Related) -> Result<()> {
@@ -205,8 +224,13 @@ async fn change(on: OnAgentPool, ask: Ask<Body<AgentPoolSettings>>) -> Result<On
 }
 
 async fn remove(on: OnAgentPool, _: Ask) -> Result<NoContent> {
-    on.reader.api.engine().discard::<AgentPool>(on.pool.id).await?;
+    on.reader.api.engine().delete_agent_pool(&on.pool).await?;
     Ok(NoContent)
+}
+
+async fn list_agents(on: OnAgentPool, ask: Ask) -> Result<Page<AgentAttributes>> {
+    let cut = cut(ask.page, on.reader.agents_of(on.pool.id).await?);
+    Ok(ask.paged(cut.total, cut.items))
 }
 
 async fn list_tokens(on: OnAgentPool, ask: Ask) -> Result<Page<TokenAttributes>> {

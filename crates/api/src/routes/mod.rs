@@ -5,6 +5,7 @@ mod assessments;
 mod command_settings;
 mod comments;
 mod configuration_versions;
+mod execution_settings;
 mod logs;
 mod meta;
 mod notifications;

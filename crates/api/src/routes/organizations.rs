@@ -99,9 +99,11 @@ pub(super) fn execution_mode(pointer: &str, mode: &str) -> Result<ExecutionMode>
         "local" => Ok(ExecutionMode::Local),
         "agent" => Err(refused(
             pointer,
-            "there are no agents: runs are carried out by the daemon (remote) or by people (local)",
+            "agent cannot be a default; set `execution-mode` and `agent-pool-id` on each workspace",
         )),
-        other => Err(refused(pointer, &format!("{other:?} is not an execution mode: remote and local are"))),
+        other => {
+            Err(refused(pointer, &format!("{other:?} is not an execution mode; use remote, local or agent")))
+        }
     }
 }
 

@@ -136,6 +136,7 @@ impl Wanted {
                 generate_configuration: run.allow_config_generation,
                 triggered_by: None,
                 commit: None,
+                agent_pool: None,
                 exclude_addrs: self.extras.exclude_addrs,
                 force_unlock: self.extras.force_unlock,
             },

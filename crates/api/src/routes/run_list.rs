@@ -26,7 +26,10 @@ pub(super) const PARAMETERS: [Parameter; 9] = [
     ),
     Parameter::new("filter[source]", "Where runs came from, with commas between them."),
     Parameter::new("filter[timeframe]", "The year in which runs were queued, or year for the last one."),
-    Parameter::new("filter[agent_pool_names]", "No run is carried out by an agent, so nothing is found."),
+    Parameter::new(
+        "filter[agent_pool_names]",
+        "Names of agent pools, separated by commas, as they were when the runs were queued.",
+    ),
     Parameter::new("search[user]", "Who queued the run."),
     Parameter::new("search[commit]", "The beginning of the commit that the run's configuration is of."),
     Parameter::new("search[basic]", "A part of the id, the message, the user or the commit."),
@@ -64,15 +67,14 @@ pub(super) async fn of_organization(
     Ok(ask.sliced(found.more, resources).including(included))
 }
 
-/// The filter that a query asks for. What no run can match (a status that is never given, an agent pool)
-/// finds nothing.
+/// The filter that a query asks for. A status that is never given finds nothing.
 fn filter(query: &Query, now: Timestamp, timeframe: Option<&str>) -> Result<RunFilter> {
     let (created_from, created_before) = match query.get("filter[timeframe]").or(timeframe) {
         Some(text) => period(text, now)?,
         None => (None, None),
     };
     let owned = |text: &str| text.to_owned();
-    let mut filter = RunFilter {
+    Ok(RunFilter {
         states: states(query)?,
         operations: Some(operations(query)),
         sources: query
@@ -83,12 +85,11 @@ fn filter(query: &Query, now: Timestamp, timeframe: Option<&str>) -> Result<RunF
         search: query.get("search[basic]").map(owned),
         created_from,
         created_before,
+        agent_pools: query
+            .list("filter[agent_pool_names]")
+            .map(|names| names.into_iter().map(owned).collect()),
         ..RunFilter::default()
-    };
-    if query.get("filter[agent_pool_names]").is_some() {
-        filter.states = Some(vec![]);
-    }
-    Ok(filter)
+    })
 }
 
 /// Without a filter all but plan-only runs.
@@ -214,7 +215,6 @@ mod tests {
         assert_eq!(filter.created_by.as_deref(), Some("op"));
         assert_eq!(filter.commit.as_deref(), Some("0a1b"));
         assert_eq!(filter.search.as_deref(), Some("net"));
-        // no run is carried out by an agent
-        assert_eq!(found("filter[agent_pool_names]=a").states, Some(vec![]));
+        assert_eq!(found("filter[agent_pool_names]=a,b").agent_pools.unwrap(), ["a", "b"]);
     }
 }

@@ -1,11 +1,12 @@
 //! What a body makes of a workspace's settings: pure. Each setting is honoured or refused with its place.
 
 use serde_json::Value;
-use store::{ExecutionMode, Settings};
+use store::Settings;
 use versions::{BadConstraint, Constraint};
 use wire::{Patch, WorkspaceSettings};
 
-use super::organizations::{execution_mode, refused};
+use super::execution_settings;
+use super::organizations::refused;
 use crate::jsonapi::Result;
 
 fn set(place: &mut bool, patch: Patch<bool>, default: bool) {
@@ -18,11 +19,12 @@ fn set(place: &mut bool, patch: Patch<bool>, default: bool) {
 
 /// Applies them.
 pub(super) fn apply(body: WorkspaceSettings, settings: &mut Settings) -> Result<()> {
+    settings.execution_mode = execution_settings::changed(&body, settings.execution_mode)?;
     let WorkspaceSettings {
         name: _,
         description,
-        execution_mode: mode,
-        operations,
+        execution_mode: _,
+        operations: _,
         auto_apply,
         auto_apply_run_trigger,
         allow_destroy_plan,
@@ -35,7 +37,7 @@ pub(super) fn apply(body: WorkspaceSettings, settings: &mut Settings) -> Result<
         auto_destroy_activity_duration,
         // see `vcs_repo`
         vcs_repo: _,
-        agent_pool_id,
+        agent_pool_id: _,
         file_triggers_enabled,
         queue_all_runs,
         speculative_enabled,
@@ -43,7 +45,7 @@ pub(super) fn apply(body: WorkspaceSettings, settings: &mut Settings) -> Result<
         trigger_patterns,
         source_name,
         source_url,
-        setting_overwrites,
+        setting_overwrites: _,
         // see `command_settings`
         engine: _,
         var_files: _,
@@ -62,25 +64,12 @@ pub(super) fn apply(body: WorkspaceSettings, settings: &mut Settings) -> Result<
             "auto-destroy-activity-duration",
             "auto-destroy is not supported",
         ),
-        (matches!(agent_pool_id, Patch::Set(_)), "agent-pool-id", "there are no agents"),
     ];
     if let Some((_, place, why)) = refusals.into_iter().find(|(is_given, ..)| *is_given) {
         return Err(refused(place, why));
     }
 
     settings.description = description.apply(settings.description.take());
-    match (mode, operations) {
-        (Patch::Set(mode), _) => settings.execution_mode = Some(execution_mode("execution-mode", &mode)?),
-        (_, Patch::Set(true)) => settings.execution_mode = Some(ExecutionMode::Remote),
-        (_, Patch::Set(false)) => settings.execution_mode = Some(ExecutionMode::Local),
-        (Patch::Clear, _) => settings.execution_mode = None,
-        (Patch::Keep, _) => {}
-    }
-    if let Patch::Set(overwrites) = setting_overwrites
-        && overwrites.execution_mode == Some(false)
-    {
-        settings.execution_mode = None;
-    }
     set(&mut settings.auto_apply, auto_apply, false);
     set(&mut settings.assessments_enabled, assessments_enabled, false);
     set(&mut settings.auto_apply_run_trigger, auto_apply_run_trigger, false);
@@ -145,6 +134,7 @@ fn version_of(asked: &str) -> Result<Option<Constraint>> {
 #[cfg(test)]
 mod tests {
     use serde_json::json;
+    use store::ExecutionMode;
     use versions::EngineSettings;
 
     use super::*;

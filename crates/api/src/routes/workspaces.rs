@@ -2,6 +2,7 @@
 
 use engine::WorkspaceRequest;
 use lifecycle::access::ProjectRights;
+use store::ExecutionMode;
 use store::Settings;
 use wire::{Body, Data, LockReason, One, Patch, WorkspaceAttributes, WorkspaceSettings};
 
@@ -135,6 +136,9 @@ async fn create(
     let repository = RepositoryPatch::new(engine, on.organization, attributes.vcs_repo.clone()).await?;
     workspace_settings::apply(attributes, &mut request.settings)?;
     repository.apply(&mut request.settings)?;
+    if let Some(pool) = request.settings.execution_mode.and_then(ExecutionMode::agent_pool) {
+        engine.check_agent_pool(on.organization, project.id, None, pool).await?;
+    }
     let made = engine.create_workspace(&on.reader.user.name, on.organization, request).await?;
     Ok(Created(on.reader.workspace_document(&made, &ask.include).await?))
 }
@@ -149,15 +153,29 @@ async fn change<By>(
     engine.not_in_file(&on.workspace)?;
     let name = attributes.name.clone();
     // what is refused is refused before anything is changed
-    workspace_settings::apply(attributes.clone(), &mut Settings::default())?;
+    let mode = engine.public_settings(&[&on.workspace]).await?.remove(&on.workspace.id);
+    let mode = mode.filter(|settings| settings.own_execution_mode).map(|settings| settings.execution_mode);
+    let mut trial = Settings { execution_mode: mode, ..Settings::default() };
+    workspace_settings::apply(attributes.clone(), &mut trial)?;
     let tags = relationships.get("tag-bindings").map(bindings).transpose()?;
     let project = relationships.id("project").map(identity).transpose()?;
+    if let Some(pool) =
+        trial.execution_mode.filter(|new| Some(*new) != mode).and_then(ExecutionMode::agent_pool)
+    {
+        let store::Workspace { organization, id, project: own, .. } = on.workspace;
+        engine.check_agent_pool(organization, project.unwrap_or(own), Some(id), pool).await?;
+    }
     let commands = CommandPatch::new(engine, &attributes, &ask.headers).await?;
     let repository =
         RepositoryPatch::new(engine, on.workspace.organization, attributes.vcs_repo.clone()).await?;
     let change = move |workspace: &mut store::Workspace, settings: &mut Settings| {
         if let Patch::Set(name) = name {
             workspace.name = name;
+        }
+        if settings.execution_mode != mode {
+            return Err(engine::Refusal::Conflict(
+                "the execution mode was changed by another request; try again".to_owned(),
+            ));
         }
         // it was refused above if it is at all
         let _ = workspace_settings::apply(attributes, settings);

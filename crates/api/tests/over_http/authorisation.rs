@@ -597,7 +597,7 @@ fn expected(operation: &Operation, rights: Option<WorkspaceRights>) -> BTreeSet<
     match (operation.right, rights) {
         (Right::Public | Right::SecretInPath, _) => done(),
         (Right::Signature, _) => BTreeSet::from([StatusCode::BAD_REQUEST]),
-        (_, None) => BTreeSet::from([StatusCode::UNAUTHORIZED]),
+        (Right::Agent, _) | (_, None) => BTreeSet::from([StatusCode::UNAUTHORIZED]),
         (Right::Token | Right::Visible, Some(_)) => done(),
         // all of it is the owner's
         (Right::Own, Some(rights)) if rights == WorkspaceRights::OWNER => done(),

@@ -173,6 +173,8 @@ impl WorkspaceState {
         loop {
             let event = match run.state {
                 State::Pending => Event::Start,
+                // an agent launches it, once its driver has offered it
+                _ if run.entry().awaits_agent().is_some() => return Ok(true),
                 State::Planning(Work::Queued) | State::Applying(Work::Queued) => Event::Launch,
                 state => return Ok(state.execution().is_some()),
             };

@@ -26,6 +26,7 @@ use grants::Grants;
 pub(crate) use grants::{Granted, organization_rights_of};
 pub use grants::{KnownTeam, rights, team_of_file};
 pub use principals::{ActingRun, Who};
+pub(crate) use tokens::pool_of_file;
 
 /// The answers, as they are at one moment.
 #[derive(Debug, Clone)]

@@ -4,12 +4,17 @@ use std::sync::Arc;
 
 use config::TokenDigest;
 use jiff::Timestamp;
-use lifecycle::id::TokenId;
+use lifecycle::id::{AgentPoolId, TokenId};
 use store::{Digest, Object, Token};
 
 use super::Directory;
 use super::grants::Granted;
 use super::principals::Who;
+
+/// The ID of a pool in the config file.
+pub(crate) fn pool_of_file(name: &str) -> AgentPoolId {
+    AgentPoolId::from_entropy(Digest::of(format!("agent_pool {name}").as_bytes()).first_half())
+}
 
 impl Directory {
     /// The same directory with this token stored, or revoked if it is `None`.
@@ -25,9 +30,8 @@ impl Directory {
         if let Some(user) = self.config.user_by_token(token) {
             return Some(user.name.clone());
         }
-        let token = self.granted.tokens.get(&token.to_string().parse::<Digest>().ok()?)?;
-        let is_good = token.data.expires_at.is_none_or(|at| now < at);
-        let is_there = match Who::of(&token.data.who) {
+        let who = self.holder_of(token, now)?;
+        let is_there = match Who::of(who) {
             Who::Team(team) => self.team(team).is_some(),
             Who::User(name) => self.config.users.contains_key(name),
             Who::Organization(_) => true,
@@ -35,7 +39,23 @@ impl Directory {
             // theirs end with the run, and are kept nowhere
             Who::Run(_) | Who::Task(..) => false,
         };
-        (is_good && is_there).then(|| token.data.who.clone())
+        is_there.then(|| who.to_owned())
+    }
+
+    /// The agent pool that has this token, if it is valid now. Such a token authenticates nothing but agents.
+    pub fn pool_with(&self, token: &TokenDigest, now: Timestamp) -> Option<AgentPoolId> {
+        if let Some(pool) = self.config.agent_pools.values().find(|pool| pool.tokens.contains(token)) {
+            return Some(pool_of_file(&pool.name));
+        }
+        match Who::of(self.holder_of(token, now)?) {
+            Who::AgentPool(pool) => Some(pool),
+            _ => None,
+        }
+    }
+
+    fn holder_of(&self, token: &TokenDigest, now: Timestamp) -> Option<&str> {
+        let token = self.granted.tokens.get(&token.to_string().parse::<Digest>().ok()?)?;
+        token.data.expires_at.is_none_or(|at| now < at).then_some(&token.data.who)
     }
 
     /// The tokens that let this name in.

@@ -16,6 +16,7 @@ use store::{RecordError, Run, RunUpdate};
 use tokio::sync::Notify;
 use tokio::time::{Instant, sleep};
 
+use crate::agents::turn::{self, Progress};
 use crate::context::Context;
 use crate::drive::slot_loan::SlotLoan;
 use crate::drive::trouble::{Past, Trouble, Verdict, pause_after, verdict};
@@ -137,6 +138,9 @@ impl Driver {
             Mode::LastResort { .. } => run.facts.held_by(WorkspaceRights::NONE),
         };
         match due(run.state, facts) {
+            Some(Due::Turn) if let Some(stage) = run.entry().awaits_agent() => {
+                self.delegate(&run, stage, Execution::Running).await
+            }
             // its workspace's actor lets it go
             None | Some(Due::Turn) => Ok(Next::Wait),
             Some(Due::AutoApply) => {
@@ -150,6 +154,11 @@ impl Driver {
             Some(Due::AskOthers(stage)) => self.ask_others(&run, stage).await,
             Some(Due::Execute(stage, wish)) => self.execute(&run, stage, wish).await,
             Some(Due::CleanUp) => {
+                if run.facts.on_agent
+                    && let Err(error) = turn::withdraw(&self.context, &run).await
+                {
+                    tracing::warn!(%error, "cannot withdraw the jobs of a finished run; no agent can start them");
+                }
                 let logs = run.logs.into_keys().collect();
                 self.context.clean_up(run.id, logs).await;
                 Ok(Next::Over)
@@ -199,6 +208,13 @@ impl Driver {
         let last_resort = self.mode != Mode::Ordinary;
         let wish = if last_resort && stage != Stage::Apply { Execution::ForceCanceling } else { wish };
         self.wish = Some(wish);
+        // a damaged record may have lost its facts
+        if matches!(job, Job::Stage(Stage::Plan | Stage::Apply))
+            && (run.facts.on_agent
+                || last_resort && self.context.store.job(run.id, stage).await.is_ok_and(|job| job.is_some()))
+        {
+            return self.delegate(run, stage, wish).await;
+        }
         let ended = match self.context.executor.attach(&directory).await {
             Ok(Observation::NotStarted) if wish == Execution::Running && !last_resort => {
                 // it is woken when it has one
@@ -235,7 +251,7 @@ impl Driver {
             Err(error) => return Err(error.into()),
         };
         self.killed_at = None;
-        self.conclude(run, stage, job, &directory, &ended).await
+        self.conclude(run, stage, job, Some(&directory), &ended).await
     }
 
     /// Tells a running execution what is wanted of it, and waits until there is something new. One that does not end
@@ -294,26 +310,42 @@ impl Driver {
             }
             Err(StageError::Impossible(why)) => {
                 // a launch whose caller died may still be under way
-                if self.revoke(directory).await? {
-                    let stage = run.state.stage();
-                    let so_far = log::keep(&self.context, run, stage).await.unwrap_or_default();
-                    let log = log::with_error(&self.context, stage, so_far, &why).await;
-                    let Conclusion { event, why, update } = stage::failed(stage, why);
-                    self.record(run, event, why, RunUpdate { log, ..update }).await
-                } else {
-                    Ok(Next::Again)
-                }
+                if self.revoke(directory).await? { self.refuse(run, why).await } else { Ok(Next::Again) }
             }
             Err(error @ StageError::NotNow(_)) => Err(error.into()),
         }
     }
 
+    /// Ends a stage that cannot be executed.
+    async fn refuse(&self, run: &Run, why: String) -> Result<Next, Trouble> {
+        let stage = run.state.stage();
+        let so_far = log::keep(&self.context, run, stage).await.unwrap_or_default();
+        let log = log::with_error(&self.context, stage, so_far, &why).await;
+        let Conclusion { event, why, update } = stage::failed(stage, why);
+        self.record(run, event, why, RunUpdate { log, ..update }).await
+    }
+
+    /// Has an agent execute the stage, and concludes it when it is over.
+    async fn delegate(&self, run: &Run, stage: Stage, wish: Execution) -> Result<Next, Trouble> {
+        match turn::turn(&self.context, run, stage, wish, self.mode == Mode::Ordinary).await? {
+            Progress::Changed => Ok(Next::Again),
+            Progress::Waiting => Ok(Next::Wait),
+            // only a launched stage can fail
+            _ if run.state.execution().is_none() => {
+                self.record(run, Event::Launch, None, RunUpdate::default()).await
+            }
+            Progress::Refused(why) => self.refuse(run, why).await,
+            Progress::Ended(ended) => self.conclude(run, stage, Job::Stage(stage), None, &ended).await,
+        }
+    }
+
+    /// `directory`: of the execution, if it is on this machine.
     async fn conclude(
         &self,
         run: &Run,
         stage: Stage,
         job: Job,
-        directory: &Path,
+        directory: Option<&Path>,
         ended: &Ended,
     ) -> Result<Next, Trouble> {
         let context = &self.context;
@@ -376,7 +408,8 @@ impl Driver {
 
     /// Waits until the executor of an execution that is over is gone. It has nothing to do any more but to have its result
     /// made durable.
-    async fn settle(&self, directory: &Path) -> Result<(), Trouble> {
+    async fn settle(&self, directory: Option<&Path>) -> Result<(), Trouble> {
+        let Some(directory) = directory else { return Ok(()) };
         let executor = &self.context.executor;
         let forced = self.wish == Some(Execution::ForceCanceling);
         let patience = if forced { KILL_PATIENCE } else { SETTLE_PATIENCE };

@@ -1,11 +1,45 @@
-//! Agent pools. There are no agents: pools are kept for clients that manage them with the rest of an organization, and no workspace can
-//! choose one.
+//! Agent pools that are managed through the API.
 
+use lifecycle::id::{AgentPoolId, OrganizationId, ProjectId, WorkspaceId};
 use store::{AgentPool, Link, Object, Relink};
 
 use crate::{Engine, Refusal};
 
 impl Engine {
+    /// Checks that a workspace may use a pool. `workspace` is `None` for one that is being created.
+    ///
+    /// # Errors
+    /// [`Refusal::Invalid`].
+    pub async fn check_agent_pool(
+        &self,
+        organization: OrganizationId,
+        project: ProjectId,
+        workspace: Option<WorkspaceId>,
+        pool: AgentPoolId,
+    ) -> Result<(), Refusal> {
+        self.context.stored_pool_for(organization, project, workspace, pool).await.map(drop)
+    }
+
+    /// Deletes a pool with its tokens.
+    ///
+    /// # Errors
+    /// [`Refusal::Invalid`] while a workspace or a job uses it.
+    pub async fn delete_agent_pool(&self, pool: &Object<AgentPool>) -> Result<(), Refusal> {
+        let store = &self.context.store;
+        let workspaces = store.workspaces_of_pool(pool.id).await?.len();
+        let jobs = store.open_jobs().await?.iter().filter(|job| job.pool == pool.id).count();
+        if workspaces + jobs > 0 {
+            let detail = format!(
+                "the agent pool {} is used by {} and {}; change their execution mode, and wait for the jobs",
+                pool.name(),
+                text::count(workspaces, "workspace"),
+                text::count(jobs, "job")
+            );
+            return Err(Refusal::Invalid { pointer: "", detail });
+        }
+        self.discard::<AgentPool>(pool.id).await
+    }
+
     /// Says which workspaces and projects may use a pool, or which workspaces may not, in place of those before.
     ///
     /// # Errors

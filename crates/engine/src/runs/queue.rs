@@ -5,8 +5,8 @@ use lifecycle::consent::{AutoApplySettings, Requester};
 use lifecycle::id::{ConfigurationVersionId, RunId};
 use lifecycle::{Consent, Facts, TaskStage, TaskStages, WorkspaceRights};
 use store::{
-    DRIFT_CHECK, Digest, ExecutionMode, NewRun, Origin, Run, Settings, Source, StateKeeper, TrackedWrite,
-    Workspace,
+    DRIFT_CHECK, Digest, ExecutionMode, NewRun, Origin, Run, RunOptions, Settings, Source, StateKeeper,
+    TrackedWrite, Workspace,
 };
 use versions::Engine;
 
@@ -94,11 +94,18 @@ impl Context {
         } else {
             run_tasks::stages(self, workspace).await?
         };
+        let pool = match self.execution_mode(workspace, &settings).agent_pool() {
+            Some(pool) => Some(Box::new(self.pool_for(workspace, pool).await?)),
+            None => None,
+        };
         let new = NewRun {
             id: asked.id,
             workspace: workspace.id,
-            facts: facts(request, &asked, &settings, tasks),
-            options: run_variables::move_to_snapshot(request.options.clone(), &mut settings),
+            facts: facts(request, &asked, &settings, tasks, pool.is_some()),
+            options: RunOptions {
+                agent_pool: pool,
+                ..run_variables::move_to_snapshot(request.options.clone(), &mut settings)
+            },
             source: request.source.clone(),
             created_by: asked.by.to_owned(),
             created_at: self.now(),
@@ -225,7 +232,13 @@ impl Context {
 }
 
 /// What is fixed about a run when it is queued.
-fn facts(request: &RunRequest, asked: &Asked<'_>, settings: &Settings, tasks: TaskStages) -> Facts {
+fn facts(
+    request: &RunRequest,
+    asked: &Asked<'_>,
+    settings: &Settings,
+    tasks: TaskStages,
+    on_agent: bool,
+) -> Facts {
     let requester = match asked.by {
         DAEMON if request.options.triggered_by.is_some() => Requester::System,
         _ => Requester::User { auto_apply: request.auto_apply },
@@ -245,12 +258,13 @@ fn facts(request: &RunRequest, asked: &Asked<'_>, settings: &Settings, tasks: Ta
         fetches: names_none
             && match settings.source {
                 Some(Source::Git { .. }) => true,
-                // pre-plan tasks review the very files that are planned
-                Some(Source::Directory { .. }) => tasks.has(TaskStage::PrePlan),
+                // pre-plan tasks review the very files that are planned, and an agent cannot read the directory
+                Some(Source::Directory { .. }) => on_agent || tasks.has(TaskStage::PrePlan),
                 None => false,
             },
         reuses_upload: names_none && settings.source.is_none(),
         save_plan: request.save_plan,
         tasks,
+        on_agent,
     }
 }

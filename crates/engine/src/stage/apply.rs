@@ -82,12 +82,43 @@ pub(super) async fn give_up(
 ) -> Result<Conclusion, StageError> {
     let run_dir = RunDir::new(&context.data_dir, run.id);
     take_out_of_service(context, run, &run_dir).await?;
+    if run.facts.on_agent && matches!(ended, Ended::Unknown(_)) {
+        let words = "the workspace is locked, because the apply's state has not arrived. It is stored if the agent returns. Otherwise \
+                     check which resources exist, look for the state in the agent's data directory, repair it with `signalbox state \
+                     push`, then unlock the workspace";
+        return Ok(conclusion(context, run, ended, Some(words.to_owned())).await);
+    }
     let words = format!(
         "what the apply left could not be taken back ({why}): it stays in {}; bring the state with signalbox state push, \
          then unlock the workspace",
         run_dir.work().display()
     );
     Ok(conclusion(context, run, ended, Some(words)).await)
+}
+
+/// Stores the state of an apply whose run ended without it. The workspace is locked again, if a user has unlocked it meanwhile.
+pub(crate) async fn conclude_late(context: &Context, run: &Run, ended: &Ended) -> Result<(), StageError> {
+    if ended.never_ran() {
+        return Ok(());
+    }
+    let run_dir = RunDir::new(&context.data_dir, run.id);
+    let reason = format!(
+        "the result of {} arrived after the run was force-canceled; check the current state and the files in {}, then unlock the workspace",
+        run.id,
+        run_dir.work().display()
+    );
+    context
+        .store
+        .lock_out(run.workspace, Lock { by: Lock::DAEMON.to_owned(), reason, at: context.now() })
+        .await?;
+    let report = read_json::<TakeReport>(&run_dir.take_report())?;
+    match keeper::take_back(context, run, &keeper(report.as_ref()), ended.salvaged()).await?.trouble() {
+        Some(trouble) => {
+            tracing::error!(run = %run.id, "a late state was not stored as a state version: {trouble}")
+        }
+        None => tracing::warn!(run = %run.id, "stored the late result of an apply"),
+    }
+    Ok(())
 }
 
 async fn conclusion(context: &Context, run: &Run, ended: &Ended, trouble: Option<String>) -> Conclusion {

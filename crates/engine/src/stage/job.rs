@@ -1,14 +1,13 @@
 //! Describes a run's next execution to a runner.
 
-use std::collections::BTreeMap;
-
 use lifecycle::StageError;
 use lifecycle::queue::Fetch;
 use runner::identity::{Issued, Phase};
 use runner::job::{
-    self, Access, Apply, Configuration, Installation, JobSpec, Plan, Releases, Setup, TimeLimits, Work,
+    self, Apply, Configuration, Installation, JobSpec, Plan, Releases, Restore, Setup, TimeLimits, Work,
 };
-use runner::run_files::read_json;
+use runner::run_files::{blocking, read_json};
+use runner::transfer::Snapshot;
 use runner::variables::Values;
 use runner::{RunDir, TERRAFORM_WORKSPACE};
 use source::{GitRef, TakeReport};
@@ -22,6 +21,15 @@ use crate::identity;
 use crate::logs::secrets;
 use crate::manage::new_token;
 use crate::workspaces::settings;
+use crate::workspaces::settings::access;
+
+/// Where a plan executes.
+#[derive(Clone, Copy)]
+pub(crate) enum Target<'a> {
+    Daemon,
+    /// With its name.
+    Agent(&'a str),
+}
 
 pub(super) async fn fetch(
     context: &Context,
@@ -34,13 +42,24 @@ pub(super) async fn fetch(
     Ok(spec(context, run, Vec::new(), Work::Fetch(Box::new(fetch))))
 }
 
-pub(super) async fn plan(context: &Context, run: &Run, workspace: &Workspace) -> Result<JobSpec, StageError> {
+pub(crate) async fn plan(
+    context: &Context,
+    run: &Run,
+    workspace: &Workspace,
+    target: Target<'_>,
+) -> Result<JobSpec, StageError> {
     let settings = settings_of(context, run)?;
     let setup = setup(context, run, workspace, &settings).await?;
     let identity = identity::issue(context, run, workspace, Phase::Plan, &setup.access.environment).await?;
     let mut notes = String::new();
     let configuration = if run.entry().fetch == Fetch::Done {
-        Configuration::Fetched
+        match target {
+            Target::Daemon => Configuration::Fetched,
+            Target::Agent(_) => {
+                let run_dir = RunDir::new(&context.data_dir, run.id);
+                Configuration::Snapshot(Box::new(blocking(move || Snapshot::take(&run_dir, true)).await?))
+            }
+        }
     } else {
         if run.source.starts_with("terraform") && context.address().starts_with("http://") {
             // terraform prints the address of the run with https, whatever the daemon speaks
@@ -50,6 +69,9 @@ pub(super) async fn plan(context: &Context, run: &Run, workspace: &Workspace) ->
         }
         Configuration::Take(Box::new(take(context, run, workspace, &settings).await?))
     };
+    if let Target::Agent(name) = target {
+        notes += &note(name);
+    }
     let state = context.store.current_state(workspace.id).await?;
     let may_create_workspace = setup.access.environment.contains_key(TERRAFORM_WORKSPACE)
         && (run.options.allow_new_state
@@ -68,18 +90,26 @@ pub(super) async fn plan(context: &Context, run: &Run, workspace: &Workspace) ->
     Ok(spec(context, run, identity, Work::Plan(Box::new(plan))))
 }
 
-/// Also makes the state that the plan used the workspace's own.
-pub(super) async fn apply(
+/// Also makes the state that the plan used the workspace's own. `agent`: its name, and the plan's working directory.
+pub(crate) async fn apply(
     context: &Context,
     run: &Run,
     workspace: &Workspace,
+    agent: Option<(&str, Snapshot)>,
 ) -> Result<JobSpec, StageError> {
     let plan =
         run.plan.as_ref().ok_or_else(|| StageError::Impossible("there is no plan to apply".to_owned()))?;
     let environment = verify::PlanContext::of(context, run)?.environment;
     let identity = identity::issue(context, run, workspace, Phase::Apply, &environment).await?;
     let run_dir = RunDir::new(&context.data_dir, run.id);
-    run_dir.place()?;
+    let restore = match agent {
+        Some((name, snapshot)) => {
+            let setup = setup(context, run, workspace, &settings_of(context, run)?).await?;
+            Some(Box::new(Restore { setup, snapshot, notes: note(name) }))
+        }
+        // the backend's record is read from the place
+        None => run_dir.place().map(|_| None)?,
+    };
     if let Some(report) = read_json::<TakeReport>(&run_dir.take_report())? {
         verify::target(context, run, &report, &environment)
             .await?
@@ -89,9 +119,16 @@ pub(super) async fn apply(
     if run.facts.save_plan {
         secrets::remember(context, run, Some(plan)).await?;
     }
-    let apply =
-        Apply { plan_digest: plan.plan_digest.to_string(), engine_version: plan.terraform_version.clone() };
+    let apply = Apply {
+        plan_digest: plan.plan_digest.to_string(),
+        engine_version: plan.terraform_version.clone(),
+        restore,
+    };
     Ok(spec(context, run, identity, Work::Apply(apply)))
+}
+
+fn note(agent: &str) -> String {
+    format!("Agent: {}\n", text::escaped(agent))
 }
 
 fn spec(context: &Context, run: &Run, identity: Vec<Issued>, work: Work) -> JobSpec {
@@ -121,7 +158,7 @@ fn spec(context: &Context, run: &Run, identity: Vec<Issued>, work: Work) -> JobS
     }
 }
 
-fn settings_of(context: &Context, run: &Run) -> Result<Settings, StageError> {
+pub(crate) fn settings_of(context: &Context, run: &Run) -> Result<Settings, StageError> {
     settings::of_run(context.store.blobs(), &RunDir::new(&context.data_dir, run.id))?.ok_or_else(|| {
         StageError::Impossible(
             "the settings that the run was queued with are gone: queue it again".to_owned(),
@@ -156,17 +193,6 @@ async fn setup(
         address: context.address().to_owned(),
         token,
     })
-}
-
-fn access(settings: &Settings) -> Access {
-    let mut environment: BTreeMap<_, _> = settings.environment.clone();
-    environment.extend(settings.sensitive_environment.clone());
-    let mut api_environment = settings.api_environment.clone();
-    if let Some(name) = &settings.command_options.terraform_workspace {
-        environment.insert(TERRAFORM_WORKSPACE.to_owned(), name.clone());
-        api_environment.remove(TERRAFORM_WORKSPACE);
-    }
-    Access { environment, api_environment, ssh_private_key: settings.ssh_private_key.clone() }
 }
 
 /// The options of `terraform plan` that the run asks for.

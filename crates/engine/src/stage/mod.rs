@@ -7,7 +7,7 @@ mod apply;
 mod conclusion;
 mod configuration;
 mod diagnostic;
-mod job;
+pub(crate) mod job;
 mod plan;
 mod plan_files;
 mod policy_check;
@@ -16,6 +16,7 @@ mod provider_schemas;
 mod recover;
 mod verify;
 
+pub(crate) use apply::conclude_late;
 pub(crate) use conclusion::{Conclusion, failed};
 pub(crate) use policy_check::run_document;
 pub use policy_check::set_settings;
@@ -85,8 +86,8 @@ pub(crate) async fn prepare(
 ) -> Result<Spec, StageError> {
     let spec = match job {
         Job::Fetch => job::fetch(context, run, workspace).await?,
-        Job::Stage(Stage::Plan) => job::plan(context, run, workspace).await?,
-        Job::Stage(Stage::Apply) => job::apply(context, run, workspace).await?,
+        Job::Stage(Stage::Plan) => job::plan(context, run, workspace, job::Target::Daemon).await?,
+        Job::Stage(Stage::Apply) => job::apply(context, run, workspace, None).await?,
         Job::Stage(Stage::PolicyCheck) => return policy_check::prepare(context, run, workspace).await,
         Job::Stage(Stage::Pending | Stage::Tasks) => {
             return Err(StageError::Impossible("a pending run executes nothing".to_owned()));

@@ -92,6 +92,10 @@ pub(super) async fn read_plan(context: &Context, run: &Run, run_dir: &RunDir) ->
 
 /// Has the disk keep what an apply needs beside the plan: a person may confirm it days later, and after a power cut.
 pub(super) async fn make_durable(context: &Context, run: &Run, run_dir: &RunDir) -> Result<(), StageError> {
+    if run.facts.on_agent {
+        // its files became durable when they arrived
+        return Ok(());
+    }
     let run_dir = run_dir.clone();
     let claim = if run.entry().beside { Place::claim_of(&context.data_dir, &run_dir.work()) } else { None };
     let flush = move || {

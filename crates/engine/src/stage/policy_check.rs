@@ -176,7 +176,7 @@ fn run_input(
             "name": workspace.name,
             "created_at": workspace.created_at,
             "description": settings.and_then(|settings| settings.description.clone()),
-            "execution_mode": "remote",
+            "execution_mode": if run.facts.on_agent { "agent" } else { "remote" },
             "auto_apply": settings.is_some_and(|settings| settings.auto_apply),
             "tags": place.tags.keys().collect::<Vec<_>>(),
             "tag_bindings": place.tags.iter().map(|(key, value)| json!({ "key": key, "value": value })).collect::<Vec<_>>(),

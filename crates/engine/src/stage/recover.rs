@@ -1,6 +1,8 @@
 //! Restores the tokens of unfinished runs after a restart.
 
-use lifecycle::TaskStages;
+use lifecycle::{Stage, TaskStages};
+use runner::protocol::Grant;
+use runner::run_files::read_sealed;
 use runner::{RunDir, StageSettings};
 use store::{Object, ObjectFilter, TaskResult};
 
@@ -13,6 +15,13 @@ pub(crate) async fn recover_tokens(context: &Context) -> Result<(), store::Error
         if let Ok(StageSettings { token: Some(token), .. }) = stages {
             let workspace = context.store.workspace(run.workspace).await?;
             context.run_tokens.give(&token, &run, &workspace);
+        }
+        for stage in [Stage::Plan, Stage::Apply].into_iter().filter(|_| run.facts.on_agent) {
+            let grant =
+                read_sealed::<Grant>(&context.cipher(), &RunDir::new(&context.data_dir, run.id).job(stage));
+            if let Some(setup) = grant.ok().flatten().as_ref().and_then(|grant| grant.spec.setup()) {
+                context.run_tokens.give(&setup.token, &run, &context.store.workspace(run.workspace).await?);
+            }
         }
         if run.facts.tasks == TaskStages::NONE {
             continue;

@@ -5,7 +5,7 @@ use std::io::Read as _;
 
 use lifecycle::{PlanOutcome, Stage};
 use runner::run_files::blocking;
-use runner::{StageSettings, TERRAFORM_WORKSPACE};
+use runner::{Place, StageSettings, TERRAFORM_WORKSPACE};
 use source::TakeReport;
 use store::{ReadStateError, Run, StateResource, Workspace};
 
@@ -15,6 +15,7 @@ use crate::state::binding::Target;
 use crate::state::check::{self, After, End, Planned};
 use crate::state::keeper::{self, Keeper, Kept};
 use crate::state::{apply_log, outputs, terraform_workspace};
+use crate::workspaces::settings;
 use lifecycle::StageError;
 use runner::RunDir;
 use runner::run_files::{open_needed, open_own, read_json};
@@ -22,13 +23,20 @@ use runner::run_files::{open_needed, open_own, read_json};
 /// How the engine was set up for the run's plan.
 pub(super) struct PlanContext {
     pub(super) environment: BTreeMap<String, String>,
-    /// Whether it saw its directory at the workspace's usual path.
+    /// Whether it is known to have seen its directory at the workspace's usual path.
     relocated: bool,
 }
 
 impl PlanContext {
     pub(super) fn of(context: &Context, run: &Run) -> Result<Self, StageError> {
-        let stages = StageSettings::read(&context.cipher(), &RunDir::new(&context.data_dir, run.id))?;
+        let run_dir = RunDir::new(&context.data_dir, run.id);
+        if run.facts.on_agent {
+            let gone =
+                || StageError::Impossible("the run's settings are missing; start a new run".to_owned());
+            let settings = settings::of_run(context.store.blobs(), &run_dir)?.ok_or_else(gone)?;
+            return Ok(Self { environment: settings::access(&settings).environment, relocated: false });
+        }
+        let stages = StageSettings::read(&context.cipher(), &run_dir)?;
         Ok(Self { environment: stages.environment, relocated: stages.relocated })
     }
 }
@@ -44,7 +52,7 @@ pub(super) async fn plan(
     let Some(report) = read_json::<TakeReport>(&run_dir.take_report())? else { return Ok(()) };
     let stages = PlanContext::of(context, run)?;
     if run.facts.save_plan && !stages.relocated {
-        refuse_temporary_path(context, &run_dir).await?;
+        refuse_temporary_path(run, &run_dir).await?;
     }
     let target = target(context, run, &report, &stages.environment).await?;
     // no apply follows a plan without changes
@@ -76,9 +84,8 @@ pub(super) async fn target(
 }
 
 /// Without mounts, a saved plan runs at another path than the workspace's other runs, and must not depend on it.
-async fn refuse_temporary_path(context: &Context, run_dir: &RunDir) -> Result<(), StageError> {
-    let directory = run_dir.place()?.directory().to_owned();
-    let temporary = directory.strip_prefix(&context.data_dir).unwrap_or(&directory).display().to_string();
+async fn refuse_temporary_path(run: &Run, run_dir: &RunDir) -> Result<(), StageError> {
+    let temporary = Place::temporary_prefix(run.workspace);
     let path = run_dir.plan_json();
     blocking(move || {
         let mut json = String::new();

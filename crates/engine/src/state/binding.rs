@@ -29,7 +29,7 @@ impl Target {
         struct Initialized {
             backend: Option<Backend>,
         }
-        let initialized: Option<Initialized> = read_json(&report.root.join(".terraform/terraform.tfstate"))?;
+        let initialized: Option<Initialized> = read_json(&report.root.join(runner::BACKEND_RECORD))?;
         let workspace = environment.get("TF_WORKSPACE").map_or("default", String::as_str);
         let external = initialized
             .and_then(|file| file.backend)

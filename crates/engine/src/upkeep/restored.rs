@@ -2,8 +2,9 @@
 
 use jiff::Timestamp;
 use lifecycle::id::RunId;
+use lifecycle::job::JobEvent;
 use lifecycle::{Event, Stage, WorkspaceRights};
-use store::{Actor, Error, Lock, RecordError, RunEvent, RunUpdate, Store};
+use store::{Actor, Error, JobUpdate, Lock, RecordError, RunEvent, RunUpdate, Store};
 
 /// Ends every run that was not over when the backup was taken, since none of them may be executed a second time, and takes the
 /// workspaces out of service in which an apply was going on. In all others the next plan waits for a person. Gives the runs.
@@ -17,6 +18,11 @@ pub async fn end_what_was_under_way(
 ) -> Result<Vec<RunId>, Error> {
     store.set_restored(now).await?;
     let mut ended = Vec::new();
+    for record in store.open_jobs().await? {
+        for event in [JobEvent::Revoke, JobEvent::Abandon] {
+            store.change_job(record.run, record.job.stage, event, now, JobUpdate::default()).await?;
+        }
+    }
     for run in store.non_final_runs().await? {
         if run.state.stage() == Stage::Apply {
             let reason = format!(

@@ -86,10 +86,11 @@ pub(crate) async fn sweep(context: Arc<Context>) -> Result<Option<Removed>, Erro
     Ok(Some(removed))
 }
 
-/// Removes tokens that let nobody in any more, and versions of policy sets that others have replaced long ago.
+/// Removes agents that have been gone for a day, tokens that let nobody in any more, and versions of policy sets that others have replaced long ago.
 async fn remove_records(context: &Context) -> Result<(), Error> {
     let store = &context.store;
     let old = context.now() - SignedDuration::from_hours(24);
+    store.remove_unseen_agents(old).await?;
     let tokens = store.readable_objects::<Token>().await?.into_iter();
     let ended: Vec<_> = tokens.filter(|token| token.data.expires_at.is_some_and(|at| at < old)).collect();
     for token in &ended {

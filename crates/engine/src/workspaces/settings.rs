@@ -10,6 +10,8 @@ use std::fs::File;
 use config::{Config, WorkspaceConfig};
 use lifecycle::CommandOptions;
 use lifecycle::id::{SshKeyId, WorkspaceId};
+use runner::TERRAFORM_WORKSPACE;
+use runner::job::Access;
 use runner::variables::literal;
 use serde_json::Value;
 use store::{
@@ -19,6 +21,7 @@ use store::{
 use versions::{Engine, EngineSettings, Version};
 
 use crate::context::Context;
+use crate::directory::pool_of_file;
 use crate::local::BlobKeys;
 use crate::workspaces::layers::layers;
 use lifecycle::StageError;
@@ -376,7 +379,24 @@ fn without_values(config: &Config, workspace: &WorkspaceConfig) -> Settings {
         auto_apply_run_trigger: workspace.auto_apply,
         auto_apply_reviewed: workspace.vcs.as_ref().is_some_and(|vcs| vcs.auto_apply_reviewed),
         assessments_enabled: workspace.drift_detection.is_some(),
-        execution_mode: Some(ExecutionMode::Remote),
+        execution_mode: Some(
+            workspace
+                .agent_pool
+                .as_deref()
+                .map_or(ExecutionMode::Remote, |name| ExecutionMode::Agent(pool_of_file(name))),
+        ),
         ..Settings::default()
     }
+}
+
+/// The environment and the SSH key, as a runner takes them.
+pub(crate) fn access(settings: &Settings) -> Access {
+    let mut environment: BTreeMap<_, _> = settings.environment.clone();
+    environment.extend(settings.sensitive_environment.clone());
+    let mut api_environment = settings.api_environment.clone();
+    if let Some(name) = &settings.command_options.terraform_workspace {
+        environment.insert(TERRAFORM_WORKSPACE.to_owned(), name.clone());
+        api_environment.remove(TERRAFORM_WORKSPACE);
+    }
+    Access { environment, api_environment, ssh_private_key: settings.ssh_private_key.clone() }
 }

@@ -1,45 +1,38 @@
 //! The steps of an apply: `terraform apply` of exactly the approved plan.
 
-use std::path::{Path, PathBuf};
-
 use executor::{FileDigest, Spec, Step};
 use lifecycle::{Stage, StageError};
 use source::{StateKept, TakeReport};
 use versions::Engine;
 
 use super::commands::Commands;
+use super::restore::{self, Prepared};
 use super::{confinement, install};
 use crate::job::{Apply, JobSpec};
 use crate::machine::Runner;
 use crate::owner::Owner;
 use crate::run_files::read_json;
 use crate::stage_settings::StageSettings;
+use crate::state_files::{ERRORED_STATE, REGULAR_STATE};
 use crate::terraform::preamble;
 use crate::{identity, reserve};
 
-/// Where terraform leaves a state that it could not write where it belongs.
-pub const ERRORED_STATE: &str = "errored.tfstate";
-/// Where terraform keeps the state when it is not told otherwise.
-pub const REGULAR_STATE: &str = "terraform.tfstate";
-
-/// Every path at which the local backend writes a state by default. None of them is copied from a source.
-pub fn local_states(root: &Path) -> Vec<PathBuf> {
-    let workspaces = Some(root.join("terraform.tfstate.d")).filter(|path| !path.is_symlink());
-    let entries = workspaces.and_then(|path| std::fs::read_dir(path).ok()).into_iter().flatten().flatten();
-    let directories =
-        entries.filter(|entry| entry.file_type().is_ok_and(|kind| kind.is_dir())).map(|entry| entry.path());
-    directories.chain([root.to_owned()]).map(|directory| directory.join(REGULAR_STATE)).collect()
-}
-
-pub(super) fn apply(
+pub(super) async fn apply(
     runner: &Runner,
     job: &JobSpec,
     apply: &Apply,
     owner: &impl Owner,
 ) -> Result<Spec, StageError> {
     let run_dir = runner.run_dir(job.run);
-    let mut settings = StageSettings::read(owner.cipher(), &run_dir)?;
-    identity::provide(&job.identity, &run_dir, &mut settings.environment)?;
+    let Prepared { settings, steps, notes } = match &apply.restore {
+        Some(restore) => restore::prepare(runner, job, apply, restore, owner).await?,
+        None => {
+            let mut settings = StageSettings::read(owner.cipher(), &run_dir)?;
+            identity::provide(&job.identity, &run_dir, &mut settings.environment)?;
+            let steps = install::again(runner, job, &settings.terraform())?.into_iter().collect();
+            Prepared { settings, steps, notes: String::new() }
+        }
+    };
     let place = run_dir.place()?;
     let confinement =
         confinement::of_terraform(runner, &run_dir, &place, &settings.environment, settings.relocated);
@@ -56,7 +49,7 @@ pub(super) fn apply(
     step.require = vec![FileDigest { path: run_dir.plan(), sha256: apply.plan_digest.clone() }];
 
     let mut spec = Spec::new(format!("{}/{}", job.run, Stage::Apply), &settings.root);
-    spec.steps = install::again(runner, job, &terraform)?.into_iter().chain([step]).collect();
+    spec.steps = steps.into_iter().chain([step]).collect();
     // OpenTofu may encrypt the state
     if report.as_ref().is_none_or(|report| report.state != StateKept::ByDaemon)
         || terraform.engine == Engine::Tofu
@@ -67,7 +60,7 @@ pub(super) fn apply(
     }
     let regular =
         report.and_then(|report| report.state_file).unwrap_or_else(|| settings.root.join(REGULAR_STATE));
-    spec.preamble = preamble(&terraform);
+    spec.preamble = preamble(&terraform) + &notes;
     spec.salvage = vec![settings.root.join(ERRORED_STATE), regular];
     spec.environment = settings.environment;
     spec.reserve = Some(reserve::of_apply(&runner.data_dir));

@@ -7,6 +7,7 @@ mod environment;
 mod install;
 mod plan;
 mod provider_cache;
+mod restore;
 mod setup;
 mod take;
 
@@ -15,21 +16,22 @@ use lifecycle::StageError;
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 
-pub use apply::{ERRORED_STATE, REGULAR_STATE, local_states};
 pub use environment::WORKSPACE as TERRAFORM_WORKSPACE;
 
 use crate::job::{JobSpec, Work};
 use crate::machine::Runner;
 use crate::owner::Owner;
 use crate::run_dir::RunDir;
+use crate::run_files::create_directory;
 
 impl Runner {
     /// Writes what the job needs, and returns what to execute.
     pub async fn prepare(&self, job: &JobSpec, owner: &impl Owner) -> Result<Spec, StageError> {
+        create_directory(self.run_dir(job.run).root())?;
         match &job.work {
             Work::Fetch(fetch) => plan::fetch(self, job, fetch, owner).await,
             Work::Plan(plan) => plan::plan(self, job, plan, owner).await,
-            Work::Apply(apply) => apply::apply(self, job, apply, owner),
+            Work::Apply(apply) => apply::apply(self, job, apply, owner).await,
         }
     }
 

@@ -48,12 +48,19 @@ pub(super) async fn plan(
     let Provided { terraform, install } = install::provide(runner, job, &plan.setup.engine).await?;
     let place = match plan.configuration {
         Configuration::Fetched => run_dir.place()?,
-        Configuration::Take(_) => runner.places.take(&run_dir, job, owner).await?,
+        Configuration::Take(_) | Configuration::Snapshot(_) => {
+            runner.places.take(&run_dir, job, owner).await?
+        }
     };
     let mut spec = spec(job, &place);
     match &plan.configuration {
         // the fetch has written the head of the log
         Configuration::Fetched => spec.log = Some(shared_log(&run_dir)?),
+        Configuration::Snapshot(snapshot) => {
+            // the head of the log names the daemon's engine, which may be another version
+            spec.preamble.extend(preamble(&terraform).split_inclusive('\n').next());
+            snapshot.restore(&run_dir, &place, owner).await?;
+        }
         Configuration::Take(take) => {
             spec.preamble = preamble(&terraform);
             spec.steps.push(take::step(runner, &run_dir, &place, take, &plan.setup.access, owner).await?);

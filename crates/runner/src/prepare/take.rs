@@ -4,7 +4,6 @@ use executor::Step;
 use lifecycle::StageError;
 use source::{Invocation, Source, TakeRequest};
 
-use super::apply::REGULAR_STATE;
 use super::{confinement, environment, setup};
 use crate::job::{Access, Take, TakeSource};
 use crate::machine::Runner;
@@ -12,6 +11,7 @@ use crate::owner::Owner;
 use crate::place::Place;
 use crate::run_dir::RunDir;
 use crate::run_files::write_private;
+use crate::state_files::REGULAR_STATE;
 use crate::steps::TAKE;
 
 pub(super) async fn step(

@@ -3,17 +3,19 @@
 use std::path::Path;
 use std::process::ExitCode;
 
+use super::args::Global;
 use super::args::admin::{
     AdminCommand, ConfigCommand, DemoArgs, EncryptionCommand, TokenCommand, config_file,
 };
 use super::context::run_async;
 use super::failure::{Exit, Failure};
 use super::output::Output;
-use super::{backup, check, doctor, encryption, init, terraform, token};
+use super::{agent, backup, check, doctor, encryption, init, terraform, token};
 
-pub(super) fn run(command: AdminCommand, output: Output) -> Result<ExitCode, Failure> {
+pub(super) fn run(command: AdminCommand, global: &Global, output: Output) -> Result<ExitCode, Failure> {
     match command {
         AdminCommand::Serve(config) => config.path().and_then(|config| serve(&config, output)),
+        AdminCommand::Agent(args) => agent::run(args, global),
         AdminCommand::Demo(args) => demo(&args, output),
         AdminCommand::Init(args) => init::run(&args, output).map(|()| Exit::Success.into()),
         AdminCommand::Config(ConfigCommand::Check { file }) => {

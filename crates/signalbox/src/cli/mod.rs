@@ -6,6 +6,9 @@
 
 #[cfg(daemon)]
 mod admin;
+#[cfg(daemon)]
+mod agent;
+mod agent_pool;
 pub(crate) mod args;
 #[cfg(daemon)]
 mod backup;
@@ -87,14 +90,16 @@ pub(crate) fn main(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
     };
     let level = match command {
         #[cfg(daemon)]
-        Command::Admin(args::admin::AdminCommand::Serve(_)) => LevelFilter::INFO,
+        Command::Admin(args::admin::AdminCommand::Serve(_) | args::admin::AdminCommand::Agent(_)) => {
+            LevelFilter::INFO
+        }
         _ => LevelFilter::WARN,
     };
     telemetry::init(global.log_format, level);
     let output = Output::new(&global);
     let done = match command {
         #[cfg(daemon)]
-        Command::Admin(command) => admin::run(command, output),
+        Command::Admin(command) => admin::run(command, &global, output),
         Command::Completions { shell } => completions(shell, output).map(|()| Exit::Success.into()),
         Command::Man { directory } => man_pages(&directory).map(|()| Exit::Success.into()),
         Command::Workspace(command) => with_daemon(&global, output, async |context| {
@@ -106,6 +111,9 @@ pub(crate) fn main(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
         Command::Vcs(command) => {
             with_daemon(&global, output, async |context| vcs::run(command, context).await)
         }
+        Command::AgentPool(args::AgentPoolCommand::List) => with_daemon(&global, output, async |context| {
+            agent_pool::list(context).await.map(|()| Exit::Success)
+        }),
         Command::Drift(command) => {
             with_daemon(&global, output, async |context| drift::run(command, context).await)
         }

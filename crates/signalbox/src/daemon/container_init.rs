@@ -16,7 +16,7 @@ use tokio::signal::unix::{SignalKind, signal};
 const PAUSE: Duration = Duration::from_secs(1);
 
 /// Whether this process is the first of its container.
-pub(super) fn is_due() -> bool {
+pub(crate) fn is_due() -> bool {
     std::process::id() == 1
 }
 
@@ -33,7 +33,7 @@ enum Children {
 ///
 /// # Errors
 /// The daemon can't be started, or signals can't be received.
-pub(super) async fn run() -> anyhow::Result<u8> {
+pub(crate) async fn run() -> anyhow::Result<u8> {
     // before there is anything that could end
     let mut ended = signal(SignalKind::child())?;
     let (mut terminate, mut interrupt) = (signal(SignalKind::terminate())?, signal(SignalKind::interrupt())?);

@@ -16,7 +16,7 @@ pub(crate) struct Unavailable(&'static str);
 ///
 /// # Errors
 /// [`Unavailable`].
-pub(super) fn check(mode: IsolationMode) -> Result<(), Unavailable> {
+pub(crate) fn check(mode: IsolationMode) -> Result<(), Unavailable> {
     // no core dumps with secrets, and nobody else reads /proc/PID of it
     let _ = set_dumpable_behavior(DumpableBehavior::NotDumpable)
         .inspect_err(|error| tracing::warn!(%error, "the daemon's memory can be read by others of its user"));

@@ -69,6 +69,8 @@ pub(crate) fn install() -> Result<PrometheusHandle, String> {
     describe_gauge!("signalbox_drift_workspaces", "Workspaces by the result of their last drift check.");
     describe_gauge!("signalbox_runs", "Runs that are not over, by the name of their state.");
     describe_gauge!("signalbox_executions", "Executions that go on, and those that wait for a slot.");
+    describe_gauge!("signalbox_agents", "Agents by status.");
+    describe_gauge!("signalbox_agent_jobs_queued", "Plans and applies that wait for an agent.");
     describe_gauge!("signalbox_workspaces", "Workspaces that are configured.");
     describe_gauge!("signalbox_free_bytes", Unit::Bytes, "Free space where the data lies.");
     describe_gauge!("signalbox_info", "Always 1; its label is the release.");
@@ -139,6 +141,12 @@ async fn look(engine: &Engine) -> Result<String, store::Error> {
     gauge!("signalbox_executions", "as" => "waiting").set(count(waiting as u64));
     let configured = names.values().filter(|workspace| workspace.removed_at.is_none()).count();
     gauge!("signalbox_workspaces").set(count(configured as u64));
+    let pools = engine.agent_pools().await?;
+    for status in wire::AgentStatus::ALL {
+        let number = pools.iter().flat_map(|pool| &pool.agents).filter(|agent| agent.1 == status).count();
+        gauge!("signalbox_agents", "status" => status.as_str()).set(count(number as u64));
+    }
+    gauge!("signalbox_agent_jobs_queued").set(count(pools.iter().map(|pool| pool.queued_jobs as u64).sum()));
     let assessments = engine.assessments(None).await?;
     for status in wire::DriftStatus::ALL {
         let number = assessments

@@ -2,9 +2,9 @@
 
 mod accounts;
 mod config_files;
-mod container_init;
-mod environment;
-mod isolation;
+pub(crate) mod container_init;
+pub(crate) mod environment;
+pub(crate) mod isolation;
 mod metrics;
 mod notify_systemd;
 mod reload;

@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 
 use super::ObjectData;
 
-/// An agent pool. There are no agents yet: it is kept for clients that manage it with the rest of an organization.
+/// An agent pool. Pools of the config file have no record.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub struct AgentPool {

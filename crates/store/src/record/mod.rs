@@ -1,5 +1,6 @@
 //! What the store keeps, one module for each record.
 
+mod agent;
 mod agent_pool;
 mod comment;
 mod configuration;
@@ -26,6 +27,7 @@ mod workspace;
 pub use self::vcs::{
     Cause, ForgeLinks, OAuthClient, PinnedCommit, PullRequestLink, ReviewComparison, VcsRepo,
 };
+pub use agent::{Agent, AgentDescription, JobRecord, JobUpdate};
 pub use agent_pool::AgentPool;
 pub use comment::Comment;
 pub use configuration::{
@@ -43,8 +45,8 @@ pub use policy::{Policy, PolicyKind, PolicySet, PolicySetVersion};
 pub use reserved_tag_key::ReservedTagKey;
 pub(crate) use run::entry;
 pub use run::{
-    Cancel, DRIFT_CHECK, NewRun, Operation, PlanSummary, PolicyCheckRecord, PolicyCounts, Run, RunEvent,
-    RunFilter, RunOptions, RunUpdate, TriggeredBy, Waiting,
+    Cancel, ChosenPool, DRIFT_CHECK, NewRun, Operation, PlanSummary, PolicyCheckRecord, PolicyCounts, Run,
+    RunEvent, RunFilter, RunOptions, RunUpdate, TriggeredBy, Waiting,
 };
 pub use run_task::{AskedStage, RunTask, TaskResult, TaskStatus, TaskTerms, WorkspaceTask};
 pub use run_trigger::RunTrigger;

@@ -1,7 +1,7 @@
 use std::collections::BTreeMap;
 
 use jiff::Timestamp;
-use lifecycle::id::{ConfigurationVersionId, RunId, StateVersionId, WorkspaceId};
+use lifecycle::id::{AgentPoolId, ConfigurationVersionId, RunId, StateVersionId, WorkspaceId};
 use lifecycle::{
     Event, Facts, PlanOptions, PolicyOutcome, RunVariable, Stage, State, WorkspaceRights, queue,
 };
@@ -68,7 +68,7 @@ pub(crate) const fn entry(run: RunId, state: State, facts: Facts, has_configurat
         (true, false) => queue::Fetch::Due,
         (true, true) => queue::Fetch::Done,
     };
-    queue::Entry { run, state, beside: facts.is_beside_queue(state), fetch }
+    queue::Entry { run, state, beside: facts.is_beside_queue(state), fetch, on_agent: facts.on_agent }
 }
 
 impl Run {
@@ -122,6 +122,18 @@ pub struct RunOptions {
     /// The commit to run, in a workspace that watches its repository.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub commit: Option<Box<PinnedCommit>>,
+    /// The pool whose agents execute it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub agent_pool: Option<Box<ChosenPool>>,
+}
+
+/// An agent pool, with the name that it had when a run was queued.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ChosenPool {
+    /// The pool.
+    pub id: AgentPoolId,
+    /// Its name.
+    pub name: String,
 }
 
 /// The apply that a run follows.
@@ -354,6 +366,8 @@ pub struct RunFilter {
     pub operations: Option<Vec<Operation>>,
     /// From one of these sources.
     pub sources: Option<Vec<String>>,
+    /// Executed by a pool with one of these names.
+    pub agent_pools: Option<Vec<String>>,
     /// Queued by this user.
     pub created_by: Option<String>,
     /// Whose configuration is of a commit that starts with this.

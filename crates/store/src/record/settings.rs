@@ -19,6 +19,8 @@ pub enum ExecutionMode {
     Remote,
     /// Where people call terraform; only its state is kept here.
     Local,
+    /// On the agents of this pool.
+    Agent(lifecycle::id::AgentPoolId),
 }
 
 impl ExecutionMode {
@@ -27,6 +29,15 @@ impl ExecutionMode {
         match self {
             Self::Remote => "remote",
             Self::Local => "local",
+            Self::Agent(_) => "agent",
+        }
+    }
+
+    /// The pool, if runs execute on agents.
+    pub const fn agent_pool(self) -> Option<lifecycle::id::AgentPoolId> {
+        match self {
+            Self::Agent(pool) => Some(pool),
+            Self::Remote | Self::Local => None,
         }
     }
 }

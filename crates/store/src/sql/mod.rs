@@ -1,11 +1,13 @@
 //! All SQL, and nothing that decides anything. What PostgreSQL needs otherwise will stand beside it here.
 
+pub(crate) mod agents;
 pub(crate) mod backing;
 pub(crate) mod blob_refs;
 pub(crate) mod configurations;
 pub(crate) mod follow_up;
 mod format1;
 pub(crate) mod integrity;
+pub(crate) mod jobs;
 pub(crate) mod journal;
 pub(crate) mod mend;
 mod object_rows;
@@ -52,7 +54,7 @@ const READERS: u32 = 4;
 const PATIENCE: Duration = Duration::from_secs(5);
 
 /// In their order; a migration that was released never changes.
-const MIGRATIONS: [(i64, &str, &str); 17] = [
+const MIGRATIONS: [(i64, &str, &str); 18] = [
     (1, "records", include_str!("../../migrations/0001_records.sql")),
     (2, "state keeper", include_str!("../../migrations/0002_state_keeper.sql")),
     (3, "state uploads", include_str!("../../migrations/0003_state_uploads.sql")),
@@ -70,6 +72,7 @@ const MIGRATIONS: [(i64, &str, &str); 17] = [
     (15, "secrets", include_str!("../../migrations/0015_secrets.sql")),
     (16, "automation", include_str!("../../migrations/0016_automation.sql")),
     (17, "references", include_str!("../../migrations/0017_references.sql")),
+    (18, "agents", include_str!("../../migrations/0018_agents.sql")),
 ];
 
 /// The newest that this release knows.

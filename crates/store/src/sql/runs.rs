@@ -300,6 +300,7 @@ fn push_conditions(sql: &mut QueryBuilder<Sqlite>, filter: &RunFilter, way: Way)
         states,
         operations,
         sources,
+        agent_pools,
         created_by,
         commit,
         search,
@@ -334,6 +335,12 @@ fn push_conditions(sql: &mut QueryBuilder<Sqlite>, filter: &RunFilter, way: Way)
     }
     if let Some(sources) = sources {
         push_in(sql.push(" AND r.source"), sources);
+    }
+    if let Some(names) = agent_pools {
+        push_in(
+            sql.push(" AND CASE WHEN json_valid(r.options) THEN r.options -> 'agent-pool' ->> 'name' END"),
+            names,
+        );
     }
     if let Some(user) = created_by {
         sql.push(" AND r.created_by = ").push_bind(user.clone());

@@ -1,5 +1,6 @@
 //! The one door to the records.
 
+mod agents;
 mod backing;
 mod configurations;
 mod follow_up;

@@ -9,6 +9,7 @@ use crate::record::{
     Actor, JournalEntry, NewRun, Page, PageRequest, Run, RunEvent, RunFilter, RunUpdate, Slice, TrackedWrite,
     Waiting,
 };
+use crate::writer::Tx;
 use crate::{Error, RecordError, sql, transition};
 
 impl Store {
@@ -68,60 +69,7 @@ impl Store {
     /// # Errors
     /// [`RecordError::GoneOn`]: it has to be decided anew. As [`record`](Self::record).
     pub async fn record_in(&self, decided_in: Option<State>, happened: RunEvent) -> Result<Run, RecordError> {
-        self.write(move |tx| {
-            Box::pin(async move {
-                let run = sql::runs::by_id(tx.sql(), happened.run).await?;
-                let from = run.state;
-                if decided_in.is_some_and(|state| state != from) {
-                    return Err(RecordError::GoneOn(run.id));
-                }
-                let (run, rule) = transition::after(run, &happened)?;
-                if rule == Rule::T1 {
-                    let entries = sql::runs::queue(tx.sql(), run.workspace).await?;
-                    let locked = sql::workspaces::by_id(tx.sql(), run.workspace).await?.lock.is_some();
-                    if !queue::startable(&entries, locked).contains(&run.id) {
-                        return Err(RecordError::NotItsTurn(run.id));
-                    }
-                }
-                if rule == Rule::SavedPlanConfirmed {
-                    let entries = sql::runs::queue(tx.sql(), run.workspace).await?;
-                    let locked = sql::workspaces::by_id(tx.sql(), run.workspace).await?.lock.is_some();
-                    if !queue::lets_saved_plan_in(&entries, locked) {
-                        return Err(RecordError::WorkspaceInUse(run.id));
-                    }
-                    if sql::states::current(tx.sql(), run.workspace).await?.map(|state| state.id)
-                        != run.plan.as_ref().and_then(|plan| plan.state)
-                    {
-                        return Err(RecordError::StalePlan(run.id));
-                    }
-                    sql::runs::enters_queue(tx.sql(), run.id).await?;
-                }
-                sql::runs::update(tx.sql(), &run).await?;
-                // most events change only the state
-                if happened.update != RunUpdate::default() {
-                    sql::blob_refs::refresh(tx.sql(), sql::blob_refs::Holder::Run, run.id).await?;
-                }
-                if matches!(run.state, State::Applied | State::NoChanges) {
-                    sql::workspaces::was_looked_at(tx.sql(), run.workspace).await?;
-                }
-                // the others change nothing about which run its workspace shows
-                if matches!(rule, Rule::T1 | Rule::SavedPlanConfirmed) || run.state.is_final() {
-                    sql::workspaces::set_current_run(tx.sql(), run.workspace).await?;
-                }
-                let RunEvent { by, why, .. } = happened;
-                if let (Some(version), Some(verdict)) =
-                    (run.configuration_version, transition::verdict(&run, rule))
-                {
-                    let who = by.user().unwrap_or(&run.created_by);
-                    sql::configurations::set_verdict(tx.sql(), version, verdict, who).await?;
-                }
-                sql::journal::insert(tx.sql(), &run, by, Some(from), Some(rule), why).await?;
-                tx.stays_within(run.workspace);
-                tx.changed(Change::Run { workspace: run.workspace, run: run.id });
-                Ok(run)
-            })
-        })
-        .await
+        self.write(move |tx| Box::pin(record(tx, decided_in, happened))).await
     }
 
     /// Makes the record of a run readable, by giving up what of it is not ([`Run::damaged`]). One that can be read, or is
@@ -140,6 +88,61 @@ impl Store {
         })
         .await
     }
+}
+
+/// Changes a run within a write.
+pub(super) async fn record(
+    tx: &mut Tx,
+    decided_in: Option<State>,
+    happened: RunEvent,
+) -> Result<Run, RecordError> {
+    let run = sql::runs::by_id(tx.sql(), happened.run).await?;
+    let from = run.state;
+    if decided_in.is_some_and(|state| state != from) {
+        return Err(RecordError::GoneOn(run.id));
+    }
+    let (run, rule) = transition::after(run, &happened)?;
+    if rule == Rule::T1 {
+        let entries = sql::runs::queue(tx.sql(), run.workspace).await?;
+        let locked = sql::workspaces::by_id(tx.sql(), run.workspace).await?.lock.is_some();
+        if !queue::startable(&entries, locked).contains(&run.id) {
+            return Err(RecordError::NotItsTurn(run.id));
+        }
+    }
+    if rule == Rule::SavedPlanConfirmed {
+        let entries = sql::runs::queue(tx.sql(), run.workspace).await?;
+        let locked = sql::workspaces::by_id(tx.sql(), run.workspace).await?.lock.is_some();
+        if !queue::lets_saved_plan_in(&entries, locked) {
+            return Err(RecordError::WorkspaceInUse(run.id));
+        }
+        if sql::states::current(tx.sql(), run.workspace).await?.map(|state| state.id)
+            != run.plan.as_ref().and_then(|plan| plan.state)
+        {
+            return Err(RecordError::StalePlan(run.id));
+        }
+        sql::runs::enters_queue(tx.sql(), run.id).await?;
+    }
+    sql::runs::update(tx.sql(), &run).await?;
+    // most events change only the state
+    if happened.update != RunUpdate::default() {
+        sql::blob_refs::refresh(tx.sql(), sql::blob_refs::Holder::Run, run.id).await?;
+    }
+    if matches!(run.state, State::Applied | State::NoChanges) {
+        sql::workspaces::was_looked_at(tx.sql(), run.workspace).await?;
+    }
+    // the others change nothing about which run its workspace shows
+    if matches!(rule, Rule::T1 | Rule::SavedPlanConfirmed) || run.state.is_final() {
+        sql::workspaces::set_current_run(tx.sql(), run.workspace).await?;
+    }
+    let RunEvent { by, why, .. } = happened;
+    if let (Some(version), Some(verdict)) = (run.configuration_version, transition::verdict(&run, rule)) {
+        let who = by.user().unwrap_or(&run.created_by);
+        sql::configurations::set_verdict(tx.sql(), version, verdict, who).await?;
+    }
+    sql::journal::insert(tx.sql(), &run, by, Some(from), Some(rule), why).await?;
+    tx.stays_within(run.workspace);
+    tx.changed(Change::Run { workspace: run.workspace, run: run.id });
+    Ok(run)
 }
 
 impl Records {

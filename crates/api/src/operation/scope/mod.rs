@@ -3,6 +3,7 @@
 //! A handler gets a scope and nothing else to begin with, so it can't run for anybody who lacks the right: only
 //! [`Scope::resolve`] makes one, since each has a field that is private to this module.
 
+mod agent;
 mod beside;
 mod organization;
 mod policy;
@@ -21,6 +22,7 @@ use super::right::{Public, Requirement, Token};
 use crate::ApiState;
 use crate::jsonapi::{ApiError, Identity, Result, identity};
 use crate::reader::Reader;
+pub(crate) use agent::OnAgent;
 pub(crate) use beside::{OnAgentPool, OnComment, OnNotification, OnReservedTagKey, OnRunTrigger, OnSshKey};
 pub(crate) use organization::{
     InOrganization, OnDaemon, OnNamedProject, OnOrganization, OnProject, OnWhatIsVisible,

@@ -20,6 +20,12 @@ pub(crate) enum AdminCommand {
     Init(InitArgs),
     /// Run the daemon
     Serve(ConfigFile),
+    /// Execute plans and applies for a daemon on another machine
+    ///
+    /// Connects to --address with the pool token in SIGNALBOX_AGENT_TOKEN or --token-file, and opens no port. SIGTERM or Ctrl-C
+    /// drains the agent: it finishes its jobs, then exits. A second signal stops it at once; its executions continue, and the
+    /// next start reports their results.
+    Agent(AgentArgs),
     /// Check a config file
     #[command(subcommand)]
     Config(ConfigCommand),
@@ -65,6 +71,38 @@ pub(crate) enum AdminCommand {
     /// Create encryption keys, and re-encrypt stored data
     #[command(subcommand)]
     Encryption(EncryptionCommand),
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct AgentArgs {
+    /// A file with the pool token. Default: the value of SIGNALBOX_AGENT_TOKEN
+    #[arg(long, value_name = "FILE", value_hint = ValueHint::FilePath)]
+    pub(crate) token_file: Option<PathBuf>,
+    /// The agent's identity, working directories and caches. Use the same path on every agent of a pool
+    #[arg(long, value_name = "DIRECTORY", value_hint = ValueHint::DirPath, default_value = "/var/lib/signalbox-agent")]
+    pub(crate) data_dir: PathBuf,
+    /// The name in lists and logs. Default: the host name
+    #[arg(long)]
+    pub(crate) name: Option<String>,
+    /// How many plans and applies to execute at once
+    #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u32).range(1..=i64::from(runner::protocol::MAX_SLOTS)))]
+    pub(crate) slots: u32,
+    /// As the server setting `isolation`
+    #[arg(long, value_enum, default_value_t = Isolation::On)]
+    pub(crate) isolation: Isolation,
+    /// A further path that runs may write to; can be repeated
+    #[arg(long, value_name = "PATH", value_hint = ValueHint::AnyPath)]
+    pub(crate) writable_path: Vec<PathBuf>,
+    /// The size limit of the provider cache, in GiB; 0 disables the cache
+    #[arg(long, value_name = "GIB", default_value_t = 10)]
+    pub(crate) provider_cache_size: u32,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
+pub(crate) enum Isolation {
+    On,
+    Required,
+    Off,
 }
 
 /// Where the config file is looked for when none is named.

@@ -80,6 +80,12 @@ impl Global {
         given(self.address.as_deref(), "SIGNALBOX_ADDRESS").map(|address| with_scheme(&address))
     }
 
+    /// Whether --token was given.
+    #[cfg(daemon)]
+    pub(crate) const fn has_token_option(&self) -> bool {
+        self.token.is_some()
+    }
+
     /// The user's token, where one is named.
     pub(crate) fn token(&self) -> Option<String> {
         given(self.token.as_deref(), "SIGNALBOX_TOKEN")
@@ -168,6 +174,9 @@ pub(crate) enum Command {
     /// Show and check the drift of a workspace
     #[command(subcommand)]
     Drift(vcs::DriftCommand),
+    /// List agent pools and their agents
+    #[command(subcommand)]
+    AgentPool(AgentPoolCommand),
     /// Test, apply and format Sentinel policies
     #[command(subcommand)]
     Sentinel(SentinelCommand),
@@ -200,6 +209,12 @@ pub(crate) enum Command {
 
 /// The name that the config file of a daemon has where nobody says another.
 pub(crate) const CONFIG_FILE: &str = "signalbox.hcl";
+
+#[derive(Debug, Subcommand)]
+pub(crate) enum AgentPoolCommand {
+    /// List the pools, with their agents and queued jobs
+    List,
+}
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum WorkspaceCommand {

@@ -1,0 +1,181 @@
+//! Requests to the daemon. Each can be repeated.
+
+use std::io::Write;
+use std::path::Path;
+use std::time::Duration;
+
+use reqwest::header::{AUTHORIZATION, CONTENT_LENGTH, HeaderMap, HeaderValue};
+use reqwest::{Method, RequestBuilder, Response, StatusCode};
+use runner::protocol::{self, Grant, News, Poll, Receipt, Report, Ticket};
+use serde::de::DeserializeOwned;
+use url::Url;
+
+use crate::error::Error;
+
+/// Longer than the daemon delays a poll.
+const MESSAGE_TIME_LIMIT: Duration = Duration::from_secs(45);
+const FILE_TIME_LIMIT: Duration = Duration::from_secs(3600);
+
+/// Why a request failed.
+#[derive(Debug, Clone, thiserror::Error)]
+pub(crate) enum Failure {
+    /// It may succeed later.
+    #[error("{0}")]
+    Transient(String),
+    /// The job is no longer this agent's.
+    #[error("the daemon has withdrawn the job")]
+    Withdrawn,
+    /// No request will succeed with this token or this version.
+    #[error("{0}")]
+    Rejected(String),
+}
+
+impl From<reqwest::Error> for Failure {
+    fn from(error: reqwest::Error) -> Self {
+        Self::Transient(format!("cannot reach the daemon: {}", text::innermost(&error)))
+    }
+}
+
+/// The pause after this many consecutive failures. It stays well below a lease.
+pub(crate) fn pause_after(failures: u32) -> Duration {
+    Duration::from_millis(100 << failures.min(5))
+}
+
+/// Repeats a request until it succeeds or fails permanently.
+pub(crate) async fn persist<T, F: Future<Output = Result<T, Failure>>>(
+    mut request: impl FnMut() -> F,
+) -> Result<T, Failure> {
+    let mut failures = 0;
+    loop {
+        match request().await {
+            Err(Failure::Transient(error)) if failures % 20 == 0 => {
+                tracing::warn!(%error, "a request failed; retrying")
+            }
+            Err(Failure::Transient(_)) => {}
+            done => return done,
+        }
+        tokio::time::sleep(pause_after(failures)).await;
+        failures += 1;
+    }
+}
+
+pub(crate) struct Daemon {
+    http: reqwest::Client,
+    base: String,
+}
+
+impl Daemon {
+    pub(crate) fn new(address: &str, token: &str, key: &str) -> Result<Self, Error> {
+        let url = Url::parse(address).ok().filter(|url| ["http", "https"].contains(&url.scheme()));
+        let url = url.ok_or_else(|| {
+            Error::Invalid(format!("{address} is not an HTTP or HTTPS URL; check --address"))
+        })?;
+        let mut headers = HeaderMap::new();
+        for (name, value) in [
+            (AUTHORIZATION.as_str(), format!("Bearer {token}")),
+            (protocol::KEY_HEADER, key.to_owned()),
+            (protocol::VERSION_HEADER, protocol::VERSION.to_owned()),
+        ] {
+            let mut value = HeaderValue::try_from(value).map_err(|_| {
+                Error::Invalid(
+                    "the pool token contains invalid characters; check that it is one line".to_owned(),
+                )
+            })?;
+            value.set_sensitive(true);
+            headers.insert(name, value);
+        }
+        let is_loopback = http_client::is_loopback(&url);
+        if url.scheme() == "http" && !is_loopback {
+            tracing::warn!(
+                "the connection to the daemon is unencrypted, and carries secrets and states; use HTTPS"
+            );
+        }
+        let http = http_client::build(|builder| {
+            let builder = builder
+                .default_headers(headers.clone())
+                .redirect(reqwest::redirect::Policy::none())
+                .connect_timeout(Duration::from_secs(10));
+            if is_loopback { builder.no_proxy() } else { builder }
+        });
+        let http = http.map_err(|error| Error::Invalid(text::innermost(&error)))?;
+        Ok(Self { http, base: format!("{}{}", url.as_str().trim_end_matches('/'), protocol::PATH) })
+    }
+
+    fn request(&self, method: Method, name: &str) -> RequestBuilder {
+        self.http.request(method, format!("{}{name}", self.base)).timeout(MESSAGE_TIME_LIMIT)
+    }
+
+    fn about(&self, ticket: Ticket, method: Method, name: &str) -> RequestBuilder {
+        self.request(method, name).query(&[("job", ticket.to_string())])
+    }
+
+    pub(crate) async fn poll(&self, poll: &Poll) -> Result<News, Failure> {
+        json(self.request(Method::POST, "poll").json(poll)).await
+    }
+
+    pub(crate) async fn start(&self, ticket: Ticket) -> Result<Grant, Failure> {
+        // the daemon may have a working directory to pack
+        json(self.about(ticket, Method::POST, "start").timeout(FILE_TIME_LIMIT)).await
+    }
+
+    pub(crate) async fn download(
+        &self,
+        ticket: Ticket,
+        digest: &str,
+        into: &mut impl Write,
+    ) -> Result<(), Failure> {
+        let request = self.about(ticket, Method::GET, "file").query(&[("sha256", digest)]);
+        let mut response = send(request.timeout(FILE_TIME_LIMIT)).await?;
+        while let Some(chunk) = response.chunk().await? {
+            into.write_all(&chunk)
+                .map_err(|error| Failure::Transient(format!("cannot write a download: {error}")))?;
+        }
+        Ok(())
+    }
+
+    pub(crate) async fn upload(&self, ticket: Ticket, path: &Path) -> Result<(), Failure> {
+        let unreadable =
+            |error: std::io::Error| Failure::Transient(format!("cannot read {}: {error}", path.display()));
+        let file = tokio::fs::File::open(path).await.map_err(unreadable)?;
+        let length = file.metadata().await.map_err(unreadable)?.len();
+        let request = self.about(ticket, Method::PUT, "file").header(CONTENT_LENGTH, length).body(file);
+        send(request.timeout(FILE_TIME_LIMIT)).await.map(drop)
+    }
+
+    /// Returns how many bytes of the log the daemon has.
+    pub(crate) async fn append_log(
+        &self,
+        ticket: Ticket,
+        offset: u64,
+        chunk: Vec<u8>,
+    ) -> Result<u64, Failure> {
+        json(self.about(ticket, Method::PUT, "log").query(&[("offset", offset)]).body(chunk)).await
+    }
+
+    pub(crate) async fn end(&self, ticket: Ticket, report: &Report) -> Result<Receipt, Failure> {
+        json(self.about(ticket, Method::POST, "end").json(report)).await
+    }
+}
+
+async fn json<T: DeserializeOwned>(request: RequestBuilder) -> Result<T, Failure> {
+    let bytes = send(request).await?.bytes().await?;
+    // the error of the parser may quote a secret
+    serde_json::from_slice(&bytes)
+        .map_err(|_| Failure::Transient("the reply is not a Signalbox daemon's; check --address".to_owned()))
+}
+
+async fn send(request: RequestBuilder) -> Result<Response, Failure> {
+    let response = request.send().await?;
+    let status = response.status();
+    if status.is_success() {
+        return Ok(response);
+    }
+    let body = response.json::<serde_json::Value>().await.unwrap_or_default();
+    let detail = body["errors"][0]["detail"].as_str().map(text::escaped);
+    Err(match (status, detail) {
+        (StatusCode::UNAUTHORIZED, _) => Failure::Rejected("the daemon rejected the pool token; it may be revoked or expired, or be a user's token. Restart the agent with a valid one".to_owned()),
+        (StatusCode::CONFLICT, Some(_)) => Failure::Withdrawn,
+        (StatusCode::UNPROCESSABLE_ENTITY, Some(detail)) => Failure::Rejected(detail),
+        (_, detail) => Failure::Transient(format!("the daemon replied {status}: {}", detail.as_deref().unwrap_or("check --address"))),
+    })
+}

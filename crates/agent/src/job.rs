@@ -1,0 +1,255 @@
+//! Takes one claim to its end. Every part can be repeated, so a restarted agent simply begins again.
+
+use std::collections::BTreeSet;
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::time::Duration;
+
+use executor::{Executor as _, Observation};
+use lifecycle::{Stage, StageError};
+use runner::protocol::{Grant, Order, Receipt, Report, Ticket};
+use runner::run_files::{blocking, open_own};
+use runner::transfer::{Executed, JobResult};
+use runner::{Ended, Log, RunDir, Secrets};
+use tokio::sync::watch;
+use tokio::time::{Instant, sleep};
+
+use crate::daemon::{Failure, pause_after, persist};
+use crate::log_sender::LogSender;
+use crate::owner::{ForJob, Shared};
+
+const LOG_INTERVAL: Duration = Duration::from_millis(200);
+/// How long transient errors of this machine are retried.
+const PATIENCE: Duration = Duration::from_secs(600);
+/// How long a killed execution may take to end before its executor is killed too.
+const KILL_PATIENCE: Duration = Duration::from_secs(10);
+/// For an apply whose grant is no longer available.
+const DEFAULT_CANCEL_GRACE: Duration = Duration::from_secs(300);
+
+struct Job {
+    shared: Arc<Shared>,
+    ticket: Ticket,
+    run_dir: RunDir,
+    /// Of the execution.
+    directory: PathBuf,
+    /// `None` if the daemon does not let the job start. It may have started before the agent restarted.
+    grant: Option<Grant>,
+}
+
+/// On an error the claim stays on disk, for the next start of the agent.
+#[tracing::instrument(name = "job", skip_all, fields(run = %ticket.run, stage = %ticket.stage))]
+pub(crate) async fn run(
+    shared: Arc<Shared>,
+    ticket: Ticket,
+    orders: watch::Receiver<Order>,
+) -> Result<(), Failure> {
+    let grant = match persist(|| shared.daemon.start(ticket)).await {
+        Ok(grant) => Some(grant),
+        Err(Failure::Withdrawn) => None,
+        Err(failure) => return Err(failure),
+    };
+    let run_dir = shared.runner.run_dir(ticket.run);
+    let secrets = grant.as_ref().map(|grant| {
+        let texts = grant.secrets.iter().cloned().chain(shared.runner.host().proxy_passwords());
+        Secrets::new(texts.collect(), grant.run_variables.clone(), run_dir.clone())
+    });
+    let mut log = LogSender::new(ticket, run_dir.log(ticket.stage), secrets);
+    let job = Job { directory: run_dir.execution(ticket.stage), shared, ticket, run_dir, grant };
+    let send_log = async {
+        loop {
+            sleep(LOG_INTERVAL).await;
+            if log.send(&job.shared.daemon, false).await.is_err() {
+                sleep(pause_after(3)).await;
+            }
+        }
+    };
+    let ended = tokio::select! {
+        ended = job.execute(orders) => ended,
+        never = send_log => never,
+    };
+    let may_hold_state = ticket.stage == Stage::Apply && ended.as_ref().is_ok_and(|ended| !ended.never_ran());
+    let (result, is_complete) = match ended {
+        Ok(ended) => job.pack(ended).await,
+        Err(why) => (JobResult::Refused(why), true),
+    };
+    let is_stored = match job.report(result, &mut log).await {
+        Ok(()) => is_complete,
+        Err(Failure::Withdrawn) => false,
+        Err(failure) => return Err(failure),
+    };
+    job.clean_up(may_hold_state && !is_stored).await;
+    Ok(())
+}
+
+impl Job {
+    /// Returns when nothing of the execution is alive. The error says why it never started.
+    async fn execute(&self, mut orders: watch::Receiver<Order>) -> Result<Ended, String> {
+        let (mut failures, mut failing_since) = (0, None);
+        loop {
+            let error = match self.turn(&mut orders).await {
+                Ok(Some(ended)) => return Ok(ended),
+                Ok(None) => {
+                    (failures, failing_since) = (0, None);
+                    continue;
+                }
+                Err(error) => error,
+            };
+            let is_overdue = failing_since.get_or_insert_with(Instant::now).elapsed() >= PATIENCE;
+            if is_overdue || matches!(error, StageError::Impossible(_)) {
+                // only a revoked execution certainly never ran
+                match self.shared.executor.revoke(&self.directory).await {
+                    Ok(true) => return Err(error.to_string()),
+                    Err(_) if self.ticket.stage == Stage::Plan || is_overdue => {
+                        return Ok(Ended::Unknown(error.to_string()));
+                    }
+                    Ok(false) if is_overdue => return Ok(Ended::Unknown(error.to_string())),
+                    _ => {}
+                }
+            }
+            tracing::warn!(%error, "cannot continue the job; retrying");
+            sleep(pause_after(failures)).await;
+            failures += 1;
+        }
+    }
+
+    async fn turn(&self, orders: &mut watch::Receiver<Order>) -> Result<Option<Ended>, StageError> {
+        let (executor, directory) = (&self.shared.executor, &self.directory);
+        let order = match (&self.grant, self.ticket.stage) {
+            (None, Stage::Plan) => Order::Kill,
+            _ => *orders.borrow_and_update(),
+        };
+        let ended = match (executor.attach(directory).await.map_err(failed)?, &self.grant) {
+            (Observation::NotStarted, Some(grant)) if order == Order::Run => {
+                let owner = ForJob { shared: &self.shared, ticket: self.ticket };
+                let spec = tokio::select! {
+                    spec = self.shared.runner.prepare(&grant.spec, &owner) => spec?,
+                    Ok(()) = orders.changed() => return Ok(None),
+                };
+                executor.launch(directory, &spec).await.map_err(failed)?;
+                tracing::info!("started");
+                return Ok(None);
+            }
+            (Observation::NotStarted, _) => {
+                return executor.revoke(directory).await.map(|_| None).map_err(failed);
+            }
+            (Observation::Running(_), _) => {
+                return self.steer(order, orders).await.map(|()| None).map_err(failed);
+            }
+            (Observation::Finished(result), _) => Ended::Finished(result),
+            (Observation::Lost(lost), _) => Ended::Lost(lost),
+        };
+        executor.settle(directory).await.map_err(failed)?;
+        Ok(Some(ended))
+    }
+
+    /// Delivers the order, and waits for the end of the execution or for another order.
+    async fn steer(&self, order: Order, orders: &mut watch::Receiver<Order>) -> Result<(), executor::Error> {
+        let (executor, directory) = (&self.shared.executor, &self.directory);
+        match order {
+            Order::Run => {}
+            Order::Interrupt => {
+                let grace =
+                    self.grant.as_ref().map_or(DEFAULT_CANCEL_GRACE, |grant| grant.spec.limits.cancel_grace);
+                executor.interrupt(directory, grace).await?;
+            }
+            Order::Kill => {
+                let killed = async { executor.kill(directory).await.and(executor.wait(directory).await) };
+                return match tokio::time::timeout(KILL_PATIENCE, killed).await {
+                    Ok(Ok(_)) => Ok(()),
+                    _ => executor.destroy(directory).await,
+                };
+            }
+        }
+        tokio::select! {
+            over = executor.wait(directory) => over.map(drop),
+            Ok(()) = orders.changed() => Ok(()),
+        }
+    }
+
+    /// The result, and whether it includes everything that the execution left.
+    async fn pack(&self, ended: Ended) -> (JobResult, bool) {
+        let (stage, since) = (self.ticket.stage, Instant::now());
+        let is_known = !matches!(ended, Ended::Unknown(_));
+        if stage == Stage::Plan && ended.failure().is_some() {
+            self.shared.runner.suspect_providers(&self.run_dir, &self.last_error().unwrap_or_default());
+        }
+        let with_snapshot = self.grant.as_ref().is_some_and(|grant| grant.snapshot);
+        let why = loop {
+            let (run_dir, ended) = (self.run_dir.clone(), ended.clone());
+            match blocking(move || Executed::pack(&run_dir, stage, ended, with_snapshot)).await {
+                Ok(executed) => return (JobResult::Executed(Box::new(executed)), is_known),
+                Err(StageError::NotNow(error)) if since.elapsed() < PATIENCE => {
+                    tracing::warn!(%error, "cannot collect the result; retrying");
+                    sleep(pause_after(5)).await;
+                }
+                Err(error) => break format!("the agent cannot collect the result: {error}"),
+            }
+        };
+        (JobResult::Executed(Box::new(Executed::bare(Ended::Unknown(why)))), false)
+    }
+
+    /// The end of the log, from its last error on.
+    fn last_error(&self) -> Option<String> {
+        const TAIL: u64 = 4096;
+        let log = Log::from(open_own(&self.run_dir.log(self.ticket.stage)).ok()??);
+        let tail = log.read(log.len(true).ok()?.saturating_sub(TAIL), TAIL).ok()?;
+        Some(String::from_utf8_lossy(&tail).rsplit_once("Error: ")?.1.to_owned())
+    }
+
+    async fn report(&self, result: JobResult, log: &mut LogSender) -> Result<(), Failure> {
+        let daemon = &self.shared.daemon;
+        let mut failures = 0;
+        loop {
+            match log.send(daemon, true).await {
+                Ok(()) => {
+                    if let JobResult::Executed(executed) = &result {
+                        for path in executed.files().map(|file| file.path(&self.run_dir)) {
+                            persist(|| daemon.upload(self.ticket, &path)).await?;
+                        }
+                    }
+                    let report = Report { result: result.clone(), log_length: log.sent() };
+                    if persist(|| daemon.end(self.ticket, &report)).await? == Receipt::Stored {
+                        tracing::info!("the daemon has stored the result");
+                        return Ok(());
+                    }
+                    log.rewind();
+                }
+                Err(Failure::Transient(_)) => {}
+                Err(failure) => return Err(failure),
+            }
+            sleep(pause_after(failures)).await;
+            failures += 1;
+        }
+    }
+
+    /// Deletes the job's files, and then its claim. With `keep_work`, the working directory and the log stay.
+    async fn clean_up(&self, keep_work: bool) {
+        let run_dir = self.run_dir.clone();
+        if keep_work {
+            tracing::error!(directory = %run_dir.work().display(), "the daemon did not store this apply's state; recover it from this directory");
+            if let Err(error) = run_dir.keep_work() {
+                return tracing::error!(%error, "cannot mark the working directory as kept");
+            }
+        }
+        self.shared.runner.leave_place(self.ticket.run).await;
+        let (shared, ticket) = (self.shared.clone(), self.ticket);
+        let removed = tokio::task::spawn_blocking(move || {
+            run_dir.clean_up(&BTreeSet::new())?;
+            if !keep_work {
+                files::remove_tree(run_dir.root())?;
+            }
+            shared.data_dir.remove(ticket)
+        });
+        if let Err(error) = removed.await.map_err(std::io::Error::other).flatten() {
+            tracing::warn!(%error, "cannot delete the job's files; the next start tries again");
+        }
+    }
+}
+
+fn failed(error: executor::Error) -> StageError {
+    if error.can_pass() {
+        StageError::NotNow(error.to_string())
+    } else {
+        StageError::Impossible(error.to_string())
+    }
+}

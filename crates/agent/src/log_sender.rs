@@ -1,0 +1,82 @@
+//! Sends a job's log to the daemon, masked.
+
+use std::path::PathBuf;
+use std::sync::Arc;
+
+use files::Found;
+use runner::protocol::Ticket;
+use runner::{Log, Secrets, open_file};
+
+use crate::daemon::{Daemon, Failure};
+
+const CHUNK: u64 = 1 << 20;
+
+pub(crate) struct LogSender {
+    ticket: Ticket,
+    path: PathBuf,
+    source: Source,
+    /// How many bytes the daemon has.
+    sent: u64,
+}
+
+enum Source {
+    /// The file does not exist yet.
+    Awaited(Secrets),
+    Open(Arc<Log>),
+    /// Its secrets are unknown, or the daemon no longer takes it.
+    Withheld,
+}
+
+impl LogSender {
+    pub(crate) fn new(ticket: Ticket, path: PathBuf, secrets: Option<Secrets>) -> Self {
+        Self { ticket, path, source: secrets.map_or(Source::Withheld, Source::Awaited), sent: 0 }
+    }
+
+    pub(crate) const fn sent(&self) -> u64 {
+        self.sent
+    }
+
+    /// Starts from the beginning, unless the daemon says that it has more.
+    pub(crate) const fn rewind(&mut self) {
+        self.sent = 0;
+    }
+
+    /// Sends what is new. Until the log is `complete`, the possible beginning of a secret is held back.
+    pub(crate) async fn send(&mut self, daemon: &Daemon, complete: bool) -> Result<(), Failure> {
+        let Some(log) = self.open().await else { return Ok(()) };
+        loop {
+            let (log, offset) = (log.clone(), self.sent);
+            let read = move || log.read(offset, log.len(complete)?.saturating_sub(offset).min(CHUNK));
+            let chunk = match tokio::task::spawn_blocking(read).await.map_err(std::io::Error::other).flatten()
+            {
+                Ok(chunk) if chunk.is_empty() => return Ok(()),
+                Ok(chunk) => chunk,
+                Err(error) => {
+                    // the result matters more
+                    tracing::error!(%error, "cannot read the log");
+                    return Ok(());
+                }
+            };
+            match daemon.append_log(self.ticket, offset, chunk).await {
+                Err(Failure::Withdrawn) => {
+                    self.source = Source::Withheld;
+                    return Ok(());
+                }
+                received => self.sent = received?,
+            }
+        }
+    }
+
+    async fn open(&mut self) -> Option<Arc<Log>> {
+        if matches!(self.source, Source::Awaited(_))
+            && let Ok(Found::File(file)) = open_file(&self.path).await
+            && let Source::Awaited(secrets) = std::mem::replace(&mut self.source, Source::Withheld)
+        {
+            self.source = Source::Open(Arc::new(Log::from(file).masking(Some(secrets))));
+        }
+        match &self.source {
+            Source::Open(log) => Some(log.clone()),
+            Source::Awaited(_) | Source::Withheld => None,
+        }
+    }
+}

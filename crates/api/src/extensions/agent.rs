@@ -1,0 +1,143 @@
+//! The requests of `signalbox agent` (docs/internals/agents.md). Their bodies are the JSON of [`runner::protocol`].
+
+use std::io::{self, Read as _};
+use std::time::Duration;
+
+use axum::body::Body;
+use engine::{AgentError, JobInput};
+use runner::protocol::{MAX_MESSAGE_BYTES, News, Ticket};
+use runner::run_files::blocking;
+use runner::transfer::{FileId, MAX_FILE_BYTES};
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+
+use crate::jsonapi::{ApiError, Parameter, Result};
+use crate::operation::{
+    Ask, Binary, NoContent, OnAgent, Operation, PoolToken, Raw, TerraformJson, Upload, get, post, put,
+};
+use crate::spool::{self, Limits};
+
+const JOB: Parameter = Parameter::new("job", "The claim, as RUN.STAGE.EPOCH.");
+const SHA256: Parameter = Parameter::new("sha256", "The digest of the file.");
+const OFFSET: Parameter = Parameter::new("offset", "The position of the chunk in the job's output.");
+
+const MESSAGE: Limits = Limits { size: MAX_MESSAGE_BYTES, time: Duration::from_secs(45) };
+const FILE: Limits = Limits { size: MAX_FILE_BYTES, time: Duration::from_secs(3600) };
+
+type Json = Raw<TerraformJson>;
+
+pub(super) fn operations() -> Vec<Operation> {
+    const FILES: &str = "/api/signalbox/v1/agent/file";
+    vec![
+        post("/api/signalbox/v1/agent/poll", PoolToken)
+            .says("Renews an agent's leases, and waits for a job or an order.")
+            .to(poll),
+        post("/api/signalbox/v1/agent/start", PoolToken)
+            .says("Starts a claimed job.")
+            .parameters(&[JOB])
+            .conflicts()
+            .refuses()
+            .to(start),
+        get(FILES, PoolToken)
+            .says("Downloads an input of a job.")
+            .parameters(&[JOB, SHA256])
+            .conflicts()
+            .refuses()
+            .to(download),
+        put(FILES, PoolToken)
+            .says("Uploads a file of a job's result.")
+            .parameters(&[JOB])
+            .conflicts()
+            .to(upload),
+        put("/api/signalbox/v1/agent/log", PoolToken)
+            .says("Appends to a job's log.")
+            .parameters(&[JOB, OFFSET])
+            .conflicts()
+            .to(log),
+        post("/api/signalbox/v1/agent/end", PoolToken)
+            .says("Stores a job's result.")
+            .parameters(&[JOB])
+            .conflicts()
+            .to(end),
+    ]
+}
+
+fn ticket<B>(ask: &Ask<B>) -> Result<Ticket> {
+    ask.query.get("job").unwrap_or_default().parse().map_err(|why: &str| ApiError::bad_parameter("job", why))
+}
+
+async fn message<T: DeserializeOwned>(ask: Ask<Upload>) -> Result<T> {
+    let bytes = spool::receive(&ask.headers, ask.body.0, MESSAGE, Vec::new()).await?;
+    serde_json::from_slice(&bytes)
+        .map_err(|error| ApiError::bad_request(format!("the body is not an agent's message: {error}")))
+}
+
+fn reply(message: &impl Serialize) -> Result<Json> {
+    Ok(Raw::with(serde_json::to_vec(message).map_err(io::Error::from)?, []))
+}
+
+async fn poll(on: OnAgent, ask: Ask<Upload>) -> Result<Json> {
+    let poll = message(ask).await?;
+    tokio::select! {
+        news = on.api.engine().poll_for_agent(on.caller, poll) => reply(&news?),
+        () = on.api.shutdown().cancelled() => reply(&News::default()),
+    }
+}
+
+async fn start(on: OnAgent, ask: Ask) -> Result<Json> {
+    let ticket = ticket(&ask)?;
+    reply(&to_its_end(async move { on.api.engine().start_job(on.caller, ticket).await }).await?)
+}
+
+async fn download(on: OnAgent, ask: Ask) -> Result<Raw<Binary>> {
+    let id = FileId::try_from(ask.query.get("sha256").unwrap_or_default().to_owned());
+    let id = id.map_err(|why| ApiError::bad_parameter("sha256", why))?;
+    let body = match on.api.engine().job_input(on.caller, ticket(&ask)?, &id).await? {
+        JobInput::Blob(blob) => {
+            let length = blob.len();
+            spool::blob(blob, 0..length)
+        }
+        JobInput::File(file) => Body::from_stream(futures::stream::try_unfold(file, |file| async {
+            let read = move || {
+                let mut piece = Vec::new();
+                (&file).take(256 << 10).read_to_end(&mut piece)?;
+                Ok::<_, io::Error>((!piece.is_empty()).then_some((piece, file)))
+            };
+            tokio::task::spawn_blocking(read).await.map_err(io::Error::other)?
+        })),
+    };
+    Ok(Raw::with(body, []))
+}
+
+async fn upload(on: OnAgent, ask: Ask<Upload>) -> Result<NoContent> {
+    match on.api.engine().begin_job_file(on.caller, ticket(&ask)?).await? {
+        Some(file) => {
+            let file = spool::receive(&ask.headers, ask.body.0, FILE, file).await?;
+            blocking(move || file.finish(true)).await.map_err(AgentError::from)?;
+        }
+        None => drop(spool::receive(&ask.headers, ask.body.0, FILE, io::sink()).await?),
+    }
+    Ok(NoContent)
+}
+
+async fn log(on: OnAgent, ask: Ask<Upload>) -> Result<Json> {
+    let (ticket, offset) = (ticket(&ask)?, ask.query.number("offset")?.unwrap_or_default());
+    let chunk = spool::receive(&ask.headers, ask.body.0, MESSAGE, Vec::new()).await?;
+    reply(
+        &to_its_end(async move { on.api.engine().append_job_log(on.caller, ticket, offset, chunk).await })
+            .await?,
+    )
+}
+
+async fn end(on: OnAgent, ask: Ask<Upload>) -> Result<Json> {
+    let ticket = ticket(&ask)?;
+    let report = message(ask).await?;
+    reply(&to_its_end(async move { on.api.engine().end_job(on.caller, ticket, report).await }).await?)
+}
+
+/// Continues if the agent disconnects, so that its next request does not overlap with writes of this one.
+async fn to_its_end<T: Send + 'static>(
+    work: impl Future<Output = Result<T, AgentError>> + Send + 'static,
+) -> Result<T> {
+    Ok(tokio::spawn(work).await.map_err(io::Error::other)??)
+}

@@ -1,0 +1,67 @@
+//! An agent that has shown its pool's token.
+
+use axum::http::HeaderMap;
+use config::TokenDigest;
+use engine::{AgentCaller, AgentError};
+use runner::protocol::{KEY_HEADER, VERSION_HEADER};
+
+use super::super::purpose::{Bearer, Purpose};
+use super::super::right::{PoolToken, Requirement, Right};
+use super::{Names, Scope, Variable};
+use crate::ApiState;
+use crate::jsonapi::{ApiError, Result, bearer};
+
+/// The caller. The engine checks that each job is its own.
+pub(crate) struct OnAgent {
+    pub(crate) api: ApiState,
+    pub(crate) caller: AgentCaller,
+}
+
+impl Requirement for PoolToken {
+    type Caller = OnAgent;
+
+    fn right(self) -> Right {
+        Right::Agent
+    }
+
+    fn admit(api: &ApiState, headers: &HeaderMap) -> Result<OnAgent> {
+        let token = TokenDigest::of(bearer(headers).ok_or_else(ApiError::unauthorized)?);
+        let header = |name: &str| headers.get(name).and_then(|value| value.to_str().ok()).unwrap_or_default();
+        let caller = api.engine().admit_agent(token, header(VERSION_HEADER), header(KEY_HEADER))?;
+        Ok(OnAgent { api: api.clone(), caller })
+    }
+}
+
+impl Bearer for OnAgent {
+    fn purpose(&self) -> Purpose {
+        Purpose::Any
+    }
+}
+
+impl Scope for OnAgent {
+    type Right = PoolToken;
+    const NAME: &'static str = "agent";
+
+    fn variables() -> Vec<Variable> {
+        vec![]
+    }
+
+    async fn resolve(agent: Self, _: Names, _: PoolToken) -> Result<Self> {
+        Ok(agent)
+    }
+}
+
+impl From<AgentError> for ApiError {
+    fn from(error: AgentError) -> Self {
+        match error {
+            AgentError::Unauthorized => Self::unauthorized(),
+            AgentError::Rejected(why) => Self::not_supported(why),
+            AgentError::Withdrawn => Self::conflict(error.to_string()),
+            AgentError::Store(error) => error.into(),
+            AgentError::Stage(error) => {
+                tracing::error!(%error, "an agent's request failed");
+                Self::internal()
+            }
+        }
+    }
+}

@@ -1,0 +1,115 @@
+//! The open jobs, in memory. Drivers post them on every turn, so a wrong entry costs seconds, and never correctness.
+
+use std::collections::BTreeMap;
+use std::hash::{BuildHasher as _, RandomState};
+
+use lifecycle::Stage;
+use lifecycle::id::{AgentId, AgentPoolId, RunId};
+use lifecycle::job::JobState;
+use lifecycle::slots::Urgency;
+use runner::protocol::{Order, Ticket};
+use store::{JobRecord, Run};
+use tokio::sync::{Mutex, MutexGuard, watch};
+
+/// A run has at most one open job.
+pub(super) type Jobs = BTreeMap<RunId, Posted>;
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(super) struct Posted {
+    pub(super) ticket: Ticket,
+    pub(super) order: Order,
+    pool: AgentPoolId,
+    taker: Taker,
+    rank: (Urgency, i64),
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+enum Taker {
+    /// Any agent of the pool, or those with this site.
+    Any(Option<String>),
+    Claimant(AgentId),
+    Nobody,
+}
+
+impl Posted {
+    fn is_offered_to(&self, pool: AgentPoolId, site: &str) -> bool {
+        self.pool == pool
+            && matches!(&self.taker, Taker::Any(needed) if needed.as_deref().is_none_or(|needed| needed == site))
+    }
+
+    pub(super) fn is_claimed_by(&self, agent: AgentId) -> bool {
+        self.taker == Taker::Claimant(agent)
+    }
+}
+
+pub(crate) struct Board {
+    jobs: watch::Sender<Jobs>,
+    locks: [Mutex<()>; 64],
+    hasher: RandomState,
+}
+
+impl Default for Board {
+    fn default() -> Self {
+        Self {
+            jobs: watch::Sender::default(),
+            locks: std::array::from_fn(|_| Mutex::new(())),
+            hasher: RandomState::new(),
+        }
+    }
+}
+
+impl Board {
+    pub(super) fn watch(&self) -> watch::Receiver<Jobs> {
+        self.jobs.subscribe()
+    }
+
+    pub(super) fn post(&self, run: &Run, record: &JobRecord, order: Order) {
+        let (stage, epoch) = (record.job.stage, record.job.epoch);
+        let taker = match record.job.state {
+            JobState::Offered if order == Order::Run => {
+                Taker::Any(record.site.clone().filter(|_| stage == Stage::Apply))
+            }
+            JobState::Claimed(agent, _) => Taker::Claimant(agent),
+            JobState::Offered | JobState::Started(..) => Taker::Nobody,
+            JobState::Ended(_) | JobState::Revoked | JobState::Lost(_) => return self.remove(run.id),
+        };
+        let urgency = Urgency::of(stage, run.entry().beside);
+        let posted = Posted {
+            ticket: Ticket { run: run.id, stage, epoch },
+            order,
+            pool: record.pool,
+            taker,
+            rank: (urgency, run.seq),
+        };
+        self.jobs.send_if_modified(|jobs| {
+            jobs.insert(run.id, posted.clone()).is_none_or(|before| before != posted)
+        });
+    }
+
+    pub(crate) fn remove(&self, run: RunId) {
+        self.jobs.send_if_modified(|jobs| {
+            jobs.remove(&run);
+            false
+        });
+    }
+
+    /// The most urgent offer for this agent. Other polls no longer see it, so they do not all try to claim it.
+    pub(super) fn take_offer(&self, pool: AgentPoolId, site: &str) -> Option<Ticket> {
+        let mut taken = None;
+        self.jobs.send_if_modified(|jobs| {
+            let offers = jobs.values_mut().filter(|posted| posted.is_offered_to(pool, site));
+            if let Some(first) = offers.min_by_key(|posted| posted.rank) {
+                first.taker = Taker::Nobody;
+                taken = Some(first.ticket);
+            }
+            false
+        });
+        taken
+    }
+
+    /// Serializes the requests that write to a run's directory.
+    pub(super) async fn lock(&self, run: RunId) -> MutexGuard<'_, ()> {
+        let [index, ..] = self.hasher.hash_one(run).to_le_bytes();
+        self.locks[usize::from(index) % self.locks.len()].lock().await
+    }
+}

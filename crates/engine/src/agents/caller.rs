@@ -1,0 +1,90 @@
+//! Authenticates an agent's requests.
+
+use config::TokenDigest;
+use lifecycle::StageError;
+use lifecycle::id::{AgentId, AgentPoolId};
+use lifecycle::job::Claim;
+use runner::protocol::{self, Ticket};
+use store::{Digest, JobRecord};
+
+use crate::Engine;
+use crate::context::Context;
+
+/// An agent whose pool token was valid when its request began.
+#[derive(Debug, Clone, Copy)]
+pub struct AgentCaller {
+    pub(super) id: AgentId,
+    pub(super) pool: AgentPoolId,
+    pub(super) token: TokenDigest,
+}
+
+/// Why an agent's request is refused.
+#[derive(Debug, thiserror::Error)]
+pub enum AgentError {
+    /// The token is not a valid pool token.
+    #[error("the token is not a valid agent pool token")]
+    Unauthorized,
+    /// Repeating the request cannot help.
+    #[error("{0}")]
+    Rejected(String),
+    /// The job does not exist, is over, or belongs to another agent.
+    #[error("the job is not assigned to this agent")]
+    Withdrawn,
+    /// The daemon failed.
+    #[error(transparent)]
+    Store(#[from] store::Error),
+    /// The daemon failed.
+    #[error(transparent)]
+    Stage(#[from] StageError),
+}
+
+impl Engine {
+    /// `key` is the agent's own secret, so no agent can act as another one of its pool.
+    ///
+    /// # Errors
+    /// [`AgentError::Unauthorized`], or [`AgentError::Rejected`] for another protocol version or a missing key.
+    pub fn admit_agent(
+        &self,
+        token: TokenDigest,
+        version: &str,
+        key: &str,
+    ) -> Result<AgentCaller, AgentError> {
+        let pool = self.directory().pool_with(&token, self.context.now()).ok_or(AgentError::Unauthorized)?;
+        if version != protocol::VERSION {
+            return Err(AgentError::Rejected(format!(
+                "the agent uses protocol version {version:.20?}, and the daemon uses {:?}; install Signalbox {} on the agent",
+                protocol::VERSION,
+                env!("CARGO_PKG_VERSION")
+            )));
+        }
+        if key.len() < 32 {
+            return Err(AgentError::Rejected(format!(
+                "the header {} needs at least 32 characters",
+                protocol::KEY_HEADER
+            )));
+        }
+        let id = AgentId::from_entropy(Digest::of(format!("{pool} {key}").as_bytes()).first_half());
+        Ok(AgentCaller { id, pool, token })
+    }
+}
+
+impl AgentCaller {
+    pub(super) const fn claim(&self, ticket: Ticket) -> Claim {
+        Claim { agent: self.id, epoch: ticket.epoch }
+    }
+
+    /// The job, if the ticket is this agent's current claim.
+    pub(super) async fn job(&self, context: &Context, ticket: Ticket) -> Result<JobRecord, AgentError> {
+        let record = context.store.job(ticket.run, ticket.stage).await?;
+        record.filter(|record| record.job.belongs_to(self.claim(ticket))).ok_or(AgentError::Withdrawn)
+    }
+
+    /// Its name, for logs and messages.
+    pub(super) async fn name(&self, context: &Context) -> Result<String, store::Error> {
+        name_of(context, self.id).await
+    }
+}
+
+pub(super) async fn name_of(context: &Context, agent: AgentId) -> Result<String, store::Error> {
+    Ok(context.store.agent(agent).await?.map_or_else(|| agent.to_string(), |agent| agent.description.name))
+}

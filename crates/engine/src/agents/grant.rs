@@ -1,0 +1,180 @@
+//! Starts a job: builds its spec, and serves its inputs.
+
+use std::fs::{File, OpenOptions};
+use std::io::{self, Write as _};
+
+use lifecycle::job::{JobEvent, JobState};
+use lifecycle::{Event, Stage, StageError, WorkspaceRights};
+use runner::protocol::{Grant, Ticket};
+use runner::run_files::{blocking, create_directory, open_own, read_sealed, write_sealed};
+use runner::transfer::{FileId, JobResult};
+use runner::{RunDir, identity};
+use store::{Blob, JobRecord, JobUpdate, Run, RunEvent, RunUpdate};
+
+use super::caller::{AgentCaller, AgentError};
+use super::result;
+use crate::context::Context;
+use crate::logs::secrets;
+use crate::stage::job::{self, Target};
+use crate::{Engine, fault};
+
+/// A file that a job reads.
+pub enum JobInput {
+    /// A configuration, a state or a plan.
+    Blob(Blob),
+    /// A snapshot.
+    File(File),
+}
+
+impl Engine {
+    /// Lets the agent execute a job that it has claimed, and launches the run's stage in the same transaction. A repeated request
+    /// gets the same answer.
+    ///
+    /// # Errors
+    /// [`AgentError`].
+    pub async fn start_job(&self, caller: AgentCaller, ticket: Ticket) -> Result<Grant, AgentError> {
+        let context = &*self.context;
+        let _alone = context.agents.lock(ticket.run).await;
+        let record = caller.job(context, ticket).await?;
+        let run_dir = RunDir::new(&context.data_dir, ticket.run);
+        match record.job.state {
+            JobState::Claimed(..) => {}
+            // the agent has restarted, or missed the reply
+            JobState::Started(..) => return stored(context, ticket)?.ok_or(AgentError::Withdrawn),
+            _ => return Err(AgentError::Withdrawn),
+        }
+        let run = context.store.run(ticket.run).await?;
+        if run.state.is_final() {
+            return Err(AgentError::Withdrawn);
+        }
+        let name = caller.name(context).await?;
+        let claim = caller.claim(ticket);
+        let change = async |event, update| {
+            context.store.change_job(run.id, ticket.stage, event, context.now(), update).await
+        };
+        let grant = match build(context, &run, &record, ticket, &name).await {
+            Err(StageError::Impossible(why)) => {
+                let result = Some(result::encode(&JobResult::Refused(why))?);
+                change(JobEvent::End(claim), JobUpdate { result, ..JobUpdate::default() }).await?;
+                return Err(AgentError::Withdrawn);
+            }
+            grant => grant?,
+        };
+        let log_start = save(context, &run_dir, &record, &grant).await?;
+        let launch = RunEvent {
+            run: run.id,
+            event: Event::Launch,
+            creator: WorkspaceRights::NONE,
+            by: store::Actor::System,
+            why: Some(format!("on agent {name}")),
+            at: context.now(),
+            update: RunUpdate::default(),
+        };
+        let update = JobUpdate { log_start: Some(log_start), launch: Some(launch), ..JobUpdate::default() };
+        if change(JobEvent::Start(claim), update).await?.is_none() {
+            // the run may have been canceled and cleaned up while its secrets were written
+            let run = context.store.run(run.id).await?;
+            if run.state.is_final() {
+                context.clean_up(run.id, run.logs.into_keys().collect()).await;
+            }
+            return Err(AgentError::Withdrawn);
+        }
+        tracing::info!(run = %run.id, stage = %ticket.stage, agent = name, "started on an agent");
+        fault::point(&context.data_dir, "job-started");
+        Ok(grant)
+    }
+
+    /// One of the files that the job's spec names.
+    ///
+    /// # Errors
+    /// [`AgentError::Withdrawn`] for any other file.
+    pub async fn job_input(
+        &self,
+        caller: AgentCaller,
+        ticket: Ticket,
+        id: &FileId,
+    ) -> Result<JobInput, AgentError> {
+        let context = &*self.context;
+        let is_started = matches!(caller.job(context, ticket).await?.job.state, JobState::Started(..));
+        if !is_started
+            || stored(context, ticket)?.is_none_or(|grant| !grant.spec.inputs().contains(&id.as_str()))
+        {
+            return Err(AgentError::Withdrawn);
+        }
+        if let Some(file) = open_own(&id.path(&RunDir::new(&context.data_dir, ticket.run)))? {
+            return Ok(JobInput::File(file));
+        }
+        let digest = id.as_str().parse().map_err(|_| AgentError::Withdrawn)?;
+        match context.store.blobs().open_verified(digest).await {
+            Err(error) if !error.can_pass() => {
+                tracing::error!(%error, run = %ticket.run, "cannot read an input of a job");
+                Err(AgentError::Withdrawn)
+            }
+            blob => Ok(JobInput::Blob(blob?)),
+        }
+    }
+}
+
+fn stored(context: &Context, ticket: Ticket) -> Result<Option<Grant>, StageError> {
+    let path = RunDir::new(&context.data_dir, ticket.run).job(ticket.stage);
+    match read_sealed::<Grant>(&context.cipher(), &path) {
+        Err(StageError::Impossible(error)) => {
+            tracing::error!(%error, "cannot read a job");
+            Ok(None)
+        }
+        grant => Ok(grant?.filter(|grant| grant.ticket == ticket)),
+    }
+}
+
+async fn build(
+    context: &Context,
+    run: &Run,
+    record: &JobRecord,
+    ticket: Ticket,
+    agent: &str,
+) -> Result<Grant, StageError> {
+    let workspace = context.store.workspace(run.workspace).await?;
+    context.pool_for(&workspace, record.pool).await?;
+    let spec = if ticket.stage == Stage::Apply {
+        let snapshot = result::unpack_plan(context, run.id).await?;
+        job::apply(context, run, &workspace, Some((agent, snapshot))).await?
+    } else {
+        job::plan(context, run, &workspace, Target::Agent(agent)).await?
+    };
+    let settings = job::settings_of(context, run)?;
+    Ok(Grant {
+        ticket,
+        spec,
+        secrets: secrets::known(context, run, &settings).await?,
+        run_variables: settings.run_variables,
+        snapshot: ticket.stage == Stage::Plan && !run.facts.plan_only,
+    })
+}
+
+/// Writes the grant durably. Returns where the job's output begins in the stage's log.
+async fn save(
+    context: &Context,
+    run_dir: &RunDir,
+    record: &JobRecord,
+    grant: &Grant,
+) -> Result<u64, StageError> {
+    let (stage, path) = (record.job.stage, run_dir.job(record.job.stage));
+    write_sealed(&context.cipher(), &path, grant)
+        .map_err(|error| StageError::file("write", &path, &error))?;
+    // the daemon masks them in the plan
+    identity::provide(&grant.spec.identity, run_dir, &mut Default::default())?;
+    let (run_dir, earlier_start) = (run_dir.clone(), record.log_start);
+    blocking(move || {
+        create_directory(&run_dir.execution(stage))?;
+        let write = || -> io::Result<u64> {
+            let mut log = OpenOptions::new().create(true).append(true).open(run_dir.log(stage))?;
+            if earlier_start.is_some_and(|start| log.metadata().is_ok_and(|log| log.len() > start)) {
+                log.write_all(b"\nThe agent stopped responding. Planning again.\n\n")?;
+            }
+            executor::sync_together(&[File::open(&path)?, File::open(run_dir.root())?])?;
+            Ok(log.metadata()?.len())
+        };
+        write().map_err(|error| StageError::file("write to", run_dir.root(), &error))
+    })
+    .await
+}

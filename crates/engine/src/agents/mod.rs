@@ -1,0 +1,18 @@
+//! Plans and applies on agents (docs/internals/agents.md).
+//!
+//! The run's driver offers a job and concludes it ([`turn`]). An agent's requests claim, start and end it. Both change the
+//! job only through the store; the [`board`] tells waiting polls where to look.
+
+pub(crate) mod board;
+mod caller;
+mod grant;
+mod poll;
+pub(crate) mod pools;
+mod report;
+pub(crate) mod result;
+mod status;
+pub(crate) mod turn;
+
+pub use caller::{AgentCaller, AgentError};
+pub use grant::JobInput;
+pub use status::PoolStatus;

@@ -1,0 +1,188 @@
+//! An agent's poll: records it, renews its leases, and waits for a job or an order.
+
+use std::time::Duration;
+
+use jiff::SignedDuration;
+use lifecycle::Stage;
+use lifecycle::job::{Availability, JobEvent, JobState};
+use runner::protocol::{MAX_SLOTS, News, Order, Poll, Ticket};
+use store::{Agent, AgentDescription, JobUpdate};
+
+use super::caller::{AgentCaller, AgentError};
+use super::status::is_online;
+use crate::Engine;
+use crate::context::Context;
+
+/// The longest delays of a reply. An agent with jobs has to renew their leases.
+const IDLE_WAIT: Duration = Duration::from_secs(20);
+const BUSY_WAIT: Duration = Duration::from_secs(8);
+/// How old an agent's last recorded contact may be before it is written again.
+const RECORD_EVERY: SignedDuration = SignedDuration::from_secs(50);
+
+impl Engine {
+    /// Answers a poll. Dropping the future loses nothing.
+    ///
+    /// # Errors
+    /// [`AgentError`].
+    pub async fn poll_for_agent(&self, caller: AgentCaller, poll: Poll) -> Result<News, AgentError> {
+        let context = &*self.context;
+        let description = describe(&poll).map_err(AgentError::Rejected)?;
+        let site = description.site();
+        let warning = if poll.wait { None } else { site_warning(context, caller, &description).await? };
+        record(context, caller, description).await?;
+        let mut board = context.agents.watch();
+        let mut tokens = context.directory.subscribe();
+        let mut news = News { warning, ..News::default() };
+        for (ticket, seen) in &poll.jobs {
+            let posted = board.borrow().get(&ticket.run).map(|posted| posted.order);
+            news.orders.extend(
+                renew(context, caller, *ticket, posted)
+                    .await?
+                    .filter(|order| order > seen)
+                    .map(|order| (*ticket, order)),
+            );
+        }
+        let has_slot = poll.availability == Availability::Available && poll.jobs.len() < poll.slots as usize;
+        let deadline = tokio::time::sleep(if poll.jobs.is_empty() { IDLE_WAIT } else { BUSY_WAIT });
+        tokio::pin!(deadline);
+        loop {
+            if tokens.borrow_and_update().pool_with(&caller.token, context.now()) != Some(caller.pool) {
+                return Err(AgentError::Unauthorized);
+            }
+            let undelivered = {
+                let jobs = board.borrow_and_update();
+                news.orders.extend(poll.jobs.iter().filter_map(|(ticket, seen)| {
+                    let posted = jobs
+                        .get(&ticket.run)
+                        .filter(|posted| posted.ticket == *ticket && posted.order > *seen)?;
+                    Some((*ticket, posted.order))
+                }));
+                let claimed = jobs
+                    .values()
+                    .filter(|posted| posted.is_claimed_by(caller.id))
+                    .map(|posted| posted.ticket);
+                claimed.filter(|ticket| poll.jobs.iter().all(|(held, _)| held != ticket)).min()
+            };
+            if has_slot {
+                news.claimed = claim(context, caller, &site, undelivered).await?;
+            }
+            if !poll.wait || news.claimed.is_some() || !news.orders.is_empty() {
+                return Ok(news);
+            }
+            tokio::select! {
+                () = &mut deadline => return Ok(news),
+                Ok(()) = board.changed() => {}
+                Ok(()) = tokens.changed() => {}
+            }
+        }
+    }
+}
+
+fn describe(poll: &Poll) -> Result<AgentDescription, String> {
+    let Poll { name, version, platform, data_dir, slots, availability, jobs, wait: _ } = poll.clone();
+    for (field, text, limit) in [
+        ("name", &name, 100),
+        ("version", &version, 100),
+        ("platform", &platform, 100),
+        ("data directory", &data_dir, 1000),
+    ] {
+        if text.is_empty() || text.len() > limit || text.contains(char::is_control) {
+            return Err(format!("the agent's {field} must be one line of 1 to {limit} bytes"));
+        }
+    }
+    if slots > MAX_SLOTS || jobs.len() > MAX_SLOTS as usize {
+        return Err(format!("an agent has at most {MAX_SLOTS} slots"));
+    }
+    Ok(AgentDescription { name, version, platform, data_dir, slots, availability })
+}
+
+async fn record(
+    context: &Context,
+    caller: AgentCaller,
+    description: AgentDescription,
+) -> Result<(), store::Error> {
+    let now = context.now();
+    let known = context.store.agent(caller.id).await?;
+    if known.is_some_and(|known| {
+        known.description == description && now.duration_since(known.last_seen).abs() < RECORD_EVERY
+    }) {
+        return Ok(());
+    }
+    context.store.put_agent(Agent { id: caller.id, pool: caller.pool, description, last_seen: now }).await
+}
+
+async fn site_warning(
+    context: &Context,
+    caller: AgentCaller,
+    own: &AgentDescription,
+) -> Result<Option<String>, store::Error> {
+    let mut others = context
+        .store
+        .agents()
+        .await?
+        .into_iter()
+        .filter(|other| other.pool == caller.pool && other.id != caller.id);
+    Ok(others.find(|other| is_online(other, context.now()) && other.description.site() != own.site()).map(|other| {
+        let AgentDescription { name, platform, data_dir, .. } = other.description;
+        format!(
+            "agent {name} of this pool uses {data_dir} on {platform}. The two cannot apply each other's plans, and `abspath` \
+             differs between them; use one data directory and platform throughout a pool"
+        )
+    }))
+}
+
+/// Extends the lease. Returns an order for a job that the agent no longer holds.
+async fn renew(
+    context: &Context,
+    caller: AgentCaller,
+    ticket: Ticket,
+    posted: Option<Order>,
+) -> Result<Option<Order>, AgentError> {
+    let state = match caller.job(context, ticket).await {
+        Err(AgentError::Withdrawn) => None,
+        record => Some(record?.job.state),
+    };
+    Ok(match (state, ticket.stage) {
+        (Some(JobState::Claimed(..) | JobState::Started(..)), _) => {
+            // a force-cancel ends within one lease, whatever the agent does
+            if posted != Some(Order::Kill) {
+                let event = JobEvent::Renew(caller.claim(ticket));
+                context
+                    .store
+                    .change_job(ticket.run, ticket.stage, event, context.now(), JobUpdate::default())
+                    .await?;
+            }
+            None
+        }
+        (Some(JobState::Ended(_)), _) => None,
+        (Some(JobState::Lost(_)), Stage::Apply) => Some(Order::Interrupt),
+        // after a restore, the daemon may not know an apply that is running
+        (_, Stage::Apply) => None,
+        _ => Some(Order::Kill),
+    })
+}
+
+/// `undelivered`: a claim of this agent that its poll does not list, because a reply was lost.
+async fn claim(
+    context: &Context,
+    caller: AgentCaller,
+    site: &str,
+    undelivered: Option<Ticket>,
+) -> Result<Option<Ticket>, store::Error> {
+    if let Some(ticket) = undelivered
+        && let Some(record) = context.store.job(ticket.run, ticket.stage).await?
+        && matches!(record.job.state, JobState::Claimed(..))
+        && record.job.belongs_to(caller.claim(ticket))
+    {
+        return Ok(Some(ticket));
+    }
+    while let Some(Ticket { run, stage, .. }) = context.agents.take_offer(caller.pool, site) {
+        let update = JobUpdate { site: Some(site.to_owned()), ..JobUpdate::default() };
+        if let Some(record) =
+            context.store.change_job(run, stage, JobEvent::Claim(caller.id), context.now(), update).await?
+        {
+            return Ok(Some(Ticket { run, stage, epoch: record.job.epoch }));
+        }
+    }
+    Ok(None)
+}

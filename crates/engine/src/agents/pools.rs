@@ -1,0 +1,63 @@
+//! Which agent pools exist, and which workspaces may use them.
+
+use lifecycle::id::{AgentPoolId, OrganizationId, ProjectId, WorkspaceId};
+use store::{AgentPool, ChosenPool, Link, Object, Workspace};
+
+use crate::Refusal;
+use crate::context::Context;
+use crate::directory::pool_of_file;
+
+impl Context {
+    /// The pool, if this workspace may use it now. Pools of the config file are for its workspaces alone.
+    pub(crate) async fn pool_for(
+        &self,
+        workspace: &Workspace,
+        id: AgentPoolId,
+    ) -> Result<ChosenPool, Refusal> {
+        if workspace.origin == store::Origin::Api {
+            return self
+                .stored_pool_for(workspace.organization, workspace.project, Some(workspace.id), id)
+                .await;
+        }
+        let name = self.config().agent_pools.keys().find(|name| pool_of_file(name) == id).cloned();
+        let gone = || {
+            Refusal::Conflict(
+                "the run's agent pool is no longer in the config file; start a new run".to_owned(),
+            )
+        };
+        Ok(ChosenPool { id, name: name.ok_or_else(gone)? })
+    }
+
+    /// `workspace` is `None` for one that is being created.
+    pub(crate) async fn stored_pool_for(
+        &self,
+        organization: OrganizationId,
+        project: ProjectId,
+        workspace: Option<WorkspaceId>,
+        id: AgentPoolId,
+    ) -> Result<ChosenPool, Refusal> {
+        let refused = |detail| Refusal::Invalid { pointer: "/data/attributes/agent-pool-id", detail };
+        let pool: Object<AgentPool> = match self.store.object::<AgentPool>(id).await {
+            Ok(pool) if pool.organization == organization => pool,
+            Ok(_) | Err(store::Error::NotFound(_)) => {
+                return Err(refused(format!("the organization has no agent pool {id}; choose another pool")));
+            }
+            Err(error) => return Err(error.into()),
+        };
+        let is_linked = async |link: Link, to: Option<String>| match to {
+            Some(to) => self.store.linking(link, to).await.map(|pools| pools.contains(&id.to_string())),
+            None => Ok(false),
+        };
+        let workspace = workspace.map(|id| id.to_string());
+        let is_allowed = pool.data.organization_scoped
+            || is_linked(Link::AgentPoolProject, Some(project.to_string())).await?
+            || is_linked(Link::AgentPoolWorkspace, workspace.clone()).await?;
+        if !is_allowed || is_linked(Link::AgentPoolExclusion, workspace).await? {
+            return Err(refused(format!(
+                "this workspace may not use the agent pool {}; allow it in the pool's settings",
+                pool.name()
+            )));
+        }
+        Ok(ChosenPool { id, name: pool.name().to_owned() })
+    }
+}

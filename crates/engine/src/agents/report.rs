@@ -1,0 +1,142 @@
+//! Receives the log, the files and the result of a job.
+
+use std::fs::OpenOptions;
+use std::os::unix::fs::FileExt as _;
+
+use lifecycle::job::{JobEvent, JobState};
+use lifecycle::{Stage, StageError};
+use runner::RunDir;
+use runner::protocol::{Receipt, Report, Ticket};
+use runner::run_files::blocking;
+use runner::transfer::{Executed, Incoming, JobResult};
+use store::{JobRecord, JobUpdate, Run};
+
+use super::caller::{AgentCaller, AgentError};
+use super::result;
+use crate::context::Context;
+use crate::{Engine, fault, stage};
+
+impl Engine {
+    /// Writes a chunk at this offset of the job's output, unless that would leave a gap. Returns how many bytes there are.
+    ///
+    /// # Errors
+    /// [`AgentError`].
+    pub async fn append_job_log(
+        &self,
+        caller: AgentCaller,
+        ticket: Ticket,
+        offset: u64,
+        chunk: Vec<u8>,
+    ) -> Result<u64, AgentError> {
+        let context = &*self.context;
+        let _alone = context.agents.lock(ticket.run).await;
+        let record = caller.job(context, ticket).await?;
+        let (JobState::Started(..), Some(start)) = (record.job.state, record.log_start) else {
+            return Err(AgentError::Withdrawn);
+        };
+        let run_dir = RunDir::new(&context.data_dir, ticket.run);
+        let append = move || {
+            runner::run_files::create_directory(&run_dir.execution(ticket.stage))?;
+            let (path, length) = (run_dir.log(ticket.stage), log_length(&run_dir, &record));
+            let known = length.checked_sub(offset).and_then(|known| usize::try_from(known).ok());
+            let Some(new) = known.and_then(|known| chunk.get(known..)) else { return Ok(length) };
+            let log = OpenOptions::new().create(true).truncate(false).write(true).open(&path);
+            log.and_then(|log| log.write_all_at(new, start + length))
+                .map_err(|error| StageError::file("write", &path, &error))?;
+            Ok(length + new.len() as u64)
+        };
+        Ok(blocking(append).await?)
+    }
+
+    /// A file for the job's result. The caller fills and finishes it.
+    ///
+    /// # Errors
+    /// [`AgentError`]; `None` if the result is stored already.
+    pub async fn begin_job_file(
+        &self,
+        caller: AgentCaller,
+        ticket: Ticket,
+    ) -> Result<Option<Incoming>, AgentError> {
+        match (caller.job(&self.context, ticket).await?.job.state, ticket.stage) {
+            (JobState::Started(..), _) | (JobState::Lost(_), Stage::Apply) => {
+                Ok(Some(Incoming::begin(&self.run_dir(ticket.run))?))
+            }
+            (JobState::Ended(_), _) => Ok(None),
+            _ => Err(AgentError::Withdrawn),
+        }
+    }
+
+    /// Stores the job's result. The run's driver concludes the stage from it.
+    ///
+    /// # Errors
+    /// [`AgentError`].
+    pub async fn end_job(
+        &self,
+        caller: AgentCaller,
+        ticket: Ticket,
+        report: Report,
+    ) -> Result<Receipt, AgentError> {
+        let context = &*self.context;
+        let _alone = context.agents.lock(ticket.run).await;
+        let record = caller.job(context, ticket).await?;
+        let run_dir = RunDir::new(&context.data_dir, ticket.run);
+        let executed = match &report.result {
+            JobResult::Executed(executed) => Some(executed),
+            JobResult::Refused(_) => None,
+        };
+        let has_files =
+            executed.is_none_or(|executed| executed.files().all(|file| file.path(&run_dir).exists()));
+        let event = JobEvent::End(caller.claim(ticket));
+        match (record.job.state, ticket.stage) {
+            (JobState::Ended(_), _) => return Ok(Receipt::Stored),
+            (JobState::Started(..), _) if has_files && log_length(&run_dir, &record) >= report.log_length => {
+            }
+            (JobState::Started(..), _) => return Ok(Receipt::Incomplete),
+            (JobState::Lost(_), Stage::Apply) => {
+                let run = context.store.run(ticket.run).await?;
+                // its driver locks the workspace first
+                if !has_files || !run.state.is_final() {
+                    return Ok(Receipt::Incomplete);
+                }
+                if let Some(executed) = executed {
+                    store_late(context, &run, executed.clone()).await?;
+                }
+            }
+            _ => return Err(AgentError::Withdrawn),
+        }
+        let update = JobUpdate { result: Some(result::encode(&report.result)?), ..JobUpdate::default() };
+        context
+            .store
+            .change_job(ticket.run, ticket.stage, event, context.now(), update)
+            .await?
+            .ok_or(AgentError::Withdrawn)?;
+        fault::point(&context.data_dir, "job-ended");
+        Ok(Receipt::Stored)
+    }
+}
+
+/// The bytes of the job's output that have arrived.
+fn log_length(run_dir: &RunDir, record: &JobRecord) -> u64 {
+    let length = std::fs::metadata(run_dir.log(record.job.stage)).map_or(0, |log| log.len());
+    length.saturating_sub(record.log_start.unwrap_or_default())
+}
+
+/// Stores the state of an apply that a user has given up on.
+async fn store_late(context: &Context, run: &Run, executed: Box<Executed>) -> Result<(), AgentError> {
+    let stored = async {
+        let ended = result::unpack(context, run.id, Stage::Apply, executed).await?;
+        stage::conclude_late(context, run, &ended).await
+    };
+    match stored.await {
+        // the agent keeps its copy
+        Err(StageError::Impossible(error)) => {
+            tracing::error!(%error, run = %run.id, "cannot store the late state of an apply");
+            Err(AgentError::Withdrawn)
+        }
+        stored => {
+            stored?;
+            context.clean_up(run.id, run.logs.keys().copied().collect()).await;
+            Ok(())
+        }
+    }
+}

@@ -1,0 +1,43 @@
+//! Reads the results that agents reported.
+
+use lifecycle::id::RunId;
+use lifecycle::{Stage, StageError};
+use runner::run_files::blocking;
+use runner::transfer::{Executed, JobResult, Snapshot};
+use runner::{Ended, RunDir};
+use store::JobRecord;
+
+use crate::context::Context;
+
+pub(super) fn encode(result: &JobResult) -> Result<String, StageError> {
+    serde_json::to_string(result)
+        .map_err(|error| StageError::Impossible(format!("cannot store the agent's result: {error}")))
+}
+
+pub(super) fn decode(record: &JobRecord) -> Result<JobResult, StageError> {
+    serde_json::from_str(record.result.as_deref().unwrap_or_default())
+        .map_err(|error| StageError::Impossible(format!("the agent's result is damaged: {error}")))
+}
+
+/// Puts its files where a local execution leaves them.
+pub(super) async fn unpack(
+    context: &Context,
+    run: RunId,
+    stage: Stage,
+    executed: Box<Executed>,
+) -> Result<Ended, StageError> {
+    context.runner.leave_place(run).await;
+    let run_dir = RunDir::new(&context.data_dir, run);
+    blocking(move || executed.unpack(&run_dir, stage)).await
+}
+
+/// Unpacks the plan's result again, because only its transferred files survive a power cut. Returns its working directory.
+pub(super) async fn unpack_plan(context: &Context, run: RunId) -> Result<Snapshot, StageError> {
+    let missing =
+        || StageError::Impossible("the plan's working directory is missing; start a new run".to_owned());
+    let record = context.store.job(run, Stage::Plan).await?.ok_or_else(missing)?;
+    let JobResult::Executed(executed) = decode(&record)? else { return Err(missing()) };
+    let snapshot = executed.snapshot().ok_or_else(missing)?;
+    unpack(context, run, Stage::Plan, executed).await?;
+    Ok(snapshot)
+}

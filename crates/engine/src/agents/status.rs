@@ -1,0 +1,86 @@
+//! Pools and their agents, for the CLI, the web UI and metrics.
+
+use std::collections::HashMap;
+
+use jiff::{SignedDuration, Timestamp};
+use lifecycle::id::{AgentId, AgentPoolId, OrganizationId};
+use lifecycle::job::{AgentStatus, Availability, JobState};
+use store::{Agent, AgentPool};
+
+use crate::Engine;
+use crate::directory::pool_of_file;
+
+/// An agent that was not recorded for this long has missed several polls.
+const SILENCE: SignedDuration = SignedDuration::from_secs(120);
+
+/// A pool with its agents.
+#[derive(Debug, Clone)]
+pub struct PoolStatus {
+    /// The pool.
+    pub id: AgentPoolId,
+    /// Its organization.
+    pub organization: OrganizationId,
+    /// Its name.
+    pub name: String,
+    /// Whether the config file defines it.
+    pub in_config_file: bool,
+    /// The jobs that no agent has claimed.
+    pub queued_jobs: usize,
+    /// By name, each with its status and its number of jobs.
+    pub agents: Vec<(Agent, AgentStatus, usize)>,
+}
+
+pub(super) fn is_online(agent: &Agent, now: Timestamp) -> bool {
+    !matches!(status(agent, 0, now), AgentStatus::Exited | AgentStatus::Unknown)
+}
+
+fn status(agent: &Agent, jobs: usize, now: Timestamp) -> AgentStatus {
+    match agent.description.availability {
+        Availability::Exited => AgentStatus::Exited,
+        _ if now.duration_since(agent.last_seen) > SILENCE => AgentStatus::Unknown,
+        Availability::Draining => AgentStatus::Draining,
+        Availability::Available if jobs > 0 => AgentStatus::Busy,
+        Availability::Available => AgentStatus::Idle,
+    }
+}
+
+impl Engine {
+    /// The pools of all organizations: those of the config file first.
+    ///
+    /// # Errors
+    /// Of the store.
+    pub async fn agent_pools(&self) -> Result<Vec<PoolStatus>, store::Error> {
+        let (store, config) = (&self.context.store, self.config());
+        let of_file = config
+            .agent_pools
+            .keys()
+            .map(|name| (pool_of_file(name), OrganizationId::OF_FILE, name.clone(), true));
+        let stored = store.readable_objects::<AgentPool>().await?;
+        let stored = stored.iter().map(|pool| (pool.id, pool.organization, pool.name().to_owned(), false));
+        let open = store.open_jobs().await?;
+        let mut jobs = HashMap::<AgentId, usize>::new();
+        for agent in open.iter().filter_map(|record| record.job.agent()) {
+            *jobs.entry(agent).or_default() += 1;
+        }
+        let mut agents = store.agents().await?;
+        agents.sort_by(|a, b| a.description.name.cmp(&b.description.name));
+        let mut by_pool = HashMap::<AgentPoolId, Vec<_>>::new();
+        for agent in agents {
+            let jobs = jobs.get(&agent.id).copied().unwrap_or_default();
+            let status = status(&agent, jobs, self.context.now());
+            by_pool.entry(agent.pool).or_default().push((agent, status, jobs));
+        }
+        let pools = of_file.chain(stored).map(|(id, organization, name, in_config_file)| PoolStatus {
+            id,
+            organization,
+            name,
+            in_config_file,
+            queued_jobs: open
+                .iter()
+                .filter(|record| record.pool == id && record.job.state == JobState::Offered)
+                .count(),
+            agents: by_pool.remove(&id).unwrap_or_default(),
+        });
+        Ok(pools.collect())
+    }
+}

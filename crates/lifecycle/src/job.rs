@@ -1,0 +1,277 @@
+//! The state of a plan or an apply that an agent executes.
+//!
+//! ```text
+//! offered -> claimed -> started -> ended
+//! offered | claimed -> revoked
+//! claimed | started plan -> offered      the lease expired
+//! started -> lost -> ended               an apply is lost only by a user's decision; its result may still arrive
+//! ```
+//!
+//! Each claim increments the epoch, so an agent that lost its claim can neither start nor end the job.
+
+use jiff::{SignedDuration, Timestamp};
+use serde::{Deserialize, Serialize};
+
+use crate::id::AgentId;
+use crate::{Execution, Stage};
+
+/// How long a claim lasts without renewal.
+pub const LEASE: SignedDuration = SignedDuration::from_secs(30);
+
+/// A plan that was claimed this often fails when its agent stops responding: the plan may be the cause.
+const MAX_CLAIMS: u32 = 5;
+
+/// Whether an agent takes jobs.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Availability {
+    /// It does, while it has free slots.
+    Available,
+    /// It finishes its jobs, and then exits.
+    Draining,
+    /// It has stopped.
+    Exited,
+}
+
+/// What an agent is doing, as far as the daemon knows.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+pub enum AgentStatus {
+    /// It has no job.
+    Idle,
+    /// It has a job.
+    Busy,
+    /// It finishes its jobs, and takes no new ones.
+    Draining,
+    /// It has not contacted the daemon for two minutes.
+    Unknown,
+    /// It has stopped in an orderly way.
+    Exited,
+}
+
+impl AgentStatus {
+    /// Every status.
+    pub const ALL: [Self; 5] = [Self::Idle, Self::Busy, Self::Draining, Self::Unknown, Self::Exited];
+
+    /// Its name in the API.
+    pub const fn as_str(self) -> &'static str {
+        match self {
+            Self::Idle => "idle",
+            Self::Busy => "busy",
+            Self::Draining => "draining",
+            Self::Unknown => "unknown",
+            Self::Exited => "exited",
+        }
+    }
+}
+
+/// A job.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Job {
+    /// The plan or the apply.
+    pub stage: Stage,
+    /// The number of claims so far.
+    pub epoch: u32,
+    /// Where it is.
+    pub state: JobState,
+}
+
+/// Where a job is. The timestamps are the ends of leases.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum JobState {
+    /// Any agent of the pool may claim it.
+    Offered,
+    /// Reserved for this agent, which has received no secrets yet.
+    Claimed(AgentId, Timestamp),
+    /// This agent may be executing it.
+    Started(AgentId, Timestamp),
+    /// This agent's result is stored.
+    Ended(AgentId),
+    /// It ended before any agent started it.
+    Revoked,
+    /// This agent started it and reported no result.
+    Lost(AgentId),
+}
+
+/// An agent's claim to one epoch of a job.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Claim {
+    /// The agent.
+    pub agent: AgentId,
+    /// The epoch that it was given.
+    pub epoch: u32,
+}
+
+/// What changes a job.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum JobEvent {
+    /// An agent takes the offer.
+    Claim(AgentId),
+    /// The agent extends its lease.
+    Renew(Claim),
+    /// The agent receives the job's secrets and permission to execute it.
+    Start(Claim),
+    /// The agent reports its result.
+    End(Claim),
+    /// The lease has expired, and the job is offered again.
+    Expire,
+    /// The run no longer needs it.
+    Revoke,
+    /// Nobody waits for the agent any longer.
+    Abandon,
+}
+
+impl Job {
+    /// A new job.
+    pub const fn offered(stage: Stage) -> Self {
+        Self { stage, epoch: 0, state: JobState::Offered }
+    }
+
+    /// The agent of the current epoch.
+    pub const fn agent(self) -> Option<AgentId> {
+        match self.state {
+            JobState::Offered | JobState::Revoked => None,
+            JobState::Claimed(agent, _)
+            | JobState::Started(agent, _)
+            | JobState::Ended(agent)
+            | JobState::Lost(agent) => Some(agent),
+        }
+    }
+
+    /// Whether this is the current claim.
+    pub fn belongs_to(self, claim: Claim) -> bool {
+        self.epoch == claim.epoch && self.agent() == Some(claim.agent)
+    }
+
+    /// The job after the event; `None` if the event is not legal.
+    pub fn after(self, event: JobEvent, now: Timestamp) -> Option<Self> {
+        use JobState::{Claimed, Ended, Lost, Offered, Revoked, Started};
+        let lease = now.checked_add(LEASE).ok()?;
+        let is_apply = self.stage == Stage::Apply;
+        let state = match (self.state, event) {
+            (Offered, JobEvent::Claim(agent)) => {
+                return Some(Self {
+                    epoch: self.epoch.checked_add(1)?,
+                    state: Claimed(agent, lease),
+                    ..self
+                });
+            }
+            (_, JobEvent::Renew(claim) | JobEvent::Start(claim) | JobEvent::End(claim))
+                if !self.belongs_to(claim) =>
+            {
+                return None;
+            }
+            (Claimed(agent, _), JobEvent::Renew(_)) => Claimed(agent, lease),
+            (Claimed(agent, _), JobEvent::Start(_))
+            | (Started(agent, _), JobEvent::Renew(_) | JobEvent::Start(_)) => Started(agent, lease),
+            (Claimed(agent, _) | Started(agent, _), JobEvent::End(_)) => Ended(agent),
+            (Lost(agent), JobEvent::End(_)) if is_apply => Ended(agent),
+            (Claimed(_, until), JobEvent::Expire) if until <= now => Offered,
+            (Started(_, until), JobEvent::Expire) if until <= now && !is_apply => Offered,
+            (Offered | Claimed(..), JobEvent::Revoke) => Revoked,
+            (Started(agent, _), JobEvent::Abandon) => Lost(agent),
+            _ => return None,
+        };
+        Some(Self { state, ..self })
+    }
+
+    /// What the daemon has to do, given what the run wants. Agents could not renew their leases before `listening_since`.
+    pub fn due(self, wish: Execution, now: Timestamp, listening_since: Timestamp) -> Option<JobEvent> {
+        let has_expired = |until: Timestamp| until <= now && now.duration_since(listening_since) >= LEASE;
+        match (self.state, self.stage, wish) {
+            (
+                JobState::Offered | JobState::Claimed(..),
+                _,
+                Execution::Canceling | Execution::ForceCanceling,
+            ) => Some(JobEvent::Revoke),
+            (JobState::Claimed(_, until), ..) if has_expired(until) => Some(JobEvent::Expire),
+            (JobState::Started(_, until), stage, wish) if has_expired(until) => match (stage, wish) {
+                (_, Execution::ForceCanceling) => Some(JobEvent::Abandon),
+                (Stage::Apply, _) => None,
+                (_, Execution::Running) if self.epoch < MAX_CLAIMS => Some(JobEvent::Expire),
+                _ => Some(JobEvent::Abandon),
+            },
+            _ => None,
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::HashSet;
+
+    use super::*;
+
+    const START: Timestamp = Timestamp::UNIX_EPOCH;
+
+    fn claim(agent: u8, epoch: u32) -> Claim {
+        Claim { agent: AgentId::from_entropy([agent; 16]), epoch }
+    }
+
+    fn started(stage: Stage) -> Job {
+        let claimed = Job::offered(stage).after(JobEvent::Claim(claim(1, 1).agent), START).unwrap();
+        claimed.after(JobEvent::Start(claim(1, 1)), START).unwrap()
+    }
+
+    /// The most claims that any sequence of events starts. Every event comes after the lease has expired.
+    fn most_starts(job: Job, now: Timestamp, starts: &HashSet<u32>, depth: u32) -> usize {
+        let claims = [claim(1, 1), claim(1, 2), claim(2, 1), claim(2, 2)];
+        let of_agents = claims.into_iter().flat_map(|one| {
+            [JobEvent::Claim(one.agent), JobEvent::Renew(one), JobEvent::Start(one), JobEvent::End(one)]
+        });
+        let events =
+            of_agents.chain([JobEvent::Expire, JobEvent::Revoke, JobEvent::Abandon]).filter(|_| depth > 0);
+        let outcomes = events.filter_map(|event| {
+            let next = job.after(event, now)?;
+            let mut starts = starts.clone();
+            starts.extend(matches!(event, JobEvent::Start(_)).then_some(next.epoch));
+            Some(most_starts(next, now + LEASE, &starts, depth - 1))
+        });
+        outcomes.max().unwrap_or(starts.len())
+    }
+
+    #[test]
+    fn no_sequence_of_events_starts_an_apply_twice() {
+        assert_eq!(most_starts(Job::offered(Stage::Apply), START, &HashSet::new(), 7), 1);
+        assert_eq!(most_starts(Job::offered(Stage::Plan), START, &HashSet::new(), 7), 2);
+    }
+
+    #[test]
+    fn only_the_current_claim_counts() {
+        let offered = started(Stage::Plan).after(JobEvent::Expire, START + LEASE).unwrap();
+        let again = offered.after(JobEvent::Claim(claim(1, 0).agent), START + LEASE).unwrap();
+        for stale in [claim(1, 1), claim(2, 2)] {
+            for event in [JobEvent::Renew(stale), JobEvent::Start(stale), JobEvent::End(stale)] {
+                assert_eq!(again.after(event, START + LEASE), None, "{event:?}");
+            }
+        }
+        assert!(again.after(JobEvent::Start(claim(1, 2)), START + LEASE).is_some());
+    }
+
+    #[test]
+    fn only_a_force_cancel_gives_up_on_an_apply() {
+        let (apply, later) = (started(Stage::Apply), START + LEASE * 1000);
+        assert_eq!(apply.due(Execution::Running, later, START), None);
+        assert_eq!(apply.due(Execution::Canceling, later, START), None);
+        assert_eq!(apply.due(Execution::ForceCanceling, START, START - LEASE), None);
+        assert_eq!(apply.due(Execution::ForceCanceling, later, START), Some(JobEvent::Abandon));
+        let lost = apply.after(JobEvent::Abandon, later).unwrap();
+        assert_eq!(lost.after(JobEvent::Start(claim(1, 1)), later), None);
+        assert_eq!(
+            lost.after(JobEvent::End(claim(1, 1)), later).unwrap().state,
+            JobState::Ended(claim(1, 1).agent)
+        );
+    }
+
+    #[test]
+    fn a_plan_is_offered_again_a_limited_number_of_times_and_not_right_after_a_restart() {
+        let (plan, later) = (started(Stage::Plan), START + LEASE * 10);
+        assert_eq!(plan.due(Execution::Running, later, START), Some(JobEvent::Expire));
+        assert_eq!(plan.due(Execution::Running, later, later), None);
+        assert_eq!(plan.due(Execution::Canceling, later, START), Some(JobEvent::Abandon));
+        assert_eq!(
+            Job { epoch: MAX_CLAIMS, ..plan }.due(Execution::Running, later, START),
+            Some(JobEvent::Abandon)
+        );
+    }
+}

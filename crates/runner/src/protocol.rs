@@ -1,0 +1,136 @@
+//! The messages between an agent and the daemon (docs/internals/agents.md).
+//!
+//! Increment [`VERSION`] when an older agent would misunderstand a message, including any new field of a [`JobSpec`].
+
+use std::fmt;
+use std::str::FromStr;
+
+use lifecycle::id::RunId;
+use lifecycle::job::Availability;
+use lifecycle::{RunVariable, Stage};
+use serde::{Deserialize, Serialize};
+
+use crate::job::JobSpec;
+use crate::transfer::JobResult;
+
+/// The daemon refuses agents with any other version.
+pub const VERSION: &str = "1";
+/// The header with [`VERSION`].
+pub const VERSION_HEADER: &str = "signalbox-agent-protocol";
+/// The header with the secret that distinguishes the agents of a pool.
+pub const KEY_HEADER: &str = "signalbox-agent-key";
+/// What the paths of all requests begin with.
+pub const PATH: &str = "/api/signalbox/v1/agent/";
+/// The size limit of a message or a log chunk.
+pub const MAX_MESSAGE_BYTES: u64 = 8 << 20;
+/// The most jobs that one agent executes at once.
+pub const MAX_SLOTS: u32 = 256;
+
+/// Names one claim of a job. Later claims of a run sort after earlier ones.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+pub struct Ticket {
+    /// The run.
+    pub run: RunId,
+    /// The plan or the apply.
+    pub stage: Stage,
+    /// See [`lifecycle::job::Job::epoch`].
+    pub epoch: u32,
+}
+
+impl fmt::Display for Ticket {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}.{}.{}", self.run, self.stage, self.epoch)
+    }
+}
+
+impl FromStr for Ticket {
+    type Err = &'static str;
+
+    fn from_str(text: &str) -> Result<Self, Self::Err> {
+        let parse = || {
+            let (run, rest) = text.split_once('.')?;
+            let (stage, epoch) = rest.split_once('.')?;
+            let stage = [Stage::Plan, Stage::Apply].into_iter().find(|known| known.as_str() == stage)?;
+            Some(Self { run: run.parse().ok()?, stage, epoch: epoch.parse().ok()? })
+        };
+        parse().ok_or("a job is named RUN.STAGE.EPOCH")
+    }
+}
+
+/// What the daemon wants of a job. It only ever increases.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Order {
+    /// Execute it.
+    Run,
+    /// Cancel it gracefully.
+    Interrupt,
+    /// Kill its processes.
+    Kill,
+}
+
+/// Registers an agent, renews its leases, and asks for work.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct Poll {
+    /// For display.
+    pub name: String,
+    /// Its Signalbox version.
+    pub version: String,
+    /// Its operating system and architecture.
+    pub platform: String,
+    /// Its data directory.
+    pub data_dir: String,
+    /// How many jobs it executes at once.
+    pub slots: u32,
+    /// Whether it takes jobs.
+    pub availability: Availability,
+    /// Its jobs, each with the last order that it received.
+    pub jobs: Vec<(Ticket, Order)>,
+    /// Whether the daemon may delay its reply until there is news.
+    pub wait: bool,
+}
+
+/// The reply to a [`Poll`].
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+pub struct News {
+    /// A new job. It is repeated until a poll lists it.
+    pub claimed: Option<Ticket>,
+    /// Changed orders.
+    pub orders: Vec<(Ticket, Order)>,
+    /// For the agent's log.
+    pub warning: Option<String>,
+}
+
+/// The reply to `start`, and the only message with secrets.
+#[derive(Clone, Serialize, Deserialize)]
+pub struct Grant {
+    /// The claim that it is for.
+    pub ticket: Ticket,
+    /// The job.
+    pub spec: JobSpec,
+    /// The values to mask.
+    pub secrets: Vec<String>,
+    /// The run's own variables, which are masked if the configuration declares them secret.
+    pub run_variables: Vec<RunVariable>,
+    /// Whether an apply may follow, which needs the working directory.
+    pub snapshot: bool,
+}
+
+/// The request to end a job.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct Report {
+    /// Its files were uploaded before.
+    pub result: JobResult,
+    /// The bytes of the log that were sent before.
+    pub log_length: u64,
+}
+
+/// The reply to a [`Report`].
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Receipt {
+    /// The agent may delete its copy.
+    Stored,
+    /// The agent has to send the log, the files and the report again.
+    Incomplete,
+}

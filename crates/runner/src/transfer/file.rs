@@ -1,0 +1,141 @@
+//! Files in [`RunDir::transfers`].
+
+use std::fs::File;
+use std::io::{self, Write};
+use std::path::{Component, Path, PathBuf};
+use std::sync::atomic::{AtomicU64, Ordering};
+
+use files::Hashed;
+use lifecycle::StageError;
+use serde::{Deserialize, Serialize};
+
+use crate::run_dir::RunDir;
+use crate::run_files::create_directory;
+
+/// The size limit of a transferred file.
+pub const MAX_FILE_BYTES: u64 = 4 << 30;
+
+/// The SHA-256 of a file, in lower-case hexadecimal.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(try_from = "String")]
+pub struct FileId(String);
+
+impl TryFrom<String> for FileId {
+    type Error = &'static str;
+
+    fn try_from(text: String) -> Result<Self, Self::Error> {
+        let is_digest =
+            text.len() == 64 && text.bytes().all(|byte| matches!(byte, b'0'..=b'9' | b'a'..=b'f'));
+        is_digest.then_some(Self(text)).ok_or("a SHA-256 has 64 lower-case hexadecimal digits")
+    }
+}
+
+impl FileId {
+    /// The digest.
+    pub fn as_str(&self) -> &str {
+        &self.0
+    }
+
+    /// Where the run's directory has this file.
+    pub fn path(&self, run_dir: &RunDir) -> PathBuf {
+        run_dir.transfers().join(&self.0)
+    }
+}
+
+/// A file that is being written. It gets its name when it is complete, and is removed otherwise.
+pub struct Incoming {
+    file: Hashed<File>,
+    partial: Partial,
+}
+
+struct Partial(PathBuf);
+
+impl Drop for Partial {
+    fn drop(&mut self) {
+        let _ = files::remove(&self.0);
+    }
+}
+
+impl Incoming {
+    /// Starts a file.
+    pub fn begin(run_dir: &RunDir) -> Result<Self, StageError> {
+        static NEXT: AtomicU64 = AtomicU64::new(0);
+        create_directory(&run_dir.transfers())?;
+        let path = run_dir.transfers().join(format!("partial-{}", NEXT.fetch_add(1, Ordering::Relaxed)));
+        let file = files::remove(&path).and_then(|()| files::create_private(&path));
+        let file = file.map_err(|error| StageError::file("create", &path, &error))?;
+        Ok(Self { file: Hashed::new(file), partial: Partial(path) })
+    }
+
+    /// Names it by its content. With `durable`, it survives a power cut.
+    pub fn finish(self, durable: bool) -> Result<FileId, StageError> {
+        let (file, sha256, size) = self.file.into_parts();
+        if size > MAX_FILE_BYTES {
+            return Err(StageError::Impossible(format!(
+                "a file of this run has {}, and agents transfer at most {}; make the working directory smaller",
+                text::bytes(size),
+                text::bytes(MAX_FILE_BYTES)
+            )));
+        }
+        let id = FileId(text::hex(&sha256));
+        let path = self.partial.0.with_file_name(id.as_str());
+        let name = || {
+            if durable {
+                file.sync_data()?;
+            }
+            std::fs::rename(&self.partial.0, &path)?;
+            path.ancestors().skip(1).take(if durable { 2 } else { 0 }).try_for_each(files::sync_directory)
+        };
+        name().map_err(|error| StageError::file("write", &path, &error))?;
+        Ok(id)
+    }
+}
+
+impl Write for Incoming {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        self.file.write(bytes)
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        self.file.flush()
+    }
+}
+
+/// A path from another machine, below `base`.
+pub(super) fn below(base: &Path, relative: &Path) -> Result<PathBuf, StageError> {
+    let mut path = base.to_owned();
+    for part in relative.components() {
+        match part {
+            Component::Normal(name) => path.push(name),
+            Component::CurDir => {}
+            _ => return Err(outside(relative)),
+        }
+    }
+    Ok(path)
+}
+
+/// The inverse of [`below`].
+pub(super) fn relative(base: &Path, path: &Path) -> Result<PathBuf, StageError> {
+    path.strip_prefix(base).map(Path::to_owned).map_err(|_| outside(path))
+}
+
+pub(super) fn outside(path: &Path) -> StageError {
+    StageError::Impossible(format!("{} is outside the working directory", path.display()))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn names_from_another_machine_stay_in_the_runs_directory() {
+        let base = Path::new("/data/work");
+        assert_eq!(below(base, Path::new("./a/b")).unwrap(), base.join("a/b"));
+        assert_eq!(below(base, Path::new("")).unwrap(), base);
+        for path in ["/etc/passwd", "../a", "a/../../b"] {
+            assert!(below(base, Path::new(path)).is_err(), "{path}");
+        }
+        assert!(FileId::try_from("a".repeat(64)).is_ok());
+        assert!(FileId::try_from(format!("../{}", "a".repeat(61))).is_err());
+    }
+}

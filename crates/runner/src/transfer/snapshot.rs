@@ -1,0 +1,121 @@
+//! A working directory as one file.
+
+use std::io::{self, BufReader, BufWriter, Write};
+use std::path::{Path, PathBuf};
+
+use flate2::Compression;
+use flate2::bufread::GzDecoder;
+use flate2::write::GzEncoder;
+use lifecycle::StageError;
+use serde::{Deserialize, Serialize};
+use source::TakeReport;
+
+use super::file::{FileId, Incoming, below, relative};
+use crate::owner::Owner;
+use crate::place::Place;
+use crate::run_dir::RunDir;
+use crate::run_files::{blocking, open_needed, read_json, write_private, write_private_text};
+
+/// What the step that takes the configuration left beside the working directory.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub(super) struct Taken {
+    /// With relative paths.
+    report: TakeReport,
+    no_modules: bool,
+    no_backend: bool,
+}
+
+impl Taken {
+    pub(super) fn read(run_dir: &RunDir, work: &Path) -> Result<Option<Self>, StageError> {
+        let Some(mut report) = read_json::<TakeReport>(&run_dir.take_report())? else { return Ok(None) };
+        report.root = relative(work, &report.root)?;
+        report.state_file = report.state_file.map(|path| relative(work, &path)).transpose()?;
+        let (no_modules, no_backend) =
+            (run_dir.no_modules_marker().exists(), run_dir.no_backend_marker().exists());
+        Ok(Some(Self { report, no_modules, no_backend }))
+    }
+
+    pub(super) fn write(&self, run_dir: &RunDir, work: &Path) -> Result<(), StageError> {
+        let mut report = self.report.clone();
+        report.root = below(work, &report.root)?;
+        report.state_file = report.state_file.map(|path| below(work, &path)).transpose()?;
+        for (exists, marker) in
+            [(self.no_modules, run_dir.no_modules_marker()), (self.no_backend, run_dir.no_backend_marker())]
+        {
+            if exists {
+                write_private_text(&marker, "")?;
+            }
+        }
+        write_private(&run_dir.take_report(), &report)
+    }
+
+    /// The directory in which the engine runs, relative to the working directory.
+    pub(super) fn root(&self) -> &Path {
+        &self.report.root
+    }
+}
+
+/// A working directory with its generated files, modules and lock file, and without providers.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct Snapshot {
+    /// A `.tar.gz`.
+    pub archive: FileId,
+    pub(super) taken: Taken,
+}
+
+impl Snapshot {
+    /// Packs the run's working directory into its transfers. Blocks.
+    pub fn take(run_dir: &RunDir, durable: bool) -> Result<Self, StageError> {
+        let place = run_dir.place()?;
+        let work = place.directory();
+        let missing = || {
+            StageError::Impossible(format!(
+                "{} is missing; queue the run again",
+                run_dir.take_report().display()
+            ))
+        };
+        let taken = Taken::read(run_dir, work)?.ok_or_else(missing)?;
+        let mut file = Incoming::begin(run_dir)?;
+        pack(work, &taken.root().join(".terraform/providers"), &mut file)
+            .map_err(|error| StageError::file("pack", work, &error))?;
+        Ok(Self { archive: file.finish(durable)?, taken })
+    }
+
+    /// Unpacks it into an empty place.
+    pub(crate) async fn restore(
+        &self,
+        run_dir: &RunDir,
+        place: &Place,
+        owner: &impl Owner,
+    ) -> Result<(), StageError> {
+        let path = owner.input(self.archive.as_str(), run_dir.copies().join("snapshot.tar.gz")).await?;
+        let work = place.directory().to_owned();
+        blocking(move || {
+            let mut archive = tar::Archive::new(GzDecoder::new(BufReader::new(open_needed(&path)?)));
+            archive.unpack(&work).map_err(|error| StageError::file("unpack", &path, &error))
+        })
+        .await?;
+        self.taken.write(run_dir, place.directory())
+    }
+}
+
+/// Keeps modes, times and symbolic links, and follows none. Sockets and pipes are left out.
+fn pack(work: &Path, omitted: &Path, into: impl Write) -> io::Result<()> {
+    let mut builder = tar::Builder::new(GzEncoder::new(BufWriter::new(into), Compression::fast()));
+    builder.follow_symlinks(false);
+    let mut directories = vec![PathBuf::new()];
+    while let Some(directory) = directories.pop() {
+        for entry in std::fs::read_dir(work.join(&directory))? {
+            let entry = entry?;
+            let (name, kind) = (directory.join(entry.file_name()), entry.file_type()?);
+            if name == omitted || !(kind.is_dir() || kind.is_file() || kind.is_symlink()) {
+                continue;
+            }
+            builder.append_path_with_name(entry.path(), &name)?;
+            if kind.is_dir() {
+                directories.push(name);
+            }
+        }
+    }
+    builder.into_inner()?.finish()?.flush()
+}

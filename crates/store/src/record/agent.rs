@@ -1,0 +1,76 @@
+//! Agents, and the jobs that they execute.
+
+use jiff::Timestamp;
+use lifecycle::id::{AgentId, AgentPoolId, RunId};
+use lifecycle::job::Job;
+use serde::{Deserialize, Serialize};
+
+use super::run::RunEvent;
+
+/// An agent that has contacted the daemon.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Agent {
+    /// Derived from its pool and its secret key.
+    pub id: AgentId,
+    /// Its pool.
+    pub pool: AgentPoolId,
+    /// What it says of itself.
+    pub description: AgentDescription,
+    /// Its last recorded contact.
+    pub last_seen: Timestamp,
+}
+
+/// See [`Agent::description`].
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub struct AgentDescription {
+    /// For display; not unique.
+    pub name: String,
+    /// Its Signalbox version.
+    pub version: String,
+    /// Such as `linux_x86_64`.
+    pub platform: String,
+    /// Its data directory.
+    pub data_dir: String,
+    /// How many jobs it executes at once.
+    pub slots: u32,
+    /// Whether it takes jobs.
+    pub availability: lifecycle::job::Availability,
+}
+
+impl AgentDescription {
+    /// What the agents of a plan and its apply must have in common.
+    pub fn site(&self) -> String {
+        format!("{} {}", self.platform, self.data_dir)
+    }
+}
+
+/// A plan or an apply for an agent.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct JobRecord {
+    /// Its run.
+    pub run: RunId,
+    /// The pool that it is offered to.
+    pub pool: AgentPoolId,
+    /// Its stage and state.
+    pub job: Job,
+    /// The [site](AgentDescription::site) of its last claim. An apply is offered with its plan's.
+    pub site: Option<String>,
+    /// Where the output of its last start begins in the stage's log.
+    pub log_start: Option<u64>,
+    /// The agent's result, as JSON.
+    pub result: Option<String>,
+}
+
+/// What is stored together with a job's event. `None` keeps a field.
+#[derive(Debug, Clone, Default)]
+pub struct JobUpdate {
+    /// See [`JobRecord::site`].
+    pub site: Option<String>,
+    /// See [`JobRecord::log_start`].
+    pub log_start: Option<u64>,
+    /// See [`JobRecord::result`].
+    pub result: Option<String>,
+    /// Recorded if the run is queued. The job's event then fails unless the run executes this stage and is not being canceled.
+    pub launch: Option<RunEvent>,
+}

@@ -1,0 +1,150 @@
+use jiff::Timestamp;
+use lifecycle::id::{AgentId, AgentPoolId, RunId, WorkspaceId};
+use lifecycle::job::{Job, JobEvent};
+use lifecycle::{Execution, Stage};
+
+use super::{Change, Records, Store, runs};
+use crate::record::{Agent, JobRecord, JobUpdate};
+use crate::{Error, RecordError, sql};
+
+impl Store {
+    /// Records an agent's contact.
+    ///
+    /// # Errors
+    /// [`Error`].
+    pub async fn put_agent(&self, agent: Agent) -> Result<(), Error> {
+        self.write(move |tx| {
+            tx.stays_within_deliveries();
+            Box::pin(async move { sql::agents::put(tx.sql(), &agent).await })
+        })
+        .await
+    }
+
+    /// Removes the agents that have no job and were not seen since then.
+    ///
+    /// # Errors
+    /// [`Error`].
+    pub async fn remove_unseen_agents(&self, since: Timestamp) -> Result<(), Error> {
+        self.write(move |tx| {
+            tx.stays_within_deliveries();
+            Box::pin(sql::agents::remove_unseen(tx.sql(), since))
+        })
+        .await
+    }
+
+    /// Offers a stage to a pool, unless it has a job already. An apply gets the site of its plan.
+    ///
+    /// # Errors
+    /// [`Error`].
+    pub async fn offer_job(&self, run: RunId, stage: Stage, pool: AgentPoolId) -> Result<JobRecord, Error> {
+        self.write(move |tx| {
+            Box::pin(async move {
+                tx.stays_within_deliveries();
+                if let Some(existing) = sql::jobs::of(tx.sql(), run, stage).await? {
+                    return Ok(existing);
+                }
+                let site = sql::jobs::of(tx.sql(), run, Stage::Plan).await?.and_then(|plan| plan.site);
+                let record =
+                    JobRecord { run, pool, job: Job::offered(stage), site, log_start: None, result: None };
+                sql::jobs::put(tx.sql(), &record).await?;
+                Ok(record)
+            })
+        })
+        .await
+    }
+
+    /// The only way to change a job. `None`: the event is not legal, and nothing was changed.
+    ///
+    /// # Errors
+    /// [`Error`].
+    pub async fn change_job(
+        &self,
+        run: RunId,
+        stage: Stage,
+        event: JobEvent,
+        now: Timestamp,
+        update: JobUpdate,
+    ) -> Result<Option<JobRecord>, Error> {
+        self.write(move |tx| {
+            Box::pin(async move {
+                let before = sql::jobs::of(tx.sql(), run, stage).await?;
+                let Some((job, before)) =
+                    before.and_then(|before| Some((before.job.after(event, now)?, before)))
+                else {
+                    tx.stays_within_deliveries();
+                    return Ok(None);
+                };
+                let workspace = sql::mend::workspace_of(tx.sql(), run).await?;
+                if let Some(launch) = update.launch {
+                    let current = sql::runs::by_id(tx.sql(), run).await?;
+                    if current.entry().awaits_agent() == Some(stage) {
+                        runs::record(tx, None, launch).await.map_err(|error| match error {
+                            RecordError::Store(error) => error,
+                            other => Error::Refused(other.to_string()),
+                        })?;
+                    } else if current.state.execution() != Some((stage, Execution::Running)) {
+                        return Ok(None);
+                    }
+                }
+                let record = JobRecord {
+                    job,
+                    site: update.site.or(before.site),
+                    log_start: update.log_start.or(before.log_start),
+                    result: update.result.or(before.result),
+                    ..before
+                };
+                sql::jobs::put(tx.sql(), &record).await?;
+                if matches!(event, JobEvent::Renew(_)) {
+                    tx.stays_within_deliveries();
+                } else {
+                    tx.stays_within(workspace);
+                    tx.changed(Change::Run { workspace, run });
+                }
+                Ok(Some(record))
+            })
+        })
+        .await
+    }
+}
+
+impl Records {
+    /// One agent.
+    ///
+    /// # Errors
+    /// [`Error`].
+    pub async fn agent(&self, id: AgentId) -> Result<Option<Agent>, Error> {
+        sql::agents::by_id(&mut *self.reader().await?, id).await
+    }
+
+    /// The agents of all pools.
+    ///
+    /// # Errors
+    /// [`Error`].
+    pub async fn agents(&self) -> Result<Vec<Agent>, Error> {
+        sql::agents::all(&mut *self.reader().await?).await
+    }
+
+    /// The job of a run's stage.
+    ///
+    /// # Errors
+    /// [`Error`].
+    pub async fn job(&self, run: RunId, stage: Stage) -> Result<Option<JobRecord>, Error> {
+        sql::jobs::of(&mut *self.reader().await?, run, stage).await
+    }
+
+    /// The offered, claimed and started jobs of unfinished runs.
+    ///
+    /// # Errors
+    /// [`Error`].
+    pub async fn open_jobs(&self) -> Result<Vec<JobRecord>, Error> {
+        sql::jobs::open(&mut *self.reader().await?).await
+    }
+
+    /// The API-managed workspaces that use a pool.
+    ///
+    /// # Errors
+    /// [`Error`].
+    pub async fn workspaces_of_pool(&self, pool: AgentPoolId) -> Result<Vec<WorkspaceId>, Error> {
+        sql::agents::workspaces_of(&mut *self.reader().await?, pool).await
+    }
+}

@@ -1,0 +1,183 @@
+//! Whichever machine fails, an apply executes once and its state is stored.
+
+use client::{RunAction, Stage};
+
+use super::support::{Agent, IN_POOL, Network, gated, setup};
+use crate::support::{World, auto_apply, processes, terraform, wait_for};
+use crate::years::done;
+
+const BOTH: [&str; 2] = ["terraform_data.first", "terraform_data.second"];
+
+async fn apply_has_ended(world: &World) {
+    wait_for("the apply is over", async || {
+        processes::with_command(world.path(), " apply ").is_empty().then_some(())
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn an_apply_finishes_while_the_daemon_is_down_and_its_state_and_log_arrive_later() {
+    let (mut world, gate) = gated();
+    let network = Network::to(&world);
+    let agent = Agent::via(&world, "one", &network.address).await;
+    let run = world.queue_as("operator", "net", auto_apply()).await;
+    gate.reached().await;
+    network.cut();
+    world.kill_daemon();
+    gate.open();
+    apply_has_ended(&world).await;
+    let written =
+        std::fs::read_to_string(agent.data_dir.join("runs").join(&run.id).join("apply/log")).unwrap();
+    assert!(written.contains("Apply complete"));
+    world.start_daemon();
+    network.connect(&world);
+    world.reaches(&run, "Applied").await;
+    assert_eq!((gate.arrivals(), world.resources("net").await), (1, BOTH.map(str::to_owned).into()));
+    assert_eq!(world.log(&run, Stage::Apply).await, written);
+    agent.is_clean().await;
+}
+
+#[tokio::test]
+async fn an_apply_survives_its_agent_which_can_still_cancel_it_after_a_restart() {
+    let (world, gate) = gated();
+    let agent = Agent::start(&world, "before").await;
+    let run = world.queue_as("operator", "net", auto_apply()).await;
+    gate.reached().await;
+    drop(agent);
+    world.cancel(&run).await;
+    assert!(!processes::with_command(world.path(), " apply ").is_empty());
+    let agent = Agent::start(&world, "after").await;
+    world.reaches(&run, "Canceled").await;
+    assert_eq!(gate.arrivals(), 1);
+    assert!(world.resources("net").await.contains(&BOTH[0].to_owned()));
+    agent.is_clean().await;
+}
+
+#[tokio::test]
+async fn lost_replies_repeat_no_apply() {
+    let (world, gate) = gated();
+    gate.open();
+    let agent = Agent::start(&world, "one").await;
+    let run = world.queue("net").await;
+    world.reaches(&run, "Needs Confirmation").await;
+    agent.is_clean().await;
+    world.arm("job-started", 1);
+    world.arm("job-ended", 1);
+    world.confirm(&run).await;
+    world.reaches(&run, "Applied").await;
+    agent.is_clean().await;
+    assert!(world.has_struck("job-started") && world.has_struck("job-ended"));
+    assert_eq!(gate.arrivals(), 1);
+}
+
+#[tokio::test]
+async fn a_plan_moves_to_another_agent_when_its_lease_expires_and_the_first_is_fenced() {
+    let setup = setup();
+    let gate = setup.gate("plan");
+    let script = format!("case \"$PWD $* \" in */agent/*\" plan \"*) {};; esac", gate.wait_command());
+    let world = setup
+        .workspace_with_script_and("net", terraform::SIMPLE, &script, |workspace| workspace.with(IN_POOL))
+        .start();
+    let network = Network::to(&world);
+    let first = Agent::via(&world, "first", &network.address).await;
+    let run = world.queue_as("operator", "net", auto_apply()).await;
+    gate.reached().await;
+    wait_for("the log has begun", async || {
+        world
+            .data_dir()
+            .join("runs")
+            .join(&run.id)
+            .join("plan/log")
+            .metadata()
+            .ok()
+            .filter(|log| log.len() > 300)
+    })
+    .await;
+    network.cut();
+    let _second =
+        Agent::spawn(&world, "second", "other", &world.daemon().address, super::support::POOL_TOKEN);
+    world.reaches(&run, "Applied").await;
+    let log = world.log(&run, Stage::Plan).await;
+    assert!(log.contains("Planning again") && log.contains("Agent: second"), "{log}");
+    network.connect(&world);
+    first.is_clean().await;
+    assert!(processes::with_command(world.path(), " plan ").is_empty());
+    assert_eq!(world.log(&run, Stage::Plan).await, log);
+}
+
+#[tokio::test]
+async fn a_user_gives_up_on_an_unreachable_apply_and_its_late_state_is_stored() {
+    let (world, gate) = gated();
+    let network = Network::to(&world);
+    let agent = Agent::via(&world, "first", &network.address).await;
+    let run = world.queue_as("operator", "net", auto_apply()).await;
+    gate.reached().await;
+    network.cut();
+    gate.open();
+    apply_has_ended(&world).await;
+    world.cancel(&run).await;
+    wait_for("force-cancel is available", async || {
+        world.act("admin", &run, RunAction::ForceCancel).await.ok()
+    })
+    .await;
+    world.reaches(&run, "Canceled").await;
+    assert!(world.workspace("net").await.locked_by.is_some() && world.state("net").await.is_none());
+    assert!(world.cli("admin").args(["workspace", "unlock", "net", "--force"]).status().unwrap().success());
+
+    network.connect(&world);
+    agent.is_clean().await;
+    assert_eq!((gate.arrivals(), world.resources("net").await), (1, BOTH.map(str::to_owned).into()));
+    assert!(
+        world.workspace("net").await.locked_by.is_some(),
+        "the state changed under the workspace's users"
+    );
+}
+
+#[tokio::test]
+async fn a_restore_locks_the_workspace_and_takes_the_state_of_an_apply_that_went_on() {
+    let (mut world, gate) = gated();
+    let network = Network::to(&world);
+    let agent = Agent::via(&world, "one", &network.address).await;
+    let run = world.queue_as("operator", "net", auto_apply()).await;
+    gate.reached().await;
+    let backup = world.path().join("backup.tar.gz").display().to_string();
+    done(&world, &["backup", &backup]);
+    network.cut();
+    world.kill_daemon();
+    gate.open();
+    apply_has_ended(&world).await;
+    std::fs::remove_dir_all(world.data_dir()).unwrap();
+    done(&world, &["restore", &backup]);
+    world.start_daemon();
+    network.connect(&world);
+    agent.is_clean().await;
+    world.reaches(&run, "Canceled").await;
+    assert_eq!((gate.arrivals(), world.resources("net").await), (1, BOTH.map(str::to_owned).into()));
+    assert!(world.workspace("net").await.locked_by.is_some());
+}
+
+#[tokio::test]
+async fn an_agent_keeps_the_state_of_an_apply_that_a_restored_daemon_does_not_know() {
+    let (mut world, gate) = gated();
+    let backup = world.path().join("backup.tar.gz").display().to_string();
+    done(&world, &["backup", &backup]);
+    let network = Network::to(&world);
+    let agent = Agent::via(&world, "one", &network.address).await;
+    let run = world.queue_as("operator", "net", auto_apply()).await;
+    gate.reached().await;
+    network.cut();
+    world.kill_daemon();
+    std::fs::remove_dir_all(world.data_dir()).unwrap();
+    done(&world, &["restore", &backup]);
+    world.start_daemon();
+    network.connect(&world);
+    wait_for("the agent is back", async || {
+        (!world.client("owner").agent_pools().await.unwrap()[0].agents.is_empty()).then_some(())
+    })
+    .await;
+    gate.open();
+    agent.logs("the daemon did not store this apply's state").await;
+    let kept = agent.data_dir.join("runs").join(&run.id).join("work");
+    wait_for("the directory is kept", async || (kept.is_dir() && !kept.is_symlink()).then_some(())).await;
+    assert!(std::fs::read_to_string(kept.join("terraform.tfstate")).unwrap().contains("\"second\""));
+}

@@ -1,0 +1,6 @@
+//! Plans and applies on agents.
+
+mod access;
+mod faults;
+mod runs;
+mod support;
