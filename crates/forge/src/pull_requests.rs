@@ -37,8 +37,13 @@ pub enum PullRequestState {
     Open,
     /// It was closed without a merge.
     Closed,
-    /// It was merged. The forge names the resulting commit, except for a fast-forward on GitLab.
-    Merged(Option<String>),
+    /// It was merged.
+    Merged {
+        /// The resulting commit. GitLab names none for a fast-forward.
+        commit: Option<String>,
+        /// When, by the forge's clock. GitHub and Gitea round down to seconds.
+        at: Option<jiff::Timestamp>,
+    },
 }
 
 impl Forge {
@@ -123,7 +128,9 @@ impl Pull {
             draft: self.draft.unwrap_or(false),
             state: match (self.state.as_str(), self.merged_at) {
                 ("open", _) => PullRequestState::Open,
-                (_, Some(_)) => PullRequestState::Merged(commit(self.merge_commit_sha)),
+                (_, Some(at)) => {
+                    PullRequestState::Merged { commit: commit(self.merge_commit_sha), at: at.parse().ok() }
+                }
                 (_, None) => PullRequestState::Closed,
             },
         })
@@ -138,6 +145,7 @@ struct MergeRequest {
     state: String,
     draft: Option<bool>,
     sha: Option<String>,
+    merged_at: Option<String>,
     merge_commit_sha: Option<String>,
     squash_commit_sha: Option<String>,
     author: Option<Username>,
@@ -166,9 +174,10 @@ impl MergeRequest {
             state: match self.state.as_str() {
                 // A merge request is locked while it is being merged.
                 "opened" | "locked" => PullRequestState::Open,
-                "merged" => {
-                    PullRequestState::Merged(commit(self.merge_commit_sha.or(self.squash_commit_sha)))
-                }
+                "merged" => PullRequestState::Merged {
+                    commit: commit(self.merge_commit_sha.or(self.squash_commit_sha)),
+                    at: self.merged_at.and_then(|at| at.parse().ok()),
+                },
                 _ => PullRequestState::Closed,
             },
         })

@@ -71,12 +71,12 @@ class Stub(ThreadingHTTPServer):
             self.pulls[number] = defaults | fields | {"number": number, "branch": branch, "sha": sha}
         return number, sha
 
-    def merge(self, number):
+    def merge(self, number, at=None):
         """Squashes a pull request into main, and returns the commit."""
         self.clone.reset().git("merge", "--quiet", "--squash", self.pulls[number]["sha"])
         sha = self.clone.push({}, message=f"Merge {number}")
         with self.lock:
-            self.pulls[number] |= {"merged": sha, "state": "closed"}
+            self.pulls[number] |= {"merged": sha, "state": "closed", "merged_at": (at or datetime.now(UTC)).isoformat()}
         return sha
 
     def statuses(self, sha):
@@ -159,7 +159,7 @@ class GitHub(Stub):
             "title": pull["title"],
             "state": pull["state"],
             "draft": pull["draft"],
-            "merged_at": pull["merged"] and "2026-01-01T00:00:00Z",
+            "merged_at": pull.get("merged_at"),
             "merge_commit_sha": pull["merged"],
             "user": {"login": "author"},
             "head": {"ref": pull["branch"], "sha": pull["sha"], "repo": {"id": 2 if pull.get("fork") else 1}},
@@ -233,6 +233,7 @@ class GitLab(Stub):
             "state": "merged" if pull["merged"] else {"open": "opened"}.get(pull["state"], "closed"),
             "merge_commit_sha": None,
             "squash_commit_sha": pull["merged"],
+            "merged_at": pull.get("merged_at"),
             "author": {"username": "author"},
             "source_branch": pull["branch"],
             "target_branch": pull.get("base", "main"),

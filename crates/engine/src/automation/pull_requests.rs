@@ -84,18 +84,18 @@ impl<'a> PullRequests<'a> {
     /// Handles a pull request that is missing from the list of open ones.
     async fn look_up(&self, old: &PullRequest) -> Result<(), Error> {
         let found = self.forge.pull_request(old.link.number).await?;
-        let (merged_as, head_was_planned) = match found {
+        let (merged_as, merged_at, head_was_planned) = match found {
             // Pages shift while they are read.
             Some(open) if open.state == PullRequestState::Open => {
                 return self.update(&open, Some(old), false).await;
             }
-            Some(forge::PullRequest { state: PullRequestState::Merged(commit), head, .. }) => {
+            Some(forge::PullRequest { state: PullRequestState::Merged { commit, at }, head, .. }) => {
                 let is_same = head == old.head;
-                (Some(commit.unwrap_or(head)), is_same)
+                (Some(commit.unwrap_or(head)), at, is_same)
             }
-            _ => (None, false),
+            _ => (None, None, false),
         };
-        let closed = Closed { at: self.context.now(), merged_as, head_was_planned };
+        let closed = Closed { at: self.context.now(), merged_as, merged_at, head_was_planned };
         self.change(old.link.number, |record| record.map(|record| record.close(closed))).await
     }
 

@@ -109,6 +109,9 @@ pub(super) struct Closed {
     pub(super) at: Timestamp,
     /// The commit that it became, if it was merged.
     pub(super) merged_as: Option<String>,
+    /// When it was merged, if the forge said so.
+    #[serde(default)]
+    pub(super) merged_at: Option<Timestamp>,
     /// Whether its last head is the one that was planned.
     pub(super) head_was_planned: bool,
 }

@@ -73,10 +73,12 @@ async fn reviewed_run(context: &Context, run: &Run) -> Result<Option<(PullReques
     else {
         return Ok(None);
     };
-    // Nobody can have reviewed a plan that ended after the merge. The time of the merge is unknown, but precedes this run.
+    // Nobody can have reviewed a plan that ended after the merge. The run's time bounds a forge clock that is ahead.
+    let Some(merged_at) = record.closed.as_ref().and_then(|closed| closed.merged_at) else { return Ok(None) };
     let was_reviewed = |plan: &Run| {
         matches!(plan.state, State::PlannedAndFinished | State::NoChanges | State::PolicySoftFailed)
             && plan.state_changed_at <= run.created_at
+            && plan.state_changed_at.as_second() <= merged_at.as_second()
     };
     Ok(context
         .store
