@@ -2,6 +2,8 @@
 //! names exist.
 #![allow(clippy::expect_used, clippy::unwrap_used, reason = "tests")]
 
+mod import_cycles;
+
 use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};

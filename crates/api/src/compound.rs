@@ -22,10 +22,10 @@ use crate::document::{
     assessment, configuration_version, measures, policy_check, run, run_task, stage, state_version, user,
     variable, workspace,
 };
+use crate::effective_tags::effective;
 use crate::jsonapi::{Include, Result};
 use crate::org_queue::OrgQueue;
 use crate::reader::Reader;
-use crate::routes::effective;
 
 /// What may come along with a run. Those that belong to features that are off bring nothing; terraform 1.16 gives up where it may
 /// not ask for the last one.

@@ -34,6 +34,7 @@ mod budget;
 mod changes;
 mod compound;
 mod document;
+mod effective_tags;
 mod extensions;
 mod followers;
 mod json_values;

@@ -8,14 +8,15 @@ use lifecycle::Backing;
 use lifecycle::access::Action;
 use lifecycle::id::{ConfigurationVersionId, Id, Kind, OrganizationId, RunId, StateVersionId, WorkspaceId};
 use store::{
-    ConfigurationVersion, Digest, Extent, Object, ObjectData, ReadStateError, Run, StateOutput, StateUpload,
-    StateVersion, Workspace,
+    ConfigurationVersion, Digest, Extent, Object, ObjectData, Run, StateOutput, StateUpload, StateVersion,
+    Workspace,
 };
 
 use crate::ApiState;
 use crate::document::state_version;
 use crate::jsonapi::{ApiError, Result, User};
 use crate::org_queue::OrgQueue;
+use crate::resource_counts::if_valid;
 
 /// One user's view of what is in the store: the one place where things are looked up by what a request names.
 ///
@@ -256,15 +257,6 @@ impl Reader {
         let is_theirs = upload.created_by == self.user.name;
         let urls = || (self.api.state_upload_url(upload.id), self.api.state_json_upload_url(upload.id));
         state_version::announced(upload, is_theirs.then(urls).unzip())
-    }
-}
-
-/// `None` for a stored state that is invalid or lost. Documents that only summarise a state must stay readable, so that it can be replaced.
-pub(crate) fn if_valid<T>(read: std::result::Result<T, ReadStateError>) -> Result<Option<T>> {
-    match read {
-        Ok(found) => Ok(Some(found)),
-        Err(ReadStateError::Invalid(_) | ReadStateError::Store(store::Error::NotFound(_))) => Ok(None),
-        Err(ReadStateError::Store(error)) => Err(error.into()),
     }
 }
 

@@ -3,10 +3,9 @@
 use std::collections::HashMap;
 use std::sync::{Mutex, PoisonError};
 
-use store::{Digest, Records};
+use store::{Digest, ReadStateError, Records};
 
 use crate::jsonapi::Result;
-use crate::reader::if_valid;
 
 /// Of so many states; then it begins anew.
 const MOST: usize = 20_000;
@@ -27,5 +26,14 @@ impl ResourceCounts {
         }
         known.insert(state, count);
         Ok(count)
+    }
+}
+
+/// `None` for a stored state that is invalid or lost. Documents that only summarise a state must stay readable, so that it can be replaced.
+pub(crate) fn if_valid<T>(read: std::result::Result<T, ReadStateError>) -> Result<Option<T>> {
+    match read {
+        Ok(found) => Ok(Some(found)),
+        Err(ReadStateError::Invalid(_) | ReadStateError::Store(store::Error::NotFound(_))) => Ok(None),
+        Err(ReadStateError::Store(error)) => Err(error.into()),
     }
 }

@@ -6,10 +6,8 @@ use serde_json::Value;
 
 use crate::diff::{align, is_document};
 use crate::read::path_text;
+use crate::seen::{SENSITIVE, UNKNOWN};
 use crate::{Json, Seen, ValueChange};
-
-pub(crate) const SENSITIVE: &str = "(sensitive value)";
-pub(crate) const UNKNOWN: &str = "(known after apply)";
 
 /// A shorter text can occur anywhere by chance.
 const SHORTEST_SECRET: usize = 4;

@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 
 use similar::Algorithm;
 
-use crate::compare::{SENSITIVE, UNKNOWN};
+use crate::seen::{SENSITIVE, UNKNOWN};
 use crate::{Json, Seen};
 
 /// Unchanged lines that stay visible on each side of a change.

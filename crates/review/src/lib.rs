@@ -25,6 +25,7 @@ mod invocation;
 mod json;
 mod masked;
 mod read;
+mod seen;
 mod sensitive;
 mod summary;
 mod values;
@@ -42,9 +43,10 @@ pub use fingerprint::{Difference, Fingerprint};
 pub use invocation::Invocation;
 pub use json::Json;
 pub use masked::MaskedPlan;
+pub use seen::{Seen, ValueChange};
 pub use sensitive::complete_marks;
 pub use summary::Summary;
-pub use values::{Seen, ValueChange, Values};
+pub use values::Values;
 
 /// Why a text is no plan.
 #[derive(Debug, thiserror::Error)]

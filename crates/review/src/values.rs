@@ -7,10 +7,9 @@ use std::io::Read;
 use schemars::JsonSchema;
 use serde::de::{DeserializeSeed, IgnoredAny, MapAccess, SeqAccess, Visitor};
 use serde::{Deserialize, Deserializer, Serialize};
-use serde_json::Value;
 use serde_json::value::RawValue;
 
-use crate::{Change, Error, Json, OutputChange, compare, complete_marks};
+use crate::{Change, Error, Json, OutputChange, ValueChange, compare, complete_marks};
 
 /// What would change inside of one resource or output.
 #[derive(Debug, Clone, PartialEq, Default, Serialize, Deserialize, JsonSchema)]
@@ -20,37 +19,6 @@ pub struct Values {
     pub address: String,
     /// The values that would be others, in the order of the plan.
     pub changes: Vec<ValueChange>,
-}
-
-/// A value that would be another.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "kebab-case")]
-pub struct ValueChange {
-    /// Where it is: `network[0].id`.
-    pub path: String,
-    /// What it is now.
-    pub before: Seen,
-    /// What it would be.
-    pub after: Seen,
-    /// Whether the resource is replaced because of it.
-    pub forces_replacement: bool,
-    /// The value stays the same, but becomes or stops being sensitive.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub only_sensitivity: bool,
-}
-
-/// What can be seen of a value.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "kebab-case", tag = "kind", content = "value")]
-pub enum Seen {
-    /// There is none.
-    Unset,
-    /// The value. Its sensitive and unknown parts are placeholders, and a number that would be rounded is a string.
-    Known(Value),
-    /// That there is one, and that it is sensitive.
-    Sensitive,
-    /// That there will be one, which is known after the apply.
-    Unknown,
 }
 
 /// A resource is told from others by its address and, if a failed replacement has left it, by its key.

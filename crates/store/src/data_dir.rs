@@ -1,6 +1,6 @@
 //! The data directory, and the lock that gives it to one daemon alone.
 
-use std::fs::{DirBuilder, File, OpenOptions};
+use std::fs::{self, DirBuilder, File, OpenOptions};
 use std::io::{Read as _, Seek as _, Write as _};
 use std::os::unix::fs::{DirBuilderExt as _, OpenOptionsExt as _};
 use std::path::{Path, PathBuf};
@@ -10,6 +10,9 @@ use rustix::fs::{FlockOperation, flock};
 use rustix::io::Errno;
 
 use crate::Error;
+
+/// Where blobs are written before they have their name. Emptied when the data directory is opened.
+pub(crate) const UNFINISHED: &str = "unfinished";
 
 pub(crate) const DATABASE: &str = "signalbox.db";
 pub(crate) const BLOBS: &str = "blobs";
@@ -42,12 +45,12 @@ impl DataDir {
         let claimed_at = lock.metadata().and_then(|metadata| metadata.modified());
         let claimed_at = claimed_at.map_err(|error| Error::data_dir(&path, &error))?;
         let claimed = Self { path, claimed_at, _lock: lock };
-        for dir in [claimed.blobs(), claimed.blobs().join(crate::blobs::UNFINISHED)] {
+        for dir in [claimed.blobs(), claimed.blobs().join(UNFINISHED)] {
             private_dir(&dir).map_err(|error| Error::data_dir(&dir, &error))?;
         }
         let database = claimed.database();
         claimed.prepare_database(&database).map_err(|error| Error::data_dir(&database, &error))?;
-        crate::blobs::remove_unfinished(&claimed.blobs())?;
+        remove_unfinished(&claimed.blobs())?;
         Ok(claimed)
     }
 
@@ -143,4 +146,11 @@ pub(crate) fn private_dir(path: &Path) -> std::io::Result<()> {
             None => Ok(()),
         },
     }
+}
+
+/// Removes what a process left behind that died while it put a blob.
+fn remove_unfinished(blobs: &Path) -> Result<(), Error> {
+    let dir = blobs.join(UNFINISHED);
+    let remove = || fs::read_dir(&dir)?.try_for_each(|entry| fs::remove_file(entry?.path()));
+    remove().map_err(|error| Error::data_dir(&dir, &error))
 }

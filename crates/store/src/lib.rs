@@ -35,6 +35,7 @@
 
 mod backup;
 mod blobs;
+mod change;
 mod data_dir;
 mod digest;
 #[cfg(doctest)]
@@ -56,6 +57,7 @@ mod writer;
 
 pub use backup::{BackedUp, Manifest, back_up};
 pub use blobs::{Blob, BlobSink, BlobStore, Blobs, PutBlob, Resealed, Scratch, Swept, reseal};
+pub use change::Change;
 pub use digest::{Digest, InvalidDigest};
 pub use error::{
     AddStateError, BackingError, DatabaseFailure, Error, LockError, PushStateError, RecordError,
@@ -83,7 +85,7 @@ pub use state_file::{
     InvalidState, ReadStateError, StateMeta, StateOutput, StateResource, copy_with_serial, state_outputs,
     state_resources,
 };
-pub use store::{Change, Expired, Records, Store, Synced};
+pub use store::{Expired, Records, Store, Synced};
 pub use sweep_lock::SweepLock;
 
 /// File work, away from the threads that drive everything else.

@@ -19,9 +19,9 @@ use lifecycle::id::WorkspaceId;
 use sqlx::{Connection as _, SqliteConnection};
 use tokio::sync::{broadcast, mpsc, oneshot, watch};
 
+use crate::change::Change;
 use crate::data_dir::DataDir;
 use crate::revision::{Extent, Revisions};
-use crate::store::Change;
 use crate::{Error, sql};
 
 /// Writes that may wait before those who ask have to.

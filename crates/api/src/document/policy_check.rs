@@ -9,7 +9,7 @@ use wire::{
     PolicyResult, Relationship, RunAttributes, Timestamps,
 };
 
-use super::stage::renamed;
+use super::timestamps::renamed;
 
 /// Whether the run has a policy check: it went through one, or will if its plan gets there. `policies`:
 /// whether policy sets apply to its workspace now.

@@ -100,7 +100,7 @@ fn attributes(run: &Run, view: &View) -> RunAttributes {
     let mut timestamps = run.timestamps.clone();
     timestamps.entry("plan-queueable-at".into()).or_insert(run.created_at);
     // here a run is in a queue as soon as it is put there
-    timestamps.extend(super::stage::renamed(
+    timestamps.extend(super::timestamps::renamed(
         run,
         &[("queuing-at", "plan-queued-at"), ("queuing-apply-at", "apply-queued-at")],
     ));

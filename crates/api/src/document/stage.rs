@@ -8,6 +8,7 @@ use wire::{
     PlanAttributes, PlanPermissions, PlanRelationships, Relationship, ResourceCounts, Timestamps,
 };
 
+use super::timestamps::renamed;
 use super::{policy_check, run};
 
 const fn counts(plan: &PlanSummary) -> ResourceCounts {
@@ -65,12 +66,6 @@ pub(crate) fn apply(run: &Run, states: Vec<Identifier>, log_read_url: String) ->
     Apply::new(run.id.apply(), attributes)
         .related(ApplyRelationships { state_versions: Relationship::many(states) })
         .link("self", format!("/api/v2/applies/{}", run.id.apply()))
-}
-
-/// The run's timestamps under the names that they have in a part of it.
-pub(super) fn renamed(run: &Run, names: &[(&str, &str)]) -> Timestamps {
-    let renamed = |(name, of_run): &(&str, &str)| Some(((*name).to_owned(), *run.timestamps.get(*of_run)?));
-    names.iter().filter_map(renamed).collect()
 }
 
 fn plan_timestamps(run: &Run) -> Timestamps {

@@ -100,7 +100,7 @@ impl Watcher {
 
     /// As the configuration is now, which may have changed since the stream began.
     async fn sees(&self, workspace: WorkspaceId) -> Result<bool, Broken> {
-        let user = self.user.now(&self.api).ok_or(Broken)?;
+        let user = self.user.now(self.api.engine()).ok_or(Broken)?;
         let workspace: Workspace = self.api.store().workspace(workspace).await?;
         Ok(user.access(&workspace).allows(Action::Read))
     }

@@ -77,7 +77,7 @@ impl Follower {
         let following = self.api.followers().join();
         loop {
             // the record before the file: when it says that the stage is over, the file is complete
-            let user = self.user.now(&self.api).ok_or(Broken)?;
+            let user = self.user.now(self.api.engine()).ok_or(Broken)?;
             let reader = Reader { api: self.api.clone(), user };
             let (run, workspace) = reader.run(self.run).await?;
             let over = is_over(&run, self.stage, reader.user.policies(&workspace));

@@ -20,7 +20,7 @@ pub(super) async fn stream(on: OnRun, ask: Ask) -> Result<Raw<EventStream<One<Ru
         let mut changes = state.store().changes();
         let mut sent: Option<(i64, Option<String>)> = None;
         loop {
-            let user = user.now(&state).ok_or(sse::Broken)?;
+            let user = user.now(state.engine()).ok_or(sse::Broken)?;
             let reader = Reader { api: state.clone(), user };
             let (run, workspace) = reader.run(id).await?;
             let told = (run.version, reader.waits_for_what(&run, &workspace).await?);

@@ -6,14 +6,13 @@ use std::sync::Arc;
 use axum::http::header::AUTHORIZATION;
 use axum::http::{HeaderMap, HeaderValue};
 use config::TokenDigest;
-use engine::Directory;
+use engine::{Directory, Engine};
 use jiff::Timestamp;
 use lifecycle::id::OrganizationId;
 use lifecycle::{OrganizationRights, WorkspaceRights};
 use store::{Visibility, Workspace};
 
 use super::ApiError;
-use crate::ApiState;
 
 /// The user whose token came with the request, and who may do what as the request is answered.
 #[derive(Clone)]
@@ -24,24 +23,24 @@ pub(crate) struct User {
 }
 
 impl User {
-    fn of(token: TokenDigest, api: &ApiState) -> Option<Self> {
-        let name = api.engine().who_has(&token, Timestamp::now())?;
-        Some(Self { name, directory: api.engine().directory(), token })
+    fn of(token: TokenDigest, engine: &Engine) -> Option<Self> {
+        let name = engine.who_has(&token, Timestamp::now())?;
+        Some(Self { name, directory: engine.directory(), token })
     }
 
     /// The user whose token came along.
     ///
     /// # Errors
     /// 401 without a token, or for one that is nobody's.
-    pub(crate) fn admit(api: &ApiState, headers: &HeaderMap) -> Result<Self, ApiError> {
+    pub(crate) fn admit(engine: &Engine, headers: &HeaderMap) -> Result<Self, ApiError> {
         let token = bearer(headers).ok_or_else(ApiError::unauthorized)?;
         // looked up by digest: how long that takes tells nothing about the token
-        Self::of(TokenDigest::of(token), api).ok_or_else(ApiError::unauthorized)
+        Self::of(TokenDigest::of(token), engine).ok_or_else(ApiError::unauthorized)
     }
 
     /// The user as things are now; `None` if their token is no longer good. For what goes on longer than a request.
-    pub(crate) fn now(&self, state: &ApiState) -> Option<Self> {
-        Self::of(self.token, state)
+    pub(crate) fn now(&self, engine: &Engine) -> Option<Self> {
+        Self::of(self.token, engine)
     }
 
     /// Whether policy sets apply to the workspace.

@@ -154,7 +154,7 @@ impl Requirement for Token {
     }
 
     fn admit(api: &ApiState, headers: &HeaderMap) -> Result<Reader> {
-        Ok(Reader { api: api.clone(), user: User::admit(api, headers)? })
+        Ok(Reader { api: api.clone(), user: User::admit(api.engine(), headers)? })
     }
 }
 

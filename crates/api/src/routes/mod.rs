@@ -43,7 +43,6 @@ mod workspace_settings;
 mod workspaces;
 
 use crate::operation::Operation;
-pub(crate) use tags::effective;
 
 pub(crate) fn operations() -> Vec<Operation> {
     let groups = [

@@ -14,8 +14,9 @@ use wire::{
 };
 
 use super::organizations::{execution_mode, refused};
-use super::tags::{bindings, bindings_of, effective};
+use super::tags::{bindings, bindings_of};
 use crate::document::project;
+use crate::effective_tags::effective;
 use crate::jsonapi::{ApiError, Parameter, Result};
 use crate::operation::{
     Ask, Created, NoContent, OnOrganization, OnProject, Operation, Page, delete, get, patch, post,

@@ -14,7 +14,8 @@ use crate::operation::{
     Accepted, Action, AnyStateVersion, Ask, Download, OnAnyStateVersion, OnNamedWorkspace, OnOutput,
     OnStateVersion, OnWorkspace, Operation, Page, TerraformJson, get, patch, post,
 };
-use crate::reader::{Reader, if_valid};
+use crate::reader::Reader;
+use crate::resource_counts::if_valid;
 
 const INCLUDES: [&str; 5] = ["outputs", "run", "created_by", "run.created_by", "run.configuration_version"];
 

@@ -6,11 +6,10 @@ use engine::{LONGEST_TAG, is_tag_key};
 use lifecycle::OrganizationRights;
 use lifecycle::id::{OrganizationId, TagId};
 use store::Relink;
-use wire::{
-    EffectiveTagBinding, EffectiveTagBindingAttributes, Many, RelatedTo, TagAttributes, TagBindingAttributes,
-};
+use wire::{EffectiveTagBindingAttributes, Many, RelatedTo, TagAttributes, TagBindingAttributes};
 
 use crate::document::project;
+use crate::effective_tags::effective;
 use crate::jsonapi::{ApiError, Fault, Parameter, Result, cut, identity};
 use crate::operation::{
     Action, Ask, NoContent, OnOrganization, OnTag, OnWorkspace, Operation, Page, delete, get, patch, post,
@@ -91,29 +90,6 @@ pub(super) async fn bindings_of(reader: &Reader, owner: impl ToString) -> Result
     let documents: Vec<_> =
         tags.iter().map(|(key, value)| project::tag_binding(&owner, key, value)).collect();
     Ok(documents.into())
-}
-
-/// The tags of all of these together. What stands later wins, but for keys that are fixed in a project.
-pub(crate) async fn effective(
-    reader: &Reader,
-    organization: OrganizationId,
-    owners: &[String],
-) -> Result<Vec<EffectiveTagBinding>> {
-    let mut of = reader.api.store().tags(owners).await?;
-    let fixed = reader.api.engine().fixed_tag_keys(organization).await?;
-    let mut all = BTreeMap::new();
-    for owner in owners {
-        for (key, value) in of.remove(owner).unwrap_or_default() {
-            if !(fixed.contains(&key) && all.contains_key(&key)) {
-                all.insert(key, (owner, value));
-            }
-        }
-    }
-    let document = |(key, (owner, value)): (String, (&String, String))| {
-        let binding = project::tag_binding(owner, &key, &value);
-        EffectiveTagBinding::new(binding.id, EffectiveTagBindingAttributes { key, value })
-    };
-    Ok(all.into_iter().map(document).collect())
 }
 
 async fn list(on: OnOrganization, ask: Ask) -> Result<Page<TagAttributes>> {

@@ -3,7 +3,8 @@
 use regorus::Value;
 
 use super::{
-    value::{from_json, kind, show, with_value_at},
+    kind::kind,
+    value::{from_json, show, with_value_at},
     yaml::from_yaml,
 };
 use crate::Mistake;

@@ -23,6 +23,7 @@ mod chained;
 mod compile;
 mod data;
 mod eval;
+mod kind;
 mod manifest;
 mod metadata;
 mod number;
@@ -224,7 +225,7 @@ fn judge(answer: &Value) -> Verdict {
         other => {
             let error = format!(
                 "the rule gives {}; it has to give a set or an array of violations",
-                value::kind(other)
+                kind::kind(other)
             );
             return Verdict::Errored { error };
         }

@@ -11,7 +11,7 @@ use num_bigint::BigInt;
 use num_traits::{One, Signed, Zero};
 use regorus::Value;
 
-use super::value::kind;
+use super::kind::kind;
 
 const MANTISSA_BITS: u64 = 64;
 /// Digits that identify any such mantissa.

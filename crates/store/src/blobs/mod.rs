@@ -24,11 +24,9 @@ pub use self::reseal::{Resealed, reseal};
 pub use self::scratch::Scratch;
 pub use self::sink::BlobSink;
 pub use self::sweep::Swept;
+use crate::data_dir::UNFINISHED;
 use crate::state_file::{StateResource, state_output_names, state_resources};
 use crate::{Digest, Error, ReadStateError, StateMeta, StateOutput, blocking, state_outputs};
-
-/// Where blobs are written before they have their name. Emptied when the data directory is opened.
-pub(crate) const UNFINISHED: &str = "unfinished";
 
 /// What stands behind the name of a blob that is sealed.
 pub(crate) const SEALED: &str = "sealed";
@@ -480,13 +478,6 @@ fn copy(
         };
         into.write_all(read).map_err(|error| Error::blob(into_name, &error))?;
     }
-}
-
-/// Removes what a process left behind that died while it put a blob.
-pub(crate) fn remove_unfinished(blobs: &Path) -> Result<(), Error> {
-    let dir = blobs.join(UNFINISHED);
-    let remove = || fs::read_dir(&dir)?.try_for_each(|entry| fs::remove_file(entry?.path()));
-    remove().map_err(|error| Error::data_dir(&dir, &error))
 }
 
 /// A name that nobody else uses.

@@ -20,7 +20,6 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 use std::time::SystemTime;
 
-use lifecycle::id::{RunId, WorkspaceId};
 use seal::Keyring;
 use sqlx::pool::PoolConnection;
 use sqlx::sqlite::SqlitePool;
@@ -28,6 +27,7 @@ use sqlx::{Sqlite, Transaction};
 use tokio::sync::broadcast;
 
 use crate::blobs::{BlobStore, Blobs, KeysInUse, Lies};
+use crate::change::Change;
 use crate::data_dir::DataDir;
 use crate::revision::{Extent, Revision, Revisions};
 use crate::writer::{Job, Tx, Writer};
@@ -41,23 +41,6 @@ const WRITE_SECONDS: &str = "signalbox_store_write_seconds";
 
 /// How many changes a reader of [`Records::changes`] may fall behind before it loses some.
 const CHANGES_KEPT: usize = 4096;
-
-/// Something that was committed: a hint to read again, never the truth itself.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
-pub enum Change {
-    /// A run was queued or changed.
-    Run {
-        /// Where it runs.
-        workspace: WorkspaceId,
-        /// Which run.
-        run: RunId,
-    },
-    /// A workspace was added, removed, locked or unlocked, or has a new configuration or state version.
-    Workspace {
-        /// Which workspace.
-        id: WorkspaceId,
-    },
-}
 
 /// The records of one data directory, for reading: a handle that can't write. Clones are cheap and share everything.
 #[derive(Clone)]
@@ -237,6 +220,7 @@ impl Records {
 
 #[cfg(test)]
 mod tests {
+    use lifecycle::id::RunId;
     use sqlx::Executor as _;
 
     use super::*;

@@ -6,7 +6,8 @@ use regorus::{
     value::{Object, Set},
 };
 
-use crate::rego::value::{in_order, kind};
+use crate::rego::kind::kind;
+use crate::rego::value::in_order;
 
 pub(super) fn expected(what: &str, value: &Value) -> Error {
     anyhow!("expected {what}, not {}", kind(value))

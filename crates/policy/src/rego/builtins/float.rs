@@ -1,6 +1,6 @@
 //! Floats as Go prints them.
 
-use super::sprintf::Spec;
+use super::spec::Spec;
 
 /// No float has more digits than this; behind them are zeros.
 const EXACT: usize = 1_100;

@@ -10,6 +10,7 @@ mod float;
 mod network;
 mod patterns;
 mod quantities;
+mod spec;
 mod sprintf;
 mod strings;
 mod time;

@@ -10,6 +10,7 @@ use std::{iter::Peekable, str::Chars};
 use regorus::Value;
 
 use super::float;
+use super::spec::Spec;
 use crate::rego::value::show;
 
 /// Go's bound on width and precision.
@@ -30,47 +31,6 @@ pub(super) fn sprintf(format: &str, args: &[Value]) -> String {
         formatter.out.push_str(&format!("%!(EXTRA {})", extra.join(", ")));
     }
     formatter.out
-}
-
-/// Flags, width and precision of one directive.
-#[derive(Debug, Default, Clone, Copy)]
-pub(super) struct Spec {
-    pub(super) plus: bool,
-    pub(super) minus: bool,
-    pub(super) sharp: bool,
-    pub(super) space: bool,
-    pub(super) zero: bool,
-    pub(super) width: Option<usize>,
-    pub(super) precision: Option<usize>,
-}
-
-impl Spec {
-    /// Fills text up to the width.
-    fn pad(&self, text: &str) -> String {
-        // the standard library's own widths end where Go's do not yet
-        let fill = if self.zero && !self.minus { "0" } else { " " };
-        let fill = fill.repeat(self.width.unwrap_or(0).saturating_sub(text.chars().count()));
-        match self.minus {
-            true => format!("{text}{fill}"),
-            false => format!("{fill}{text}"),
-        }
-    }
-
-    /// Puts sign and prefix before digits, and fills up to the width: with zeros between the two, if asked to.
-    pub(super) fn pad_number(&self, negative: bool, prefix: &str, digits: &str, zeros: bool) -> String {
-        let sign = match (negative, self.plus, self.space) {
-            (true, ..) => "-",
-            (_, true, _) => "+",
-            (_, _, true) => " ",
-            _ => "",
-        };
-        let taken = sign.len() + prefix.len() + digits.len();
-        let fill = match zeros && !self.minus {
-            true => "0".repeat(self.width.unwrap_or(0).saturating_sub(taken)),
-            false => String::new(),
-        };
-        Self { zero: false, ..*self }.pad(&format!("{sign}{prefix}{fill}{digits}"))
-    }
 }
 
 struct Formatter<'a> {

@@ -1,0 +1,18 @@
+//! Names the type of a value in error messages.
+
+use regorus::Value;
+
+/// The kind of a value, in words for a sentence.
+pub(super) const fn kind(value: &Value) -> &'static str {
+    match value {
+        Value::Null => "null",
+        Value::Bool(true) => "the boolean true",
+        Value::Bool(false) => "the boolean false",
+        Value::Number(_) => "a number",
+        Value::String(_) => "a string",
+        Value::Array(_) => "an array",
+        Value::Set(_) => "a set",
+        Value::Object(_) => "an object",
+        Value::Undefined => "undefined",
+    }
+}
