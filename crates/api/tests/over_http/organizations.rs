@@ -232,3 +232,24 @@ async fn a_safeguard_that_is_not_there_is_refused() {
         assert_eq!(refused.pointers(), [format!("/data/attributes/{name}")]);
     }
 }
+
+#[tokio::test]
+async fn a_workspace_that_leaves_a_project_loses_access_to_its_shared_state() {
+    let server = Seeding::begin().await.start().await;
+    let consumer = made(&server, "acme", &json!({ "name": "consumer" })).await;
+    let shared = made(&server, "acme", &json!({ "name": "shared" })).await;
+    let sharing = body("workspaces", &json!({ "project-remote-state": true }));
+    send(&server, Method::PATCH, "owner", &format!("workspaces/{shared}"), sharing).await.ok(200);
+    let is_consumer = async || {
+        let path = format!("/api/v2/workspaces/{shared}/relationships/remote-state-consumers");
+        server.get("owner", &path).await.text().contains(&consumer)
+    };
+    assert!(is_consumer().await);
+
+    let project = body("projects", &json!({ "name": "other" }));
+    let project = server.post("owner", "/api/v2/organizations/acme/projects", project).await.ok(201);
+    let path = format!("projects/{}/relationships/workspaces", project["data"]["id"].as_str().unwrap());
+    let moved = json!({ "data": [{ "type": "workspaces", "id": consumer }] });
+    send(&server, Method::POST, "owner", &path, moved.to_string()).await.ok(204);
+    assert!(!is_consumer().await);
+}

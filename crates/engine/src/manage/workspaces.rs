@@ -273,7 +273,11 @@ impl Engine {
             let workspace = self.workspace_for(who, *id, Action::Move).await?;
             self.project_to_move_to(who, &workspace, project).await?;
         }
-        Ok(self.context.store.move_workspaces(workspaces, project).await?)
+        self.context.store.move_workspaces(workspaces, project).await?;
+        if self.directory().knows_projects() {
+            self.context.read_directory().await?;
+        }
+        Ok(())
     }
 
     /// The project, if they may make workspaces there and it is in the same organization.
