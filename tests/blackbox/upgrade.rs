@@ -113,6 +113,12 @@ async fn tokens_and_team_access_of_an_earlier_backup_still_apply() {
         assert_eq!(read(user, "hidden").await.0, 404, "{user}");
     }
     assert_eq!(read("kept-organization", "hidden").await.0, 200);
+    assert_eq!(read("owner", "direct").await.1["tag-names"], serde_json::json!(["cdn"]));
+    let tagged = "organizations/acme/workspaces?filter[tagged][0][key]=env&filter[tagged][0][value]=prod";
+    assert_eq!(
+        world.api("owner", "GET", tagged, Value::Null).await.1["data"][0]["attributes"]["name"],
+        "direct"
+    );
 
     let revoked = world.api("owner", "DELETE", "organizations/acme/authentication-token", Value::Null).await;
     assert_eq!((revoked.0, read("kept-organization", "hidden").await.0), (204, 401));

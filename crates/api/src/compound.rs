@@ -325,7 +325,8 @@ impl Reader {
             true => self.api.engine().assessments(Some(&ids)).await?,
             false => HashMap::new(),
         };
-        Ok(BesideWorkspaces { assessments, current, configurations, settings, tags: store.tags(&ids).await? })
+        let tags = store.tags_of_kind(store::TagKind::Name, &ids).await?;
+        Ok(BesideWorkspaces { assessments, current, configurations, settings, tags })
     }
 
     /// The queue that these runs wait in; it is not read for runs of which none does.
@@ -411,6 +412,7 @@ impl Reader {
             defined_at: configured.map(|configured| format!("{file}:{}", configured.defined_at.0.line)),
             organization: self.user.directory.organization_name(workspace.organization),
             access: self.user.access(workspace),
+            as_written: !self.user.is_terraform,
             may_force_delete: self.user.directory.may_force_delete(&self.user.name, workspace),
             tags: beside.tags.get(&workspace.id.to_string()),
             settings: beside.settings.get(&workspace.id),

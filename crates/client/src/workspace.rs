@@ -46,6 +46,11 @@ impl Workspace {
         self.resource.attributes.signalbox.locked_at
     }
 
+    /// The version of terraform that its runs use; `latest` if that is not known.
+    pub fn terraform_version_in_use(&self) -> &str {
+        self.signalbox.terraform_version_in_use.as_deref().unwrap_or(&self.terraform_version)
+    }
+
     /// Why the daemon does not know the version of its terraform.
     pub fn terraform_version_unknown(&self) -> Option<&str> {
         self.signalbox.terraform_version_unknown.as_deref()

@@ -132,3 +132,19 @@ CREATE INDEX blob_refs_of_configuration_version ON blob_refs (configuration_vers
 CREATE INDEX blob_refs_of_run ON blob_refs (run) WHERE run IS NOT NULL;
 CREATE INDEX blob_refs_of_journal_entry ON blob_refs (journal_entry) WHERE journal_entry IS NOT NULL;
 CREATE INDEX blob_refs_of_object ON blob_refs (object) WHERE object IS NOT NULL;
+
+-- Tag names and tag bindings are separate sets. A name has an empty value, and only workspaces have names.
+CREATE TABLE tags_with_kind (
+    owner TEXT NOT NULL,
+    key   TEXT NOT NULL,
+    kind  TEXT NOT NULL CHECK (kind IN ('name', 'binding')),
+    value TEXT NOT NULL,
+    PRIMARY KEY (owner, key, kind)
+) STRICT, WITHOUT ROWID;
+
+INSERT INTO tags_with_kind (owner, key, kind, value)
+SELECT owner, key, CASE WHEN value = '' AND owner LIKE 'ws-%' THEN 'name' ELSE 'binding' END, value FROM tags;
+DROP TABLE tags;
+ALTER TABLE tags_with_kind RENAME TO tags;
+
+CREATE INDEX tags_by_key ON tags (key, value);

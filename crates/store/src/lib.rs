@@ -74,9 +74,9 @@ pub use record::{
     PolicyCounts, PolicyKind, PolicySet, PolicySetVersion, Project, PullRequestLink, Reach, RecordedOutputs,
     Relink, ReservedTagKey, ReviewComparison, Run, RunEvent, RunFilter, RunOptions, RunTask, RunTrigger,
     RunUpdate, SALT, Settings, SigningKey, Slice, Source, SshKey, StateBinding, StateKeeper, StateUpload,
-    StateVersion, TaskResult, TaskStatus, TaskTerms, Team, TeamAccess, TeamProjectAccess, Token, Tracked,
-    TrackedWrite, TriggeredBy, Variable, VariableCategory, VariableSet, VariableValue, VcsRepo, Verdict,
-    Visibility, Waiting, Workspace, WorkspaceFilter, WorkspaceOrder, WorkspaceTask,
+    StateVersion, TagKind, TaskResult, TaskStatus, TaskTerms, Team, TeamAccess, TeamProjectAccess, Token,
+    Tracked, TrackedWrite, TriggeredBy, Variable, VariableCategory, VariableSet, VariableValue, VcsRepo,
+    Verdict, Visibility, Waiting, Workspace, WorkspaceFilter, WorkspaceOrder, WorkspaceTask,
 };
 pub use restore::{Restoring, restore};
 pub use revision::{Extent, Revision};

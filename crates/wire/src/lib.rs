@@ -110,9 +110,9 @@ pub use policy_evaluation::{
     PolicyOutput, PolicySetOutcome, PolicySetOutcomeAttributes, PolicySetOutcomeRelationships, ResultCount,
 };
 pub use project::{
-    EffectiveTagBinding, EffectiveTagBindingAttributes, Project, ProjectAttributes, ProjectRelationships,
-    ProjectSettingOverwrites, ProjectSettings, Tag, TagAttributes, TagBinding, TagBindingAttributes,
-    TagRelationships,
+    EffectiveTagBinding, EffectiveTagBindingAttributes, EffectiveTagBindingRelationships, Project,
+    ProjectAttributes, ProjectOverwritePatch, ProjectRelationships, ProjectSettingOverwrites,
+    ProjectSettings, Tag, TagAttributes, TagBinding, TagBindingAttributes, TagRelationships,
 };
 pub use reserved_tag_key::{ReservedTagKey, ReservedTagKeyAttributes, ReservedTagKeySettings};
 pub use resource::{Attributes, Identifier, Links, NoRelationships, Relationship, Relationships, Resource};

@@ -53,8 +53,29 @@ pub struct OrganizationAttributes {
     pub user_tokens_enabled: bool,
     /// Always `password`.
     pub collaborator_auth_policy: Text,
-    /// Always false.
+    /// Stored without effect.
     pub cost_estimation_enabled: bool,
+    /// Stored without effect.
+    #[serde(default)]
+    pub speculative_plan_management_enabled: bool,
+    /// Stored without effect.
+    #[serde(default)]
+    pub aggregated_commit_status_enabled: bool,
+    /// Stored without effect.
+    #[serde(default)]
+    pub send_passing_statuses_for_untriggered_speculative_plans: bool,
+    /// Stored without effect.
+    #[serde(default)]
+    pub stacks_enabled: bool,
+    /// Stored without effect.
+    #[serde(default)]
+    pub owners_team_saml_role_id: Option<String>,
+    /// Always false.
+    #[serde(default)]
+    pub enforce_hyok: bool,
+    /// Always false.
+    #[serde(default)]
+    pub max_ttl_enabled: bool,
     /// How runs of its new workspaces are carried out.
     pub default_execution_mode: Text,
     /// Always false.

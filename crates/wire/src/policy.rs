@@ -110,8 +110,14 @@ pub struct PolicySetAttributes {
     pub global: bool,
     /// Of an OPA set: whether its mandatory policies can be overridden. `null` for Sentinel, where their levels say so.
     pub overridable: Option<bool>,
-    /// Always false.
+    /// Stored without effect.
     pub agent_enabled: bool,
+    /// Stored without effect.
+    #[serde(default)]
+    pub policy_tool_version: Option<String>,
+    /// Stored without effect.
+    #[serde(default)]
+    pub policy_update_patterns: Vec<String>,
     /// The folder of a version in which the set is.
     pub policies_path: String,
     /// Whether it is made of versions, and not of single policies.
@@ -183,6 +189,15 @@ pub struct PolicySetSettings {
     /// The folder of a version in which the set is.
     #[serde(skip_serializing_if = "Patch::is_kept")]
     pub policies_path: Patch<String>,
+    /// Stored without effect.
+    #[serde(skip_serializing_if = "Patch::is_kept")]
+    pub agent_enabled: Patch<bool>,
+    /// Stored without effect.
+    #[serde(skip_serializing_if = "Patch::is_kept")]
+    pub policy_tool_version: Patch<String>,
+    /// Stored without effect.
+    #[serde(skip_serializing_if = "Patch::is_kept")]
+    pub policy_update_patterns: Patch<Vec<String>>,
     /// Refused unless `null`: there is no connection to a host of repositories.
     #[serde(skip_serializing_if = "Patch::is_kept")]
     pub vcs_repo: Patch<serde_json::Value>,

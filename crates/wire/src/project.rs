@@ -32,7 +32,7 @@ impl Attributes for TagBindingAttributes {
 
 impl Attributes for EffectiveTagBindingAttributes {
     const TYPE: &'static str = "effective-tag-bindings";
-    type Relationships = NoRelationships;
+    type Relationships = EffectiveTagBindingRelationships;
 }
 
 /// What a project is like.
@@ -45,7 +45,7 @@ pub struct ProjectAttributes {
     pub description: String,
     /// Whether it takes the workspaces that name no other.
     pub is_unified: bool,
-    /// How runs of its new workspaces are carried out.
+    /// The execution mode of its workspaces that have none of their own.
     pub default_execution_mode: Text,
     /// Always `null`: nothing is destroyed by itself.
     pub auto_destroy_activity_duration: Option<String>,
@@ -100,9 +100,23 @@ pub struct ProjectSettings {
     /// `remote` or `local`.
     #[serde(skip_serializing_if = "Patch::is_kept")]
     pub default_execution_mode: Patch<String>,
+    /// Refused unless empty or `null`.
+    #[serde(skip_serializing_if = "Patch::is_kept")]
+    pub default_agent_pool_id: Patch<String>,
+    /// Which settings are its own, instead of the organization's.
+    #[serde(skip_serializing_if = "Patch::is_kept")]
+    pub setting_overwrites: Patch<ProjectOverwritePatch>,
     /// Refused unless `null`.
     #[serde(skip_serializing_if = "Patch::is_kept")]
     pub auto_destroy_activity_duration: Patch<String>,
+}
+
+/// Which settings are the project's own.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case", default)]
+pub struct ProjectOverwritePatch {
+    /// Whether it has its own default execution mode.
+    pub default_execution_mode: Option<bool>,
 }
 
 /// What a tag is like.
@@ -142,3 +156,14 @@ pub struct EffectiveTagBindingAttributes {
     /// Empty for a tag without one.
     pub value: String,
 }
+
+/// Where an effective tag binding comes from.
+#[derive(Debug, Clone, PartialEq, Default, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case", default)]
+pub struct EffectiveTagBindingRelationships {
+    /// The project, if the binding is inherited.
+    #[serde(skip_serializing_if = "Relationship::is_left_out")]
+    pub inherited_from: Relationship,
+}
+
+impl Relationships for EffectiveTagBindingRelationships {}

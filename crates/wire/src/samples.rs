@@ -160,6 +160,7 @@ pub fn workspace(name: &str) -> Workspace {
             drift: None,
             state_kept_by: None,
             source: None,
+            terraform_version_in_use: None,
             terraform_version_unknown: None,
             locked_at: None,
             removed_at: None,

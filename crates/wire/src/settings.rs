@@ -39,7 +39,7 @@ pub struct WorkspaceSettings {
     /// Whether every workspace of its project may read its state. It takes the place of a list of those that may.
     #[serde(skip_serializing_if = "Patch::is_kept")]
     pub project_remote_state: Patch<bool>,
-    /// A version, or `latest` for the one that is there.
+    /// A version, a constraint, or `latest` for the one that is there.
     #[serde(skip_serializing_if = "Patch::is_kept")]
     pub terraform_version: Patch<String>,
     /// The folder of the configuration in which terraform runs.
@@ -93,6 +93,9 @@ pub struct WorkspaceSettings {
     /// With a `vcs-repo`: whether pull requests are planned.
     #[serde(skip_serializing_if = "Patch::is_kept")]
     pub speculative_enabled: Patch<bool>,
+    /// Stored without effect.
+    #[serde(skip_serializing_if = "Patch::is_kept")]
+    pub structured_run_output_enabled: Patch<bool>,
     /// Directories that are trigger paths, in addition to the derived ones.
     #[serde(skip_serializing_if = "Patch::is_kept")]
     pub trigger_prefixes: Patch<Vec<String>>,
@@ -105,7 +108,7 @@ pub struct WorkspaceSettings {
     /// Where that is.
     #[serde(skip_serializing_if = "Patch::is_kept")]
     pub source_url: Patch<String>,
-    /// Which settings are its own: `execution-mode: false` takes that of the organization.
+    /// Which settings are its own: `execution-mode: false` takes that of the project or organization.
     #[serde(skip_serializing_if = "Patch::is_kept")]
     pub setting_overwrites: Patch<OverwritePatch>,
 }
@@ -146,4 +149,31 @@ pub struct OrganizationSettings {
     /// `true`; `false` is refused.
     #[serde(skip_serializing_if = "Patch::is_kept")]
     pub user_tokens_enabled: Patch<bool>,
+    /// `false`; `true` is refused.
+    #[serde(skip_serializing_if = "Patch::is_kept")]
+    pub assessments_enforced: Patch<bool>,
+    /// `false`; `true` is refused.
+    #[serde(skip_serializing_if = "Patch::is_kept")]
+    pub enforce_hyok: Patch<bool>,
+    /// `false`; `true` is refused.
+    #[serde(skip_serializing_if = "Patch::is_kept")]
+    pub max_ttl_enabled: Patch<bool>,
+    /// Stored without effect.
+    #[serde(skip_serializing_if = "Patch::is_kept")]
+    pub cost_estimation_enabled: Patch<bool>,
+    /// Stored without effect.
+    #[serde(skip_serializing_if = "Patch::is_kept")]
+    pub speculative_plan_management_enabled: Patch<bool>,
+    /// Stored without effect.
+    #[serde(skip_serializing_if = "Patch::is_kept")]
+    pub aggregated_commit_status_enabled: Patch<bool>,
+    /// Stored without effect.
+    #[serde(skip_serializing_if = "Patch::is_kept")]
+    pub send_passing_statuses_for_untriggered_speculative_plans: Patch<bool>,
+    /// Stored without effect.
+    #[serde(skip_serializing_if = "Patch::is_kept")]
+    pub stacks_enabled: Patch<bool>,
+    /// Stored without effect.
+    #[serde(skip_serializing_if = "Patch::is_kept")]
+    pub owners_team_saml_role_id: Patch<String>,
 }

@@ -61,15 +61,15 @@ pub struct WorkspaceAttributes {
     pub queue_all_runs: bool,
     /// With a `vcs-repo`: whether pull requests are planned.
     pub speculative_enabled: bool,
-    /// Always false: logs are as terraform writes them for people.
+    /// Stored without effect: logs are always plain text.
     pub structured_run_output_enabled: bool,
-    /// The terraform that its runs use; `latest` if that is not known, with which no client compares its own.
+    /// The version or constraint that was set through the API, or else the version in use.
     pub terraform_version: String,
     /// Directories that are trigger paths, in addition to the derived ones.
     pub trigger_prefixes: Vec<String>,
     /// The same as globs.
     pub trigger_patterns: Vec<String>,
-    /// The keys of its tags.
+    /// Its tag names, without its tag bindings.
     pub tag_names: Vec<String>,
     /// Its repository. `null` for a workspace of the config file, because terraform refuses to apply in one that has it.
     pub vcs_repo: Option<Value>,
@@ -219,6 +219,9 @@ pub struct WorkspaceExtension {
     pub state_kept_by: Option<String>,
     /// Where its terraform configuration comes from; `null` for one that was removed from the config file.
     pub source: Option<WorkspaceSource>,
+    /// The version that its runs use; `latest` if that is not known.
+    #[serde(default)]
+    pub terraform_version_in_use: Option<String>,
     /// Why the version of its terraform is not known.
     pub terraform_version_unknown: Option<String>,
     /// When a person locked it.

@@ -6,6 +6,8 @@ use wire::{
     OrganizationAttributes, OrganizationRelationships, ProjectAttributes, Relationship,
 };
 
+use super::notes::noted;
+
 /// What the reader may do, and the right that it takes.
 const PERMISSIONS: [(&str, Rights); 18] = [
     ("can-access-via-teams", Rights::SEE),
@@ -85,6 +87,8 @@ pub(crate) fn resource(directory: &Directory, reader: &str, id: OrganizationId) 
         rights.contains(right) && (kept.is_some() || !matches!(name, "can-update" | "can-destroy"))
     };
     let may = PERMISSIONS.into_iter().map(|(name, right)| (name.into(), may(name, right)));
+    let notes = kept.map(|kept| &kept.data.notes);
+    let flag = |name| noted(notes, name).unwrap_or(false);
     let attributes = OrganizationAttributes {
         name: name.to_owned(),
         external_id: id.to_string(),
@@ -94,7 +98,16 @@ pub(crate) fn resource(directory: &Directory, reader: &str, id: OrganizationId) 
         session_timeout: None,
         session_remember: None,
         user_tokens_enabled: true,
-        cost_estimation_enabled: false,
+        cost_estimation_enabled: flag("cost-estimation-enabled"),
+        speculative_plan_management_enabled: flag("speculative-plan-management-enabled"),
+        aggregated_commit_status_enabled: flag("aggregated-commit-status-enabled"),
+        send_passing_statuses_for_untriggered_speculative_plans: flag(
+            "send-passing-statuses-for-untriggered-speculative-plans",
+        ),
+        stacks_enabled: flag("stacks-enabled"),
+        owners_team_saml_role_id: noted(notes, "owners-team-saml-role-id"),
+        enforce_hyok: false,
+        max_ttl_enabled: false,
         default_execution_mode: kept
             .map(|kept| kept.data.default_execution_mode)
             .unwrap_or_default()

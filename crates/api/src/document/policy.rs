@@ -8,6 +8,8 @@ use wire::{
     PolicySetVersionRelationships, ProjectAttributes, Relationship, WorkspaceAttributes,
 };
 
+use super::notes::noted;
+
 /// Policies of OPA know two levels, and call the one that stops a run `mandatory`.
 fn level_name(kind: PolicyKind, level: &str) -> &str {
     match (kind, level) {
@@ -67,7 +69,7 @@ fn projects(ids: &[String]) -> Vec<Identifier> {
 
 /// A policy set.
 pub(crate) fn set(set: &Object<store::PolicySet>, organization: &str, linked: &Linked) -> PolicySet {
-    let data = &set.data;
+    let (data, notes) = (&set.data, Some(&set.data.notes));
     let (to_workspaces, to_projects) = (workspaces(&linked.applies_to), projects(&linked.applies_to));
     let policies: Vec<PolicyId> = linked.policies.iter().filter_map(|id| id.parse().ok()).collect();
     let attributes = PolicySetAttributes {
@@ -76,8 +78,10 @@ pub(crate) fn set(set: &Object<store::PolicySet>, organization: &str, linked: &L
         kind: data.kind.as_str().into(),
         global: data.global,
         overridable: (data.kind == store::PolicyKind::Opa).then_some(!data.forbids_override),
-        agent_enabled: false,
-        policies_path: data.policies_path.clone(),
+        agent_enabled: noted(notes, "agent-enabled").unwrap_or(false),
+        policy_tool_version: noted(notes, "policy-tool-version"),
+        policy_update_patterns: noted(notes, "policy-update-patterns").unwrap_or_default(),
+        policies_path: noted(notes, "policies-path").unwrap_or_else(|| data.policies_path.clone()),
         versioned: data.version.is_some(),
         policy_count: policies.len(),
         workspace_count: to_workspaces.len(),

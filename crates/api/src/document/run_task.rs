@@ -22,7 +22,7 @@ const fn level(is_mandatory: bool) -> &'static str {
 pub(crate) fn task(shown: &ShownRunTask, organization: &str) -> RunTask {
     let ShownRunTask { task, url, workspace_tasks } = shown;
     let words = |terms: &TaskTerms| terms.stages.iter().map(|stage| stage.as_str().to_owned()).collect();
-    let everywhere = task.data.everywhere.as_ref();
+    let everywhere = task.data.everywhere.as_ref().or(task.data.disabled_terms.as_ref());
     let attributes = RunTaskAttributes {
         category: "task".into(),
         name: task.name().to_owned(),
@@ -31,7 +31,7 @@ pub(crate) fn task(shown: &ShownRunTask, organization: &str) -> RunTask {
         enabled: task.data.enabled,
         hmac_key: None,
         global_configuration: GlobalTask {
-            enabled: everywhere.is_some(),
+            enabled: task.data.everywhere.is_some(),
             stages: everywhere.map(words).unwrap_or_default(),
             enforcement_level: level(everywhere.is_some_and(|terms| terms.is_mandatory)).into(),
         },

@@ -13,6 +13,7 @@ use wire::{
     WorkspaceAttributes, WorkspaceExtension, WorkspacePermissions, WorkspaceRelationships, WorkspaceSource,
 };
 
+use super::notes::noted;
 use super::{assessment, user};
 
 /// What a workspace's document shows beside its record.
@@ -24,7 +25,9 @@ pub(crate) struct View<'a> {
     pub(crate) access: WorkspaceRights,
     /// Whether they may delete it although terraform still manages something by its state.
     pub(crate) may_force_delete: bool,
-    /// Its own tags, with their values.
+    /// Whether settings are shown as they were written, instead of as they take effect.
+    pub(crate) as_written: bool,
+    /// Its tag names, with empty values.
     pub(crate) tags: Option<&'a BTreeMap<String, String>>,
     /// `None` for one that was taken out of the config file.
     pub(crate) settings: Option<&'a PublicSettings>,
@@ -125,11 +128,11 @@ fn attributes(workspace: &Workspace, view: &View) -> WorkspaceAttributes {
         view.current_run.map_or(workspace.updated_at, |run| run.state_changed_at.max(workspace.updated_at));
     let mode = settings.map_or(ExecutionMode::Remote, |settings| settings.execution_mode);
     let own_mode = settings.is_none_or(|settings| settings.own_execution_mode);
-    let note = |name: &str| settings.and_then(|settings| settings.notes.get(name)).cloned();
-    let is_noted = |name: &str, default| note(name).and_then(|value| value.as_bool()).unwrap_or(default);
-    let text = |name: &str| note(name).and_then(|value| value.as_str().map(str::to_owned));
-    let list =
-        |name: &str| note(name).and_then(|value| serde_json::from_value(value).ok()).unwrap_or_default();
+    let notes = settings.map(|settings| &settings.notes);
+    let is_noted = |name: &str, default| noted(notes, name).unwrap_or(default);
+    let text = |name: &str| noted(notes, name);
+    let list = |name: &str| noted(notes, name).unwrap_or_default();
+    let written = |name: &str| text(name).filter(|_| view.as_written);
     let assessments_enabled = settings.is_some_and(|settings| settings.assessments_enabled);
     let repository = settings.and_then(|settings| settings.vcs_repo.as_ref());
     WorkspaceAttributes {
@@ -153,15 +156,18 @@ fn attributes(workspace: &Workspace, view: &View) -> WorkspaceAttributes {
         locked_reason: lock.map(|lock| lock.reason.clone()).unwrap_or_default(),
         queue_all_runs: is_noted("queue-all-runs", false),
         speculative_enabled: is_noted("speculative-enabled", true),
-        structured_run_output_enabled: false,
+        structured_run_output_enabled: view.as_written && is_noted("structured-run-output-enabled", false),
         // with `latest` no client compares its own version with it
-        terraform_version: version.unwrap_or("latest").to_owned(),
+        terraform_version: written("terraform-version")
+            .unwrap_or_else(|| version.unwrap_or("latest").to_owned()),
         trigger_prefixes: list("trigger-prefixes"),
         trigger_patterns: list("trigger-patterns"),
         tag_names: view.tags.map(|tags| tags.keys().cloned().collect()).unwrap_or_default(),
         vcs_repo: settings.and_then(vcs_repo),
         vcs_repo_identifier: repository.map(|repository| repository.identifier.clone()),
-        working_directory: settings.map(|settings| settings.working_directory.clone()).unwrap_or_default(),
+        working_directory: written("working-directory")
+            .or_else(|| Some(settings?.working_directory.clone()))
+            .unwrap_or_default(),
         source: "tfe-api".into(),
         source_name: text("source-name"),
         source_url: text("source-url"),
@@ -176,6 +182,7 @@ fn attributes(workspace: &Workspace, view: &View) -> WorkspaceAttributes {
         signalbox: WorkspaceExtension {
             state_kept_by: workspace.state_keeper.as_ref().map(kept_by),
             source: settings.and_then(|settings| settings.source.as_ref()).map(source),
+            terraform_version_in_use: Some(version.unwrap_or("latest").to_owned()),
             terraform_version_unknown: version.err().map(str::to_owned),
             locked_at: lock.map(|lock| lock.at),
             removed_at: workspace.removed_at,
@@ -278,6 +285,7 @@ mod tests {
                 organization: "acme",
                 access,
                 may_force_delete: false,
+                as_written: true,
                 tags: None,
                 settings: Some(&settings),
                 current_run: run,
@@ -328,6 +336,7 @@ mod tests {
                 organization: "acme",
                 access: WorkspaceRights::READ,
                 may_force_delete: false,
+                as_written: true,
                 tags: None,
                 settings: Some(&settings),
                 current_run: None,

@@ -19,13 +19,15 @@ use super::ApiError;
 pub(crate) struct User {
     pub(crate) name: String,
     pub(crate) directory: Arc<Directory>,
+    /// Whether the client is the Terraform or OpenTofu CLI (docs/internals/client-quirks.md, "Requests").
+    pub(crate) is_terraform: bool,
     token: TokenDigest,
 }
 
 impl User {
-    fn of(token: TokenDigest, engine: &Engine) -> Option<Self> {
+    fn of(token: TokenDigest, is_terraform: bool, engine: &Engine) -> Option<Self> {
         let name = engine.who_has(&token, Timestamp::now())?;
-        Some(Self { name, directory: engine.directory(), token })
+        Some(Self { name, directory: engine.directory(), is_terraform, token })
     }
 
     /// The user whose token came along.
@@ -35,12 +37,13 @@ impl User {
     pub(crate) fn admit(engine: &Engine, headers: &HeaderMap) -> Result<Self, ApiError> {
         let token = bearer(headers).ok_or_else(ApiError::unauthorized)?;
         // looked up by digest: how long that takes tells nothing about the token
-        Self::of(TokenDigest::of(token), engine).ok_or_else(ApiError::unauthorized)
+        Self::of(TokenDigest::of(token), headers.contains_key("terraform-version"), engine)
+            .ok_or_else(ApiError::unauthorized)
     }
 
     /// The user as things are now; `None` if their token is no longer good. For what goes on longer than a request.
     pub(crate) fn now(&self, engine: &Engine) -> Option<Self> {
-        Self::of(self.token, engine)
+        Self::of(self.token, self.is_terraform, engine)
     }
 
     /// Whether policy sets apply to the workspace.

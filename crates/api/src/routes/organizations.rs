@@ -2,12 +2,14 @@
 
 use lifecycle::OrganizationRights;
 use lifecycle::id::OrganizationId;
+use serde_json::Value;
 use store::ExecutionMode;
 use wire::{
     Body, CapacityAttributes, EntitlementSetAttributes, Included, One, OrganizationAttributes,
     OrganizationSettings, Patch, RunAttributes,
 };
 
+use super::patches::note;
 use super::run_list;
 use crate::compound::RUN_INCLUDES;
 use crate::document::organization;
@@ -122,7 +124,52 @@ fn apply(settings: OrganizationSettings, organization: &mut store::Organization)
         session_timeout,
         session_remember,
         user_tokens_enabled,
+        assessments_enforced,
+        enforce_hyok,
+        max_ttl_enabled,
+        cost_estimation_enabled,
+        speculative_plan_management_enabled,
+        aggregated_commit_status_enabled,
+        send_passing_statuses_for_untriggered_speculative_plans,
+        stacks_enabled,
+        owners_team_saml_role_id,
     } = settings;
+    // storing these would promise a protection that does not exist
+    for (name, patch, why) in [
+        (
+            "assessments-enforced",
+            assessments_enforced,
+            "drift checks cannot be enforced; set assessments-enabled on each workspace",
+        ),
+        (
+            "enforce-hyok",
+            enforce_hyok,
+            "keys per organization are not supported; set encryption_key in the config file",
+        ),
+        (
+            "max-ttl-enabled",
+            max_ttl_enabled,
+            "a maximum token lifetime is not supported; set expired-at on each token",
+        ),
+    ] {
+        if patch == Patch::Set(true) {
+            return Err(refused(name, why));
+        }
+    }
+    note(
+        &mut organization.notes,
+        [
+            ("cost-estimation-enabled", cost_estimation_enabled.map(Value::from)),
+            ("speculative-plan-management-enabled", speculative_plan_management_enabled.map(Value::from)),
+            ("aggregated-commit-status-enabled", aggregated_commit_status_enabled.map(Value::from)),
+            (
+                "send-passing-statuses-for-untriggered-speculative-plans",
+                send_passing_statuses_for_untriggered_speculative_plans.map(Value::from),
+            ),
+            ("stacks-enabled", stacks_enabled.map(Value::from)),
+            ("owners-team-saml-role-id", owners_team_saml_role_id.map(Value::from)),
+        ],
+    );
     if let Patch::Set(policy) = collaborator_auth_policy
         && policy != "password"
     {

@@ -6,14 +6,13 @@ use engine::ShownVariable;
 use lifecycle::OrganizationRights;
 use lifecycle::access::ProjectRights;
 use lifecycle::id::{Id, Kind, OrganizationId};
-use store::{Link, Object, ObjectFilter, PolicyKind, PolicySet, PolicySetVersion, Relink, Variable};
+use store::{Link, Object, ObjectFilter, PolicySet, PolicySetVersion, Relink, Variable};
 use wire::{
     Body, Included, One, Patch, PolicySetAttributes, PolicySetSettings, PolicySetVersionAttributes, Related,
     RelatedTo, VariableAttributes, VariableSettings,
 };
 
-use super::organizations::refused;
-use super::policies::{checked_name, kind};
+use super::policy_set_settings::apply;
 use super::variables::change_of;
 use crate::document::{policy, variable};
 use crate::jsonapi::{ApiError, Include, Parameter, Result, cut};
@@ -183,46 +182,6 @@ impl Reader {
 
 fn of_kind<K: Kind>(ids: &BTreeSet<&str>) -> Vec<Id<K>> {
     ids.iter().filter_map(|id| id.parse().ok()).collect()
-}
-
-fn apply(
-    settings: PolicySetSettings,
-    is_new: bool,
-    name: &mut Option<String>,
-    data: &mut PolicySet,
-) -> Result<()> {
-    let PolicySetSettings {
-        name: new_name,
-        description,
-        kind: word,
-        global,
-        overridable,
-        policies_path,
-        vcs_repo,
-    } = settings;
-    *name = new_name.apply(name.take());
-    checked_name(name.as_deref().unwrap_or_default())?;
-    // Some clients send an empty object for none.
-    if matches!(&vcs_repo, wire::Patch::Set(repo) if repo.as_object().is_none_or(|fields| !fields.is_empty()))
-    {
-        let why = "only a policy_set of the config file can come from git; upload versions instead";
-        return Err(refused("vcs-repo", why));
-    }
-    data.kind = kind(word, (!is_new).then_some(data.kind))?;
-    if data.kind == PolicyKind::Opa {
-        data.forbids_override = overridable.apply((!is_new).then_some(!data.forbids_override)) != Some(true);
-    } else if overridable == Patch::Set(false) {
-        return Err(refused("overridable", "make its policies hard-mandatory: nobody overrides those"));
-    }
-    data.description = description.apply(Some(std::mem::take(&mut data.description))).unwrap_or_default();
-    data.global = global.apply(Some(data.global)).unwrap_or_default();
-    let path = policies_path.apply(Some(std::mem::take(&mut data.policies_path))).unwrap_or_default();
-    let parts: Vec<&str> = path.split('/').filter(|part| !part.is_empty() && *part != ".").collect();
-    if parts.contains(&"..") {
-        return Err(refused("policies-path", "this folder is not within the policy set"));
-    }
-    data.policies_path = parts.join("/");
-    Ok(())
 }
 
 async fn list(on: OnOrganization, ask: Ask) -> Result<Page<PolicySetAttributes>> {

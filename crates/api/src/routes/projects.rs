@@ -6,7 +6,8 @@ use lifecycle::OrganizationRights;
 use lifecycle::access::ProjectRights;
 use lifecycle::id::ProjectId;
 use store::{
-    Object, ObjectFilter, PageRequest, Project, Relink, TeamProjectAccess, WorkspaceFilter, WorkspaceOrder,
+    ExecutionMode, Object, ObjectFilter, PageRequest, Project, Relink, TeamProjectAccess, WorkspaceFilter,
+    WorkspaceOrder,
 };
 use wire::{
     Body, EffectiveTagBindingAttributes, Identifier, Included, Many, One, Patch, ProjectAttributes,
@@ -14,6 +15,7 @@ use wire::{
 };
 
 use super::organizations::{execution_mode, refused};
+use super::patches::overwrite;
 use super::tags::{bindings, bindings_of};
 use crate::document::project;
 use crate::effective_tags::effective;
@@ -32,18 +34,10 @@ const FILTERS: [Parameter; 3] = [
 pub(super) fn operations() -> Vec<Operation> {
     const ALL: &str = "/api/v2/organizations/{organization}/projects";
     const ONE: &str = "/api/v2/projects/{project}";
-    /// Clients of either age ask at one of these.
-    const BINDINGS: [&str; 2] =
-        ["/api/v2/projects/{project}/tag-bindings", "/api/v2/projects/{project}/relationships/tag-bindings"];
-    let add = "Gives a project tags, beside those that it has.";
-    let bindings = BINDINGS.into_iter().flat_map(|bindings| {
-        [
-            get(bindings, ProjectRights::READ).says("Lists the tags of a project.").to(list_tags),
-            patch(bindings, ProjectRights::UPDATE).says(add).to(add_tags),
-            post(bindings, ProjectRights::UPDATE).says(add).to(add_tags),
-        ]
-    });
-    let others = vec![
+    const BINDINGS: &str = "/api/v2/projects/{project}/tag-bindings";
+    const RELATED: &str = "/api/v2/projects/{project}/relationships/tag-bindings";
+    let (list_them, add_them) = ("Lists the tag bindings of a project.", "Adds tag bindings to a project.");
+    vec![
         get(ALL, OrganizationRights::SEE).says("Lists the projects.").parameters(&FILTERS).to(list),
         post(ALL, OrganizationRights::MANAGE_PROJECTS).says("Makes a project.").to(create),
         get(ONE, ProjectRights::READ).says("Reads a project.").includes(&["effective_tag_bindings"]).to(read),
@@ -55,8 +49,15 @@ pub(super) fn operations() -> Vec<Operation> {
         get("/api/v2/projects/{project}/effective-tag-bindings", ProjectRights::READ)
             .says("Lists the tags of a project, which are those of its workspaces as well.")
             .to(effective_tags),
-    ];
-    others.into_iter().chain(bindings).collect()
+        get(BINDINGS, ProjectRights::READ).says(list_them).to(list_tags),
+        patch(BINDINGS, ProjectRights::UPDATE).says(add_them).to(add_tags),
+        post(BINDINGS, ProjectRights::UPDATE).says(add_them).to(add_tags),
+        get(RELATED, ProjectRights::READ).says(list_them).to(list_tags),
+        patch(RELATED, ProjectRights::UPDATE)
+            .says("Replaces the tag bindings of a project.")
+            .to(replace_tags),
+        post(RELATED, ProjectRights::UPDATE).says(add_them).to(add_tags),
+    ]
 }
 
 impl Reader {
@@ -74,10 +75,7 @@ impl Reader {
             let view = project::View {
                 organization: directory.organization_name(one.organization),
                 rights: directory.project_rights(&self.user.name, one.organization, one.id),
-                default_mode: directory
-                    .organization(one.organization)
-                    .map(|organization| organization.data.default_execution_mode)
-                    .unwrap_or_default(),
+                default_mode: directory.organization_execution_mode(one.organization),
                 workspaces,
                 teams,
             };
@@ -129,13 +127,23 @@ fn check_name(name: &str) -> Result<()> {
 }
 
 /// What the settings make of a project.
-fn apply(settings: ProjectSettings, name: &mut Option<String>, data: &mut Project) -> Result<()> {
+fn apply(
+    settings: ProjectSettings,
+    inherited: ExecutionMode,
+    name: &mut Option<String>,
+    data: &mut Project,
+) -> Result<()> {
     let ProjectSettings {
         name: new_name,
         description,
         default_execution_mode,
+        default_agent_pool_id,
+        setting_overwrites,
         auto_destroy_activity_duration,
     } = settings;
+    if matches!(default_agent_pool_id, Patch::Set(pool) if !pool.is_empty()) {
+        return Err(refused("default-agent-pool-id", "a project cannot have a default agent pool"));
+    }
     if matches!(auto_destroy_activity_duration, Patch::Set(_)) {
         return Err(refused("auto-destroy-activity-duration", "auto-destroy is not supported"));
     }
@@ -147,6 +155,8 @@ fn apply(settings: ProjectSettings, name: &mut Option<String>, data: &mut Projec
         Patch::Clear => None,
         Patch::Set(mode) => Some(execution_mode("default-execution-mode", &mode)?),
     };
+    let overwrites = setting_overwrites.apply(None).and_then(|overwrites| overwrites.default_execution_mode);
+    overwrite(&mut data.default_execution_mode, overwrites, inherited);
     Ok(())
 }
 
@@ -156,7 +166,8 @@ async fn create(
 ) -> Result<Created<One<ProjectAttributes>>> {
     let (mut name, mut data) = (None, Project::default());
     let tags = ask.body.data.relationships.get("tag-bindings").map(bindings).transpose()?;
-    apply(ask.body.data.attributes, &mut name, &mut data)?;
+    let inherited = on.reader.user.directory.organization_execution_mode(on.id);
+    apply(ask.body.data.attributes, inherited, &mut name, &mut data)?;
     let engine = on.reader.api.engine();
     let project = engine.keep(Object::new(on.id, on.id, name, data, engine.now())).await?;
     if let Some(tags) = tags {
@@ -180,7 +191,8 @@ async fn read(on: OnProject, ask: Ask) -> Result<One<ProjectAttributes>> {
 async fn change(on: OnProject, ask: Ask<Body<ProjectSettings>>) -> Result<One<ProjectAttributes>> {
     let (mut name, mut data) = (on.project.name.clone(), on.project.data.clone());
     let tags = ask.body.data.relationships.get("tag-bindings").map(bindings).transpose()?;
-    apply(ask.body.data.attributes, &mut name, &mut data)?;
+    let inherited = on.reader.user.directory.organization_execution_mode(on.project.organization);
+    apply(ask.body.data.attributes, inherited, &mut name, &mut data)?;
     let engine = on.reader.api.engine();
     let change = move |project: &mut Object<Project>| {
         (project.name, project.data) = (name, data);
@@ -210,6 +222,11 @@ async fn list_tags(on: OnProject, _: Ask) -> Result<Many<TagBindingAttributes>> 
 
 async fn add_tags(on: OnProject, ask: Ask<RelatedTo>) -> Result<Many<TagBindingAttributes>> {
     on.reader.api.engine().change_tags(on.project.id, bindings(&ask.body)?, Relink::Add).await?;
+    bindings_of(&on.reader, on.project.id).await
+}
+
+async fn replace_tags(on: OnProject, ask: Ask<RelatedTo>) -> Result<Many<TagBindingAttributes>> {
+    on.reader.api.engine().change_tags(on.project.id, bindings(&ask.body)?, Relink::Replace).await?;
     bindings_of(&on.reader, on.project.id).await
 }
 

@@ -108,10 +108,7 @@ fn is_mandatory(place: &str, level: &str) -> Result<bool> {
     }
 }
 
-fn everywhere(configuration: GlobalTask) -> Result<Option<TaskTerms>> {
-    if !configuration.enabled {
-        return Ok(None);
-    }
+fn everywhere(configuration: GlobalTask) -> Result<Option<(TaskTerms, bool)>> {
     let terms = TaskTerms {
         stages: stages("global-configuration/stages", &configuration.stages)?,
         is_mandatory: is_mandatory(
@@ -119,7 +116,7 @@ fn everywhere(configuration: GlobalTask) -> Result<Option<TaskTerms>> {
             configuration.enforcement_level.as_ref(),
         )?,
     };
-    Ok(Some(terms))
+    Ok(Some((terms, configuration.enabled)))
 }
 
 /// What a body makes of a run task.

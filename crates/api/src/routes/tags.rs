@@ -1,11 +1,11 @@
-//! Tags of workspaces. One without a value has an empty one, so that clients of either age find it (docs/reference/api.md, "Workspaces").
+//! Tag names and tag bindings of workspaces (docs/reference/api.md, "Workspaces").
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use engine::{LONGEST_TAG, is_tag_key};
 use lifecycle::OrganizationRights;
 use lifecycle::id::{OrganizationId, TagId};
-use store::Relink;
+use store::{Relink, TagKind};
 use wire::{EffectiveTagBindingAttributes, Many, RelatedTo, TagAttributes, TagBindingAttributes};
 
 use crate::document::project;
@@ -24,25 +24,11 @@ const SEARCH: [Parameter; 2] = [
 pub(super) fn operations() -> Vec<Operation> {
     const OF_ORGANIZATION: &str = "/api/v2/organizations/{organization}/tags";
     const OF_WORKSPACE: &str = "/api/v2/workspaces/{workspace}/relationships/tags";
-    /// Clients of either age ask at one of these.
-    const BINDINGS: [&str; 2] = [
-        "/api/v2/workspaces/{workspace}/tag-bindings",
-        "/api/v2/workspaces/{workspace}/relationships/tag-bindings",
-    ];
-    let bindings = BINDINGS.into_iter().flat_map(|bindings| {
-        [
-            get(bindings, Action::Read)
-                .says("Lists the tags of a workspace with their values.")
-                .to(list_bindings),
-            patch(bindings, Action::Manage)
-                .says("Gives a workspace tags with values, beside those that it has.")
-                .to(add_bindings),
-            post(bindings, Action::Manage)
-                .says("Gives a workspace tags with values, beside those that it has.")
-                .to(add_bindings),
-        ]
-    });
-    let others = vec![
+    const BINDINGS: &str = "/api/v2/workspaces/{workspace}/tag-bindings";
+    const RELATED: &str = "/api/v2/workspaces/{workspace}/relationships/tag-bindings";
+    let (list_them, add_them) =
+        ("Lists the tag bindings of a workspace.", "Adds tag bindings to a workspace.");
+    vec![
         get(OF_ORGANIZATION, OrganizationRights::SEE)
             .says("Lists the tags that workspaces of the organization have.")
             .parameters(&SEARCH)
@@ -59,8 +45,13 @@ pub(super) fn operations() -> Vec<Operation> {
         get("/api/v2/workspaces/{workspace}/effective-tag-bindings", Action::Read)
             .says("Lists the tags of a workspace and those of its project.")
             .to(effective_of_workspace),
-    ];
-    others.into_iter().chain(bindings).collect()
+        get(BINDINGS, Action::Read).says(list_them).to(list_bindings),
+        patch(BINDINGS, Action::Manage).says(add_them).to(add_bindings),
+        post(BINDINGS, Action::Manage).says(add_them).to(add_bindings),
+        get(RELATED, Action::Read).says(list_them).to(list_bindings),
+        patch(RELATED, Action::Manage).says("Replaces the tag bindings of a workspace.").to(replace_bindings),
+        post(RELATED, Action::Manage).says(add_them).to(add_bindings),
+    ]
 }
 
 /// Tags as a body gives them: with a key and a value, or with a name.
@@ -84,9 +75,25 @@ pub(super) fn bindings(related: &RelatedTo) -> Result<BTreeMap<String, String>> 
     Ok(tags)
 }
 
+async fn own(reader: &Reader, kind: TagKind, owner: &str) -> Result<BTreeMap<String, String>> {
+    Ok(reader.api.store().tags_of_kind(kind, [owner]).await?.remove(owner).unwrap_or_default())
+}
+
+/// Removes the tags without a value, and returns them as names.
+pub(super) fn take_names(tags: &mut BTreeMap<String, String>) -> BTreeSet<String> {
+    let names = tags.iter().filter(|(_, value)| value.is_empty()).map(|(key, _)| key.clone()).collect();
+    tags.retain(|_, value| !value.is_empty());
+    names
+}
+
 pub(super) async fn bindings_of(reader: &Reader, owner: impl ToString) -> Result<Many<TagBindingAttributes>> {
     let owner = owner.to_string();
-    let tags = reader.api.store().tags([&owner]).await?.remove(&owner).unwrap_or_default();
+    // Terraform rewrites a tag of its `cloud` block unless it is both a name and a binding
+    let tags = if reader.user.is_terraform {
+        reader.api.store().tags([&owner]).await?.remove(&owner).unwrap_or_default()
+    } else {
+        own(reader, TagKind::Binding, &owner).await?
+    };
     let documents: Vec<_> =
         tags.iter().map(|(key, value)| project::tag_binding(&owner, key, value)).collect();
     Ok(documents.into())
@@ -95,7 +102,7 @@ pub(super) async fn bindings_of(reader: &Reader, owner: impl ToString) -> Result
 async fn list(on: OnOrganization, ask: Ask) -> Result<Page<TagAttributes>> {
     let tags = on.reader.api.store().tags_of_organization(on.id).await?;
     let left_out = match ask.query.get("filter[exclude][taggable][id]") {
-        Some(owner) => on.reader.api.store().tags([owner]).await?.remove(owner).unwrap_or_default(),
+        Some(owner) => own(&on.reader, TagKind::Name, owner).await?,
         None => BTreeMap::new(),
     };
     let text = ask.query.get("q").map(str::to_lowercase);
@@ -132,14 +139,13 @@ async fn spread(on: OnTag, ask: Ask<RelatedTo>) -> Result<NoContent> {
     for workspace in workspaces {
         let tags = on.reader.api.store().tags_of_organization(workspace.organization).await?;
         let key = key_of(&tags, workspace.organization, on.id)?;
-        engine.change_tags(workspace.id, [(key, String::new())].into(), Relink::Add).await?;
+        engine.change_tag_names(&workspace, &[key].into(), Relink::Add).await?;
     }
     Ok(NoContent)
 }
 
 async fn of_workspace(on: OnWorkspace, ask: Ask) -> Result<Page<TagAttributes>> {
-    let id = on.workspace.id.to_string();
-    let own = on.reader.api.store().tags([&id]).await?.remove(&id).unwrap_or_default();
+    let own = own(&on.reader, TagKind::Name, &on.workspace.id.to_string()).await?;
     let all = on.reader.api.store().tags_of_organization(on.workspace.organization).await?;
     let cut = cut(ask.page, all.into_iter().filter(|(key, _)| own.contains_key(key)).collect());
     let organization = on.reader.user.directory.organization_name(on.workspace.organization);
@@ -150,29 +156,29 @@ async fn of_workspace(on: OnWorkspace, ask: Ask) -> Result<Page<TagAttributes>> 
 
 async fn add(on: OnWorkspace, ask: Ask<RelatedTo>) -> Result<NoContent> {
     let named = named(&on, &ask.body).await?;
-    on.reader.api.engine().change_tags(on.workspace.id, named, Relink::Add).await?;
+    on.reader.api.engine().change_tag_names(&on.workspace, &named, Relink::Add).await?;
     Ok(NoContent)
 }
 
 async fn remove(on: OnWorkspace, ask: Ask<RelatedTo>) -> Result<NoContent> {
     let named = named(&on, &ask.body).await?;
-    on.reader.api.engine().change_tags(on.workspace.id, named, Relink::Remove).await?;
+    on.reader.api.engine().change_tag_names(&on.workspace, &named, Relink::Remove).await?;
     Ok(NoContent)
 }
 
 /// The tags that a body names, by name or by id.
-async fn named(on: &OnWorkspace, related: &RelatedTo) -> Result<BTreeMap<String, String>> {
+async fn named(on: &OnWorkspace, related: &RelatedTo) -> Result<BTreeSet<String>> {
     let (by_id, by_name): (Vec<_>, Vec<_>) = related
         .all()
         .iter()
         .cloned()
         .partition(|linked| linked.id.as_deref().is_some_and(|id| !id.is_empty()));
-    let mut tags = BTreeMap::new();
+    let mut tags = BTreeSet::new();
     if !by_id.is_empty() {
         let all = on.reader.api.store().tags_of_organization(on.workspace.organization).await?;
         for linked in &by_id {
             let id: TagId = identity(linked.id.as_deref().unwrap_or_default())?;
-            tags.insert(key_of(&all, on.workspace.organization, id)?, String::new());
+            tags.insert(key_of(&all, on.workspace.organization, id)?);
         }
     }
     for linked in by_name {
@@ -181,7 +187,7 @@ async fn named(on: &OnWorkspace, related: &RelatedTo) -> Result<BTreeMap<String,
             let why = format!("{name:.40?} is not a tag: it has 1 to {LONGEST_TAG} characters and no comma");
             return Err(ApiError::invalid(vec![Fault::at("/data", why)]));
         }
-        tags.insert(name, String::new());
+        tags.insert(name);
     }
     Ok(tags)
 }
@@ -191,7 +197,16 @@ async fn list_bindings(on: OnWorkspace, _: Ask) -> Result<Many<TagBindingAttribu
 }
 
 async fn add_bindings(on: OnWorkspace, ask: Ask<RelatedTo>) -> Result<Many<TagBindingAttributes>> {
-    on.reader.api.engine().change_tags(on.workspace.id, bindings(&ask.body)?, Relink::Add).await?;
+    let (engine, mut tags) = (on.reader.api.engine(), bindings(&ask.body)?);
+    if on.reader.user.is_terraform {
+        engine.change_tag_names(&on.workspace, &take_names(&mut tags), Relink::Add).await?;
+    }
+    engine.change_tags(on.workspace.id, tags, Relink::Add).await?;
+    bindings_of(&on.reader, on.workspace.id).await
+}
+
+async fn replace_bindings(on: OnWorkspace, ask: Ask<RelatedTo>) -> Result<Many<TagBindingAttributes>> {
+    on.reader.api.engine().change_tags(on.workspace.id, bindings(&ask.body)?, Relink::Replace).await?;
     bindings_of(&on.reader, on.workspace.id).await
 }
 

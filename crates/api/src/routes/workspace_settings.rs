@@ -1,12 +1,13 @@
 //! What a body makes of a workspace's settings: pure. Each setting is honoured or refused with its place.
 
 use serde_json::Value;
-use store::Settings;
+use store::{ExecutionMode, Settings};
 use versions::{BadConstraint, Constraint};
 use wire::{Patch, WorkspaceSettings};
 
 use super::execution_settings;
 use super::organizations::refused;
+use super::patches::{note, overwrite, spelling};
 use crate::jsonapi::Result;
 
 fn set(place: &mut bool, patch: Patch<bool>, default: bool) {
@@ -17,8 +18,12 @@ fn set(place: &mut bool, patch: Patch<bool>, default: bool) {
     }
 }
 
-/// Applies them.
-pub(super) fn apply(body: WorkspaceSettings, settings: &mut Settings) -> Result<()> {
+/// Applies them. `inherited` is the execution mode of the project or organization.
+pub(super) fn apply(
+    body: WorkspaceSettings,
+    inherited: ExecutionMode,
+    settings: &mut Settings,
+) -> Result<()> {
     settings.execution_mode = execution_settings::changed(&body, settings.execution_mode)?;
     let WorkspaceSettings {
         name: _,
@@ -41,11 +46,12 @@ pub(super) fn apply(body: WorkspaceSettings, settings: &mut Settings) -> Result<
         file_triggers_enabled,
         queue_all_runs,
         speculative_enabled,
+        structured_run_output_enabled,
         trigger_prefixes,
         trigger_patterns,
         source_name,
         source_url,
-        setting_overwrites: _,
+        setting_overwrites,
         // see `command_settings`
         engine: _,
         var_files: _,
@@ -70,6 +76,8 @@ pub(super) fn apply(body: WorkspaceSettings, settings: &mut Settings) -> Result<
     }
 
     settings.description = description.apply(settings.description.take());
+    let overwrites = setting_overwrites.apply(None).and_then(|overwrites| overwrites.execution_mode);
+    overwrite(&mut settings.execution_mode, overwrites, inherited);
     set(&mut settings.auto_apply, auto_apply, false);
     set(&mut settings.assessments_enabled, assessments_enabled, false);
     set(&mut settings.auto_apply_run_trigger, auto_apply_run_trigger, false);
@@ -83,18 +91,21 @@ pub(super) fn apply(body: WorkspaceSettings, settings: &mut Settings) -> Result<
     set(&mut may_destroy, allow_destroy_plan, true);
     settings.forbid_destroy = !may_destroy;
 
-    match working_directory {
+    match &working_directory {
         Patch::Keep => {}
         Patch::Clear => settings.working_directory.clear(),
-        Patch::Set(folder) => settings.working_directory = working_directory_of(&folder)?,
+        Patch::Set(folder) => settings.working_directory = working_directory_of(folder)?,
     }
-    match terraform_version {
+    match &terraform_version {
         Patch::Keep => {}
         Patch::Clear => settings.engine.terraform_version = None,
-        Patch::Set(version) => settings.engine.terraform_version = version_of(&version)?,
+        Patch::Set(version) => settings.engine.terraform_version = version_of(version)?,
     }
 
     let notes = [
+        ("working-directory", spelling(working_directory, &settings.working_directory)),
+        ("terraform-version", spelling(terraform_version, "")),
+        ("structured-run-output-enabled", structured_run_output_enabled.map(Value::from)),
         ("file-triggers-enabled", file_triggers_enabled.map(Value::from)),
         ("queue-all-runs", queue_all_runs.map(Value::from)),
         ("speculative-enabled", speculative_enabled.map(Value::from)),
@@ -103,11 +114,7 @@ pub(super) fn apply(body: WorkspaceSettings, settings: &mut Settings) -> Result<
         ("source-name", source_name.map(Value::from)),
         ("source-url", source_url.map(Value::from)),
     ];
-    for (name, patch) in notes {
-        if let Some(value) = patch.apply(settings.notes.remove(name)) {
-            settings.notes.insert(name.to_owned(), value);
-        }
-    }
+    note(&mut settings.notes, notes);
     Ok(())
 }
 
@@ -134,7 +141,6 @@ fn version_of(asked: &str) -> Result<Option<Constraint>> {
 #[cfg(test)]
 mod tests {
     use serde_json::json;
-    use store::ExecutionMode;
     use versions::EngineSettings;
 
     use super::*;
@@ -142,7 +148,7 @@ mod tests {
     fn applied(attributes: Value, before: Settings) -> Result<Settings, Vec<String>> {
         let mut settings = before;
         let body = serde_json::from_value(attributes).unwrap();
-        match apply(body, &mut settings) {
+        match apply(body, ExecutionMode::Remote, &mut settings) {
             Ok(()) => Ok(settings),
             Err(error) => Err(error.pointers().into_iter().map(str::to_owned).collect()),
         }
@@ -171,13 +177,22 @@ mod tests {
                         terraform_version: Some("1.11.4".parse().unwrap()),
                         ..EngineSettings::default()
                     },
+                    notes: notes("terraform-version", json!("1.11.4")),
                     ..plain()
                 },
             ),
-            (json!({ "terraform-version": "latest" }), plain()),
+            (
+                json!({ "terraform-version": "latest" }),
+                Settings { notes: notes("terraform-version", json!("latest")), ..plain() },
+            ),
+            (json!({ "terraform-version": "", "working-directory": "", "agent-pool-id": "" }), plain()),
             (
                 json!({ "working-directory": "/a//b/" }),
-                Settings { working_directory: "a/b".into(), ..plain() },
+                Settings {
+                    working_directory: "a/b".into(),
+                    notes: notes("working-directory", json!("/a//b/")),
+                    ..plain()
+                },
             ),
             (
                 json!({ "source-name": "ci" }),

@@ -7,7 +7,7 @@ use store::Settings;
 use wire::{Body, Data, LockReason, One, Patch, WorkspaceAttributes, WorkspaceSettings};
 
 use super::command_settings::CommandPatch;
-use super::tags::bindings;
+use super::tags::{bindings, take_names};
 use super::vcs_repo::RepositoryPatch;
 use super::{workspace_list, workspace_settings};
 use crate::jsonapi::{Result, identity};
@@ -127,14 +127,17 @@ async fn create(
         project: Some(project.id),
         ..WorkspaceRequest::default()
     };
-    for tags in ["tags", "tag-bindings"] {
-        if let Some(related) = relationships.get(tags) {
-            request.tags.extend(bindings(related)?);
+    for (relationship, has_names) in [("tags", true), ("tag-bindings", on.reader.user.is_terraform)] {
+        let mut tags = relationships.get(relationship).map(bindings).transpose()?.unwrap_or_default();
+        if has_names {
+            request.tag_names.extend(take_names(&mut tags));
         }
+        request.tags.extend(tags);
     }
     CommandPatch::new(engine, &attributes, &ask.headers).await?.apply(&mut request.settings)?;
     let repository = RepositoryPatch::new(engine, on.organization, attributes.vcs_repo.clone()).await?;
-    workspace_settings::apply(attributes, &mut request.settings)?;
+    let inherited = on.reader.user.directory.default_execution_mode(on.organization, project.id);
+    workspace_settings::apply(attributes, inherited, &mut request.settings)?;
     repository.apply(&mut request.settings)?;
     if let Some(pool) = request.settings.execution_mode.and_then(ExecutionMode::agent_pool) {
         engine.check_agent_pool(on.organization, project.id, None, pool).await?;
@@ -152,11 +155,12 @@ async fn change<By>(
     let engine = api.engine();
     engine.not_in_file(&on.workspace)?;
     let name = attributes.name.clone();
+    let inherited = user.directory.default_execution_mode(on.workspace.organization, on.workspace.project);
     // what is refused is refused before anything is changed
     let mode = engine.public_settings(&[&on.workspace]).await?.remove(&on.workspace.id);
     let mode = mode.filter(|settings| settings.own_execution_mode).map(|settings| settings.execution_mode);
     let mut trial = Settings { execution_mode: mode, ..Settings::default() };
-    workspace_settings::apply(attributes.clone(), &mut trial)?;
+    workspace_settings::apply(attributes.clone(), inherited, &mut trial)?;
     let tags = relationships.get("tag-bindings").map(bindings).transpose()?;
     let project = relationships.id("project").map(identity).transpose()?;
     if let Some(pool) =
@@ -178,7 +182,7 @@ async fn change<By>(
             ));
         }
         // it was refused above if it is at all
-        let _ = workspace_settings::apply(attributes, settings);
+        let _ = workspace_settings::apply(attributes, inherited, settings);
         repository.apply(settings)?;
         commands.apply(settings)
     };

@@ -532,8 +532,14 @@ async fn asked(
     let url =
         store.blobs().put_bytes([&[0; store::SALT][..], b"http://127.0.0.1:1/"].concat()).await.unwrap();
     let url = url.digest;
-    let task =
-        store::RunTask { description: String::new(), enabled: true, url, hmac_key: None, everywhere: None };
+    let task = store::RunTask {
+        description: String::new(),
+        enabled: true,
+        url,
+        hmac_key: None,
+        everywhere: None,
+        disabled_terms: None,
+    };
     let task = store::Object::new(organization, organization, Some("costs".to_owned()), task, now);
     let task = store.create(task).await.unwrap().id;
     let stage = lifecycle::TaskStage::PostPlan;

@@ -127,7 +127,7 @@ async fn workspaces_are_found_by_their_tags_and_their_project() {
         },
     } });
     let edge = server.post("owner", "/api/v2/organizations/acme/workspaces", new.to_string()).await.ok(201);
-    assert_eq!(edge["data"]["attributes"]["tag-names"], json!(["cdn", "env"]));
+    assert_eq!(edge["data"]["attributes"]["tag-names"], json!(["cdn"]));
     assert_eq!(edge["data"]["relationships"]["project"]["data"]["id"], json!(project));
     let id = edge["data"]["id"].as_str().unwrap();
     let found = async |query: &str| {
@@ -150,7 +150,7 @@ async fn workspaces_are_found_by_their_tags_and_their_project() {
         json!({ "data": [{ "type": "tag-bindings", "attributes": { "key": "env", "value": "test" } }] });
     let path = format!("workspaces/{id}/tag-bindings");
     let bound = send(&server, Method::PATCH, "owner", &path, values.to_string()).await.ok(200);
-    assert_eq!(bound["data"][1]["attributes"], json!({ "key": "env", "value": "test" }));
+    assert_eq!(bound["data"][0]["attributes"], json!({ "key": "env", "value": "test" }));
     let names = json!({ "data": [{ "type": "tags", "attributes": { "name": "cdn" } }] }).to_string();
     send(&server, Method::DELETE, "owner", &format!("workspaces/{id}/relationships/tags"), names)
         .await

@@ -8,8 +8,8 @@ use lifecycle::access::{ORGANIZATION_ACCESS, ProjectRights};
 use lifecycle::id::{OrganizationId, PolicySetId, ProjectId, TeamId, WorkspaceId};
 use lifecycle::{OrganizationRights, WorkspaceRights};
 use store::{
-    Access, Digest, Link, Membership, Object, Organization, PolicySet, Records, Team, TeamAccess,
-    TeamProjectAccess, Token,
+    Access, Digest, ExecutionMode, Link, Membership, Object, Organization, PolicySet, Project, Records, Team,
+    TeamAccess, TeamProjectAccess, Token,
 };
 
 /// The id of a team of the config file: its name makes it, so that it is the same on every start.
@@ -68,6 +68,8 @@ impl Granted {
 #[derive(Debug, Default)]
 pub(super) struct Grants {
     pub(super) organizations: BTreeMap<OrganizationId, Object<Organization>>,
+    /// The default execution modes of the projects that have one.
+    pub(super) project_modes: HashMap<ProjectId, ExecutionMode>,
     pub(super) teams: HashMap<TeamId, KnownTeam>,
     pub(super) teams_of: HashMap<String, Vec<TeamId>>,
     pub(super) members: HashMap<String, HashSet<OrganizationId>>,
@@ -93,6 +95,9 @@ impl Grants {
         let mut granted = Self::default();
         for organization in store.readable_objects::<Organization>().await? {
             granted.organizations.insert(organization.id, organization);
+        }
+        for project in store.readable_objects::<Project>().await? {
+            granted.project_modes.extend(project.data.default_execution_mode.map(|mode| (project.id, mode)));
         }
         for team in store.readable_objects::<Team>().await? {
             let name = team.name().to_owned();

@@ -12,6 +12,7 @@
 //! The owners of the config file own every organization.
 
 mod authorization;
+mod defaults;
 mod grants;
 mod membership;
 mod policy_sets;

@@ -34,6 +34,10 @@ impl Engine {
             other => other,
         })?;
         self.granted::<D>(id).await?;
+        if D::KIND == Project::KIND {
+            // its workspaces may inherit another execution mode, and local ones follow no repository
+            self.context.watched.invalidate();
+        }
         Ok(changed)
     }
 

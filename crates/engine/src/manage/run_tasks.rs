@@ -20,8 +20,8 @@ pub struct RunTaskChange {
     pub url: Option<String>,
     /// What requests are signed with; an empty one for none.
     pub hmac_key: Option<String>,
-    /// On what terms it is asked in every workspace, if it is.
-    pub everywhere: Option<Option<TaskTerms>>,
+    /// The terms for every workspace, and whether they are enabled.
+    pub everywhere: Option<Option<(TaskTerms, bool)>>,
 }
 
 /// A run task, with where it is asked.
@@ -44,6 +44,14 @@ pub struct TaskAnswer {
     pub message: Option<String>,
     /// Where it says more.
     pub details: Option<String>,
+}
+
+/// The enabled and the disabled terms of a global configuration.
+fn by_state(global: Option<(TaskTerms, bool)>) -> (Option<TaskTerms>, Option<TaskTerms>) {
+    match global {
+        Some((terms, true)) => (Some(terms), None),
+        other => (None, other.map(|(terms, _)| terms)),
+    }
 }
 
 impl Engine {
@@ -70,12 +78,14 @@ impl Engine {
         let name = change.name.clone().unwrap_or_default();
         check_name(&name, 90)?;
         let url = check_url(change.url.as_deref().unwrap_or_default())?.to_owned();
+        let (everywhere, disabled_terms) = by_state(change.everywhere.clone().flatten());
         let data = RunTask {
             description: change.description.clone().unwrap_or_default(),
             enabled: change.enabled.unwrap_or(true),
             url: self.context.hide(&url).await?,
             hmac_key: self.hmac_key(change.hmac_key.as_deref()).await?,
-            everywhere: change.everywhere.clone().flatten(),
+            everywhere,
+            disabled_terms,
         };
         if data.enabled {
             self.try_task(&url, change.hmac_key.as_deref().unwrap_or_default()).await?;
@@ -105,7 +115,9 @@ impl Engine {
         }
         data.description = change.description.unwrap_or(data.description);
         data.enabled = change.enabled.unwrap_or(data.enabled);
-        data.everywhere = change.everywhere.unwrap_or(data.everywhere);
+        if let Some(global) = change.everywhere {
+            (data.everywhere, data.disabled_terms) = by_state(global);
+        }
         if data.enabled && is_asked_anew {
             let url = self.context.reveal(data.url).await?;
             let key = match data.hmac_key {

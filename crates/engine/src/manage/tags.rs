@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use lifecycle::id::{OrganizationId, ProjectId, ReservedTagKeyId, WorkspaceId};
-use store::{Object, ObjectFilter, Relink, ReservedTagKey};
+use store::{Object, ObjectFilter, Relink, ReservedTagKey, Workspace};
 
 use crate::{Engine, Refusal};
 
@@ -16,7 +16,7 @@ pub fn is_tag_key(key: &str) -> bool {
 }
 
 impl Engine {
-    /// Changes the tags of a workspace or a project.
+    /// Changes the tag bindings of a workspace or a project.
     ///
     /// # Errors
     /// [`Refusal::Invalid`] for a value that the project of the workspace has fixed.
@@ -36,7 +36,34 @@ impl Engine {
         Ok(self.context.store.change_tags(owner, tags, how).await?)
     }
 
-    /// Takes tags from every workspace of an organization.
+    /// Changes the tag names of a workspace.
+    ///
+    /// # Errors
+    /// [`Refusal::Invalid`] for a name that is a key whose value the project has fixed.
+    pub async fn change_tag_names(
+        &self,
+        workspace: &Workspace,
+        names: &BTreeSet<String>,
+        how: Relink,
+    ) -> Result<(), Refusal> {
+        if how != Relink::Remove {
+            self.check_tag_names(workspace.organization, workspace.project, names).await?;
+        }
+        Ok(self.context.store.change_tag_names(workspace.id, names, how).await?)
+    }
+
+    /// Policies see a name as a key with an empty value, so it must not hide a fixed value either.
+    pub(super) async fn check_tag_names(
+        &self,
+        organization: OrganizationId,
+        project: ProjectId,
+        names: &BTreeSet<String>,
+    ) -> Result<(), Refusal> {
+        let tags = names.iter().map(|name| (name.clone(), String::new())).collect();
+        self.check_tags(organization, project, &tags).await
+    }
+
+    /// Takes tag names from every workspace of an organization.
     ///
     /// # Errors
     /// Of the store.

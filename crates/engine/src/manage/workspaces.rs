@@ -1,6 +1,6 @@
 //! Workspaces that are made through the API. Those of the config file are changed there, and can be moved between projects.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use lifecycle::access::{Action, ProjectRights};
@@ -21,8 +21,10 @@ pub struct WorkspaceRequest {
     pub name: String,
     /// `None` for the default project of the organization.
     pub project: Option<ProjectId>,
-    /// Its tags; one without a value has an empty one.
+    /// Its tag bindings.
     pub tags: BTreeMap<String, String>,
+    /// Its tag names.
+    pub tag_names: BTreeSet<String>,
     /// What its runs are made with.
     pub settings: Settings,
 }
@@ -53,15 +55,15 @@ impl Engine {
             return Err(Refusal::not_found(project.id.described()));
         }
         self.check_tags(organization, project.id, &request.tags).await?;
+        self.check_tag_names(organization, project.id, &request.tag_names).await?;
         check_name(&request.name, 90)?;
         self.not_a_name_of_file(organization, &request.name)?;
-        let mut settings = request.settings;
-        settings.execution_mode = settings.execution_mode.or(project.data.default_execution_mode);
         let new = NewWorkspace {
             organization,
             project: project.id,
             tags: request.tags,
-            settings,
+            tag_names: request.tag_names,
+            settings: request.settings,
             ..NewWorkspace::named(request.name, self.context.now())
         };
         let made =
@@ -74,7 +76,7 @@ impl Engine {
         Ok(made)
     }
 
-    /// Changes a workspace that was made through the API, puts it into that project if there is one, and gives it these tags
+    /// Changes a workspace that was made through the API, puts it into that project if there is one, and gives it these tag bindings
     /// instead of its own. All of it happens, or nothing.
     ///
     /// # Errors
@@ -274,6 +276,7 @@ impl Engine {
             self.project_to_move_to(who, &workspace, project).await?;
         }
         self.context.store.move_workspaces(workspaces, project).await?;
+        self.context.watched.invalidate();
         if self.directory().knows_projects() {
             self.context.read_directory().await?;
         }

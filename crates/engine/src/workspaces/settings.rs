@@ -154,11 +154,10 @@ impl Context {
         settings
     }
 
-    /// Where the runs of a workspace with these settings are carried out: as it says, or else its organization.
+    /// Where the runs of a workspace with these settings are carried out: as it says, or else its project or organization.
     pub(crate) fn execution_mode(&self, workspace: &Workspace, settings: &Settings) -> ExecutionMode {
-        let of_organization =
-            || Some(self.directory().organization(workspace.organization)?.data.default_execution_mode);
-        settings.execution_mode.or_else(of_organization).unwrap_or_default()
+        let inherited = || self.directory().default_execution_mode(workspace.organization, workspace.project);
+        settings.execution_mode.unwrap_or_else(inherited)
     }
 
     /// The settings of the workspace as they are now; `None` for one that was removed.

@@ -294,7 +294,7 @@ impl<'a> WorkspaceShape<'a> {
             name: &workspace.name,
             description: workspace.description.as_deref().unwrap_or_default(),
             auto_apply: workspace.auto_apply,
-            terraform_version: &workspace.terraform_version,
+            terraform_version: workspace.terraform_version_in_use(),
             working_directory: &workspace.working_directory,
             locked: workspace.locked,
             locked_reason: &workspace.locked_reason,

@@ -131,7 +131,7 @@ fn show_text(workspace: &Workspace, now: Timestamp, paint: Paint) -> String {
     }
     field("Directory", &terminal::line(&workspace.working_directory));
     let terraform = workspace.terraform_version_unknown().map(|why| format!("version unknown: {why}"));
-    field("Terraform", &terminal::line(terraform.as_deref().unwrap_or(&workspace.terraform_version)));
+    field("Terraform", &terminal::line(terraform.as_deref().unwrap_or(workspace.terraform_version_in_use())));
     field("Created", &time::exact_and_ago(workspace.created_at, now));
     field("Changed", &time::exact_and_ago(workspace.latest_change_at, now));
     text

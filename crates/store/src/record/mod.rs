@@ -19,6 +19,7 @@ mod signing_key;
 mod ssh_key;
 mod state_binding;
 mod state_version;
+mod tag;
 mod tracked;
 mod variable;
 mod vcs;
@@ -55,6 +56,7 @@ pub use signing_key::SigningKey;
 pub use ssh_key::SshKey;
 pub use state_binding::{BackendLocation, RecordedOutputs, StateBinding};
 pub use state_version::{NewStateVersion, StateUpload, StateVersion};
+pub use tag::TagKind;
 pub use tracked::{Tracked, TrackedWrite};
 pub use variable::{AppliedSet, Reach, SALT, Variable, VariableCategory, VariableSet, VariableValue};
 pub use workspace::{

@@ -1,6 +1,9 @@
+use std::collections::BTreeMap;
+
 use lifecycle::AccessLevel;
 use lifecycle::id;
 use serde::{Deserialize, Serialize};
+use serde_json::Value;
 
 use super::ObjectData;
 use crate::Digest;
@@ -15,6 +18,8 @@ pub struct Organization {
     pub default_execution_mode: super::ExecutionMode,
     /// Whether admins of a workspace may delete it although it has resources.
     pub allow_force_delete_workspaces: bool,
+    /// API attributes that are stored as they were given.
+    pub notes: BTreeMap<String, Value>,
 }
 
 impl ObjectData for Organization {
@@ -28,12 +33,14 @@ impl ObjectData for Organization {
 pub struct Project {
     /// For people.
     pub description: String,
-    /// How runs of its new workspaces are carried out; `None`: as the organization says.
+    /// The execution mode of its workspaces that have none of their own; `None`: as the organization says.
     pub default_execution_mode: Option<super::ExecutionMode>,
 }
 
 impl ObjectData for Project {
     type Kind = id::Project;
+    // the directory holds its default execution mode
+    const GRANTS: bool = true;
 }
 
 /// A team that was made through the API.

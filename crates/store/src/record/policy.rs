@@ -1,7 +1,10 @@
 //! Policies and policy sets that were made through the API.
 
+use std::collections::BTreeMap;
+
 use lifecycle::id::{self, PolicySetVersionId};
 use serde::{Deserialize, Serialize};
+use serde_json::Value;
 
 use super::ObjectData;
 use crate::Digest;
@@ -63,6 +66,8 @@ pub struct PolicySet {
     pub policies_path: String,
     /// The version that counts.
     pub version: Option<PolicySetVersionId>,
+    /// API attributes that are stored as they were given.
+    pub notes: BTreeMap<String, Value>,
 }
 
 impl ObjectData for PolicySet {

@@ -32,6 +32,9 @@ pub struct RunTask {
     pub hmac_key: Option<Digest>,
     /// On what terms it is asked in every workspace, if it is.
     pub everywhere: Option<TaskTerms>,
+    /// The terms of a global configuration that is disabled. They only read back.
+    #[serde(default)]
+    pub disabled_terms: Option<TaskTerms>,
 }
 
 impl ObjectData for RunTask {

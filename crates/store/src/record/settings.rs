@@ -46,7 +46,7 @@ impl ExecutionMode {
 #[derive(Clone, PartialEq, Default, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case", default)]
 pub struct Settings {
-    /// Where its runs are carried out; `None`: as its organization says.
+    /// Where its runs are carried out; `None`: as its project or organization says.
     pub execution_mode: Option<ExecutionMode>,
     /// Whether runs that another workspace queued are applied by themselves.
     pub auto_apply_run_trigger: bool,
@@ -65,7 +65,7 @@ pub struct Settings {
     pub assessments_enabled: bool,
     /// Whether runs of pushes are auto-applied if, and only if, their plan matches the pull request's.
     pub auto_apply_reviewed: bool,
-    /// API attributes that are stored as they were given: who made the workspace, and what a push triggers.
+    /// API attributes that are stored as they were given, such as trigger paths and the spelling of the version.
     pub notes: BTreeMap<String, Value>,
     /// A line for people.
     pub description: Option<String>,

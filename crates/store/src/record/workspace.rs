@@ -1,4 +1,4 @@
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::str::FromStr;
 
@@ -50,8 +50,10 @@ pub struct NewWorkspace {
     pub project: ProjectId,
     /// No other workspace of the organization has it.
     pub name: String,
-    /// Its tags; one without a value has an empty one.
+    /// Its tag bindings.
     pub tags: BTreeMap<String, String>,
+    /// Its tag names.
+    pub tag_names: BTreeSet<String>,
     /// What its runs are made with.
     pub settings: Settings,
     /// What each team may do here.
@@ -70,6 +72,7 @@ impl NewWorkspace {
             project: OrganizationId::OF_FILE.default_project(),
             name: name.into(),
             tags: BTreeMap::new(),
+            tag_names: BTreeSet::new(),
             settings: Settings::default(),
             access: BTreeMap::new(),
             created_at,

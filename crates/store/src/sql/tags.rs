@@ -1,19 +1,24 @@
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use lifecycle::id::OrganizationId;
 use sqlx::{QueryBuilder, Sqlite, SqliteConnection};
 
 use super::push_in;
 use crate::Error;
-use crate::record::Relink;
+use crate::record::{Relink, TagKind};
 
-/// The tags of each of these workspaces and projects.
+/// The tags of each of these workspaces and projects. Without a kind, a binding replaces an equal name.
 pub(crate) async fn of(
     db: &mut SqliteConnection,
+    kind: Option<TagKind>,
     owners: impl IntoIterator<Item: ToString>,
 ) -> Result<HashMap<String, BTreeMap<String, String>>, Error> {
     let mut select = QueryBuilder::<Sqlite>::new("SELECT owner, key, value FROM tags WHERE owner");
     push_in(&mut select, owners);
+    match kind {
+        Some(kind) => select.push(" AND kind = ").push_bind(kind.as_str()),
+        None => select.push(" ORDER BY value"),
+    };
     let rows: Vec<(String, String, String)> = select.build_query_as().fetch_all(db).await?;
     let mut tags: HashMap<String, BTreeMap<String, String>> = HashMap::new();
     for (owner, key, value) in rows {
@@ -22,15 +27,21 @@ pub(crate) async fn of(
     Ok(tags)
 }
 
+/// Tag names as they are stored.
+pub(crate) fn without_values(names: &BTreeSet<String>) -> BTreeMap<String, String> {
+    names.iter().map(|name| (name.clone(), String::new())).collect()
+}
+
 pub(crate) async fn change(
     db: &mut SqliteConnection,
+    kind: TagKind,
     owner: &str,
     tags: &BTreeMap<String, String>,
     how: Relink,
 ) -> Result<(), Error> {
     if how != Relink::Add {
         let mut delete = QueryBuilder::<Sqlite>::new("DELETE FROM tags WHERE owner = ");
-        delete.push_bind(owner);
+        delete.push_bind(owner).push(" AND kind = ").push_bind(kind.as_str());
         if how == Relink::Remove {
             push_in(delete.push(" AND key"), tags.keys());
         }
@@ -39,12 +50,13 @@ pub(crate) async fn change(
     if how != Relink::Remove {
         for (key, value) in tags {
             sqlx::query(
-                "INSERT INTO tags (owner, key, value) VALUES ($1, $2, $3) \
-                 ON CONFLICT (owner, key) DO UPDATE SET value = excluded.value",
+                "INSERT INTO tags (owner, key, value, kind) VALUES ($1, $2, $3, $4) \
+                 ON CONFLICT (owner, key, kind) DO UPDATE SET value = excluded.value",
             )
             .bind(owner)
             .bind(key)
             .bind(value)
+            .bind(kind.as_str())
             .execute(&mut *db)
             .await?;
         }
@@ -52,25 +64,25 @@ pub(crate) async fn change(
     Ok(())
 }
 
-/// The keys of tags that workspaces of the organization have, with the number of those.
+/// The tag names that workspaces of the organization have, with the number of those.
 pub(crate) async fn of_organization(
     db: &mut SqliteConnection,
     organization: OrganizationId,
 ) -> Result<Vec<(String, i64)>, Error> {
     let select = sqlx::query_as(
         "SELECT t.key, count(*) FROM tags t JOIN workspaces w ON w.id = t.owner \
-         WHERE w.organization = $1 AND w.removed_at IS NULL GROUP BY t.key ORDER BY t.key",
+         WHERE t.kind = 'name' AND w.organization = $1 AND w.removed_at IS NULL GROUP BY t.key ORDER BY t.key",
     );
     Ok(select.bind(organization.to_string()).fetch_all(db).await?)
 }
 
-/// Takes these tags from every workspace of the organization.
+/// Takes these tag names from every workspace of the organization.
 pub(crate) async fn remove(
     db: &mut SqliteConnection,
     organization: OrganizationId,
     keys: &[String],
 ) -> Result<(), Error> {
-    let mut delete = QueryBuilder::<Sqlite>::new("DELETE FROM tags WHERE key");
+    let mut delete = QueryBuilder::<Sqlite>::new("DELETE FROM tags WHERE kind = 'name' AND key");
     push_in(&mut delete, keys);
     delete.push(" AND owner IN (SELECT id FROM workspaces WHERE organization = ");
     delete.push_bind(organization.to_string()).push(")").build().execute(db).await?;

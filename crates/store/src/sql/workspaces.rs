@@ -13,8 +13,8 @@ use super::read::{Record, exists, json, time};
 use super::{all as all_of, push_in};
 use crate::Error;
 use crate::record::{
-    Lock, NamePattern, NewWorkspace, Origin, Page, PageRequest, Relink, Settings, StateKeeper, Visibility,
-    Workspace, WorkspaceFilter, WorkspaceOrder,
+    Lock, NamePattern, NewWorkspace, Origin, Page, PageRequest, Relink, Settings, StateKeeper, TagKind,
+    Visibility, Workspace, WorkspaceFilter, WorkspaceOrder,
 };
 
 /// How long the access to a removed workspace stands after the end of its last run.
@@ -296,7 +296,7 @@ pub(super) fn push_visible(sql: &mut QueryBuilder<Sqlite>, visible: &Visibility,
 
 pub(crate) async fn insert(
     db: &mut SqliteConnection,
-    NewWorkspace { id, organization, project, name, tags, settings, access, created_at }: &NewWorkspace,
+    NewWorkspace { id, organization, project, name, tags, tag_names, settings, access, created_at }: &NewWorkspace,
     origin: Origin,
 ) -> Result<(), Error> {
     let own = origin == Origin::Api;
@@ -317,8 +317,8 @@ pub(crate) async fn insert(
     if own {
         blob_refs::refresh(db, Holder::Workspace, id).await?;
     }
-    if !tags.is_empty() {
-        super::tags::change(db, &id.to_string(), tags, Relink::Add).await?;
+    for (kind, tags) in [(TagKind::Binding, tags), (TagKind::Name, &super::tags::without_values(tag_names))] {
+        super::tags::change(db, kind, &id.to_string(), tags, Relink::Add).await?;
     }
     set_access(db, *id, access).await
 }

@@ -1,14 +1,14 @@
 //! Objects, what links them, and tags.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use jiff::Timestamp;
-use lifecycle::id::{Id, OrganizationId, ProjectId};
+use lifecycle::id::{Id, OrganizationId, ProjectId, WorkspaceId};
 
 use super::{Records, Store};
 use crate::record::{
     Link, Membership, Object, ObjectData, ObjectFilter, Organization, Page, PageRequest, Project, Relink,
-    Team,
+    TagKind, Team,
 };
 use crate::{Error, sql};
 
@@ -156,7 +156,7 @@ impl Store {
         .await
     }
 
-    /// Changes the tags of a workspace or a project. A tag without a value has an empty one.
+    /// Changes the tag bindings of a workspace or a project.
     ///
     /// # Errors
     /// [`Error`] of the database.
@@ -167,11 +167,30 @@ impl Store {
         how: Relink,
     ) -> Result<(), Error> {
         let owner = owner.to_string();
-        self.write(move |tx| Box::pin(async move { sql::tags::change(tx.sql(), &owner, &tags, how).await }))
-            .await
+        self.write(move |tx| {
+            Box::pin(async move { sql::tags::change(tx.sql(), TagKind::Binding, &owner, &tags, how).await })
+        })
+        .await
     }
 
-    /// Takes these tags from every workspace of the organization.
+    /// Changes the tag names of a workspace.
+    ///
+    /// # Errors
+    /// [`Error`] of the database.
+    pub async fn change_tag_names(
+        &self,
+        id: WorkspaceId,
+        names: &BTreeSet<String>,
+        how: Relink,
+    ) -> Result<(), Error> {
+        let (owner, tags) = (id.to_string(), sql::tags::without_values(names));
+        self.write(move |tx| {
+            Box::pin(async move { sql::tags::change(tx.sql(), TagKind::Name, &owner, &tags, how).await })
+        })
+        .await
+    }
+
+    /// Takes these tag names from every workspace of the organization.
     ///
     /// # Errors
     /// [`Error`] of the database.
@@ -270,7 +289,7 @@ impl Records {
         sql::objects::linking(&mut *self.reader().await?, link, &other.to_string()).await
     }
 
-    /// The tags of each of these workspaces and projects; those without any are left out.
+    /// The tag names and bindings of each of these workspaces and projects; those without any are left out.
     ///
     /// # Errors
     /// [`Error`] of the database.
@@ -279,10 +298,23 @@ impl Records {
         owners: impl IntoIterator<Item: ToString>,
     ) -> Result<HashMap<String, BTreeMap<String, String>>, Error> {
         let owners: Vec<String> = owners.into_iter().map(|owner| owner.to_string()).collect();
-        sql::tags::of(&mut *self.reader().await?, owners).await
+        sql::tags::of(&mut *self.reader().await?, None, owners).await
     }
 
-    /// The keys of the tags in the organization, and how many workspaces have each.
+    /// The same for one kind of tags.
+    ///
+    /// # Errors
+    /// [`Error`] of the database.
+    pub async fn tags_of_kind(
+        &self,
+        kind: TagKind,
+        owners: impl IntoIterator<Item: ToString>,
+    ) -> Result<HashMap<String, BTreeMap<String, String>>, Error> {
+        let owners: Vec<String> = owners.into_iter().map(|owner| owner.to_string()).collect();
+        sql::tags::of(&mut *self.reader().await?, Some(kind), owners).await
+    }
+
+    /// The tag names in the organization, and how many workspaces have each.
     ///
     /// # Errors
     /// [`Error`] of the database.

@@ -7,7 +7,7 @@ use lifecycle::{AccessLevel, State, queue};
 use super::{Change, Records, Store};
 use crate::record::{
     Lock, NewWorkspace, Origin, Page, PageRequest, Project, Relink, RunTrigger, Settings, StateKeeper,
-    Visibility, Workspace, WorkspaceFilter, WorkspaceOrder,
+    TagKind, Visibility, Workspace, WorkspaceFilter, WorkspaceOrder,
 };
 use crate::sync::{self, Step};
 use crate::{Digest, Error, LockError, sql};
@@ -163,7 +163,8 @@ impl Store {
                 sql::objects::by_id::<Project>(tx.sql(), workspace.project).await?;
                 sql::workspaces::update(tx.sql(), &workspace, &settings, now).await?;
                 if let Some(tags) = tags {
-                    sql::tags::change(tx.sql(), &id.to_string(), &tags, Relink::Replace).await?;
+                    sql::tags::change(tx.sql(), TagKind::Binding, &id.to_string(), &tags, Relink::Replace)
+                        .await?;
                 }
                 tx.changed(Change::Workspace { id });
                 Ok(sql::workspaces::by_id(tx.sql(), id).await?)

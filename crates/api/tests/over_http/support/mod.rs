@@ -260,6 +260,10 @@ impl Seeding {
     }
 
     pub async fn start(self) -> Server {
+        self.start_at("https://signalbox.example").await
+    }
+
+    pub async fn start_at(self, public_url: &str) -> Server {
         let Self { folder, store, config } = self;
         let executor = Arc::new(Endless::default());
         let parts = Parts {
@@ -274,7 +278,7 @@ impl Seeding {
                 home: folder.path().display().to_string(),
                 toolchain: None,
             },
-            public_url: Url::parse("https://signalbox.example").unwrap(),
+            public_url: Url::parse(public_url).unwrap(),
             sweeps: false,
             hears_since: jiff::Timestamp::UNIX_EPOCH,
         };
@@ -380,4 +384,9 @@ pub async fn made(server: &Server, organization: &str, attributes: &Value) -> St
     let path = format!("/api/v2/organizations/{organization}/workspaces");
     let made = server.post("owner", &path, body("workspaces", attributes)).await.ok(201);
     made["data"]["id"].as_str().unwrap().to_owned()
+}
+
+/// Reads something below `/api/v2` as the owner.
+pub async fn get(server: &Server, path: &str) -> Value {
+    server.get("owner", &format!("/api/v2/{path}")).await.ok(200)
 }
