@@ -34,7 +34,9 @@ pub fn receiver(statuses: &'static [u16]) -> (String, mpsc::Receiver<(Value, Str
             let mut body = vec![0; length];
             reader.read_exact(&mut body).unwrap();
             let status = statuses.get(place).or(statuses.last()).unwrap();
-            let answer = format!("HTTP/1.1 {status} X\r\ncontent-length: 0\r\nconnection: close\r\n\r\n");
+            let pause = if *status == 429 { "retry-after: 600\r\n" } else { "" };
+            let answer =
+                format!("HTTP/1.1 {status} X\r\n{pause}content-length: 0\r\nconnection: close\r\n\r\n");
             (&connection).write_all(answer.as_bytes()).unwrap();
             if sent.send((serde_json::from_slice(&body).unwrap(), signature)).is_err() {
                 return;
@@ -117,6 +119,46 @@ async fn a_notification_is_tried_signed_repeated_and_its_answers_are_kept() {
     // who may not manage the workspace sees neither address nor answers
     let path = format!("notification-configurations/{notification}");
     assert_eq!(world.api("operator", "GET", &path, Value::Null).await.0, 404);
+}
+
+#[tokio::test]
+async fn a_slack_message_has_counts_and_author_and_retry_after_pauses_later_messages() {
+    let mut world = Setup::new().workspace("net", terraform::SIMPLE).start();
+    let path = format!("workspaces/{}/notification-configurations", world.workspace("net").await.resource.id);
+    let settings = |name: &str, url: &str| {
+        let triggers = ["run:needs_attention", "run:completed"];
+        json!({ "name": name, "destination-type": "slack", "enabled": true, "url": url, "triggers": triggers })
+    };
+    let ((limited_url, limited), (other_url, other)) = (receiver(&[200, 429, 200]), receiver(&[200]));
+    let notification = world.makes(&path, settings("limited", &limited_url)).await;
+    world.makes(&path, settings("other", &other_url)).await;
+    let next =
+        |from: &mpsc::Receiver<(Value, String)>| from.recv_timeout(PATIENCE).unwrap().0["text"].to_string();
+    assert!(next(&limited).contains("Verification") && next(&other).contains("Verification"));
+
+    let run = world.queue_as("operator", "net", client::NewRun::default()).await;
+    for text in [next(&limited), next(&other)] {
+        assert!(
+            text.contains("Queued by operator") && text.contains("1 to add, 0 to change, 0 to destroy"),
+            "{text}"
+        );
+    }
+    let path = format!("notification-configurations/{notification}");
+    wait_for("the refusal", async || {
+        let document = world.api("owner", "GET", &path, Value::Null).await.1;
+        (document["data"]["attributes"]["delivery-responses"][0]["code"] == "429").then_some(())
+    })
+    .await;
+    world.kill_daemon();
+    world.start_daemon();
+    world.confirm(&run).await;
+    // the other receiver's first message may be repeated after the crash
+    while !next(&other).contains("Run Completed") {}
+    let postponed =
+        "SELECT count(*) FROM deliveries WHERE due_at > strftime('%Y-%m-%dT%H:%M:%S', 'now', '+5 minutes')";
+    wait_for("both messages to be postponed", async || (world.count(postponed).await == 2).then_some(()))
+        .await;
+    assert!(limited.try_recv().is_err());
 }
 
 #[tokio::test]

@@ -15,7 +15,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use hmac::{Hmac, KeyInit as _, Mac as _};
-use jiff::Timestamp;
+use jiff::fmt::rfc2822::DateTimeParser;
+use jiff::{SignedDuration, Timestamp};
 use reqwest::redirect::Policy;
 use serde::{Deserialize, Serialize};
 use sha2::Sha512;
@@ -52,6 +53,21 @@ pub struct Answer {
     pub sent_at: Timestamp,
     /// Whether the other side took it.
     pub successful: bool,
+}
+
+/// The longest that a receiver can postpone requests.
+const LONGEST_PAUSE: SignedDuration = SignedDuration::from_hours(1);
+
+impl Answer {
+    /// The time before which a receiver that refused the request wants no other, from `Retry-After`.
+    pub fn retry_at(&self) -> Option<Timestamp> {
+        let value = self.headers.get("retry-after").filter(|_| !self.successful)?.first()?.trim();
+        let pause = match value.parse::<u64>() {
+            Ok(seconds) => SignedDuration::from_secs(seconds.try_into().unwrap_or(i64::MAX)),
+            Err(_) => DateTimeParser::new().parse_timestamp(value).ok()?.duration_since(self.sent_at),
+        };
+        self.sent_at.checked_add(pause.clamp(SignedDuration::ZERO, LONGEST_PAUSE)).ok()
+    }
 }
 
 /// Sends requests. Clones share their connections.
@@ -179,6 +195,26 @@ mod tests {
         assert!(request.to_lowercase().contains(&signed), "{request}");
         let (_, unsigned) = ask("HTTP/1.1 200 OK\r\ncontent-length: 0\r\n\r\n", "").await;
         assert!(!unsigned.to_lowercase().contains("signature"), "{unsigned}");
+    }
+
+    #[test]
+    fn retry_after_is_seconds_or_a_date_and_at_most_an_hour() {
+        let pause = |value: &str, successful| {
+            let headers = [("retry-after".to_owned(), vec![value.to_owned()])].into();
+            let answer = Answer {
+                body: String::new(),
+                code: None,
+                headers,
+                sent_at: Timestamp::UNIX_EPOCH,
+                successful,
+            };
+            answer.retry_at().map(Timestamp::as_second)
+        };
+        assert_eq!(pause("30", false), Some(30));
+        assert_eq!(pause("Thu, 01 Jan 1970 00:02:00 GMT", false), Some(120));
+        assert_eq!(pause("Wed, 31 Dec 1969 23:00:00 GMT", false), Some(0));
+        assert_eq!(pause("18446744073709551615", false), Some(3600));
+        assert_eq!([pause("soon", false), pause("-1", false), pause("30", true)], [None; 3]);
     }
 
     #[tokio::test]

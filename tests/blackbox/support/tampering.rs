@@ -16,6 +16,14 @@ impl World {
         self.start_daemon();
     }
 
+    /// The result of a query that counts rows.
+    pub async fn count(&self, query: &'static str) -> i64 {
+        let options =
+            sqlx::sqlite::SqliteConnectOptions::new().filename(self.data_dir().join("signalbox.db"));
+        let mut database = options.read_only(true).connect().await.expect("the database opens");
+        sqlx::query_scalar(query).fetch_one(&mut database).await.expect("valid SQL")
+    }
+
     /// Whether the text occurs anywhere in the database or its write-ahead log.
     pub fn database_contains(&self, text: &str) -> bool {
         ["signalbox.db", "signalbox.db-wal"].iter().any(|name| {

@@ -56,6 +56,10 @@ pub(super) async fn of(
         return Ok(Vec::new());
     };
     let told = subscribed(context, workspace, trigger).await?;
+    let commit = match run.configuration_version.filter(|_| !told.is_empty()) {
+        Some(id) => context.store.configuration_version(id).await?.commit,
+        None => None,
+    };
     let message = |notification: Object<Notification>| {
         let organization = context.directory().organization_name(workspace.organization).to_owned();
         let message = Message {
@@ -65,6 +69,7 @@ pub(super) async fn of(
                 entry,
                 run,
                 workspace,
+                commit_author: commit.as_ref().and_then(|commit| commit.author.as_deref()),
                 organization: &organization,
                 address: context.address(),
             }),
@@ -106,12 +111,28 @@ struct About<'a> {
     entry: &'a JournalEntry,
     run: &'a Run,
     workspace: &'a Workspace,
+    commit_author: Option<&'a str>,
     organization: &'a str,
     /// Where the daemon is reached, without a slash at its end.
     address: &'a str,
 }
 
 impl About<'_> {
+    /// The authors, and the plan's counts if the run had a plan at the time of the entry.
+    fn details(&self) -> String {
+        let commit = self.commit_author.map(|author| format!(", commit by {author}")).unwrap_or_default();
+        let was_planned = self.entry.from.is_some() && !matches!(self.entry.to, State::Planning(_));
+        let counts = self.run.plan.as_ref().filter(|_| was_planned).map(|plan| {
+            let imports =
+                if plan.imports > 0 { format!("{} to import, ", plan.imports) } else { String::new() };
+            format!(
+                "\nPlan: {imports}{} to add, {} to change, {} to destroy",
+                plan.additions, plan.changes, plan.destructions
+            )
+        });
+        format!("Queued by {}{commit}{}", self.run.created_by, counts.unwrap_or_default())
+    }
+
     fn url(&self) -> String {
         format!(
             "{}/app/{}/workspaces/{}/runs/{}",
@@ -138,12 +159,13 @@ impl Message<'_> {
                 let text = match &self.about {
                     None => self.words.to_owned(),
                     Some(about) => format!(
-                        "*{}* in {}/{}: {}\n{}\n<{}|{}>",
+                        "*{}* in {}/{}: {}\n{}\n{}\n<{}|{}>",
                         self.words,
                         escaped(about.organization),
                         escaped(&about.workspace.name),
                         about.entry.to.name(),
                         escaped(about.run.options.message.lines().next().unwrap_or_default()),
+                        escaped(&about.details()),
                         about.url(),
                         about.run.id
                     ),

@@ -18,6 +18,7 @@ use std::collections::HashSet;
 use std::sync::Arc;
 use std::time::Duration;
 
+use hooks::Answer;
 use jiff::SignedDuration;
 use ractor::{Actor, ActorProcessingErr, ActorRef};
 use store::{Change, Delivery, JournalEntry};
@@ -197,6 +198,13 @@ async fn deliver(context: &Context, delivery: Delivery) -> Result<(), store::Err
         }
         found => found?,
     };
+    let recent = context.store.deliveries_of(notification.id).await?;
+    let answers = recent.into_iter().filter_map(|one| serde_json::from_value::<Answer>(one.answer?).ok());
+    // `Retry-After` applies to all messages for the receiver
+    let paused_until = answers.filter_map(|answer| answer.retry_at()).max();
+    if paused_until.is_some_and(|until| until > context.now()) {
+        return context.store.delivered(Delivery { due_at: paused_until, ..delivery }).await;
+    }
     let answer = messages::send(context, &notification.data, &delivery.body).await?;
     let attempts = delivery.attempts + 1;
     let is_over = answer.successful || attempts >= TRIES || !notification.data.enabled;
@@ -206,6 +214,7 @@ async fn deliver(context: &Context, delivery: Delivery) -> Result<(), store::Err
         tracing::warn!(notification = %notification.id, ?code, %why, is_over, "a message was not taken");
     }
     let due_at = (!is_over).then(|| context.now().checked_add(pause).unwrap_or(jiff::Timestamp::MAX));
+    let due_at = due_at.map(|at| answer.retry_at().map_or(at, |asked| asked.max(at)));
     let answer = serde_json::to_value(answer).ok();
     context.store.delivered(Delivery { attempts, due_at, answer, ..delivery }).await
 }
