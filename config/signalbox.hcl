@@ -1,4 +1,5 @@
 # An example with every setting; see docs/reference/configuration.md. Check a file with `signalbox config check FILE`.
+# For `include`, `locals`, `workspace_defaults` and `for_each`, see docs/guides/many-workspaces.md.
 # Comments start with `#` and one space. Other lines that start with `#` are disabled settings.
 # The daemon reloads this file when it changes, and ignores it while it has errors.
 
@@ -110,6 +111,11 @@ team "platform" {
   members = ["operator"]
 }
 
+# Agents of this pool execute the runs of workspaces that select it. `signalbox token new private` prints a token and its digest.
+#agent_pool "private" {
+#  token_sha256 = "3333333333333333333333333333333333333333333333333333333333333333"
+#}
+
 # A connection to a forge, for pull requests and webhooks; see docs/guides/pull-requests.md.
 #vcs "company" {
 #  kind           = "gitea" # or "forgejo", "github" or "gitlab"
@@ -217,6 +223,8 @@ workspace "network-prod" {
   #backend_config_files     = ["env/prod.s3.tfbackend"]
   #backend_config           = { key = "network/prod.tfstate" }
   #sensitive_backend_config = { secret_key = env("AWS_SECRET_ACCESS_KEY") }
+
+  #agent_pool = "private"
 
   #terraform_workspace = "prod" # the value of terraform.workspace
   #parallelism         = 10     # 1 to 256

@@ -96,6 +96,7 @@ async fn json_fields_are_kept() {
         "workspace list",
         "run start net",
         "config check",
+        "config diff",
         "doctor",
         "token new someone",
         "encryption key",

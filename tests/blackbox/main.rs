@@ -12,6 +12,7 @@ mod cancel;
 mod chaos;
 mod command_line;
 mod command_settings;
+mod config_at_scale;
 mod configuration;
 mod consent;
 mod container;

@@ -407,9 +407,8 @@ impl Reader {
         let config = &self.user.directory.config;
         let configured =
             config.workspaces.get(&workspace.name).filter(|_| workspace.origin == Origin::ConfigFile);
-        let file = config.file.file_name().unwrap_or_default().display();
         let view = workspace::View {
-            defined_at: configured.map(|configured| format!("{file}:{}", configured.defined_at.0.line)),
+            defined_at: configured.map(|configured| config.short_place(&configured.defined_at)),
             organization: self.user.directory.organization_name(workspace.organization),
             access: self.user.access(workspace),
             as_written: !self.user.is_terraform,

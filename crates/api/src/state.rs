@@ -5,7 +5,9 @@ use jiff::Timestamp;
 use lifecycle::Stage;
 use lifecycle::id::{ConfigurationVersionId, PolicySetVersionId, RunId, StateVersionId};
 use store::{Records, Run, Workspace};
+use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
+use wire::RejectedReload;
 
 use crate::applies_read::AppliesRead;
 use crate::budget::Budget;
@@ -33,6 +35,7 @@ struct Inner {
     runs: UntilWritten<RunId, (Run, Workspace)>,
     histories: UntilWritten<RunId, History>,
     resource_counts: ResourceCounts,
+    rejected_reload: watch::Sender<Option<RejectedReload>>,
 }
 
 impl ApiState {
@@ -54,7 +57,13 @@ impl ApiState {
             runs: UntilWritten::default(),
             histories: UntilWritten::default(),
             resource_counts: ResourceCounts::default(),
+            rejected_reload: watch::Sender::default(),
         })))
+    }
+
+    /// Why the config file was not reloaded. The daemon sets it, and owners read it.
+    pub fn rejected_reload(&self) -> &watch::Sender<Option<RejectedReload>> {
+        &self.0.rejected_reload
     }
 
     pub(crate) fn engine(&self) -> &Engine {

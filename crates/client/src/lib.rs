@@ -17,6 +17,7 @@
 //! growing pauses, says so ([`Update::Interrupted`]), and ends with the error when it had no answer for longer than
 //! [`Client::with_patience`] allows. A run that is followed goes on in the daemon whatever becomes of the client.
 
+mod config;
 mod document;
 mod error;
 mod http;

@@ -1,92 +1,28 @@
 //! What a decoder carries along: where findings go, and what a name may refer to.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeSet, HashMap, HashSet};
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
+use std::rc::Rc;
 
 use indexmap::IndexMap;
 
-use crate::diagnostic::{Code, Counts, Diagnostic, Diagnostics, Related, Severity};
+use crate::diagnostic::{Code, Diagnostics};
 use crate::exposed;
+use crate::findings::Findings;
 use crate::host::Host;
 use crate::node::Node;
 use crate::source::{DefinedAt, SourceFile};
+use crate::sources::Sources;
 use crate::spans::Spans;
 
+pub(crate) use crate::findings::Issue;
 pub(crate) use hcl_reader::Span;
 
-/// How many errors and how many warnings are told; the others are counted. More than that has one cause, or a file
-/// that is made to have them.
-const MOST: usize = 1_000;
-
-/// How much the loops of one file may compute, including intermediate values.
+/// How much loops, functions, local values and generated workspaces may compute, including intermediate values.
 const MAX_COMPUTED_MIB: usize = 64;
 
-/// A finding on its way into [`Context::report`].
-#[derive(Debug)]
-pub(crate) struct Issue {
-    severity: Severity,
-    code: Code,
-    span: Span,
-    message: String,
-    label: String,
-    help: Option<String>,
-    related: Vec<(Span, String)>,
-}
-
-impl Issue {
-    pub(crate) fn error(code: Code, span: &Span, message: impl Into<String>) -> Self {
-        Self {
-            severity: Severity::Error,
-            code,
-            span: span.clone(),
-            message: message.into(),
-            label: String::new(),
-            help: None,
-            related: Vec::new(),
-        }
-    }
-
-    pub(crate) fn warning(code: Code, span: &Span, message: impl Into<String>) -> Self {
-        Self { severity: Severity::Warning, ..Self::error(code, span, message) }
-    }
-
-    pub(crate) fn label(mut self, label: impl Into<String>) -> Self {
-        self.label = label.into();
-        self
-    }
-
-    pub(crate) fn help(mut self, help: impl Into<String>) -> Self {
-        self.help = Some(help.into());
-        self
-    }
-
-    pub(crate) fn related(mut self, span: &Span, label: impl Into<String>) -> Self {
-        self.related.push((span.clone(), label.into()));
-        self
-    }
-
-    /// A message may quote what stands where a token does not belong.
-    fn without_tokens(&mut self) {
-        let labels = self.related.iter_mut().map(|(_, label)| label);
-        let texts = [&mut self.message, &mut self.label].into_iter().chain(&mut self.help).chain(labels);
-        texts.for_each(exposed::star_out_tokens);
-    }
-
-    fn locate(self, source: &SourceFile) -> Diagnostic {
-        let related = self.related.into_iter();
-        Diagnostic {
-            code: self.code,
-            severity: self.severity,
-            file: source.name().to_owned(),
-            location: Some(source.locate(&self.span)),
-            message: self.message,
-            label: self.label,
-            help: self.help,
-            related: related.map(|(span, label)| Related { location: source.locate(&span), label }).collect(),
-        }
-    }
-}
+/// What each workspace adds to that limit.
+const COMPUTED_KIB_PER_WORKSPACE: usize = 4;
 
 /// Names with the place of their first definition, in the order of the file.
 pub(crate) type Names = IndexMap<String, Span>;
@@ -101,86 +37,132 @@ pub(crate) struct Registry {
     pub(crate) connections: Names,
     pub(crate) policy_sets: Names,
     pub(crate) workspaces: Names,
+    /// Whether a `for_each` failed, so that an unknown workspace may be one that it would have generated.
+    pub(crate) lacks_workspaces: bool,
 }
 
-/// State of reading one file.
+/// The workspace that is being read.
+#[derive(Default)]
+pub(crate) struct Scope {
+    /// The value of `each`.
+    pub(crate) each: Option<Rc<Node>>,
+    /// The value of `workspace`.
+    pub(crate) workspace: Option<Rc<Node>>,
+    /// Its name in messages, if it shares text with others through `for_each` or defaults.
+    pub(crate) instance: Option<String>,
+}
+
+/// State of reading one configuration.
 pub(crate) struct Context<'a> {
     pub(crate) host: &'a dyn Host,
-    /// The directory that relative paths start from.
+    /// The directory of the main file.
     pub(crate) base: &'a Path,
     pub(crate) names: Registry,
-    source: SourceFile,
-    issues: Vec<Issue>,
-    found: Counts,
+    /// The local values that have been evaluated.
+    pub(crate) locals: IndexMap<String, Rc<Node>>,
+    pub(crate) scope: Scope,
+    /// The files that `include` matched.
+    pub(crate) included: Vec<PathBuf>,
+    /// What `file` has read, so that all workspaces see the same content.
+    pub(crate) contents: HashMap<PathBuf, Rc<[u8]>>,
+    sources: Sources,
+    findings: Findings,
     hidden: Spans,
     /// Values that are secret, wherever they come from.
     secret: Spans,
-    /// What was read by `file(…)`, and where that stands.
-    files: Vec<(Span, PathBuf)>,
-    /// Values whose keys may come from `env` or `file`. Messages quote keys, so they are replaced there.
+    /// What was read by `file(…)`, and where its content is used.
+    files: HashSet<(Span, PathBuf)>,
+    /// Values that contain text from `env` or `file`.
+    external: Spans,
+    /// Values whose keys come from `env` or `file`. Messages quote keys, so they are replaced there.
     withheld: Spans,
-    computed_bytes: usize,
+    /// How many more bytes may be computed; `None` once the limit was exceeded.
+    budget: Option<usize>,
 }
 
 impl<'a> Context<'a> {
-    pub(crate) fn new(host: &'a dyn Host, base: &'a Path, source: SourceFile) -> Self {
-        let (names, mut hidden) = (Registry::default(), Spans::default());
-        exposed::tokens(source.text()).for_each(|span| hidden.add(&span));
+    pub(crate) fn new(host: &'a dyn Host, base: &'a Path, sources: Sources) -> Self {
+        let mut hidden = Spans::default();
+        exposed::tokens(sources.main().file.text()).for_each(|span| hidden.add(&span));
         Self {
             host,
             base,
-            names,
-            source,
-            issues: Vec::new(),
-            found: Counts::default(),
+            names: Registry::default(),
+            locals: IndexMap::new(),
+            scope: Scope::default(),
+            included: Vec::new(),
+            contents: HashMap::new(),
+            sources,
+            findings: Findings::default(),
             hidden,
             secret: Spans::default(),
-            files: Vec::new(),
+            files: HashSet::new(),
+            external: Spans::default(),
             withheld: Spans::default(),
-            computed_bytes: 0,
+            budget: Some(MAX_COMPUTED_MIB << 20),
         }
+    }
+
+    pub(crate) const fn sources(&self) -> &Sources {
+        &self.sources
+    }
+
+    /// Adds an included file, and returns the offset of its spans.
+    pub(crate) fn add_source(&mut self, path: &Path, name: String, text: &str) -> usize {
+        let start = self.sources.add(path, SourceFile::new(name, text.to_owned()));
+        exposed::tokens(text).for_each(|span| self.hidden.add(&(start + span.start..start + span.end)));
+        start
+    }
+
+    /// The directory that a relative path written at the span starts from.
+    pub(crate) fn base_of(&self, span: &Span) -> &Path {
+        self.sources.of(span).directory()
     }
 
     pub(crate) fn report(&mut self, mut issue: Issue) {
-        issue.without_tokens();
         if self.withheld.touch(&issue.span) {
-            issue.message = "this value has an invalid entry".to_owned();
-            issue.label.clear();
-            issue.help = Some("details are hidden because its keys may come from `env` or `file`".to_owned());
+            issue.withhold_details();
         }
-        if self.found.add(issue.severity) <= MOST {
-            self.issues.push(issue);
-        }
+        self.findings.add(issue, self.scope.instance.as_deref());
     }
 
-    /// As [`report`](Self::report), of an error that it takes time to describe.
-    pub(crate) fn report_error(&mut self, describe: impl FnOnce(&Self) -> Issue) {
-        if self.found.of(Severity::Error) >= MOST {
-            self.found.add(Severity::Error);
-        } else {
-            self.report(describe(self));
-        }
+    /// Whether such an error would be shown. If not, it is not worth describing.
+    pub(crate) fn would_show(&self, code: Code, span: &Span) -> bool {
+        self.findings.would_show(code, span, self.scope.instance.as_deref())
     }
 
-    pub(crate) fn errors(&self) -> usize {
-        self.found.of(Severity::Error)
+    /// Records that something failed because of an error that has been reported.
+    pub(crate) fn fail_silently<T>(&mut self) -> Option<T> {
+        self.findings.add_silent();
+        None
     }
 
-    /// Counts computed bytes towards the file's limit, and reports an error once it is exceeded.
+    /// Grows with each failure. Compare it before and after a step to learn whether that failed.
+    pub(crate) const fn errors(&self) -> usize {
+        self.findings.failures()
+    }
+
+    /// Counts computed bytes towards the limit, and reports an error once it is exceeded.
     pub(crate) fn charge(&mut self, bytes: usize, span: &Span) -> Option<()> {
-        const LIMIT: usize = MAX_COMPUTED_MIB << 20;
-        if self.computed_bytes > LIMIT {
-            return None;
-        }
-        self.computed_bytes += bytes;
-        if self.computed_bytes > LIMIT {
-            let message = format!("the expressions in this file compute more than {MAX_COMPUTED_MIB} MiB");
-            self.report(
-                Issue::error(Code::InvalidExpression, span, message).help("use fewer or smaller loops"),
+        let Some(budget) = self.budget else { return self.fail_silently() };
+        self.budget = budget.checked_sub(bytes);
+        if self.budget.is_none() {
+            let message = format!(
+                "the expressions compute more than {MAX_COMPUTED_MIB} MiB plus {COMPUTED_KIB_PER_WORKSPACE} KiB per workspace"
             );
-            return None;
+            let issue = Issue::error(Code::InvalidExpression, span, message);
+            self.report(issue.help("use fewer or smaller loops and shared values"));
         }
-        Some(())
+        self.budget.map(drop)
+    }
+
+    /// Raises the limit for that many workspaces.
+    pub(crate) fn allow_for(&mut self, workspaces: usize) {
+        self.budget = self.budget.map(|budget| budget + workspaces * (COMPUTED_KIB_PER_WORKSPACE << 10));
+    }
+
+    pub(crate) const fn is_over_budget(&self) -> bool {
+        self.budget.is_none()
     }
 
     /// Later messages about the span must not quote anything.
@@ -193,13 +175,22 @@ impl<'a> Context<'a> {
         self.hidden.add(span);
     }
 
+    /// Hides every string, for a configuration that cannot be read far enough to tell which are sensitive.
+    pub(crate) fn hide_all_strings(&mut self) {
+        for placed in self.sources.iter() {
+            let start = placed.start;
+            exposed::strings(placed.file.text())
+                .for_each(|span| self.hidden.add(&(start + span.start..start + span.end)));
+        }
+    }
+
     /// Says that a value is secret: the file that it comes from is one, if it comes from a file.
     pub(crate) fn secret(&mut self, span: &Span) {
         self.secret.add(span);
     }
 
     pub(crate) fn has_read(&mut self, span: &Span, path: PathBuf) {
-        self.files.push((span.clone(), path));
+        self.files.insert((span.clone(), path));
     }
 
     /// The files that secret values come from.
@@ -208,47 +199,31 @@ impl<'a> Context<'a> {
         secret.map(|(_, path)| path.clone()).collect()
     }
 
+    pub(crate) fn mark_external(&mut self, span: &Span) {
+        self.external.add(span);
+    }
+
+    /// Whether the value at the span contains text from `env` or `file`.
+    pub(crate) fn is_external(&self, span: &Span) -> bool {
+        self.external.touch(span)
+    }
+
     pub(crate) fn is_hidden(&self, span: &Span) -> bool {
         self.hidden.touch(span)
     }
 
     /// The value as it is written, if a message may quote it.
     pub(crate) fn quotable(&self, node: &Node) -> Option<&str> {
-        (node.literal && !self.is_hidden(&node.span)).then(|| self.text(&node.span))
-    }
-
-    /// What stands there.
-    pub(crate) fn text(&self, span: &Span) -> &str {
-        self.source.text().get(span.clone()).unwrap_or_default()
+        (node.literal && !self.is_hidden(&node.span)).then(|| self.sources.of(&node.span).text(&node.span))
     }
 
     pub(crate) fn defined_at(&self, span: &Span) -> DefinedAt {
-        DefinedAt(self.source.locate(span))
+        let source = self.sources.of(span);
+        DefinedAt(source.locate(span), source.path.clone())
     }
 
-    /// All that was found, in the order of the places; behind it, how much more there is.
     pub(crate) fn finish(mut self) -> Diagnostics {
-        self.source.hide(self.hidden);
-        self.issues.sort_by_key(|issue| (issue.span.start, issue.severity, issue.span.end));
-        let mut findings: Vec<_> = self.issues.into_iter().map(|issue| issue.locate(&self.source)).collect();
-        findings.extend([Severity::Error, Severity::Warning].into_iter().filter_map(|severity| {
-            let more = self.found.of(severity).checked_sub(MOST).filter(|more| *more > 0)?;
-            Some(untold(severity, more, self.source.name()))
-        }));
-        Diagnostics { findings, found: self.found, source: Arc::new(self.source) }
-    }
-}
-
-/// That there is more than is told.
-fn untold(severity: Severity, more: usize, file: &str) -> Diagnostic {
-    Diagnostic {
-        code: Code::TooMany,
-        severity,
-        file: file.to_owned(),
-        location: None,
-        message: format!("left out: {}", ::text::count(more, &format!("more {}", severity.as_str()))),
-        label: String::new(),
-        help: Some("mend the others first".to_owned()),
-        related: Vec::new(),
+        self.hidden.iter().for_each(|span| self.sources.hide(&span));
+        self.findings.finish(self.sources, self.included)
     }
 }

@@ -79,7 +79,7 @@ impl<T: FromText> Decode for T {
             return None;
         }
         let text = String::decode(node, name, context)?;
-        T::from_text(&text, context.base)
+        T::from_text(&text, context.base_of(&node.span))
             .map_err(|fault| {
                 if text.contains("://") && text.contains('@') {
                     // a URL may hold a password
@@ -99,7 +99,7 @@ pub(crate) struct OneOrMore<T>(pub(crate) Vec<(T, Span)>);
 impl<T: Decode> Decode for OneOrMore<T> {
     fn decode(node: &Node, name: &str, context: &mut Context<'_>) -> Option<Self> {
         match &node.value {
-            Value::List(_) => List::decode(node, name, context).map(|list| Self(list.0)),
+            Value::List(_) | Value::Set(_) => List::decode(node, name, context).map(|list| Self(list.0)),
             _ => Some(Self(vec![(T::decode(node, name, context)?, node.span.clone())])),
         }
     }
@@ -110,7 +110,7 @@ pub(crate) struct List<T>(pub(crate) Vec<(T, Span)>);
 
 impl<T: Decode> Decode for List<T> {
     fn decode(node: &Node, name: &str, context: &mut Context<'_>) -> Option<Self> {
-        let Value::List(nodes) = &node.value else {
+        let Some(nodes) = node.items() else {
             return mismatch(node, name, "a list of strings", context);
         };
         let decoded =

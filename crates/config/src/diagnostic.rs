@@ -1,9 +1,11 @@
 use std::fmt;
+use std::path::PathBuf;
 use std::sync::Arc;
 
 use serde::ser::{Serialize, SerializeStruct, Serializer};
 
-use crate::source::{Location, SourceFile};
+use crate::source::Location;
+use crate::sources::Sources;
 
 /// Whether a finding stops the configuration from being used.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, serde::Serialize)]
@@ -121,6 +123,9 @@ impl Code {
 /// Another place that belongs to a finding, such as the first of two definitions.
 #[derive(Debug, Clone, PartialEq, Eq, serde::Serialize)]
 pub struct Related {
+    /// The file, if it is not the finding's.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub file: Option<String>,
     /// Where.
     pub location: Location,
     /// What stands there.
@@ -136,7 +141,7 @@ pub struct Diagnostic {
     pub code: Code,
     /// Error or warning.
     pub severity: Severity,
-    /// The config file, as it was named by the caller.
+    /// The config file as the caller named it, or the path from there to an included file.
     pub file: String,
     /// Where; `None` if the file could not be read at all, and for [`Code::TooMany`].
     pub location: Option<Location>,
@@ -215,7 +220,8 @@ impl Counts {
 /// [`render`](Self::render) shows them as rustc does; `Display` gives a line for each; serialised, it is a list.
 #[derive(Debug, Clone)]
 pub struct Diagnostics {
-    pub(crate) source: Arc<SourceFile>,
+    pub(crate) sources: Arc<Sources>,
+    pub(crate) included: Vec<PathBuf>,
     pub(crate) findings: Vec<Diagnostic>,
     /// How many there are, told or not.
     pub(crate) found: Counts,
@@ -225,6 +231,11 @@ impl Diagnostics {
     /// The findings, in the order of their places.
     pub fn iter(&self) -> std::slice::Iter<'_, Diagnostic> {
         self.findings.iter()
+    }
+
+    /// The absolute paths of the files that `include` matched. They may hold secrets even if they were rejected.
+    pub fn included_files(&self) -> &[PathBuf] {
+        &self.included
     }
 
     /// How many are told.

@@ -1,12 +1,12 @@
 use std::ops::RangeInclusive;
 
 use ::text::nearest;
-use hcl_reader::{Block, Body};
+use hcl_reader::{Block, Body, Kind};
 
 use crate::context::{Context, Issue, Span};
 use crate::decode::{Decode, mismatch};
 use crate::diagnostic::Code;
-use crate::expression::evaluate;
+use crate::expression::{Mode, conceal, evaluate};
 use crate::node::{Node, Value};
 use crate::schema::Schema;
 use crate::suggest::{listed, quoted};
@@ -18,10 +18,12 @@ pub(crate) struct Fields<'a> {
     subject: String,
     /// Where to say that something is missing.
     header: Span,
-    attributes: Vec<(&'a str, Node)>,
-    blocks: Vec<&'a Block<'a>>,
+    pub(crate) attributes: Vec<(&'a str, Node)>,
+    pub(crate) blocks: Vec<&'a Block<'a>>,
+    /// The types of blocks that are set to `null`, so that none is inherited.
+    pub(crate) removed: Vec<&'static str>,
     /// What is there after a fashion: misspelt, or in the wrong form. It has been reported, and is not missing.
-    attempted: Vec<&'static str>,
+    pub(crate) attempted: Vec<&'static str>,
 }
 
 impl<'a> Fields<'a> {
@@ -33,15 +35,38 @@ impl<'a> Fields<'a> {
         schema: &'static Schema,
         context: &mut Context<'_>,
     ) -> Self {
+        Self::read_some(body, subject, header, schema, |_| true, context)
+    }
+
+    /// Like [`read`](Self::read), but evaluates only the attributes that are `wanted`. The others count as not set.
+    pub(crate) fn read_some(
+        body: &'a Body<'a>,
+        subject: String,
+        header: &Span,
+        schema: &'static Schema,
+        wanted: fn(&str) -> bool,
+        context: &mut Context<'_>,
+    ) -> Self {
         let header = header.clone();
         let (attributes, blocks, attempted) = (Vec::new(), Vec::new(), Vec::new());
-        let mut fields = Self { schema, subject, header, attributes, blocks, attempted };
+        let mut fields = Self { schema, subject, header, attributes, blocks, removed: Vec::new(), attempted };
+        if context.scope.instance.is_some() {
+            // Attributes that are not evaluated take time too.
+            context.charge(body.attributes.len(), &fields.header);
+        }
         // of two with one name the second has been reported
         for attribute in body.attributes.iter().filter(|attribute| !attribute.repeated) {
             let (name, span) = (attribute.name.as_str(), &attribute.name.span);
             if schema.attribute(name).is_some() {
-                fields.attributes.push((name, evaluate(&attribute.value, context)));
+                if wanted(name) {
+                    fields.attributes.push((name, evaluate(&attribute.value, Mode::Setting, context)));
+                }
             } else if let Some(block) = schema.block(name) {
+                if attribute.value.kind == Kind::Null {
+                    fields.removed.push(block.name);
+                    continue;
+                }
+                conceal(&attribute.value, context);
                 let message = format!("{} is a block, not an attribute", quoted(name));
                 let help = format!("write `{}`, without `=`", block.example);
                 context.report(Issue::error(Code::WrongForm, span, message).help(help));
@@ -54,6 +79,8 @@ impl<'a> Fields<'a> {
                 if schema.names().any(may_be_secret) {
                     // it may be such a one, misspelt
                     context.hide(&attribute.value.span);
+                } else if nearest(name, schema.names()) == Some("locals") {
+                    conceal(&attribute.value, context);
                 }
                 fields.unknown(Code::UnknownAttribute, "attribute", name, span, context);
             }
@@ -68,6 +95,8 @@ impl<'a> Fields<'a> {
                 context.report(Issue::error(Code::WrongForm, span, message).help(help));
                 fields.attempted.push(attribute.name);
             } else {
+                // It may be a misspelled block that holds secrets.
+                block.body.attributes.iter().for_each(|attribute| conceal(&attribute.value, context));
                 fields.unknown(Code::UnknownBlock, "block", name, span, context);
             }
         }

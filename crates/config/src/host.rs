@@ -1,6 +1,6 @@
 use std::ffi::OsString;
 use std::io;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 /// What reading a configuration asks of the machine, so that tests can answer instead.
 pub trait Host {
@@ -16,6 +16,13 @@ pub trait Host {
     ///
     /// Whatever the file system answers; the text ends up in a diagnostic.
     fn read_file(&self, path: &Path) -> io::Result<Vec<u8>>;
+
+    /// The sorted paths of the files below a directory that match a relative pattern.
+    ///
+    /// # Errors
+    ///
+    /// A directory cannot be listed, or the search is too large.
+    fn find_files(&self, directory: &Path, pattern: &str) -> io::Result<Vec<PathBuf>>;
 }
 
 /// The machine that the program runs on.
@@ -43,6 +50,10 @@ impl Host for SystemHost {
             return Err(io::Error::other("not a regular file"));
         }
         files::text::read_bytes(std::fs::File::open(path)?, Self::FILE_LIMIT)
+    }
+
+    fn find_files(&self, directory: &Path, pattern: &str) -> io::Result<Vec<PathBuf>> {
+        crate::glob::find(directory, pattern)
     }
 }
 

@@ -11,8 +11,8 @@
 //!
 //! # The language
 //!
-//! HCL, one file. Attributes are `name = value`; blocks are `name "label" { … }`. Relative paths start at the file's
-//! directory. `null` is as good as not set. Names (of an organization, user, team, policy set, workspace) have
+//! HCL: a main file, and the files that it includes. Attributes are `name = value`; blocks are `name "label" { … }`. Relative paths start at the directory of
+//! the file that they are written in. `null` is as good as not set. Names (of an organization, user, team, policy set, workspace) have
 //! letters, digits, `-` and `_`, at most 90, and don't begin with `-`; no two blocks of one type have the same.
 //!
 //! `docs/reference/configuration.md` lists the blocks and attributes.
@@ -23,21 +23,25 @@
 //!
 //! # Expressions
 //!
-//! Literals (strings, heredocs, numbers, booleans, null, lists, maps), strings with `${…}` in them, and two functions:
+//! Literals (strings, heredocs, numbers, booleans, null, lists, maps), strings with `${…}` in them, and two functions
+//! that read from the machine:
 //!
 //! - `env("NAME")`: the variable from the daemon's environment. One that is not set is a mistake.
 //! - `file("path")`: the text of a file, without a byte order mark or one line break at its end: that is how secrets are kept in files,
 //!   and the line break is not part of them.
 //!
 //! Comparisons, logical operators, conditionals, `for`, indexing, splats and template directives are evaluated within a
-//! size limit. There is no arithmetic, and there are no other functions. Numbers are 64 bits; one that would be rounded is
-//! refused.
+//! size limit. So are `local.NAME`, `each`, `workspace.name` and a few of Terraform's collection functions. There is no
+//! arithmetic. Numbers are 64 bits; one that would be rounded is refused.
 //!
 //! # Invariants
 //!
 //! - Finding one mistake hides no other, with two exceptions: behind a syntax error nothing is looked at, and of
 //!   thousands one thousand is told and the rest counted.
-//! - A mistake is reported once: what depends on something that was reported stays silent.
+//! - A mistake is reported once: what depends on something that was reported stays silent. One that many workspaces get from
+//!   `for_each` or defaults names the first of them.
+//! - Each string knows whether it contains text from `env` or `file`. Such text never becomes a workspace's name, and a file is
+//!   secret if its text reaches a sensitive attribute by any route.
 //! - No message holds a sensitive value or one that came from the environment or a file. [`Diagnostics::render`] shows
 //!   lines of the file, with literals of sensitive attributes starred out (after a syntax error nobody can tell which
 //!   those are); the one-line forms (`Display`) quote no line at all, and are the ones for logs.
@@ -52,18 +56,22 @@
 //! policy sets, each of which is compared with the names of all workspaces: 10,000 workspaces take a tenth of a second.
 
 mod automation;
-mod calls;
 mod context;
 mod decode;
 mod diagnostic;
+pub mod diff;
 mod exposed;
 mod expression;
 mod fields;
+mod findings;
 mod git;
+mod glob;
 mod host;
 mod identities;
+mod include;
 mod isolation;
 mod load;
+mod locals;
 mod model;
 mod node;
 mod parse;
@@ -72,7 +80,9 @@ mod schema;
 mod sections;
 mod sensitive;
 mod source;
+mod sources;
 mod spans;
+mod staged;
 mod suggest;
 mod text;
 mod values;

@@ -1,3 +1,4 @@
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -10,11 +11,15 @@ use crate::diagnostic::{Code, Counts, Diagnostic, Diagnostics, Severity};
 use crate::fields::Fields;
 use crate::host::Host;
 use crate::identities::Index;
+use crate::include::{self, Included};
+use crate::locals;
 use crate::model::Config;
 use crate::parse::parse;
-use crate::schema::FILE;
-use crate::sections::{self, Identities, Trigger};
+use crate::schema::{FILE, INCLUDED_FILE};
+use crate::sections::{self, Identities, Workspaces};
 use crate::source::SourceFile;
+use crate::sources::Sources;
+use crate::staged::Staged;
 use crate::text::Name;
 
 /// A configuration that can be used, with what is odd about it.
@@ -59,14 +64,33 @@ impl Config {
 
     /// Reads a config file for the sake of what is wrong with it.
     pub fn check(path: &Path, host: &dyn Host) -> Checked {
-        let name = path.display().to_string();
+        Self::check_as(path.display().to_string(), path, host)
+    }
+
+    /// Reads `candidate` as if it were installed at the absolute path `installed`, so that relative paths mean the same.
+    /// Files and directories that the candidate lacks are taken from the installed configuration.
+    ///
+    /// # Errors
+    ///
+    /// As for [`load`](Self::load).
+    pub fn load_candidate(
+        candidate: &Path,
+        installed: &Path,
+        host: &dyn Host,
+    ) -> Result<Loaded, Diagnostics> {
+        Self::check_as(candidate.display().to_string(), installed, &Staged { host, candidate, installed })
+            .usable()
+    }
+
+    /// `name` is the file's name in diagnostics.
+    fn check_as(name: String, path: &Path, host: &dyn Host) -> Checked {
         let content = match host.read_file(path) {
             Ok(content) => content,
             Err(error) => {
                 let message = format!("can't read the config file: {error}");
                 let help = "name a file that the daemon may read";
                 let source = SourceFile::new(name, String::new());
-                return alone(source, Code::Unreadable, message, help, None);
+                return alone(path, source, Code::Unreadable, message, help, None);
             }
         };
         let error = match decode_text(&content).and_then(|text| check_line_endings(&content).map(|()| text)) {
@@ -81,7 +105,7 @@ impl Config {
             TextError::Encoding(_) | TextError::ByteOrderMark => (Code::InvalidUtf8, None),
         };
         let source = SourceFile::new(name, String::from_utf8_lossy(&content).into_owned());
-        alone(source, code, format!("can't read the config file: {}", error.problem()), error.fix(), at)
+        alone(path, source, code, format!("can't read the config file: {}", error.problem()), error.fix(), at)
     }
 
     /// Reads a configuration from its text, as if it stood in that file. Nothing is read but what the text names.
@@ -95,7 +119,14 @@ impl Config {
 }
 
 /// One finding that leaves nothing else to be looked at.
-fn alone(source: SourceFile, code: Code, message: String, help: &str, at: Option<usize>) -> Checked {
+fn alone(
+    path: &Path,
+    source: SourceFile,
+    code: Code,
+    message: String,
+    help: &str,
+    at: Option<usize>,
+) -> Checked {
     let finding = Diagnostic {
         code,
         severity: Severity::Error,
@@ -108,7 +139,12 @@ fn alone(source: SourceFile, code: Code, message: String, help: &str, at: Option
     };
     let mut found = Counts::default();
     found.add(finding.severity);
-    let findings = Diagnostics { source: Arc::new(source), findings: vec![finding], found };
+    let findings = Diagnostics {
+        sources: Arc::new(Sources::new(path, source)),
+        included: Vec::new(),
+        findings: vec![finding],
+        found,
+    };
     Checked { findings, config: None }
 }
 
@@ -118,20 +154,41 @@ fn read(text: &str, name: String, path: &Path, host: &dyn Host) -> Checked {
     // fails for an empty path, or where there is no current directory: then paths stay relative
     let file = std::path::absolute(path).unwrap_or_else(|_| path.to_path_buf());
     let base = file.parent().map(Path::to_path_buf).unwrap_or_default();
-    let mut context = Context::new(host, &base, SourceFile::new(name, text.to_owned()));
-    let config = parse(text, &mut context).map(|body| decode(&body, file.clone(), &mut context));
+    let sources = Sources::new(&file, SourceFile::new(name, text.to_owned()));
+    let mut context = Context::new(host, &base, sources);
+    let config = read_all(text, file, &mut context);
+    if config.is_none() {
+        context.hide_all_strings();
+    }
     Checked { findings: context.finish(), config }
 }
 
+/// `None` if any file cannot be read or parsed.
+fn read_all(text: &str, file: PathBuf, context: &mut Context<'_>) -> Option<Config> {
+    let main = parse(text, 0, context)?;
+    let Included { buffer, files } = include::read(&main, context)?;
+    let mut bodies = vec![Some(main)];
+    bodies.extend(files.iter().map(|file| parse(&buffer[..file.end], file.start, context)));
+    let bodies: Vec<Body<'_>> = bodies.into_iter().collect::<Option<_>>()?;
+    locals::define(&bodies, context);
+    let (main, included) = bodies.split_first()?;
+    let mut fields =
+        Fields::read_some(main, "the config file".into(), &(0..0), &FILE, |name| name != "include", context);
+    for body in included {
+        fields.blocks.extend(Fields::read(body, String::new(), &(0..0), &INCLUDED_FILE, context).blocks);
+    }
+    Some(decode(&fields, file, context))
+}
+
 /// Mistakes are in the findings; what they are in is left out.
-fn decode(body: &Body<'_>, file: PathBuf, context: &mut Context<'_>) -> Config {
-    let fields = Fields::read(body, "the config file".into(), &(0..0), &FILE, context);
-    let users = labelled(&fields, "user", |names| &mut names.users, context);
-    let teams = labelled(&fields, "team", |names| &mut names.teams, context);
-    let agent_pools = labelled(&fields, "agent_pool", |names| &mut names.agent_pools, context);
-    let connections = labelled(&fields, "vcs", |names| &mut names.connections, context);
-    let policy_sets = labelled(&fields, "policy_set", |names| &mut names.policy_sets, context);
-    let workspaces = labelled(&fields, "workspace", |names| &mut names.workspaces, context);
+fn decode(fields: &Fields<'_>, file: PathBuf, context: &mut Context<'_>) -> Config {
+    let users = labelled(fields, "user", |names| &mut names.users, context);
+    let teams = labelled(fields, "team", |names| &mut names.teams, context);
+    let agent_pools = labelled(fields, "agent_pool", |names| &mut names.agent_pools, context);
+    let connections = labelled(fields, "vcs", |names| &mut names.connections, context);
+    let policy_sets = labelled(fields, "policy_set", |names| &mut names.policy_sets, context);
+    let blocks = |kind| fields.blocks(kind).collect::<Vec<_>>();
+    let workspaces = Workspaces::new(&blocks("workspace"), &blocks("workspace_defaults"), context);
 
     let organization = fields.required("organization", context).map_or_else(String::new, |Name(name)| name);
     let server = sections::server(fields.blocks("server"), context);
@@ -145,13 +202,10 @@ fn decode(body: &Body<'_>, file: PathBuf, context: &mut Context<'_>) -> Config {
     let connections = decoded(connections, |name, block| sections::connection(name, block, context));
     let policy_sets =
         decoded(policy_sets, |name, block| sections::policy_set(name, block, &connections, context));
-    let mut triggers: Vec<Trigger> = Vec::new();
-    let workspaces = decoded(workspaces, |name, block| {
-        sections::workspace(name, block, server.retention, &connections, &mut triggers, context)
-    });
-    sections::refuse_circles(&triggers, context);
+    let workspaces = workspaces.read(server.retention, &connections, context);
     let index = Index::of(&users, &teams);
-    let secret_files = context.secret_files();
+    let included_files: BTreeSet<PathBuf> = context.included.iter().cloned().collect();
+    let secret_files = &context.secret_files() | &included_files;
     Config {
         file,
         server,
@@ -163,6 +217,7 @@ fn decode(body: &Body<'_>, file: PathBuf, context: &mut Context<'_>) -> Config {
         connections,
         policy_sets,
         workspaces,
+        included_files,
         secret_files,
         index,
     }

@@ -42,7 +42,9 @@ pub struct Config {
     pub policy_sets: IndexMap<String, PolicySetConfig>,
     /// Workspaces by name.
     pub workspaces: IndexMap<String, WorkspaceConfig>,
-    /// The files that sensitive values and keys were read from: no code of a run is to see them.
+    /// The absolute paths of the files that `include` names.
+    pub included_files: BTreeSet<PathBuf>,
+    /// The included files, and those that sensitive values and keys were read from: no code of a run is to see them.
     pub secret_files: BTreeSet<PathBuf>,
     pub(crate) index: Index,
 }
@@ -312,6 +314,13 @@ impl PolicySetConfig {
 }
 
 impl Config {
+    /// `file:line`, without revealing the directory of the configuration.
+    pub fn short_place(&self, DefinedAt(location, path): &DefinedAt) -> String {
+        let relative = self.file.parent().and_then(|directory| path.strip_prefix(directory).ok());
+        let file = relative.unwrap_or_else(|| path.file_name().unwrap_or_default().as_ref());
+        format!("{}:{}", file.display(), location.line)
+    }
+
     /// What the team may do in the workspace. `last` is what the teams could do in a workspace that is in the file no more,
     /// as far as that still stands.
     pub fn level(

@@ -1,5 +1,11 @@
 //! Values with their places: what an attribute's expression evaluates to.
 
+use std::cell::OnceCell;
+use std::collections::{BTreeSet, HashMap};
+use std::ops::Deref;
+use std::path::PathBuf;
+use std::rc::Rc;
+
 use hcl_reader::Span;
 
 /// The memory that a node is assumed to take, without its text.
@@ -13,6 +19,34 @@ pub(crate) struct Node {
     /// Whether the value itself stands in the file. One that was computed may come from the environment or a file:
     /// no message may quote it.
     pub(crate) literal: bool,
+    /// Only strings have an origin. The elements of a collection have their own.
+    pub(crate) origin: Origin,
+}
+
+/// Whether a string contains text from `env` or `file`, which may be a secret, and the files that it came from.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Origin(Option<Rc<BTreeSet<PathBuf>>>);
+
+impl Origin {
+    pub(crate) fn external(file: Option<PathBuf>) -> Self {
+        Self(Some(Rc::new(file.into_iter().collect())))
+    }
+
+    pub(crate) fn is_external(&self) -> bool {
+        self.0.is_some()
+    }
+
+    pub(crate) fn files(&self) -> impl Iterator<Item = &PathBuf> {
+        self.0.iter().flat_map(|files| files.iter())
+    }
+
+    pub(crate) fn add(&mut self, other: &Self) {
+        match (&mut self.0, &other.0) {
+            (_, None) => {}
+            (None, other) => self.0.clone_from(other),
+            (Some(files), Some(other)) => Rc::make_mut(files).extend(other.iter().cloned()),
+        }
+    }
 }
 
 #[derive(Debug, Clone)]
@@ -23,8 +57,9 @@ pub(crate) enum Value {
     Number(serde_json::Number),
     String(String),
     List(Vec<Node>),
-    /// In the order of the file, without duplicates.
-    Map(Vec<Entry>),
+    /// Without duplicates. It has no indexes: `for` uses each element as its own key.
+    Set(Vec<Node>),
+    Map(Map),
     /// It has none, and that has been reported: decoders stay silent about it.
     Invalid,
 }
@@ -33,12 +68,73 @@ pub(crate) enum Value {
 pub(crate) struct Entry {
     pub(crate) key: String,
     pub(crate) key_span: Span,
+    pub(crate) key_origin: Origin,
     pub(crate) value: Node,
+}
+
+/// Entries in the order of the file, without duplicates.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Map {
+    entries: Vec<Entry>,
+    /// Built by the first lookup in a large map, so that a lookup for each workspace takes linear time in total.
+    index: OnceCell<Rc<HashMap<String, usize>>>,
+}
+
+impl Map {
+    pub(crate) fn find(&self, key: &str) -> Option<&Node> {
+        if self.entries.len() <= 16 {
+            return self.entries.iter().find(|entry| entry.key == key).map(|entry| &entry.value);
+        }
+        let keys = self.entries.iter().map(|entry| entry.key.clone());
+        let index = self.index.get_or_init(|| Rc::new(keys.zip(0..).collect()));
+        self.entries.get(*index.get(key)?).map(|entry| &entry.value)
+    }
+
+    pub(crate) fn into_entries(self) -> Vec<Entry> {
+        self.entries
+    }
+}
+
+impl From<Vec<Entry>> for Map {
+    fn from(entries: Vec<Entry>) -> Self {
+        Self { entries, index: OnceCell::new() }
+    }
+}
+
+impl Deref for Map {
+    type Target = [Entry];
+
+    fn deref(&self) -> &[Entry] {
+        &self.entries
+    }
 }
 
 impl Node {
     pub(crate) fn computed(value: Value, span: &Span) -> Self {
-        Self { span: span.clone(), value, literal: false }
+        Self { span: span.clone(), value, literal: false, origin: Origin::default() }
+    }
+
+    pub(crate) fn string(text: String, origin: Origin, span: &Span) -> Self {
+        Self { origin, ..Self::computed(Value::String(text), span) }
+    }
+
+    /// A map with fixed keys, such as `each`.
+    pub(crate) fn object<const N: usize>(fields: [(&str, Self); N], span: &Span) -> Self {
+        let entries = fields.map(|(key, value)| Entry {
+            key: key.to_owned(),
+            key_span: span.clone(),
+            key_origin: Origin::default(),
+            value,
+        });
+        Self::computed(Value::Map(Vec::from(entries).into()), span)
+    }
+
+    /// The elements of a list or a set.
+    pub(crate) fn items(&self) -> Option<&[Self]> {
+        match &self.value {
+            Value::List(items) | Value::Set(items) => Some(items),
+            _ => None,
+        }
     }
 
     /// Gives every nested value this node's span, which covers all that it was computed from.
@@ -49,8 +145,8 @@ impl Node {
             node.mark_computed();
         };
         match &mut self.value {
-            Value::List(items) => items.iter_mut().for_each(mark),
-            Value::Map(entries) => entries.iter_mut().for_each(|entry| {
+            Value::List(items) | Value::Set(items) => items.iter_mut().for_each(mark),
+            Value::Map(map) => map.entries.iter_mut().for_each(|entry| {
                 entry.key_span = self.span.clone();
                 mark(&mut entry.value);
             }),
@@ -63,7 +159,7 @@ impl Node {
         NODE_BYTES
             + match &self.value {
                 Value::String(text) => text.len(),
-                Value::List(items) => items.iter().map(Self::bytes).sum(),
+                Value::List(items) | Value::Set(items) => items.iter().map(Self::bytes).sum(),
                 Value::Map(entries) => {
                     entries.iter().map(|entry| entry.key.len() + entry.value.bytes()).sum()
                 }
@@ -74,7 +170,7 @@ impl Node {
     /// How many lists and maps are nested in it.
     pub(crate) fn depth(&self) -> usize {
         match &self.value {
-            Value::List(items) => 1 + items.iter().map(Self::depth).max().unwrap_or(0),
+            Value::List(items) | Value::Set(items) => 1 + items.iter().map(Self::depth).max().unwrap_or(0),
             Value::Map(entries) => 1 + entries.iter().map(|entry| entry.value.depth()).max().unwrap_or(0),
             _ => 0,
         }
@@ -100,6 +196,7 @@ impl Node {
             Value::Number(_) => "a number",
             Value::String(_) => "a string",
             Value::List(_) => "a list",
+            Value::Set(_) => "a set",
             Value::Map(_) => "a map",
             Value::Invalid => "nothing",
         }
@@ -120,7 +217,9 @@ impl Node {
             Value::Bool(value) => (*value).into(),
             Value::Number(number) => serde_json::Value::Number(number.clone()),
             Value::String(value) => value.clone().into(),
-            Value::List(nodes) => nodes.iter().map(Self::to_json).collect::<Option<Vec<_>>>()?.into(),
+            Value::List(nodes) | Value::Set(nodes) => {
+                nodes.iter().map(Self::to_json).collect::<Option<Vec<_>>>()?.into()
+            }
             Value::Map(entries) => serde_json::Value::Object(
                 entries
                     .iter()

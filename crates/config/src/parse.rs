@@ -4,19 +4,16 @@ use hcl_reader::{Body, Duplicate};
 
 use crate::context::{Context, Issue};
 use crate::diagnostic::Code;
-use crate::exposed;
 use crate::host::SystemHost;
 use crate::suggest::quoted;
 
-/// Reads the file. `None` if that failed; what was wrong has been reported, and names that stand there twice. The tree
+/// Reads the file that begins at `start`. `None` if that failed; what was wrong has been reported, and names that stand there twice. The tree
 /// has those, marked.
-pub(crate) fn parse<'t>(text: &'t str, context: &mut Context<'_>) -> Option<Body<'t>> {
+pub(crate) fn parse<'t>(text: &'t str, start: usize, context: &mut Context<'_>) -> Option<Body<'t>> {
     let most = usize::try_from(SystemHost::FILE_LIMIT).unwrap_or(usize::MAX);
-    let (body, duplicates) = match hcl_reader::parse_with_operations(text, most) {
+    let (body, duplicates) = match hcl_reader::parse_from(text, start, most.saturating_add(start)) {
         Ok(document) => (Some(document.body), document.duplicates),
         Err(broken) => {
-            // nobody can tell what of it is sensitive
-            exposed::strings(text).for_each(|span| context.hide(&span));
             let kind = broken.error.kind;
             let issue = Issue::error(Code::Syntax, &broken.error.span, kind.to_string());
             context.report(issue.help(kind.help()));

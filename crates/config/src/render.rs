@@ -1,3 +1,4 @@
+use std::collections::{HashMap, HashSet};
 use std::ops::Range;
 
 use annotate_snippets::{Annotation, AnnotationKind, Element, Group, Level, Origin, Renderer, Snippet};
@@ -15,12 +16,21 @@ impl Diagnostics {
     /// error, where nobody can tell.
     pub fn render(&self, colour: bool) -> String {
         let renderer = if colour { Renderer::styled() } else { Renderer::plain() };
-        let shown = if self.is_empty() { String::new() } else { self.source.shown() };
+        let related =
+            self.iter().flat_map(|finding| &finding.related).filter_map(|related| related.file.as_deref());
+        let names: HashSet<&str> = self.iter().map(|finding| finding.file.as_str()).chain(related).collect();
+        let files = self.sources.iter().map(|placed| &placed.file).filter(|file| names.contains(file.name()));
+        let shown: Texts<'_> = files.map(|file| (file.name(), file.shown())).collect();
         self.iter().map(|finding| renderer.render(&[group(finding, &shown)]) + "\n\n").collect()
     }
 }
 
-fn group<'a>(finding: &'a Diagnostic, source: &'a str) -> Group<'a> {
+/// The text of each file, as it may be shown.
+type Texts<'a> = HashMap<&'a str, String>;
+
+fn group<'a>(finding: &'a Diagnostic, texts: &'a Texts<'_>) -> Group<'a> {
+    let text_of = |file: &str| texts.get(file).map_or("", String::as_str);
+    let source = text_of(&finding.file);
     let level = match finding.severity {
         Severity::Error => Level::ERROR,
         Severity::Warning => Level::WARNING,
@@ -33,14 +43,20 @@ fn group<'a>(finding: &'a Diagnostic, source: &'a str) -> Group<'a> {
             let related = finding
                 .related
                 .iter()
+                .filter(|related| related.file.is_none())
                 .map(|related| (AnnotationKind::Context, &related.location, related.label.as_str()));
             let marks: Vec<Mark<'_>> = std::iter::once(primary).chain(related).collect();
             match lines(&marks, source) {
-                Some(_) => title.element(picture(finding, &marks, source)),
-                None => title.elements(marks.chunks(1).map(|mark| picture(finding, mark, source))),
+                Some(_) => title.element(picture(&finding.file, &marks, source)),
+                None => title.elements(marks.chunks(1).map(|mark| picture(&finding.file, mark, source))),
             }
         }
     };
+    for related in &finding.related {
+        let Some(file) = &related.file else { continue };
+        let mark = (AnnotationKind::Context, &related.location, related.label.as_str());
+        group = group.element(picture(file, &[mark], text_of(file)));
+    }
     if let Some(help) = &finding.help {
         group = group.element(Level::HELP.message(annotate_snippets::normalize_untrusted_str(help)));
     }
@@ -65,12 +81,12 @@ fn lines(marks: &[Mark<'_>], source: &str) -> Option<Range<usize>> {
 }
 
 /// The lines with the marks; of lines without end, where the first mark is.
-fn picture<'a>(finding: &'a Diagnostic, marks: &[Mark<'a>], source: &'a str) -> Element<'a> {
+fn picture<'a>(file: &'a str, marks: &[Mark<'a>], source: &'a str) -> Element<'a> {
     let Some((_, first, _)) = marks.iter().min_by_key(|(_, place, _)| place.span.start) else {
-        return Origin::path(&finding.file).into();
+        return Origin::path(file).into();
     };
     let Some(lines) = lines(marks, source) else {
-        return Origin::path(&finding.file).line(first.line).char_column(first.column).into();
+        return Origin::path(file).line(first.line).char_column(first.column).into();
     };
     let annotation = |(kind, place, label): &Mark<'a>| -> Annotation<'a> {
         let label = (!label.is_empty()).then_some(*label);
@@ -78,7 +94,7 @@ fn picture<'a>(finding: &'a Diagnostic, marks: &[Mark<'a>], source: &'a str) -> 
     };
     Snippet::source(&source[lines.clone()])
         .line_start(first.line)
-        .path(&finding.file)
+        .path(file)
         .annotations(marks.iter().map(annotation))
         .into()
 }

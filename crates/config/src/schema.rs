@@ -36,7 +36,7 @@ const fn entry(name: &'static str, example: &'static str) -> Entry {
 
 pub(crate) const FILE: Schema = Schema {
     what: "a config file",
-    attributes: &[entry("organization", "\"acme\"")],
+    attributes: &[entry("organization", "\"acme\""), entry("include", "[\"workspaces/*.hcl\"]")],
     blocks: &[
         entry("server", "server { … }"),
         entry("user", "user \"name\" { … }"),
@@ -46,8 +46,14 @@ pub(crate) const FILE: Schema = Schema {
         entry("engine", "engine \"terraform\" { … }"),
         entry("vcs", "vcs \"github\" { … }"),
         entry("agent_pool", "agent_pool \"name\" { … }"),
+        entry("locals", "locals { … }"),
+        entry("workspace_defaults", "workspace_defaults { … }"),
     ],
 };
+
+/// An included file has every block of the main file but the first, `server`.
+pub(crate) const INCLUDED_FILE: Schema =
+    Schema { what: "an included file", attributes: &[], blocks: FILE.blocks.split_at(1).1 };
 
 pub(crate) const SERVER: Schema = Schema {
     what: "`server`",
@@ -156,13 +162,16 @@ pub(crate) const WORKSPACE: Schema = Schema {
         entry("lock_timeout", "\"30s\""),
         entry("access", "{ platform = \"write\" }"),
         entry("agent_pool", "\"private\""),
-        entry("renamed_from", "\"net\""),
         entry("run_triggers", "[\"network\"]"),
         entry("remote_state_consumers", "[\"app-*\"]"),
         entry("keep_runs", "1000"),
         entry("keep_runs_for", "\"365d\""),
         entry("keep_states", "200"),
         entry("keep_states_for", "\"365d\""),
+        // The last three identify a workspace, so they have no defaults.
+        entry("renamed_from", "\"net\""),
+        entry("for_each", "toset([\"staging\", \"prod\"])"),
+        entry("name", "\"${each.key}-network\""),
     ],
     blocks: &[
         entry("source", "source \"directory\" { … }"),
@@ -170,6 +179,12 @@ pub(crate) const WORKSPACE: Schema = Schema {
         entry("schedule", "schedule \"name\" { … }"),
         entry("drift_detection", "drift_detection { … }"),
     ],
+};
+
+pub(crate) const WORKSPACE_DEFAULTS: Schema = Schema {
+    what: "`workspace_defaults`",
+    attributes: WORKSPACE.attributes.split_at(WORKSPACE.attributes.len() - 3).0,
+    blocks: WORKSPACE.blocks,
 };
 
 pub(crate) const ENGINE: Schema = Schema {

@@ -1,5 +1,7 @@
 use std::fmt;
 use std::ops::Range;
+use std::path::Path;
+use std::sync::Arc;
 
 use serde::Serialize;
 
@@ -16,12 +18,19 @@ pub struct Location {
     pub span: Range<usize>,
 }
 
-/// Where something was defined.
+/// Where something was defined, and the absolute path of that file.
 ///
 /// Compares equal to every other one: where a definition stands is not part of what it says, so a workspace that
 /// only moved down a line is unchanged.
 #[derive(Debug, Clone)]
-pub struct DefinedAt(pub Location);
+pub struct DefinedAt(pub Location, pub Arc<Path>);
+
+/// `path:line`
+impl fmt::Display for DefinedAt {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}:{}", self.1.display(), self.0.line)
+    }
+}
 
 impl PartialEq for DefinedAt {
     fn eq(&self, _: &Self) -> bool {
@@ -110,9 +119,9 @@ impl SourceFile {
         Location { line, column, span: start..end }
     }
 
-    /// Nothing of these spans may be shown.
-    pub(crate) fn hide(&mut self, hidden: Spans) {
-        self.hidden = hidden;
+    /// Nothing of the span may be shown.
+    pub(crate) fn hide(&mut self, span: &Range<usize>) {
+        self.hidden.add(span);
     }
 }
 
@@ -158,9 +167,7 @@ mod tests {
         let text = "a = \"sé€🙂\n x\" # s";
         let mut source = SourceFile::new("f".into(), text.into());
         let end = text.find(" #").unwrap();
-        let mut hidden = Spans::default();
-        hidden.add(&(4..end));
-        source.hide(hidden);
+        source.hide(&(4..end));
         assert_eq!(source.shown(), "a = **×•🞄\n ** # s");
         assert_eq!(source.shown().len(), text.len());
         assert_eq!(source.shown().chars().count(), text.chars().count());

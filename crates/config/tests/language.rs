@@ -1,6 +1,14 @@
 //! What a file without mistakes means.
 
 mod common;
+#[path = "language/diff.rs"]
+mod diff;
+#[path = "language/for_each.rs"]
+mod for_each;
+#[path = "language/includes.rs"]
+mod includes;
+#[path = "language/secrets.rs"]
+mod secrets;
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -63,6 +71,23 @@ fn workspace(body: &str) -> config::WorkspaceConfig {
         Ok(loaded) => loaded.config.workspaces["main"].clone(),
         Err(diagnostics) => panic!("{}", diagnostics.render(false)),
     }
+}
+
+/// Parses blocks, after the lines that every file needs.
+fn with_head(text: &str) -> Result<Loaded, Diagnostics> {
+    parse(&format!("{text}\n{HEAD}"))
+}
+
+const HEAD: &str = r#"organization = "acme"
+user "owner" { email = "owner@example.com" }
+team "owners" { members = ["owner"] }
+team "platform" { members = ["owner"] }
+"#;
+
+fn valid(text: &str) -> Config {
+    let loaded = with_head(text).unwrap_or_else(|diagnostics| panic!("{}", diagnostics.render(false)));
+    assert!(loaded.warnings.is_empty(), "{}", loaded.warnings);
+    loaded.config
 }
 
 fn variable(expression: &str) -> serde_json::Value {

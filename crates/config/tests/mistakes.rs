@@ -71,6 +71,7 @@ checks! {
     policy_sets_that_would_not_be_checked: "policy_sets", REST;
     workspaces_that_could_not_run_or_would_break_a_promise: "workspaces", REST;
     expressions_without_a_value: "expressions", REST;
+    locals_for_each_and_defaults_that_are_invalid: "generated", REST;
     a_file_that_is_not_hcl_gets_a_place_and_a_guess: "syntax", "";
 }
 

@@ -141,3 +141,74 @@ fn a_large_map_is_compared_with_another_by_its_names() {
     );
     assert_eq!(found.iter().filter(|finding| finding.code == Code::Duplicate).count(), 2);
 }
+
+/// `toset` of `outer` times 1,000 strings.
+fn keys(outer: usize) -> String {
+    let list = |count: usize| format!("{:?}", (0..count).collect::<Vec<_>>());
+    format!(
+        "toset(flatten([for a in {} : [for b in local.inner : \"${{a}}-${{b}}\"]]))\ninner = {}",
+        list(outer),
+        list(1_000)
+    )
+}
+
+fn parse(text: &str) -> Result<config::Loaded, config::Diagnostics> {
+    Config::parse(&format!("organization = \"a\"\n{text}\n"), Path::new("/etc/signalbox/f"), &FakeHost::new())
+}
+
+/// Copying or scanning the map for each workspace would exceed the size limit, and following each trigger would take hours.
+#[test]
+fn ten_thousand_generated_workspaces_share_a_large_map_and_form_a_chain() {
+    let previous: String =
+        (1..=10_000).map(|number| format!("\"{number}\" = \"w-{}\"\n", number - 1)).collect();
+    let text = format!(
+        "locals {{\nprevious = {{\n{previous}}}\n}}\nworkspace \"w-0\" {{}}\nworkspace \"w\" {{\nfor_each = local.previous\n\
+         run_triggers = [local.previous[each.key]]\ndescription = lookup(local.previous, each.key, null)\n}}"
+    );
+    let workspaces = parse(&text).unwrap().config.workspaces;
+    assert_eq!(workspaces.len(), 10_001);
+    assert_eq!(workspaces["w-10000"].run_triggers, ["w-9999"]);
+    let found = parse(&text.replace("\"w-0\" {}", "\"w-0\" { run_triggers = [\"w-10000\"] }")).unwrap_err();
+    assert!(found.to_string().contains("would lead to itself"), "{found}");
+}
+
+#[test]
+fn too_many_generated_workspaces_are_refused_before_any_is_read() {
+    let block = |label| format!("workspace \"{label}\" {{\nfor_each = local.keys\nauto_apply = 1\n}}\n");
+    let found =
+        parse(&format!("locals {{\nkeys = {}\n}}\n{}{}", keys(51), block("a"), block("b"))).unwrap_err();
+    assert_eq!(found.count(Severity::Error), 1);
+    assert!(found.to_string().contains("at least 102000 workspaces, and the limit is 100000"), "{found}");
+}
+
+#[test]
+fn values_that_grow_without_bound_are_refused() {
+    let doubled = |step: &str| -> String {
+        let steps = (0..60)
+            .map(|number| format!("a{} = {}\n", number + 1, step.replace('@', &format!("local.a{number}"))));
+        format!("locals {{\na0 = \"x\"\n{}}}", steps.collect::<String>())
+    };
+    let large = "x".repeat(1 << 20);
+    for text in [
+        doubled("[@, @]"),
+        doubled("\"${@}${@}\""),
+        format!("locals {{ a = setproduct({}) }}", "[1, 2], ".repeat(100)),
+        format!("locals {{ a = join(\"{large}\", [{}]) }}", "1, ".repeat(1_000)),
+        format!(
+            "locals {{\nkeys = {}\n}}\nworkspace \"w\" {{\nfor_each = local.keys\nvariables = {{ a = \"{large}\" }}\n}}",
+            keys(1)
+        ),
+    ] {
+        let found = parse(&text).unwrap_err();
+        assert_eq!(found.count(Severity::Error), 1, "{text:.100}");
+        assert!(found.to_string().contains("compute more than 64 MiB"), "{found}");
+    }
+}
+
+#[test]
+fn a_long_chain_of_local_values_needs_no_deep_stack() {
+    let chain: String = (0..20_000).map(|number| format!("a{number} = local.a{}\n", number + 1)).collect();
+    let text =
+        format!("locals {{\n{chain}a20000 = \"end\"\n}}\nworkspace \"w\" {{ description = local.a0 }}");
+    assert_eq!(parse(&text).unwrap().config.workspaces["w"].description.as_deref(), Some("end"));
+}

@@ -87,7 +87,7 @@ pub struct Broken<'t> {
 ///
 /// If it is larger, deeper than [`MAX_DEPTH`], or not HCL.
 pub fn parse(text: &str, max_bytes: usize) -> Result<Document<'_>, Broken<'_>> {
-    document(text, max_bytes, false)
+    document(text, 0, max_bytes, false)
 }
 
 /// Like [`parse`], but yields [`Kind::Operation`] instead of [`Kind::Computed`].
@@ -96,14 +96,34 @@ pub fn parse(text: &str, max_bytes: usize) -> Result<Document<'_>, Broken<'_>> {
 ///
 /// As for [`parse`], and if an operation is malformed.
 pub fn parse_with_operations(text: &str, max_bytes: usize) -> Result<Document<'_>, Broken<'_>> {
-    document(text, max_bytes, true)
+    document(text, 0, max_bytes, true)
 }
 
-fn document(text: &str, max_bytes: usize, operations: bool) -> Result<Document<'_>, Broken<'_>> {
+/// Like [`parse_with_operations`], but ignores the text before the character boundary `start`. Spans count from the
+/// beginning of `text`, so files that are parsed from one buffer have distinct spans.
+///
+/// ```
+/// let document = hcl_reader::parse_from("}{ a = 1", 3, 1 << 20).unwrap();
+/// assert_eq!(document.body.attributes[0].span(), 3..8);
+/// ```
+///
+/// # Errors
+///
+/// As for [`parse_with_operations`].
+pub fn parse_from(text: &str, start: usize, max_bytes: usize) -> Result<Document<'_>, Broken<'_>> {
+    document(text, start, max_bytes, true)
+}
+
+fn document(
+    text: &str,
+    start: usize,
+    max_bytes: usize,
+    operations: bool,
+) -> Result<Document<'_>, Broken<'_>> {
     if let Some(error) = too_large(text, max_bytes) {
         return Err(Broken { error, duplicates: Vec::new() });
     }
-    let mut parser = parser::Parser::new(text);
+    let mut parser = parser::Parser::starting_at(text, start);
     parser.operations = operations;
     let body = parser.file();
     let mut duplicates = parser.duplicates;

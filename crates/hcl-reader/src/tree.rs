@@ -169,6 +169,8 @@ pub struct Call<'t> {
     pub name: Word<'t>,
     /// The arguments.
     pub arguments: Vec<Expression<'t>>,
+    /// Whether `...` follows the last argument. Only [`parse_with_operations`](crate::parse_with_operations) sets it.
+    pub expands: bool,
 }
 
 /// An expression that isn't taken apart.

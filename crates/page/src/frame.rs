@@ -5,7 +5,7 @@ use axum::response::Html;
 
 use crate::assets;
 use crate::problem::Result;
-use crate::session::Visitor;
+use crate::session::{Visitor, frame_of};
 
 /// Around a page: who looks, and where they are.
 pub(crate) struct Frame {
@@ -15,11 +15,13 @@ pub(crate) struct Frame {
     pub(crate) organization: Option<String>,
     /// The part of the page that is shown: `workspaces`, `agents`, `people`, `policies`, `tokens`.
     pub(crate) part: &'static str,
+    /// Set for owners while the daemon uses an outdated configuration.
+    pub(crate) rejected_reload: Option<wire::RejectedReload>,
 }
 
 impl Frame {
     pub(crate) fn new(visitor: &Visitor, organization: &str, part: &'static str) -> Self {
-        Self { user: visitor.name.clone(), organization: Some(organization.to_owned()), part }
+        Self { organization: Some(organization.to_owned()), ..frame_of(visitor, part) }
     }
 
     /// The address of a file beside the page.

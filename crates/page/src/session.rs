@@ -10,7 +10,7 @@ use axum::response::{Html, IntoResponse, Redirect, Response};
 use client::{Client, ClientError};
 use jiff::Timestamp;
 use serde::Deserialize;
-use wire::NewToken;
+use wire::{NewToken, RejectedReload};
 
 use crate::frame::{Frame, page};
 use crate::problem::{Problem, Result};
@@ -26,6 +26,8 @@ pub(crate) struct Visitor {
     pub(crate) name: String,
     /// The id of the user.
     pub(crate) id: String,
+    /// Only owners are told.
+    pub(crate) rejected_reload: Option<RejectedReload>,
     session: Session,
 }
 
@@ -72,7 +74,9 @@ impl FromRequestParts<Site> for Visitor {
         match client.account().await {
             Ok(account) => {
                 let name = account.attributes.username.clone();
-                Ok(Self { client, name, id: account.id, session })
+                let rejected_reload =
+                    client.config_status().await.ok().and_then(|status| status.rejected_reload);
+                Ok(Self { client, name, id: account.id, rejected_reload, session })
             }
             Err(ClientError::Unauthorized { .. }) => Err(sign_in()),
             Err(error) => Err(Problem::from(error).into_response()),
@@ -208,7 +212,12 @@ pub(crate) fn set_cookie(site: &Site, id: &str, secret: &str) -> Result<SetCooki
 
 /// The frame of a page that belongs to no organization.
 pub(crate) fn frame_of(visitor: &Visitor, part: &'static str) -> Frame {
-    Frame { user: visitor.name.clone(), organization: None, part }
+    Frame {
+        user: visitor.name.clone(),
+        organization: None,
+        part,
+        rejected_reload: visitor.rejected_reload.clone(),
+    }
 }
 
 #[cfg(test)]

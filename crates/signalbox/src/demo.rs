@@ -217,4 +217,8 @@ impl Host for DemoHost {
     fn read_file(&self, path: &Path) -> std::io::Result<Vec<u8>> {
         SystemHost.read_file(path)
     }
+
+    fn find_files(&self, directory: &Path, pattern: &str) -> std::io::Result<Vec<std::path::PathBuf>> {
+        SystemHost.find_files(directory, pattern)
+    }
 }

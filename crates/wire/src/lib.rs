@@ -26,6 +26,7 @@ mod agent;
 mod agent_pool;
 mod assessment;
 mod body;
+mod config;
 mod configuration_version;
 mod discovery;
 mod document;
@@ -74,6 +75,10 @@ pub use agent::{Agent, AgentAttributes, AgentPoolStatus, AgentStatus};
 pub use agent_pool::{AgentPool, AgentPoolAttributes, AgentPoolRelationships, AgentPoolSettings};
 pub use assessment::{Assessment, AssessmentAttributes, AssessmentRelationships, Drift, DriftStatus};
 pub use body::{Body, Comment, Data, Linked, LockReason, Misfit, Patch, Related, RelatedTo, read};
+pub use config::{
+    ConfigAction, ConfigBlockChange, ConfigDiff, ConfigDiffRequest, ConfigSettingChange, ConfigStatus,
+    RejectedReload,
+};
 pub use configuration_version::{
     ConfigurationVersion, ConfigurationVersionAttributes, ConfigurationVersionRelationships,
     IngressAttributes, IngressAttributesAttributes, NewConfigurationVersion,

@@ -1,10 +1,11 @@
 //! What signalbox costs, in one table measured in one run (`just bench`); names of parts choose from it.
 //!
 //! Starts the release binary that lies beside this one on configurations of its own, and drives it through
-//! its API; policies are evaluated in this process. Ratios compare what was measured alternately on the same
+//! its API; policies and config files are evaluated in this process. Ratios compare what was measured alternately on the same
 //! machine within the same minute.
 #![expect(clippy::print_stdout, reason = "printing the table is what this is for")]
 
+mod config_file;
 mod daemon;
 mod load;
 mod logs;
@@ -18,8 +19,18 @@ use measure::{confirm_latency, overhead, resident_memory, throughput};
 use policies::{corpus, large_plan};
 
 /// What can be measured by itself, in the order of the table.
-const PARTS: [&str; 9] =
-    ["overhead", "confirm", "throughput", "memory", "scale", "logs", "load", "retention", "policies"];
+const PARTS: [&str; 10] = [
+    "overhead",
+    "confirm",
+    "throughput",
+    "memory",
+    "scale",
+    "logs",
+    "load",
+    "retention",
+    "policies",
+    "config",
+];
 
 #[tokio::main]
 async fn main() -> anyhow::Result<()> {
@@ -42,6 +53,7 @@ async fn main() -> anyhow::Result<()> {
                 large_plan(&mut rows)?;
                 corpus(&mut rows)?;
             }
+            "config" => config_file::measure(&mut rows)?,
             other => anyhow::bail!("nothing is called {other}; there are {}", PARTS.join(", ")),
         }
     }

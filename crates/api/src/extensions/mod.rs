@@ -5,6 +5,7 @@ mod addresses;
 mod agent;
 mod agent_pools;
 mod changes;
+mod config_file;
 mod execution;
 mod limits;
 mod log;
@@ -92,6 +93,14 @@ pub(crate) fn operations() -> Vec<Operation> {
             .says("Approves one commit of an untrusted pull request, and plans it.")
             .conflicts()
             .to(vcs::plan::<true>),
+        get("/api/signalbox/v1/config", OrganizationRights::OWN)
+            .says("Reads whether the last reload of the config file was rejected.")
+            .to(config_file::status),
+        post("/api/signalbox/v1/config/diff", OrganizationRights::OWN)
+            .says(
+                "Compares the config files, or a candidate, with the running configuration. Changes nothing.",
+            )
+            .to(config_file::diff),
     ];
     all.into_iter().chain(agent::operations()).map(|operation| operation.of_group("Extensions")).collect()
 }

@@ -1,50 +1,80 @@
 //! Evaluates expressions. Error messages name types, never values, because a value may be a secret.
 
 mod access;
+mod calls;
+mod collections;
+mod host_calls;
 mod loops;
 mod operators;
+mod syntax;
 
 use std::collections::HashSet;
+use std::rc::Rc;
 
 use hcl_reader::{Constant, ErrorKind, Expression, Kind, MAX_DEPTH, Operation, Part};
 
-use crate::calls::call;
 use crate::context::{Context, Issue, Span};
 use crate::diagnostic::Code;
-use crate::node::{Entry, NODE_BYTES, Node, Value};
-use crate::suggest::quoted;
+use crate::node::{Entry, NODE_BYTES, Node, Origin, Value};
 
-/// What a call in a loop costs, in addition to its result. This bounds the number of files that are read.
-const CALL_BYTES: usize = 4096;
+pub(crate) use syntax::{conceal, local_references};
 
-/// The value of an attribute. A part that has no value is reported and becomes [`Value::Invalid`].
-pub(crate) fn evaluate(expression: &Expression<'_>, context: &mut Context<'_>) -> Node {
-    let mut evaluator =
-        Evaluator { context, variables: Vec::new(), has_call: false, has_computed_key: false };
+/// What an expression is the value of.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Mode {
+    /// An attribute. A part that has no value becomes [`Value::Invalid`], and the other parts are still checked.
+    Setting,
+    /// `include`, which is evaluated before there are local values.
+    Include,
+    /// A local value or `for_each`, whose uses are unknown and may be sensitive. Any error makes all of it invalid.
+    Shared,
+}
+
+/// Evaluates an expression, and reports its errors.
+pub(crate) fn evaluate(expression: &Expression<'_>, mode: Mode, context: &mut Context<'_>) -> Node {
+    let errors = context.errors();
+    let mut evaluator = Evaluator { context, mode, variables: Vec::new() };
     let mut node = evaluator.node(expression);
-    if evaluator.check_depth(&node).is_none() {
+    if evaluator.check_depth(&node).is_none() || mode == Mode::Shared && context.errors() > errors {
         node.value = Value::Invalid;
     }
-    if evaluator.has_call && evaluator.has_computed_key {
-        context.withhold_details(&expression.span);
+    if mode != Mode::Shared {
+        record_origins(&node, &expression.span, context);
     }
     node
 }
 
+/// Records where text from `env` and `file` is used in an attribute, which may be far from the call.
+fn record_origins(node: &Node, attribute: &Span, context: &mut Context<'_>) {
+    if node.origin.is_external() {
+        context.mark_external(&node.span);
+        node.origin.files().for_each(|file| context.has_read(&node.span, file.clone()));
+    }
+    node.items().unwrap_or_default().iter().for_each(|item| record_origins(item, attribute, context));
+    let Value::Map(map) = &node.value else { return };
+    for entry in map.iter() {
+        if entry.key_origin.is_external() {
+            context.withhold_details(attribute);
+            entry.key_origin.files().for_each(|file| context.has_read(&entry.key_span, file.clone()));
+        }
+        record_origins(&entry.value, attribute, context);
+    }
+}
+
 struct Evaluator<'c, 'h> {
     context: &'c mut Context<'h>,
+    mode: Mode,
     /// The variables of the enclosing loops, innermost last.
-    variables: Vec<(String, Node)>,
-    has_call: bool,
-    has_computed_key: bool,
+    variables: Vec<(String, Rc<Node>)>,
 }
 
 // A method that returns `None` has reported the reason.
 impl Evaluator<'_, '_> {
     fn node(&mut self, expression: &Expression<'_>) -> Node {
-        let span = expression.span.clone();
-        let value = self.charge(NODE_BYTES, &span).and_then(|()| self.value(expression));
-        let mut node = Node { span, value: value.unwrap_or(Value::Invalid), literal: false };
+        let span = &expression.span;
+        let node = self.charge(NODE_BYTES, span).and_then(|()| self.value(expression));
+        let mut node = node.unwrap_or_else(|| Node::computed(Value::Invalid, span));
+        node.span = span.clone();
         match expression.kind {
             Kind::Template(_) | Kind::Call(_) | Kind::Variable(_) | Kind::Operation(_) => {
                 node.mark_computed()
@@ -61,38 +91,28 @@ impl Evaluator<'_, '_> {
         (self.context.errors() == errors && !node.is_invalid()).then_some(node)
     }
 
-    fn value(&mut self, expression: &Expression<'_>) -> Option<Value> {
+    fn value(&mut self, expression: &Expression<'_>) -> Option<Node> {
         let span = &expression.span;
-        match &expression.kind {
-            Kind::Template(parts) => self.template(parts, span),
-            Kind::Variable(name) => self.variable(name, span),
-            Kind::Operation(operation) => self.operation(operation, span),
-            Kind::Call(function) => {
-                self.has_call = true;
-                let arguments: Vec<Node> = function.arguments.iter().map(|item| self.node(item)).collect();
-                let text = call(&function.name, &arguments, span, self.context)?;
-                self.charge(CALL_BYTES + text.len(), span)?;
-                Some(Value::String(text))
-            }
-            _ => self.literal(expression),
-        }
-    }
-
-    fn operation(&mut self, operation: &Operation<'_>, span: &Span) -> Option<Value> {
-        match operation {
-            Operation::Not(operand) => Some(Value::Bool(!self.condition(operand)?)),
-            Operation::Negate(_) => self.refuse_arithmetic('-', span),
-            Operation::Binary { first, rest } => self.binary(first, rest, span),
-            Operation::Conditional { condition, then, otherwise } => {
-                let selected = if self.condition(condition)? { then } else { otherwise };
-                Some(self.node(selected).value)
-            }
-            Operation::Access { value, steps } => {
-                let value = self.valid(value)?;
-                self.access(value, steps, span).map(|node| node.value)
-            }
-            Operation::For(head, output) => self.repeat(head, output, span),
-        }
+        let value = match &expression.kind {
+            Kind::Template(parts) => return self.template(parts, span),
+            Kind::Variable(_) => return self.borrow(expression, &mut |this, node| this.copy(node, span)),
+            Kind::Call(call) => return self.call(call, span),
+            Kind::Operation(operation) => match &**operation {
+                Operation::Not(operand) => Value::Bool(!self.condition(operand)?),
+                Operation::Negate(_) => self.refuse_arithmetic('-', span)?,
+                Operation::Binary { first, rest } => self.binary(first, rest, span)?,
+                Operation::Conditional { condition, then, otherwise } => {
+                    let selected = if self.condition(condition)? { then } else { otherwise };
+                    return Some(self.node(selected));
+                }
+                Operation::Access { .. } => {
+                    return self.borrow(expression, &mut |this, node| this.copy(node, span));
+                }
+                Operation::For(head, output) => return self.repeat(head, output, span),
+            },
+            _ => self.literal(expression)?,
+        };
+        Some(Node::computed(value, span))
     }
 
     fn literal(&mut self, expression: &Expression<'_>) -> Option<Value> {
@@ -109,7 +129,7 @@ impl Evaluator<'_, '_> {
                 Value::String(text.to_owned())
             }
             Ok(Constant::List(items)) => Value::List(items.iter().map(|item| self.node(item)).collect()),
-            Ok(Constant::Map(entries)) => Value::Map(self.map(entries)),
+            Ok(Constant::Map(entries)) => Value::Map(self.map(entries).into()),
             Err(hcl_reader::Error { kind: kind @ ErrorKind::Precision, .. }) => {
                 let issue = Issue::error(Code::NumberPrecision, span, kind.to_string());
                 return self.fail(issue.label("would be rounded").help(kind.help()));
@@ -118,36 +138,20 @@ impl Evaluator<'_, '_> {
         })
     }
 
-    fn variable(&mut self, name: &str, span: &Span) -> Option<Value> {
-        if let Some((_, node)) = self.variables.iter().rfind(|(bound, _)| bound == name) {
-            let node = node.clone();
-            self.charge(node.bytes(), span)?;
-            return Some(node.value);
-        }
-        let (message, help) = match self.context.is_hidden(span) {
-            // It may be a secret without its quotes.
-            true => ("this name is not defined".into(), "for a string, put it in quotes".into()),
-            false => (
-                format!("nothing is called {}", quoted(name)),
-                format!("for a string, put it in quotes: \"{name}\""),
-            ),
-        };
-        self.fail(Issue::error(Code::UndefinedVariable, span, message).label("not defined").help(help))
-    }
-
-    fn template(&mut self, parts: &[Part<'_>], span: &Span) -> Option<Value> {
+    fn template(&mut self, parts: &[Part<'_>], span: &Span) -> Option<Node> {
         // As in Terraform, `"${x}"` is `x` itself, whatever its type.
         if let [Part::Value(only)] = parts
             && !matches!(only.kind, Kind::Number(_) | Kind::Bool(_))
         {
-            return Some(self.node(only).value);
+            return Some(self.node(only));
         }
-        let mut whole = Some(String::new());
+        let (mut whole, mut origin) = (Some(String::new()), Origin::default());
         // Parts after an invalid one are evaluated too, to report their errors.
         for part in parts {
             let text = match part {
                 Part::Text(text) => self.charge(NODE_BYTES + text.len(), span).map(|()| text.to_string()),
                 Part::Value(value) => self.valid(value).and_then(|node| {
+                    origin.add(&node.origin);
                     node.to_text().or_else(|| {
                         let message = format!("{} can't be a part of a string", node.kind());
                         self.fail(
@@ -159,7 +163,7 @@ impl Evaluator<'_, '_> {
             };
             whole = whole.zip(text).map(|(whole, text)| whole + &text);
         }
-        whole.map(Value::String)
+        whole.map(|text| Node::string(text, origin, span))
     }
 
     /// The parser has reported repeated literal keys.
@@ -167,20 +171,19 @@ impl Evaluator<'_, '_> {
         let mut keys = HashSet::new();
         let entries = entries.iter().filter(|entry| !entry.repeated).filter_map(|entry| {
             let value = self.node(&entry.value);
-            let (key, key_span) = (self.key(&entry.key)?, entry.key.span.clone());
+            let ((key, key_origin), key_span) = (self.key(&entry.key)?, entry.key.span.clone());
             if !keys.insert(key.clone()) {
                 let issue = Issue::error(Code::Duplicate, &key_span, "this key is set twice");
                 return self.fail(issue.help("remove one of them"));
             }
-            Some(Entry { key, key_span, value })
+            Some(Entry { key, key_span, key_origin, value })
         });
         entries.collect()
     }
 
-    fn key(&mut self, key: &Expression<'_>) -> Option<String> {
+    fn key(&mut self, key: &Expression<'_>) -> Option<(String, Origin)> {
         let node = self.valid(key)?;
-        self.has_computed_key |= !node.literal;
-        node.to_text().or_else(|| {
+        node.to_text().map(|text| (text, node.origin.clone())).or_else(|| {
             let message = format!("expected a string as the key, found {}", node.kind());
             self.fail(Issue::error(Code::WrongType, &key.span, message).help("put the key in quotes"))
         })
@@ -193,9 +196,14 @@ impl Evaluator<'_, '_> {
         }
     }
 
-    /// Counts work towards the file's limit. Outside loops, the size of the file already bounds it.
+    /// Whether the text may be evaluated many times. Otherwise the size of the file already bounds the work.
+    fn is_metered(&self) -> bool {
+        !self.variables.is_empty() || self.context.scope.instance.is_some()
+    }
+
+    /// Counts work towards the limit.
     fn charge(&mut self, bytes: usize, span: &Span) -> Option<()> {
-        if self.variables.is_empty() { Some(()) } else { self.context.charge(bytes, span) }
+        if self.is_metered() { self.context.charge(bytes, span) } else { Some(()) }
     }
 
     fn invalid<T>(&mut self, span: &Span, message: impl Into<String>, help: &str) -> Option<T> {

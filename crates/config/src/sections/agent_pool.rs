@@ -31,6 +31,6 @@ pub(super) fn selected_pool(workspace: &Fields<'_>, context: &mut Context<'_>) -
         return Some(name);
     }
     let span = &workspace.node("agent_pool")?.span;
-    context.report_error(|context| unknown("agent pool", &name, span, &context.names.agent_pools));
+    unknown("agent pool", &name, span, |names| &names.agent_pools, context);
     None
 }

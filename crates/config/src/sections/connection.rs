@@ -3,11 +3,12 @@
 use std::path::Path;
 use std::time::Duration;
 
-use hcl_reader::{Block, Kind};
+use hcl_reader::Block;
 use indexmap::IndexMap;
 use url::Url;
 use vcs::{App, Connection, Credentials, ForgeKind, Secret, Site};
 
+use super::settings::hide_unless_read;
 use super::team::unknown;
 use crate::automation::ForgeLink;
 use crate::context::{Context, Issue, Span};
@@ -24,9 +25,7 @@ pub(crate) fn connection(name: &str, block: &Block<'_>, context: &mut Context<'_
     // Before the attributes are read, because a misspelled name may hold a secret too.
     for attribute in &block.body.attributes {
         if !["kind", "url", "api_url", "app_id", "poll_interval"].contains(&attribute.name.as_str()) {
-            if !matches!(attribute.value.kind, Kind::Call(_)) {
-                context.hide(&attribute.value.span);
-            }
+            hide_unless_read(&attribute.value, context);
             context.secret(&attribute.value.span);
         }
     }
@@ -120,8 +119,7 @@ pub(super) fn forge_link(
     let repository = fields.optional("repository", context).map(|Identifier(identifier)| identifier);
     let candidates: Vec<&Connection> = match (&named, fields.node("connection")) {
         (Some(name), Some(node)) if !context.names.connections.contains_key(name) => {
-            context
-                .report_error(|context| unknown("connection", name, &node.span, &context.names.connections));
+            unknown("connection", name, &node.span, |names| &names.connections, context);
             return None;
         }
         (Some(name), _) => vec![connections.get(name)?],

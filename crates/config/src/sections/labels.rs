@@ -34,7 +34,18 @@ pub(crate) fn register<'a>(
     context: &mut Context<'_>,
 ) -> Option<&'a str> {
     let (name, span) = only_label(block, example, context)?;
-    let kind = block.kind.as_str();
+    register_name(block.kind.as_str(), name, span, names, context);
+    Some(name)
+}
+
+/// Like [`register`], for a name that is not a label.
+pub(super) fn register_name(
+    kind: &str,
+    name: &str,
+    span: Span,
+    names: &mut Names,
+    context: &mut Context<'_>,
+) {
     if let Err(fault) = Name::from_text(name, context.base) {
         let message = format!("invalid {} {}: {}", quoted(kind), quoted(name), fault.what);
         context.report(Issue::error(Code::InvalidValue, &span, message).help(fault.help));
@@ -49,10 +60,9 @@ pub(crate) fn register<'a>(
         .related(first, "first here")
         .help("give one of them another name, or remove it");
         context.report(issue);
-        return Some(name);
+        return;
     }
     names.insert(name.to_owned(), span);
-    Some(name)
 }
 
 /// The block of this name, of which there may be one.

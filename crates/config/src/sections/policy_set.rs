@@ -13,7 +13,6 @@ use crate::diagnostic::Code;
 use crate::fields::Fields;
 use crate::git::InnerFolder;
 use crate::model::{GitSource, PolicySetConfig, PolicySource};
-use crate::node::Value;
 use crate::schema::{POLICY_SET, POLICY_SOURCE};
 use crate::suggest::quoted;
 use crate::text::{LocalPath, Program};
@@ -45,15 +44,23 @@ pub(crate) fn policy_set(
             let node = node.clone();
             let List(patterns) = fields.optional::<List<Pattern>>("workspaces", context)?;
             for (pattern, span) in &patterns {
-                if !context.names.workspaces.keys().any(|workspace| pattern.matches(workspace)) {
-                    let message = format!("no workspace matches {}", quoted(pattern.as_str()));
+                let names = &context.names;
+                if !names.lacks_workspaces
+                    && !names.workspaces.keys().any(|workspace| pattern.matches(workspace))
+                {
+                    let shown = if context.is_external(span) {
+                        "this pattern".into()
+                    } else {
+                        quoted(pattern.as_str())
+                    };
+                    let message = format!("no workspace matches {shown}");
                     let issue = Issue::warning(Code::NoEffect, span, message);
                     context.report(
                         issue.help("its policies are not checked for any run on account of this pattern"),
                     );
                 }
             }
-            if matches!(&node.value, Value::List(nodes) if nodes.is_empty()) {
+            if node.items().is_some_and(<[_]>::is_empty) {
                 let message = format!("the policy set {} applies to no workspace", quoted(name));
                 let help = "leave `workspaces` out to apply it to all";
                 context.report(Issue::warning(Code::NoEffect, &node.span, message).help(help));

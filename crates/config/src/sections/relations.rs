@@ -1,6 +1,6 @@
 //! What workspaces have to do with each other: whose applies queue a run, and who reads whose state.
 
-use std::collections::HashSet;
+use std::collections::{HashMap, HashSet};
 
 use super::team::unknown;
 use crate::context::{Context, Issue, Span};
@@ -32,8 +32,8 @@ pub(super) fn run_triggers(
         if context.names.workspaces.contains_key(&source) {
             all.push(Trigger { source: source.clone(), target: name.to_owned(), span });
             sources.push(source);
-        } else {
-            context.report_error(|context| unknown("workspace", &source, &span, &context.names.workspaces));
+        } else if !context.names.lacks_workspaces {
+            unknown("workspace", &source, &span, |names| &names.workspaces, context);
         }
     }
     sources
@@ -47,15 +47,46 @@ pub(super) fn remote_state_consumers(fields: &Fields<'_>, context: &mut Context<
         .unwrap_or_default()
 }
 
+/// The two workspaces of a trigger, in the direction of a search.
+type Ends = fn(&Trigger) -> (&str, &str);
+
+fn successors<'t>(triggers: &[&'t Trigger], ends: Ends) -> HashMap<&'t str, Vec<&'t str>> {
+    let mut successors: HashMap<&str, Vec<&str>> = HashMap::new();
+    for (from, to) in triggers.iter().map(|trigger| ends(trigger)) {
+        successors.entry(from).or_default().push(to);
+    }
+    successors
+}
+
+/// Keeps the triggers that can be reached from a cycle, in linear time.
+fn after_cycles(mut triggers: Vec<&Trigger>, ends: Ends) -> Vec<&Trigger> {
+    let mut successors = successors(&triggers, ends);
+    let mut incoming: HashMap<&str, usize> = HashMap::new();
+    successors.values().flatten().for_each(|to| *incoming.entry(to).or_default() += 1);
+    let mut free: Vec<&str> =
+        successors.keys().copied().filter(|from| !incoming.contains_key(from)).collect();
+    while let Some(from) = free.pop() {
+        for to in successors.remove(from).unwrap_or_default() {
+            if *incoming.entry(to).and_modify(|count| *count -= 1).or_default() == 0 {
+                free.push(to);
+            }
+        }
+    }
+    triggers.retain(|trigger| successors.contains_key(ends(trigger).0));
+    triggers
+}
+
 /// Refuses triggers by which an apply would lead to itself, again and again.
-pub(crate) fn refuse_circles(triggers: &[Trigger], context: &mut Context<'_>) {
-    for trigger in triggers {
+pub(super) fn refuse_circles(triggers: &[Trigger], context: &mut Context<'_>) {
+    let forward: Ends = |trigger| (&trigger.source, &trigger.target);
+    let backward: Ends = |trigger| (&trigger.target, &trigger.source);
+    let suspects = after_cycles(after_cycles(triggers.iter().collect(), forward), backward);
+    let successors = successors(&suspects, forward);
+    for trigger in suspects {
         let (mut reached, mut next) = (HashSet::new(), vec![trigger.target.as_str()]);
         while let Some(workspace) = next.pop() {
             if reached.insert(workspace) {
-                next.extend(
-                    triggers.iter().filter(|one| one.source == workspace).map(|one| one.target.as_str()),
-                );
+                next.extend(successors.get(workspace).into_iter().flatten());
             }
         }
         if reached.contains(trigger.source.as_str()) {

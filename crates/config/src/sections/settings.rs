@@ -48,20 +48,23 @@ pub(crate) type Values =
 
 /// Keeps what stands in sensitive attributes out of what is shown. Keys and calls stay: they say where to look.
 pub(super) fn hide_sensitive_literals(block: &Block<'_>, context: &mut Context<'_>) {
+    block.body.blocks.iter().for_each(|inner| hide_sensitive_literals(inner, context));
     let sensitive = |attribute: &&Attribute<'_>| attribute.name.as_str().starts_with("sensitive_");
     for attribute in block.body.attributes.iter().filter(sensitive) {
         context.secret(&attribute.value.span);
     }
-    let mut hide = |value: &Expression<'_>| {
-        if !matches!(value.kind, Kind::Call(_)) {
-            context.hide(&value.span);
-        }
-    };
     for attribute in block.body.attributes.iter().filter(sensitive) {
         match &attribute.value.kind {
-            Kind::Map(entries) => entries.iter().for_each(|entry| hide(&entry.value)),
-            _ => hide(&attribute.value),
+            Kind::Map(entries) => entries.iter().for_each(|entry| hide_unless_read(&entry.value, context)),
+            _ => hide_unless_read(&attribute.value, context),
         }
+    }
+}
+
+/// Hides a secret value. A call of `env` or `file` stays visible, because it only says where the secret is.
+pub(super) fn hide_unless_read(value: &Expression<'_>, context: &mut Context<'_>) {
+    if !matches!(&value.kind, Kind::Call(call) if matches!(call.name.as_str(), "env" | "file")) {
+        context.hide(&value.span);
     }
 }
 
@@ -214,7 +217,7 @@ fn environment_value(entry: &Entry, attribute: &str, context: &mut Context<'_>) 
 /// Warns where a variable is set by a map and by `TF_VAR_…` as well: only one of them can have its way.
 pub(crate) fn warn_about_variables_set_twice(fields: &Fields<'_>, context: &mut Context<'_>) {
     let map = |name| match fields.node(name) {
-        Some(Node { value: Value::Map(entries), .. }) => entries.as_slice(),
+        Some(Node { value: Value::Map(entries), .. }) => &entries[..],
         _ => &[],
     };
     let set = map("variables").iter().chain(map("sensitive_variables"));

@@ -2,7 +2,7 @@ use ::text::nearest;
 use hcl_reader::{Block, Kind};
 use indexmap::IndexMap;
 
-use crate::context::{Context, Issue, Names, Span};
+use crate::context::{Context, Issue, Names, Registry, Span};
 use crate::decode::List;
 use crate::diagnostic::Code;
 use crate::fields::Fields;
@@ -18,7 +18,7 @@ pub(crate) fn team(name: &str, block: &Block<'_>, context: &mut Context<'_>) -> 
     let mut members: IndexMap<String, Span> = IndexMap::with_capacity(listed.len());
     for (member, span) in listed {
         if !context.names.users.contains_key(&member) {
-            context.report_error(|context| unknown("user", &member, &span, &context.names.users));
+            unknown("user", &member, &span, |names| &names.users, context);
         } else if let Some(first) = members.get(&member) {
             let issue =
                 Issue::warning(Code::Duplicate, &span, format!("{} is listed twice", quoted(&member)))
@@ -34,8 +34,24 @@ pub(crate) fn team(name: &str, block: &Block<'_>, context: &mut Context<'_>) -> 
     Some(TeamConfig { name: name.to_owned(), members, defined_at: context.defined_at(&span) })
 }
 
-/// A reference to something that is not defined.
-pub(crate) fn unknown(kind: &str, name: &str, span: &Span, known: &Names) -> Issue {
+/// Reports a reference to something that is not defined.
+pub(crate) fn unknown(
+    kind: &str,
+    name: &str,
+    span: &Span,
+    known: fn(&Registry) -> &Names,
+    context: &mut Context<'_>,
+) {
+    let issue = if context.is_external(span) || !context.would_show(Code::UnknownReference, span) {
+        let issue = Issue::error(Code::UnknownReference, span, format!("there is no {kind} of this name"));
+        issue.help("the name is hidden because it may come from `env` or `file`")
+    } else {
+        with_suggestion(kind, name, span, known(&context.names))
+    };
+    context.report(issue.label("not defined"));
+}
+
+fn with_suggestion(kind: &str, name: &str, span: &Span, known: &Names) -> Issue {
     let names = || known.keys().map(String::as_str);
     let help = match nearest(name, names()) {
         Some(near) => format!("did you mean {}?", quoted(near)),
@@ -44,9 +60,7 @@ pub(crate) fn unknown(kind: &str, name: &str, span: &Span, known: &Names) -> Iss
         }
         None => format!("the {kind}s are {}", listed(names(), "and")),
     };
-    Issue::error(Code::UnknownReference, span, format!("there is no {kind} {}", quoted(name)))
-        .label("not defined")
-        .help(help)
+    Issue::error(Code::UnknownReference, span, format!("there is no {kind} {}", quoted(name))).help(help)
 }
 
 /// Warns if nobody can be an owner. One who is listed and not defined has been reported as that.

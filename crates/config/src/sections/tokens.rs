@@ -8,7 +8,6 @@ use crate::context::{Context, Issue, Span};
 use crate::decode::OneOrMore;
 use crate::diagnostic::Code;
 use crate::fields::Fields;
-use crate::node::Value;
 use crate::suggest::quoted;
 use crate::values::TokenDigest;
 
@@ -37,7 +36,7 @@ impl Tokens {
         let OneOrMore(listed) =
             fields.required_or::<OneOrMore<TokenDigest>>("token_sha256", help, context)?;
         if let Some(node) = fields.node("token_sha256")
-            && matches!(&node.value, Value::List(nodes) if nodes.is_empty())
+            && node.items().is_some_and(<[_]>::is_empty)
         {
             let message = format!("the {kind} {} has no token", quoted(name));
             context.report(Issue::error(Code::InvalidValue, &node.span, message).help(help()));

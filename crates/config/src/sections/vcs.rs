@@ -87,17 +87,15 @@ pub(super) fn texts(fields: &Fields<'_>, name: &str, context: &mut Context<'_>) 
 fn paths(fields: &Fields<'_>, context: &mut Context<'_>) -> PathPatterns {
     let patterns = PathPatterns::new(texts(fields, "paths", context)).or_else(|error| {
         let help = "write globs from the repository's root, such as \"templates/**\"";
-        fields
-            .node("paths")
-            .and_then(|node| refuse(&node.span, &format!("invalid `paths`: {error}"), help, context))
-            .ok_or(())
+        let span = &fields.node("paths").ok_or(())?.span;
+        let problem = if context.is_external(span) { "not valid globs".into() } else { error.to_string() };
+        refuse(span, &format!("invalid `paths`: {problem}"), help, context).ok_or(())
     });
     patterns.unwrap_or_default()
 }
 
 fn pull_requests(vcs: &Fields<'_>, context: &mut Context<'_>) -> Option<PullRequestConfig> {
     let (block, span) = single_block(vcs, "pull_requests", context)?;
-    super::settings::hide_sensitive_literals(block, context);
     let fields = Fields::read(&block.body, "`pull_requests`".into(), &span, &PULL_REQUESTS, context);
     let default = PullRequestConfig::default();
     let has_environment = fields.node("environment").or(fields.node("sensitive_environment")).is_some();

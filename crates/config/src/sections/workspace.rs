@@ -1,3 +1,5 @@
+use std::rc::Rc;
+
 use hcl_reader::Block;
 use indexmap::IndexMap;
 use lifecycle::AccessLevel;
@@ -6,54 +8,113 @@ use lifecycle::retention::Retention;
 use super::agent_pool::selected_pool;
 use super::command_options::command_options;
 use super::connection::Connections;
+use super::defaults::{Defaults, with_defaults};
 use super::engine::choice;
-use super::relations::{Trigger, remote_state_consumers, run_triggers};
+use super::for_each::{Instance, expand};
+use super::relations::{Trigger, refuse_circles, remote_state_consumers, run_triggers};
 use super::retention::retention;
 use super::schedules::{drift_detection, schedules};
 use super::settings::{environment, hide_sensitive_literals, variables, warn_about_variables_set_twice};
 use super::source::source;
 use super::team::unknown;
 use super::vcs::vcs;
-use crate::context::{Context, Issue};
+use crate::context::{Context, Issue, Scope, Span};
 use crate::decode::{Decode, mismatch};
 use crate::diagnostic::Code;
 use crate::fields::Fields;
 use crate::identities::OWNERS;
 use crate::model::WorkspaceConfig;
-use crate::node::Value;
+use crate::node::{Node, Value};
 use crate::schema::WORKSPACE;
 use crate::suggest::quoted;
 use crate::text::Line;
 
-/// A `workspace` block. `default`: what is kept where it says nothing else.
-pub(crate) fn workspace(
+/// After this many errors in generated or inheriting workspaces, the rest are not read.
+const MAX_FAILED: usize = 1_000;
+
+/// The workspaces of all files, before their settings are read.
+pub(crate) struct Workspaces<'a> {
+    instances: Vec<Instance<'a>>,
+    defaults: Defaults<'a>,
+}
+
+impl<'a> Workspaces<'a> {
+    /// Expands the blocks, and registers the names.
+    pub(crate) fn new(
+        blocks: &[&'a Block<'a>],
+        defaults: &[&'a Block<'a>],
+        context: &mut Context<'_>,
+    ) -> Self {
+        blocks.iter().for_each(|block| hide_sensitive_literals(block, context));
+        Self { defaults: Defaults::new(defaults, blocks, context), instances: expand(blocks, context) }
+    }
+
+    /// Reads their settings. `retention` applies where they set none.
+    pub(crate) fn read(
+        self,
+        retention: Retention,
+        connections: &Connections,
+        context: &mut Context<'_>,
+    ) -> IndexMap<String, WorkspaceConfig> {
+        let mut all = IndexMap::with_capacity(self.instances.len());
+        let (mut triggers, mut failed) = (Vec::new(), 0);
+        for Instance { name, block, mut scope } in self.instances {
+            let (span, defaults) = (block.header(), self.defaults.of(block, context));
+            if !defaults.is_empty() {
+                scope.instance.get_or_insert_with(|| name.clone());
+            }
+            let is_shared = scope.instance.is_some();
+            if is_shared && (failed >= MAX_FAILED || context.is_over_budget()) {
+                continue;
+            }
+            let own_name = Node::computed(Value::String(name.clone()), &span);
+            context.scope =
+                Scope { workspace: Some(Rc::new(Node::object([("name", own_name)], &span))), ..scope };
+            let errors = context.errors();
+            let subject = format!("the workspace {}", quoted(&name));
+            let is_setting = |name: &str| !matches!(name, "for_each" | "name");
+            let fields = Fields::read_some(&block.body, subject, &span, &WORKSPACE, is_setting, context);
+            let fields = with_defaults(fields, &defaults, context);
+            if let Some(workspace) =
+                workspace(&name, &span, &fields, retention, connections, &mut triggers, context)
+            {
+                all.entry(name).or_insert(workspace);
+            }
+            if is_shared {
+                failed += context.errors() - errors;
+            }
+        }
+        context.scope = Scope::default();
+        refuse_circles(&triggers, context);
+        all
+    }
+}
+
+fn workspace(
     name: &str,
-    block: &Block<'_>,
+    span: &Span,
+    fields: &Fields<'_>,
     default: Retention,
     connections: &Connections,
     triggers: &mut Vec<Trigger>,
     context: &mut Context<'_>,
 ) -> Option<WorkspaceConfig> {
-    hide_sensitive_literals(block, context);
-    let span = block.header();
-    let fields =
-        Fields::read(&block.body, format!("the workspace {}", quoted(name)), &span, &WORKSPACE, context);
-    let mut source = source(name, &fields, context);
-    let vcs = vcs(&fields, source.as_mut().map(|(source, _)| source), connections, context);
-    let (schedules, drift_detection) = (schedules(&fields, context), drift_detection(&fields, context));
-    let (variables, sensitive_variables) = variables(&fields, context);
-    let (environment, sensitive_environment) = environment(&fields, context);
-    warn_about_variables_set_twice(&fields, context);
-    let (command_options, sensitive_backend_config) = command_options(&fields, context);
+    let mut source = source(name, fields, context);
+    let vcs = vcs(fields, source.as_mut().map(|(source, _)| source), connections, context);
+    let (schedules, drift_detection) = (schedules(fields, context), drift_detection(fields, context));
+    let (variables, sensitive_variables) = variables(fields, context);
+    let (environment, sensitive_environment) = environment(fields, context);
+    warn_about_variables_set_twice(fields, context);
+    let (command_options, sensitive_backend_config) = command_options(fields, context);
     let description = fields.optional("description", context).map(|Line(description)| description);
-    let engine = choice(&fields, context);
-    let agent_pool = selected_pool(&fields, context);
+    let engine = choice(fields, context);
+    let agent_pool = selected_pool(fields, context);
     let auto_apply = fields.optional("auto_apply", context).unwrap_or(false);
-    let access = access(&fields, context);
+    let access = access(fields, context);
     let renamed_from = fields.optional("renamed_from", context);
-    let run_triggers = run_triggers(name, &fields, triggers, context);
-    let remote_state_consumers = remote_state_consumers(&fields, context);
-    let retention = retention(&fields, default, context);
+    let run_triggers = run_triggers(name, fields, triggers, context);
+    let remote_state_consumers = remote_state_consumers(fields, context);
+    let retention = retention(fields, default, context);
     // last: whatever else is wrong was reported
     let (source, working_directory) = source?;
     Some(WorkspaceConfig {
@@ -78,7 +139,7 @@ pub(crate) fn workspace(
         vcs,
         schedules,
         drift_detection,
-        defined_at: context.defined_at(&span),
+        defined_at: context.defined_at(span),
     })
 }
 
@@ -88,15 +149,14 @@ fn access(fields: &Fields<'_>, context: &mut Context<'_>) -> IndexMap<String, Ac
     let Value::Map(entries) = &node.value else {
         return mismatch(node, "access", "a map", context).unwrap_or(access);
     };
-    for entry in entries {
+    for entry in entries.iter() {
         let level = AccessLevel::decode(&entry.value, &format!("access.{}", entry.key), context);
         if entry.key == OWNERS {
             let message = format!("the team {} may do everything without being named here", quoted(OWNERS));
             let issue = Issue::warning(Code::NoEffect, &entry.key_span, message).label("without effect");
             context.report(issue.help("remove it"));
         } else if !context.names.teams.contains_key(&entry.key) {
-            context
-                .report_error(|context| unknown("team", &entry.key, &entry.key_span, &context.names.teams));
+            unknown("team", &entry.key, &entry.key_span, |names| &names.teams, context);
         } else if let Some(level) = level {
             access.insert(entry.key.clone(), level);
         }

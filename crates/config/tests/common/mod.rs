@@ -41,4 +41,12 @@ impl Host for FakeHost {
     fn read_file(&self, path: &Path) -> io::Result<Vec<u8>> {
         self.files.get(path).cloned().ok_or_else(|| io::Error::from(io::ErrorKind::NotFound))
     }
+
+    fn find_files(&self, directory: &Path, pattern: &str) -> io::Result<Vec<PathBuf>> {
+        let matches = |path: &&PathBuf| {
+            path.strip_prefix(directory)
+                .is_ok_and(|rest| text::matches_wildcard(pattern, &rest.to_string_lossy()))
+        };
+        Ok(self.files.keys().filter(matches).cloned().collect())
+    }
 }

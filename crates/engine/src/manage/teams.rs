@@ -52,12 +52,9 @@ impl Engine {
             return Ok(());
         }
         let config = self.config();
-        let line = config.teams.get(&team.name).map_or(1, |team| team.defined_at.0.line);
-        let detail = format!(
-            "the team {} is in the config file: change it there, at {}:{line}",
-            team.name,
-            config.file.display()
-        );
+        let place = config.teams.get(&team.name).map(|team| team.defined_at.to_string());
+        let place = place.unwrap_or_else(|| config.file.display().to_string());
+        let detail = format!("the team {} is in the config file: change it there, at {place}", team.name);
         Err(Refusal::Invalid { pointer: "", detail })
     }
 

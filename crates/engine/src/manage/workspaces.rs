@@ -148,7 +148,7 @@ impl Engine {
         let config = self.config();
         let file = config.file.display();
         let place = match config.workspaces.get(&workspace.name) {
-            Some(configured) => format!("{file}:{}", configured.defined_at.0.line),
+            Some(configured) => configured.defined_at.to_string(),
             None => file.to_string(),
         };
         let detail = format!(

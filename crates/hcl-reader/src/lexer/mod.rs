@@ -42,6 +42,12 @@ impl<'t> Lexer<'t> {
         Self { text, bytes: text.as_bytes(), at, open: Vec::new(), steps: 0 }
     }
 
+    /// Skips the text before `start`.
+    pub(crate) fn starting_at(mut self, start: usize) -> Self {
+        self.at = self.at.max(start);
+        self
+    }
+
     /// How many brackets, quotes and heredocs are open.
     pub(crate) fn depth(&self) -> usize {
         self.open.len()

@@ -94,8 +94,12 @@ impl<'t> Parser<'t> {
         let kind = match self.text_of(&name) {
             text if self.token.kind == Sign::Open(b'(') => {
                 let opening = self.take()?;
-                let arguments = self.within(&opening, |parser, opening| parser.items_until(b')', opening))?;
-                Kind::Call(Box::new(Call { name: Word { text: text.into(), span: name }, arguments }))
+                let (arguments, expands) = self.within(&opening, Self::arguments)?;
+                Kind::Call(Box::new(Call {
+                    name: Word { text: text.into(), span: name },
+                    arguments,
+                    expands,
+                }))
             }
             "null" => Kind::Null,
             "true" => Kind::Bool(true),
@@ -115,8 +119,20 @@ impl<'t> Parser<'t> {
         self.skip_newlines()?;
         match self.loop_in(opening)? {
             Some(kind) => Ok(kind),
-            None => Ok(Kind::List(self.items_until(b']', opening)?)),
+            None => {
+                let items = self.items_until(b']', opening)?;
+                self.closing(b']', Expected::ListEnd, opening)?;
+                Ok(Kind::List(items))
+            }
         }
+    }
+
+    /// The arguments of a call, and whether `...` follows the last one.
+    fn arguments(&mut self, opening: &Token) -> Result<(Vec<Expression<'t>>, bool)> {
+        let arguments = self.items_until(b')', opening)?;
+        let expands = self.operations && self.take_word(Sign::Operator, "...")?;
+        self.closing(b')', Expected::ListEnd, opening)?;
+        Ok((arguments, expands))
     }
 
     /// Expressions with commas between them.
@@ -135,7 +151,6 @@ impl<'t> Parser<'t> {
                 break;
             }
         }
-        self.closing(bracket, Expected::ListEnd, opening)?;
         Ok(items)
     }
 

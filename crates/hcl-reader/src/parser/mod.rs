@@ -48,9 +48,13 @@ pub(crate) struct Parser<'t> {
 
 impl<'t> Parser<'t> {
     pub(crate) fn new(text: &'t str) -> Self {
-        let mut lexer = Lexer::new(text);
+        Self::starting_at(text, 0)
+    }
+
+    pub(crate) fn starting_at(text: &'t str, start: usize) -> Self {
+        let mut lexer = Lexer::new(text).starting_at(start);
         let token = lexer.next();
-        Self { text, lexer, token, end: 0, depth: 0, operations: false, duplicates: Vec::new() }
+        Self { text, lexer, token, end: start, depth: 0, operations: false, duplicates: Vec::new() }
     }
 
     /// The whole text as the content of a file.

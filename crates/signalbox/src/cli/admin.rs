@@ -7,10 +7,10 @@ use super::args::Global;
 use super::args::admin::{
     AdminCommand, ConfigCommand, DemoArgs, EncryptionCommand, TokenCommand, config_file,
 };
-use super::context::run_async;
+use super::context::{Context, run_async};
 use super::failure::{Exit, Failure};
 use super::output::Output;
-use super::{agent, backup, check, doctor, encryption, init, terraform, token};
+use super::{agent, backup, check, config_diff, doctor, encryption, init, terraform, token};
 
 pub(super) fn run(command: AdminCommand, global: &Global, output: Output) -> Result<ExitCode, Failure> {
     match command {
@@ -20,6 +20,9 @@ pub(super) fn run(command: AdminCommand, global: &Global, output: Output) -> Res
         AdminCommand::Init(args) => init::run(&args, output).map(|()| Exit::Success.into()),
         AdminCommand::Config(ConfigCommand::Check { file }) => {
             config_file(file.as_deref()).and_then(|file| check::run(&file, output)).map(Into::into)
+        }
+        AdminCommand::Config(ConfigCommand::Diff { file }) => {
+            run_async(config_diff::run(file.as_deref(), &Context::new(global, output)?)).map(Into::into)
         }
         AdminCommand::Token(TokenCommand::New { user }) => {
             token::new(&user, output).map(|()| Exit::Success.into())

@@ -129,7 +129,7 @@ fn look_at_secrets(config: &Config, findings: &mut Findings) {
     let is_open = |path: &PathBuf| {
         std::fs::metadata(path).is_ok_and(|metadata| metadata.permissions().mode() & 0o004 != 0)
     };
-    for path in config.secret_files.iter().filter(|path| is_open(path)) {
+    for path in config.secret_files.difference(&config.included_files).filter(|path| is_open(path)) {
         let shown = path.display();
         findings.warn(
             "secrets",

@@ -15,6 +15,8 @@ mod backup;
 #[cfg(daemon)]
 pub(crate) mod check;
 mod complete;
+#[cfg(daemon)]
+mod config_diff;
 pub(crate) mod context;
 pub(crate) mod credentials;
 #[cfg(daemon)]
@@ -37,6 +39,7 @@ mod one_dash;
 pub(crate) mod output;
 mod outputs;
 pub(crate) mod paint;
+mod rejected_reload;
 mod review;
 mod run;
 #[cfg(test)]

@@ -16,6 +16,7 @@ use super::{names, terminal, time};
 
 pub(crate) async fn run(command: WorkspaceCommand, context: &Context) -> Result<(), Failure> {
     let client = &context.client;
+    super::rejected_reload::warn(context).await;
     match command {
         WorkspaceCommand::List => list(&client.all_workspaces().await?, context),
         WorkspaceCommand::Show { workspace } => {

@@ -1,4 +1,4 @@
-//! Tracks the config file and every file that it reads with `file()`, to detect when they change.
+//! Tracks the config file and every file that it includes or reads with `file()`, to detect when they change.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -12,12 +12,18 @@ use store::Digest;
 
 /// The files that one load read or failed to read, as they were then.
 #[derive(Default)]
-pub(super) struct ConfigFiles(BTreeMap<PathBuf, Snapshot>);
+pub(super) struct ConfigFiles {
+    files: BTreeMap<PathBuf, Snapshot>,
+    /// What each pattern matched in its directory; `None` if the search failed.
+    searches: BTreeMap<(PathBuf, String), Option<Vec<PathBuf>>>,
+}
 
 struct Snapshot {
     stamp: Option<Stamp>,
     /// `None` if it could not be read.
     content: Option<Digest>,
+    /// Whether it has lost its content since the load.
+    is_emptied: bool,
 }
 
 /// Inode, size and change time. Symbolic links are followed.
@@ -31,7 +37,7 @@ fn read(path: &Path) -> (io::Result<Vec<u8>>, Snapshot) {
     // first, so that a write during the read changes the stamp
     let stamp = stamp(path);
     let content = SystemHost.read_file(path);
-    let snapshot = Snapshot { stamp, content: content.as_deref().ok().map(Digest::of) };
+    let snapshot = Snapshot { stamp, content: content.as_deref().ok().map(Digest::of), is_emptied: false };
     (content, snapshot)
 }
 
@@ -44,7 +50,20 @@ impl ConfigFiles {
 
     /// Whether any file may have changed. Reads none of them.
     pub(super) fn are_touched(&self) -> bool {
-        self.0.iter().any(|(path, before)| stamp(path) != before.stamp)
+        self.files.iter().any(|(path, before)| stamp(path) != before.stamp)
+            || self.searches.iter().any(|((directory, pattern), before)| {
+                SystemHost.find_files(directory, pattern).ok() != *before
+            })
+    }
+
+    /// The files that the patterns matched when they were last checked.
+    pub(super) fn matched(&self) -> Vec<PathBuf> {
+        self.searches.values().flatten().flatten().cloned().collect()
+    }
+
+    /// The files that [`have_changed`](Self::have_changed) found empty, and that were not empty at the load.
+    pub(super) fn emptied(&self) -> impl Iterator<Item = &PathBuf> {
+        self.files.iter().filter(|(_, snapshot)| snapshot.is_emptied).map(|(path, _)| path)
     }
 
     /// Reads the files again, and returns whether that calls for a reload.
@@ -52,10 +71,17 @@ impl ConfigFiles {
     /// A file that became empty does not: `command > file` empties it until the command has the new secret.
     pub(super) fn have_changed(&mut self) -> bool {
         let mut changed = false;
-        for (path, before) in &mut self.0 {
-            let (content, now) = read(path);
+        for ((directory, pattern), before) in &mut self.searches {
+            let now = SystemHost.find_files(directory, pattern).ok();
+            changed |= now != *before;
+            *before = now;
+        }
+        for (path, before) in &mut self.files {
+            let (content, mut now) = read(path);
+            now.is_emptied = before.is_emptied;
             if now.content != before.content {
-                if content.is_ok_and(|content| content.is_empty()) {
+                now.is_emptied = content.is_ok_and(|content| content.is_empty());
+                if now.is_emptied {
                     tracing::warn!(file = %path.display(), "the file is now empty and was not reloaded; SIGHUP reloads it");
                 } else {
                     changed = true;
@@ -81,7 +107,14 @@ impl Host for Recording {
 
     fn read_file(&self, path: &Path) -> io::Result<Vec<u8>> {
         let (content, snapshot) = read(path);
-        self.0.borrow_mut().0.entry(path.to_owned()).or_insert(snapshot);
+        self.0.borrow_mut().files.entry(path.to_owned()).or_insert(snapshot);
         content
+    }
+
+    fn find_files(&self, directory: &Path, pattern: &str) -> io::Result<Vec<PathBuf>> {
+        let found = SystemHost.find_files(directory, pattern);
+        let search = (directory.to_owned(), pattern.to_owned());
+        self.0.borrow_mut().searches.entry(search).or_insert_with(|| found.as_ref().ok().cloned());
+        found
     }
 }

@@ -39,6 +39,7 @@ pub(crate) struct Daemon {
     address: SocketAddr,
     public_url: Url,
     site: Site,
+    api: ApiState,
 }
 
 /// Why a daemon could not be started; each is one clear line.
@@ -132,8 +133,8 @@ impl Daemon {
         let router = api::router(state.clone());
         let site = Site::new(client.within(router.clone()), Arc::new(OfConfigFile(engine.clone())));
         let router = page::router(site.clone()).fallback_service(router);
-        let server = tokio::spawn(api::serve(listener, tls, state, router));
-        Ok(Self { engine, actors, server, shutdown, address, public_url, site })
+        let server = tokio::spawn(api::serve(listener, tls, state.clone(), router));
+        Ok(Self { engine, actors, server, shutdown, address, public_url, site, api: state })
     }
 
     /// Where it listens.

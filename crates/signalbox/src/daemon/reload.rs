@@ -4,11 +4,15 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
-use config::{Config, Diagnostics, Loaded};
+use api::ApiState;
+use config::{Config, Diagnostics, Loaded, Severity};
 use engine::Engine;
 use notify::{RecursiveMode, Watcher as _};
 use tokio::signal::unix::Signal;
 use tokio::sync::mpsc;
+use tokio::task::block_in_place;
+use tokio::time::Instant;
+use wire::RejectedReload;
 
 use super::config_files::ConfigFiles;
 use super::notify_systemd;
@@ -21,31 +25,128 @@ const PATIENCE: Duration = Duration::from_secs(2);
 /// How often the files are checked. They may lie anywhere, behind links and on mounts that report no events.
 const POLL: Duration = Duration::from_secs(1);
 
-/// Takes over every change of the file, until the daemon ends. A bad file changes nothing, and is reported.
-///
-/// `hangup` is made before the daemon says that it is ready, and `last` is of what it has read then, so that nothing
-/// is missed in between.
-pub(super) async fn follow(file: PathBuf, engine: Engine, mut hangup: Signal, mut last: ConfigFiles) {
-    let (changed, mut changes) = mpsc::channel(1);
-    let _watcher = watch(&file, changed).inspect_err(|error| {
-        tracing::warn!(file = %file.display(), %error, "the config file can't be watched; SIGHUP still reads it again");
-    });
-    loop {
-        let asked = tokio::select! {
-            _ = hangup.recv() => true,
-            Some(()) = changes.recv() => false,
-            () = touched(&last) => false,
+/// How many errors of a rejected reload owners are shown.
+const SHOWN_ERRORS: usize = 10;
+
+/// Keeps the running configuration up to date.
+pub(super) struct Reloader {
+    pub(super) file: PathBuf,
+    pub(super) engine: Engine,
+    pub(super) api: ApiState,
+}
+
+impl Reloader {
+    /// Takes over every change of the file, until the daemon ends. A bad file changes nothing, and is reported.
+    ///
+    /// `hangup` is made before the daemon says that it is ready, and `last` is of what it has read then, so that nothing
+    /// is missed in between.
+    pub(super) async fn follow(self, mut hangup: Signal, mut last: ConfigFiles) {
+        let (changed, mut changes) = mpsc::channel(1);
+        let _watcher = watch(&self.file, changed).inspect_err(|error| {
+            tracing::warn!(file = %self.file.display(), %error, "the config file can't be watched; SIGHUP still reads it again");
+        });
+        loop {
+            let asked = tokio::select! {
+                _ = hangup.recv() => true,
+                Some(()) = changes.recv() => false,
+                () = touched(&last) => false,
+            };
+            if !asked {
+                let settling =
+                    async { while let Ok(Some(())) = tokio::time::timeout(QUIET, changes.recv()).await {} };
+                let _ = tokio::time::timeout(PATIENCE, settling).await;
+            }
+            if asked || self.is_due(&mut last) {
+                let loaded;
+                (loaded, last) = load_settled(&self.file).await;
+                self.reload(loaded);
+            }
+        }
+    }
+
+    /// An included file that became empty holds back every reload. It is probably being regenerated, and a reload would
+    /// remove its workspaces and cancel their queued runs.
+    fn is_due(&self, files: &mut ConfigFiles) -> bool {
+        let was_held_back = self.emptied_include(files).is_some();
+        let changed = files.have_changed();
+        let Some(emptied) = self.emptied_include(files) else { return changed };
+        if changed || !was_held_back {
+            self.hide(&files.matched());
+            let error = format!(
+                "{} is now empty; fill it, delete it, or send SIGHUP to accept it",
+                emptied.display()
+            );
+            self.reject([error], 1);
+        }
+        false
+    }
+
+    fn emptied_include(&self, files: &ConfigFiles) -> Option<PathBuf> {
+        let running = self.engine.config();
+        files.emptied().find(|path| running.included_files.contains(*path)).cloned()
+    }
+
+    fn reload(&self, loaded: Result<Loaded, Diagnostics>) {
+        let file = self.file.display();
+        let Loaded { config, warnings } = match loaded {
+            Ok(loaded) => loaded,
+            Err(mistakes) => {
+                self.hide(mistakes.included_files());
+                let errors = mistakes.iter().filter(|finding| finding.severity == Severity::Error);
+                self.reject(errors.map(ToString::to_string), mistakes.count(Severity::Error));
+                report(&mistakes);
+                return tracing::error!(
+                    %file,
+                    mistakes = mistakes.len(),
+                    "config file has mistakes, nothing was changed: see `signalbox config check`"
+                );
+            }
         };
-        if !asked {
-            let settling =
-                async { while let Ok(Some(())) = tokio::time::timeout(QUIET, changes.recv()).await {} };
-            let _ = tokio::time::timeout(PATIENCE, settling).await;
+        report(&warnings);
+        let before = self.engine.config();
+        if config.server.isolation != before.server.isolation
+            && let Err(error) = super::isolation::check(config.server.isolation)
+        {
+            self.hide(warnings.included_files());
+            self.reject([error.to_string()], 1);
+            return tracing::error!(%file, "the config file was not reloaded: {error}");
         }
-        if asked || last.have_changed() {
-            let loaded;
-            (loaded, last) = ConfigFiles::load(&file);
-            reload(&file, loaded, &engine);
+        warn_about_policy_sets(&config);
+        for setting in before.changes_that_need_restart(&config) {
+            tracing::warn!(
+                "server.{setting} has changed in the config file: restart the daemon to take it over"
+            );
         }
+        notify_systemd::reloading();
+        let is_same = *before == config;
+        // Even if it is equal, because a block may have moved to another file or line.
+        self.engine.reconfigure(Arc::new(config));
+        self.api.rejected_reload().send_replace(None);
+        if is_same {
+            tracing::info!(%file, "config file read again, nothing has changed");
+        } else {
+            tracing::info!(%file, "config file taken over");
+        }
+        notify_systemd::ready();
+    }
+
+    /// Hides included files from runs although they were not loaded, because they may hold secrets.
+    fn hide(&self, included: &[PathBuf]) {
+        let running = self.engine.config();
+        if included.iter().any(|path| !running.secret_files.contains(path)) {
+            let mut config = Config::clone(&running);
+            config.secret_files.extend(included.iter().cloned());
+            self.engine.reconfigure(Arc::new(config));
+        }
+    }
+
+    fn reject(&self, errors: impl IntoIterator<Item = String>, error_count: usize) {
+        let errors = errors.into_iter().take(SHOWN_ERRORS).collect();
+        self.api.rejected_reload().send_replace(Some(RejectedReload {
+            at: jiff::Timestamp::now(),
+            errors,
+            error_count,
+        }));
     }
 }
 
@@ -58,39 +159,15 @@ async fn touched(files: &ConfigFiles) {
     }
 }
 
-fn reload(file: &Path, loaded: Result<Loaded, Diagnostics>, engine: &Engine) {
-    match loaded {
-        Ok(loaded) => {
-            report(&loaded.warnings);
-            let isolation = loaded.config.server.isolation;
-            if isolation != engine.config().server.isolation
-                && let Err(error) = super::isolation::check(isolation)
-            {
-                return tracing::error!(file = %file.display(), "the config file was not reloaded: {error}");
-            }
-            warn_about_policy_sets(&loaded.config);
-            let before = engine.config();
-            for setting in needs_restart(&before, &loaded.config) {
-                tracing::warn!(
-                    "{setting} has changed in the config file: restart the daemon to take it over"
-                );
-            }
-            notify_systemd::reloading();
-            if *before == loaded.config {
-                tracing::info!(file = %file.display(), "config file read again, nothing has changed");
-            } else {
-                engine.reconfigure(Arc::new(loaded.config));
-                tracing::info!(file = %file.display(), "config file taken over");
-            }
-            notify_systemd::ready();
-        }
-        Err(mistakes) => {
-            report(&mistakes);
-            tracing::error!(
-                file = %file.display(),
-                mistakes = mistakes.len(),
-                "config file has mistakes, nothing was changed: see `signalbox config check`"
-            );
+/// Loads until the files stay unchanged for a moment, so that an update of several files is not applied in part.
+async fn load_settled(file: &Path) -> (Result<Loaded, Diagnostics>, ConfigFiles) {
+    let deadline = Instant::now() + PATIENCE;
+    loop {
+        let is_last = Instant::now() > deadline;
+        let (loaded, files) = block_in_place(|| ConfigFiles::load(file));
+        tokio::time::sleep(QUIET).await;
+        if is_last || !files.are_touched() {
+            return (loaded, files);
         }
     }
 }
@@ -99,8 +176,8 @@ fn reload(file: &Path, loaded: Result<Loaded, Diagnostics>, engine: &Engine) {
 pub(super) fn report(findings: &Diagnostics) {
     for finding in findings.iter() {
         match finding.severity {
-            config::Severity::Error => tracing::error!("{finding}"),
-            config::Severity::Warning => tracing::warn!("{finding}"),
+            Severity::Error => tracing::error!("{finding}"),
+            Severity::Warning => tracing::warn!("{finding}"),
         }
     }
 }
@@ -116,26 +193,6 @@ pub(super) fn warn_about_policy_sets(config: &Config) {
             tracing::warn!("{finding}");
         }
     });
-}
-
-/// The settings that are read at start only.
-fn needs_restart(before: &Config, after: &Config) -> Vec<&'static str> {
-    let (a, b) = (&before.server, &after.server);
-    [
-        ("server.listen", a.listen != b.listen),
-        ("server.metrics_listen", a.metrics_listen != b.metrics_listen),
-        ("server.data_dir", a.data_dir != b.data_dir),
-        ("server.public_url", a.public_url != b.public_url),
-        ("server.tls", a.tls != b.tls),
-        (
-            "server.max_connections_per_address",
-            a.max_connections_per_address != b.max_connections_per_address,
-        ),
-        ("server.encryption_key or server.previous_encryption_keys", a.encryption != b.encryption),
-    ]
-    .into_iter()
-    .filter_map(|(setting, changed)| changed.then_some(setting))
-    .collect()
 }
 
 /// Watches the directory and not the file, since most editors replace the file; and every name in it, since the

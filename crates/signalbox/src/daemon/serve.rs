@@ -74,7 +74,9 @@ pub(crate) async fn run(file: &Path, colour: bool) -> anyhow::Result<ExitCode> {
         "signalbox {} is ready",
         env!("CARGO_PKG_VERSION"),
     );
-    let reloading = tokio::spawn(reload::follow(file.to_owned(), daemon.engine().clone(), hangup, read));
+    let reloader =
+        reload::Reloader { file: file.to_owned(), engine: daemon.engine().clone(), api: daemon.api.clone() };
+    let reloading = tokio::spawn(reloader.follow(hangup, read));
     send_traces(daemon.engine());
     notify_systemd::ready();
     let watched = tokio::spawn(notify_systemd::watchdog(daemon.engine().clone()));

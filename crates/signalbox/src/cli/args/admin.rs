@@ -26,7 +26,7 @@ pub(crate) enum AdminCommand {
     /// drains the agent: it finishes its jobs, then exits. A second signal stops it at once; its executions continue, and the
     /// next start reports their results.
     Agent(AgentArgs),
-    /// Check a config file
+    /// Check a config file, or compare it with the running daemon
     #[command(subcommand)]
     Config(ConfigCommand),
     /// Create tokens for users
@@ -185,6 +185,16 @@ pub(crate) enum ConfigCommand {
     /// Exits with 2 if the file is invalid, and with 0 if there are only warnings.
     Check {
         /// The config file. Default: as for `signalbox serve`
+        #[arg(value_hint = ValueHint::FilePath)]
+        file: Option<PathBuf>,
+    },
+    /// Show what a reload would change in the running daemon
+    ///
+    /// Needs an owner's token. The values of secrets and variables are never shown. Exits with 2 if the reload would be
+    /// rejected.
+    Diff {
+        /// An edited copy of the config file, read with your environment as if it were installed. Default: the daemon reads
+        /// its own files
         #[arg(value_hint = ValueHint::FilePath)]
         file: Option<PathBuf>,
     },

@@ -5,7 +5,7 @@ use super::super::context::Context;
 use super::super::failure::{Exit, Failure};
 use super::super::follow::{self, Options};
 use super::super::json_output::RunShape;
-use super::super::{names, paint, terminal, variable};
+use super::super::{names, paint, rejected_reload, terminal, variable};
 
 /// What may surprise who queued it.
 fn remarks(args: &StartArgs, workspace: &Workspace, run: &Run) -> Vec<String> {
@@ -27,6 +27,7 @@ fn remarks(args: &StartArgs, workspace: &Workspace, run: &Run) -> Vec<String> {
 
 pub(super) async fn run(args: &StartArgs, context: &Context) -> Result<Exit, Failure> {
     let variables = variable::together(&args.var_file, &args.var)?;
+    rejected_reload::warn(context).await;
     let workspace = names::workspace(&args.workspace.workspace, context).await?;
     let mut extras = RunExtras::default();
     extras.exclude_addrs.clone_from(&args.exclude);

@@ -1,62 +1,57 @@
-//! The functions: `env` and `file`.
+//! The functions that read from the machine: `env` and `file`.
 
-use ::text::nearest;
-use hcl_reader::Word;
+use std::path::Path;
+use std::rc::Rc;
 
 use crate::context::{Context, Issue, Span};
 use crate::diagnostic::Code;
-use crate::node::{Node, Value};
-use crate::suggest::{listed, quoted};
+use crate::node::{Node, Origin, Value};
+use crate::suggest::quoted;
 
-const FUNCTIONS: [&str; 2] = ["env", "file"];
+/// What it costs to open a file in a loop. This bounds the number of files that are read.
+const OPEN_BYTES: usize = 4096;
 
-/// The call's value; `None` if why it has none was reported.
-pub(crate) fn call(
-    function: &Word<'_>,
+/// The call's value; `None` if why it has none was reported. `metered`: the call counts towards the size limit.
+pub(super) fn call(
+    name: &str,
     arguments: &[Node],
     span: &Span,
+    metered: bool,
     context: &mut Context<'_>,
-) -> Option<String> {
-    let name = function.as_str();
-    if !FUNCTIONS.contains(&name) {
-        context.report(unknown_function(name, &function.span));
-        return None;
-    }
+) -> Option<Node> {
     let example = if name == "env" { "env(\"NAME\")" } else { "file(\"path\")" };
     let fault = |message: String| {
         Issue::error(Code::InvalidCall, span, message).help(format!("write it as `{example}`"))
     };
-    let [argument] = arguments else {
+    let [node] = arguments else {
         context.report(fault(format!("`{name}` takes one argument, not {}", arguments.len())));
         return None;
     };
-    let text = match &argument.value {
-        Value::String(text) => text.clone(),
-        Value::Invalid => return None,
-        _ => {
-            context.report(fault(format!("`{name}` takes a string")));
-            return None;
-        }
+    let Value::String(text) = &node.value else {
+        context.report(fault(format!("`{name}` takes a string")));
+        return None;
     };
-    let argument = Argument { text, quotable: argument.literal };
-    let value = if name == "env" { env(&argument, span, context) } else { file(&argument, span, context) };
-    value.map_err(|issue| context.report(issue)).ok()
+    let argument = Argument { text: text.clone(), quotable: node.literal };
+    let opened = context.contents.len();
+    let value = if name == "env" {
+        env(&argument, span, context).map(|text| (text, Origin::external(None)))
+    } else {
+        file(&argument, span, context)
+    };
+    let (text, origin) = value.map_err(|issue| context.report(issue)).ok()?;
+    if metered {
+        context.charge(text.len() + (context.contents.len() - opened) * OPEN_BYTES, span)?;
+    }
+    Some(Node::string(text, origin, span))
 }
 
-fn unknown_function(name: &str, span: &Span) -> Issue {
-    let functions = format!("the functions are {}", listed(FUNCTIONS, "and"));
-    let help = match name {
-        "try" | "can" => {
-            format!(
-                "a config file has to say what it means: use {name} in terraform's own files; {functions}"
-            )
-        }
-        _ => match nearest(name, FUNCTIONS) {
-            Some(near) => format!("did you mean `{near}`? {functions}"),
-            None => functions,
-        },
-    };
-    Issue::error(Code::UnknownFunction, span, format!("there is no function {}", quoted(name))).help(help)
+fn read_once(path: &Path, context: &mut Context<'_>) -> std::io::Result<Rc<[u8]>> {
+    if let Some(content) = context.contents.get(path) {
+        return Ok(content.clone());
+    }
+    let content: Rc<[u8]> = context.host.read_file(path)?.into();
+    context.contents.insert(path.to_owned(), content.clone());
+    Ok(content)
 }
 
 /// What a function is called with.
@@ -95,17 +90,17 @@ fn file(
     Argument { text, quotable }: &Argument,
     span: &Span,
     context: &mut Context<'_>,
-) -> Result<String, Issue> {
+) -> Result<(String, Origin), Issue> {
     let issue = |message| Issue::error(Code::UnreadableFile, span, message);
-    let path = crate::text::resolve(text, context.base)
+    let path = crate::text::resolve(text, context.base_of(span))
         .map_err(|fault| issue(format!("invalid path: {}", fault.what)).help(fault.help))?;
     let shown = if *quotable { quoted(&path.to_string_lossy()) } else { "the file".into() };
-    let content = context.host.read_file(&path).map_err(|error| {
+    let content = read_once(&path, context).map_err(|error| {
         let help =
             "the path is relative to the config file's directory, and the daemon must be able to read it";
         issue(format!("can't read {shown}: {error}")).help(help)
     })?;
-    context.has_read(span, path);
+    context.has_read(span, path.clone());
     match files::text::decode(&content) {
         Ok(text) => {
             let text = without_last_line_break(text);
@@ -118,7 +113,7 @@ fn file(
                         .help("remove them if they are not intended"),
                 );
             }
-            Ok(text.to_owned())
+            Ok((text.to_owned(), Origin::external(Some(path))))
         }
         Err(error) => {
             let help = format!("{}, or encode binary content in base64", error.fix());

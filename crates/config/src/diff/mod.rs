@@ -1,0 +1,126 @@
+//! Compares two configurations, without revealing secrets or the values of variables.
+
+mod settings;
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use crate::model::Config;
+use settings::DIGEST_PREFIX;
+
+/// The settings of the `server` block that are read only at startup.
+const NEED_RESTART: [&str; 9] = [
+    "listen",
+    "metrics_listen",
+    "data_dir",
+    "public_url",
+    "tls.cert",
+    "tls.key",
+    "max_connections_per_address",
+    "encryption_key",
+    "previous_encryption_keys",
+];
+
+type Settings = BTreeMap<String, String>;
+
+/// The settings of each block, by addresses such as `server` and `workspace.network`. A value that may be secret is replaced
+/// by its digest. Digests of weak passwords can be guessed, so do not give a snapshot to anyone who lacks the secrets.
+#[derive(Clone, PartialEq, Eq)]
+pub struct Snapshot(pub BTreeMap<String, Settings>);
+
+/// What happens to a block or a setting.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Action {
+    /// It is only in the new configuration.
+    Add,
+    /// It is in both, with different values.
+    Change,
+    /// It is only in the old configuration.
+    Remove,
+}
+
+/// A block that differs.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct BlockChange {
+    /// Its type and name, such as `workspace.network`.
+    pub address: String,
+    /// What happens to it.
+    pub action: Action,
+    /// The settings that differ. Empty if the block is removed.
+    pub settings: Vec<SettingChange>,
+}
+
+/// A setting that differs.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct SettingChange {
+    /// Its name, such as `auto_apply` or `variables.region`.
+    pub name: String,
+    /// What happens to it.
+    pub action: Action,
+    /// The old value as JSON; `None` if there is none or it is hidden.
+    pub before: Option<String>,
+    /// The new value, likewise.
+    pub after: Option<String>,
+    /// Whether the change takes effect only after a restart.
+    pub needs_restart: bool,
+}
+
+impl Snapshot {
+    /// Flattens a configuration.
+    pub fn of(config: &Config) -> Self {
+        Self(settings::of_config(config))
+    }
+
+    /// What differs in `new`, sorted by address.
+    pub fn changes(&self, new: &Self) -> Vec<BlockChange> {
+        let empty = Settings::new();
+        let change = |(address, action, before, after): Difference<'_, Settings>| BlockChange {
+            address: address.to_owned(),
+            action,
+            settings: after
+                .map(|after| setting_changes(address, before.unwrap_or(&empty), after))
+                .unwrap_or_default(),
+        };
+        differences(&self.0, &new.0).map(change).collect()
+    }
+}
+
+impl Config {
+    /// The settings of `server` that differ in `new` and take effect only after a restart.
+    pub fn changes_that_need_restart(&self, new: &Self) -> Vec<String> {
+        let changes =
+            setting_changes("server", &settings::of_server(&self.server), &settings::of_server(&new.server));
+        changes.into_iter().filter(|change| change.needs_restart).map(|change| change.name).collect()
+    }
+}
+
+/// A key with its old and new value.
+type Difference<'a, T> = (&'a str, Action, Option<&'a T>, Option<&'a T>);
+
+fn differences<'a, T: PartialEq>(
+    old: &'a BTreeMap<String, T>,
+    new: &'a BTreeMap<String, T>,
+) -> impl Iterator<Item = Difference<'a, T>> {
+    let keys: BTreeSet<&String> = old.keys().chain(new.keys()).collect();
+    keys.into_iter().filter_map(|key| {
+        let (before, after) = (old.get(key), new.get(key));
+        let action = match (before, after) {
+            _ if before == after => return None,
+            (None, _) => Action::Add,
+            (_, None) => Action::Remove,
+            _ => Action::Change,
+        };
+        Some((key.as_str(), action, before, after))
+    })
+}
+
+fn setting_changes(address: &str, old: &Settings, new: &Settings) -> Vec<SettingChange> {
+    let shown = |value: Option<&String>| value.filter(|value| !value.starts_with(DIGEST_PREFIX)).cloned();
+    let change = |(name, action, before, after): Difference<'_, String>| SettingChange {
+        name: name.to_owned(),
+        action,
+        before: shown(before),
+        after: shown(after),
+        needs_restart: address == "server" && NEED_RESTART.contains(&name),
+    };
+    differences(old, new).map(change).collect()
+}

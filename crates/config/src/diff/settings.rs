@@ -1,0 +1,407 @@
+//! Flattens each block into named values. Structs are destructured in full, so that a new setting cannot be forgotten.
+
+use std::collections::BTreeMap;
+use std::fmt::Display;
+use std::path::Path;
+use std::time::Duration;
+
+use jiff::SignedDuration;
+use lifecycle::CommandOptions;
+use lifecycle::retention::Retention;
+use serde::Serialize;
+use serde_json::Value;
+use sha2::{Digest as _, Sha256};
+use vcs::{Connection, Credentials, Secret, Site, TagFilter};
+
+use crate::automation::{DriftConfig, ForgeLink, PullRequestConfig, ScheduleConfig, ScheduledRun, VcsConfig};
+use crate::identities::{AgentPoolConfig, TeamConfig, UserConfig};
+use crate::isolation::IsolationMode;
+use crate::model::{
+    Config, EngineChoice, EngineConfig, GitSource, OidcConfig, PolicySetConfig, PolicySource, ServerConfig,
+    Source, TlsConfig, WorkspaceConfig,
+};
+use crate::sensitive::Sensitive;
+use crate::values::{HttpHost, Pattern, TokenDigest};
+
+/// No JSON text begins like this.
+pub(super) const DIGEST_PREFIX: &str = "#";
+
+#[derive(Default)]
+struct Block(BTreeMap<String, String>);
+
+/// `None` for a value that means "not set".
+fn json(value: impl Serialize) -> Option<String> {
+    let value = serde_json::to_value(value).ok()?;
+    (!value.is_null() && value != "" && value != Value::Array(Vec::new())).then(|| value.to_string())
+}
+
+impl Block {
+    fn show(&mut self, name: &str, value: impl Serialize) {
+        self.0.extend(json(value).map(|text| (name.to_owned(), text)));
+    }
+
+    fn hide(&mut self, name: &str, value: impl Serialize) {
+        if let Some(text) = json(value) {
+            let digest = Sha256::new().chain_update(name).chain_update(text).finalize();
+            self.0.insert(name.to_owned(), format!("{DIGEST_PREFIX}{}", ::text::hex(&digest[..12])));
+        }
+    }
+
+    fn text(&mut self, name: &str, value: Option<impl Display>) {
+        self.show(name, value.map(|value| value.to_string()));
+    }
+
+    fn path(&mut self, name: &str, path: Option<impl AsRef<Path>>) {
+        self.text(name, path.as_ref().map(|path| path.as_ref().display()));
+    }
+
+    fn duration(&mut self, name: &str, duration: Option<Duration>) {
+        let duration = duration.and_then(|duration| SignedDuration::try_from(duration).ok());
+        self.show(name, duration.map(|duration| format!("{duration:#}")));
+    }
+
+    /// Values are always hidden, because even a plain variable may come from `env` or `file`.
+    fn map<'a, T: Serialize + 'a>(&mut self, name: &str, map: impl IntoIterator<Item = (&'a String, &'a T)>) {
+        // In a list, so that `null` and `""` count as values.
+        map.into_iter().for_each(|(key, value)| self.hide(&format!("{name}.{key}"), [value]));
+    }
+
+    fn sensitive<'a, T: Serialize + 'a>(
+        &mut self,
+        name: &str,
+        map: impl IntoIterator<Item = (&'a String, &'a Sensitive<T>)>,
+    ) {
+        self.map(name, map.into_iter().map(|(key, value)| (key, value.expose())));
+    }
+
+    fn tokens(&mut self, tokens: &[TokenDigest]) {
+        self.hide("token_sha256", tokens.iter().map(ToString::to_string).collect::<Vec<_>>());
+    }
+
+    fn patterns(&mut self, name: &str, patterns: &[Pattern]) {
+        self.show(name, patterns.iter().map(Pattern::as_str).collect::<Vec<_>>());
+    }
+
+    fn engine(&mut self, EngineChoice { engine, terraform_version, terraform }: &EngineChoice) {
+        self.show("engine", engine.map(|engine| engine.as_str()));
+        self.text("terraform_version", terraform_version.as_ref());
+        self.path("terraform", terraform.as_ref());
+    }
+
+    fn retention(&mut self, Retention { runs, states }: &Retention) {
+        for (name, keep) in [("keep_runs", runs), ("keep_states", states)] {
+            self.show(name, keep.newest);
+            self.show(&format!("{name}_for"), keep.days.map_or("forever".into(), |days| format!("{days}d")));
+        }
+    }
+
+    fn git(&mut self, GitSource { url, reference, forge }: &GitSource) {
+        // A user name may be a token too.
+        if url.contains("://") && url.contains(['@', '?']) {
+            self.hide("source.url", url);
+        } else {
+            self.show("source.url", url);
+        }
+        self.show("source.ref", reference);
+        if let Some(ForgeLink { connection, identifier }) = forge {
+            self.show("source.connection", connection);
+            self.show("source.repository", identifier);
+        }
+    }
+
+    fn vcs(&mut self, VcsConfig { push, tags, paths, auto_apply_reviewed, pull_requests }: &VcsConfig) {
+        self.show("vcs.push", push);
+        match tags {
+            Some(TagFilter::Wildcards(patterns)) => self.show("vcs.tags", patterns),
+            Some(TagFilter::Regex(regex)) => self.show("vcs.tags", regex.as_str()),
+            None => {}
+        }
+        self.show("vcs.paths", paths.as_slice());
+        self.show("vcs.auto_apply_reviewed", auto_apply_reviewed);
+        let Some(PullRequestConfig { drafts, approve_forks, comment, cancel_outdated, environment }) =
+            pull_requests
+        else {
+            return;
+        };
+        self.show("vcs.pull_requests.drafts", drafts);
+        self.show("vcs.pull_requests.forks", if *approve_forks { "approve" } else { "skip" });
+        self.show("vcs.pull_requests.comment", comment);
+        self.show("vcs.pull_requests.cancel_outdated", cancel_outdated);
+        if let Some((plain, sensitive)) = environment {
+            self.show("vcs.pull_requests.environment", "replaces the workspace's");
+            self.map("vcs.pull_requests.environment", plain);
+            self.sensitive("vcs.pull_requests.sensitive_environment", sensitive);
+        }
+    }
+}
+
+pub(super) fn of_config(config: &Config) -> BTreeMap<String, BTreeMap<String, String>> {
+    let Config {
+        file: _,
+        included_files: _,
+        secret_files: _,
+        index: _,
+        server,
+        engines,
+        organization,
+        users,
+        teams,
+        agent_pools,
+        connections,
+        policy_sets,
+        workspaces,
+    } = config;
+    let mut blocks = BTreeMap::from([("server".to_owned(), of_server(server))]);
+    let mut add = |address: String, fill: &dyn Fn(&mut Block)| {
+        let mut block = Block::default();
+        fill(&mut block);
+        blocks.insert(address, block.0);
+    };
+    add("organization".to_owned(), &|block| block.show("name", organization));
+    for (engine, EngineConfig { install, mirror, key }) in engines {
+        add(format!("engine.{}", engine.as_str()), &|block| {
+            block.show("install", install);
+            block.text("mirror", mirror.as_ref());
+            block.hide("key", key);
+        });
+    }
+    for UserConfig { name, tokens, email, defined_at: _ } in users.values() {
+        add(format!("user.{name}"), &|block| {
+            block.tokens(tokens);
+            block.show("email", email);
+        });
+    }
+    for TeamConfig { name, members, defined_at: _ } in teams.values() {
+        add(format!("team.{name}"), &|block| block.show("members", members));
+    }
+    for AgentPoolConfig { name, tokens } in agent_pools.values() {
+        add(format!("agent_pool.{name}"), &|block| block.tokens(tokens));
+    }
+    for (name, one) in connections {
+        add(format!("vcs.{name}"), &|block| connection(one, block));
+    }
+    for (name, one) in policy_sets {
+        add(format!("policy_set.{name}"), &|block| policy_set(one, block));
+    }
+    for (name, one) in workspaces {
+        add(format!("workspace.{name}"), &|block| workspace(one, &server.retention, block));
+    }
+    blocks
+}
+
+pub(super) fn of_server(server: &ServerConfig) -> BTreeMap<String, String> {
+    let ServerConfig {
+        listen,
+        data_dir,
+        max_concurrent_runs,
+        max_concurrent_fetches,
+        max_concurrent_policy_checks,
+        max_concurrent_drift_checks,
+        vcs_poll_interval,
+        plan_time_limit,
+        apply_time_limit,
+        fetch_time_limit,
+        upload_time_limit,
+        max_configuration_size,
+        max_configuration_files,
+        metrics_listen,
+        retention,
+        min_free_space,
+        max_state_size,
+        provider_cache,
+        provider_cache_size,
+        max_connections_per_address,
+        max_requests_per_second,
+        encryption,
+        isolation,
+        writable_paths,
+        engine,
+        cancel_grace,
+        force_cancel_after,
+        public_url,
+        tls,
+        oidc,
+    } = server;
+    let mut block = Block::default();
+    block.text("listen", Some(listen));
+    block.text("metrics_listen", metrics_listen.as_ref());
+    block.text("public_url", public_url.as_ref());
+    block.path("data_dir", Some(data_dir));
+    block.show("max_concurrent_runs", max_concurrent_runs);
+    block.show("max_concurrent_fetches", max_concurrent_fetches);
+    block.show("max_concurrent_policy_checks", max_concurrent_policy_checks);
+    block.show("max_concurrent_drift_checks", max_concurrent_drift_checks);
+    block.show("max_configuration_size", max_configuration_size);
+    block.show("max_configuration_files", max_configuration_files);
+    block.show("min_free_space", min_free_space);
+    block.show("max_state_size", max_state_size);
+    block.show("provider_cache", provider_cache);
+    block.show("provider_cache_size", provider_cache_size);
+    block.show("max_connections_per_address", max_connections_per_address);
+    block.show("max_requests_per_second", max_requests_per_second);
+    block
+        .show("writable_paths", writable_paths.iter().map(|path| path.to_string_lossy()).collect::<Vec<_>>());
+    for (name, duration) in [
+        ("vcs_poll_interval", vcs_poll_interval),
+        ("plan_time_limit", plan_time_limit),
+        ("apply_time_limit", apply_time_limit),
+        ("fetch_time_limit", fetch_time_limit),
+        ("upload_time_limit", upload_time_limit),
+        ("cancel_grace", cancel_grace),
+        ("force_cancel_after", force_cancel_after),
+    ] {
+        block.duration(name, Some(*duration));
+    }
+    let isolation = match isolation {
+        IsolationMode::On => "on",
+        IsolationMode::Required => "required",
+        IsolationMode::Off => "off",
+    };
+    block.show("isolation", isolation);
+    block.retention(retention);
+    block.engine(engine);
+    let current = encryption.writes_with();
+    block.hide("encryption_key", current.map(|id| id.to_string()));
+    let previous = encryption.ids().filter(|id| Some(*id) != current);
+    block.hide("previous_encryption_keys", previous.map(|id| id.to_string()).collect::<Vec<_>>());
+    if let Some(TlsConfig { cert, key }) = tls {
+        block.path("tls.cert", Some(cert));
+        block.path("tls.key", Some(key));
+    }
+    if let Some(OidcConfig { issuer, client_id, client_secret, trust_email }) = oidc {
+        block.show("oidc.issuer", issuer);
+        block.show("oidc.client_id", client_id);
+        block.hide("oidc.client_secret", client_secret.as_ref().map(Sensitive::expose));
+        block.show("oidc.trust_email", trust_email);
+    }
+    block.0
+}
+
+fn connection(connection: &Connection, block: &mut Block) {
+    let Connection {
+        name: _,
+        site: Site { kind, url, api_url },
+        credentials,
+        webhook_secrets,
+        poll_interval,
+    } = connection;
+    block.show("kind", format!("{kind:?}").to_lowercase());
+    block.show("url", url.as_str());
+    block.show("api_url", api_url.as_str());
+    match credentials {
+        Credentials::Token(token) => block.hide("token", token.expose()),
+        // The signature of a fixed time depends only on the app's ID and key.
+        Credentials::App(app) => block.hide("app", app.jwt(0).as_ref().map(Secret::expose)),
+    }
+    block.hide("webhook_secret", webhook_secrets.iter().map(Secret::expose).collect::<Vec<_>>());
+    block.duration("poll_interval", *poll_interval);
+}
+
+fn policy_set(set: &PolicySetConfig, block: &mut Block) {
+    let PolicySetConfig {
+        name: _,
+        defined_at: _,
+        source,
+        policies_path,
+        workspaces,
+        time_limit,
+        opa,
+        parameters,
+        sensitive_parameters,
+        http_hosts,
+    } = set;
+    match source {
+        PolicySource::Directory(path) => block.path("path", Some(path)),
+        PolicySource::Git { repository, path } => {
+            block.git(repository);
+            block.show("source.path", path);
+        }
+    }
+    block.show("policies_path", policies_path);
+    block.patterns("workspaces", workspaces);
+    block.duration("time_limit", Some(*time_limit));
+    block.path("opa", opa.as_ref());
+    block.map("parameters", parameters);
+    block.sensitive("sensitive_parameters", sensitive_parameters);
+    block.show("http_hosts", http_hosts.iter().map(HttpHost::as_str).collect::<Vec<_>>());
+}
+
+fn workspace(workspace: &WorkspaceConfig, default_retention: &Retention, block: &mut Block) {
+    let WorkspaceConfig {
+        name: _,
+        defined_at: _,
+        description,
+        source,
+        working_directory,
+        engine,
+        agent_pool,
+        auto_apply,
+        variables,
+        sensitive_variables,
+        environment,
+        sensitive_environment,
+        command_options,
+        sensitive_backend_config,
+        access,
+        renamed_from,
+        run_triggers,
+        remote_state_consumers,
+        retention,
+        vcs,
+        schedules,
+        drift_detection,
+    } = workspace;
+    block.hide("description", description);
+    match source {
+        Some(Source::Git(git)) => block.git(git),
+        Some(Source::Directory { path }) => block.path("source.path", Some(path)),
+        None => {}
+    }
+    block.show("working_directory", working_directory);
+    block.engine(engine);
+    block.show("agent_pool", agent_pool);
+    block.show("auto_apply", auto_apply);
+    block.map("variables", variables);
+    block.sensitive("sensitive_variables", sensitive_variables);
+    block.map("environment", environment);
+    block.sensitive("sensitive_environment", sensitive_environment);
+    let CommandOptions {
+        var_files,
+        backend_config_files,
+        backend_config,
+        terraform_workspace,
+        parallelism,
+        lock_timeout,
+    } = command_options;
+    block.show("var_files", var_files);
+    block.show("backend_config_files", backend_config_files);
+    block.map("backend_config", backend_config);
+    block.sensitive("sensitive_backend_config", sensitive_backend_config);
+    block.show("terraform_workspace", terraform_workspace);
+    block.show("parallelism", parallelism);
+    block.duration("lock_timeout", *lock_timeout);
+    access.iter().for_each(|(team, level)| block.show(&format!("access.{team}"), level.as_str()));
+    block.show("renamed_from", renamed_from);
+    block.show("run_triggers", run_triggers);
+    block.patterns("remote_state_consumers", remote_state_consumers);
+    if retention != default_retention {
+        block.retention(retention);
+    }
+    if let Some(vcs) = vcs {
+        block.vcs(vcs);
+    }
+    for ScheduleConfig { name, schedule, run } in schedules {
+        let run = match run {
+            ScheduledRun::PlanAndApply => "plan-and-apply",
+            ScheduledRun::PlanOnly => "plan-only",
+            ScheduledRun::RefreshOnly => "refresh-only",
+            ScheduledRun::Destroy => "destroy",
+        };
+        block.text(&format!("schedule.{name}.cron"), Some(schedule));
+        block.show(&format!("schedule.{name}.run"), run);
+    }
+    if let Some(DriftConfig { schedule, ignore }) = drift_detection {
+        block.text("drift_detection.cron", Some(schedule));
+        block.show("drift_detection.ignore", ignore);
+    }
+}

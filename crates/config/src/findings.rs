@@ -1,0 +1,186 @@
+//! Collects errors and warnings, and turns them into diagnostics.
+
+use std::collections::HashMap;
+use std::path::PathBuf;
+use std::sync::Arc;
+
+use hcl_reader::Span;
+
+use crate::diagnostic::{Code, Counts, Diagnostic, Diagnostics, Related, Severity};
+use crate::exposed;
+use crate::sources::Sources;
+use crate::suggest::quoted;
+
+/// How many errors and how many warnings are told; the others are counted. More than that has one cause, or a file
+/// that is made to have them.
+const MOST: usize = 1_000;
+
+/// A finding on its way into [`Findings`].
+#[derive(Debug)]
+pub(crate) struct Issue {
+    severity: Severity,
+    code: Code,
+    pub(crate) span: Span,
+    message: String,
+    label: String,
+    help: Option<String>,
+    related: Vec<(Span, String)>,
+}
+
+impl Issue {
+    pub(crate) fn error(code: Code, span: &Span, message: impl Into<String>) -> Self {
+        Self {
+            severity: Severity::Error,
+            code,
+            span: span.clone(),
+            message: message.into(),
+            label: String::new(),
+            help: None,
+            related: Vec::new(),
+        }
+    }
+
+    pub(crate) fn warning(code: Code, span: &Span, message: impl Into<String>) -> Self {
+        Self { severity: Severity::Warning, ..Self::error(code, span, message) }
+    }
+
+    pub(crate) fn label(mut self, label: impl Into<String>) -> Self {
+        self.label = label.into();
+        self
+    }
+
+    pub(crate) fn help(mut self, help: impl Into<String>) -> Self {
+        self.help = Some(help.into());
+        self
+    }
+
+    pub(crate) fn related(mut self, span: &Span, label: impl Into<String>) -> Self {
+        self.related.push((span.clone(), label.into()));
+        self
+    }
+
+    /// A message may quote what stands where a token does not belong.
+    fn without_tokens(&mut self) {
+        let labels = self.related.iter_mut().map(|(_, label)| label);
+        let texts = [&mut self.message, &mut self.label].into_iter().chain(&mut self.help).chain(labels);
+        texts.for_each(exposed::star_out_tokens);
+    }
+
+    /// Replaces everything that may quote a key.
+    pub(crate) fn withhold_details(&mut self) {
+        self.message = "this value has an invalid entry".to_owned();
+        self.label.clear();
+        self.help = Some("details are hidden because its keys may come from `env` or `file`".to_owned());
+    }
+
+    fn locate(mut self, sources: &Sources) -> Diagnostic {
+        self.without_tokens();
+        let source = sources.of(&self.span);
+        let related = self.related.into_iter().map(|(span, label)| {
+            let other = sources.of(&span);
+            let file = (other.start != source.start).then(|| other.file.name().to_owned());
+            Related { file, location: other.locate(&span), label }
+        });
+        Diagnostic {
+            code: self.code,
+            severity: self.severity,
+            file: source.file.name().to_owned(),
+            location: Some(source.locate(&self.span)),
+            message: self.message,
+            label: self.label,
+            help: self.help,
+            related: related.collect(),
+        }
+    }
+}
+
+struct Recorded {
+    issue: Issue,
+    /// The generated or inheriting workspace that it was first found in.
+    instance: Option<String>,
+    /// Whether other workspaces have it too.
+    repeated: bool,
+}
+
+impl Recorded {
+    fn into_issue(mut self) -> Issue {
+        if let Some(instance) = &self.instance {
+            let others = if self.repeated { " and other workspaces" } else { "" };
+            self.issue.message += &format!(" (in {}{others})", quoted(instance));
+        }
+        self.issue
+    }
+}
+
+/// The issues so far. One that many workspaces get from the same text is kept once.
+#[derive(Default)]
+pub(crate) struct Findings {
+    issues: Vec<Recorded>,
+    found: Counts,
+    /// The index of the first issue of a kind at a place that workspaces share.
+    shared: HashMap<(Span, Code, Severity), usize>,
+    /// Errors that are not counted in `found`, because they repeat or follow from another.
+    silent: usize,
+}
+
+impl Findings {
+    pub(crate) fn add(&mut self, issue: Issue, instance: Option<&str>) {
+        let key = (issue.span.clone(), issue.code, issue.severity);
+        if let Some(first) = self.repeats(&key, instance) {
+            self.issues[first].repeated = true;
+            self.silent += usize::from(issue.severity == Severity::Error);
+        } else if self.found.add(issue.severity) <= MOST {
+            if instance.is_some() {
+                self.shared.entry(key).or_insert(self.issues.len());
+            }
+            self.issues.push(Recorded { issue, instance: instance.map(str::to_owned), repeated: false });
+        }
+    }
+
+    fn repeats(&self, key: &(Span, Code, Severity), instance: Option<&str>) -> Option<usize> {
+        let (instance, first) = (instance?, *self.shared.get(key)?);
+        (self.issues[first].instance.as_deref() != Some(instance)).then_some(first)
+    }
+
+    /// Whether such an error would be shown, and not only counted.
+    pub(crate) fn would_show(&self, code: Code, span: &Span, instance: Option<&str>) -> bool {
+        self.found.of(Severity::Error) < MOST
+            && self.repeats(&(span.clone(), code, Severity::Error), instance).is_none()
+    }
+
+    /// Counts a failure whose cause has been reported.
+    pub(crate) fn add_silent(&mut self) {
+        self.silent += 1;
+    }
+
+    /// Grows with each failure, reported or not.
+    pub(crate) const fn failures(&self) -> usize {
+        self.found.of(Severity::Error) + self.silent
+    }
+
+    /// All that was found, in the order of the places; behind it, how much more there is.
+    pub(crate) fn finish(mut self, sources: Sources, included: Vec<PathBuf>) -> Diagnostics {
+        self.issues.sort_by_key(|Recorded { issue, .. }| (issue.span.start, issue.severity, issue.span.end));
+        let mut findings: Vec<_> =
+            self.issues.into_iter().map(|recorded| recorded.into_issue().locate(&sources)).collect();
+        findings.extend([Severity::Error, Severity::Warning].into_iter().filter_map(|severity| {
+            let more = self.found.of(severity).checked_sub(MOST).filter(|more| *more > 0)?;
+            Some(untold(severity, more, sources.main().file.name()))
+        }));
+        Diagnostics { findings, found: self.found, sources: Arc::new(sources), included }
+    }
+}
+
+/// That there is more than is told.
+fn untold(severity: Severity, more: usize, file: &str) -> Diagnostic {
+    Diagnostic {
+        code: Code::TooMany,
+        severity,
+        file: file.to_owned(),
+        location: None,
+        message: format!("left out: {}", ::text::count(more, &format!("more {}", severity.as_str()))),
+        label: String::new(),
+        help: Some("mend the others first".to_owned()),
+        related: Vec::new(),
+    }
+}

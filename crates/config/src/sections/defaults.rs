@@ -1,0 +1,138 @@
+//! `workspace_defaults` blocks, and how a workspace inherits from them.
+
+use std::collections::{BTreeMap, HashSet};
+
+use hcl_reader::Block;
+
+use super::settings::hide_sensitive_literals;
+use crate::context::{Context, Issue};
+use crate::diagnostic::Code;
+use crate::fields::Fields;
+use crate::node::{Entry, Node, Value};
+use crate::schema::WORKSPACE_DEFAULTS;
+
+/// Maps that are merged by key. The maps of one group share their keys.
+const MERGED: [&[&str]; 4] = [
+    &["variables", "sensitive_variables"],
+    &["environment", "sensitive_environment"],
+    &["backend_config", "sensitive_backend_config"],
+    &["access"],
+];
+
+/// Attributes that exclude each other, so setting one overrides both.
+const ALTERNATIVES: [&str; 2] = ["terraform", "terraform_version"];
+
+/// The block of each file that has one, by the file's offset. The main file's offset is 0.
+pub(super) struct Defaults<'a>(BTreeMap<usize, &'a Block<'a>>);
+
+impl<'a> Defaults<'a> {
+    pub(super) fn new(
+        blocks: &[&'a Block<'a>],
+        workspaces: &[&Block<'_>],
+        context: &mut Context<'_>,
+    ) -> Self {
+        let users: HashSet<usize> = workspaces.iter().map(|block| file_of(block, context)).collect();
+        let mut by_file = BTreeMap::new();
+        for &block in blocks {
+            hide_sensitive_literals(block, context);
+            let (span, file) = (block.header(), file_of(block, context));
+            if !block.labels.is_empty() {
+                let issue = Issue::error(Code::WrongLabels, &span, "`workspace_defaults` takes no name");
+                context.report(issue.help("for separate defaults, put the workspaces into an included file"));
+            }
+            let first = by_file.entry(file).or_insert(block).header();
+            if first != span {
+                let issue =
+                    Issue::error(Code::Duplicate, &span, "this file has two `workspace_defaults` blocks");
+                context.report(issue.label("again here").related(&first, "first here").help("merge them"));
+            } else if users.is_empty() || file != 0 && !users.contains(&file) {
+                let issue = Issue::warning(Code::NoEffect, &span, "these defaults apply to no workspace");
+                context.report(
+                    issue.help("defaults apply to their own file, and those of the main file to all files"),
+                );
+                Fields::read_some(&block.body, String::new(), &span, &WORKSPACE_DEFAULTS, |_| false, context);
+            }
+        }
+        Self(by_file)
+    }
+
+    /// The blocks that a workspace inherits from, the weakest first.
+    pub(super) fn of(&self, workspace: &Block<'_>, context: &Context<'_>) -> Vec<&'a Block<'a>> {
+        let own = Some(file_of(workspace, context)).filter(|file| *file != 0);
+        [0].into_iter().chain(own).filter_map(|file| self.0.get(&file).copied()).collect()
+    }
+}
+
+fn file_of(block: &Block<'_>, context: &Context<'_>) -> usize {
+    context.sources().of(&block.kind.span).start
+}
+
+/// Adds what the workspace does not set. The defaults are evaluated for each workspace, because they may use its name.
+pub(super) fn with_defaults<'a>(
+    own: Fields<'a>,
+    defaults: &[&'a Block<'a>],
+    context: &mut Context<'_>,
+) -> Fields<'a> {
+    let layers = defaults
+        .iter()
+        .map(|block| Fields::read(&block.body, String::new(), &block.header(), &WORKSPACE_DEFAULTS, context));
+    match layers.reduce(|weaker, stronger| inherit(stronger, weaker)) {
+        Some(defaults) => inherit(own, defaults),
+        None => own,
+    }
+}
+
+fn inherit<'a>(mut own: Fields<'a>, mut defaults: Fields<'a>) -> Fields<'a> {
+    for group in MERGED {
+        override_keys(group, &mut own, &mut defaults);
+    }
+    if ALTERNATIVES.iter().any(|name| own.node(name).is_some()) {
+        defaults.attributes.retain(|(name, _)| !ALTERNATIVES.contains(name));
+    }
+    for (name, default) in defaults.attributes {
+        let Some((_, node)) = own.attributes.iter_mut().find(|(own, _)| *own == name) else {
+            own.attributes.push((name, default));
+            continue;
+        };
+        if let (Value::Map(map), Value::Map(inherited)) = (&mut node.value, default.value) {
+            let mut entries = inherited.into_entries();
+            entries.extend(std::mem::take(map).into_entries());
+            *map = entries.into();
+        }
+    }
+    let identity = |block: &'a Block<'a>| match block.kind.as_str() {
+        "schedule" => ("schedule", block.labels.first().map(hcl_reader::Word::as_str)),
+        kind => (kind, None),
+    };
+    let replaced: HashSet<_> = own.blocks.iter().copied().map(identity).collect();
+    defaults
+        .blocks
+        .retain(|block| !replaced.contains(&identity(block)) && !own.removed.contains(&block.kind.as_str()));
+    own.blocks.splice(..0, defaults.blocks);
+    own.attempted.extend(defaults.attempted);
+    own
+}
+
+/// Drops the inherited entries that are set again, and the `null` entries that only remove one.
+fn override_keys(group: &[&str], own: &mut Fields<'_>, defaults: &mut Fields<'_>) {
+    let (mut own_keys, mut overridden) = (HashSet::new(), HashSet::new());
+    retain(group, own, |entry| {
+        own_keys.insert(entry.key.clone());
+        true
+    });
+    retain(group, defaults, |entry| {
+        overridden.extend(own_keys.get(&entry.key));
+        !own_keys.contains(&entry.key)
+    });
+    retain(group, own, |entry| !entry.value.is_null() || !overridden.contains(&entry.key));
+}
+
+fn retain(group: &[&str], fields: &mut Fields<'_>, mut keep: impl FnMut(&Entry) -> bool) {
+    for (_, node) in fields.attributes.iter_mut().filter(|(name, _)| group.contains(name)) {
+        if let Node { value: Value::Map(map), .. } = node {
+            let mut entries = std::mem::take(map).into_entries();
+            entries.retain(&mut keep);
+            *map = entries.into();
+        }
+    }
+}

@@ -1,0 +1,77 @@
+//! The main file and the files that it includes. Their spans do not overlap, so a span identifies its file.
+
+use std::path::Path;
+use std::sync::Arc;
+
+use hcl_reader::Span;
+
+use crate::source::{Location, SourceFile};
+
+/// One of the files.
+#[derive(Debug)]
+pub(crate) struct Placed {
+    /// The offset of its first byte in all spans.
+    pub(crate) start: usize,
+    /// Absolute.
+    pub(crate) path: Arc<Path>,
+    pub(crate) file: SourceFile,
+}
+
+impl Placed {
+    fn own(&self, span: &Span) -> Span {
+        span.start - self.start..span.end.saturating_sub(self.start)
+    }
+
+    pub(crate) fn locate(&self, span: &Span) -> Location {
+        self.file.locate(&self.own(span))
+    }
+
+    pub(crate) fn text(&self, span: &Span) -> &str {
+        self.file.text().get(self.own(span)).unwrap_or_default()
+    }
+
+    /// The directory that its relative paths start from.
+    pub(crate) fn directory(&self) -> &Path {
+        self.path.parent().unwrap_or(Path::new(""))
+    }
+}
+
+/// The main file comes first, and is always present.
+#[derive(Debug)]
+pub(crate) struct Sources(Vec<Placed>);
+
+impl Sources {
+    pub(crate) fn new(path: &Path, file: SourceFile) -> Self {
+        Self(vec![Placed { start: 0, path: path.into(), file }])
+    }
+
+    /// Adds a file after the others, and returns its offset.
+    pub(crate) fn add(&mut self, path: &Path, file: SourceFile) -> usize {
+        // The gap keeps a span at the end of one file out of the next.
+        let start = self.0.last().map_or(0, |last| last.start + last.file.text().len() + 1);
+        self.0.push(Placed { start, path: path.into(), file });
+        start
+    }
+
+    pub(crate) fn main(&self) -> &Placed {
+        &self.0[0]
+    }
+
+    pub(crate) fn iter(&self) -> impl Iterator<Item = &Placed> {
+        self.0.iter()
+    }
+
+    fn index(&self, span: &Span) -> usize {
+        self.0.partition_point(|placed| placed.start <= span.start) - 1
+    }
+
+    pub(crate) fn of(&self, span: &Span) -> &Placed {
+        &self.0[self.index(span)]
+    }
+
+    pub(crate) fn hide(&mut self, span: &Span) {
+        let index = self.index(span);
+        let own = self.0[index].own(span);
+        self.0[index].file.hide(&own);
+    }
+}

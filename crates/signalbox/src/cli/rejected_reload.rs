@@ -1,0 +1,27 @@
+//! Tells owners that the daemon is not using its current config file.
+
+use jiff::Timestamp;
+
+use super::context::Context;
+use super::{paint, terminal, time};
+
+/// Prints a warning if the last reload was rejected. Other users, and older daemons, get an error that is ignored.
+pub(super) async fn warn(context: &Context) {
+    let output = context.output;
+    if output.json {
+        return;
+    }
+    let Some(rejected) = context.client.config_status().await.ok().and_then(|status| status.rejected_reload)
+    else {
+        return;
+    };
+    output.note(&format!(
+        "{} a config reload was rejected {}, so the daemon still uses the previous configuration",
+        output.notes.with(paint::WAITS, "warning:"),
+        time::ago(rejected.at, Timestamp::now()),
+    ));
+    rejected.errors.iter().take(1).for_each(|error| output.note(&format!("  {}", terminal::line(error))));
+    if rejected.error_count > 1 {
+        output.note(&format!("  `signalbox config diff` lists all {} errors", rejected.error_count));
+    }
+}

@@ -1,0 +1,88 @@
+//! The state of the daemon's config file, for owners.
+
+use std::collections::BTreeMap;
+
+use jiff::Timestamp;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+/// Which config file the daemon uses, and whether its last reload was rejected.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+pub struct ConfigStatus {
+    /// The absolute path of the main file.
+    pub file: String,
+    /// Set while the daemon uses an older configuration than the one in its files.
+    pub rejected_reload: Option<RejectedReload>,
+}
+
+/// A reload that changed nothing.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+pub struct RejectedReload {
+    /// When it was rejected.
+    pub at: Timestamp,
+    /// The first errors, one line each, without secret values.
+    pub errors: Vec<String>,
+    /// How many errors there are in total.
+    pub error_count: usize,
+}
+
+/// What to compare with the running configuration.
+#[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case", deny_unknown_fields)]
+pub struct ConfigDiffRequest {
+    /// The settings of each block, as `signalbox config diff FILE` flattens them. Without it, the daemon reads its own files.
+    #[serde(default)]
+    pub candidate: Option<BTreeMap<String, BTreeMap<String, String>>>,
+}
+
+/// What a reload would change.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+pub struct ConfigDiff {
+    /// Why the reload would be rejected, one line each. If there are any, there are no changes.
+    pub errors: Vec<String>,
+    /// The blocks that differ, sorted by address.
+    pub changes: Vec<ConfigBlockChange>,
+}
+
+/// What happens to a block or a setting.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+pub enum ConfigAction {
+    /// It is new.
+    Add,
+    /// It gets another value.
+    Change,
+    /// It disappears.
+    Remove,
+}
+
+/// A block that differs.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+pub struct ConfigBlockChange {
+    /// Its type and name, such as `workspace.network`.
+    pub address: String,
+    /// What happens to it.
+    pub action: ConfigAction,
+    /// The settings that differ. Empty if the block is removed.
+    pub settings: Vec<ConfigSettingChange>,
+}
+
+/// A setting that differs. The values of secrets and variables are never included.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+pub struct ConfigSettingChange {
+    /// Its name, such as `auto_apply` or `variables.region`.
+    pub name: String,
+    /// What happens to it.
+    pub action: ConfigAction,
+    /// The old value as JSON text; null if there is none or it is hidden.
+    pub before: Option<String>,
+    /// The new value as JSON text; null if there is none or it is hidden.
+    pub after: Option<String>,
+    /// Whether the change takes effect only after a restart.
+    pub needs_restart: bool,
+}
