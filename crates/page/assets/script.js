@@ -78,14 +78,15 @@ const refresh = async () => {
 const { events, run, workspace } = document.body.dataset;
 if (events) {
   const source = new EventSource(events), connection = document.getElementById("connection");
-  let timer, lost = false;
+  let timer;
   const soon = () => { clearTimeout(timer); timer = setTimeout(refresh, 60); };
   source.addEventListener("change", (event) => {
     const change = JSON.parse(event.data);
     if (run ? !change.run || change.run === run : !workspace || change.workspace === workspace) soon();
   });
-  source.onopen = () => { connection.hidden = true; if (lost) soon(); lost = false; };
-  source.onerror = () => { lost = true; connection.hidden = false; };
+  // The stream starts at the present, so it lacks the changes since the page was rendered.
+  source.onopen = () => { connection.hidden = true; soon(); };
+  source.onerror = () => { connection.hidden = false; };
   // what a run waits for changes with other runs
   setInterval(() => document.hidden || refresh(), 15000);
 }
