@@ -42,6 +42,7 @@ const putBack = (part, was) => {
   }
 };
 
+const connection = document.getElementById("connection");
 let reading = false, again = false;
 const refresh = async () => {
   if (reading) { again = true; return; }
@@ -51,6 +52,7 @@ const refresh = async () => {
       again = false;
       const answer = await fetch(location.href, { headers: { accept: "text/html" } });
       if (answer.redirected && new URL(answer.url).pathname === "/app/sign-in") return location.reload();
+      if (!claimed) connection.hidden = answer.status < 500;
       if (!answer.ok) break;
       const page = new DOMParser().parseFromString(await answer.text(), "text/html");
       document.title = page.title;
@@ -72,14 +74,37 @@ const refresh = async () => {
       }
       tellTimes();
     } while (again);
-  } catch { /* the daemon is away: the next event tells that it is back */ } finally { reading = false; }
+  } catch { if (!claimed) connection.hidden = false; } finally { reading = false; }
 };
 
+// Over HTTP/1.1 all tabs share six connections, and each stream occupies one. So only the tab that was used last holds
+// streams, and the others poll. Shared workers are not on every phone, and Web Locks need HTTPS.
+const tabs = new BroadcastChannel("streams"), openers = new Map(), sources = new Map();
+// When this tab claimed the streams, or 0 if another has them.
+let claimed = 0;
+const disconnect = (name) => { sources.get(name)?.close(); sources.delete(name); };
+const connect = (name) => {
+  // A browser does not retry after an error status, such as a proxy's 502.
+  if (sources.get(name)?.readyState === EventSource.CLOSED) disconnect(name);
+  if (openers.has(name) && !sources.has(name)) sources.set(name, openers.get(name)());
+};
+const unsubscribe = (name) => { disconnect(name); openers.delete(name); };
+const subscribe = (name, opener) => { openers.set(name, opener); if (claimed) connect(name); };
+const release = () => { claimed = 0; for (const name of openers.keys()) disconnect(name); };
+const claim = () => {
+  if (document.hidden || !openers.size) return;
+  tabs.postMessage(claimed = Date.now());
+  for (const name of openers.keys()) connect(name);
+};
+tabs.onmessage = ({ data }) => { if (data >= claimed) release(); };
+for (const event of ["pageshow", "focus", "visibilitychange"]) addEventListener(event, claim);
+addEventListener("pagehide", release);
+
 const { events, run, workspace } = document.body.dataset;
-if (events) {
-  const source = new EventSource(events), connection = document.getElementById("connection");
-  let timer;
-  const soon = () => { clearTimeout(timer); timer = setTimeout(refresh, 60); };
+let timer;
+const soon = () => { clearTimeout(timer); timer = setTimeout(refresh, 60); };
+if (events) subscribe("changes", () => {
+  const source = new EventSource(events);
   source.addEventListener("change", (event) => {
     const change = JSON.parse(event.data);
     if (run ? !change.run || change.run === run : !workspace || change.workspace === workspace) soon();
@@ -87,9 +112,17 @@ if (events) {
   // The stream starts at the present, so it lacks the changes since the page was rendered.
   source.onopen = () => { connection.hidden = true; soon(); };
   source.onerror = () => { connection.hidden = false; };
-  // what a run waits for changes with other runs
-  setInterval(() => document.hidden || refresh(), 15000);
-}
+  return source;
+});
+
+let ticks = 0;
+setInterval(() => {
+  const polls = !claimed && !document.hidden;
+  // Every 15 seconds in any case: what a run waits for changes with other runs, and a hidden tab shows its title.
+  if (events && (++ticks % 5 === 0 || polls)) refresh();
+  if (claimed) connect("changes");
+  if (claimed || polls) connect("log");
+}, 3000);
 
 // A log: its end is followed until somebody scrolls away from it, and what is before it comes when it is scrolled to.
 // So many lines of one are held at most while it is followed, and twice as many for who reads farther up.
@@ -98,6 +131,7 @@ const follow = () => {
   const log = document.getElementById("log");
   if (!log || log.dataset.followed) return;
   log.dataset.followed = "yes";
+  unsubscribe("log");
   const atEnd = () => log.scrollHeight - log.scrollTop - log.clientHeight < 40;
   let sticks = !location.hash.startsWith("#b") && !new URLSearchParams(location.search).has("at");
   const toEnd = () => { if (sticks) log.scrollTop = log.scrollHeight; };
@@ -108,11 +142,10 @@ const follow = () => {
     if (line && !String(getSelection())) history.replaceState(null, "", `#${line.id}`);
   });
 
-  let source;
   // in place of the lines that are too far from who reads, a link to them
   const cutEnd = () => {
     if (log.childElementCount <= 2 * MOST) return;
-    source?.close();
+    unsubscribe("log");
     const newer = log.querySelector(".newer") ?? document.createElement("a");
     newer.remove();
     newer.className = "newer";
@@ -145,18 +178,26 @@ const follow = () => {
   }
 
   if (!log.dataset.stream) return;
-  source = new EventSource(log.dataset.stream);
+  const address = new URL(log.dataset.stream, location.href);
   const add = (event) => {
+    if (event.lastEventId) address.searchParams.set("from", event.lastEventId);
     log.insertAdjacentHTML("beforeend", event.data);
     // who reads at the end has no use for what was long ago
     if (sticks) while (log.childElementCount > MOST) log.querySelector("p").remove();
     else cutEnd();
     toEnd();
   };
-  source.addEventListener("lines", add);
-  source.addEventListener("end", (event) => { add(event); source.close(); });
+  subscribe("log", () => {
+    const source = new EventSource(address);
+    source.addEventListener("lines", add);
+    source.addEventListener("end", (event) => { add(event); unsubscribe("log"); });
+    // A polling tab only catches up.
+    source.onopen = () => setTimeout(() => claimed || source.close(), 300);
+    return source;
+  });
 };
 follow();
+claim();
 
 // What is folded out is fetched when it is opened.
 document.addEventListener("toggle", async (event) => {
