@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::{Page, all_right, files};
 
 /// Crates that still have cycles. Only remove entries.
-const CRATES_WITH_CYCLES: [&str; 6] = ["config", "engine", "page", "sentinel", "signalbox", "source"];
+const CRATES_WITH_CYCLES: [&str; 4] = ["page", "sentinel", "signalbox", "source"];
 
 /// The segments of a path. A module's path starts at its crate's root.
 type Path<'a> = Vec<&'a str>;

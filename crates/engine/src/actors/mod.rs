@@ -24,6 +24,7 @@
 //! Whoever is to be told of a change is so before it reads for the first time, so that nothing falls between. The clock of
 //! `tests/inprocess` stands still, so that a test in which something waits for it fails.
 
+mod messages;
 mod root;
 mod run;
 pub(crate) mod supervise;

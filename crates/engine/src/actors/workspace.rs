@@ -8,8 +8,8 @@ use ractor::{Actor, ActorProcessingErr, ActorRef, SupervisionEvent};
 use store::{RecordError, RunUpdate};
 
 use super::STOP_GRACE;
+use super::messages::WorkspacesMessage;
 use super::run::{Run, RunMessage};
-use super::workspaces::WorkspacesMessage;
 use crate::actors::supervise::{Children, Exhausted, Policy, Restart};
 use crate::context::Context;
 use crate::drive::driver::Mode;

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use lifecycle::id::WorkspaceId;
 use lifecycle::queue::Entry;
-use lifecycle::slots::{self, Demand, Slots};
+use lifecycle::slots::{self, Slots};
 use ractor::{Actor, ActorProcessingErr, ActorRef, SupervisionEvent};
 use store::Change;
 use tokio::sync::broadcast::error::{RecvError, TryRecvError};
@@ -14,8 +14,9 @@ use tokio::task::AbortHandle;
 use tokio::time::Instant;
 
 use super::STOP_GRACE;
+use super::messages::{Changes, WorkspacesMessage};
 use super::workspace::{Workspace, WorkspaceArguments, WorkspaceMessage};
-use crate::actors::supervise::{Children, Exhausted, Policy, Restart};
+use crate::actors::supervise::{Children, Exhausted, Policy};
 use crate::context::{Context, slot_limits};
 use crate::directory::Directory;
 use crate::fault;
@@ -44,38 +45,6 @@ pub(crate) struct WorkspacesState {
     swept_at: Option<Instant>,
     /// Brings the messages of [`listen`] and [`watch_configuration`].
     listeners: [AbortHandle; 2],
-}
-
-pub(crate) enum WorkspacesMessage {
-    /// Workspaces or their runs have changed. Who sends it waits until it is handled.
-    Changed(Changes, oneshot::Sender<()>),
-    /// Read the configuration again.
-    ConfigurationChanged,
-    /// Look at every run that is not over.
-    Reconcile,
-    /// The slots that the runs of a workspace need now.
-    Demand {
-        workspace: WorkspaceId,
-        demands: Vec<Demand>,
-    },
-    Restart(Restart<WorkspaceId>),
-}
-
-/// What has changed since the last message about it.
-#[derive(Debug, Default)]
-pub(crate) struct Changes {
-    /// Runs of these have changed.
-    runs: BTreeSet<WorkspaceId>,
-    /// These have changed themselves.
-    workspaces: BTreeSet<WorkspaceId>,
-    /// Some changes were missed.
-    missed: bool,
-}
-
-impl From<Restart<WorkspaceId>> for WorkspacesMessage {
-    fn from(restart: Restart<WorkspaceId>) -> Self {
-        Self::Restart(restart)
-    }
 }
 
 const POLICY: Policy = Policy {
@@ -379,15 +348,6 @@ async fn listen(mut changes: broadcast::Receiver<Change>, supervisor: ActorRef<W
         }
         // one that failed in it is restarted, and reads everything then
         let _ = done.await;
-    }
-}
-
-impl Changes {
-    fn add(&mut self, change: Change) {
-        match change {
-            Change::Run { workspace, .. } => self.runs.insert(workspace),
-            Change::Workspace { id } => self.workspaces.insert(id),
-        };
     }
 }
 

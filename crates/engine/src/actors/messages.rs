@@ -1,0 +1,51 @@
+//! The messages to the supervisor of the workspaces.
+
+use std::collections::BTreeSet;
+
+use lifecycle::id::WorkspaceId;
+use lifecycle::slots::Demand;
+use store::Change;
+use tokio::sync::oneshot;
+
+use super::supervise::Restart;
+
+pub(crate) enum WorkspacesMessage {
+    /// Workspaces or their runs have changed. Who sends it waits until it is handled.
+    Changed(Changes, oneshot::Sender<()>),
+    /// Read the configuration again.
+    ConfigurationChanged,
+    /// Look at every run that is not over.
+    Reconcile,
+    /// The slots that the runs of a workspace need now.
+    Demand {
+        workspace: WorkspaceId,
+        demands: Vec<Demand>,
+    },
+    Restart(Restart<WorkspaceId>),
+}
+
+/// What has changed since the last message about it.
+#[derive(Debug, Default)]
+pub(crate) struct Changes {
+    /// Runs of these have changed.
+    pub(super) runs: BTreeSet<WorkspaceId>,
+    /// These have changed themselves.
+    pub(super) workspaces: BTreeSet<WorkspaceId>,
+    /// Some changes were missed.
+    pub(super) missed: bool,
+}
+
+impl From<Restart<WorkspaceId>> for WorkspacesMessage {
+    fn from(restart: Restart<WorkspaceId>) -> Self {
+        Self::Restart(restart)
+    }
+}
+
+impl Changes {
+    pub(super) fn add(&mut self, change: Change) {
+        match change {
+            Change::Run { workspace, .. } => self.runs.insert(workspace),
+            Change::Workspace { id } => self.workspaces.insert(id),
+        };
+    }
+}
