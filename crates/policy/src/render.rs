@@ -5,7 +5,7 @@
 
 use std::fmt::Write;
 
-use text::escaped;
+use text::{escaped, without_colours};
 
 use crate::{EnforcementLevel, EngineKind, PolicyOutcome, PolicyReport, PolicyResult, SetReport, Verdict};
 
@@ -175,12 +175,12 @@ impl Log {
         self.text.push('\n');
     }
 
-    /// Writes text, each of its lines indented.
+    /// Writes text, each of its lines indented. Colours are removed, so that a policy cannot disguise its result.
     fn line(&mut self, indent: usize, text: &str) {
         for line in text.lines() {
             let start = self.text.len();
             let _ = write!(self.text, "{:indent$}", "");
-            let columns: Vec<_> = line.split('\t').map(escaped).collect();
+            let columns: Vec<_> = without_colours(line).split('\t').map(escaped).collect();
             self.text.push_str(&columns.join("\t"));
             let shown = self.text[start..].trim_end().len();
             self.text.truncate(start + shown);
