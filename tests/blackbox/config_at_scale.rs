@@ -160,7 +160,13 @@ async fn included_files_are_hidden(start: fn(Setup) -> World) {
         ("password", "hunter2"),
         ("readme", "visible-to-runs\n"),
     ];
-    let world = start(including(setup, &files).workspace("reader", &main_tf));
+    let setup = including(setup, &files);
+    // With those below, as many files as are allowed, and paths near their limit.
+    let width = 90 - directory.as_os_str().len();
+    (0..997).for_each(|number| {
+        std::fs::write(directory.join(format!("{number:0width$}.hcl")), "# hunter2").unwrap()
+    });
+    let world = start(setup.workspace("reader", &main_tf));
     write(&world, "added.hcl", "# hunter2\nworkspace \"added\" {}");
     world.workspace("added").await;
     write(&world, "rejected.hcl", "# hunter2\nbroken");

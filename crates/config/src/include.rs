@@ -17,6 +17,9 @@ use crate::text::{Fault, FromText, resolve};
 /// Each file is hidden from every step of every run, which has a cost.
 const MAX_FILES: usize = 1_000;
 
+/// Their paths reach each step in one command-line argument, which Linux limits to 128 KiB.
+const MAX_PATH_KIB: usize = 96;
+
 /// Each pattern is a search that the daemon repeats to notice changes.
 const MAX_PATTERNS: usize = 100;
 
@@ -104,6 +107,11 @@ fn find(includes: Vec<(Include, Span)>, context: &mut Context<'_>) -> Option<Ind
         }
         if paths.len() > MAX_FILES {
             return refuse(&span, format!("`include` matches more than {MAX_FILES} files"), context);
+        }
+        if paths.keys().map(|path| path.as_os_str().len()).sum::<usize>() > MAX_PATH_KIB << 10 {
+            let message =
+                format!("the paths of the included files have more than {MAX_PATH_KIB} KiB in total");
+            return refuse(&span, message, context);
         }
     }
     Some(paths)

@@ -188,6 +188,10 @@ fn too_many_or_too_large_files_are_refused() {
     assert!(files.findings().contains("more than 16 MiB in total"), "{}", files.findings());
     files.write("d/one-more.hcl", "");
     assert!(files.findings().contains("matches more than 1000 files"), "{}", files.findings());
+
+    let files = Files::new("include = \"d/*.hcl\"", &[]);
+    (0..400).for_each(|number| files.write(&format!("d/{number:0250}.hcl"), ""));
+    assert!(files.findings().contains("more than 96 KiB in total"), "{}", files.findings());
 }
 
 #[test]
