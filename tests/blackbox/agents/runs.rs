@@ -257,3 +257,24 @@ async fn a_draining_agent_finishes_its_job_and_takes_no_other() {
     assert_eq!(world.run(&other).await.waits_for(), Some("an agent in pool private"));
     assert_eq!(pools(&world)[0]["agents"][0]["status"], "exited");
 }
+
+#[tokio::test]
+async fn a_drift_check_that_waits_for_an_agent_holds_up_no_other() {
+    const DRIFT: &str = "drift_detection {}";
+    let setup = setup().workspace_with("net", terraform::SIMPLE, |net| net.with(IN_POOL).with(DRIFT));
+    let world = setup.workspace_with("local", terraform::SIMPLE, |local| local.with(DRIFT)).start();
+    let mut agent = Agent::start(&world, "one").await;
+    world.auto_applies("net", "Applied").await;
+    world.auto_applies("local", "Applied").await;
+    agent.terminate();
+    agent.exits().await;
+    let client = world.client("owner");
+    let (net, local) = (world.workspace("net").await.id.clone(), world.workspace("local").await.id.clone());
+    client.check_for_drift(&net).await.unwrap();
+    wait_for("the check is offered", async || (pools(&world)[0]["queued_jobs"] == 1).then_some(())).await;
+    client.check_for_drift(&local).await.unwrap();
+    wait_for("the other check ends", async || client.current_assessment(&local).await.ok()).await;
+    let _agent = Agent::start(&world, "two").await;
+    let result = wait_for("the check ends", async || client.current_assessment(&net).await.ok()).await;
+    assert_eq!(client::DriftStatus::of(result.findings.as_ref()), client::DriftStatus::Clean);
+}

@@ -65,11 +65,9 @@ pub(super) async fn start_requested(context: &Context, registry: &Registry) -> R
     let running = store.tracked_of::<CheckRunning>(None).await?;
     let runs = store.runs_with(&running.iter().map(|(_, check)| check.run).collect::<Vec<_>>()).await?;
     let running: HashSet<WorkspaceId> = runs.values().map(|run| run.workspace).collect();
-    let mut room = context
-        .config()
-        .server
-        .max_concurrent_drift_checks
-        .saturating_sub(runs.values().filter(|run| !run.state.is_final()).count());
+    // a pool without agents must not stop the checks of other workspaces
+    let active = runs.values().filter(|run| !run.state.is_final() && run.entry().awaits_agent().is_none());
+    let mut room = context.config().server.max_concurrent_drift_checks.saturating_sub(active.count());
     requested.sort_by_key(|(_, request)| request.at);
     for (owner, request) in requested {
         let Some(id) = owner.parse().ok().filter(|id| registry.drift_of(*id).is_some()) else {
