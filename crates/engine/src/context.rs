@@ -11,20 +11,18 @@ use jiff::{SignedDuration, Timestamp};
 use lifecycle::id::RunId;
 use lifecycle::slots::{SlotLimits, Slots};
 use lifecycle::waiting::LowSpace;
-use lifecycle::{Event, Facts, Stage, State, WorkspaceRights};
+use lifecycle::{Stage, WorkspaceRights};
 use runner::{HostEnvironment, RunDir, Runner};
-use store::{RecordError, Run, RunEvent, RunUpdate, Store, Workspace};
+use store::{Store, Workspace};
 use tokio::sync::watch;
 use url::{Host, Url};
 
 use crate::agents::board::Board;
 use crate::automation::watched::Watched;
 use crate::directory::{Directory, Granted};
-use crate::identity::Signer;
+use crate::identity::signer::Signer;
 use crate::local::{BlobKeys, Local, machine_settings};
 use crate::logs::watch::LogWatch;
-use crate::measure;
-use crate::runs::consent::Decision;
 use crate::runs::tokens::RunTokens;
 use crate::upkeep::clean_up::{Unclean, clean_up};
 
@@ -206,101 +204,6 @@ impl Context {
     /// What the user may do in the workspace now.
     pub(crate) fn access(&self, user: &str, workspace: &Workspace) -> WorkspaceRights {
         self.directory.borrow().workspace_rights(user, workspace)
-    }
-
-    /// The run's facts as far as they hold now: whether its plan can be auto-applied depends on what whoever queued it
-    /// may do, then and at the time of the decision.
-    pub(crate) async fn facts_now(&self, run: &Run) -> Result<Facts, store::Error> {
-        Ok(run.facts.held_by(Decision::of(self, run, run.plan.as_ref()).await?.rights()))
-    }
-
-    /// Records what happened to a run: the one way in which the engine changes a run.
-    pub(crate) async fn record(
-        &self,
-        run: &Run,
-        event: Event,
-        by: store::Actor,
-        why: Option<String>,
-        update: RunUpdate,
-    ) -> Result<Run, RecordError> {
-        let decision = Decision::of(self, run, update.plan.as_ref().or(run.plan.as_ref())).await?;
-        let why = why.or_else(|| decision.note(run, event));
-        self.record_with(run, event, by, why, update, decision.rights()).await
-    }
-
-    /// The same for what somebody decided, who may do it in the state that the run was seen in.
-    pub(crate) async fn record_decision(
-        &self,
-        run: &Run,
-        event: Event,
-        by: store::Actor,
-        why: Option<String>,
-        update: RunUpdate,
-    ) -> Result<Run, RecordError> {
-        let creator = Decision::of(self, run, run.plan.as_ref()).await?.rights();
-        let happened = RunEvent { run: run.id, event, creator, by, why, at: self.now(), update };
-        self.write_down(run.state, Some(run.state), happened).await
-    }
-
-    /// Cancels a run on the daemon's behalf, unless it has ended.
-    pub(crate) async fn cancel(&self, run: RunId, why: &str) -> Result<(), store::Error> {
-        let Some(run) = self.store.runs_with(&[run]).await?.remove(&run) else { return Ok(()) };
-        match self
-            .record(&run, Event::Cancel, store::Actor::System, Some(why.to_owned()), RunUpdate::default())
-            .await
-        {
-            Err(RecordError::Store(error)) => Err(error),
-            _ => Ok(()),
-        }
-    }
-
-    /// The same for who knows what whoever queued the run may do, or that nothing depends on it.
-    pub(crate) async fn record_with(
-        &self,
-        run: &Run,
-        event: Event,
-        by: store::Actor,
-        why: Option<String>,
-        update: RunUpdate,
-        creator: WorkspaceRights,
-    ) -> Result<Run, RecordError> {
-        let happened = RunEvent { run: run.id, event, creator, by, why, at: self.now(), update };
-        self.write_down(run.state, None, happened).await
-    }
-
-    async fn write_down(
-        &self,
-        seen: State,
-        decided_in: Option<State>,
-        happened: RunEvent,
-    ) -> Result<Run, RecordError> {
-        let event = happened.event;
-        let run = match seen {
-            State::Pending => self.record_of_pending(decided_in, happened).await?,
-            _ => self.store.record_in(decided_in, happened).await?,
-        };
-        tracing::info!(run = %run.id, state = %run.state, "{}", event.name());
-        measure::recorded(run.state);
-        Ok(run)
-    }
-
-    /// Records it and, if the run is over with that, cleans up: one that has not started has no actor which could. Goes to
-    /// its end if nobody waits for it any more; what a death leaves behind, the next start removes.
-    async fn record_of_pending(
-        &self,
-        decided_in: Option<State>,
-        happened: RunEvent,
-    ) -> Result<Run, RecordError> {
-        let (store, run_dir) = (self.store.clone(), RunDir::new(&self.data_dir, happened.run));
-        let unclean = self.unclean.clone();
-        let recording = tokio::spawn(async move {
-            let run = store.record_in(decided_in, happened).await?;
-            if run.state.is_final() && run.state.stage() == Stage::Pending {
-                clean_up(&unclean, run_dir, run.id, BTreeSet::new()).await;
-            }
-            Ok(run)
-        });
-        recording.await.unwrap_or(Err(RecordError::Store(store::Error::Closed)))
     }
 
     /// Removes what must not outlive a run that is over.

@@ -7,72 +7,28 @@ use lifecycle::Stage;
 use lifecycle::id::{RunId, WorkspaceId};
 use lifecycle::slots::SlotFacts;
 use lifecycle::waiting::LowSpace;
-use ractor::{Actor as _, ActorRef};
-use runner::{Log, Mask, RunDir, reserve};
+use ractor::ActorCell;
+use runner::{Log, Mask, RunDir};
 use store::{Records, Run, Workspace};
-use tokio::task::JoinHandle;
 
-use crate::actors::{Root, RootMessage};
-use crate::context::{Context, Parts};
-use crate::directory::{Directory, Granted};
+use crate::LogTail;
+use crate::context::Context;
+use crate::directory::Directory;
 use crate::local::machine_settings;
 use crate::logs::log;
 use crate::logs::secrets;
 use crate::runs::run_variables;
 use crate::upkeep::retention::{Removed, sweep};
 use crate::workspaces::settings::PublicSettings;
-use crate::workspaces::sync::sync_workspaces;
-use crate::{LogTail, stage};
 
 /// A running engine: a handle that is cheap to clone.
 #[derive(Clone)]
 pub struct Engine {
     pub(crate) context: Arc<Context>,
-    root: ActorRef<RootMessage>,
-}
-
-/// The engine stopped working by itself. The daemon has to end, so that it is started afresh.
-#[derive(Debug, thiserror::Error)]
-#[error("the root supervisor ended: something failed again and again; see the log")]
-pub struct Ended;
-
-/// Why the engine could not be started.
-#[derive(Debug, thiserror::Error)]
-pub enum StartError {
-    /// The store can't be read or written.
-    #[error(transparent)]
-    Store(#[from] store::Error),
-    /// The root supervisor.
-    #[error(transparent)]
-    Actors(#[from] ractor::SpawnErr),
+    pub(crate) root: ActorCell,
 }
 
 impl Engine {
-    /// Starts the actors. What was under way when the last daemon died goes on.
-    ///
-    /// The second value resolves when the actors have ended: after [`Engine::stop`], or because they could not go on.
-    ///
-    /// # Errors
-    /// [`StartError`].
-    pub async fn start(parts: Parts) -> Result<(Self, JoinHandle<()>), StartError> {
-        let granted = Granted::read(&parts.store).await?;
-        let context = Arc::new(Context::new(parts, granted));
-        // whoever is told that the daemon is ready finds the workspaces there
-        sync_workspaces(&context).await?;
-        run_variables::upgrade(&context).await?;
-        ask_for_versions(&context);
-        stage::recover_tokens(&context).await?;
-        let data_dir = context.data_dir.clone();
-        // now, so that no apply waits for it; it tries again by itself
-        tokio::task::spawn_blocking(move || reserve::set_aside(&data_dir));
-        #[expect(
-            clippy::disallowed_methods,
-            reason = "the root has no supervisor: its end is the end of the daemon"
-        )]
-        let (root, ended) = Root::spawn(None, Root, context.clone()).await?;
-        Ok((Self { context, root }, ended))
-    }
-
     /// The records, for reading. Whoever changes something goes through the engine.
     pub fn store(&self) -> &Records {
         self.context.store.records()
@@ -199,7 +155,7 @@ impl Engine {
 }
 
 /// Asks every terraform of the configuration for its version, so that no run and no reader waits for the answer.
-fn ask_for_versions(context: &Arc<Context>) {
+pub(crate) fn ask_for_versions(context: &Arc<Context>) {
     let context = context.clone();
     tokio::spawn(async move {
         let config = context.config();

@@ -41,10 +41,12 @@ mod local;
 mod logs;
 mod manage;
 mod measure;
+mod new_token;
 mod refusal;
 mod run_tasks;
 mod runs;
 mod stage;
+mod start;
 mod state;
 mod upkeep;
 mod workspaces;
@@ -56,18 +58,20 @@ pub use automation::{
 };
 pub use context::Parts;
 pub use directory::{ActingRun, Directory, KnownTeam, Who, rights as rights_of, team_of_file};
-pub use engine::{Ended, Engine, StartError};
+pub use engine::Engine;
 pub use logs::watch::LogTail;
 pub use manage::{
     LONGEST_TAG, MAX_POLICY, NotificationChange, OAuthClientChange, RunTaskChange, ShownNotification,
     ShownRunTask, ShownVariable, TaskAnswer, TokenRequest, VariableChange, WorkspaceRequest, check_name,
-    enforcement_level, is_tag_key, membership_id, new_token,
+    enforcement_level, is_tag_key, membership_id,
 };
+pub use new_token::new_token;
 pub use refusal::Refusal;
 pub use runner::{HostEnvironment, Log, Mask, RunDir};
 pub use runs::act::RunAction;
 pub use runs::request::RunRequest;
 pub use stage::set_settings;
+pub use start::{Ended, StartError};
 pub use state::push::{StateAnnouncement, StatePush};
 pub use upkeep::restored::end_what_was_under_way;
 pub use upkeep::retention::Removed;

@@ -31,7 +31,7 @@ pub(crate) mod supervise;
 mod workspace;
 mod workspaces;
 
-pub(crate) use root::{Root, RootMessage};
+pub(crate) use root::Root;
 
 /// How long a supervisor waits for its children to stop before it stops itself.
 const STOP_GRACE: std::time::Duration = std::time::Duration::from_secs(5);

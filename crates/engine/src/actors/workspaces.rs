@@ -20,7 +20,7 @@ use crate::actors::supervise::{Children, Exhausted, Policy};
 use crate::context::{Context, slot_limits};
 use crate::directory::Directory;
 use crate::fault;
-use crate::upkeep::clean_up::{clean_up_after_final_runs, clean_up_again};
+use crate::upkeep::leftovers::{clean_up_after_final_runs, clean_up_again};
 use crate::upkeep::retention::sweep;
 use crate::workspaces::sync::sync_workspaces;
 

@@ -15,7 +15,7 @@ use super::error::Error;
 use super::pull_requests::PullRequests;
 use super::records::{Entry, PostedComment, PostedStatus, Progress, PullRequest, Pushed};
 use super::statuses::{Pages, wanted};
-use crate::manage::new_token;
+use crate::new_token::new_token;
 
 /// How long the record of a finished push is kept, for a forge that is slow to say which pull request it merged.
 const PUSH_KEPT: SignedDuration = SignedDuration::from_hours(1);

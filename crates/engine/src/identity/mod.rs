@@ -9,7 +9,8 @@
 //!
 //! The plan and the apply have tokens of their own, so that a cloud may let the plan read and the apply write.
 
-mod signer;
+mod discovery;
+pub(crate) mod signer;
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -21,9 +22,9 @@ use runner::identity::{Issued, Phase, Wanted, wanted};
 use serde_json::{Value, json};
 use store::{Object, Project, Run, SigningKey, Workspace};
 
+use crate::Refusal;
 use crate::context::Context;
-use crate::{Engine, Refusal};
-pub(crate) use signer::Signer;
+use signer::Signer;
 
 /// The most that clouds take: Google's refuses a token that is good for longer.
 const LONGEST: Duration = Duration::from_hours(24);
@@ -114,32 +115,4 @@ async fn read_or_make(context: &Context) -> Result<Signer, Refusal> {
     let text = context.reveal(kept.data.key).await?;
     Signer::read(&text)
         .map_err(|why| Refusal::Conflict(format!("the key that signs tokens is damaged: {why}")))
-}
-
-impl Engine {
-    /// What others need to check the tokens of runs (RFC 7517), and where they find it (OpenID Connect Discovery 1.0).
-    ///
-    /// # Errors
-    /// Of the store.
-    pub async fn identity_keys(&self) -> Result<Value, Refusal> {
-        Ok(json!({ "keys": [signer(&self.context).await?.public()] }))
-    }
-
-    /// How the tokens of runs are made.
-    pub fn identity_provider(&self) -> Value {
-        let issuer = self.context.address();
-        json!({
-            "issuer": issuer,
-            "jwks_uri": format!("{issuer}/.well-known/jwks"),
-            "response_types_supported": ["id_token"],
-            "subject_types_supported": ["public"],
-            "id_token_signing_alg_values_supported": ["RS256"],
-            "scopes_supported": ["openid"],
-            "claims_supported": [
-                "sub", "aud", "exp", "iat", "iss", "jti", "nbf", "terraform_organization_id", "terraform_organization_name",
-                "terraform_project_id", "terraform_project_name", "terraform_workspace_id", "terraform_workspace_name",
-                "terraform_full_workspace", "terraform_run_id", "terraform_run_phase",
-            ],
-        })
-    }
 }

@@ -33,7 +33,7 @@ pub use policies::{MAX_POLICY, enforcement_level};
 pub use run_tasks::{RunTaskChange, ShownRunTask, TaskAnswer};
 pub use tags::{LONGEST_TAG, is_tag_key};
 pub use teams::membership_id;
-pub use tokens::{TokenRequest, new_token};
+pub use tokens::TokenRequest;
 pub use variables::{ShownVariable, VariableChange};
 pub use workspaces::WorkspaceRequest;
 

@@ -2,9 +2,6 @@
 
 use std::sync::Arc;
 
-use base64::Engine as _;
-use base64::prelude::BASE64_URL_SAFE_NO_PAD;
-use config::TOKEN_PREFIX;
 use jiff::tz::TimeZone;
 use jiff::{Timestamp, ToSpan as _};
 use lifecycle::OrganizationRights;
@@ -12,22 +9,12 @@ use lifecycle::id::{OrganizationId, TokenId};
 use store::{AgentPool, Digest, Object, Token};
 
 use super::found;
+use crate::new_token::new_token;
 use crate::{Engine, Refusal, Who};
 
 /// How long a token is good of which nothing else is said, as in HCP Terraform. Those of the config file are good until they are taken
 /// out of it.
 const TOKEN_YEARS: i64 = 2;
-
-/// A new token: 256 bits from the operating system, and a beginning by which it is found where it should not be.
-///
-/// # Errors
-/// In words, when the operating system has no randomness.
-pub fn new_token() -> Result<String, String> {
-    let mut bytes = [0; 32];
-    getrandom::fill(&mut bytes)
-        .map_err(|error| format!("can't get random bytes from the operating system: {error}"))?;
-    Ok(format!("{TOKEN_PREFIX}{}", BASE64_URL_SAFE_NO_PAD.encode(bytes)))
-}
 
 /// What a new token is to be like.
 #[derive(Debug, Clone, Default)]
@@ -125,18 +112,5 @@ impl Engine {
         } else {
             Err(Refusal::not_found(id.described()))
         }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_token_has_256_bits_and_is_made_once() {
-        let (one, other) = (new_token().unwrap(), new_token().unwrap());
-        assert_ne!(one, other);
-        let bits = BASE64_URL_SAFE_NO_PAD.decode(one.strip_prefix(TOKEN_PREFIX).unwrap()).unwrap().len() * 8;
-        assert_eq!(bits, 256);
     }
 }

@@ -22,7 +22,7 @@ use store::{
 
 use crate::context::Context;
 use crate::drive::trouble::Trouble;
-use crate::manage::new_token;
+use crate::new_token::new_token;
 use lifecycle::StageError;
 use look::{Due, TRIES};
 pub(crate) use question::{refusal, send, trial};

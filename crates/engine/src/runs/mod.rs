@@ -4,6 +4,7 @@ pub(crate) mod act;
 pub(crate) mod consent;
 pub(crate) mod make_way;
 pub(crate) mod queue;
+mod record;
 pub(crate) mod request;
 pub(crate) mod run_variables;
 pub(crate) mod stored_plan;

@@ -19,7 +19,7 @@ use super::verify;
 use crate::context::Context;
 use crate::identity;
 use crate::logs::secrets;
-use crate::manage::new_token;
+use crate::new_token::new_token;
 use crate::workspaces::settings;
 use crate::workspaces::settings::access;
 

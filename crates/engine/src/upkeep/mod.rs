@@ -1,5 +1,6 @@
 //! Maintenance of the data directory.
 
 pub(crate) mod clean_up;
+pub(crate) mod leftovers;
 pub(crate) mod restored;
 pub(crate) mod retention;

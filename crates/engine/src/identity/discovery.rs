@@ -1,0 +1,34 @@
+//! The documents with which others verify the tokens of runs.
+
+use serde_json::{Value, json};
+
+use super::signer;
+use crate::{Engine, Refusal};
+
+impl Engine {
+    /// What others need to check the tokens of runs (RFC 7517), and where they find it (OpenID Connect Discovery 1.0).
+    ///
+    /// # Errors
+    /// Of the store.
+    pub async fn identity_keys(&self) -> Result<Value, Refusal> {
+        Ok(json!({ "keys": [signer(&self.context).await?.public()] }))
+    }
+
+    /// How the tokens of runs are made.
+    pub fn identity_provider(&self) -> Value {
+        let issuer = self.context.address();
+        json!({
+            "issuer": issuer,
+            "jwks_uri": format!("{issuer}/.well-known/jwks"),
+            "response_types_supported": ["id_token"],
+            "subject_types_supported": ["public"],
+            "id_token_signing_alg_values_supported": ["RS256"],
+            "scopes_supported": ["openid"],
+            "claims_supported": [
+                "sub", "aud", "exp", "iat", "iss", "jti", "nbf", "terraform_organization_id", "terraform_organization_name",
+                "terraform_project_id", "terraform_project_name", "terraform_workspace_id", "terraform_workspace_name",
+                "terraform_full_workspace", "terraform_run_id", "terraform_run_phase",
+            ],
+        })
+    }
+}

@@ -1,0 +1,58 @@
+//! Starts the engine.
+
+use std::sync::Arc;
+
+use ractor::Actor as _;
+use runner::reserve;
+use tokio::task::JoinHandle;
+
+use crate::actors::Root;
+use crate::context::{Context, Parts};
+use crate::directory::Granted;
+use crate::engine::{Engine, ask_for_versions};
+use crate::runs::run_variables;
+use crate::stage;
+use crate::workspaces::sync::sync_workspaces;
+
+/// The engine stopped working by itself. The daemon has to end, so that it is started afresh.
+#[derive(Debug, thiserror::Error)]
+#[error("the root supervisor ended: something failed again and again; see the log")]
+pub struct Ended;
+
+/// Why the engine could not be started.
+#[derive(Debug, thiserror::Error)]
+pub enum StartError {
+    /// The store can't be read or written.
+    #[error(transparent)]
+    Store(#[from] store::Error),
+    /// The root supervisor.
+    #[error(transparent)]
+    Actors(#[from] ractor::SpawnErr),
+}
+
+impl Engine {
+    /// Starts the actors. What was under way when the last daemon died goes on.
+    ///
+    /// The second value resolves when the actors have ended: after [`Engine::stop`], or because they could not go on.
+    ///
+    /// # Errors
+    /// [`StartError`].
+    pub async fn start(parts: Parts) -> Result<(Self, JoinHandle<()>), StartError> {
+        let granted = Granted::read(&parts.store).await?;
+        let context = Arc::new(Context::new(parts, granted));
+        // whoever is told that the daemon is ready finds the workspaces there
+        sync_workspaces(&context).await?;
+        run_variables::upgrade(&context).await?;
+        ask_for_versions(&context);
+        stage::recover_tokens(&context).await?;
+        let data_dir = context.data_dir.clone();
+        // now, so that no apply waits for it; it tries again by itself
+        tokio::task::spawn_blocking(move || reserve::set_aside(&data_dir));
+        #[expect(
+            clippy::disallowed_methods,
+            reason = "the root has no supervisor: its end is the end of the daemon"
+        )]
+        let (root, ended) = Root::spawn(None, Root, context.clone()).await?;
+        Ok((Self { context, root: root.get_cell() }, ended))
+    }
+}
