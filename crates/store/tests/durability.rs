@@ -177,6 +177,8 @@ async fn what_was_acknowledged_before_a_kill_is_kept() {
 #[tokio::test]
 async fn a_disk_that_takes_no_more_is_told_and_leaves_nothing_half_done() {
     let dir = tempfile::tempdir().unwrap();
+    // the migrations must not use up the limit
+    Store::open(dir.path()).await.unwrap().close().await;
     let mut shell = Command::new("sh");
     // in units of 512 or 1024 bytes: far below where the journal of the database starts over
     shell
