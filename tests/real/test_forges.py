@@ -6,6 +6,7 @@ import time
 import urllib.error
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
+from datetime import UTC, datetime, timedelta
 
 import pytest
 
@@ -54,6 +55,20 @@ def start(daemon, forge, names=("prod",), connection=None, **settings):
 
 def change(size, name="prod"):
     return {f"envs/{name}/main.tf": root(size)}
+
+
+def test_a_plan_that_ended_after_the_merge_is_not_a_review(daemon, forge):
+    start(daemon, forge, vcs="push = true\nauto_apply_reviewed = true\npull_requests {}")
+    before_the_plan = datetime.now(UTC) - timedelta(seconds=1)
+    number, head = forge.open("topic", change("large"))
+    daemon.cli("vcs", "sync")
+    await_status(forge, head, "success")
+    merged = forge.merge(number, at=before_the_plan)
+    daemon.cli("vcs", "sync")
+    run = run_of(daemon, "prod", merged)
+    wait_for("the plan", lambda: run.status() in ("planned", "applied"))
+    assert run.show()["vcs"]["reviewed"] is None
+    assert run.status() == "planned"
 
 
 def test_every_page_of_pull_requests_is_handled(daemon, forge):

@@ -76,7 +76,11 @@ class Stub(ThreadingHTTPServer):
         self.clone.reset().git("merge", "--quiet", "--squash", self.pulls[number]["sha"])
         sha = self.clone.push({}, message=f"Merge {number}")
         with self.lock:
-            self.pulls[number] |= {"merged": sha, "state": "closed", "merged_at": (at or datetime.now(UTC)).isoformat()}
+            self.pulls[number] |= {
+                "merged": sha,
+                "state": "closed",
+                "merged_at": (at or datetime.now(UTC)).isoformat(),
+            }
         return sha
 
     def statuses(self, sha):
