@@ -74,7 +74,7 @@ dist:
 
 # Overhead, latency, throughput, memory and policies, in one table measured in one run. SENTINEL_CORPUS names a corpus.
 # PARTS choose: overhead confirm throughput memory scale logs load retention policies.
-# `just bench providers` compares an AWS run with terraform by hand, and `just bench vcs` times webhooks. Both need micromamba.
+# With micromamba: `providers` compares an AWS run with terraform by hand, `vcs` times webhooks, and `agents` measures agents.
 bench *PARTS:
     .ci/bench {{PARTS}}
 

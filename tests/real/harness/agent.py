@@ -1,0 +1,38 @@
+"""Agents of a daemon."""
+
+import hashlib
+import shutil
+import subprocess
+
+from .tools import Account
+from .util import TIMEOUT_SECONDS
+
+TOKEN = "token-of-the-pool"
+
+
+class Machine(Account):
+    """Adds the pool `private`, and runs one agent at a time.
+
+    Each starts with an empty disk, as another machine would.
+    """
+
+    def __init__(self, directory, daemon):
+        super().__init__(directory / "home")
+        self.data_dir = directory / "data"
+        self.env |= {"SIGNALBOX_ADDRESS": daemon.url, "SIGNALBOX_AGENT_TOKEN": TOKEN}
+        self.process = None
+        digest = hashlib.sha256(TOKEN.encode()).hexdigest()
+        daemon.extra_config += f'agent_pool "private" {{ token_sha256 = "{digest}" }}\n'
+
+    def replace(self, name, *options):
+        if self.process:
+            self.process.terminate()
+            assert self.process.wait(TIMEOUT_SECONDS) == 0
+            shutil.rmtree(self.data_dir)
+        command = ["signalbox", "agent", "--name", name, "--data-dir", self.data_dir, *options]
+        self.process = subprocess.Popen(command, env=self.env, stdin=subprocess.DEVNULL)
+
+    def close(self):
+        if self.process:
+            self.process.kill()
+            self.process.wait()
