@@ -111,7 +111,7 @@ team "platform" {
   members = ["operator"]
 }
 
-# Agents of this pool execute the runs of workspaces that select it. `signalbox token new private` prints a token and its digest.
+# Agents of this pool execute the runs of workspaces that select it. `signalbox token new --agent-pool private` prints this block.
 #agent_pool "private" {
 #  token_sha256 = "3333333333333333333333333333333333333333333333333333333333333333"
 #}

@@ -179,3 +179,13 @@ async fn an_agent_that_cannot_start_says_why() {
         assert!(output.status.code() == Some(2) && stderr.contains(said), "{said}: {stderr}");
     }
 }
+
+#[tokio::test]
+async fn a_new_pool_token_works_as_it_is_printed() {
+    let world = setup().start();
+    let printed = world.cli("owner").args(["token", "new", "--agent-pool", "edge"]).output().unwrap().stdout;
+    let printed = String::from_utf8(printed).unwrap();
+    let (token, block) = (printed.lines().nth(2).unwrap().trim(), printed.split_once("file:").unwrap().1);
+    world.change_config(|config| config + block).await;
+    Agent::spawn(&world, "one", "agent", &world.daemon().address, token).logs("connected").await;
+}

@@ -32,8 +32,12 @@ pub(super) fn changed(
         (Patch::Keep, _) if current_pool.is_none() => current,
         _ => {
             let pool = named.or(current_pool.filter(|_| body.agent_pool_id.is_kept()));
+            let place = if body.execution_mode.is_kept() { POOL } else { "execution-mode" };
             let missing = || {
-                refused(POOL, "the execution mode agent needs a pool; name one, or change `execution-mode`")
+                refused(
+                    place,
+                    "the execution mode agent needs a pool; set `agent-pool-id`, or choose another mode",
+                )
             };
             return Ok(Some(ExecutionMode::Agent(pool.ok_or_else(missing)?)));
         }

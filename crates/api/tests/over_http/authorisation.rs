@@ -673,7 +673,11 @@ async fn check(
     let (status, words) = world.ask(operation, user, &address).await;
     let after = world.records().await;
     let name = format!("{} {} by {heading}", operation.method, operation.path);
-    if user == RUN && operation.right.has_token() && !leads_to_state(operation) {
+    if user == RUN
+        && operation.right.has_token()
+        && operation.right != Right::Agent
+        && !leads_to_state(operation)
+    {
         assert_eq!((status, &after), (StatusCode::NOT_FOUND, &before), "{name}");
         assert!(words.starts_with("the token of a run reads states"), "{name}: {words}");
         return (status, after != untouched);

@@ -19,7 +19,7 @@ async fn each_operation_is_served_or_refused_as_listed() {
     let mut all = HashSet::new();
     for section in LIST.split("\n## ").skip(1) {
         let (verdict, count) = section.lines().next().unwrap().split_once(": ").unwrap();
-        let is_routed = matches!(verdict, "Served" | "Records only");
+        let is_routed = verdict == "Served";
         let before = all.len();
         for (path, methods) in
             section.lines().filter_map(|row| row.strip_prefix("| `")?.strip_suffix(" |")?.split_once("` | "))

@@ -217,7 +217,7 @@ async fn who_was_invited_belongs_to_the_organization_as_soon_as_there_is_a_user_
 }
 
 #[tokio::test]
-async fn agent_pools_are_kept_and_their_tokens_let_nobody_in() {
+async fn agent_pools_are_stored_and_their_tokens_authenticate_no_user() {
     let server = Seeding::begin().await.start().await;
     let pools = "organizations/acme/agent-pools";
     let workspace = made(&server, "acme", &json!({ "name": "edge" })).await;

@@ -24,8 +24,8 @@ pub(super) fn run(command: AdminCommand, global: &Global, output: Output) -> Res
         AdminCommand::Config(ConfigCommand::Diff { file }) => {
             run_async(config_diff::run(file.as_deref(), &Context::new(global, output)?)).map(Into::into)
         }
-        AdminCommand::Token(TokenCommand::New { user }) => {
-            token::new(&user, output).map(|()| Exit::Success.into())
+        AdminCommand::Token(TokenCommand::New { user, agent_pool }) => {
+            token::new(&user, agent_pool, output).map(|()| Exit::Success.into())
         }
         AdminCommand::Encryption(EncryptionCommand::Key) => {
             encryption::key(output).map(|()| Exit::Success.into())

@@ -7,18 +7,18 @@ use super::output::Output;
 use super::paint;
 
 /// Prints a new token and what belongs into the config file. It is kept nowhere.
-pub(crate) fn new(user: &str, output: Output) -> Result<(), Failure> {
+pub(crate) fn new(name: &str, is_pool: bool, output: Output) -> Result<(), Failure> {
     let token = generate()?;
     let digest = TokenDigest::of(&token);
+    let block = if is_pool { "agent_pool" } else { "user" };
     if output.json {
-        let document =
-            serde_json::json!({ "user": user, "token": token, "token_sha256": digest.to_string() });
+        let document = serde_json::json!({ block: name, "token": token, "token_sha256": digest.to_string() });
         return output.document(&document, false);
     }
     let heading = |text: &str| output.paint.with(paint::HEADING, text);
     output.print(&format!(
-        "{}\n\n  {token}\n\n{}\n\n  user \"{user}\" {{\n    token_sha256 = \"{digest}\"\n  }}\n",
-        heading(&format!("Token for {user}, shown only this once:")),
+        "{}\n\n  {token}\n\n{}\n\n  {block} \"{name}\" {{\n    token_sha256 = \"{digest}\"\n  }}\n",
+        heading(&format!("Token for {name}, shown only this once:")),
         heading("Add this to the daemon's config file:"),
     ))
 }

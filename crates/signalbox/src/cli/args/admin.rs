@@ -206,9 +206,12 @@ pub(crate) enum TokenCommand {
     ///
     /// The token is shown once and is not stored; the config file contains only its digest.
     New {
-        /// Name of the user
+        /// Name of the user, or of the agent pool
         #[arg(value_parser = token::user_name)]
         user: String,
+        /// Create the token for an agent pool
+        #[arg(long)]
+        agent_pool: bool,
     },
 }
 
