@@ -42,7 +42,7 @@ pub struct Parts {
     pub host: HostEnvironment,
     /// Where clients reach the daemon.
     pub public_url: url::Url,
-    /// Whether what is not kept any more is removed every hour, and not only when that is asked for ([`Engine::sweep`]).
+    /// Whether what is not kept any more is removed every hour, and not only when that is asked for ([`Engine::sweep`](crate::Engine::sweep)).
     pub sweeps: bool,
     /// Since when others can reach the daemon.
     pub hears_since: jiff::Timestamp,

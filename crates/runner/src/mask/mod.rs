@@ -6,10 +6,10 @@
 //!
 //! What terraform itself does to a value is followed: it quotes, as its own language and as JSON, encodes where a configuration
 //! asks for it, shows what is JSON as a structure, and texts by lines, which it indents, marks, colours and breaks where they are
-//! long ([`spelling`], [`secret`]).
+//! long (`spelling`, `secret`).
 //!
 //! It is a net and no wall: a value that a configuration or a program hashes, splits or writes in another way is not found, and one
-//! of less than [`LEAST`] bytes is not looked for, since it would star out half of every log.
+//! of less than `LEAST` bytes is not looked for, since it would star out half of every log.
 
 mod secret;
 mod spelling;
