@@ -198,8 +198,9 @@ fn integer(verb: char, spec: Spec, value: &Value) -> Option<String> {
         None => (false, digits),
     };
     let zeros = spec.zero && spec.precision.is_none();
-    let least = spec.precision.unwrap_or(0);
-    Some(spec.pad_number(negative, prefix, &format!("{digits:0>least$}"), zeros))
+    // a width in `format!` is limited to 65,535
+    let leading = "0".repeat(spec.precision.unwrap_or(0).saturating_sub(digits.len()));
+    Some(spec.pad_number(negative, prefix, &(leading + &digits), zeros))
 }
 
 fn text(verb: char, spec: Spec, text: &str) -> Option<String> {
@@ -382,6 +383,7 @@ mod tests {
         assert_eq!(long("%.100000f"), format!("1.5{}", "0".repeat(99_999)));
         assert_eq!(long("%.100000e"), format!("1.5{}e+00", "0".repeat(99_999)));
         assert_eq!(long("%.100000g"), "1.5");
+        assert_eq!(sprintf("%.70000d", &[Value::from(7_u64)]), format!("{}7", "0".repeat(69_999)));
     }
 
     proptest! {
