@@ -22,8 +22,9 @@ pub fn http() -> reqwest::ClientBuilder {
     reqwest::Client::builder()
 }
 
-/// How long anything may take. Generous: a test that fails waits for it, one that passes does not.
-pub const PATIENCE: Duration = Duration::from_secs(60);
+/// When a wait counts as a hang. Only a failing test waits this long. The largest plan takes 10 s on an idle machine, and
+/// several times that beside other tests.
+pub const PATIENCE: Duration = Duration::from_secs(180);
 
 /// Waits until the condition gives something. Level-triggered: what has happened already counts.
 pub async fn wait_for<T>(what: &str, mut condition: impl AsyncFnMut() -> Option<T>) -> T {
