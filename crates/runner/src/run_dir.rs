@@ -334,7 +334,8 @@ impl RunDir {
     fn leftovers(&self) -> io::Result<Vec<PathBuf>> {
         let mut keep = Stage::EXECUTED.map(|stage| self.execution(stage)).to_vec();
         if self.state_not_kept().exists() {
-            keep.extend([self.state_not_kept(), self.moved()]);
+            // An agent deletes its copy once these have arrived, even if they cannot be unpacked.
+            keep.extend([self.state_not_kept(), self.moved(), self.transfers()]);
             if !self.work().is_symlink() {
                 keep.push(self.work());
             }
@@ -439,5 +440,20 @@ mod tests {
         run_dir.clean_up(&BTreeSet::new()).unwrap();
         assert!(run_dir.work().join("terraform.tfstate").exists());
         assert!(!run_dir.settings().exists() && run_dir.is_clean());
+    }
+
+    #[test]
+    fn an_agents_files_are_kept_only_if_the_state_was_not_stored() {
+        for is_stored in [true, false] {
+            let (_dir, run_dir) = run_dir();
+            let file = run_dir.transfers().join("digest");
+            std::fs::create_dir_all(run_dir.transfers()).unwrap();
+            std::fs::write(&file, "state").unwrap();
+            if !is_stored {
+                run_dir.keep_work().unwrap();
+            }
+            run_dir.clean_up(&BTreeSet::new()).unwrap();
+            assert_eq!(file.exists(), !is_stored);
+        }
     }
 }

@@ -1,6 +1,7 @@
 //! What the end of an apply means for its run and its workspace.
 
-use lifecycle::{ApplyOutcome, Event, StageError};
+use lifecycle::job::JobState;
+use lifecycle::{ApplyOutcome, Event, Stage, StageError};
 use runner::run_files::read_json;
 use runner::{Ended, RunDir};
 use source::{StateKept, TakeReport};
@@ -83,10 +84,20 @@ pub(super) async fn give_up(
     let run_dir = RunDir::new(&context.data_dir, run.id);
     take_out_of_service(context, run, &run_dir).await?;
     if run.facts.on_agent && matches!(ended, Ended::Unknown(_)) {
-        let words = "the workspace is locked, because the apply's state has not arrived. It is stored if the agent returns. Otherwise \
-                     check which resources exist, look for the state in the agent's data directory, repair it with `signalbox state \
-                     push`, then unlock the workspace";
-        return Ok(conclusion(context, run, ended, Some(words.to_owned())).await);
+        let job = context.store.job(run.id, Stage::Apply).await?;
+        let words = if job.is_some_and(|record| matches!(record.job.state, JobState::Ended(_))) {
+            format!(
+                "the workspace is locked, because the agent's result cannot be unpacked ({why}). Find the state in {}, \
+                 store it with `signalbox state push`, then unlock the workspace",
+                run_dir.transfers().display()
+            )
+        } else {
+            "the workspace is locked, because the apply's state has not arrived. It is stored if the agent returns. Otherwise \
+             check which resources exist, look for the state in the agent's data directory, repair it with `signalbox state \
+             push`, then unlock the workspace"
+                .to_owned()
+        };
+        return Ok(conclusion(context, run, ended, Some(words)).await);
     }
     let words = format!(
         "what the apply left could not be taken back ({why}): it stays in {}; bring the state with signalbox state push, \
