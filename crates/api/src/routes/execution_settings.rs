@@ -22,8 +22,10 @@ pub(super) fn changed(
     let inherits = matches!(&body.setting_overwrites, Patch::Set(overwrites) if overwrites.execution_mode == Some(false));
     let current_pool = current.and_then(ExecutionMode::agent_pool);
     let without_agents = match (&body.execution_mode, &body.operations) {
+        (Patch::Set(mode), _) if mode != "agent" => {
+            Some(execution_mode("execution-mode", mode)?).filter(|_| !inherits)
+        }
         _ if inherits => None,
-        (Patch::Set(mode), _) if mode != "agent" => Some(execution_mode("execution-mode", mode)?),
         (Patch::Keep | Patch::Clear, Patch::Set(false)) => Some(ExecutionMode::Local),
         (Patch::Keep | Patch::Clear, Patch::Set(true)) if current_pool.is_none() => {
             Some(ExecutionMode::Remote)
@@ -76,6 +78,11 @@ mod tests {
             (on_old, json!({ "agent-pool-id": null }), None),
             (on_old, json!({ "execution-mode": "remote", "agent-pool-id": "" }), Some(remote)),
             (on_old, json!({ "setting-overwrites": { "execution-mode": false } }), Some(None)),
+            (
+                on_old,
+                json!({ "execution-mode": "x", "setting-overwrites": { "execution-mode": false } }),
+                None,
+            ),
         ] {
             assert_eq!(
                 changed(&serde_json::from_value(body.clone()).unwrap(), current).ok(),
