@@ -83,6 +83,7 @@ mod source;
 mod sources;
 mod spans;
 mod staged;
+mod storage;
 mod suggest;
 mod text;
 mod values;
@@ -100,4 +101,5 @@ pub use model::{
 pub use sections::{check_environment_size, forbidden_environment};
 pub use sensitive::Sensitive;
 pub use source::{DefinedAt, Location};
+pub use storage::BucketConfig;
 pub use values::{HttpHost, Pattern, TOKEN_PREFIX, TokenDigest};

@@ -15,6 +15,7 @@ use crate::identities::{AgentPoolConfig, Index, OWNERS, TeamConfig, UserConfig};
 use crate::isolation::IsolationMode;
 use crate::sensitive::Sensitive;
 use crate::source::DefinedAt;
+use crate::storage::BucketConfig;
 use crate::values::{HttpHost, Pattern, TokenDigest};
 
 /// A whole configuration. Every map is in the order of the file.
@@ -56,6 +57,10 @@ pub struct ServerConfig {
     pub listen: SocketAddr,
     /// The directory of all that the daemon keeps, absolute.
     pub data_dir: PathBuf,
+    /// A PostgreSQL database for the records, instead of SQLite in the data directory.
+    pub database_url: Option<Sensitive<String>>,
+    /// A bucket for the blobs, instead of the data directory.
+    pub bucket: Option<BucketConfig>,
     /// How many stages of terraform may run at once.
     pub max_concurrent_runs: usize,
     /// How many configurations may be fetched from elsewhere at once.

@@ -92,8 +92,21 @@ pub(crate) const SERVER: Schema = Schema {
         entry("vcs_poll_interval", "\"30s\""),
         entry("encryption_key", "file(\"encryption.key\")"),
         entry("previous_encryption_keys", "[file(\"previous.key\")]"),
+        entry("database_url", "file(\"database.url\")"),
     ],
-    blocks: &[entry("tls", "tls { … }"), entry("oidc", "oidc { … }")],
+    blocks: &[entry("tls", "tls { … }"), entry("oidc", "oidc { … }"), entry("bucket", "bucket { … }")],
+};
+
+pub(crate) const BUCKET: Schema = Schema {
+    what: "`bucket`",
+    attributes: &[
+        entry("url", "\"s3://example/signalbox\""),
+        entry("region", "\"eu-central-1\""),
+        entry("endpoint", "\"https://s3.example.com\""),
+        entry("access_key", "\"signalbox\""),
+        entry("secret_key", "file(\"bucket.secret\")"),
+    ],
+    blocks: &[],
 };
 
 pub(crate) const OIDC: Schema = Schema {

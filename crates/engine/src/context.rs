@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use config::Config;
 use executor::Executor;
@@ -56,6 +57,8 @@ pub(crate) struct Context {
     pub(crate) directory: watch::Sender<Arc<Directory>>,
     /// Held by who brings the directory in line with the store.
     pub(crate) reading_directory: tokio::sync::Mutex<()>,
+    /// The directory may lack a stored change, because reading it failed.
+    pub(crate) is_directory_stale: AtomicBool,
     /// Absolute.
     pub(crate) data_dir: PathBuf,
     pub(crate) runner: Runner,
@@ -122,6 +125,7 @@ impl Context {
             data_dir: config.server.data_dir.clone(),
             directory: watch::Sender::new(Arc::new(Directory::new(config, Arc::new(granted)))),
             reading_directory: tokio::sync::Mutex::default(),
+            is_directory_stale: AtomicBool::new(false),
             runner,
             agents: Board::default(),
             hidden,
@@ -190,9 +194,20 @@ impl Context {
     /// Brings the directory in line with what the store says: before whoever changed that gets an answer.
     pub(crate) async fn read_directory(&self) -> Result<(), store::Error> {
         let _alone = self.reading_directory.lock().await;
-        let granted = Arc::new(Granted::read(&self.store).await?);
+        let granted = Granted::read(&self.store).await;
+        let granted =
+            Arc::new(granted.inspect_err(|_| self.is_directory_stale.store(true, Ordering::Release))?);
         self.directory.send_modify(|now| *now = Arc::new(Directory::new(now.config.clone(), granted)));
+        self.is_directory_stale.store(false, Ordering::Release);
         Ok(())
+    }
+
+    pub(crate) async fn refresh_stale_directory(&self) -> Result<(), store::Error> {
+        if self.is_directory_stale.load(Ordering::Acquire) {
+            Box::pin(self.read_directory()).await
+        } else {
+            Ok(())
+        }
     }
 
     /// How large a configuration may be.

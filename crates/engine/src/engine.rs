@@ -34,6 +34,19 @@ impl Engine {
         self.context.store.records()
     }
 
+    /// Resolves when the daemon may no longer write to its database, and must stop.
+    pub async fn lost_database(&self) -> store::Error {
+        self.context.store.lost().await
+    }
+
+    /// Reads the stored tokens and permissions again if that failed after their last change. Call it before authenticating.
+    ///
+    /// # Errors
+    /// Of the store. A revoked token may then still look valid, so refuse the request.
+    pub async fn refresh_stale_directory(&self) -> Result<(), store::Error> {
+        self.context.refresh_stale_directory().await
+    }
+
     /// Waits until every write that was begun is done, and frees the data directory.
     pub async fn close(&self) {
         self.context.store.clone().close().await;

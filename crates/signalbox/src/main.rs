@@ -7,6 +7,8 @@ mod daemon;
 mod demo;
 #[cfg(daemon)]
 mod parts;
+#[cfg(daemon)]
+mod storage_settings;
 
 use std::process::ExitCode;
 

@@ -1,7 +1,8 @@
 //! Writes a backup: a `.tar.gz` with a manifest, the database, the list of encryption keys in use, and the blobs.
 //!
 //! The database is copied first, then each blob that the copy refers to. Blobs never change, and none is removed
-//! meanwhile ([`SweepLock`]). The working directories of runs are not included.
+//! meanwhile ([`SweepLock`]). The working directories of runs are not included. Records from PostgreSQL are written as
+//! a SQLite file, so every backup has the same format.
 
 use std::collections::BTreeSet;
 use std::fs::File;
@@ -13,13 +14,14 @@ use files::Hashed;
 use flate2::Compression;
 use flate2::write::GzEncoder;
 use jiff::Timestamp;
-use seal::Keyring;
 use serde::{Deserialize, Serialize};
 use sqlx::{AssertSqlSafe, Connection as _, Executor as _};
 
 use crate::data_dir::{DATABASE, KEYS};
-use crate::examine::{self, Examined, Problem, StoredBlob};
-use crate::{Digest, Error, SweepLock, blocking};
+use crate::db::{Db, sqlite};
+use crate::examine::{self, Examined, Findings, Inventory, Problem, Stock, StoredBlob};
+use crate::storage::{Inspected, Storage};
+use crate::{Digest, Error, SweepLock, blocking, sql};
 
 /// The version of the archive layout.
 pub(crate) const FORMAT: u32 = 1;
@@ -53,18 +55,18 @@ pub struct BackedUp {
     pub contents: Examined,
 }
 
-/// Verifies `data_dir` and writes everything that is intact to `into`. A daemon may be running. `scratch` is a private
-/// directory with space for a copy of the database.
+/// Verifies the data and writes everything that is intact to `into`. A daemon may be running. `scratch` is a private
+/// directory with space for a copy of the database, and of the blobs if they are in a bucket.
 ///
 /// # Errors
 /// When the database cannot be copied or the archive cannot be written. The output is then unusable.
 pub async fn back_up(
-    data_dir: &Path,
-    keys: &Keyring,
+    storage: &Storage,
     into: File,
     scratch: &Path,
     release: &str,
 ) -> Result<BackedUp, Error> {
+    let Storage { data_dir, keys, .. } = storage;
     let database = data_dir.join(DATABASE);
     if !database.is_file() {
         let directory = data_dir.display();
@@ -76,17 +78,21 @@ pub async fn back_up(
         let data_dir = data_dir.to_owned();
         blocking(move || SweepLock::shared(&data_dir)).await?
     };
-    // the original is checked too, because copying drops what SQLite cannot reach
-    let (mut db, mut problems) = examine::open_checked(&database, true).await?;
-    let copy = scratch.join(DATABASE);
-    let taken_at = Timestamp::now();
-    let name = copy.display().to_string().replace('\'', "''");
-    db.execute(AssertSqlSafe(format!("VACUUM INTO '{name}'"))).await?;
-    db.close().await?;
-    let mut inventory = examine::inventory(data_dir, &copy, keys, true).await?;
+    let (copy, taken_at) = (scratch.join(DATABASE), Timestamp::now());
+    let Inspected { records, bucket } = Box::pin(storage.inspect()).await?;
+    let mut problems = match records {
+        Some(records) => Box::pin(export(records, &copy)).await.map(|()| Vec::new())?,
+        None => copy_file(&database, &copy).await?,
+    };
+    let findings = Findings::of_file(&copy, true).await?;
+    let stock = match bucket {
+        Some(bucket) => Stock::in_bucket(bucket, scratch, true).await?,
+        None => Stock::local(data_dir),
+    };
+    let mut inventory = Inventory::of(findings, &stock, data_dir, keys, true).await?;
     problems.retain(|problem| !inventory.problems.contains(problem));
     inventory.problems.splice(0..0, problems);
-    let (data_dir, release) = (data_dir.to_owned(), release.to_owned());
+    let release = release.to_owned();
     blocking(move || {
         let _lock = lock;
         let manifest = Manifest {
@@ -97,11 +103,29 @@ pub async fn back_up(
             database: Some(checksum(&copy)?),
             problems: inventory.problems.clone(),
         };
-        write(into, &manifest, &copy, &data_dir, &inventory.blobs)
+        write(into, &manifest, &copy, &stock.root, &inventory.blobs)
             .map_err(|error| Error::Refused(format!("cannot write the backup: {error}")))?;
         Ok(BackedUp { manifest, contents: inventory.into() })
     })
     .await
+}
+
+/// Returns the problems of the original, because copying drops what SQLite cannot reach.
+async fn copy_file(database: &Path, copy: &Path) -> Result<Vec<Problem>, Error> {
+    let (mut db, problems) = examine::open_checked(database, true).await?;
+    let name = copy.display().to_string().replace('\'', "''");
+    db.execute(AssertSqlSafe(format!("VACUUM INTO '{name}'"))).await?;
+    db.close().await?;
+    Ok(problems)
+}
+
+/// Writes the records of a snapshot to a new SQLite file.
+async fn export(mut records: Db, copy: &Path) -> Result<(), Error> {
+    let mut file = Db::Sqlite(sqlite::create(copy).await?);
+    file.begin().await?;
+    sql::copy::all(&mut records, &mut file).await?;
+    file.commit().await?;
+    file.close().await
 }
 
 /// The SHA-256 of a file.
@@ -129,7 +153,7 @@ fn write(
     let keys: String = keys.iter().map(|key| key.to_string() + "\n").collect();
     append(&mut archive, Path::new(KEYS), keys.len() as u64, keys.as_bytes())?;
     for blob in blobs {
-        append(&mut archive, &blob.path, blob.metadata.len(), reopen(data_dir, blob)?)?;
+        append(&mut archive, &blob.path, blob.size, reopen(data_dir, blob)?)?;
     }
     let buffered = archive.into_inner()?.finish()?;
     buffered.into_inner().map_err(io::IntoInnerError::into_error)?.sync_all()
@@ -142,11 +166,7 @@ fn reopen(data_dir: &Path, blob: &StoredBlob) -> io::Result<File> {
     let file = File::open(&path)
         .map_err(|error| if error.kind() == io::ErrorKind::NotFound { changed() } else { error })?;
     let now = file.metadata()?;
-    if (now.ino(), now.len()) == (blob.metadata.ino(), blob.metadata.len()) {
-        Ok(file)
-    } else {
-        Err(changed())
-    }
+    if (now.ino(), now.len()) == (blob.inode, blob.size) { Ok(file) } else { Err(changed()) }
 }
 
 fn append(

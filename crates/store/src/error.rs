@@ -48,6 +48,12 @@ pub enum Error {
         /// In its own words.
         reason: String,
     },
+    /// The PostgreSQL database is not this data directory's.
+    #[error("database_url: {0}")]
+    NotOwner(NotOwner),
+    /// A request to the bucket failed.
+    #[error("bucket: {0}")]
+    Bucket(String),
     /// A record can't be understood.
     #[error("the record of {id} can't be read: {reason}")]
     Damaged {
@@ -99,6 +105,31 @@ pub enum Error {
     Closed,
 }
 
+/// Why a data directory may not use its database.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+pub enum NotOwner {
+    /// It has another owner.
+    #[error(
+        "the database belongs to another data directory. If that directory's daemon is gone for good, run `signalbox storage \
+         adopt`; otherwise use another database"
+    )]
+    Other,
+    /// It has no installation.
+    #[error(
+        "the database is empty, but this installation has records: correct the URL, or restore the database"
+    )]
+    Empty,
+    /// It lacks commits.
+    #[error(
+        "the database has lost changes, as after a restore or a failover to an asynchronous replica: run `signalbox storage \
+         adopt`, which ends the unfinished runs"
+    )]
+    RolledBack,
+    /// A daemon has started on it meanwhile.
+    #[error("another daemon has taken over the database: run only one daemon on it")]
+    TakenOver,
+}
+
 /// What a failure of the database means.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum DatabaseFailure {
@@ -117,6 +148,12 @@ pub enum DatabaseFailure {
     /// The disk failed.
     #[error("input or output failed")]
     Io,
+    /// The server cannot be reached, or refuses connections.
+    #[error("unavailable")]
+    Unavailable,
+    /// A unique value is taken.
+    #[error("duplicate value")]
+    Duplicate,
     /// Anything else.
     #[error("failed")]
     Other,
@@ -127,14 +164,16 @@ impl Error {
     /// to an end, with these words.
     pub const fn can_pass(&self) -> bool {
         match self {
-            Self::DataDirInUse { .. } | Self::Closed => true,
+            // A daemon that is not the owner stops, and must not end runs meanwhile.
+            Self::DataDirInUse { .. } | Self::Closed | Self::Bucket(_) | Self::NotOwner(_) => true,
             Self::DataDir { reason, .. } | Self::Blob { reason, .. } => reason.can_pass(),
             Self::Database { kind, .. } => match kind {
                 DatabaseFailure::Full
                 | DatabaseFailure::Busy
                 | DatabaseFailure::ReadOnly
-                | DatabaseFailure::Io => true,
-                DatabaseFailure::Corrupt | DatabaseFailure::Other => false,
+                | DatabaseFailure::Io
+                | DatabaseFailure::Unavailable => true,
+                DatabaseFailure::Corrupt | DatabaseFailure::Duplicate | DatabaseFailure::Other => false,
             },
             Self::NewerRelease { .. }
             | Self::Damaged { .. }
@@ -189,6 +228,7 @@ impl From<sqlx::Error> for Error {
             sqlx::Error::PoolTimedOut => DatabaseFailure::Busy,
             sqlx::Error::PoolClosed | sqlx::Error::WorkerCrashed => return Self::Closed,
             sqlx::Error::Io(_) => DatabaseFailure::Io,
+            sqlx::Error::Database(database) if database.is_unique_violation() => DatabaseFailure::Duplicate,
             sqlx::Error::Database(database) => {
                 // SQLite's extended result codes hold the primary one in their lowest byte
                 match database.code().and_then(|code| code.parse::<u32>().ok()).map(|code| code & 0xff) {

@@ -1,17 +1,20 @@
 //! Verifies a data directory without changing it. `doctor`, `backup` and `restore` share these checks.
 
-use std::collections::BTreeSet;
-use std::fs::{self, Metadata};
+use std::collections::{BTreeSet, HashMap};
+use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
-use std::{fmt, io};
+use std::{fmt, fs, io};
 
 use seal::Keyring;
 use serde::{Deserialize, Serialize};
-use sqlx::{Connection as _, SqliteConnection};
+use sqlx::SqliteConnection;
 
 use crate::blobs::{BlobStore, KeysInUse, Lies, SEALED};
-use crate::data_dir::{BLOBS, DATABASE};
+use crate::bucket::{Bucket, Object};
+use crate::data_dir::{BLOBS, DATABASE, private_dir};
+use crate::db::{Db, sqlite};
 use crate::sql::references::References;
+use crate::storage::{Inspected, Storage};
 use crate::{Digest, Error, blocking, sql, wal};
 
 /// Something that is missing or damaged.
@@ -56,7 +59,9 @@ pub struct Examined {
 pub(crate) struct StoredBlob {
     /// Relative to the data directory.
     pub(crate) path: PathBuf,
-    pub(crate) metadata: Metadata,
+    pub(crate) size: u64,
+    /// Zero if there is no file.
+    pub(crate) inode: u64,
     /// Known only after a deep check.
     pub(crate) encryption: Option<Lies>,
 }
@@ -75,9 +80,21 @@ pub(crate) struct Inventory {
 ///
 /// # Errors
 /// When the database cannot be read, or was written by a newer release.
-pub async fn examine(data_dir: &Path, keys: &Keyring, deep: bool) -> Result<Examined, Error> {
+pub async fn examine(storage: &Storage, deep: bool) -> Result<Examined, Error> {
+    let Storage { data_dir, keys, .. } = storage;
+    let Inspected { records, bucket } = Box::pin(storage.inspect()).await?;
     let missing_key = KeysInUse::read(data_dir).and_then(|in_use| in_use.check(keys)).err();
-    let mut inventory = inventory(data_dir, &data_dir.join(DATABASE), keys, deep).await?;
+    let findings = match records {
+        Some(mut db) => Findings::of(&mut db, Vec::new(), deep).await?,
+        None => Findings::of_file(&data_dir.join(DATABASE), deep).await?,
+    };
+    let scratch = bucket.as_ref().map(|_| tempfile::tempdir()).transpose();
+    let scratch = scratch.map_err(|error| Error::file(std::env::temp_dir(), &error))?;
+    let stock = match bucket.zip(scratch.as_ref()) {
+        Some((bucket, scratch)) => Stock::in_bucket(bucket, scratch.path(), false).await?,
+        None => Stock::local(data_dir),
+    };
+    let mut inventory = Inventory::of(findings, &stock, data_dir, keys, deep).await?;
     inventory.problems.splice(0..0, missing_key.map(Problem::new));
     Ok(inventory.into())
 }
@@ -87,31 +104,86 @@ impl From<Inventory> for Examined {
         Self {
             problems,
             files: blobs.len(),
-            bytes: blobs.iter().map(|blob| blob.metadata.len()).sum(),
+            bytes: blobs.iter().map(|blob| blob.size).sum(),
             unencrypted: blobs.iter().filter(|blob| blob.path.extension().is_none()).count(),
         }
     }
 }
 
-/// Checks `database`, and the blobs below `data_dir` that it refers to.
-pub(crate) async fn inventory(
-    data_dir: &Path,
-    database: &Path,
-    keys: &Keyring,
-    deep: bool,
-) -> Result<Inventory, Error> {
-    let (mut db, mut problems) = open_checked(database, deep).await?;
-    let is_migrated = sql::integrity::is_migrated(&mut db, database).await?;
-    let mut references = sql::references::of(&mut db).await?;
-    if deep && is_migrated {
-        references.damaged.extend(sql::integrity::undecodable(&mut db).await?);
+/// What the checks of a database found.
+pub(crate) struct Findings {
+    problems: Vec<Problem>,
+    references: References,
+}
+
+impl Findings {
+    pub(crate) async fn of_file(database: &Path, deep: bool) -> Result<Self, Error> {
+        let (mut db, problems) = open_checked(database, deep).await?;
+        let is_migrated = sqlite::is_migrated(&mut db, database).await?;
+        let mut db = Db::Sqlite(db);
+        let findings = Self::of(&mut db, problems, deep && is_migrated).await?;
+        db.close().await?;
+        Ok(findings)
     }
-    db.close().await?;
-    let damaged: BTreeSet<String> = references.damaged.iter().map(ToString::to_string).collect();
-    problems.extend(damaged.into_iter().map(Problem::new));
-    let mut inventory = Inventory { problems, ..Inventory::default() };
-    inventory.check_blobs(data_dir, references, keys, deep).await;
-    Ok(inventory)
+
+    async fn of(db: &mut Db, mut problems: Vec<Problem>, decode_all: bool) -> Result<Self, Error> {
+        let mut references = sql::references::of(db).await?;
+        if decode_all {
+            references.damaged.extend(sql::integrity::undecodable(db).await?);
+        }
+        let damaged: BTreeSet<String> = references.damaged.iter().map(ToString::to_string).collect();
+        problems.extend(damaged.into_iter().map(Problem::new));
+        Ok(Self { problems, references })
+    }
+}
+
+/// Where blobs are checked. A bucket's own objects are checked, never the daemon's cache.
+pub(crate) struct Stock {
+    /// Has `blobs/`, or receives the downloads.
+    pub(crate) root: PathBuf,
+    bucket: Option<(Bucket, HashMap<PathBuf, Object>)>,
+    keeps_files: bool,
+}
+
+impl Stock {
+    pub(crate) fn local(data_dir: &Path) -> Self {
+        Self { root: data_dir.to_owned(), bucket: None, keeps_files: true }
+    }
+
+    /// Call this after the records were read, so that the listing has every blob that they refer to.
+    pub(crate) async fn in_bucket(bucket: Bucket, scratch: &Path, keeps_files: bool) -> Result<Self, Error> {
+        let listed =
+            blocking(move || bucket.keys().and_then(|_| bucket.list()).map(|objects| (bucket, objects)))
+                .await?;
+        Ok(Self { root: scratch.to_owned(), bucket: Some(listed), keeps_files })
+    }
+
+    /// The outer error is one of the bucket or the scratch directory.
+    async fn locate(&self, digest: Digest, download: bool) -> Result<io::Result<Option<StoredBlob>>, Error> {
+        if let Some((bucket, objects)) = &self.bucket {
+            let Some((path, object)) = blob_paths(digest).iter().find_map(|path| objects.get_key_value(path))
+            else {
+                return Ok(Ok(None));
+            };
+            if !download {
+                return Ok(Ok(Some(StoredBlob {
+                    path: path.clone(),
+                    size: object.size,
+                    inode: 0,
+                    encryption: None,
+                })));
+            }
+            let (bucket, name, to) = (bucket.clone(), path.clone(), self.root.join(path));
+            let download = move || {
+                let file = private_dir(to.parent().unwrap_or(&to)).and_then(|()| files::create_private(&to));
+                bucket.download(&name, &mut file.map_err(|error| Error::file(&to, &error))?)
+            };
+            if !blocking(download).await? {
+                return Ok(Ok(None));
+            }
+        }
+        Ok(locate(&self.root, digest))
+    }
 }
 
 /// Opens a database and checks the structure of its files.
@@ -129,25 +201,33 @@ pub(crate) async fn open_checked(
     if blocking(scan).await? {
         problems.push(Problem::new(format!("{} is damaged: recent changes are lost", log.display())));
     }
-    let mut db = sql::to_copy(database).await?;
-    let found = sql::integrity::structure(&mut db, deep).await?;
+    let mut db = sqlite::to_copy(database).await?;
+    let found = sqlite::structure(&mut db, deep).await?;
     problems.extend(found.iter().map(|line| Problem::new(format!("the database is damaged: {line}"))));
     Ok((db, problems))
 }
 
 impl Inventory {
-    async fn check_blobs(&mut self, data_dir: &Path, references: References, keys: &Keyring, deep: bool) {
-        let blobs = BlobStore::new(data_dir.join(BLOBS), keys.clone());
+    /// Checks the blobs that the records refer to. `data_dir` lists the keys in use.
+    pub(crate) async fn of(
+        findings: Findings,
+        stock: &Stock,
+        data_dir: &Path,
+        keys: &Keyring,
+        deep: bool,
+    ) -> Result<Self, Error> {
+        let Findings { problems, references: References { required, mentioned, .. } } = findings;
+        let mut inventory = Self { problems, ..Self::default() };
+        let blobs = BlobStore::new(stock.root.join(BLOBS), keys.clone(), None);
         let in_use = KeysInUse::read(data_dir).ok();
-        let References { required, mentioned, .. } = references;
         for digest in required.keys().copied().chain(mentioned).collect::<BTreeSet<_>>() {
             let used_as = required.get(&digest);
             let mut report = |what: &dyn fmt::Display| {
                 let used_as = used_as.map_or("named in a record", String::as_str);
                 let message = format!("blob {digest} ({used_as}) {what}");
-                self.problems.push(Problem { blob: Some(digest), message });
+                inventory.problems.push(Problem { blob: Some(digest), message });
             };
-            let (path, metadata) = match locate(data_dir, digest) {
+            let blob = match stock.locate(digest, deep).await? {
                 Ok(Some(found)) => found,
                 Ok(None) | Err(_) if used_as.is_none() => continue,
                 Ok(None) => {
@@ -160,10 +240,15 @@ impl Inventory {
                 }
             };
             if !deep {
-                self.blobs.push(StoredBlob { path, metadata, encryption: None });
+                inventory.blobs.push(blob);
                 continue;
             }
-            let encryption = match blobs.open_verified(digest).await {
+            let verified = blobs.open_verified(digest).await;
+            if !stock.keeps_files {
+                // The scratch directory is removed in the end anyway.
+                let _ = fs::remove_file(stock.root.join(&blob.path));
+            }
+            let encryption = match verified {
                 Ok(blob) => blob.key().map_or(Lies::InClear, Lies::SealedWith),
                 Err(Error::NoKey { key, .. })
                     if in_use.as_ref().is_some_and(|in_use| in_use.has(Lies::SealedWith(key))) =>
@@ -173,7 +258,7 @@ impl Inventory {
                 }
                 Err(Error::BlobDamaged { .. }) => {
                     report(&"is damaged: its content does not match its digest");
-                    self.corrupt.push(path);
+                    inventory.corrupt.push(blob.path);
                     continue;
                 }
                 Err(error) => {
@@ -181,8 +266,9 @@ impl Inventory {
                     continue;
                 }
             };
-            self.blobs.push(StoredBlob { path, metadata, encryption: Some(encryption) });
+            inventory.blobs.push(StoredBlob { encryption: Some(encryption), ..blob });
         }
+        Ok(inventory)
     }
 }
 
@@ -193,10 +279,17 @@ pub(crate) fn blob_paths(digest: Digest) -> [PathBuf; 2] {
     [unencrypted.with_extension(SEALED), unencrypted]
 }
 
-fn locate(data_dir: &Path, digest: Digest) -> io::Result<Option<(PathBuf, Metadata)>> {
+fn locate(data_dir: &Path, digest: Digest) -> io::Result<Option<StoredBlob>> {
     for path in blob_paths(digest) {
         match fs::metadata(data_dir.join(&path)) {
-            Ok(metadata) if metadata.is_file() => return Ok(Some((path, metadata))),
+            Ok(metadata) if metadata.is_file() => {
+                return Ok(Some(StoredBlob {
+                    path,
+                    size: metadata.len(),
+                    inode: metadata.ino(),
+                    encryption: None,
+                }));
+            }
             Ok(_) => return Err(io::Error::other("not a regular file")),
             Err(error) if error.kind() == io::ErrorKind::NotFound => {}
             Err(error) => return Err(error),

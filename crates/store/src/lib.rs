@@ -5,14 +5,15 @@
 //! <data_dir>/            0700, one daemon at a time
 //!   lock                 held as long as the store is open; says by which process
 //!   signalbox.db         SQLite: the records
+//!   storage.json         the PostgreSQL database and the bucket that it belongs to, if any
 //!   keys                 the ids of the keys that files are sealed with
 //!   blobs/ab/abcdef…     0600, named by the SHA-256 of the content; `.sealed` behind it where it is encrypted
 //!   runs/, locks/, …     the engine's
 //! ```
 //!
 //! [`Store`] is the one door, and [`Records`] the same door for those who only read. Reads go to a few read-only
-//! connections; writes go through one writer (`writer.rs`), where those that wait together share a transaction. All SQL
-//! is in `sql/`; what a change makes of a record is decided by pure functions (`transition.rs`, `state_file.rs`) and by
+//! connections; writes go through one writer (`writer.rs`), where those that wait together share a transaction. The SQL
+//! is in `sql/`, and `db/` runs it on SQLite or PostgreSQL; what a change makes of a record is decided by pure functions (`transition.rs`, `state_file.rs`) and by
 //! the [`lifecycle`] crate. Time and ids come from the caller.
 //!
 //! Invariants, each proven by the suite in `tests/`:
@@ -35,8 +36,10 @@
 
 mod backup;
 mod blobs;
+mod bucket;
 mod change;
 mod data_dir;
+mod db;
 mod digest;
 #[cfg(doctest)]
 mod does_not_compile;
@@ -48,6 +51,7 @@ mod revision;
 mod sql;
 mod state_check;
 mod state_file;
+mod storage;
 mod store;
 mod sweep_lock;
 mod sync;
@@ -56,11 +60,12 @@ mod wal;
 mod writer;
 
 pub use backup::{BackedUp, Manifest, back_up};
-pub use blobs::{Blob, BlobSink, BlobStore, Blobs, PutBlob, Resealed, Scratch, Swept, reseal};
+pub use blobs::{Blob, BlobSink, BlobStore, Blobs, PutBlob, Resealed, Scratch, Swept};
+pub use bucket::BucketSettings;
 pub use change::Change;
 pub use digest::{Digest, InvalidDigest};
 pub use error::{
-    AddStateError, BackingError, DatabaseFailure, Error, LockError, PushStateError, RecordError,
+    AddStateError, BackingError, DatabaseFailure, Error, LockError, NotOwner, PushStateError, RecordError,
     StateConflict,
 };
 pub use examine::{Examined, Problem, examine};
@@ -85,6 +90,7 @@ pub use state_file::{
     InvalidState, ReadStateError, StateMeta, StateOutput, StateResource, copy_with_serial, state_outputs,
     state_resources,
 };
+pub use storage::{Adoption, Moved, Storage, move_storage, reseal};
 pub use store::{Expired, Records, Store, Synced};
 pub use sweep_lock::SweepLock;
 

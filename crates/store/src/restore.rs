@@ -16,7 +16,7 @@ use seal::Keyring;
 use crate::backup::{FORMAT, MANIFEST, Manifest, checksum};
 use crate::blobs::KeysInUse;
 use crate::data_dir::{BLOBS, DATABASE, KEYS, RESTORING, private_dir};
-use crate::examine::{self, Problem, blob_paths};
+use crate::examine::{Findings, Inventory, Problem, Stock, blob_paths};
 use crate::{Error, blocking};
 
 /// What is moved into an existing data directory before the database.
@@ -50,7 +50,8 @@ pub async fn restore(
     })
     .await?;
     KeysInUse::read(&staging.path)?.check(keys)?;
-    let inventory = examine::inventory(&staging.path, &staging.path.join(DATABASE), keys, true).await?;
+    let findings = Findings::of_file(&staging.path.join(DATABASE), true).await?;
+    let inventory = Inventory::of(findings, &Stock::local(&staging.path), &staging.path, keys, true).await?;
     // some readers do not verify a blob, so a corrupt one is worse than a missing one
     for path in inventory.corrupt.iter().map(|path| staging.path.join(path)) {
         files::remove(&path).map_err(|error| Error::data_dir(&path, &error))?;

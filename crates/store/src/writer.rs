@@ -16,13 +16,14 @@ use std::pin::Pin;
 use std::sync::Arc;
 
 use lifecycle::id::WorkspaceId;
-use sqlx::{Connection as _, SqliteConnection};
 use tokio::sync::{broadcast, mpsc, oneshot, watch};
 
+use crate::Error;
 use crate::change::Change;
 use crate::data_dir::DataDir;
+use crate::db::Db;
 use crate::revision::{Extent, Revisions};
-use crate::{Error, sql};
+use crate::storage::Primary;
 
 /// Writes that may wait before those who ask have to.
 const QUEUE: usize = 1024;
@@ -35,7 +36,7 @@ pub(crate) type Job<'t, R> = Pin<Box<dyn Future<Output = R> + Send + 't>>;
 
 /// A write's view of the transaction.
 pub(crate) struct Tx {
-    db: SqliteConnection,
+    db: Db,
     changes: Vec<Change>,
     /// Of the write that is being done.
     extent: Option<Extent>,
@@ -43,7 +44,7 @@ pub(crate) struct Tx {
 
 impl Tx {
     /// For the functions of [`crate::sql`].
-    pub(crate) fn sql(&mut self) -> &mut SqliteConnection {
+    pub(crate) fn sql(&mut self) -> &mut Db {
         &mut self.db
     }
 
@@ -117,14 +118,22 @@ pub(crate) struct Writer {
 impl Writer {
     /// Starts the writer. It keeps the data directory until it is done.
     pub(crate) fn start(
-        db: SqliteConnection,
+        db: Option<Db>,
+        primary: Arc<Primary>,
         changes: broadcast::Sender<Change>,
         revisions: Revisions,
         data_dir: Arc<DataDir>,
     ) -> Self {
         let (queue, requests) = mpsc::channel(QUEUE);
         let (close, closing) = watch::channel(false);
-        tokio::spawn(serve(db, requests, closing, changes, revisions, data_dir));
+        let shared = Arc::new(Shared { primary, changes, revisions, _data_dir: data_dir, closing });
+        tokio::spawn(async move {
+            tokio::select! {
+                () = serve(db, requests, &shared) => {}
+                never = shared.primary.watch() => match never {},
+            }
+            shared.primary.close().await;
+        });
         Self { queue, close: Arc::new(close) }
     }
 
@@ -148,15 +157,18 @@ impl Writer {
     }
 }
 
-async fn serve(
-    db: SqliteConnection,
-    mut requests: mpsc::Receiver<Box<dyn Write>>,
-    mut closing: watch::Receiver<bool>,
+/// What the writer's batches share.
+struct Shared {
+    primary: Arc<Primary>,
     changes: broadcast::Sender<Change>,
     revisions: Revisions,
-    data_dir: Arc<DataDir>,
-) {
-    let mut db = Some(db);
+    _data_dir: Arc<DataDir>,
+    /// Last, because [`Writer::close`] returns when this is dropped.
+    closing: watch::Receiver<bool>,
+}
+
+async fn serve(mut db: Option<Db>, mut requests: mpsc::Receiver<Box<dyn Write>>, shared: &Arc<Shared>) {
+    let mut closing = shared.closing.clone();
     let mut batch = Vec::with_capacity(BATCH);
     loop {
         let received = tokio::select! {
@@ -171,13 +183,7 @@ async fn serve(
         if received == 0 {
             break;
         }
-        let work = carry_out(
-            db.take(),
-            std::mem::take(&mut batch),
-            changes.clone(),
-            revisions.clone(),
-            Arc::clone(&data_dir),
-        );
+        let work = carry_out(db.take(), std::mem::take(&mut batch), Arc::clone(shared));
         // in its own task, so that a panic costs one batch (whose transaction ends with its connection) and
         // not the writer
         db = tokio::spawn(work).await.unwrap_or_else(|panic| {
@@ -191,7 +197,6 @@ async fn serve(
     {
         tracing::warn!(%error, "the database was not closed in order; nothing is lost by that");
     }
-    drop((data_dir, closing));
 }
 
 fn reason(panic: Box<dyn Any + Send>) -> String {
@@ -202,18 +207,12 @@ fn reason(panic: Box<dyn Any + Send>) -> String {
 }
 
 /// Carries out a batch and answers it. Returns the connection, if it can be used again.
-async fn carry_out(
-    db: Option<SqliteConnection>,
-    mut batch: Vec<Box<dyn Write>>,
-    changes: broadcast::Sender<Change>,
-    revisions: Revisions,
-    data_dir: Arc<DataDir>,
-) -> Option<SqliteConnection> {
-    let (db, failure) = match transact(db, &mut batch, &revisions, &data_dir).await {
-        Ok(Tx { db, changes: committed, .. }) => {
+async fn carry_out(db: Option<Db>, mut batch: Vec<Box<dyn Write>>, shared: Arc<Shared>) -> Option<Db> {
+    let (db, failure) = match Box::pin(transact(db, &mut batch, &shared)).await {
+        Ok((db, committed)) => {
             // without a reader there is nobody to tell
-            committed.into_iter().for_each(|change| drop(changes.send(change)));
-            (Some(db), None)
+            committed.into_iter().for_each(|change| drop(shared.changes.send(change)));
+            (db, None)
         }
         Err(error) => {
             tracing::error!(%error, writes = batch.len(), "nothing was written");
@@ -227,31 +226,24 @@ async fn carry_out(
 /// All writes in one transaction. After an error there is no telling what is left of the transaction, so
 /// its connection is dropped, and with it the transaction.
 async fn transact(
-    db: Option<SqliteConnection>,
+    db: Option<Db>,
     batch: &mut [Box<dyn Write>],
-    revisions: &Revisions,
-    data_dir: &DataDir,
-) -> Result<Tx, Error> {
-    let db = match db {
-        Some(db) => db,
-        None => sql::writer(&data_dir.database()).await?,
-    };
-    let mut tx = Tx { db, changes: Vec::new(), extent: None };
+    shared: &Shared,
+) -> Result<(Option<Db>, Vec<Change>), Error> {
+    let mut tx = Tx { db: shared.primary.begin(db).await?, changes: Vec::new(), extent: None };
     let mut extents = Vec::new();
-    sql::begin(tx.sql()).await?;
     for write in batch {
         let published = tx.changes.len();
         tx.extent = Some(Extent::All);
-        sql::begin_write(tx.sql()).await?;
+        tx.db.run("SAVEPOINT write").await?;
         if write.run(&mut tx).await {
-            sql::keep_write(tx.sql()).await?;
+            tx.db.run("RELEASE write").await?;
             extents.extend(tx.extent);
         } else {
-            sql::undo_write(tx.sql()).await?;
+            tx.db.run("ROLLBACK TO write; RELEASE write").await?;
             tx.changes.truncate(published);
         }
     }
-    let _committing = revisions.committing(&extents);
-    sql::commit(tx.sql()).await?;
-    Ok(tx)
+    let _committing = shared.revisions.committing(&extents);
+    Ok((shared.primary.commit(tx.db, &shared.closing).await?, tx.changes))
 }

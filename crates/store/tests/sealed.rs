@@ -137,9 +137,9 @@ async fn what_lay_in_clear_is_sealed_and_a_key_can_be_changed_and_given_up() {
         assert!(store.lies_in_clear() || !clear);
         // beside a store that is open with the same keys
         let one = std::slice::from_ref(&beside);
-        let done = reseal(dir.path(), &keys, one, |_| ()).unwrap();
+        let done = reseal(&store::Storage::local(dir.path(), &keys), one, |_| ()).unwrap();
         assert_eq!((done.rewritten, done.failed.as_slice()), (2, [].as_slice()));
-        assert_eq!(reseal(dir.path(), &keys, one, |_| ()).unwrap().unchanged, 2);
+        assert_eq!(reseal(&store::Storage::local(dir.path(), &keys), one, |_| ()).unwrap().unchanged, 2);
         assert_eq!(lies_in_clear(dir.path()), clear);
         assert_eq!(store.blobs().read(blob.digest).await.unwrap(), large);
         let settings = fs::read(&beside).unwrap();
@@ -161,10 +161,10 @@ async fn a_daemon_that_writes_with_another_key_is_not_gone_past() {
     let store = Store::open_with(dir.path(), with(&first)).await.unwrap();
     store.blobs().put_bytes(SECRET).await.unwrap();
     let keys = Keyring::new(Some(second), [first]);
-    let refused = reseal(dir.path(), &keys, &[], |_| ()).unwrap_err();
+    let refused = reseal(&store::Storage::local(dir.path(), &keys), &[], |_| ()).unwrap_err();
     assert!(matches!(&refused, Error::Refused(words) if words.contains("restart")), "{refused}");
     store.close().await;
-    assert_eq!(reseal(dir.path(), &keys, &[], |_| ()).unwrap().rewritten, 1);
+    assert_eq!(reseal(&store::Storage::local(dir.path(), &keys), &[], |_| ()).unwrap().rewritten, 1);
 }
 
 #[tokio::test]
@@ -177,7 +177,7 @@ async fn what_can_not_be_read_stays_and_keeps_its_key_in_use() {
     fs::write(store.blobs().path(bad.digest), "damaged").unwrap();
     store.close().await;
     let keys = Keyring::new(Some(second.clone()), [first.clone()]);
-    let done = reseal(dir.path(), &keys, &[], |_| ()).unwrap();
+    let done = reseal(&store::Storage::local(dir.path(), &keys), &[], |_| ()).unwrap();
     assert_eq!((done.rewritten, done.failed.len()), (1, 1));
     assert!(done.failed[0].contains(&bad.digest.to_string()), "{:?}", done.failed);
     let refused = Store::open_with(dir.path(), with(&second)).await.unwrap_err();

@@ -39,8 +39,13 @@ pub(crate) async fn measure(rows: &mut Rows) -> anyhow::Result<()> {
     let (scratch, restored) = (tempfile::tempdir()?, tempfile::tempdir()?);
     let keys = seal::Keyring::default();
     let started = Instant::now();
-    let backed_up =
-        store::back_up(&data, &keys, std::fs::File::create(&backup)?, scratch.path(), "bench").await?;
+    let backed_up = store::back_up(
+        &store::Storage::local(&data, &keys),
+        std::fs::File::create(&backup)?,
+        scratch.path(),
+        "bench",
+    )
+    .await?;
     let backing_up = started.elapsed();
     anyhow::ensure!(backed_up.contents.problems.is_empty(), "incomplete backup: {:?}", backed_up.contents);
     let started = Instant::now();

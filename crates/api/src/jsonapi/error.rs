@@ -212,7 +212,7 @@ impl From<Misfit> for ApiError {
 
 impl From<store::Error> for ApiError {
     fn from(error: store::Error) -> Self {
-        use store::DatabaseFailure::{Busy, Full};
+        use store::DatabaseFailure::{Busy, Full, Unavailable};
         match error {
             store::Error::NotFound(what) => Self::not_found(what),
             store::Error::Database { kind: Full, .. } => Self::no_space(&error),
@@ -220,6 +220,15 @@ impl From<store::Error> for ApiError {
                 tracing::error!(%error, "the store refuses work");
                 let detail = "another process holds the daemon's database, a backup for instance: try again";
                 Self::new(StatusCode::SERVICE_UNAVAILABLE, detail)
+            }
+            store::Error::Database { kind: Unavailable, .. }
+            | store::Error::Bucket(_)
+            | store::Error::NotOwner(_) => {
+                tracing::error!(%error, "the storage is unavailable");
+                Self::new(
+                    StatusCode::SERVICE_UNAVAILABLE,
+                    "the daemon cannot reach its database or bucket; try again later",
+                )
             }
             store::Error::Damaged { ref id, .. } => {
                 tracing::error!(%error, "a record can't be read");

@@ -91,6 +91,7 @@ impl Rules {
         B: Body,
     {
         let (mut parts, body) = request.into_parts();
+        api.engine().refresh_stale_directory().await?;
         let caller = S::Right::admit(api, &parts.headers)?;
         let purpose = caller.purpose();
         purpose.admit(self.right, self.on_the_way)?;

@@ -8,10 +8,16 @@ use crate::model::Config;
 use settings::DIGEST_PREFIX;
 
 /// The settings of the `server` block that are read only at startup.
-const NEED_RESTART: [&str; 9] = [
+const NEED_RESTART: [&str; 15] = [
     "listen",
     "metrics_listen",
     "data_dir",
+    "database_url",
+    "bucket.url",
+    "bucket.region",
+    "bucket.endpoint",
+    "bucket.access_key",
+    "bucket.secret_key",
     "public_url",
     "tls.cert",
     "tls.key",

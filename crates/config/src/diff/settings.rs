@@ -21,6 +21,7 @@ use crate::model::{
     Source, TlsConfig, WorkspaceConfig,
 };
 use crate::sensitive::Sensitive;
+use crate::storage::BucketConfig;
 use crate::values::{HttpHost, Pattern, TokenDigest};
 
 /// No JSON text begins like this.
@@ -193,6 +194,8 @@ pub(super) fn of_server(server: &ServerConfig) -> BTreeMap<String, String> {
     let ServerConfig {
         listen,
         data_dir,
+        database_url,
+        bucket,
         max_concurrent_runs,
         max_concurrent_fetches,
         max_concurrent_policy_checks,
@@ -264,6 +267,14 @@ pub(super) fn of_server(server: &ServerConfig) -> BTreeMap<String, String> {
     block.hide("encryption_key", current.map(|id| id.to_string()));
     let previous = encryption.ids().filter(|id| Some(*id) != current);
     block.hide("previous_encryption_keys", previous.map(|id| id.to_string()).collect::<Vec<_>>());
+    block.hide("database_url", database_url.as_ref().map(Sensitive::expose));
+    if let Some(BucketConfig { name, prefix, region, endpoint, credentials }) = bucket {
+        block.show("bucket.url", format!("s3://{name}/{prefix}"));
+        block.show("bucket.region", region);
+        block.show("bucket.endpoint", endpoint);
+        block.hide("bucket.access_key", credentials.as_ref().map(|(id, _)| id));
+        block.hide("bucket.secret_key", credentials.as_ref().map(|(_, secret)| secret.expose()));
+    }
     if let Some(TlsConfig { cert, key }) = tls {
         block.path("tls.cert", Some(cert));
         block.path("tls.key", Some(key));

@@ -14,6 +14,7 @@ mod schedules;
 mod server;
 mod settings;
 mod source;
+mod storage;
 mod team;
 mod tokens;
 mod user;

@@ -10,6 +10,7 @@ use super::connection::poll_interval;
 use super::engine::choice;
 use super::labels::single_block;
 use super::retention::retention;
+use super::storage::{bucket, database_url};
 use crate::context::{Context, Issue, Span};
 use crate::decode::OneOrMore;
 use crate::diagnostic::Code;
@@ -31,6 +32,8 @@ pub(crate) fn server<'a>(
     let mut settings = ServerConfig {
         listen: SocketAddr::from((Ipv4Addr::LOCALHOST, 8080)),
         data_dir: context.base.join("data"),
+        database_url: None,
+        bucket: None,
         max_concurrent_runs: 4,
         max_concurrent_fetches: 4,
         max_concurrent_policy_checks: 4,
@@ -120,6 +123,9 @@ fn read(block: &Block<'_>, settings: &mut ServerConfig, context: &mut Context<'_
     let requests = fields.whole("max_requests_per_second", 1..=1_000_000, context);
     set(&mut settings.max_requests_per_second, requests.and_then(|number| u32::try_from(number).ok()));
     settings.retention = retention(&fields, settings.retention, context);
+    settings.database_url = database_url(&fields, context);
+    settings.bucket =
+        single_block(&fields, "bucket", context).and_then(|(block, span)| bucket(block, &span, context));
     settings.encryption = encryption(&fields, context);
     settings.engine = choice(&fields, context);
     set(&mut settings.force_cancel_after, fields.optional("force_cancel_after", context));

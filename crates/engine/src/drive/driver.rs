@@ -128,6 +128,7 @@ impl Driver {
 
     async fn turn(&mut self) -> Result<Next, Trouble> {
         fault::point(&self.context.data_dir, "run-actor");
+        self.context.refresh_stale_directory().await?;
         let run = self.context.store.run(self.run).await?;
         if let (Some(words), Mode::Ordinary) = (&run.damaged, &self.mode) {
             self.mode = Mode::LastResort { reason: words.clone() };

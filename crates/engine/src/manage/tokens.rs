@@ -1,6 +1,7 @@
 //! Tokens that are made through the API: of people, teams, organizations and agent pools.
 
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 use jiff::tz::TimeZone;
 use jiff::{Timestamp, ToSpan as _};
@@ -87,7 +88,9 @@ impl Engine {
         let _alone = self.context.reading_directory.lock().await;
         let token = match self.context.store.object(id).await {
             Err(store::Error::NotFound(_)) => None,
-            found => Some(found?),
+            found => {
+                Some(found.inspect_err(|_| self.context.is_directory_stale.store(true, Ordering::Release))?)
+            }
         };
         self.context.directory.send_modify(|now| *now = Arc::new(now.with_token(id, token)));
         Ok(())

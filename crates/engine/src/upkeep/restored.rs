@@ -6,6 +6,15 @@ use lifecycle::job::JobEvent;
 use lifecycle::{Event, Stage, WorkspaceRights};
 use store::{Actor, Error, JobUpdate, Lock, RecordError, RunEvent, RunUpdate, Store};
 
+/// Why the records may lack what happened last.
+#[derive(Debug, Clone, Copy)]
+pub enum Recovery {
+    /// They are from a backup of this time.
+    Restore(Timestamp),
+    /// Their database was taken from another data directory, or was rolled back.
+    Adoption,
+}
+
 /// Ends every run that was not over when the backup was taken, since none of them may be executed a second time, and takes the
 /// workspaces out of service in which an apply was going on. In all others the next plan waits for a person. Gives the runs.
 ///
@@ -13,9 +22,15 @@ use store::{Actor, Error, JobUpdate, Lock, RecordError, RunEvent, RunUpdate, Sto
 /// Of the store. Calling it again goes on.
 pub async fn end_what_was_under_way(
     store: &Store,
-    taken_at: Timestamp,
+    recovery: Recovery,
     now: Timestamp,
 ) -> Result<Vec<RunId>, Error> {
+    let cause = match recovery {
+        Recovery::Restore(taken_at) => {
+            format!("restored from a backup of {}", taken_at.strftime("%Y-%m-%d %H:%M:%S UTC"))
+        }
+        Recovery::Adoption => "recovered with `signalbox storage adopt`".to_owned(),
+    };
     store.set_restored(now).await?;
     let mut ended = Vec::new();
     for record in store.open_jobs().await? {
@@ -26,18 +41,14 @@ pub async fn end_what_was_under_way(
     for run in store.non_final_runs().await? {
         if run.state.stage() == Stage::Apply {
             let reason = format!(
-                "restored from a backup of {}, when {} was applying: look whether the state knows what it made, bring the \
+                "{cause}, when {} was applying: look whether the state knows what it made, bring the \
                  right one with signalbox state push, then unlock the workspace",
-                taken_at.strftime("%Y-%m-%d %H:%M:%S UTC"),
                 run.id
             );
             let lock = Lock { by: Lock::DAEMON.to_owned(), reason, at: now };
             store.lock_out(run.workspace, lock).await?;
         }
-        let words = format!(
-            "restored from a backup of {}: what became of this run since then is not known",
-            taken_at.strftime("%Y-%m-%d %H:%M:%S UTC")
-        );
+        let words = format!("{cause}: what became of this run since then is not known");
         let event = RunEvent {
             run: run.id,
             event: Event::Cancel,

@@ -5,12 +5,12 @@ use std::process::ExitCode;
 
 use super::args::Global;
 use super::args::admin::{
-    AdminCommand, ConfigCommand, DemoArgs, EncryptionCommand, TokenCommand, config_file,
+    AdminCommand, ConfigCommand, DemoArgs, EncryptionCommand, StorageCommand, TokenCommand, config_file,
 };
 use super::context::{Context, run_async};
 use super::failure::{Exit, Failure};
 use super::output::Output;
-use super::{agent, backup, check, config_diff, doctor, encryption, init, terraform, token};
+use super::{agent, backup, check, config_diff, doctor, encryption, init, storage, terraform, token};
 
 pub(super) fn run(command: AdminCommand, global: &Global, output: Output) -> Result<ExitCode, Failure> {
     match command {
@@ -31,7 +31,13 @@ pub(super) fn run(command: AdminCommand, global: &Global, output: Output) -> Res
             encryption::key(output).map(|()| Exit::Success.into())
         }
         AdminCommand::Encryption(EncryptionCommand::Rotate { config }) => {
-            config.path().and_then(|config| encryption::rotate(&config, output)).map(Into::into)
+            config.path().and_then(|config| run_async(encryption::rotate(&config, output))).map(Into::into)
+        }
+        AdminCommand::Storage(StorageCommand::Move { config }) => {
+            config.path().and_then(|config| run_async(storage::move_data(&config, output))).map(Into::into)
+        }
+        AdminCommand::Storage(StorageCommand::Adopt { config }) => {
+            config.path().and_then(|config| run_async(storage::adopt(&config, output))).map(Into::into)
         }
         AdminCommand::Backup { file, config } => config
             .path()

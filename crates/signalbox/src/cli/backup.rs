@@ -4,6 +4,7 @@ use std::fs::{self, File, OpenOptions, Permissions};
 use std::os::unix::fs::{OpenOptionsExt as _, PermissionsExt as _};
 use std::path::{Path, PathBuf};
 
+use engine::Recovery;
 use jiff::Timestamp;
 use serde_json::json;
 use store::{Problem, Store};
@@ -12,6 +13,7 @@ use super::check::loaded;
 use super::failure::{Exit, Failure};
 use super::output::Output;
 use super::{paint, terminal};
+use crate::storage_settings;
 
 /// Verifies the data directory and saves everything that is intact. Succeeds only if that is all of it.
 pub(crate) async fn back_up(file: &Path, config: &Path, output: Output) -> Result<Exit, Failure> {
@@ -32,7 +34,7 @@ pub(crate) async fn back_up(file: &Path, config: &Path, output: Output) -> Resul
         OpenOptions::new().write(true).create(true).truncate(true).mode(0o600).open(&part).map_err(cannot)?;
     let release = env!("CARGO_PKG_VERSION");
     let keys = &config.server.encryption;
-    let done = store::back_up(&config.server.data_dir, keys, into, scratch.path(), release).await;
+    let done = store::back_up(&storage_settings::of(&config.server), into, scratch.path(), release).await;
     let done = done.inspect_err(|_| drop(fs::remove_file(&part)));
     let done = done.map_err(|error| Failure::Local(error.to_string()))?;
     fs::rename(&part, file).map_err(cannot)?;
@@ -107,13 +109,28 @@ pub(crate) async fn restore(file: &Path, config: &Path, output: Output) -> Resul
         Failure::usage(format!("can't read {}: {error}", file.display()), "name a backup")
     })?;
     let failed = |error: store::Error| Failure::Local(error.to_string());
+    let storage = storage_settings::of(&config.server);
+    if !storage.is_local() {
+        storage.check().await.map_err(failed)?;
+    }
     let restoring = store::restore(opened, data_dir, &config.server.encryption).await.map_err(failed)?;
     // before any daemon can find it: nothing of it may go on
     let store = Store::open_with(restoring.path(), config.server.encryption.clone()).await.map_err(failed)?;
-    let ended = engine::end_what_was_under_way(&store, restoring.manifest.taken_at, Timestamp::now()).await;
+    let ended = engine::end_what_was_under_way(
+        &store,
+        Recovery::Restore(restoring.manifest.taken_at),
+        Timestamp::now(),
+    )
+    .await;
     store.close().await;
     let ended = ended.map_err(failed)?;
     let (manifest, problems) = restoring.finish().map_err(failed)?;
+    if !storage.is_local() {
+        store::move_storage(&storage).await.map_err(|error| {
+            report(&problems, "the restore is incomplete", output);
+            Failure::Local(format!("{error}. The backup is in the data directory: correct this, then run `signalbox storage move`"))
+        })?;
+    }
     let summary = "the restore is incomplete; everything else was restored. Start the daemon without this data, or \
                    empty the data directory and restore another backup";
     if output.json {

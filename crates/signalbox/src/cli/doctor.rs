@@ -16,6 +16,7 @@ use super::check::{check_policy_sets, check_surroundings};
 use super::failure::{Exit, Failure};
 use super::output::Output;
 use super::{paint, terminal, terraform};
+use crate::storage_settings;
 
 /// Descriptors below which a busy daemon runs short.
 const OPEN_FILES: u64 = 4096;
@@ -69,7 +70,9 @@ pub(crate) async fn run(file: &Path, deep: bool, output: Output) -> Result<Exit,
         look_at_secrets(config, &mut findings);
         look_at_surroundings(config, &mut findings);
         look_at_engines(config, &mut findings).await;
-        look_at_data(config, deep, &mut findings).await;
+        if look_at_storage(config, &mut findings).await {
+            look_at_data(config, deep, &mut findings).await;
+        }
         look_at_address(config, &mut findings);
         look_at_repositories(config, &mut findings).await;
     }
@@ -216,6 +219,27 @@ fn version(program: &Path, arguments: &[&str]) -> Option<String> {
     text.lines().next().map(str::to_owned)
 }
 
+/// Returns whether the database and the bucket can be used.
+async fn look_at_storage(config: &Config, findings: &mut Findings) -> bool {
+    let storage = storage_settings::of(&config.server);
+    let places =
+        [storage.database_url.as_ref().map(|_| "PostgreSQL"), storage.bucket.as_ref().map(|_| "the bucket")];
+    if storage.is_local() {
+        return true;
+    }
+    match storage.check().await {
+        Ok(()) => findings.good(
+            "storage",
+            format!("connected to {}", places.into_iter().flatten().collect::<Vec<_>>().join(" and ")),
+        ),
+        Err(error) => {
+            findings.bad("storage", error.to_string(), "see docs/operations/postgresql-and-s3.md");
+            return false;
+        }
+    }
+    true
+}
+
 async fn look_at_data(config: &Config, deep: bool, findings: &mut Findings) {
     let data_dir = &config.server.data_dir;
     let shown = data_dir.display();
@@ -256,7 +280,17 @@ async fn look_at_data(config: &Config, deep: bool, findings: &mut Findings) {
         Err(error) => findings.warn("space", error.to_string(), "check the free space yourself"),
     }
     const RESTORE: &str = "restore a backup with `signalbox restore`";
-    if !data_dir.join("signalbox.db").exists() {
+    let size = std::fs::metadata(data_dir.join("signalbox.db")).map(|file| file.len());
+    let is_blank = |blobs: std::fs::ReadDir| blobs.count() <= 1;
+    if size.as_ref().is_ok_and(|size| *size == 0)
+        && config.server.database_url.is_some()
+        && std::fs::read_dir(data_dir.join("blobs")).is_ok_and(is_blank)
+    {
+        // A first start with a wrong URL leaves this.
+        findings.good("data", format!("{shown} is empty; the daemon starts with new data"));
+        return;
+    }
+    if size.is_err() {
         if ["blobs", ".restoring"].iter().any(|name| data_dir.join(name).exists()) {
             findings.bad("data", format!("{shown} has stored files but no database"), RESTORE);
         } else {
@@ -264,7 +298,7 @@ async fn look_at_data(config: &Config, deep: bool, findings: &mut Findings) {
         }
         return;
     }
-    let examined = store::examine(data_dir, &config.server.encryption, deep).await;
+    let examined = store::examine(&storage_settings::of(&config.server), deep).await;
     let unencrypted = examined.as_ref().map_or(0, |examined| examined.unencrypted);
     match examined {
         Ok(examined) if examined.problems.is_empty() => {
@@ -285,6 +319,9 @@ async fn look_at_data(config: &Config, deep: bool, findings: &mut Findings) {
         }
         Err(error @ store::Error::NewerRelease { .. }) => {
             findings.bad("data", error.to_string(), "upgrade signalbox");
+        }
+        Err(error @ (store::Error::Refused(_) | store::Error::Bucket(_))) => {
+            findings.bad("data", error.to_string(), "see docs/operations/postgresql-and-s3.md");
         }
         Err(error) => findings.bad("data", error.to_string(), RESTORE),
     }

@@ -27,16 +27,20 @@ pub(crate) fn key(output: Output) -> Result<(), Failure> {
 }
 
 /// Has all that is kept lie as the config file says.
-pub(crate) fn rotate(file: &Path, output: Output) -> Result<Exit, Failure> {
+pub(crate) async fn rotate(file: &Path, output: Output) -> Result<Exit, Failure> {
     let Some(config) = loaded(file, output) else { return Ok(Exit::Usage) };
     let (data_dir, keys) = (&config.server.data_dir, &config.server.encryption);
     let beside = runner::sealed_files(data_dir).map_err(|error| {
         Failure::Local(format!("can't read {}: {error}", terminal::line(&data_dir.display().to_string())))
     })?;
     let bar = bar(output);
-    let progress = |done: &Resealed| bar.set_message(words(done));
-    let done = store::reseal(data_dir, keys, &beside, progress);
-    bar.finish_and_clear();
+    let storage = crate::storage_settings::of(&config.server);
+    let rotation = tokio::task::spawn_blocking(move || {
+        let done = store::reseal(&storage, &beside, |done| bar.set_message(words(done)));
+        bar.finish_and_clear();
+        done
+    });
+    let done = rotation.await.map_err(|error| Failure::Local(error.to_string()))?;
     let done = done.map_err(|error| Failure::Local(error.to_string()))?;
     for failed in &done.failed {
         let bad = output.notes.with(paint::BAD, "error:");

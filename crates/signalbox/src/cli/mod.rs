@@ -46,6 +46,8 @@ mod run;
 mod sample;
 mod sentinel;
 mod state;
+#[cfg(daemon)]
+mod storage;
 mod table;
 mod telemetry;
 mod terminal;

@@ -101,8 +101,9 @@ impl Daemon {
         isolation::check(config.server.isolation)?;
         let tls = config.server.tls.as_ref().map(|tls| Tls::new(&tls.cert, &tls.key)).transpose()?;
         hidden.extend(config.server.tls.as_ref().map(|tls| tls.key.clone()));
+        hidden.extend(crate::storage_settings::credential_files(&config.server));
         let config = Arc::new(config);
-        let store = Store::open_with(&config.server.data_dir, config.server.encryption.clone()).await?;
+        let store = Store::open_storage(&crate::storage_settings::of(&config.server)).await?;
         say_what_lies_in_clear(&store);
         let listen = config.server.listen;
         let failed = |source| StartError::Listen { address: listen, source };
@@ -173,6 +174,7 @@ impl Daemon {
     pub(crate) async fn failed(&mut self) -> String {
         tokio::select! {
             _ = &mut self.actors => engine::Ended.to_string(),
+            error = self.engine.lost_database() => error.to_string(),
             served = &mut self.server => match served {
                 Ok(()) => "the HTTP server ended".to_owned(),
                 Err(error) => format!("the HTTP server failed: {error}"),

@@ -10,6 +10,7 @@ use seal::{KeyId, Keyring};
 
 use super::UNFINISHED;
 use crate::Error;
+use crate::bucket::Bucket;
 
 /// How files of a data directory lie there.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -55,12 +56,7 @@ impl KeysInUse {
     pub(crate) fn read(data_dir: &Path) -> Result<Self, Error> {
         let path = data_dir.join(crate::data_dir::KEYS);
         let ways = match fs::read_to_string(&path) {
-            Ok(text) => text
-                .lines()
-                .map(str::trim)
-                .filter(|line| !line.is_empty())
-                .map(|line| line.parse().map_err(|error| Error::damaged(path.display(), error)))
-                .collect::<Result<_, _>>()?,
+            Ok(text) => parse(&text, &path)?,
             // an earlier release wrote what is there
             Err(error) if error.kind() == io::ErrorKind::NotFound => {
                 let there =
@@ -70,6 +66,21 @@ impl KeysInUse {
             Err(error) => return Err(Error::data_dir(&path, &error)),
         };
         Ok(Self { path, ways })
+    }
+
+    /// Reads them, along with those that the bucket lists.
+    pub(crate) fn read_with(data_dir: &Path, bucket: Option<&Bucket>) -> Result<Self, Error> {
+        let mut in_use = Self::read(data_dir)?;
+        if let Some(bucket) = bucket {
+            in_use.ways.extend(parse(&bucket.keys()?, Path::new("`keys` in the bucket"))?);
+        }
+        Ok(in_use)
+    }
+
+    /// Replaces the bucket's list.
+    pub(crate) fn upload(&self, bucket: &Bucket) -> Result<(), Error> {
+        let text: String = self.ways.iter().map(|way| way.to_string() + "\n").collect();
+        bucket.upload(Path::new(crate::data_dir::KEYS), &mut text.as_bytes())
     }
 
     /// Refuses keys with which not everything can be read.
@@ -110,7 +121,12 @@ impl KeysInUse {
     }
 }
 
-fn any_blob(blobs: &Path) -> io::Result<bool> {
+fn parse(text: &str, path: &Path) -> Result<BTreeSet<Lies>, Error> {
+    let lines = text.lines().map(str::trim).filter(|line| !line.is_empty());
+    lines.map(|line| line.parse().map_err(|error| Error::damaged(path.display(), error))).collect()
+}
+
+pub(crate) fn any_blob(blobs: &Path) -> io::Result<bool> {
     match fs::read_dir(blobs) {
         Ok(mut entries) => entries.try_fold(false, |any, entry| Ok(any || entry?.file_name() != UNFINISHED)),
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(false),

@@ -1,6 +1,7 @@
 //! Files that are named by their content: configurations, plans, logs, states, reports.
 
 mod blob;
+mod cache;
 mod keys_in_use;
 mod reseal;
 mod scratch;
@@ -19,11 +20,13 @@ use files::{Hashed, Replacement, sync_directory};
 use seal::Keyring;
 
 pub use self::blob::Blob;
-pub(crate) use self::keys_in_use::{KeysInUse, Lies};
-pub use self::reseal::{Resealed, reseal};
+pub(crate) use self::keys_in_use::{KeysInUse, Lies, any_blob};
+pub use self::reseal::Resealed;
+pub(crate) use self::reseal::reseal;
 pub use self::scratch::Scratch;
 pub use self::sink::BlobSink;
 pub use self::sweep::Swept;
+use crate::bucket::Bucket;
 use crate::data_dir::UNFINISHED;
 use crate::state_file::{StateResource, state_output_names, state_resources};
 use crate::{Digest, Error, ReadStateError, StateMeta, StateOutput, blocking, state_outputs};
@@ -39,6 +42,8 @@ pub(crate) const SEALED: &str = "sealed";
 pub struct Blobs {
     dir: Arc<Path>,
     keys: Keyring,
+    /// If there is one, `dir` is its cache.
+    bucket: Option<Bucket>,
 }
 
 /// The blobs of a data directory, for reading and writing. Putting the same content twice is fine. What no record refers to
@@ -102,6 +107,23 @@ impl Blobs {
     }
 
     fn open_now(&self, digest: Digest) -> Result<Blob, Error> {
+        match self.open_file(digest) {
+            Err(Error::NotFound(_) | Error::BlobDamaged { .. }) if self.fetch(digest)? => {
+                self.open_file(digest)
+            }
+            opened => opened,
+        }
+    }
+
+    /// Repeats a verified read with the bucket's copy, if the cached one is damaged.
+    fn repaired<T>(&self, digest: Digest, read: impl Fn() -> Result<T, Error>) -> Result<T, Error> {
+        match read() {
+            Err(Error::BlobDamaged { .. } | Error::Blob { .. }) if self.fetch(digest)? => read(),
+            read => read,
+        }
+    }
+
+    fn open_file(&self, digest: Digest) -> Result<Blob, Error> {
         let (sealed, clear) = (self.sealed_path(digest), self.clear_path(digest));
         // Either may be made, and the other removed then, while this looks. So each is asked for again.
         for path in [&sealed, &clear, &sealed] {
@@ -126,6 +148,10 @@ impl Blobs {
     }
 
     fn open_verified_now(&self, digest: Digest) -> Result<Blob, Error> {
+        self.repaired(digest, || self.open_and_hash(digest))
+    }
+
+    fn open_and_hash(&self, digest: Digest) -> Result<Blob, Error> {
         let path = self.path(digest);
         let blob = self.open_now(digest)?;
         let mut sum = Hashed::new(io::sink());
@@ -141,11 +167,13 @@ impl Blobs {
     pub async fn read(&self, digest: Digest) -> Result<Vec<u8>, Error> {
         let blobs = self.clone();
         blocking(move || {
-            let path = blobs.path(digest);
-            let mut bytes = Vec::new();
-            let blob = blobs.open_now(digest)?;
-            blob.reader().read_to_end(&mut bytes).map_err(|error| Error::blob(&path, &error))?;
-            if Digest::of(&bytes) == digest { Ok(bytes) } else { Err(Error::BlobDamaged { path }) }
+            blobs.repaired(digest, || {
+                let path = blobs.path(digest);
+                let mut bytes = Vec::new();
+                let blob = blobs.open_now(digest)?;
+                blob.reader().read_to_end(&mut bytes).map_err(|error| Error::blob(&path, &error))?;
+                if Digest::of(&bytes) == digest { Ok(bytes) } else { Err(Error::BlobDamaged { path }) }
+            })
         })
         .await
     }
@@ -218,7 +246,8 @@ impl Blobs {
         let blobs = self.clone();
         blocking(move || {
             let blob = blobs.open_verified_now(digest)?;
-            if blob.key().is_none() {
+            // A cached file may be evicted while the other process needs it.
+            if blob.key().is_none() && blobs.bucket.is_none() {
                 return Ok(blobs.clear_path(digest));
             }
             let cannot = |error: io::Error| Error::blob(&copy, &error);
@@ -257,8 +286,8 @@ impl Blobs {
 }
 
 impl BlobStore {
-    pub(crate) fn new(dir: PathBuf, keys: Keyring) -> Self {
-        Self { blobs: Blobs { dir: dir.into(), keys }, publishing: Arc::default() }
+    pub(crate) fn new(dir: PathBuf, keys: Keyring, bucket: Option<Bucket>) -> Self {
+        Self { blobs: Blobs { dir: dir.into(), keys, bucket }, publishing: Arc::default() }
     }
 
     /// The same, for who only reads.
@@ -394,9 +423,12 @@ impl BlobStore {
         File::open(path)?.sync_all()?;
         sync_directory(shard)?;
         sync_directory(&self.dir)?;
-        Ok(())
+        // Even if the bucket has it, so that a sweep sees that it was put again.
+        self.bucket.iter().try_for_each(|bucket| self.upload(bucket, path)).map_err(PublishError::Store)
     }
+}
 
+impl Blobs {
     /// Whether a file of ours has this content.
     fn holds(&self, path: &Path, digest: Digest) -> Result<bool, PublishError> {
         let file = File::open(path)?;
@@ -478,6 +510,11 @@ fn copy(
         };
         into.write_all(read).map_err(|error| Error::blob(into_name, &error))?;
     }
+}
+
+/// The digest that a blob's file is named by.
+fn digest_of(path: &Path) -> Option<Digest> {
+    path.file_stem()?.to_str()?.parse().ok()
 }
 
 /// A name that nobody else uses.

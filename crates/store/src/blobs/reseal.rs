@@ -8,9 +8,10 @@ use files::{Replacement, sync_directory};
 use seal::Keyring;
 
 use super::keys_in_use::{KeysInUse, Lies};
-use super::{Blob, BlobStore, SEALED, UNFINISHED, copy};
+use super::{Blob, BlobStore, SEALED, UNFINISHED, copy, digest_of};
+use crate::Error;
+use crate::bucket::Bucket;
 use crate::data_dir::DataDir;
-use crate::{Digest, Error};
 
 /// What was done, as far as it got.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -33,18 +34,20 @@ pub struct Resealed {
 /// # Errors
 /// [`Error::NoKey`] when something is there for which no key is given, before anything is done; [`Error::Refused`] when a
 /// daemon runs that writes with another key; [`Error::DataDir`].
-pub fn reseal(
+pub(crate) fn reseal(
     data_dir: &Path,
     keys: &Keyring,
+    bucket: Option<&Bucket>,
     beside: &[PathBuf],
     mut progress: impl FnMut(&Resealed),
 ) -> Result<Resealed, Error> {
-    let mut in_use = KeysInUse::read(data_dir)?;
+    let mut in_use = KeysInUse::read_with(data_dir, bucket)?;
     in_use.check(keys)?;
     let way = Lies::written_with(keys);
     let _claim = match DataDir::claim(data_dir) {
         Ok(claim) => {
             in_use.add(way)?;
+            bucket.into_iter().try_for_each(|bucket| in_use.upload(bucket))?;
             Some(claim)
         }
         Err(Error::DataDirInUse { .. }) if in_use.has(way) => None,
@@ -55,7 +58,7 @@ pub fn reseal(
         }
         Err(error) => return Err(error),
     };
-    let blobs = BlobStore::new(data_dir.join("blobs"), keys.clone());
+    let blobs = BlobStore::new(data_dir.join("blobs"), keys.clone(), bucket.cloned());
     let mut done = Resealed::default();
     for path in beside {
         done.count(path, reseal_small(&blobs, path));
@@ -69,12 +72,23 @@ pub fn reseal(
     for shard in shards.iter().filter(|shard| !shard.ends_with(UNFINISHED)) {
         let files: Vec<PathBuf> = listed(shard)?;
         for path in &files {
-            done.count(path, blobs.reseal(path));
+            let resealed = blobs.reseal(path);
+            // With a bucket, its objects are counted instead.
+            if bucket.is_none() || resealed.is_err() {
+                done.count(path, resealed);
+                progress(&done);
+            }
+        }
+    }
+    if let Some(bucket) = bucket {
+        for (name, object) in bucket.list()? {
+            done.count(&name, blobs.reseal_object(bucket, &name, object.size));
             progress(&done);
         }
     }
     if done.failed.is_empty() {
         in_use.only(way)?;
+        bucket.into_iter().try_for_each(|bucket| in_use.upload(bucket))?;
     }
     Ok(done)
 }
@@ -97,11 +111,38 @@ impl Resealed {
 }
 
 impl BlobStore {
+    /// [`reseal`](Self::reseal) for an object in the bucket, by way of the cache.
+    fn reseal_object(&self, bucket: &Bucket, name: &Path, size: u64) -> Result<Option<u64>, Error> {
+        let digest = digest_of(name).ok_or_else(|| Error::damaged(name.display(), "it is not a blob"))?;
+        let (place, wanted) = (self.path(digest), self.keys.writes_with());
+        let has_its_name = name == self.object_name(&place);
+        if has_its_name
+            && (wanted.is_none() || size > 0 && seal::sealed_with(&bucket.start_of(name)?) == wanted)
+        {
+            return Ok(None);
+        }
+        let was_cached = place.exists();
+        let bytes = match self.open_verified_now(digest) {
+            // swept meanwhile
+            Err(Error::NotFound(_)) => return Ok(None),
+            opened => opened?.len(),
+        };
+        self.reseal(&self.sealed_path(digest))?;
+        self.reseal(&self.clear_path(digest))?;
+        self.upload(bucket, &place)?;
+        if !has_its_name {
+            bucket.delete(name)?;
+        }
+        if !was_cached {
+            files::remove(&place).map_err(|error| Error::blob(&place, &error))?;
+        }
+        Ok(Some(bytes))
+    }
+
     /// Has one file lie as this writes. Gives the bytes of its content if it was written anew.
     fn reseal(&self, path: &Path) -> Result<Option<u64>, Error> {
         let sealed = path.extension().is_some_and(|extension| extension == SEALED);
-        let name = path.file_stem().and_then(|name| name.to_str()).unwrap_or_default();
-        let digest: Digest = name.parse().map_err(|_| Error::damaged(path.display(), "it is not a blob"))?;
+        let digest = digest_of(path).ok_or_else(|| Error::damaged(path.display(), "it is not a blob"))?;
         let cannot = |error: &io::Error| Error::blob(path, error);
         let file = match File::open(path) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),

@@ -113,8 +113,8 @@ impl Write for BlobSink {
 }
 
 /// A file without its name yet; gone when this is.
-struct Unfinished {
-    path: PathBuf,
+pub(super) struct Unfinished {
+    pub(super) path: PathBuf,
 }
 
 impl Drop for Unfinished {

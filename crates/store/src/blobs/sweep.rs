@@ -8,11 +8,11 @@ use std::path::{Path, PathBuf};
 use std::sync::PoisonError;
 use std::time::{Duration, SystemTime};
 
-use super::{BlobStore, UNFINISHED};
+use super::{BlobStore, UNFINISHED, digest_of};
 use crate::{Digest, Error};
 
 /// What was put, or put again, less long ago stays: the record that refers to it may be still to come.
-const GRACE: Duration = Duration::from_secs(24 * 60 * 60);
+pub(super) const GRACE: Duration = Duration::from_secs(24 * 60 * 60);
 
 /// What a sweep removed.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -26,38 +26,45 @@ pub struct Swept {
 impl BlobStore {
     /// Removes blobs that are not among these and were not put of late. What can't be removed stays for the next time.
     pub(crate) fn sweep(&self, referred_to: &HashSet<Digest>, now: SystemTime) -> Result<Swept, Error> {
+        if let Some(bucket) = &self.bucket {
+            return self.sweep_bucket(bucket, referred_to, now);
+        }
+        let mut unused = self.files()?;
+        unused.retain(|file| digest_of(file).is_some_and(|digest| !referred_to.contains(&digest)));
+        let sizes = unused.iter().filter_map(|file| self.remove_if_old(file, now));
+        Ok(sizes.fold(Swept::default(), |swept, size| Swept {
+            files: swept.files + 1,
+            bytes: swept.bytes + size,
+        }))
+    }
+
+    /// The files of all blobs in the data directory.
+    pub(super) fn files(&self) -> Result<Vec<PathBuf>, Error> {
         let listed = |dir: &Path| -> Result<Vec<PathBuf>, Error> {
             let entries = fs::read_dir(dir).and_then(|all| all.map(|entry| Ok(entry?.path())).collect());
             entries.map_err(|error| Error::blob(dir, &error))
         };
-        let mut swept = Swept::default();
-        let shards = listed(&self.dir)?;
-        for shard in shards.iter().filter(|shard| shard.is_dir() && !shard.ends_with(UNFINISHED)) {
-            for file in listed(shard)? {
-                let name = file.file_stem().and_then(|name| name.to_str());
-                let digest = name.and_then(|name| name.parse::<Digest>().ok());
-                // what has another name is none of ours
-                if digest.is_none_or(|digest| referred_to.contains(&digest)) {
-                    continue;
-                }
-                match self.remove_if_old(&file, now) {
-                    Ok(Some(bytes)) => {
-                        swept.files += 1;
-                        swept.bytes += bytes;
-                    }
-                    Ok(None) => {}
-                    Err(error) if error.kind() == io::ErrorKind::NotFound => {}
-                    Err(error) => {
-                        tracing::warn!(path = %file.display(), %error, "a blob that nothing refers to can't be removed");
-                    }
-                }
-            }
+        let mut files = Vec::new();
+        for shard in listed(&self.dir)?.iter().filter(|shard| shard.is_dir() && !shard.ends_with(UNFINISHED))
+        {
+            // what has another name is none of ours
+            files.extend(listed(shard)?.into_iter().filter(|file| digest_of(file).is_some()));
         }
-        Ok(swept)
+        Ok(files)
     }
 
-    /// Its bytes if it was removed. Whoever puts the same content meanwhile waits, and puts it anew.
-    fn remove_if_old(&self, file: &Path, now: SystemTime) -> io::Result<Option<u64>> {
+    /// Its bytes if it was removed.
+    pub(super) fn remove_if_old(&self, file: &Path, now: SystemTime) -> Option<u64> {
+        self.try_remove_if_old(file, now).unwrap_or_else(|error| {
+            if error.kind() != io::ErrorKind::NotFound {
+                tracing::warn!(path = %file.display(), %error, "cannot remove an unused blob");
+            }
+            None
+        })
+    }
+
+    /// Whoever puts the same content meanwhile waits, and puts it anew.
+    fn try_remove_if_old(&self, file: &Path, now: SystemTime) -> io::Result<Option<u64>> {
         let _alone = self.publishing.write().unwrap_or_else(PoisonError::into_inner);
         let metadata = fs::symlink_metadata(file)?;
         // the time of its last name or of its last touch, whichever is later

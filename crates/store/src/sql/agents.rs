@@ -1,13 +1,12 @@
 use jiff::Timestamp;
 use lifecycle::id::{AgentId, AgentPoolId, WorkspaceId};
-use sqlx::SqliteConnection;
-use sqlx::sqlite::SqliteRow;
 
 use super::read::{Record, json, time};
 use crate::Error;
+use crate::db::{Db, Row, Statement, query};
 use crate::record::Agent;
 
-fn read(row: &SqliteRow) -> Result<Agent, Error> {
+fn read(row: &Row) -> Result<Agent, Error> {
     let record = Record::new(row)?;
     Ok(Agent {
         id: record.parse("id")?,
@@ -18,21 +17,20 @@ fn read(row: &SqliteRow) -> Result<Agent, Error> {
 }
 
 /// A damaged row counts as absent: the agent's next contact replaces it.
-pub(crate) async fn by_id(db: &mut SqliteConnection, id: AgentId) -> Result<Option<Agent>, Error> {
-    let row =
-        sqlx::query("SELECT * FROM agents WHERE id = $1").bind(id.to_string()).fetch_optional(db).await?;
+pub(crate) async fn by_id(db: &mut Db, id: AgentId) -> Result<Option<Agent>, Error> {
+    let row = query("SELECT * FROM agents WHERE id = $1").bind(id.to_string()).fetch_optional(db).await?;
     Ok(row.and_then(|row| read(&row).ok()))
 }
 
-pub(crate) async fn all(db: &mut SqliteConnection) -> Result<Vec<Agent>, Error> {
-    let rows = sqlx::query("SELECT * FROM agents ORDER BY id").fetch_all(db).await?;
+pub(crate) async fn all(db: &mut Db) -> Result<Vec<Agent>, Error> {
+    let rows = query("SELECT * FROM agents ORDER BY id").fetch_all(db).await?;
     Ok(rows.iter().filter_map(|row| read(row).ok()).collect())
 }
 
-pub(crate) async fn put(db: &mut SqliteConnection, agent: &Agent) -> Result<(), Error> {
+pub(crate) async fn put(db: &mut Db, agent: &Agent) -> Result<(), Error> {
     let upsert = "INSERT INTO agents (id, pool, description, last_seen) VALUES ($1, $2, $3, $4) \
         ON CONFLICT (id) DO UPDATE SET pool = $2, description = $3, last_seen = $4";
-    sqlx::query(upsert)
+    query(upsert)
         .bind(agent.id.to_string())
         .bind(agent.pool.to_string())
         .bind(json(&agent.description)?)
@@ -42,19 +40,16 @@ pub(crate) async fn put(db: &mut SqliteConnection, agent: &Agent) -> Result<(), 
     Ok(())
 }
 
-pub(crate) async fn remove_unseen(db: &mut SqliteConnection, since: Timestamp) -> Result<(), Error> {
+pub(crate) async fn remove_unseen(db: &mut Db, since: Timestamp) -> Result<(), Error> {
     let delete = "DELETE FROM agents WHERE last_seen < $1 \
         AND id NOT IN (SELECT agent FROM jobs WHERE state IN ('offered', 'claimed', 'started') AND agent IS NOT NULL)";
-    sqlx::query(delete).bind(time(since)).execute(db).await?;
+    query(delete).bind(time(since)).execute(db).await?;
     Ok(())
 }
 
-pub(crate) async fn workspaces_of(
-    db: &mut SqliteConnection,
-    pool: AgentPoolId,
-) -> Result<Vec<WorkspaceId>, Error> {
-    let select = "SELECT id FROM workspaces WHERE removed_at IS NULL \
-        AND CASE WHEN json_valid(settings) THEN settings -> 'execution-mode' ->> 'agent' END = $1 ORDER BY name";
-    let rows = sqlx::query(select).bind(pool.to_string()).fetch_all(db).await?;
+pub(crate) async fn workspaces_of(db: &mut Db, pool: AgentPoolId) -> Result<Vec<WorkspaceId>, Error> {
+    let mut select = Statement::new("SELECT id FROM workspaces WHERE removed_at IS NULL AND ");
+    select.push_json_text("settings", "execution-mode", "agent").push(" = ").push_bind(pool.to_string());
+    let rows = select.push(" ORDER BY name").fetch_all(db).await?;
     rows.iter().map(|row| Record::new(row)?.parse("id")).collect()
 }

@@ -1,9 +1,9 @@
 use lifecycle::Backing;
 use lifecycle::id::{ConfigurationVersionId, StateVersionId};
-use sqlx::{AssertSqlSafe, SqliteConnection};
 
 use super::blob_refs::{self, Holder};
 use crate::Error;
+use crate::db::{Db, Statement};
 
 /// Whose file.
 #[derive(Debug, Clone, Copy)]
@@ -12,12 +12,12 @@ pub(crate) enum Of {
     State(StateVersionId),
 }
 
-pub(crate) async fn set(db: &mut SqliteConnection, of: Of, backing: Backing) -> Result<(), Error> {
+pub(crate) async fn set(db: &mut Db, of: Of, backing: Backing) -> Result<(), Error> {
     let (holder, id) = match of {
         Of::Configuration(id) => (Holder::ConfigurationVersion, id.to_string()),
         Of::State(id) => (Holder::StateVersion, id.to_string()),
     };
-    let update = AssertSqlSafe(format!("UPDATE {} SET backing = $1 WHERE id = $2", holder.table()));
-    sqlx::query(update).bind(backing.as_str()).bind(&id).execute(&mut *db).await?;
+    let update = format!("UPDATE {} SET backing = $1 WHERE id = $2", holder.table());
+    Statement::new(update).bind(backing.as_str()).bind(&id).execute(db).await?;
     blob_refs::refresh(db, holder, id).await
 }

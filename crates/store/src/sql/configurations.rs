@@ -1,18 +1,17 @@
 use jiff::Timestamp;
 use lifecycle::id::{ConfigurationVersionId, RunId, WorkspaceId};
-use sqlx::sqlite::SqliteRow;
-use sqlx::{QueryBuilder, SqliteConnection};
 
 use super::blob_refs::{self, Holder};
 use super::read::{Record, exists, integer, json, time};
 use super::{all, push_in, readable};
 use crate::Error;
+use crate::db::{Db, Row, Statement, query};
 use crate::record::{
     Commit, ConfigurationPurpose, ConfigurationStatus, ConfigurationVersion, NewConfigurationVersion, Page,
     PageRequest, Verdict,
 };
 
-pub(super) fn read(row: &SqliteRow) -> Result<ConfigurationVersion, Error> {
+pub(super) fn read(row: &Row) -> Result<ConfigurationVersion, Error> {
     let record = Record::new(row)?;
     let status = match record.get("status")? {
         "pending" => ConfigurationStatus::Pending,
@@ -51,11 +50,8 @@ pub(super) fn read(row: &SqliteRow) -> Result<ConfigurationVersion, Error> {
     })
 }
 
-pub(crate) async fn by_id(
-    db: &mut SqliteConnection,
-    id: ConfigurationVersionId,
-) -> Result<ConfigurationVersion, Error> {
-    let row = sqlx::query("SELECT * FROM configuration_versions WHERE id = $1")
+pub(crate) async fn by_id(db: &mut Db, id: ConfigurationVersionId) -> Result<ConfigurationVersion, Error> {
+    let row = query("SELECT * FROM configuration_versions WHERE id = $1")
         .bind(id.to_string())
         .fetch_optional(db)
         .await?;
@@ -64,25 +60,25 @@ pub(crate) async fn by_id(
 
 /// Those with these ids, in no order.
 pub(crate) async fn by_ids(
-    db: &mut SqliteConnection,
+    db: &mut Db,
     ids: &[ConfigurationVersionId],
 ) -> Result<Vec<ConfigurationVersion>, Error> {
-    let mut select = QueryBuilder::new("SELECT * FROM configuration_versions WHERE id");
+    let mut select = Statement::new("SELECT * FROM configuration_versions WHERE id");
     push_in(&mut select, ids);
-    all(&select.build().fetch_all(db).await?, read)
+    all(&select.fetch_all(db).await?, read)
 }
 
 pub(crate) async fn page(
-    db: &mut SqliteConnection,
+    db: &mut Db,
     workspace: WorkspaceId,
     page: PageRequest,
 ) -> Result<Page<ConfigurationVersion>, Error> {
     let workspace = workspace.to_string();
-    let total: i64 = sqlx::query_scalar("SELECT count(*) FROM configuration_versions WHERE workspace = $1")
+    let total: i64 = query("SELECT count(*) FROM configuration_versions WHERE workspace = $1")
         .bind(&workspace)
-        .fetch_one(&mut *db)
+        .one(db)
         .await?;
-    let rows = sqlx::query(
+    let rows = query(
         "SELECT * FROM configuration_versions WHERE workspace = $1 ORDER BY seq DESC LIMIT $2 OFFSET $3",
     )
     .bind(&workspace)
@@ -99,38 +95,35 @@ pub(crate) const CURRENT: &str = "SELECT seq FROM configuration_versions c WHERE
           WHERE runs.configuration_version = c.id AND runs.state = 'applied')) ORDER BY c.seq DESC LIMIT 1";
 
 pub(crate) async fn current(
-    db: &mut SqliteConnection,
+    db: &mut Db,
     workspace: WorkspaceId,
 ) -> Result<Option<ConfigurationVersion>, Error> {
     let select = format!("SELECT * FROM configuration_versions WHERE seq = ({CURRENT})");
-    let row = sqlx::query(sqlx::AssertSqlSafe(select)).bind(workspace.to_string()).fetch_optional(db).await?;
+    let row = Statement::new(select).bind(workspace.to_string()).fetch_optional(db).await?;
     row.as_ref().map(read).transpose()
 }
 
-pub(crate) async fn verdict(
-    db: &mut SqliteConnection,
-    id: ConfigurationVersionId,
-) -> Result<Option<Verdict>, Error> {
-    let select = sqlx::query_scalar("SELECT verdict FROM configuration_versions WHERE id = $1");
-    let stored: Option<String> = select.bind(id.to_string()).fetch_optional(db).await?.flatten();
+pub(crate) async fn verdict(db: &mut Db, id: ConfigurationVersionId) -> Result<Option<Verdict>, Error> {
+    let select = query("SELECT verdict FROM configuration_versions WHERE id = $1");
+    let stored: Option<String> = select.bind(id.to_string()).optional(db).await?.flatten();
     Ok(stored
         .map(|text| if text == Verdict::Accepted.as_str() { Verdict::Accepted } else { Verdict::Rejected }))
 }
 
 pub(crate) async fn set_verdict(
-    db: &mut SqliteConnection,
+    db: &mut Db,
     id: ConfigurationVersionId,
     verdict: Verdict,
     by: &str,
 ) -> Result<(), Error> {
     let update = "UPDATE configuration_versions SET verdict = $2, verdict_by = $3 \
         WHERE id = $1 AND coalesce(verdict, '') <> 'accepted'";
-    sqlx::query(update).bind(id.to_string()).bind(verdict.as_str()).bind(by).execute(db).await?;
+    query(update).bind(id.to_string()).bind(verdict.as_str()).bind(by).execute(db).await?;
     Ok(())
 }
 
-pub(crate) async fn insert(db: &mut SqliteConnection, new: &NewConfigurationVersion) -> Result<(), Error> {
-    sqlx::query(
+pub(crate) async fn insert(db: &mut Db, new: &NewConfigurationVersion) -> Result<(), Error> {
+    query(
         "INSERT INTO configuration_versions \
          (id, workspace, source, status, speculative, provisional, auto_queue_runs, created_at, created_by) \
          VALUES ($1, $2, $3, 'pending', $4, $5, $6, $7, $8)",
@@ -150,17 +143,14 @@ pub(crate) async fn insert(db: &mut SqliteConnection, new: &NewConfigurationVers
 }
 
 /// A run that is made of it and not over.
-pub(crate) async fn run_in(
-    db: &mut SqliteConnection,
-    id: ConfigurationVersionId,
-) -> Result<Option<RunId>, Error> {
+pub(crate) async fn run_in(db: &mut Db, id: ConfigurationVersionId) -> Result<Option<RunId>, Error> {
     let select = "SELECT id FROM runs WHERE configuration_version = $1 AND final = 0 LIMIT 1";
-    let row = sqlx::query(select).bind(id.to_string()).fetch_optional(db).await?;
+    let row = query(select).bind(id.to_string()).fetch_optional(db).await?;
     row.as_ref().map(|row| Record::new(row)?.parse("id")).transpose()
 }
 
 pub(crate) async fn finish(
-    db: &mut SqliteConnection,
+    db: &mut Db,
     id: ConfigurationVersionId,
     status: &ConfigurationStatus,
     commit: Option<&Commit>,
@@ -173,7 +163,7 @@ pub(crate) async fn finish(
         }
         ConfigurationStatus::Errored { message } => (None, None, Some(message)),
     };
-    sqlx::query(
+    query(
         "UPDATE configuration_versions SET status = $1, digest = $2, size = $3, error = $4, \
          commit_sha = $5, commit_ref = $6, commit_url = $7, commit_message = $8, commit_author = $9, finished_at = $10, \
          commit_pinned = $12 \
@@ -191,7 +181,7 @@ pub(crate) async fn finish(
     .bind(time(now))
     .bind(id.to_string())
     .bind(commit.and_then(|commit| commit.pinned.as_ref()).map(json).transpose()?)
-    .execute(&mut *db)
+    .execute(db)
     .await?;
     blob_refs::refresh(db, Holder::ConfigurationVersion, id).await
 }

@@ -2,12 +2,11 @@
 
 use jiff::Timestamp;
 use lifecycle::id::NotificationId;
-use sqlx::SqliteConnection;
-use sqlx::sqlite::SqliteRow;
 
 use super::all;
 use super::read::{Record, json, time};
 use crate::Error;
+use crate::db::{Db, Row, query};
 use crate::record::Delivery;
 
 const READER: &str = "follow-up";
@@ -15,7 +14,7 @@ const READER: &str = "follow-up";
 /// How many messages of a notification are kept.
 const KEPT: i64 = 20;
 
-pub(super) fn read(row: &SqliteRow) -> Result<Delivery, Error> {
+pub(super) fn read(row: &Row) -> Result<Delivery, Error> {
     let record = Record::new(row)?;
     Ok(Delivery {
         id: record.get("id")?,
@@ -27,13 +26,13 @@ pub(super) fn read(row: &SqliteRow) -> Result<Delivery, Error> {
     })
 }
 
-pub(crate) async fn followed_up(db: &mut SqliteConnection) -> Result<i64, Error> {
-    let select = sqlx::query_scalar("SELECT seq FROM journal_readers WHERE name = $1");
-    Ok(select.bind(READER).fetch_optional(db).await?.unwrap_or_default())
+pub(crate) async fn followed_up(db: &mut Db) -> Result<i64, Error> {
+    let select = query("SELECT seq FROM journal_readers WHERE name = $1");
+    Ok(select.bind(READER).optional(db).await?.unwrap_or_default())
 }
 
-pub(crate) async fn set_followed_up(db: &mut SqliteConnection, seq: i64) -> Result<(), Error> {
-    let update = sqlx::query(
+pub(crate) async fn set_followed_up(db: &mut Db, seq: i64) -> Result<(), Error> {
+    let update = query(
         "INSERT INTO journal_readers (name, seq) VALUES ($1, $2) ON CONFLICT (name) DO UPDATE SET seq = excluded.seq",
     );
     update.bind(READER).bind(seq).execute(db).await?;
@@ -41,8 +40,8 @@ pub(crate) async fn set_followed_up(db: &mut SqliteConnection, seq: i64) -> Resu
 }
 
 /// Keeps a message, unless it is there already.
-pub(crate) async fn insert(db: &mut SqliteConnection, new: &Delivery) -> Result<(), Error> {
-    sqlx::query(
+pub(crate) async fn insert(db: &mut Db, new: &Delivery) -> Result<(), Error> {
+    query(
         "INSERT INTO deliveries (id, notification, body, attempts, due_at) VALUES ($1, $2, $3, $4, $5) ON CONFLICT DO NOTHING",
     )
     .bind(&new.id)
@@ -56,12 +55,8 @@ pub(crate) async fn insert(db: &mut SqliteConnection, new: &Delivery) -> Result<
 }
 
 /// Those that are due, the longest overdue first. Of those that were never tried, only the oldest of each notification is.
-pub(crate) async fn due(
-    db: &mut SqliteConnection,
-    now: Timestamp,
-    limit: u32,
-) -> Result<Vec<Delivery>, Error> {
-    let select = sqlx::query(
+pub(crate) async fn due(db: &mut Db, now: Timestamp, limit: u32) -> Result<Vec<Delivery>, Error> {
+    let select = query(
         "SELECT * FROM deliveries WHERE due_at <= $1 AND (attempts > 0 OR seq IN \
          (SELECT min(seq) FROM deliveries WHERE due_at IS NOT NULL AND attempts = 0 GROUP BY notification)) \
          ORDER BY due_at, seq LIMIT $2",
@@ -70,25 +65,22 @@ pub(crate) async fn due(
 }
 
 /// The newest of a notification, the newest first.
-pub(crate) async fn of(
-    db: &mut SqliteConnection,
-    notification: NotificationId,
-) -> Result<Vec<Delivery>, Error> {
-    let select = sqlx::query("SELECT * FROM deliveries WHERE notification = $1 ORDER BY seq DESC LIMIT $2");
+pub(crate) async fn of(db: &mut Db, notification: NotificationId) -> Result<Vec<Delivery>, Error> {
+    let select = query("SELECT * FROM deliveries WHERE notification = $1 ORDER BY seq DESC LIMIT $2");
     all(&select.bind(notification.to_string()).bind(KEPT).fetch_all(db).await?, read)
 }
 
 /// Writes down what came of a try, of a message that was not kept before too, and removes what is not kept any more of its notification.
-pub(crate) async fn update(db: &mut SqliteConnection, tried: &Delivery) -> Result<(), Error> {
+pub(crate) async fn update(db: &mut Db, tried: &Delivery) -> Result<(), Error> {
     insert(db, tried).await?;
-    sqlx::query("UPDATE deliveries SET attempts = $1, due_at = $2, answer = $3 WHERE id = $4")
+    query("UPDATE deliveries SET attempts = $1, due_at = $2, answer = $3 WHERE id = $4")
         .bind(tried.attempts)
         .bind(tried.due_at.map(time))
         .bind(json(&tried.answer)?)
         .bind(&tried.id)
-        .execute(&mut *db)
+        .execute(db)
         .await?;
-    sqlx::query(
+    query(
         "DELETE FROM deliveries WHERE notification = $1 AND due_at IS NULL AND seq NOT IN \
          (SELECT seq FROM deliveries WHERE notification = $1 ORDER BY seq DESC LIMIT $2)",
     )

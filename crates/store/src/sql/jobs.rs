@@ -1,14 +1,13 @@
 use lifecycle::Stage;
 use lifecycle::id::RunId;
 use lifecycle::job::{Job, JobState};
-use sqlx::SqliteConnection;
-use sqlx::sqlite::SqliteRow;
 
 use super::read::{Record, integer, time};
 use crate::Error;
+use crate::db::{Db, Row, query};
 use crate::record::JobRecord;
 
-fn read(row: &SqliteRow) -> Result<JobRecord, Error> {
+fn read(row: &Row) -> Result<JobRecord, Error> {
     let record = Record::new(row)?;
     let state = match record.get("state")? {
         "offered" => JobState::Offered,
@@ -34,22 +33,18 @@ fn read(row: &SqliteRow) -> Result<JobRecord, Error> {
     })
 }
 
-pub(crate) async fn of(
-    db: &mut SqliteConnection,
-    run: RunId,
-    stage: Stage,
-) -> Result<Option<JobRecord>, Error> {
-    let select = sqlx::query("SELECT run AS id, jobs.* FROM jobs WHERE run = $1 AND stage = $2");
+pub(crate) async fn of(db: &mut Db, run: RunId, stage: Stage) -> Result<Option<JobRecord>, Error> {
+    let select = query("SELECT run AS id, jobs.* FROM jobs WHERE run = $1 AND stage = $2");
     select.bind(run.to_string()).bind(stage.as_str()).fetch_optional(db).await?.as_ref().map(read).transpose()
 }
 
-pub(crate) async fn open(db: &mut SqliteConnection) -> Result<Vec<JobRecord>, Error> {
+pub(crate) async fn open(db: &mut Db) -> Result<Vec<JobRecord>, Error> {
     let select = "SELECT run AS id, jobs.* FROM jobs WHERE state IN ('offered', 'claimed', 'started') \
         AND EXISTS (SELECT 1 FROM runs WHERE runs.id = jobs.run AND runs.final = 0)";
-    Ok(sqlx::query(select).fetch_all(db).await?.iter().filter_map(|row| read(row).ok()).collect())
+    Ok(query(select).fetch_all(db).await?.iter().filter_map(|row| read(row).ok()).collect())
 }
 
-pub(crate) async fn put(db: &mut SqliteConnection, record: &JobRecord) -> Result<(), Error> {
+pub(crate) async fn put(db: &mut Db, record: &JobRecord) -> Result<(), Error> {
     let (state, lease) = match record.job.state {
         JobState::Offered => ("offered", None),
         JobState::Claimed(_, until) => ("claimed", Some(until)),
@@ -61,7 +56,7 @@ pub(crate) async fn put(db: &mut SqliteConnection, record: &JobRecord) -> Result
     let upsert = "INSERT INTO jobs (run, stage, pool, state, epoch, agent, lease_until, site, log_start, result) \
         VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10) ON CONFLICT (run, stage) \
         DO UPDATE SET state = $4, epoch = $5, agent = $6, lease_until = $7, site = $8, log_start = $9, result = $10";
-    sqlx::query(upsert)
+    query(upsert)
         .bind(record.run.to_string())
         .bind(record.job.stage.as_str())
         .bind(record.pool.to_string())

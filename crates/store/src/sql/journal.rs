@@ -2,17 +2,16 @@ use std::collections::{HashMap, HashSet};
 
 use lifecycle::id::{RunEventId, RunId};
 use lifecycle::{Rule, State};
-use sqlx::sqlite::SqliteRow;
-use sqlx::{QueryBuilder, SqliteConnection};
 
 use super::blob_refs::{self, Holder};
 use super::read::{Record, time};
 use super::{all, grouped, push_in};
 use crate::Error;
+use crate::db::{Db, Row, Statement, query};
 use crate::digest::digests_in;
 use crate::record::{Actor, JournalEntry, Run};
 
-pub(super) fn read(row: &SqliteRow) -> Result<JournalEntry, Error> {
+pub(super) fn read(row: &Row) -> Result<JournalEntry, Error> {
     let record = Record::new(row)?;
     let rule = match record.get::<Option<&str>>("rule")? {
         Some(name) => Some(
@@ -36,8 +35,8 @@ pub(super) fn read(row: &SqliteRow) -> Result<JournalEntry, Error> {
     })
 }
 
-pub(crate) async fn of_run(db: &mut SqliteConnection, run: RunId) -> Result<Vec<JournalEntry>, Error> {
-    let rows = sqlx::query("SELECT * FROM journal WHERE run = $1 ORDER BY seq")
+pub(crate) async fn of_run(db: &mut Db, run: RunId) -> Result<Vec<JournalEntry>, Error> {
+    let rows = query("SELECT * FROM journal WHERE run = $1 ORDER BY seq")
         .bind(run.to_string())
         .fetch_all(db)
         .await?;
@@ -46,20 +45,16 @@ pub(crate) async fn of_run(db: &mut SqliteConnection, run: RunId) -> Result<Vec<
 
 /// The ids of the entries of these runs, by run.
 pub(crate) async fn ids_of_runs(
-    db: &mut SqliteConnection,
+    db: &mut Db,
     runs: &[RunId],
 ) -> Result<HashMap<RunId, Vec<RunEventId>>, Error> {
-    let mut select = QueryBuilder::new("SELECT id, run FROM journal WHERE run");
+    let mut select = Statement::new("SELECT id, run FROM journal WHERE run");
     push_in(&mut select, runs);
-    grouped(&select.push(" ORDER BY seq").build().fetch_all(db).await?, "run")
+    grouped(&select.push(" ORDER BY seq").fetch_all(db).await?, "run")
 }
 
-pub(crate) async fn after(
-    db: &mut SqliteConnection,
-    seq: i64,
-    limit: u32,
-) -> Result<Vec<JournalEntry>, Error> {
-    let rows = sqlx::query("SELECT * FROM journal WHERE seq > $1 ORDER BY seq LIMIT $2")
+pub(crate) async fn after(db: &mut Db, seq: i64, limit: u32) -> Result<Vec<JournalEntry>, Error> {
+    let rows = query("SELECT * FROM journal WHERE seq > $1 ORDER BY seq LIMIT $2")
         .bind(seq)
         .bind(limit)
         .fetch_all(db)
@@ -67,15 +62,14 @@ pub(crate) async fn after(
     all(&rows, read)
 }
 
-pub(crate) async fn by_id(db: &mut SqliteConnection, id: RunEventId) -> Result<JournalEntry, Error> {
-    let row =
-        sqlx::query("SELECT * FROM journal WHERE id = $1").bind(id.to_string()).fetch_optional(db).await?;
+pub(crate) async fn by_id(db: &mut Db, id: RunEventId) -> Result<JournalEntry, Error> {
+    let row = query("SELECT * FROM journal WHERE id = $1").bind(id.to_string()).fetch_optional(db).await?;
     read(&row.ok_or_else(|| Error::not_found(id))?)
 }
 
 /// Writes down how the run came into the state that it is in.
 pub(crate) async fn insert(
-    db: &mut SqliteConnection,
+    db: &mut Db,
     run: &Run,
     by: Actor,
     from: Option<State>,
@@ -84,7 +78,7 @@ pub(crate) async fn insert(
 ) -> Result<(), Error> {
     let (id, mut digests) = (RunEventId::generate(), HashSet::new());
     digests_in(why.as_deref().unwrap_or_default(), &mut digests);
-    sqlx::query(
+    query(
         "INSERT INTO journal (id, run, at, by_user, from_state, to_state, rule, why) VALUES ($1, $2, $3, $4, $5, $6, $7, $8)",
     )
     .bind(id.to_string())
@@ -95,7 +89,7 @@ pub(crate) async fn insert(
     .bind(run.state.as_str())
     .bind(rule.map(|rule| rule.to_string()))
     .bind(why)
-    .execute(&mut *db)
+    .execute(db)
     .await?;
     if digests.is_empty() { Ok(()) } else { blob_refs::refresh(db, Holder::JournalEntry, id).await }
 }

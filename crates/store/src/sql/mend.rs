@@ -5,17 +5,17 @@ use std::collections::BTreeMap;
 use jiff::Timestamp;
 use lifecycle::id::{ConfigurationVersionId, RunId, WorkspaceId};
 use lifecycle::{Execution, Facts, Stage, State, Work};
-use sqlx::{QueryBuilder, Row as _, SqliteConnection};
 
 use super::blob_refs::{self, Holder};
 use super::read::{Record, json, time};
 use super::runs::read_policy;
+use crate::db::{Db, Statement, query};
 use crate::record::{Cancel, Operation, PlanSummary, RunOptions};
 use crate::{Digest, Error, sql};
 
 /// Where a run lies, whatever else of it can be read.
-pub(crate) async fn workspace_of(db: &mut SqliteConnection, run: RunId) -> Result<WorkspaceId, Error> {
-    let row = sqlx::query("SELECT id, workspace FROM runs WHERE id = $1")
+pub(crate) async fn workspace_of(db: &mut Db, run: RunId) -> Result<WorkspaceId, Error> {
+    let row = query("SELECT id, workspace FROM runs WHERE id = $1")
         .bind(run.to_string())
         .fetch_optional(db)
         .await?;
@@ -23,9 +23,8 @@ pub(crate) async fn workspace_of(db: &mut SqliteConnection, run: RunId) -> Resul
 }
 
 /// Gives up what can't be read. What its transitions depend on is taken as its least: nothing is applied by itself.
-pub(crate) async fn mend(db: &mut SqliteConnection, run: RunId, now: Timestamp) -> Result<(), Error> {
-    let row =
-        sqlx::query("SELECT * FROM runs WHERE id = $1").bind(run.to_string()).fetch_one(&mut *db).await?;
+pub(crate) async fn mend(db: &mut Db, run: RunId, now: Timestamp) -> Result<(), Error> {
+    let row = query("SELECT * FROM runs WHERE id = $1").bind(run.to_string()).fetch_one(db).await?;
     let record = Record::new(&row)?;
     let mut given_up: Vec<(&str, Option<String>)> = Vec::new();
     if record.parse::<State>("state").is_err() {
@@ -78,13 +77,13 @@ pub(crate) async fn mend(db: &mut SqliteConnection, run: RunId, now: Timestamp) 
     }
     let names: Vec<&str> = given_up.iter().map(|(column, _)| *column).collect();
     let words = format!("of its record {} could not be read, and is gone", names.join(", "));
-    let mut update = QueryBuilder::new("UPDATE runs SET damaged = ");
+    let mut update = Statement::new("UPDATE runs SET damaged = ");
     update.push_bind(words);
     for (column, value) in given_up {
         update.push(", ").push(column).push(" = ").push_bind(value);
     }
     update.push(" WHERE final = 0 AND id = ").push_bind(run.to_string());
-    update.build().execute(&mut *db).await?;
+    update.execute(db).await?;
     // and what follows from it: whether it is over, and holds its workspace
     let mut mended = sql::runs::by_id(db, run).await?;
     mended.version += 1;
@@ -94,11 +93,11 @@ pub(crate) async fn mend(db: &mut SqliteConnection, run: RunId, now: Timestamp) 
 
 /// The state that the journal knows last. If that can't be read either, the one in which nothing is begun and nothing that may
 /// go on is forgotten.
-async fn last_state(db: &mut SqliteConnection, run: RunId) -> Result<State, Error> {
-    let row = sqlx::query("SELECT to_state FROM journal WHERE run = $1 ORDER BY seq DESC LIMIT 1")
+async fn last_state(db: &mut Db, run: RunId) -> Result<State, Error> {
+    let row = query("SELECT to_state FROM journal WHERE run = $1 ORDER BY seq DESC LIMIT 1")
         .bind(run.to_string())
         .fetch_optional(db)
         .await?;
-    let state = row.and_then(|row| row.try_get::<String, _>("to_state").ok()?.parse().ok());
+    let state = row.and_then(|row| row.try_get::<String>("to_state").ok()?.parse().ok());
     Ok(state.unwrap_or(State::Applying(Work::Executing(Execution::Running))))
 }

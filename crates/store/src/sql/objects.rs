@@ -1,6 +1,4 @@
 use lifecycle::id::{AgentPoolId, Id, Kind, OrganizationId, TeamId};
-use sqlx::sqlite::SqliteRow;
-use sqlx::{AssertSqlSafe, QueryBuilder, Sqlite, SqliteConnection};
 
 use super::blob_refs::{self, Holder};
 use super::object_rows::read;
@@ -9,6 +7,7 @@ use super::push_in;
 use super::read::{Record, exists, time};
 use super::table::{Columns, Value};
 use crate::Error;
+use crate::db::{Db, Row, Statement, query};
 use crate::record::{
     Link, Object, ObjectData, ObjectFilter, Organization, Page, PageRequest, Relink, TeamAccess,
     TeamProjectAccess, Token,
@@ -18,7 +17,7 @@ use crate::record::{
 const OWN_TABLES: [&str; 3] = [Token::TABLE.name, TeamAccess::TABLE.name, TeamProjectAccess::TABLE.name];
 
 /// Fails unless the parent, or other record, with this ID exists.
-async fn require(db: &mut SqliteConnection, organization: OrganizationId, id: &str) -> Result<(), Error> {
+async fn require(db: &mut Db, organization: OrganizationId, id: &str) -> Result<(), Error> {
     // These can be defined in the config file, which the store does not see.
     let needs_no_row = id == Token::USERS
         || id.parse() == Ok(OrganizationId::OF_FILE)
@@ -29,14 +28,11 @@ async fn require(db: &mut SqliteConnection, organization: OrganizationId, id: &s
     }
     let select = "SELECT 1 FROM objects WHERE id = $1 UNION ALL SELECT 1 FROM runs WHERE id = $1 \
         UNION ALL SELECT 1 FROM workspaces WHERE id = $1 AND (removed_at IS NULL OR origin = 'config-file')";
-    sqlx::query(select).bind(id).fetch_optional(db).await?.map(drop).ok_or_else(|| Error::not_found(id))
+    query(select).bind(id).fetch_optional(db).await?.map(drop).ok_or_else(|| Error::not_found(id))
 }
 
 /// The columns that an update can change. Fails if a record that they refer to does not exist.
-async fn checked_columns<D: ObjectData>(
-    db: &mut SqliteConnection,
-    object: &Object<D>,
-) -> Result<Columns, Error> {
+async fn checked_columns<D: ObjectData>(db: &mut Db, object: &Object<D>) -> Result<Columns, Error> {
     if D::KIND != Organization::KIND {
         require(db, object.organization, &object.parent).await?;
     }
@@ -54,7 +50,7 @@ async fn checked_columns<D: ObjectData>(
     Ok(columns)
 }
 
-fn push_value(sql: &mut QueryBuilder<Sqlite>, value: Value) {
+fn push_value(sql: &mut Statement, value: Value) {
     match value {
         Value::Text(text) => sql.push_bind(text),
         Value::Integer(number) => sql.push_bind(number),
@@ -63,12 +59,8 @@ fn push_value(sql: &mut QueryBuilder<Sqlite>, value: Value) {
 }
 
 /// Runs the statement that writes the object.
-async fn write<D: ObjectData>(
-    db: &mut SqliteConnection,
-    mut statement: QueryBuilder<Sqlite>,
-    object: &Object<D>,
-) -> Result<(), Error> {
-    let written = statement.build().execute(&mut *db).await;
+async fn write<D: ObjectData>(db: &mut Db, statement: Statement, object: &Object<D>) -> Result<(), Error> {
+    let written = statement.execute(db).await;
     written.map_err(|error| exists(error, format_args!("{} {}", D::Kind::NAME, object.name())))?;
     if D::TABLE.is_shared() {
         blob_refs::refresh(db, Holder::Object, object.id).await?;
@@ -76,11 +68,11 @@ async fn write<D: ObjectData>(
     Ok(())
 }
 
-pub(crate) async fn insert<D: ObjectData>(db: &mut SqliteConnection, new: &Object<D>) -> Result<(), Error> {
+pub(crate) async fn insert<D: ObjectData>(db: &mut Db, new: &Object<D>) -> Result<(), Error> {
     let (names, values): (Vec<_>, Vec<_>) = checked_columns(db, new).await?.into_iter().unzip();
     let (table, names) = (D::TABLE.name, names.join(", "));
     let mut insert =
-        QueryBuilder::new(format!("INSERT INTO {table} (id, organization, created_at, {names}) VALUES ("));
+        Statement::new(format!("INSERT INTO {table} (id, organization, created_at, {names}) VALUES ("));
     insert.push_bind(new.id.to_string()).push(", ").push_bind(new.organization.to_string());
     insert.push(", ").push_bind(time(new.created_at));
     for value in values {
@@ -90,11 +82,8 @@ pub(crate) async fn insert<D: ObjectData>(db: &mut SqliteConnection, new: &Objec
     write(db, insert, new).await
 }
 
-pub(crate) async fn update<D: ObjectData>(
-    db: &mut SqliteConnection,
-    object: &Object<D>,
-) -> Result<(), Error> {
-    let mut update = QueryBuilder::new(format!("UPDATE {} SET ", D::TABLE.name));
+pub(crate) async fn update<D: ObjectData>(db: &mut Db, object: &Object<D>) -> Result<(), Error> {
+    let mut update = Statement::new(format!("UPDATE {} SET ", D::TABLE.name));
     for (index, (name, value)) in checked_columns(db, object).await?.into_iter().enumerate() {
         push_value(update.push(if index == 0 { "" } else { ", " }).push(name).push(" = "), value);
     }
@@ -103,8 +92,8 @@ pub(crate) async fn update<D: ObjectData>(
 }
 
 /// Selects from all objects `o` of a kind. Further conditions start with `AND`.
-fn select<D: ObjectData>(what: &str) -> QueryBuilder<Sqlite> {
-    let mut select = QueryBuilder::new(format!("SELECT {what} FROM {} o WHERE ", D::TABLE.name));
+fn select<D: ObjectData>(what: &str) -> Statement {
+    let mut select = Statement::new(format!("SELECT {what} FROM {} o WHERE ", D::TABLE.name));
     if D::TABLE.is_shared() {
         select.push("o.kind = ").push_bind(D::KIND);
     } else {
@@ -118,33 +107,30 @@ fn name<D: ObjectData>() -> &'static str {
     if D::TABLE.is_shared() { "o.name" } else { "CAST(NULL AS TEXT)" }
 }
 
-pub(crate) async fn by_id<D: ObjectData>(
-    db: &mut SqliteConnection,
-    id: Id<D::Kind>,
-) -> Result<Object<D>, Error> {
-    let select = AssertSqlSafe(format!("SELECT * FROM {} WHERE id = $1", D::TABLE.name));
-    let row = sqlx::query(select).bind(id.to_string()).fetch_optional(db).await?;
+pub(crate) async fn by_id<D: ObjectData>(db: &mut Db, id: Id<D::Kind>) -> Result<Object<D>, Error> {
+    let select = format!("SELECT * FROM {} WHERE id = $1", D::TABLE.name);
+    let row = Statement::new(select).bind(id.to_string()).fetch_optional(db).await?;
     read(&row.ok_or_else(|| Error::not_found(id.described()))?)
 }
 
-async fn rows_of_kind<D: ObjectData>(db: &mut SqliteConnection) -> Result<Vec<SqliteRow>, Error> {
+async fn rows_of_kind<D: ObjectData>(db: &mut Db) -> Result<Vec<Row>, Error> {
     let mut select = select::<D>("o.*");
-    Ok(select.push(" ORDER BY o.seq").build().fetch_all(db).await?)
+    select.push(" ORDER BY o.seq").fetch_all(db).await
 }
 
 /// All of a kind, in the order in which they were made.
-pub(crate) async fn all<D: ObjectData>(db: &mut SqliteConnection) -> Result<Vec<Object<D>>, Error> {
+pub(crate) async fn all<D: ObjectData>(db: &mut Db) -> Result<Vec<Object<D>>, Error> {
     super::all(&rows_of_kind::<D>(db).await?, read)
 }
 
 /// The same, without the damaged ones.
-pub(crate) async fn readable<D: ObjectData>(db: &mut SqliteConnection) -> Result<Vec<Object<D>>, Error> {
+pub(crate) async fn readable<D: ObjectData>(db: &mut Db) -> Result<Vec<Object<D>>, Error> {
     Ok(super::readable(&rows_of_kind::<D>(db).await?, read))
 }
 
 /// The IDs of the damaged ones, each with its organization if that is readable.
 pub(crate) async fn damaged<D: ObjectData>(
-    db: &mut SqliteConnection,
+    db: &mut Db,
 ) -> Result<Vec<(Id<D::Kind>, Option<OrganizationId>)>, Error> {
     let mut rows = rows_of_kind::<D>(db).await?;
     rows.retain(|row| read::<D>(row).is_err());
@@ -154,7 +140,7 @@ pub(crate) async fn damaged<D: ObjectData>(
     })
 }
 
-fn filtered<D: ObjectData>(what: &str, filter: &ObjectFilter) -> QueryBuilder<Sqlite> {
+fn filtered<D: ObjectData>(what: &str, filter: &ObjectFilter) -> Statement {
     let mut sql = select::<D>(what);
     if let Some(organization) = filter.organization {
         sql.push(" AND o.organization = ").push_bind(organization.to_string());
@@ -182,68 +168,66 @@ fn filtered<D: ObjectData>(what: &str, filter: &ObjectFilter) -> QueryBuilder<Sq
 }
 
 /// Orders by name, and objects without one by creation.
-fn ordered<D: ObjectData>(filter: &ObjectFilter) -> QueryBuilder<Sqlite> {
+fn ordered<D: ObjectData>(filter: &ObjectFilter) -> Statement {
     let mut select = filtered::<D>("o.*", filter);
-    select.push(format_args!(" ORDER BY lower({}), o.seq", name::<D>()));
+    select.push(format_args!(" ORDER BY lower({}) NULLS FIRST, o.seq", name::<D>()));
     select
 }
 
 /// All that pass the filter, by name.
 pub(crate) async fn matching<D: ObjectData>(
-    db: &mut SqliteConnection,
+    db: &mut Db,
     filter: &ObjectFilter,
 ) -> Result<Vec<Object<D>>, Error> {
-    let mut select = ordered::<D>(filter);
-    super::all(&select.build().fetch_all(db).await?, read)
+    let select = ordered::<D>(filter);
+    super::all(&select.fetch_all(db).await?, read)
 }
 
 pub(crate) async fn page<D: ObjectData>(
-    db: &mut SqliteConnection,
+    db: &mut Db,
     filter: &ObjectFilter,
     page: PageRequest,
 ) -> Result<Page<Object<D>>, Error> {
-    let mut count = filtered::<D>("count(*)", filter);
-    let total: i64 = count.build_query_scalar().fetch_one(&mut *db).await?;
+    let count = filtered::<D>("count(*)", filter);
+    let total: i64 = count.one(db).await?;
     let mut select = ordered::<D>(filter);
     select.push(" LIMIT ").push_bind(page.limit());
     select.push(" OFFSET ").push_bind(page.offset());
-    let items = super::all(&select.build().fetch_all(db).await?, read)?;
+    let items = super::all(&select.fetch_all(db).await?, read)?;
     Ok(Page { items, total: total.unsigned_abs() })
 }
 
 /// Removes it with all that lies in it, and what links to any of that.
-pub(crate) async fn remove(db: &mut SqliteConnection, id: &str) -> Result<(), Error> {
-    const GONE: &str = "WITH RECURSIVE gone (id) AS \
-        (SELECT $1 UNION SELECT o.id FROM objects o JOIN gone ON o.parent = gone.id) ";
+pub(crate) async fn remove(db: &mut Db, id: &str) -> Result<(), Error> {
+    // The subquery gives the parameter the column's collation, which PostgreSQL requires.
+    const GONE: &str = "WITH RECURSIVE gone (id) AS (SELECT coalesce((SELECT id FROM objects WHERE id = $1), $1) \
+        UNION SELECT o.id FROM objects o JOIN gone ON o.parent = gone.id) ";
     for rest in [
-        "DELETE FROM links WHERE owner IN gone OR other IN gone",
-        "DELETE FROM tags WHERE owner IN gone",
-        "DELETE FROM deliveries WHERE notification IN gone",
-        "DELETE FROM objects WHERE id IN gone",
+        "DELETE FROM links WHERE owner IN (SELECT id FROM gone) OR other IN (SELECT id FROM gone)",
+        "DELETE FROM tags WHERE owner IN (SELECT id FROM gone)",
+        "DELETE FROM deliveries WHERE notification IN (SELECT id FROM gone)",
+        "DELETE FROM objects WHERE id IN (SELECT id FROM gone)",
     ] {
-        sqlx::query(AssertSqlSafe(format!("{GONE}{rest}"))).bind(id).execute(&mut *db).await?;
+        Statement::new(format!("{GONE}{rest}")).bind(id).execute(db).await?;
     }
     // A deleted workspace keeps its row, so its foreign keys do not cascade yet.
-    sqlx::query("DELETE FROM team_workspace_access WHERE parent = $1").bind(id).execute(&mut *db).await?;
+    query("DELETE FROM team_workspace_access WHERE parent = $1").bind(id).execute(db).await?;
     for table in OWN_TABLES {
-        let delete = AssertSqlSafe(format!("DELETE FROM {table} WHERE id = $1"));
-        sqlx::query(delete).bind(id).execute(&mut *db).await?;
+        let delete = format!("DELETE FROM {table} WHERE id = $1");
+        Statement::new(delete).bind(id).execute(db).await?;
     }
     Ok(())
 }
 
 /// Removes the objects of a kind that have this name, whatever their parent.
-pub(crate) async fn remove_named<D: ObjectData>(db: &mut SqliteConnection, name: &str) -> Result<(), Error> {
-    let delete = sqlx::query("DELETE FROM objects WHERE kind = $1 AND name = $2");
+pub(crate) async fn remove_named<D: ObjectData>(db: &mut Db, name: &str) -> Result<(), Error> {
+    let delete = query("DELETE FROM objects WHERE kind = $1 AND name = $2");
     delete.bind(D::KIND).bind(name).execute(db).await?;
     Ok(())
 }
 
 /// Removes everything of an organization.
-pub(crate) async fn remove_organization(
-    db: &mut SqliteConnection,
-    organization: OrganizationId,
-) -> Result<(), Error> {
+pub(crate) async fn remove_organization(db: &mut Db, organization: OrganizationId) -> Result<(), Error> {
     let organization = organization.to_string();
     for statement in [
         "DELETE FROM links WHERE owner IN (SELECT id FROM objects WHERE organization = $1)",
@@ -251,58 +235,54 @@ pub(crate) async fn remove_organization(
         "DELETE FROM deliveries WHERE notification IN (SELECT id FROM objects WHERE organization = $1)",
         "DELETE FROM objects WHERE organization = $1",
     ] {
-        sqlx::query(statement).bind(&organization).execute(&mut *db).await?;
+        query(statement).bind(&organization).execute(db).await?;
     }
     Ok(())
 }
 
 /// What each of these is linked to.
 pub(crate) async fn links(
-    db: &mut SqliteConnection,
+    db: &mut Db,
     link: Link,
     owners: Option<&[String]>,
 ) -> Result<Vec<(String, String)>, Error> {
-    let mut select = QueryBuilder::<Sqlite>::new("SELECT owner, other FROM links WHERE kind = ");
+    let mut select = Statement::new("SELECT owner, other FROM links WHERE kind = ");
     select.push_bind(link.as_str());
     if let Some(owners) = owners {
         push_in(select.push(" AND owner"), owners);
     }
     select.push(" ORDER BY owner, other");
-    Ok(select.build_query_as().fetch_all(db).await?)
+    select.all(db).await
 }
 
 /// What links to this.
-pub(crate) async fn linking(
-    db: &mut SqliteConnection,
-    link: Link,
-    other: &str,
-) -> Result<Vec<String>, Error> {
-    let select = sqlx::query_scalar("SELECT owner FROM links WHERE kind = $1 AND other = $2 ORDER BY owner");
-    Ok(select.bind(link.as_str()).bind(other).fetch_all(db).await?)
+pub(crate) async fn linking(db: &mut Db, link: Link, other: &str) -> Result<Vec<String>, Error> {
+    let select = query("SELECT owner FROM links WHERE kind = $1 AND other = $2 ORDER BY owner");
+    select.bind(link.as_str()).bind(other).all(db).await
 }
 
 pub(crate) async fn relink(
-    db: &mut SqliteConnection,
+    db: &mut Db,
     link: Link,
     owner: &str,
     others: &[String],
     how: Relink,
 ) -> Result<(), Error> {
     if how != Relink::Add {
-        let mut delete = QueryBuilder::<Sqlite>::new("DELETE FROM links WHERE kind = ");
+        let mut delete = Statement::new("DELETE FROM links WHERE kind = ");
         delete.push_bind(link.as_str()).push(" AND owner = ").push_bind(owner);
         if how == Relink::Remove {
             push_in(delete.push(" AND other"), others);
         }
-        delete.build().execute(&mut *db).await?;
+        delete.execute(db).await?;
     }
     if how != Relink::Remove {
         for other in others {
-            sqlx::query("INSERT INTO links (kind, owner, other) VALUES ($1, $2, $3) ON CONFLICT DO NOTHING")
+            query("INSERT INTO links (kind, owner, other) VALUES ($1, $2, $3) ON CONFLICT DO NOTHING")
                 .bind(link.as_str())
                 .bind(owner)
                 .bind(other)
-                .execute(&mut *db)
+                .execute(db)
                 .await?;
         }
     }

@@ -6,25 +6,24 @@ use std::str::FromStr;
 use jiff::Timestamp;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
-use sqlx::sqlite::SqliteRow;
-use sqlx::{Decode, Row as _, Sqlite, Type};
 
-use crate::Error;
+use crate::db::{Column, Row};
+use crate::{DatabaseFailure, Error};
 
 /// A row of a record, which says whose it is when something in it can't be read.
 pub(super) struct Record<'r> {
-    row: &'r SqliteRow,
+    row: &'r Row,
     id: String,
 }
 
 impl<'r> Record<'r> {
     /// Every table has its identifier in the column `id`.
-    pub(super) fn new(row: &'r SqliteRow) -> Result<Self, Error> {
+    pub(super) fn new(row: &'r Row) -> Result<Self, Error> {
         Ok(Self { row, id: row.try_get("id")? })
     }
 
-    /// A value that SQLite has a type for.
-    pub(super) fn get<T: Decode<'r, Sqlite> + Type<Sqlite>>(&self, column: &str) -> Result<T, Error> {
+    /// A text, a number or a flag.
+    pub(super) fn get<T: Column<'r>>(&self, column: &str) -> Result<T, Error> {
         self.row.try_get(column).map_err(|error| self.damaged(column, error))
     }
 
@@ -76,9 +75,9 @@ pub(super) fn integer(value: u64) -> Result<i64, Error> {
 }
 
 /// Says that a record with this id is there already, rather than which constraint failed.
-pub(super) fn exists(error: sqlx::Error, id: impl Display) -> Error {
-    match error.as_database_error() {
-        Some(database) if database.is_unique_violation() => Error::Exists(id.to_string()),
-        _ => error.into(),
+pub(super) fn exists(error: Error, id: impl Display) -> Error {
+    match error {
+        Error::Database { kind: DatabaseFailure::Duplicate, .. } => Error::Exists(id.to_string()),
+        other => other,
     }
 }

@@ -8,11 +8,10 @@ use std::collections::{BTreeMap, HashMap, HashSet};
 use futures::TryStreamExt as _;
 use lifecycle::Stage;
 use serde::de::DeserializeOwned;
-use sqlx::sqlite::SqliteRow;
-use sqlx::{AssertSqlSafe, Row as _, SqliteConnection};
 
 use super::object_rows::read_from;
 use super::table::Table;
+use crate::db::{Db, Row, Statement};
 use crate::digest::digests_in;
 use crate::record::{
     AgentPool, AskedStage, Comment, Lock, Membership, Notification, OAuthClient, ObjectData, Organization,
@@ -49,7 +48,7 @@ pub(crate) enum Holder {
     Object,
 }
 
-type Reader = fn(&mut References, &SqliteRow) -> Result<(), Error>;
+type Reader = fn(&mut References, &Row) -> Result<(), Error>;
 
 impl Holder {
     /// Workspaces come first, because other descriptions use their names.
@@ -87,7 +86,7 @@ impl Holder {
     }
 
     /// Every digest whose blob a row of its table keeps.
-    pub(super) fn digests(self, row: &SqliteRow) -> HashSet<Digest> {
+    pub(super) fn digests(self, row: &Row) -> HashSet<Digest> {
         let mut found = References::default();
         found.add(self, row);
         found.mentioned.extend(found.required.into_keys());
@@ -96,16 +95,15 @@ impl Holder {
 }
 
 /// Reads all references.
-pub(crate) async fn of(db: &mut SqliteConnection) -> Result<References, Error> {
-    let tables: Vec<String> =
-        sqlx::query_scalar("SELECT name FROM sqlite_master WHERE type = 'table'").fetch_all(&mut *db).await?;
+pub(crate) async fn of(db: &mut Db) -> Result<References, Error> {
+    let tables = db.tables().await?;
     let mut found = References::default();
     for holder in Holder::ALL {
         let table = holder.table();
         if !tables.iter().any(|name| name == table) {
             continue;
         }
-        let mut rows = sqlx::query(AssertSqlSafe(format!("SELECT * FROM {table}"))).fetch(&mut *db);
+        let mut rows = Statement::new(format!("SELECT * FROM {table}")).fetch(db);
         while let Some(row) = rows.try_next().await? {
             found.add(holder, &row);
         }
@@ -114,18 +112,18 @@ pub(crate) async fn of(db: &mut SqliteConnection) -> Result<References, Error> {
 }
 
 impl References {
-    fn add(&mut self, holder: Holder, row: &SqliteRow) {
+    fn add(&mut self, holder: Holder, row: &Row) {
         let (.., read) = holder.parts();
         if let Err(error) = read(self, row) {
             self.damaged.push(error);
             // keep every blob that the damaged row might refer to
-            for bytes in (0..row.len()).filter_map(|column| row.try_get::<&[u8], _>(column).ok()) {
+            for bytes in row.raw_texts() {
                 digests_in(&String::from_utf8_lossy(bytes), &mut self.mentioned);
             }
         }
     }
 
-    fn workspace(&mut self, row: &SqliteRow) -> Result<(), Error> {
+    fn workspace(&mut self, row: &Row) -> Result<(), Error> {
         self.workspace_names.insert(id(row).to_owned(), text(row, "name")?.unwrap_or_default().to_owned());
         self.require(row, "outputs", digest(row, "outputs")?);
         self.require(row, "masked secrets", digest(row, "state_secrets")?);
@@ -139,7 +137,7 @@ impl References {
         self.mention(row, "lock_reason")
     }
 
-    fn state_version(&mut self, row: &SqliteRow) -> Result<(), Error> {
+    fn state_version(&mut self, row: &Row) -> Result<(), Error> {
         if text(row, "backing")? != Some("deleted") {
             self.require(row, "state", digest(row, "digest")?);
             self.require(row, "JSON state", digest(row, "json")?);
@@ -147,19 +145,19 @@ impl References {
         Ok(())
     }
 
-    fn state_upload(&mut self, row: &SqliteRow) -> Result<(), Error> {
+    fn state_upload(&mut self, row: &Row) -> Result<(), Error> {
         self.require(row, "JSON state", digest(row, "json")?);
         Ok(())
     }
 
-    fn configuration_version(&mut self, row: &SqliteRow) -> Result<(), Error> {
+    fn configuration_version(&mut self, row: &Row) -> Result<(), Error> {
         if text(row, "backing")? != Some("deleted") {
             self.require(row, "configuration", digest(row, "digest")?);
         }
         Ok(())
     }
 
-    fn run(&mut self, row: &SqliteRow) -> Result<(), Error> {
+    fn run(&mut self, row: &Row) -> Result<(), Error> {
         if let Some(plan) = json::<PlanSummary>(row, "plan")? {
             self.require(row, "plan", [plan.plan_digest]);
             self.require(row, "JSON plan", plan.plan_json.into_iter().chain(plan.masked_plan_json));
@@ -174,11 +172,11 @@ impl References {
         self.mention(row, "error")
     }
 
-    fn journal_entry(&mut self, row: &SqliteRow) -> Result<(), Error> {
+    fn journal_entry(&mut self, row: &Row) -> Result<(), Error> {
         self.mention(row, "why")
     }
 
-    fn object(&mut self, row: &SqliteRow) -> Result<(), Error> {
+    fn object(&mut self, row: &Row) -> Result<(), Error> {
         self.of_kind(row, "value", |variable: Variable| match variable.value {
             VariableValue::Sensitive(blob) => [Some(blob)],
             VariableValue::Clear(_) => [None],
@@ -217,7 +215,7 @@ impl References {
 
     fn of_kind<D: ObjectData, const N: usize>(
         &mut self,
-        row: &SqliteRow,
+        row: &Row,
         what: &str,
         blobs: fn(D) -> [Option<Digest>; N],
     ) -> Result<(), Error> {
@@ -227,13 +225,13 @@ impl References {
     }
 
     /// A state that its backend rejected is named only in a message, and the blob may be its only copy.
-    fn saved_states(&mut self, row: &SqliteRow, column: &str) -> Result<(), Error> {
+    fn saved_states(&mut self, row: &Row, column: &str) -> Result<(), Error> {
         let rests = text(row, column)?.unwrap_or_default().split(SAVED_STATE).skip(1);
         self.require(row, "saved state", rests.filter_map(|rest| rest.get(..64)?.parse().ok()));
         Ok(())
     }
 
-    fn require(&mut self, row: &SqliteRow, what: &str, blobs: impl IntoIterator<Item = Digest>) {
+    fn require(&mut self, row: &Row, what: &str, blobs: impl IntoIterator<Item = Digest>) {
         let workspace = ["workspace", "parent", "id"]
             .into_iter()
             .find_map(|column| self.workspace_names.get(text(row, column).ok()??));
@@ -245,44 +243,44 @@ impl References {
         }
     }
 
-    fn mention(&mut self, row: &SqliteRow, column: &str) -> Result<(), Error> {
+    fn mention(&mut self, row: &Row, column: &str) -> Result<(), Error> {
         digests_in(text(row, column)?.unwrap_or_default(), &mut self.mentioned);
         Ok(())
     }
 }
 
 /// The data of an object, if it is of this kind.
-fn data<D: ObjectData>(row: &SqliteRow) -> Result<Option<D>, Error> {
+fn data<D: ObjectData>(row: &Row) -> Result<Option<D>, Error> {
     if text(row, "kind")? != Some(D::KIND) {
         return Ok(None);
     }
     Ok(Some(read_from(&Table::<D>::OBJECTS, row)?.data))
 }
 
-fn decoded<D: ObjectData>(row: &SqliteRow) -> Result<(), Error> {
+fn decoded<D: ObjectData>(row: &Row) -> Result<(), Error> {
     data::<D>(row).map(drop)
 }
 
-fn id(row: &SqliteRow) -> &str {
+fn id(row: &Row) -> &str {
     row.try_get("id").unwrap_or("an unidentified row")
 }
 
-fn damaged(row: &SqliteRow, column: &str, reason: impl std::fmt::Display) -> Error {
+fn damaged(row: &Row, column: &str, reason: impl std::fmt::Display) -> Error {
     Error::damaged(id(row), format!("{column}: {reason}"))
 }
 
 /// `None` if the value is null, or if the column was added by a later migration.
-fn text<'r>(row: &'r SqliteRow, column: &str) -> Result<Option<&'r str>, Error> {
+fn text<'r>(row: &'r Row, column: &str) -> Result<Option<&'r str>, Error> {
     match row.try_get(column) {
         Err(sqlx::Error::ColumnNotFound(_)) => Ok(None),
         read => read.map_err(|error| damaged(row, column, error)),
     }
 }
 
-fn digest(row: &SqliteRow, column: &str) -> Result<Option<Digest>, Error> {
+fn digest(row: &Row, column: &str) -> Result<Option<Digest>, Error> {
     text(row, column)?.map(str::parse).transpose().map_err(|error| damaged(row, column, error))
 }
 
-fn json<T: DeserializeOwned>(row: &SqliteRow, column: &str) -> Result<Option<T>, Error> {
+fn json<T: DeserializeOwned>(row: &Row, column: &str) -> Result<Option<T>, Error> {
     text(row, column)?.map(serde_json::from_str).transpose().map_err(|error| damaged(row, column, error))
 }

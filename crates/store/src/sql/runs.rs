@@ -2,17 +2,16 @@ use std::collections::HashMap;
 
 use lifecycle::id::{RunId, WorkspaceId};
 use lifecycle::{Facts, PolicyOutcome, State, queue};
-use sqlx::sqlite::{SqliteArguments, SqliteRow};
-use sqlx::{QueryBuilder, Row as _, Sqlite, SqliteConnection};
 
 use super::pattern::literal;
 use super::read::{Record, exists, json, time};
 use super::workspaces::push_visible;
 use super::{all, push_in, readable};
 use crate::Error;
+use crate::db::{Db, Row, Statement, query};
 use crate::record::{Operation, Page, PageRequest, PolicyCheckRecord, Run, RunFilter, Slice, Waiting, entry};
 
-pub(super) fn read(row: &SqliteRow) -> Result<Run, Error> {
+pub(super) fn read(row: &Row) -> Result<Run, Error> {
     let record = Record::new(row)?;
     Ok(Run {
         id: record.parse("id")?,
@@ -59,38 +58,35 @@ const fn policy_outcome(outcome: PolicyOutcome) -> &'static str {
     }
 }
 
-fn read_entry(row: &SqliteRow) -> Result<queue::Entry, Error> {
+fn read_entry(row: &Row) -> Result<queue::Entry, Error> {
     let record = Record::new(row)?;
     let facts: Facts = record.json("facts")?;
     let fetched = record.get::<Option<&str>>("configuration_version")?.is_some();
     Ok(entry(record.parse("id")?, record.parse("state")?, facts, fetched))
 }
 
-pub(crate) async fn by_id(db: &mut SqliteConnection, id: RunId) -> Result<Run, Error> {
-    let row = sqlx::query("SELECT * FROM runs WHERE id = $1").bind(id.to_string()).fetch_optional(db).await?;
+pub(crate) async fn by_id(db: &mut Db, id: RunId) -> Result<Run, Error> {
+    let row = query("SELECT * FROM runs WHERE id = $1").bind(id.to_string()).fetch_optional(db).await?;
     read(&row.ok_or_else(|| Error::not_found(id))?)
 }
 
-pub(crate) async fn queue(
-    db: &mut SqliteConnection,
-    workspace: WorkspaceId,
-) -> Result<Vec<queue::Entry>, Error> {
+pub(crate) async fn queue(db: &mut Db, workspace: WorkspaceId) -> Result<Vec<queue::Entry>, Error> {
     let rows =
-        sqlx::query("SELECT id, state, facts, configuration_version FROM runs WHERE workspace = $1 AND final = 0 ORDER BY seq")
+        query("SELECT id, state, facts, configuration_version FROM runs WHERE workspace = $1 AND final = 0 ORDER BY seq")
             .bind(workspace.to_string())
             .fetch_all(db)
             .await?;
     all(&rows, read_entry)
 }
 
-pub(crate) async fn non_final(db: &mut SqliteConnection) -> Result<Vec<Run>, Error> {
-    Ok(readable(&sqlx::query("SELECT * FROM runs WHERE final = 0 ORDER BY seq").fetch_all(db).await?, read))
+pub(crate) async fn non_final(db: &mut Db) -> Result<Vec<Run>, Error> {
+    Ok(readable(&query("SELECT * FROM runs WHERE final = 0 ORDER BY seq").fetch_all(db).await?, read))
 }
 
 /// What the queue of the organization needs of the runs that are not over.
-pub(crate) async fn waiting(db: &mut SqliteConnection) -> Result<Vec<Waiting>, Error> {
+pub(crate) async fn waiting(db: &mut Db) -> Result<Vec<Waiting>, Error> {
     let rows =
-        sqlx::query("SELECT seq, id, workspace, state, facts, configuration_version FROM runs WHERE final = 0 ORDER BY seq")
+        query("SELECT seq, id, workspace, state, facts, configuration_version FROM runs WHERE final = 0 ORDER BY seq")
             .fetch_all(db)
             .await?;
     Ok(readable(&rows, |row| {
@@ -104,14 +100,14 @@ pub(crate) async fn waiting(db: &mut SqliteConnection) -> Result<Vec<Waiting>, E
 }
 
 /// Those with these ids, in no order.
-pub(crate) async fn by_ids(db: &mut SqliteConnection, ids: &[RunId]) -> Result<Vec<Run>, Error> {
-    let mut select = QueryBuilder::new("SELECT * FROM runs WHERE id");
+pub(crate) async fn by_ids(db: &mut Db, ids: &[RunId]) -> Result<Vec<Run>, Error> {
+    let mut select = Statement::new("SELECT * FROM runs WHERE id");
     push_in(&mut select, ids);
-    Ok(readable(&select.build().fetch_all(db).await?, read))
+    Ok(readable(&select.fetch_all(db).await?, read))
 }
 
-pub(crate) async fn busy_workspaces(db: &mut SqliteConnection) -> Result<Vec<WorkspaceId>, Error> {
-    let rows = sqlx::query("SELECT DISTINCT workspace FROM runs WHERE final = 0").fetch_all(db).await?;
+pub(crate) async fn busy_workspaces(db: &mut Db) -> Result<Vec<WorkspaceId>, Error> {
+    let rows = query("SELECT DISTINCT workspace FROM runs WHERE final = 0").fetch_all(db).await?;
     rows.iter()
         .map(|row| {
             let id: String = row.try_get("workspace")?;
@@ -121,20 +117,16 @@ pub(crate) async fn busy_workspaces(db: &mut SqliteConnection) -> Result<Vec<Wor
 }
 
 /// The runs that these workspaces show.
-pub(crate) async fn current_of(
-    db: &mut SqliteConnection,
-    workspaces: &[WorkspaceId],
-) -> Result<Vec<Run>, Error> {
+pub(crate) async fn current_of(db: &mut Db, workspaces: &[WorkspaceId]) -> Result<Vec<Run>, Error> {
     let mut select =
-        QueryBuilder::new("SELECT r.* FROM workspaces w JOIN runs r ON r.id = w.current_run WHERE w.id");
+        Statement::new("SELECT r.* FROM workspaces w JOIN runs r ON r.id = w.current_run WHERE w.id");
     push_in(&mut select, workspaces);
-    Ok(readable(&select.build().fetch_all(db).await?, read))
+    Ok(readable(&select.fetch_all(db).await?, read))
 }
 
-pub(crate) async fn counts(db: &mut SqliteConnection) -> Result<HashMap<State, u64>, Error> {
-    let rows = sqlx::query("SELECT state AS id, state, count(*) AS runs FROM runs GROUP BY state")
-        .fetch_all(db)
-        .await?;
+pub(crate) async fn counts(db: &mut Db) -> Result<HashMap<State, u64>, Error> {
+    let rows =
+        query("SELECT state AS id, state, count(*) AS runs FROM runs GROUP BY state").fetch_all(db).await?;
     rows.iter()
         .map(|row| {
             let record = Record::new(row)?;
@@ -144,15 +136,15 @@ pub(crate) async fn counts(db: &mut SqliteConnection) -> Result<HashMap<State, u
 }
 
 /// Writes a new run down, and returns it with its place in the order.
-pub(crate) async fn insert(db: &mut SqliteConnection, run: &Run) -> Result<Run, Error> {
-    let query = sqlx::query(
+pub(crate) async fn insert(db: &mut Db, run: &Run) -> Result<Run, Error> {
+    let statement = query(
         "INSERT INTO runs (version, state, final, holds, confirmed_by, updated_at, state_changed_at, \
          status_timestamps, cancel, plan, configuration_version, error, policy_outcome, policy_report, \
          policy_counts, logs, id, workspace, plan_only, operation, facts, message, options, source, \
          created_by, created_at) \
          VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15, $16, $17, $18, $19, $20, $21, $22, $23, $24, $25, $26) RETURNING seq",
     );
-    let row = bind_changing(query, run)?
+    let row = bind_changing(statement, run)?
         .bind(run.id.to_string())
         .bind(run.workspace.to_string())
         .bind(run.entry().beside)
@@ -170,21 +162,22 @@ pub(crate) async fn insert(db: &mut SqliteConnection, run: &Run) -> Result<Run, 
 }
 
 /// A saved plan is to be applied: from now on it is one of the runs that its workspace may show.
-pub(crate) async fn enters_queue(db: &mut SqliteConnection, run: RunId) -> Result<(), Error> {
-    sqlx::query("UPDATE runs SET plan_only = 0 WHERE id = $1").bind(run.to_string()).execute(db).await?;
+pub(crate) async fn enters_queue(db: &mut Db, run: RunId) -> Result<(), Error> {
+    query("UPDATE runs SET plan_only = 0 WHERE id = $1").bind(run.to_string()).execute(db).await?;
     Ok(())
 }
 
 /// Writes a changed run down, over the version before this one.
-pub(crate) async fn update(db: &mut SqliteConnection, run: &Run) -> Result<(), Error> {
-    let query = sqlx::query(
+pub(crate) async fn update(db: &mut Db, run: &Run) -> Result<(), Error> {
+    let statement = query(
         "UPDATE runs SET version = $1, state = $2, final = $3, holds = $4, confirmed_by = $5, updated_at = $6, \
          state_changed_at = $7, status_timestamps = $8, cancel = $9, plan = $10, configuration_version = $11, error = $12, \
          policy_outcome = $13, policy_report = $14, policy_counts = $15, logs = $16 \
          WHERE id = $17 AND version = $18 AND final = 0",
     );
-    let done = bind_changing(query, run)?.bind(run.id.to_string()).bind(run.version - 1).execute(db).await?;
-    match done.rows_affected() {
+    let done =
+        bind_changing(statement, run)?.bind(run.id.to_string()).bind(run.version - 1).execute(db).await?;
+    match done {
         1 => Ok(()),
         // it was read in this very transaction: somebody writes to the database beside its one writer
         _ => Err(Error::damaged(
@@ -194,12 +187,10 @@ pub(crate) async fn update(db: &mut SqliteConnection, run: &Run) -> Result<(), E
     }
 }
 
-type Statement<'q> = sqlx::query::Query<'q, Sqlite, SqliteArguments>;
-
 /// The columns that change during a run, in the order in which both statements above name them.
-fn bind_changing<'q>(query: Statement<'q>, run: &'q Run) -> Result<Statement<'q>, Error> {
+fn bind_changing(statement: Statement, run: &Run) -> Result<Statement, Error> {
     let policy = run.policy.as_ref();
-    Ok(query
+    Ok(statement
         .bind(run.version)
         .bind(run.state.as_str())
         .bind(run.state.is_final())
@@ -228,11 +219,10 @@ enum Way {
 }
 
 impl Way {
-    /// The column, as a condition on it names it. A plus keeps SQLite from an index on it, since it would sort all that it
-    /// finds there.
+    /// The column, as a condition on it names it. The cast keeps SQLite from an index on it, since it would sort all that it
+    /// finds there. PostgreSQL ignores it.
     fn column(self, column: &str) -> String {
-        let plus = if self == Self::Walk { "+" } else { "" };
-        format!("{plus}{column}")
+        if self == Self::Walk { format!("CAST({column} AS TEXT)") } else { column.to_owned() }
     }
 
     /// How a condition on the column begins.
@@ -251,28 +241,20 @@ impl Way {
     }
 }
 
-pub(crate) async fn page(
-    db: &mut SqliteConnection,
-    filter: &RunFilter,
-    page: PageRequest,
-) -> Result<Page<Run>, Error> {
-    let mut count = QueryBuilder::new("SELECT count(*) FROM runs r ");
+pub(crate) async fn page(db: &mut Db, filter: &RunFilter, page: PageRequest) -> Result<Page<Run>, Error> {
+    let mut count = Statement::new("SELECT count(*) FROM runs r ");
     push_conditions(&mut count, filter, Way::LookUp);
-    let total: i64 = count.build_query_scalar().fetch_one(&mut *db).await?;
+    let total: i64 = count.one(db).await?;
     let items = newest(db, filter, Way::to(total), page.limit(), page.offset()).await?;
     Ok(Page { items, total: total.unsigned_abs() })
 }
 
 /// Counts no more than it needs to know the way.
-pub(crate) async fn slice(
-    db: &mut SqliteConnection,
-    filter: &RunFilter,
-    page: PageRequest,
-) -> Result<Slice<Run>, Error> {
-    let mut count = QueryBuilder::new("SELECT count(*) FROM (SELECT 1 FROM runs r ");
+pub(crate) async fn slice(db: &mut Db, filter: &RunFilter, page: PageRequest) -> Result<Slice<Run>, Error> {
+    let mut count = Statement::new("SELECT count(*) FROM (SELECT 1 FROM runs r ");
     push_conditions(&mut count, filter, Way::LookUp);
     count.push(" LIMIT ").push_bind(FEW + 1).push(") found");
-    let found: i64 = count.build_query_scalar().fetch_one(&mut *db).await?;
+    let found: i64 = count.one(db).await?;
     let mut items = newest(db, filter, Way::to(found), page.limit() + 1, page.offset()).await?;
     let more = items.len() > page.size.max(1) as usize;
     items.truncate(page.size.max(1) as usize);
@@ -280,19 +262,19 @@ pub(crate) async fn slice(
 }
 
 async fn newest(
-    db: &mut SqliteConnection,
+    db: &mut Db,
     filter: &RunFilter,
     way: Way,
     limit: i64,
     offset: i64,
 ) -> Result<Vec<Run>, Error> {
-    let mut select = QueryBuilder::new("SELECT r.* FROM runs r ");
+    let mut select = Statement::new("SELECT r.* FROM runs r ");
     push_conditions(&mut select, filter, way);
     select.push(" ORDER BY r.seq DESC LIMIT ").push_bind(limit).push(" OFFSET ").push_bind(offset);
-    Ok(readable(&select.build().fetch_all(db).await?, read))
+    Ok(readable(&select.fetch_all(db).await?, read))
 }
 
-fn push_conditions(sql: &mut QueryBuilder<Sqlite>, filter: &RunFilter, way: Way) {
+fn push_conditions(sql: &mut Statement, filter: &RunFilter, way: Way) {
     let RunFilter {
         visible,
         workspace,
@@ -337,16 +319,15 @@ fn push_conditions(sql: &mut QueryBuilder<Sqlite>, filter: &RunFilter, way: Way)
         push_in(sql.push(" AND r.source"), sources);
     }
     if let Some(names) = agent_pools {
-        push_in(
-            sql.push(" AND CASE WHEN json_valid(r.options) THEN r.options -> 'agent-pool' ->> 'name' END"),
-            names,
-        );
+        push_in(sql.push(" AND ").push_json_text("r.options", "agent-pool", "name"), names);
     }
     if let Some(user) = created_by {
         sql.push(" AND r.created_by = ").push_bind(user.clone());
     }
     if let Some(commit) = commit {
-        sql.push(" AND c.commit_sha LIKE ").push_bind(format!("{}%", literal(commit))).push(r" ESCAPE '\'");
+        sql.push(" AND lower(c.commit_sha) LIKE ")
+            .push_bind(format!("{}%", literal(&commit.to_lowercase())))
+            .push(r" ESCAPE '\'");
     }
     if let Some(search) = search {
         let pattern = format!("%{}%", literal(&search.to_lowercase()));

@@ -1,15 +1,15 @@
 use lifecycle::id::WorkspaceId;
-use sqlx::SqliteConnection;
 
 use super::blob_refs::{self, Holder};
 use super::read::Record;
+use crate::db::{Db, query};
 use crate::record::{BackendLocation, RecordedOutputs, StateBinding};
 use crate::{Digest, Error};
 
-pub(crate) async fn of(db: &mut SqliteConnection, id: WorkspaceId) -> Result<StateBinding, Error> {
+pub(crate) async fn of(db: &mut Db, id: WorkspaceId) -> Result<StateBinding, Error> {
     let select = "SELECT id, terraform_workspace, backend_fingerprint, backend_description, outputs, outputs_state, state_secrets \
         FROM workspaces WHERE id = $1";
-    let row = sqlx::query(select).bind(id.to_string()).fetch_optional(db).await?;
+    let row = query(select).bind(id.to_string()).fetch_optional(db).await?;
     let row = row.ok_or_else(|| Error::not_found(id))?;
     let record = Record::new(&row)?;
     let description = record.get::<Option<String>>("backend_description")?.unwrap_or_default();
@@ -26,66 +26,53 @@ pub(crate) async fn of(db: &mut SqliteConnection, id: WorkspaceId) -> Result<Sta
 
 /// A removed workspace owns its location until its last run has finished.
 pub(crate) async fn other_owner(
-    db: &mut SqliteConnection,
+    db: &mut Db,
     id: WorkspaceId,
     fingerprint: Digest,
 ) -> Result<Option<WorkspaceId>, Error> {
     let select = "SELECT w.id FROM workspaces w WHERE w.backend_fingerprint = $1 AND w.id <> $2 \
         AND (w.removed_at IS NULL OR EXISTS (SELECT 1 FROM runs r WHERE r.workspace = w.id AND r.final = 0)) LIMIT 1";
-    let row =
-        sqlx::query(select).bind(fingerprint.to_string()).bind(id.to_string()).fetch_optional(db).await?;
+    let row = query(select).bind(fingerprint.to_string()).bind(id.to_string()).fetch_optional(db).await?;
     row.map(|row| Record::new(&row)?.parse("id")).transpose()
 }
 
 /// Takes the location from any removed workspace that had it.
 pub(crate) async fn set_backend(
-    db: &mut SqliteConnection,
+    db: &mut Db,
     id: WorkspaceId,
     location: &BackendLocation,
 ) -> Result<(), Error> {
     let release = "UPDATE workspaces SET backend_fingerprint = NULL WHERE backend_fingerprint = $1";
-    sqlx::query(release).bind(location.fingerprint.to_string()).execute(&mut *db).await?;
+    query(release).bind(location.fingerprint.to_string()).execute(db).await?;
     let update = "UPDATE workspaces SET backend_fingerprint = $2, backend_description = $3, outputs = NULL, \
         terraform_workspace = NULL WHERE id = $1";
-    sqlx::query(update)
+    query(update)
         .bind(id.to_string())
         .bind(location.fingerprint.to_string())
         .bind(&location.description)
-        .execute(&mut *db)
+        .execute(db)
         .await?;
     blob_refs::refresh(db, Holder::Workspace, id).await
 }
 
-pub(crate) async fn set_terraform_workspace(
-    db: &mut SqliteConnection,
-    id: WorkspaceId,
-    name: &str,
-) -> Result<(), Error> {
+pub(crate) async fn set_terraform_workspace(db: &mut Db, id: WorkspaceId, name: &str) -> Result<(), Error> {
     let update = "UPDATE workspaces SET terraform_workspace = $2, backend_fingerprint = NULL WHERE id = $1";
-    sqlx::query(update).bind(id.to_string()).bind(name).execute(db).await?;
+    query(update).bind(id.to_string()).bind(name).execute(db).await?;
     Ok(())
 }
 
-pub(crate) async fn set_outputs(
-    db: &mut SqliteConnection,
-    id: WorkspaceId,
-    outputs: RecordedOutputs,
-) -> Result<(), Error> {
-    sqlx::query("UPDATE workspaces SET outputs = $2, outputs_state = $3 WHERE id = $1")
+pub(crate) async fn set_outputs(db: &mut Db, id: WorkspaceId, outputs: RecordedOutputs) -> Result<(), Error> {
+    query("UPDATE workspaces SET outputs = $2, outputs_state = $3 WHERE id = $1")
         .bind(id.to_string())
         .bind(outputs.blob.to_string())
         .bind(outputs.state.map(|state| state.to_string()))
-        .execute(&mut *db)
+        .execute(db)
         .await?;
     blob_refs::refresh(db, Holder::Workspace, id).await
 }
 
-pub(crate) async fn set_secrets(
-    db: &mut SqliteConnection,
-    id: WorkspaceId,
-    blob: Option<Digest>,
-) -> Result<(), Error> {
-    let update = sqlx::query("UPDATE workspaces SET state_secrets = $2 WHERE id = $1");
-    update.bind(id.to_string()).bind(blob.map(|blob| blob.to_string())).execute(&mut *db).await?;
+pub(crate) async fn set_secrets(db: &mut Db, id: WorkspaceId, blob: Option<Digest>) -> Result<(), Error> {
+    let update = query("UPDATE workspaces SET state_secrets = $2 WHERE id = $1");
+    update.bind(id.to_string()).bind(blob.map(|blob| blob.to_string())).execute(db).await?;
     blob_refs::refresh(db, Holder::Workspace, id).await
 }

@@ -1,14 +1,13 @@
 use jiff::Timestamp;
 use lifecycle::id::StateVersionId;
-use sqlx::SqliteConnection;
-use sqlx::sqlite::SqliteRow;
 
 use super::blob_refs::{self, Holder};
 use super::read::{Record, exists, time};
+use crate::db::{Db, Row, query};
 use crate::record::StateUpload;
 use crate::{Digest, Error};
 
-pub(super) fn read(row: &SqliteRow) -> Result<StateUpload, Error> {
+pub(super) fn read(row: &Row) -> Result<StateUpload, Error> {
     let record = Record::new(row)?;
     Ok(StateUpload {
         id: record.parse("id")?,
@@ -23,16 +22,14 @@ pub(super) fn read(row: &SqliteRow) -> Result<StateUpload, Error> {
     })
 }
 
-pub(crate) async fn by_id(db: &mut SqliteConnection, id: StateVersionId) -> Result<StateUpload, Error> {
-    let row = sqlx::query("SELECT * FROM state_uploads WHERE id = $1")
-        .bind(id.to_string())
-        .fetch_optional(db)
-        .await?;
+pub(crate) async fn by_id(db: &mut Db, id: StateVersionId) -> Result<StateUpload, Error> {
+    let row =
+        query("SELECT * FROM state_uploads WHERE id = $1").bind(id.to_string()).fetch_optional(db).await?;
     read(&row.ok_or_else(|| Error::not_found(id))?)
 }
 
-pub(crate) async fn insert(db: &mut SqliteConnection, new: &StateUpload) -> Result<(), Error> {
-    sqlx::query(
+pub(crate) async fn insert(db: &mut Db, new: &StateUpload) -> Result<(), Error> {
+    query(
         "INSERT INTO state_uploads (id, workspace, serial, lineage, md5, force, json, created_at, created_by) \
          VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9)",
     )
@@ -45,35 +42,31 @@ pub(crate) async fn insert(db: &mut SqliteConnection, new: &StateUpload) -> Resu
     .bind(new.json.map(|digest| digest.to_string()))
     .bind(time(new.created_at))
     .bind(&new.created_by)
-    .execute(&mut *db)
+    .execute(db)
     .await
     .map_err(|error| exists(error, new.id))?;
     blob_refs::refresh(db, Holder::StateUpload, new.id).await
 }
 
-pub(crate) async fn set_json(
-    db: &mut SqliteConnection,
-    id: StateVersionId,
-    json: Digest,
-) -> Result<(), Error> {
+pub(crate) async fn set_json(db: &mut Db, id: StateVersionId, json: Digest) -> Result<(), Error> {
     // wherever it stands by now
     for update in [
         "UPDATE state_uploads SET json = $2 WHERE id = $1",
         "UPDATE state_versions SET json = $2 WHERE id = $1",
     ] {
-        sqlx::query(update).bind(id.to_string()).bind(json.to_string()).execute(&mut *db).await?;
+        query(update).bind(id.to_string()).bind(json.to_string()).execute(db).await?;
     }
     blob_refs::refresh(db, Holder::StateUpload, id).await?;
     blob_refs::refresh(db, Holder::StateVersion, id).await
 }
 
-pub(crate) async fn remove(db: &mut SqliteConnection, id: StateVersionId) -> Result<(), Error> {
-    sqlx::query("DELETE FROM state_uploads WHERE id = $1").bind(id.to_string()).execute(db).await?;
+pub(crate) async fn remove(db: &mut Db, id: StateVersionId) -> Result<(), Error> {
+    query("DELETE FROM state_uploads WHERE id = $1").bind(id.to_string()).execute(db).await?;
     Ok(())
 }
 
 /// Those that nobody sends any more.
-pub(crate) async fn remove_before(db: &mut SqliteConnection, moment: Timestamp) -> Result<(), Error> {
-    sqlx::query("DELETE FROM state_uploads WHERE created_at < $1").bind(time(moment)).execute(db).await?;
+pub(crate) async fn remove_before(db: &mut Db, moment: Timestamp) -> Result<(), Error> {
+    query("DELETE FROM state_uploads WHERE created_at < $1").bind(time(moment)).execute(db).await?;
     Ok(())
 }

@@ -1,16 +1,15 @@
 use std::collections::HashMap;
 
 use lifecycle::id::{RunId, StateVersionId, WorkspaceId};
-use sqlx::sqlite::SqliteRow;
-use sqlx::{QueryBuilder, SqliteConnection};
 
 use super::blob_refs::{self, Holder};
 use super::read::{Record, exists, integer, time};
 use super::{all, grouped, push_in, readable};
+use crate::db::{Db, Row, Statement, query};
 use crate::record::{NewStateVersion, Page, PageRequest, StateVersion};
 use crate::{Digest, Error, StateMeta};
 
-pub(super) fn read(row: &SqliteRow) -> Result<StateVersion, Error> {
+pub(super) fn read(row: &Row) -> Result<StateVersion, Error> {
     let record = Record::new(row)?;
     Ok(StateVersion {
         id: record.parse("id")?,
@@ -30,19 +29,14 @@ pub(super) fn read(row: &SqliteRow) -> Result<StateVersion, Error> {
     })
 }
 
-pub(crate) async fn by_id(db: &mut SqliteConnection, id: StateVersionId) -> Result<StateVersion, Error> {
-    let row = sqlx::query("SELECT * FROM state_versions WHERE id = $1")
-        .bind(id.to_string())
-        .fetch_optional(db)
-        .await?;
+pub(crate) async fn by_id(db: &mut Db, id: StateVersionId) -> Result<StateVersion, Error> {
+    let row =
+        query("SELECT * FROM state_versions WHERE id = $1").bind(id.to_string()).fetch_optional(db).await?;
     read(&row.ok_or_else(|| Error::not_found(id))?)
 }
 
-pub(crate) async fn current(
-    db: &mut SqliteConnection,
-    workspace: WorkspaceId,
-) -> Result<Option<StateVersion>, Error> {
-    let row = sqlx::query("SELECT * FROM state_versions WHERE workspace = $1 ORDER BY seq DESC LIMIT 1")
+pub(crate) async fn current(db: &mut Db, workspace: WorkspaceId) -> Result<Option<StateVersion>, Error> {
+    let row = query("SELECT * FROM state_versions WHERE workspace = $1 ORDER BY seq DESC LIMIT 1")
         .bind(workspace.to_string())
         .fetch_optional(db)
         .await?;
@@ -50,32 +44,29 @@ pub(crate) async fn current(
 }
 
 pub(crate) async fn with_content(
-    db: &mut SqliteConnection,
+    db: &mut Db,
     workspace: WorkspaceId,
     content: Digest,
 ) -> Result<Option<StateVersion>, Error> {
-    let row = sqlx::query(
-        "SELECT * FROM state_versions WHERE workspace = $1 AND digest = $2 ORDER BY seq DESC LIMIT 1",
-    )
-    .bind(workspace.to_string())
-    .bind(content.to_string())
-    .fetch_optional(db)
-    .await?;
+    let row =
+        query("SELECT * FROM state_versions WHERE workspace = $1 AND digest = $2 ORDER BY seq DESC LIMIT 1")
+            .bind(workspace.to_string())
+            .bind(content.to_string())
+            .fetch_optional(db)
+            .await?;
     row.as_ref().map(read).transpose()
 }
 
 pub(crate) async fn page(
-    db: &mut SqliteConnection,
+    db: &mut Db,
     workspace: WorkspaceId,
     page: PageRequest,
 ) -> Result<Page<StateVersion>, Error> {
     let workspace = workspace.to_string();
-    let total: i64 = sqlx::query_scalar("SELECT count(*) FROM state_versions WHERE workspace = $1")
-        .bind(&workspace)
-        .fetch_one(&mut *db)
-        .await?;
+    let total: i64 =
+        query("SELECT count(*) FROM state_versions WHERE workspace = $1").bind(&workspace).one(db).await?;
     let rows =
-        sqlx::query("SELECT * FROM state_versions WHERE workspace = $1 ORDER BY seq DESC LIMIT $2 OFFSET $3")
+        query("SELECT * FROM state_versions WHERE workspace = $1 ORDER BY seq DESC LIMIT $2 OFFSET $3")
             .bind(&workspace)
             .bind(page.limit())
             .bind(page.offset())
@@ -86,26 +77,23 @@ pub(crate) async fn page(
 
 /// The ids of those that these runs made, by run.
 pub(crate) async fn ids_of_runs(
-    db: &mut SqliteConnection,
+    db: &mut Db,
     runs: &[RunId],
 ) -> Result<HashMap<RunId, Vec<StateVersionId>>, Error> {
-    let mut select = QueryBuilder::new("SELECT id, run FROM state_versions WHERE run");
+    let mut select = Statement::new("SELECT id, run FROM state_versions WHERE run");
     push_in(&mut select, runs);
-    grouped(&select.push(" ORDER BY seq").build().fetch_all(db).await?, "run")
+    grouped(&select.push(" ORDER BY seq").fetch_all(db).await?, "run")
 }
 
 /// Those with these ids, in no order.
-pub(crate) async fn by_ids(
-    db: &mut SqliteConnection,
-    ids: &[StateVersionId],
-) -> Result<Vec<StateVersion>, Error> {
-    let mut select = QueryBuilder::new("SELECT * FROM state_versions WHERE id");
+pub(crate) async fn by_ids(db: &mut Db, ids: &[StateVersionId]) -> Result<Vec<StateVersion>, Error> {
+    let mut select = Statement::new("SELECT * FROM state_versions WHERE id");
     push_in(&mut select, ids);
-    all(&select.build().fetch_all(db).await?, read)
+    all(&select.fetch_all(db).await?, read)
 }
 
-pub(crate) async fn insert(db: &mut SqliteConnection, new: &NewStateVersion) -> Result<(), Error> {
-    sqlx::query(
+pub(crate) async fn insert(db: &mut Db, new: &NewStateVersion) -> Result<(), Error> {
+    query(
         "INSERT INTO state_versions \
          (id, workspace, run, serial, lineage, terraform_version, digest, size, created_at, created_by, json) \
          VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11)",
@@ -121,7 +109,7 @@ pub(crate) async fn insert(db: &mut SqliteConnection, new: &NewStateVersion) -> 
     .bind(time(new.created_at))
     .bind(&new.created_by)
     .bind(new.json.map(|digest| digest.to_string()))
-    .execute(&mut *db)
+    .execute(db)
     .await
     .map_err(|error| exists(error, new.id))?;
     blob_refs::refresh(db, Holder::StateVersion, new.id).await

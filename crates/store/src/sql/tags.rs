@@ -1,25 +1,25 @@
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use lifecycle::id::OrganizationId;
-use sqlx::{QueryBuilder, Sqlite, SqliteConnection};
 
 use super::push_in;
 use crate::Error;
+use crate::db::{Db, Statement, query};
 use crate::record::{Relink, TagKind};
 
 /// The tags of each of these workspaces and projects. Without a kind, a binding replaces an equal name.
 pub(crate) async fn of(
-    db: &mut SqliteConnection,
+    db: &mut Db,
     kind: Option<TagKind>,
     owners: impl IntoIterator<Item: ToString>,
 ) -> Result<HashMap<String, BTreeMap<String, String>>, Error> {
-    let mut select = QueryBuilder::<Sqlite>::new("SELECT owner, key, value FROM tags WHERE owner");
+    let mut select = Statement::new("SELECT owner, key, value FROM tags WHERE owner");
     push_in(&mut select, owners);
     match kind {
         Some(kind) => select.push(" AND kind = ").push_bind(kind.as_str()),
         None => select.push(" ORDER BY value"),
     };
-    let rows: Vec<(String, String, String)> = select.build_query_as().fetch_all(db).await?;
+    let rows: Vec<(String, String, String)> = select.all(db).await?;
     let mut tags: HashMap<String, BTreeMap<String, String>> = HashMap::new();
     for (owner, key, value) in rows {
         tags.entry(owner).or_default().insert(key, value);
@@ -33,23 +33,23 @@ pub(crate) fn without_values(names: &BTreeSet<String>) -> BTreeMap<String, Strin
 }
 
 pub(crate) async fn change(
-    db: &mut SqliteConnection,
+    db: &mut Db,
     kind: TagKind,
     owner: &str,
     tags: &BTreeMap<String, String>,
     how: Relink,
 ) -> Result<(), Error> {
     if how != Relink::Add {
-        let mut delete = QueryBuilder::<Sqlite>::new("DELETE FROM tags WHERE owner = ");
+        let mut delete = Statement::new("DELETE FROM tags WHERE owner = ");
         delete.push_bind(owner).push(" AND kind = ").push_bind(kind.as_str());
         if how == Relink::Remove {
             push_in(delete.push(" AND key"), tags.keys());
         }
-        delete.build().execute(&mut *db).await?;
+        delete.execute(db).await?;
     }
     if how != Relink::Remove {
         for (key, value) in tags {
-            sqlx::query(
+            query(
                 "INSERT INTO tags (owner, key, value, kind) VALUES ($1, $2, $3, $4) \
                  ON CONFLICT (owner, key, kind) DO UPDATE SET value = excluded.value",
             )
@@ -57,7 +57,7 @@ pub(crate) async fn change(
             .bind(key)
             .bind(value)
             .bind(kind.as_str())
-            .execute(&mut *db)
+            .execute(db)
             .await?;
         }
     }
@@ -66,25 +66,21 @@ pub(crate) async fn change(
 
 /// The tag names that workspaces of the organization have, with the number of those.
 pub(crate) async fn of_organization(
-    db: &mut SqliteConnection,
+    db: &mut Db,
     organization: OrganizationId,
 ) -> Result<Vec<(String, i64)>, Error> {
-    let select = sqlx::query_as(
+    let select = query(
         "SELECT t.key, count(*) FROM tags t JOIN workspaces w ON w.id = t.owner \
          WHERE t.kind = 'name' AND w.organization = $1 AND w.removed_at IS NULL GROUP BY t.key ORDER BY t.key",
     );
-    Ok(select.bind(organization.to_string()).fetch_all(db).await?)
+    select.bind(organization.to_string()).all(db).await
 }
 
 /// Takes these tag names from every workspace of the organization.
-pub(crate) async fn remove(
-    db: &mut SqliteConnection,
-    organization: OrganizationId,
-    keys: &[String],
-) -> Result<(), Error> {
-    let mut delete = QueryBuilder::<Sqlite>::new("DELETE FROM tags WHERE kind = 'name' AND key");
+pub(crate) async fn remove(db: &mut Db, organization: OrganizationId, keys: &[String]) -> Result<(), Error> {
+    let mut delete = Statement::new("DELETE FROM tags WHERE kind = 'name' AND key");
     push_in(&mut delete, keys);
     delete.push(" AND owner IN (SELECT id FROM workspaces WHERE organization = ");
-    delete.push_bind(organization.to_string()).push(")").build().execute(db).await?;
+    delete.push_bind(organization.to_string()).push(")").execute(db).await?;
     Ok(())
 }

@@ -1,11 +1,9 @@
 //! Progress records.
 
-use sqlx::sqlite::SqliteRow;
-use sqlx::{QueryBuilder, SqliteConnection};
-
 use super::push_in;
 use super::read::Record;
 use crate::Error;
+use crate::db::{Bind as _, Db, Row, Statement, query};
 use crate::record::TrackedWrite;
 
 /// Well below SQLite's limit of bound values.
@@ -13,7 +11,7 @@ const PER_STATEMENT: usize = 500;
 
 /// The owners and JSON of one kind of record: of all owners, or of these.
 pub(crate) async fn read(
-    db: &mut SqliteConnection,
+    db: &mut Db,
     kind: &'static str,
     owners: Option<&[String]>,
 ) -> Result<Vec<(String, String)>, Error> {
@@ -21,58 +19,49 @@ pub(crate) async fn read(
         owners.map_or(vec![None], |owners| owners.chunks(PER_STATEMENT).map(Some).collect());
     let mut found = Vec::new();
     for batch in batches {
-        let mut select = QueryBuilder::new("SELECT owner AS id, data FROM tracked WHERE kind = ");
+        let mut select = Statement::new("SELECT owner AS id, data FROM tracked WHERE kind = ");
         select.push_bind(kind);
         if let Some(owners) = batch {
             push_in(select.push(" AND owner"), owners);
         }
-        let read = |row: &SqliteRow| {
+        let read = |row: &Row| {
             let record = Record::new(row)?;
             Ok((record.get("id")?, record.get("data")?))
         };
-        found.extend(super::all(&select.build().fetch_all(&mut *db).await?, read)?);
+        found.extend(super::all(&select.fetch_all(db).await?, read)?);
     }
     Ok(found)
 }
 
 /// No two of the writes may be for the same record.
-pub(crate) async fn write(db: &mut SqliteConnection, writes: &[TrackedWrite]) -> Result<(), Error> {
+pub(crate) async fn write(db: &mut Db, writes: &[TrackedWrite]) -> Result<(), Error> {
     let (saved, removed): (Vec<_>, Vec<_>) = writes.iter().partition(|write| write.data.is_some());
     for batch in saved.chunks(PER_STATEMENT) {
-        let mut insert = QueryBuilder::new("INSERT INTO tracked (kind, owner, name, data) ");
-        insert.push_values(batch, |mut row, write| {
-            row.push_bind(write.kind).push_bind(&write.owner).push_bind(&write.name).push_bind(&write.data);
-        });
+        let mut insert = Statement::new("INSERT INTO tracked (kind, owner, name, data) ");
+        insert.push_rows(batch.iter().map(|TrackedWrite { kind, owner, name, data, .. }| {
+            [kind.into_value(), owner.into_value(), name.into_value(), data.into_value()]
+        }));
         insert.push(" ON CONFLICT (kind, owner, name) DO UPDATE SET data = excluded.data");
-        insert.build().execute(&mut *db).await?;
+        insert.execute(db).await?;
     }
     for TrackedWrite { kind, owner, name, .. } in removed {
-        let delete = sqlx::query("DELETE FROM tracked WHERE kind = $1 AND owner = $2 AND name = $3");
-        delete.bind(kind).bind(owner).bind(name).execute(&mut *db).await?;
+        let delete = query("DELETE FROM tracked WHERE kind = $1 AND owner = $2 AND name = $3");
+        delete.bind(kind).bind(owner).bind(name).execute(db).await?;
     }
     Ok(())
 }
 
 /// The kinds and owners that have records.
-pub(crate) async fn owners(db: &mut SqliteConnection) -> Result<Vec<(String, String)>, Error> {
-    Ok(sqlx::query_as("SELECT DISTINCT kind, owner FROM tracked").fetch_all(db).await?)
+pub(crate) async fn owners(db: &mut Db) -> Result<Vec<(String, String)>, Error> {
+    query("SELECT DISTINCT kind, owner FROM tracked").all(db).await
 }
 
-pub(crate) async fn remove_all(db: &mut SqliteConnection, kind: &str, owner: &str) -> Result<(), Error> {
-    sqlx::query("DELETE FROM tracked WHERE kind = $1 AND owner = $2")
-        .bind(kind)
-        .bind(owner)
-        .execute(db)
-        .await?;
+pub(crate) async fn remove_all(db: &mut Db, kind: &str, owner: &str) -> Result<(), Error> {
+    query("DELETE FROM tracked WHERE kind = $1 AND owner = $2").bind(kind).bind(owner).execute(db).await?;
     Ok(())
 }
 
-pub(crate) async fn named(
-    db: &mut SqliteConnection,
-    kind: &str,
-    owner: &str,
-    name: &str,
-) -> Result<Option<String>, Error> {
-    let select = sqlx::query_scalar("SELECT data FROM tracked WHERE kind = $1 AND owner = $2 AND name = $3");
-    Ok(select.bind(kind).bind(owner).bind(name).fetch_optional(db).await?)
+pub(crate) async fn named(db: &mut Db, kind: &str, owner: &str, name: &str) -> Result<Option<String>, Error> {
+    let select = query("SELECT data FROM tracked WHERE kind = $1 AND owner = $2 AND name = $3");
+    select.bind(kind).bind(owner).bind(name).optional(db).await
 }

@@ -4,14 +4,13 @@ use futures::TryStreamExt as _;
 use jiff::{SignedDuration, Timestamp};
 use lifecycle::id::{OrganizationId, ProjectId, SshKeyId, WorkspaceId};
 use lifecycle::{AccessLevel, State};
-use sqlx::sqlite::SqliteRow;
-use sqlx::{QueryBuilder, Sqlite, SqliteConnection};
 
 use super::blob_refs::{self, Holder};
 use super::pattern::literal;
 use super::read::{Record, exists, json, time};
 use super::{all as all_of, push_in};
 use crate::Error;
+use crate::db::{Db, Row, Statement, query};
 use crate::record::{
     Lock, NamePattern, NewWorkspace, Origin, Page, PageRequest, Relink, Settings, StateKeeper, TagKind,
     Visibility, Workspace, WorkspaceFilter, WorkspaceOrder,
@@ -21,8 +20,8 @@ use crate::record::{
 const LOOK_BACK: SignedDuration = SignedDuration::from_hours(24);
 
 /// A statement that begins with all of a workspace `w`, but for what teams may do in it.
-fn select(now: Timestamp) -> QueryBuilder<Sqlite> {
-    let mut select = QueryBuilder::new(
+fn select(now: Timestamp) -> Statement {
+    let mut select = Statement::new(
         "SELECT w.id, w.organization, w.project, w.name, w.origin, w.locked_by, w.lock_reason, w.locked_at, w.state_keeper, w.created_at, w.updated_at, w.removed_at, w.restored_at, \
          (SELECT s.id FROM state_versions s WHERE s.workspace = w.id ORDER BY s.seq DESC LIMIT 1) \
          AS current_state_version, ",
@@ -33,7 +32,7 @@ fn select(now: Timestamp) -> QueryBuilder<Sqlite> {
 }
 
 /// Whether the access to a workspace stands: see [`Workspace::access`]. `w` is what the statement calls it.
-fn push_access_stands(sql: &mut QueryBuilder<Sqlite>, w: &str, now: Timestamp) {
+fn push_access_stands(sql: &mut Statement, w: &str, now: Timestamp) {
     sql.push(format_args!(
         "({w}.removed_at IS NULL OR EXISTS (SELECT 1 FROM runs u WHERE u.workspace = {w}.id AND u.final = 0) \
          OR EXISTS (SELECT 1 FROM runs u WHERE u.workspace = {w}.id AND u.final = 1 \
@@ -43,7 +42,7 @@ fn push_access_stands(sql: &mut QueryBuilder<Sqlite>, w: &str, now: Timestamp) {
 }
 
 /// The workspace without its access, and whether that stands.
-fn read(row: &SqliteRow) -> Result<(Workspace, bool), Error> {
+fn read(row: &Row) -> Result<(Workspace, bool), Error> {
     let record = Record::new(row)?;
     let lock = match record.get("locked_by")? {
         Some(by) => Some(Lock { by, reason: record.get("lock_reason")?, at: record.parse("locked_at")? }),
@@ -69,21 +68,21 @@ fn read(row: &SqliteRow) -> Result<(Workspace, bool), Error> {
 
 /// Runs the statement, and reads the access of those whose access stands. Row by row: there may be ten thousand, and a
 /// row takes more memory than what it says.
-async fn fetch(db: &mut SqliteConnection, mut select: QueryBuilder<Sqlite>) -> Result<Vec<Workspace>, Error> {
+async fn fetch(db: &mut Db, select: Statement) -> Result<Vec<Workspace>, Error> {
     let mut found = Vec::new();
-    let mut rows = select.build().fetch(&mut *db);
+    let mut rows = select.fetch(db);
     while let Some(row) = rows.try_next().await? {
         found.push(read(&row)?);
     }
     drop(rows);
-    let mut select = QueryBuilder::new("SELECT workspace AS id, team, level FROM workspace_access");
+    let mut select = Statement::new("SELECT workspace AS id, team, level FROM workspace_access");
     // for many it is all of them
     if found.len() <= 100 {
         select.push(" WHERE workspace");
         push_in(&mut select, found.iter().map(|(workspace, _)| workspace.id));
     }
     let mut access: HashMap<WorkspaceId, BTreeMap<String, AccessLevel>> = HashMap::new();
-    let mut rows = select.build().fetch(db);
+    let mut rows = select.fetch(db);
     while let Some(row) = rows.try_next().await? {
         let record = Record::new(&row)?;
         let level = super::team_access::level(&record, "level")?;
@@ -96,13 +95,13 @@ async fn fetch(db: &mut SqliteConnection, mut select: QueryBuilder<Sqlite>) -> R
     Ok(found.into_iter().map(own).collect())
 }
 
-pub(crate) async fn all(db: &mut SqliteConnection) -> Result<Vec<Workspace>, Error> {
+pub(crate) async fn all(db: &mut Db) -> Result<Vec<Workspace>, Error> {
     let mut select = select(Timestamp::now());
     select.push(" ORDER BY w.name");
     fetch(db, select).await
 }
 
-pub(crate) async fn by_id(db: &mut SqliteConnection, id: WorkspaceId) -> Result<Workspace, Error> {
+pub(crate) async fn by_id(db: &mut Db, id: WorkspaceId) -> Result<Workspace, Error> {
     let mut select = select(Timestamp::now());
     select.push(" WHERE w.id = ").push_bind(id.to_string());
     fetch(db, select).await?.pop().ok_or_else(|| Error::not_found(id))
@@ -110,42 +109,41 @@ pub(crate) async fn by_id(db: &mut SqliteConnection, id: WorkspaceId) -> Result<
 
 /// The one that is there, or else the last that had the name and may come back.
 pub(crate) async fn by_name(
-    db: &mut SqliteConnection,
+    db: &mut Db,
     organization: OrganizationId,
     name: &str,
 ) -> Result<Option<Workspace>, Error> {
     let mut select = select(Timestamp::now());
     select.push(" WHERE w.name = ").push_bind(name.to_owned());
     select.push(" AND w.organization = ").push_bind(organization.to_string());
-    select.push(" AND (w.removed_at IS NULL OR w.origin = 'config-file') ORDER BY w.removed_at IS NULL");
+    select
+        .push(" AND (w.removed_at IS NULL OR w.origin = 'config-file') ORDER BY w.removed_at IS NULL, w.seq");
     Ok(fetch(db, select).await?.pop())
 }
 
 /// Whether the organization has a workspace.
-pub(crate) async fn any_in(db: &mut SqliteConnection, organization: OrganizationId) -> Result<bool, Error> {
-    let select =
-        sqlx::query("SELECT 1 FROM workspaces WHERE organization = $1 AND removed_at IS NULL LIMIT 1");
+pub(crate) async fn any_in(db: &mut Db, organization: OrganizationId) -> Result<bool, Error> {
+    let select = query("SELECT 1 FROM workspaces WHERE organization = $1 AND removed_at IS NULL LIMIT 1");
     Ok(select.bind(organization.to_string()).fetch_optional(db).await?.is_some())
 }
 
 /// How many workspaces the project has.
-pub(crate) async fn count_in_project(db: &mut SqliteConnection, project: ProjectId) -> Result<usize, Error> {
-    let select =
-        sqlx::query_scalar("SELECT count(*) FROM workspaces WHERE project = $1 AND removed_at IS NULL");
-    let count: i64 = select.bind(project.to_string()).fetch_one(db).await?;
+pub(crate) async fn count_in_project(db: &mut Db, project: ProjectId) -> Result<usize, Error> {
+    let select = query("SELECT count(*) FROM workspaces WHERE project = $1 AND removed_at IS NULL");
+    let count: i64 = select.bind(project.to_string()).one(db).await?;
     Ok(usize::try_from(count).unwrap_or(usize::MAX))
 }
 
 /// Those with these ids, in no order.
-pub(crate) async fn by_ids(db: &mut SqliteConnection, ids: &[WorkspaceId]) -> Result<Vec<Workspace>, Error> {
+pub(crate) async fn by_ids(db: &mut Db, ids: &[WorkspaceId]) -> Result<Vec<Workspace>, Error> {
     let mut select = select(Timestamp::now());
     push_in(select.push(" WHERE w.id"), ids);
     fetch(db, select).await
 }
 
 /// Those that somebody locked.
-pub(crate) async fn locked(db: &mut SqliteConnection) -> Result<Vec<WorkspaceId>, Error> {
-    let rows = sqlx::query("SELECT id FROM workspaces WHERE locked_by IS NOT NULL").fetch_all(db).await?;
+pub(crate) async fn locked(db: &mut Db) -> Result<Vec<WorkspaceId>, Error> {
+    let rows = query("SELECT id FROM workspaces WHERE locked_by IS NOT NULL").fetch_all(db).await?;
     all_of(&rows, |row| Record::new(row)?.parse("id"))
 }
 
@@ -155,36 +153,36 @@ const LATEST_CHANGE: &str =
 
 /// How many of those that are there show a run in which state; `None` for those without a run.
 pub(crate) async fn count_by_state(
-    db: &mut SqliteConnection,
+    db: &mut Db,
     visible: &Visibility,
 ) -> Result<Vec<(Option<State>, u64)>, Error> {
-    let mut select = QueryBuilder::new("SELECT r.state AS id, count(*) AS number FROM workspaces w");
+    let mut select = Statement::new("SELECT r.state AS id, count(*) AS number FROM workspaces w");
     let filter = WorkspaceFilter { visible: visible.clone(), ..WorkspaceFilter::default() };
     push_conditions(&mut select, &filter, true);
     select.push(" GROUP BY r.state");
-    let rows = select.build().fetch_all(db).await?;
+    let rows = select.fetch_all(db).await?;
     all_of(&rows, |row| {
-        let number: i64 = sqlx::Row::try_get(row, "number")?;
-        let state: Option<&str> = sqlx::Row::try_get(row, "id")?;
+        let number: i64 = row.try_get("number")?;
+        let state: Option<&str> = row.try_get("id")?;
         Ok((state.and_then(|state| state.parse().ok()), number.unsigned_abs()))
     })
 }
 
 /// A page of those that are there, with their current runs joined as `r`.
 pub(crate) async fn page(
-    db: &mut SqliteConnection,
+    db: &mut Db,
     filter: &WorkspaceFilter,
     order: WorkspaceOrder,
     descending: bool,
     page: PageRequest,
 ) -> Result<Page<Workspace>, Error> {
     let by_run = filter.states.is_some() || order != WorkspaceOrder::Name;
-    let mut count = QueryBuilder::new("SELECT count(*) FROM workspaces w");
+    let mut count = Statement::new("SELECT count(*) FROM workspaces w");
     push_conditions(&mut count, filter, filter.states.is_some());
-    let total: i64 = count.build_query_scalar().fetch_one(&mut *db).await?;
+    let total: i64 = count.one(db).await?;
 
     // the order first, and the rest of those that are on the page alone
-    let mut select = QueryBuilder::new("SELECT w.id FROM workspaces w");
+    let mut select = Statement::new("SELECT w.id FROM workspaces w");
     push_conditions(&mut select, filter, by_run);
     let way = if descending { " DESC" } else { "" };
     select.push(" ORDER BY ");
@@ -205,9 +203,10 @@ pub(crate) async fn page(
             select.push(LATEST_CHANGE).push(if descending { ", " } else { " DESC, " });
         }
     }
-    select.push("w.name").push(if order == WorkspaceOrder::Name { way } else { "" });
+    let way = if order == WorkspaceOrder::Name { way } else { "" };
+    select.push(format_args!("w.name{way}, w.seq{way}"));
     select.push(" LIMIT ").push_bind(page.limit()).push(" OFFSET ").push_bind(page.offset());
-    let rows = select.build().fetch_all(&mut *db).await?;
+    let rows = select.fetch_all(db).await?;
     let ids: Vec<WorkspaceId> = all_of(&rows, |row| Record::new(row)?.parse("id"))?;
     let found = by_ids(db, &ids).await?.into_iter().map(|workspace| (workspace.id, workspace));
     let mut found: HashMap<_, _> = found.collect();
@@ -215,7 +214,7 @@ pub(crate) async fn page(
     Ok(Page { items, total: total.unsigned_abs() })
 }
 
-fn push_conditions(sql: &mut QueryBuilder<Sqlite>, filter: &WorkspaceFilter, by_run: bool) {
+fn push_conditions(sql: &mut Statement, filter: &WorkspaceFilter, by_run: bool) {
     if by_run {
         sql.push(" LEFT JOIN runs r ON r.id = w.current_run");
     }
@@ -255,7 +254,7 @@ fn push_conditions(sql: &mut QueryBuilder<Sqlite>, filter: &WorkspaceFilter, by_
 }
 
 /// A condition on the id of a workspace, which that column has: the reader sees it. Nothing if they see all.
-pub(super) fn push_visible(sql: &mut QueryBuilder<Sqlite>, visible: &Visibility, before: &str, column: &str) {
+pub(super) fn push_visible(sql: &mut Statement, visible: &Visibility, before: &str, column: &str) {
     if *visible == Visibility::All {
         return;
     }
@@ -295,12 +294,12 @@ pub(super) fn push_visible(sql: &mut QueryBuilder<Sqlite>, visible: &Visibility,
 }
 
 pub(crate) async fn insert(
-    db: &mut SqliteConnection,
+    db: &mut Db,
     NewWorkspace { id, organization, project, name, tags, tag_names, settings, access, created_at }: &NewWorkspace,
     origin: Origin,
 ) -> Result<(), Error> {
     let own = origin == Origin::Api;
-    sqlx::query(
+    query(
         "INSERT INTO workspaces (id, name, origin, settings, created_at, updated_at, organization, project) \
          VALUES ($1, $2, $3, $4, $5, $5, $6, $7)",
     )
@@ -311,7 +310,7 @@ pub(crate) async fn insert(
     .bind(time(*created_at))
     .bind(organization.to_string())
     .bind(project.to_string())
-    .execute(&mut *db)
+    .execute(db)
     .await
     .map_err(|error| exists(error, format_args!("workspace {name}")))?;
     if own {
@@ -325,41 +324,35 @@ pub(crate) async fn insert(
 
 /// Changes what the API may change of a workspace that was made through it.
 pub(crate) async fn update(
-    db: &mut SqliteConnection,
+    db: &mut Db,
     workspace: &Workspace,
     settings: &Settings,
     now: Timestamp,
 ) -> Result<(), Error> {
-    sqlx::query(
-        "UPDATE workspaces SET name = $1, project = $2, settings = $3, updated_at = $4 WHERE id = $5",
-    )
-    .bind(&workspace.name)
-    .bind(workspace.project.to_string())
-    .bind(json(settings)?)
-    .bind(time(now))
-    .bind(workspace.id.to_string())
-    .execute(&mut *db)
-    .await
-    .map_err(|error| exists(error, format_args!("workspace {}", workspace.name)))?;
+    query("UPDATE workspaces SET name = $1, project = $2, settings = $3, updated_at = $4 WHERE id = $5")
+        .bind(&workspace.name)
+        .bind(workspace.project.to_string())
+        .bind(json(settings)?)
+        .bind(time(now))
+        .bind(workspace.id.to_string())
+        .execute(db)
+        .await
+        .map_err(|error| exists(error, format_args!("workspace {}", workspace.name)))?;
     blob_refs::refresh(db, Holder::Workspace, workspace.id).await
 }
 
 /// Puts these workspaces into the project.
-pub(crate) async fn set_project(
-    db: &mut SqliteConnection,
-    ids: &[WorkspaceId],
-    project: ProjectId,
-) -> Result<(), Error> {
-    let mut update = QueryBuilder::<Sqlite>::new("UPDATE workspaces SET project = ");
+pub(crate) async fn set_project(db: &mut Db, ids: &[WorkspaceId], project: ProjectId) -> Result<(), Error> {
+    let mut update = Statement::new("UPDATE workspaces SET project = ");
     update.push_bind(project.to_string());
     push_in(update.push(" WHERE id"), ids);
-    update.build().execute(db).await?;
+    update.execute(db).await?;
     Ok(())
 }
 
 /// The settings that are kept here: those of a workspace of the config file are not.
-pub(crate) async fn settings(db: &mut SqliteConnection, id: WorkspaceId) -> Result<Option<Settings>, Error> {
-    let row = sqlx::query("SELECT id, settings FROM workspaces WHERE id = $1")
+pub(crate) async fn settings(db: &mut Db, id: WorkspaceId) -> Result<Option<Settings>, Error> {
+    let row = query("SELECT id, settings FROM workspaces WHERE id = $1")
         .bind(id.to_string())
         .fetch_optional(db)
         .await?;
@@ -367,44 +360,44 @@ pub(crate) async fn settings(db: &mut SqliteConnection, id: WorkspaceId) -> Resu
 }
 
 /// The workspaces that let others of their project read their state.
-pub(crate) async fn with_project_state(db: &mut SqliteConnection) -> Result<HashSet<WorkspaceId>, Error> {
+pub(crate) async fn with_project_state(db: &mut Db) -> Result<HashSet<WorkspaceId>, Error> {
     sharing(db, "%\"project-remote-state\":true%").await
 }
 
 /// The project of each workspace that is there.
-pub(crate) async fn projects(db: &mut SqliteConnection) -> Result<HashMap<WorkspaceId, ProjectId>, Error> {
+pub(crate) async fn projects(db: &mut Db) -> Result<HashMap<WorkspaceId, ProjectId>, Error> {
     let select = "SELECT id, project FROM workspaces WHERE removed_at IS NULL";
-    let rows: Vec<(String, String)> = sqlx::query_as(select).fetch_all(db).await?;
+    let rows: Vec<(String, String)> = query(select).all(db).await?;
     Ok(rows.iter().filter_map(|(id, project)| Some((id.parse().ok()?, project.parse().ok()?))).collect())
 }
 
 /// The workspaces that let all others of their organization read their state.
-pub(crate) async fn with_global_state(db: &mut SqliteConnection) -> Result<HashSet<WorkspaceId>, Error> {
+pub(crate) async fn with_global_state(db: &mut Db) -> Result<HashSet<WorkspaceId>, Error> {
     sharing(db, "%\"global-remote-state\":true%").await
 }
 
-async fn sharing(db: &mut SqliteConnection, settings: &str) -> Result<HashSet<WorkspaceId>, Error> {
+async fn sharing(db: &mut Db, settings: &str) -> Result<HashSet<WorkspaceId>, Error> {
     let select = "SELECT id FROM workspaces WHERE removed_at IS NULL AND settings LIKE $1";
-    let ids: Vec<String> = sqlx::query_scalar(select).bind(settings).fetch_all(db).await?;
+    let ids: Vec<String> = query(select).bind(settings).all(db).await?;
     Ok(ids.iter().filter_map(|id| id.parse().ok()).collect())
 }
 
 /// The names of the workspaces whose runs use the key.
-pub(crate) async fn with_ssh_key(db: &mut SqliteConnection, key: SshKeyId) -> Result<Vec<String>, Error> {
+pub(crate) async fn with_ssh_key(db: &mut Db, key: SshKeyId) -> Result<Vec<String>, Error> {
     let select = "SELECT name FROM workspaces WHERE removed_at IS NULL AND settings LIKE $1 ORDER BY name";
-    Ok(sqlx::query_scalar(select).bind(format!("%\"{key}\"%")).fetch_all(db).await?)
+    query(select).bind(format!("%\"{key}\"%")).all(db).await
 }
 
 /// The workspaces that are managed through the API, and have a repository or drift detection.
-pub(crate) async fn automated(db: &mut SqliteConnection) -> Result<Vec<(Workspace, Settings)>, Error> {
+pub(crate) async fn automated(db: &mut Db) -> Result<Vec<(Workspace, Settings)>, Error> {
     let select = "SELECT id, settings FROM workspaces WHERE removed_at IS NULL \
         AND (settings LIKE '%\"vcs-repo\":{%' OR settings LIKE '%\"assessments-enabled\":true%') ORDER BY seq";
-    let read = |row: &SqliteRow| {
+    let read = |row: &Row| {
         let record = Record::new(row)?;
         Ok((record.parse("id")?, record.json("settings")?))
     };
     let mut found = Vec::new();
-    for (id, settings) in super::readable(&sqlx::query(select).fetch_all(&mut *db).await?, read) {
+    for (id, settings) in super::readable(&query(select).fetch_all(db).await?, read) {
         found.push((by_id(db, id).await?, settings));
     }
     Ok(found)
@@ -412,14 +405,13 @@ pub(crate) async fn automated(db: &mut SqliteConnection) -> Result<Vec<(Workspac
 
 /// The same of these workspaces; those of the config file are left out.
 pub(crate) async fn settings_with(
-    db: &mut SqliteConnection,
+    db: &mut Db,
     ids: &[WorkspaceId],
 ) -> Result<HashMap<WorkspaceId, Settings>, Error> {
-    let mut select =
-        QueryBuilder::new("SELECT id, settings FROM workspaces WHERE settings IS NOT NULL AND id");
+    let mut select = Statement::new("SELECT id, settings FROM workspaces WHERE settings IS NOT NULL AND id");
     push_in(&mut select, ids);
-    let rows = select.build().fetch_all(db).await?;
-    let read = |row: &SqliteRow| {
+    let rows = select.fetch_all(db).await?;
+    let read = |row: &Row| {
         let record = Record::new(row)?;
         Ok((record.parse("id")?, record.json("settings")?))
     };
@@ -427,32 +419,29 @@ pub(crate) async fn settings_with(
 }
 
 pub(crate) async fn set_access(
-    db: &mut SqliteConnection,
+    db: &mut Db,
     id: WorkspaceId,
     access: &BTreeMap<String, AccessLevel>,
 ) -> Result<(), Error> {
-    sqlx::query("DELETE FROM workspace_access WHERE workspace = $1")
-        .bind(id.to_string())
-        .execute(&mut *db)
-        .await?;
+    query("DELETE FROM workspace_access WHERE workspace = $1").bind(id.to_string()).execute(db).await?;
     for (team, level) in access {
-        sqlx::query("INSERT INTO workspace_access (team, workspace, level) VALUES ($1, $2, $3)")
+        query("INSERT INTO workspace_access (team, workspace, level) VALUES ($1, $2, $3)")
             .bind(team)
             .bind(id.to_string())
             .bind(level.as_str())
-            .execute(&mut *db)
+            .execute(db)
             .await?;
     }
     Ok(())
 }
 
 pub(crate) async fn set_removed(
-    db: &mut SqliteConnection,
+    db: &mut Db,
     id: WorkspaceId,
     removed_at: Option<Timestamp>,
     now: Timestamp,
 ) -> Result<(), Error> {
-    sqlx::query("UPDATE workspaces SET removed_at = $1, updated_at = $2 WHERE id = $3")
+    query("UPDATE workspaces SET removed_at = $1, updated_at = $2 WHERE id = $3")
         .bind(removed_at.map(time))
         .bind(time(now))
         .bind(id.to_string())
@@ -462,11 +451,11 @@ pub(crate) async fn set_removed(
 }
 
 pub(crate) async fn set_state_keeper(
-    db: &mut SqliteConnection,
+    db: &mut Db,
     id: WorkspaceId,
     keeper: &StateKeeper,
 ) -> Result<(), Error> {
-    sqlx::query("UPDATE workspaces SET state_keeper = $1 WHERE id = $2")
+    query("UPDATE workspaces SET state_keeper = $1 WHERE id = $2")
         .bind(keeper.to_string())
         .bind(id.to_string())
         .execute(db)
@@ -475,12 +464,12 @@ pub(crate) async fn set_state_keeper(
 }
 
 pub(crate) async fn set_lock(
-    db: &mut SqliteConnection,
+    db: &mut Db,
     id: WorkspaceId,
     lock: Option<&Lock>,
     now: Timestamp,
 ) -> Result<(), Error> {
-    sqlx::query(
+    query(
         "UPDATE workspaces SET locked_by = $1, lock_reason = $2, locked_at = $3, updated_at = $4 WHERE id = $5",
     )
     .bind(lock.map(|lock| &lock.by))
@@ -488,82 +477,66 @@ pub(crate) async fn set_lock(
     .bind(lock.map(|lock| time(lock.at)))
     .bind(time(now))
     .bind(id.to_string())
-    .execute(&mut *db)
+    .execute(db)
     .await?;
     blob_refs::refresh(db, Holder::Workspace, id).await
 }
 
 /// Removes a workspace that never had a run or a state; false: it had.
-pub(crate) async fn remove_unused(db: &mut SqliteConnection, id: WorkspaceId) -> Result<bool, Error> {
+pub(crate) async fn remove_unused(db: &mut Db, id: WorkspaceId) -> Result<bool, Error> {
     let delete = "DELETE FROM workspaces WHERE id = $1 AND NOT EXISTS (SELECT 1 FROM runs WHERE workspace = $1) \
         AND NOT EXISTS (SELECT 1 FROM state_versions WHERE workspace = $1) \
         AND NOT EXISTS (SELECT 1 FROM configuration_versions WHERE workspace = $1)";
-    sqlx::query("DELETE FROM workspace_access WHERE workspace = $1")
-        .bind(id.to_string())
-        .execute(&mut *db)
-        .await?;
-    Ok(sqlx::query(delete).bind(id.to_string()).execute(db).await?.rows_affected() > 0)
+    query("DELETE FROM workspace_access WHERE workspace = $1").bind(id.to_string()).execute(db).await?;
+    Ok(query(delete).bind(id.to_string()).execute(db).await? > 0)
 }
 
-pub(crate) async fn rename(
-    db: &mut SqliteConnection,
-    id: WorkspaceId,
-    name: &str,
-    now: Timestamp,
-) -> Result<(), Error> {
+pub(crate) async fn rename(db: &mut Db, id: WorkspaceId, name: &str, now: Timestamp) -> Result<(), Error> {
     let update = "UPDATE workspaces SET name = $2, removed_at = NULL, updated_at = $3 WHERE id = $1";
-    sqlx::query(update).bind(id.to_string()).bind(name).bind(time(now)).execute(db).await?;
+    query(update).bind(id.to_string()).bind(name).bind(time(now)).execute(db).await?;
     Ok(())
 }
 
 /// Whether that was said of the workspace last: see [`Store::made_of`](crate::Store::made_of).
-pub(crate) async fn is_made_of(
-    db: &mut SqliteConnection,
-    id: WorkspaceId,
-    source: &str,
-) -> Result<bool, Error> {
-    let select = sqlx::query("SELECT 1 FROM workspaces WHERE id = $1 AND made_of = $2");
+pub(crate) async fn is_made_of(db: &mut Db, id: WorkspaceId, source: &str) -> Result<bool, Error> {
+    let select = query("SELECT 1 FROM workspaces WHERE id = $1 AND made_of = $2");
     Ok(select.bind(id.to_string()).bind(source).fetch_optional(db).await?.is_some())
 }
 
-pub(crate) async fn set_made_of(
-    db: &mut SqliteConnection,
-    id: WorkspaceId,
-    source: &str,
-) -> Result<(), Error> {
-    let update = sqlx::query("UPDATE workspaces SET made_of = $2 WHERE id = $1");
+pub(crate) async fn set_made_of(db: &mut Db, id: WorkspaceId, source: &str) -> Result<(), Error> {
+    let update = query("UPDATE workspaces SET made_of = $2 WHERE id = $1");
     update.bind(id.to_string()).bind(source).execute(db).await?;
     Ok(())
 }
 
 /// The name of another workspace of the config file that was made of the same, was removed last, and has a state.
 pub(crate) async fn removed_and_made_of(
-    db: &mut SqliteConnection,
+    db: &mut Db,
     id: WorkspaceId,
     source: &str,
 ) -> Result<Option<String>, Error> {
     let select = "SELECT name FROM workspaces WHERE made_of = $2 AND id <> $1 AND origin = 'config-file' \
         AND removed_at IS NOT NULL AND id IN (SELECT workspace FROM state_versions) ORDER BY removed_at DESC LIMIT 1";
-    Ok(sqlx::query_scalar(select).bind(id.to_string()).bind(source).fetch_optional(db).await?)
+    query(select).bind(id.to_string()).bind(source).optional(db).await
 }
 
 /// Says of every workspace when a backup was brought back.
-pub(crate) async fn set_restored(db: &mut SqliteConnection, at: Timestamp) -> Result<(), Error> {
-    sqlx::query("UPDATE workspaces SET restored_at = $1").bind(time(at)).execute(db).await?;
+pub(crate) async fn set_restored(db: &mut Db, at: Timestamp) -> Result<(), Error> {
+    query("UPDATE workspaces SET restored_at = $1").bind(time(at)).execute(db).await?;
     Ok(())
 }
 
 /// Forgets that a backup was brought back.
-pub(crate) async fn was_looked_at(db: &mut SqliteConnection, id: WorkspaceId) -> Result<(), Error> {
+pub(crate) async fn was_looked_at(db: &mut Db, id: WorkspaceId) -> Result<(), Error> {
     let update = "UPDATE workspaces SET restored_at = NULL WHERE id = $1 AND restored_at IS NOT NULL";
-    sqlx::query(update).bind(id.to_string()).execute(db).await?;
+    query(update).bind(id.to_string()).execute(db).await?;
     Ok(())
 }
 
 /// Brings the run that the workspace shows in line with its runs: the one that holds it, or else the newest final one, or
 /// else the first that waits. Plan-only runs never are.
-pub(crate) async fn set_current_run(db: &mut SqliteConnection, id: WorkspaceId) -> Result<(), Error> {
-    sqlx::query(
+pub(crate) async fn set_current_run(db: &mut Db, id: WorkspaceId) -> Result<(), Error> {
+    query(
         "UPDATE workspaces SET current_run = coalesce(\
          (SELECT id FROM runs WHERE workspace = $1 AND holds = 1), \
          (SELECT id FROM runs WHERE workspace = $1 AND plan_only = 0 AND final = 1 ORDER BY seq DESC LIMIT 1), \

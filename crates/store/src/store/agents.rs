@@ -113,7 +113,7 @@ impl Records {
     /// # Errors
     /// [`Error`].
     pub async fn agent(&self, id: AgentId) -> Result<Option<Agent>, Error> {
-        sql::agents::by_id(&mut *self.reader().await?, id).await
+        sql::agents::by_id(&mut self.reader().await?, id).await
     }
 
     /// The agents of all pools.
@@ -121,7 +121,7 @@ impl Records {
     /// # Errors
     /// [`Error`].
     pub async fn agents(&self) -> Result<Vec<Agent>, Error> {
-        sql::agents::all(&mut *self.reader().await?).await
+        sql::agents::all(&mut self.reader().await?).await
     }
 
     /// The job of a run's stage.
@@ -129,7 +129,7 @@ impl Records {
     /// # Errors
     /// [`Error`].
     pub async fn job(&self, run: RunId, stage: Stage) -> Result<Option<JobRecord>, Error> {
-        sql::jobs::of(&mut *self.reader().await?, run, stage).await
+        sql::jobs::of(&mut self.reader().await?, run, stage).await
     }
 
     /// The offered, claimed and started jobs of unfinished runs.
@@ -137,7 +137,7 @@ impl Records {
     /// # Errors
     /// [`Error`].
     pub async fn open_jobs(&self) -> Result<Vec<JobRecord>, Error> {
-        sql::jobs::open(&mut *self.reader().await?).await
+        sql::jobs::open(&mut self.reader().await?).await
     }
 
     /// The API-managed workspaces that use a pool.
@@ -145,6 +145,6 @@ impl Records {
     /// # Errors
     /// [`Error`].
     pub async fn workspaces_of_pool(&self, pool: AgentPoolId) -> Result<Vec<WorkspaceId>, Error> {
-        sql::agents::workspaces_of(&mut *self.reader().await?, pool).await
+        sql::agents::workspaces_of(&mut self.reader().await?, pool).await
     }
 }

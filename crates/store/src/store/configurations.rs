@@ -73,7 +73,7 @@ impl Records {
         &self,
         id: ConfigurationVersionId,
     ) -> Result<ConfigurationVersion, Error> {
-        sql::configurations::by_id(&mut *self.reader().await?, id).await
+        sql::configurations::by_id(&mut self.reader().await?, id).await
     }
 
     /// What users decided about the configuration, if anything.
@@ -81,7 +81,7 @@ impl Records {
     /// # Errors
     /// [`Error`] of the database.
     pub async fn configuration_verdict(&self, id: ConfigurationVersionId) -> Result<Option<Verdict>, Error> {
-        sql::configurations::verdict(&mut *self.reader().await?, id).await
+        sql::configurations::verdict(&mut self.reader().await?, id).await
     }
 
     /// The workspace's configuration versions, newest first.
@@ -93,7 +93,7 @@ impl Records {
         workspace: WorkspaceId,
         page: PageRequest,
     ) -> Result<Page<ConfigurationVersion>, Error> {
-        sql::configurations::page(&mut *self.snapshot().await?, workspace, page).await
+        sql::configurations::page(&mut self.snapshot().await?, workspace, page).await
     }
 
     /// The one that a run gets which names none: the newest that was uploaded and is neither speculative nor for a saved plan
@@ -105,7 +105,7 @@ impl Records {
         &self,
         workspace: WorkspaceId,
     ) -> Result<Option<ConfigurationVersion>, Error> {
-        sql::configurations::current(&mut *self.reader().await?, workspace).await
+        sql::configurations::current(&mut self.reader().await?, workspace).await
     }
 
     /// The configuration versions with these ids.
@@ -116,7 +116,7 @@ impl Records {
         &self,
         ids: &[ConfigurationVersionId],
     ) -> Result<HashMap<ConfigurationVersionId, ConfigurationVersion>, Error> {
-        let versions = sql::configurations::by_ids(&mut *self.reader().await?, ids).await?;
+        let versions = sql::configurations::by_ids(&mut self.reader().await?, ids).await?;
         Ok(versions.into_iter().map(|version| (version.id, version)).collect())
     }
 }

@@ -41,7 +41,7 @@ impl Records {
     /// # Errors
     /// [`Error`] of the database.
     pub async fn followed_up(&self) -> Result<i64, Error> {
-        sql::follow_up::followed_up(&mut *self.reader().await?).await
+        sql::follow_up::followed_up(&mut self.reader().await?).await
     }
 
     /// Messages that are to be sent now. One waits until those before it of its notification were tried once, so that they arrive in
@@ -50,7 +50,7 @@ impl Records {
     /// # Errors
     /// [`Error`] of the database.
     pub async fn deliveries_due(&self, now: Timestamp, limit: u32) -> Result<Vec<Delivery>, Error> {
-        sql::follow_up::due(&mut *self.reader().await?, now, limit).await
+        sql::follow_up::due(&mut self.reader().await?, now, limit).await
     }
 
     /// The last messages of a notification, the newest first.
@@ -58,6 +58,6 @@ impl Records {
     /// # Errors
     /// [`Error`] of the database.
     pub async fn deliveries_of(&self, notification: NotificationId) -> Result<Vec<Delivery>, Error> {
-        sql::follow_up::of(&mut *self.reader().await?, notification).await
+        sql::follow_up::of(&mut self.reader().await?, notification).await
     }
 }

@@ -21,17 +21,15 @@ use std::sync::atomic::AtomicBool;
 use std::time::SystemTime;
 
 use seal::Keyring;
-use sqlx::pool::PoolConnection;
-use sqlx::sqlite::SqlitePool;
-use sqlx::{Sqlite, Transaction};
 use tokio::sync::broadcast;
 
-use crate::blobs::{BlobStore, Blobs, KeysInUse, Lies};
+use crate::Error;
+use crate::blobs::{BlobStore, Blobs};
 use crate::change::Change;
-use crate::data_dir::DataDir;
+use crate::db::{Db, Readers};
 use crate::revision::{Extent, Revision, Revisions};
+use crate::storage::{self, Adoption, Opened, Primary, Storage};
 use crate::writer::{Job, Tx, Writer};
-use crate::{Error, sql};
 
 pub use retention::Expired;
 pub use workspaces::Synced;
@@ -45,7 +43,7 @@ const CHANGES_KEPT: usize = 4096;
 /// The records of one data directory, for reading: a handle that can't write. Clones are cheap and share everything.
 #[derive(Clone)]
 pub struct Records {
-    readers: SqlitePool,
+    readers: Readers,
     changes: broadcast::Sender<Change>,
     revisions: Revisions,
     blobs: Blobs,
@@ -59,6 +57,7 @@ pub struct Records {
 pub struct Store {
     records: Records,
     writer: Writer,
+    primary: Arc<Primary>,
     blobs: BlobStore,
     blob_refs_repaired: Arc<AtomicBool>,
 }
@@ -100,37 +99,45 @@ impl Store {
     /// # Errors
     /// [`Error::NoKey`] when something is there that is encrypted with another key than these; and as [`open`](Self::open).
     pub async fn open_with(data_dir: impl AsRef<Path>, keys: Keyring) -> Result<Self, Error> {
-        let data_dir = data_dir.as_ref().to_owned();
-        let written = Lies::written_with(&keys);
-        let claim = {
-            let keys = keys.clone();
-            move || {
-                let data_dir = DataDir::claim(&data_dir)?;
-                let mut in_use = KeysInUse::read(data_dir.path())?;
-                in_use.check(&keys)?;
-                in_use.add(written)?;
-                Ok((data_dir, in_use.has(Lies::InClear)))
-            }
-        };
-        let (data_dir, in_clear) = crate::blocking(claim).await?;
-        let data_dir = Arc::new(data_dir);
-        let blobs = BlobStore::new(data_dir.blobs(), keys);
+        Self::open_storage(&Storage::local(data_dir.as_ref(), &keys)).await
+    }
+
+    /// The same, with the database and the bucket that the settings name.
+    ///
+    /// # Errors
+    /// [`Error::Refused`], [`Error::NotOwner`] or [`Error::Bucket`] when they cannot be used, or the data is elsewhere; and
+    /// as [`open_with`](Self::open_with).
+    pub async fn open_storage(storage: &Storage) -> Result<Self, Error> {
+        Box::pin(storage::open(storage)).await.map(Self::new)
+    }
+
+    /// Opens a PostgreSQL database that belongs to another data directory, or that has lost changes. Its previous daemon can
+    /// no longer write.
+    ///
+    /// # Errors
+    /// As [`open_storage`](Self::open_storage).
+    pub async fn adopt(storage: &Storage) -> Result<(Self, Adoption), Error> {
+        let (adoption, opened) = Box::pin(Adoption::begin(storage)).await?;
+        Ok((Self::new(opened), adoption))
+    }
+
+    fn new(
+        Opened { data_dir, primary, connection, readers, blobs, has_unencrypted: in_clear }: Opened,
+    ) -> Self {
         let (path, claimed_at) = (data_dir.path().into(), data_dir.claimed_at());
-        let database = data_dir.database();
-        let mut db = sql::writer(&database).await?;
-        sql::migrate(&mut db, &database).await?;
-        if let Err(error) = sql::lengthen_log(&mut db, &database).await {
-            tracing::warn!(%error, "the database's log could not be made longer: writes take longer until it is");
-            db = sql::writer(&database).await?;
-        }
-        let readers = sql::reader_pool(&database);
         let (changes, _) = broadcast::channel(CHANGES_KEPT);
         let revisions = Revisions::default();
-        let writer = Writer::start(db, changes.clone(), revisions.clone(), data_dir);
+        let writer =
+            Writer::start(connection, Arc::clone(&primary), changes.clone(), revisions.clone(), data_dir);
         let blobs_reader = blobs.reader().clone();
         let records =
             Records { readers, changes, revisions, blobs: blobs_reader, path, claimed_at, in_clear };
-        Ok(Self { records, writer, blobs, blob_refs_repaired: Arc::default() })
+        Self { records, writer, primary, blobs, blob_refs_repaired: Arc::default() }
+    }
+
+    /// Resolves when this store may no longer write to its database. The daemon must then stop.
+    pub async fn lost(&self) -> Error {
+        Error::NotOwner(self.primary.lost().await)
     }
 
     /// Waits until every write that was begun is done, closes the database and frees the data directory.
@@ -208,29 +215,28 @@ impl Records {
     }
 
     /// For single statements.
-    async fn reader(&self) -> Result<PoolConnection<Sqlite>, Error> {
-        Ok(self.readers.acquire().await?)
+    async fn reader(&self) -> Result<Db, Error> {
+        self.readers.reader().await
     }
 
     /// For statements that have to see the same moment.
-    async fn snapshot(&self) -> Result<Transaction<'static, Sqlite>, Error> {
-        Ok(self.readers.begin().await?)
+    async fn snapshot(&self) -> Result<Db, Error> {
+        self.readers.snapshot().await
     }
 }
 
 #[cfg(test)]
 mod tests {
     use lifecycle::id::RunId;
-    use sqlx::Executor as _;
 
     use super::*;
-    use crate::{DatabaseFailure, NewWorkspace, Origin, PageRequest, RunFilter};
+    use crate::{DatabaseFailure, NewWorkspace, Origin, PageRequest, RunFilter, sql};
 
     async fn pragma(store: &Store, text: &'static str) {
         let done: Result<(), Error> = store
             .write(move |tx| {
                 Box::pin(async move {
-                    tx.sql().execute(text).await?;
+                    tx.sql().run(text).await?;
                     Ok(())
                 })
             })
@@ -261,13 +267,14 @@ mod tests {
                 Box::pin(async move {
                     let text = "SELECT synchronous, journal_mode, foreign_keys \
                                 FROM pragma_synchronous, pragma_journal_mode, pragma_foreign_keys";
-                    Ok(sqlx::query_as(text).fetch_one(tx.sql()).await?)
+                    let row = crate::db::query(text).fetch_one(tx.sql()).await?;
+                    Ok((row.try_get(0)?, row.try_get(1)?, row.try_get(2)?))
                 })
             })
             .await;
         assert_eq!(settings, Ok((2, "wal".to_owned(), 1)), "2 is FULL");
         let mut reader = store.reader().await.unwrap();
-        let error = Error::from(reader.execute("DELETE FROM workspaces").await.unwrap_err());
+        let error = reader.run("DELETE FROM workspaces").await.unwrap_err();
         assert!(matches!(error, Error::Database { kind: DatabaseFailure::ReadOnly, .. }), "{error}");
     }
 

@@ -206,7 +206,7 @@ impl Records {
     /// # Errors
     /// [`Error::NotFound`]; [`Error`] of the database.
     pub async fn object<D: ObjectData>(&self, id: Id<D::Kind>) -> Result<Object<D>, Error> {
-        sql::objects::by_id(&mut *self.reader().await?, id).await
+        sql::objects::by_id(&mut self.reader().await?, id).await
     }
 
     /// All objects of a kind, in the order in which they were made.
@@ -214,7 +214,7 @@ impl Records {
     /// # Errors
     /// [`Error::Damaged`] if one cannot be decoded; [`Error`] of the database.
     pub async fn all_objects<D: ObjectData>(&self) -> Result<Vec<Object<D>>, Error> {
-        sql::objects::all(&mut *self.reader().await?).await
+        sql::objects::all(&mut self.reader().await?).await
     }
 
     /// The same, without those that cannot be decoded. Use it only where a missing object grants and deletes nothing.
@@ -222,7 +222,7 @@ impl Records {
     /// # Errors
     /// [`Error`] of the database.
     pub async fn readable_objects<D: ObjectData>(&self) -> Result<Vec<Object<D>>, Error> {
-        sql::objects::readable(&mut *self.reader().await?).await
+        sql::objects::readable(&mut self.reader().await?).await
     }
 
     /// The IDs of the objects that cannot be decoded, each with its organization if that is known.
@@ -232,7 +232,7 @@ impl Records {
     pub async fn damaged_objects<D: ObjectData>(
         &self,
     ) -> Result<Vec<(Id<D::Kind>, Option<OrganizationId>)>, Error> {
-        sql::objects::damaged::<D>(&mut *self.reader().await?).await
+        sql::objects::damaged::<D>(&mut self.reader().await?).await
     }
 
     /// Every object that passes the filter, by name.
@@ -240,7 +240,7 @@ impl Records {
     /// # Errors
     /// [`Error`] of the database.
     pub async fn all_matching<D: ObjectData>(&self, filter: &ObjectFilter) -> Result<Vec<Object<D>>, Error> {
-        sql::objects::matching(&mut *self.reader().await?, filter).await
+        sql::objects::matching(&mut self.reader().await?, filter).await
     }
 
     /// A page of the objects that pass the filter, by name.
@@ -252,7 +252,7 @@ impl Records {
         filter: &ObjectFilter,
         page: PageRequest,
     ) -> Result<Page<Object<D>>, Error> {
-        sql::objects::page(&mut *self.snapshot().await?, filter, page).await
+        sql::objects::page(&mut self.snapshot().await?, filter, page).await
     }
 
     /// What each of these is linked to; those that are linked to nothing are left out.
@@ -265,7 +265,7 @@ impl Records {
         owners: impl IntoIterator<Item: ToString>,
     ) -> Result<HashMap<String, Vec<String>>, Error> {
         let owners: Vec<String> = owners.into_iter().map(|owner| owner.to_string()).collect();
-        let pairs = sql::objects::links(&mut *self.reader().await?, link, Some(&owners)).await?;
+        let pairs = sql::objects::links(&mut self.reader().await?, link, Some(&owners)).await?;
         let mut linked: HashMap<String, Vec<String>> = HashMap::new();
         for (owner, other) in pairs {
             linked.entry(owner).or_default().push(other);
@@ -278,7 +278,7 @@ impl Records {
     /// # Errors
     /// [`Error`] of the database.
     pub async fn all_links(&self, link: Link) -> Result<Vec<(String, String)>, Error> {
-        sql::objects::links(&mut *self.reader().await?, link, None).await
+        sql::objects::links(&mut self.reader().await?, link, None).await
     }
 
     /// What is linked to this.
@@ -286,7 +286,7 @@ impl Records {
     /// # Errors
     /// [`Error`] of the database.
     pub async fn linking(&self, link: Link, other: impl ToString) -> Result<Vec<String>, Error> {
-        sql::objects::linking(&mut *self.reader().await?, link, &other.to_string()).await
+        sql::objects::linking(&mut self.reader().await?, link, &other.to_string()).await
     }
 
     /// The tag names and bindings of each of these workspaces and projects; those without any are left out.
@@ -298,7 +298,7 @@ impl Records {
         owners: impl IntoIterator<Item: ToString>,
     ) -> Result<HashMap<String, BTreeMap<String, String>>, Error> {
         let owners: Vec<String> = owners.into_iter().map(|owner| owner.to_string()).collect();
-        sql::tags::of(&mut *self.reader().await?, None, owners).await
+        sql::tags::of(&mut self.reader().await?, None, owners).await
     }
 
     /// The same for one kind of tags.
@@ -311,7 +311,7 @@ impl Records {
         owners: impl IntoIterator<Item: ToString>,
     ) -> Result<HashMap<String, BTreeMap<String, String>>, Error> {
         let owners: Vec<String> = owners.into_iter().map(|owner| owner.to_string()).collect();
-        sql::tags::of(&mut *self.reader().await?, Some(kind), owners).await
+        sql::tags::of(&mut self.reader().await?, Some(kind), owners).await
     }
 
     /// The tag names in the organization, and how many workspaces have each.
@@ -322,6 +322,6 @@ impl Records {
         &self,
         organization: OrganizationId,
     ) -> Result<Vec<(String, i64)>, Error> {
-        sql::tags::of_organization(&mut *self.reader().await?, organization).await
+        sql::tags::of_organization(&mut self.reader().await?, organization).await
     }
 }

@@ -10,7 +10,7 @@ impl Store {
     /// # Errors
     /// [`Error`] of the database.
     pub async fn runs_with_plaintext(&self) -> Result<Vec<RunId>, Error> {
-        sql::plaintext::runs(&mut *self.reader().await?).await
+        sql::plaintext::runs(&mut self.reader().await?).await
     }
 
     /// Stores the options and the plan of such a run again, which drops the values.
@@ -26,6 +26,6 @@ impl Store {
     /// # Errors
     /// [`Error`] of the database; it needs free space for a second copy of the file.
     pub async fn erase_plaintext(&self) -> Result<(), Error> {
-        sql::plaintext::erase(&self.path.join(crate::data_dir::DATABASE)).await
+        crate::db::sqlite::erase_plaintext(&self.path.join(crate::data_dir::DATABASE)).await
     }
 }

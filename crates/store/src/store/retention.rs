@@ -81,7 +81,7 @@ impl Store {
     pub async fn repair_blob_refs(&self) -> Result<usize, Error> {
         let mut repaired = 0;
         for holder in Holder::ALL {
-            let outdated = sql::blob_refs::outdated(&mut *self.snapshot().await?, holder).await?;
+            let outdated = sql::blob_refs::outdated(&mut self.snapshot().await?, holder).await?;
             repaired += outdated.len();
             for ids in outdated.chunks(AT_ONCE).map(<[String]>::to_vec) {
                 self.write::<(), Error, _>(move |tx| {
@@ -108,7 +108,7 @@ impl Store {
             self.repair_blob_refs().await?;
             self.blob_refs_repaired.store(true, Ordering::Release);
         }
-        let referred_to = sql::blob_refs::all(&mut *self.reader().await?).await?;
+        let referred_to = sql::blob_refs::all(&mut self.reader().await?).await?;
         let blobs = self.blobs.clone();
         crate::blocking(move || blobs.sweep(&referred_to, now)).await
     }

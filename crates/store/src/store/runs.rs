@@ -151,7 +151,7 @@ impl Records {
     /// # Errors
     /// [`Error::NotFound`]; [`Error`] of the database.
     pub async fn run(&self, id: RunId) -> Result<Run, Error> {
-        sql::runs::by_id(&mut *self.reader().await?, id).await
+        sql::runs::by_id(&mut self.reader().await?, id).await
     }
 
     /// The runs that pass the filter, newest first.
@@ -159,7 +159,7 @@ impl Records {
     /// # Errors
     /// [`Error`] of the database.
     pub async fn runs(&self, filter: &RunFilter, page: PageRequest) -> Result<Page<Run>, Error> {
-        sql::runs::page(&mut *self.snapshot().await?, filter, page).await
+        sql::runs::page(&mut self.snapshot().await?, filter, page).await
     }
 
     /// The same without a count, which would take the longer the more runs there ever were.
@@ -167,7 +167,7 @@ impl Records {
     /// # Errors
     /// [`Error`] of the database.
     pub async fn newest_runs(&self, filter: &RunFilter, page: PageRequest) -> Result<Slice<Run>, Error> {
-        sql::runs::slice(&mut *self.snapshot().await?, filter, page).await
+        sql::runs::slice(&mut self.snapshot().await?, filter, page).await
     }
 
     /// The workspace's runs that are not over, in the order in which they were queued.
@@ -175,7 +175,7 @@ impl Records {
     /// # Errors
     /// [`Error`] of the database.
     pub async fn queue(&self, workspace: WorkspaceId) -> Result<Vec<queue::Entry>, Error> {
-        sql::runs::queue(&mut *self.reader().await?, workspace).await
+        sql::runs::queue(&mut self.reader().await?, workspace).await
     }
 
     /// Where a run lies, whatever else of it can be read.
@@ -183,7 +183,7 @@ impl Records {
     /// # Errors
     /// [`Error::NotFound`]; [`Error`] of the database.
     pub async fn workspace_of_run(&self, run: RunId) -> Result<WorkspaceId, Error> {
-        sql::mend::workspace_of(&mut *self.reader().await?, run).await
+        sql::mend::workspace_of(&mut self.reader().await?, run).await
     }
 
     /// The runs of all workspaces that are not over, in the order in which they were queued; but for those that can't be
@@ -192,7 +192,7 @@ impl Records {
     /// # Errors
     /// [`Error`] of the database.
     pub async fn non_final_runs(&self) -> Result<Vec<Run>, Error> {
-        sql::runs::non_final(&mut *self.reader().await?).await
+        sql::runs::non_final(&mut self.reader().await?).await
     }
 
     /// The workspaces that have a run which is not over. Reads no run, so that one that is damaged hides no other.
@@ -200,7 +200,7 @@ impl Records {
     /// # Errors
     /// [`Error`] of the database.
     pub async fn busy_workspaces(&self) -> Result<Vec<WorkspaceId>, Error> {
-        sql::runs::busy_workspaces(&mut *self.reader().await?).await
+        sql::runs::busy_workspaces(&mut self.reader().await?).await
     }
 
     /// The run that each of these workspaces shows, if it has any: the one that holds it, or else the newest final one, or
@@ -209,7 +209,7 @@ impl Records {
     /// # Errors
     /// [`Error`] of the database.
     pub async fn current_runs(&self, workspaces: &[WorkspaceId]) -> Result<HashMap<WorkspaceId, Run>, Error> {
-        let runs = sql::runs::current_of(&mut *self.reader().await?, workspaces).await?;
+        let runs = sql::runs::current_of(&mut self.reader().await?, workspaces).await?;
         Ok(runs.into_iter().map(|run| (run.workspace, run)).collect())
     }
 
@@ -229,7 +229,7 @@ impl Records {
     /// # Errors
     /// [`Error`] of the database.
     pub async fn runs_with(&self, ids: &[RunId]) -> Result<HashMap<RunId, Run>, Error> {
-        let runs = sql::runs::by_ids(&mut *self.reader().await?, ids).await?;
+        let runs = sql::runs::by_ids(&mut self.reader().await?, ids).await?;
         Ok(runs.into_iter().map(|run| (run.id, run)).collect())
     }
 
@@ -238,7 +238,7 @@ impl Records {
     /// # Errors
     /// [`Error`] of the database.
     pub async fn counts(&self) -> Result<HashMap<State, u64>, Error> {
-        sql::runs::counts(&mut *self.reader().await?).await
+        sql::runs::counts(&mut self.reader().await?).await
     }
 
     /// Everything that happened to a run, oldest first; empty for a run that is not there.
@@ -246,7 +246,7 @@ impl Records {
     /// # Errors
     /// [`Error`] of the database.
     pub async fn journal(&self, run: RunId) -> Result<Vec<JournalEntry>, Error> {
-        sql::journal::of_run(&mut *self.reader().await?, run).await
+        sql::journal::of_run(&mut self.reader().await?, run).await
     }
 
     /// The entry with this id.
@@ -254,7 +254,7 @@ impl Records {
     /// # Errors
     /// [`Error::NotFound`]; [`Error`] of the database.
     pub async fn journal_entry(&self, id: RunEventId) -> Result<JournalEntry, Error> {
-        sql::journal::by_id(&mut *self.reader().await?, id).await
+        sql::journal::by_id(&mut self.reader().await?, id).await
     }
 
     /// What happened to any run after the entry with this [`JournalEntry::seq`] (0: from the beginning),
@@ -264,7 +264,7 @@ impl Records {
     /// # Errors
     /// [`Error`] of the database.
     pub async fn journal_after(&self, seq: i64, limit: u32) -> Result<Vec<JournalEntry>, Error> {
-        sql::journal::after(&mut *self.reader().await?, seq, limit).await
+        sql::journal::after(&mut self.reader().await?, seq, limit).await
     }
 
     /// The ids of the journal entries of each of these runs, oldest first.
@@ -272,6 +272,6 @@ impl Records {
     /// # Errors
     /// [`Error`] of the database.
     pub async fn journal_ids(&self, runs: &[RunId]) -> Result<HashMap<RunId, Vec<RunEventId>>, Error> {
-        sql::journal::ids_of_runs(&mut *self.reader().await?, runs).await
+        sql::journal::ids_of_runs(&mut self.reader().await?, runs).await
     }
 }

@@ -11,7 +11,7 @@ impl Records {
     /// # Errors
     /// [`Error::NotFound`]; [`Error`] of the database.
     pub async fn state_binding(&self, id: WorkspaceId) -> Result<StateBinding, Error> {
-        sql::of(&mut *self.reader().await?, id).await
+        sql::of(&mut self.reader().await?, id).await
     }
 
     /// The workspace other than `id` that owns this location.
@@ -23,7 +23,7 @@ impl Records {
         id: WorkspaceId,
         location: &BackendLocation,
     ) -> Result<Option<WorkspaceId>, Error> {
-        sql::other_owner(&mut *self.reader().await?, id, location.fingerprint).await
+        sql::other_owner(&mut self.reader().await?, id, location.fingerprint).await
     }
 }
 

@@ -136,7 +136,7 @@ impl Records {
     /// # Errors
     /// [`Error`] of the database.
     pub async fn current_state(&self, workspace: WorkspaceId) -> Result<Option<StateVersion>, Error> {
-        sql::states::current(&mut *self.reader().await?, workspace).await
+        sql::states::current(&mut self.reader().await?, workspace).await
     }
 
     /// The newest of the workspace's state versions that has this content, if one has.
@@ -148,7 +148,7 @@ impl Records {
         workspace: WorkspaceId,
         content: Digest,
     ) -> Result<Option<StateVersion>, Error> {
-        sql::states::with_content(&mut *self.reader().await?, workspace, content).await
+        sql::states::with_content(&mut self.reader().await?, workspace, content).await
     }
 
     /// A state that was announced, and has not come yet.
@@ -156,7 +156,7 @@ impl Records {
     /// # Errors
     /// [`Error::NotFound`]; [`Error`] of the database.
     pub async fn state_upload(&self, id: StateVersionId) -> Result<StateUpload, Error> {
-        sql::state_uploads::by_id(&mut *self.reader().await?, id).await
+        sql::state_uploads::by_id(&mut self.reader().await?, id).await
     }
 
     /// The state version with this id.
@@ -164,7 +164,7 @@ impl Records {
     /// # Errors
     /// [`Error::NotFound`]; [`Error`] of the database.
     pub async fn state_version(&self, id: StateVersionId) -> Result<StateVersion, Error> {
-        sql::states::by_id(&mut *self.reader().await?, id).await
+        sql::states::by_id(&mut self.reader().await?, id).await
     }
 
     /// The workspace's state versions, newest first.
@@ -176,7 +176,7 @@ impl Records {
         workspace: WorkspaceId,
         page: PageRequest,
     ) -> Result<Page<StateVersion>, Error> {
-        sql::states::page(&mut *self.snapshot().await?, workspace, page).await
+        sql::states::page(&mut self.snapshot().await?, workspace, page).await
     }
 
     /// The ids of the state versions that each of these runs made, oldest first.
@@ -187,7 +187,7 @@ impl Records {
         &self,
         runs: &[RunId],
     ) -> Result<HashMap<RunId, Vec<StateVersionId>>, Error> {
-        sql::states::ids_of_runs(&mut *self.reader().await?, runs).await
+        sql::states::ids_of_runs(&mut self.reader().await?, runs).await
     }
 
     /// The state versions with these ids.
@@ -198,7 +198,7 @@ impl Records {
         &self,
         ids: &[StateVersionId],
     ) -> Result<HashMap<StateVersionId, StateVersion>, Error> {
-        let versions = sql::states::by_ids(&mut *self.reader().await?, ids).await?;
+        let versions = sql::states::by_ids(&mut self.reader().await?, ids).await?;
         Ok(versions.into_iter().map(|version| (version.id, version)).collect())
     }
 }

@@ -71,7 +71,7 @@ impl Records {
     /// # Errors
     /// [`Error`] of the database.
     pub async fn tracked_named<T: Tracked>(&self, owner: &str, name: &str) -> Result<Option<T>, Error> {
-        let data = sql::tracked::named(&mut *self.reader().await?, T::KIND, owner, name).await?;
+        let data = sql::tracked::named(&mut self.reader().await?, T::KIND, owner, name).await?;
         Ok(data.and_then(|data| decode(owner, &data)))
     }
 
@@ -80,7 +80,7 @@ impl Records {
     /// # Errors
     /// [`Error`] of the database.
     pub async fn tracked_of<T: Tracked>(&self, owners: Option<&[String]>) -> Result<Vec<(String, T)>, Error> {
-        let rows = sql::tracked::read(&mut *self.snapshot().await?, T::KIND, owners).await?;
+        let rows = sql::tracked::read(&mut self.snapshot().await?, T::KIND, owners).await?;
         Ok(rows
             .into_iter()
             .filter_map(|(owner, data)| decode(&owner, &data).map(|record| (owner, record)))
@@ -92,7 +92,7 @@ impl Records {
     /// # Errors
     /// [`Error`] of the database.
     pub async fn tracked_owners(&self) -> Result<Vec<(String, String)>, Error> {
-        sql::tracked::owners(&mut *self.reader().await?).await
+        sql::tracked::owners(&mut self.reader().await?).await
     }
 }
 

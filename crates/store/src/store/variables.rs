@@ -12,7 +12,7 @@ impl Records {
     /// # Errors
     /// [`Error`] of the database.
     pub async fn variable_sets_of(&self, workspace: &Workspace) -> Result<Vec<AppliedSet>, Error> {
-        let db = &mut *self.snapshot().await?;
+        let db = &mut self.snapshot().await?;
         let of_organization =
             ObjectFilter { organization: Some(workspace.organization), ..ObjectFilter::default() };
         let sets: Vec<Object<VariableSet>> = sql::objects::matching(db, &of_organization).await?;

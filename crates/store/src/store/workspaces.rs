@@ -126,14 +126,14 @@ impl Store {
     /// [`Error`] of the database.
     pub async fn made_of(&self, id: WorkspaceId, source: Digest) -> Result<Option<String>, Error> {
         let source = source.to_string();
-        if !sql::workspaces::is_made_of(&mut *self.reader().await?, id, &source).await? {
+        if !sql::workspaces::is_made_of(&mut self.reader().await?, id, &source).await? {
             let source = source.clone();
             self.write(move |tx| {
                 Box::pin(async move { sql::workspaces::set_made_of(tx.sql(), id, &source).await })
             })
             .await?;
         }
-        sql::workspaces::removed_and_made_of(&mut *self.reader().await?, id, &source).await
+        sql::workspaces::removed_and_made_of(&mut self.reader().await?, id, &source).await
     }
 
     /// Changes the name, the project and the settings of a workspace that was made through the API, as they are now, and
@@ -216,7 +216,7 @@ impl Store {
     /// # Errors
     /// [`Error::NotFound`]; [`Error`] of the database.
     pub async fn workspace_settings(&self, id: WorkspaceId) -> Result<Option<Settings>, Error> {
-        sql::workspaces::settings(&mut *self.reader().await?, id).await
+        sql::workspaces::settings(&mut self.reader().await?, id).await
     }
 
     /// The same of each of these workspaces that is not the config file's.
@@ -224,7 +224,7 @@ impl Store {
     /// # Errors
     /// [`Error`] of the database.
     pub async fn settings_with(&self, ids: &[WorkspaceId]) -> Result<HashMap<WorkspaceId, Settings>, Error> {
-        sql::workspaces::settings_with(&mut *self.reader().await?, ids).await
+        sql::workspaces::settings_with(&mut self.reader().await?, ids).await
     }
 
     /// Locks the workspace. That nobody and no run holds it is checked in the same transaction.
@@ -346,7 +346,7 @@ impl Records {
     /// # Errors
     /// [`Error`] of the database.
     pub async fn automated_workspaces(&self) -> Result<Vec<(Workspace, Settings)>, Error> {
-        sql::workspaces::automated(&mut *self.snapshot().await?).await
+        sql::workspaces::automated(&mut self.snapshot().await?).await
     }
 
     /// The names of the workspaces whose runs use the key.
@@ -354,7 +354,7 @@ impl Records {
     /// # Errors
     /// [`Error`] of the database.
     pub async fn workspaces_with_ssh_key(&self, key: SshKeyId) -> Result<Vec<String>, Error> {
-        sql::workspaces::with_ssh_key(&mut *self.reader().await?, key).await
+        sql::workspaces::with_ssh_key(&mut self.reader().await?, key).await
     }
 
     /// The workspaces that share their state with all others of their organization.
@@ -362,7 +362,7 @@ impl Records {
     /// # Errors
     /// [`Error`] of the database.
     pub async fn workspaces_with_global_state(&self) -> Result<HashSet<WorkspaceId>, Error> {
-        sql::workspaces::with_global_state(&mut *self.reader().await?).await
+        sql::workspaces::with_global_state(&mut self.reader().await?).await
     }
 
     /// The workspaces that let all others of their project read their state.
@@ -370,7 +370,7 @@ impl Records {
     /// # Errors
     /// [`Error`] of the database.
     pub async fn workspaces_with_project_state(&self) -> Result<HashSet<WorkspaceId>, Error> {
-        sql::workspaces::with_project_state(&mut *self.reader().await?).await
+        sql::workspaces::with_project_state(&mut self.reader().await?).await
     }
 
     /// The project of each workspace that is there.
@@ -378,7 +378,7 @@ impl Records {
     /// # Errors
     /// [`Error`] of the database.
     pub async fn projects_of_workspaces(&self) -> Result<HashMap<WorkspaceId, ProjectId>, Error> {
-        sql::workspaces::projects(&mut *self.reader().await?).await
+        sql::workspaces::projects(&mut self.reader().await?).await
     }
 
     /// All workspaces by name, with those that were removed.
@@ -386,7 +386,7 @@ impl Records {
     /// # Errors
     /// [`Error`] of the database.
     pub async fn workspaces(&self) -> Result<Vec<Workspace>, Error> {
-        sql::workspaces::all(&mut *self.reader().await?).await
+        sql::workspaces::all(&mut self.reader().await?).await
     }
 
     /// The workspaces that are there and pass the filter.
@@ -400,7 +400,7 @@ impl Records {
         descending: bool,
         page: PageRequest,
     ) -> Result<Page<Workspace>, Error> {
-        sql::workspaces::page(&mut *self.snapshot().await?, filter, order, descending, page).await
+        sql::workspaces::page(&mut self.snapshot().await?, filter, order, descending, page).await
     }
 
     /// How many workspaces a reader sees, by the state of the run that they show; `None` for those that never had one.
@@ -408,7 +408,7 @@ impl Records {
     /// # Errors
     /// [`Error`] of the database.
     pub async fn count_workspaces(&self, visible: &Visibility) -> Result<Vec<(Option<State>, u64)>, Error> {
-        sql::workspaces::count_by_state(&mut *self.snapshot().await?, visible).await
+        sql::workspaces::count_by_state(&mut self.snapshot().await?, visible).await
     }
 
     /// The workspaces with these ids.
@@ -419,7 +419,7 @@ impl Records {
         &self,
         ids: &[WorkspaceId],
     ) -> Result<HashMap<WorkspaceId, Workspace>, Error> {
-        let workspaces = sql::workspaces::by_ids(&mut *self.snapshot().await?, ids).await?;
+        let workspaces = sql::workspaces::by_ids(&mut self.snapshot().await?, ids).await?;
         Ok(workspaces.into_iter().map(|workspace| (workspace.id, workspace)).collect())
     }
 
@@ -428,7 +428,7 @@ impl Records {
     /// # Errors
     /// [`Error::NotFound`]; [`Error`] of the database.
     pub async fn workspace(&self, id: WorkspaceId) -> Result<Workspace, Error> {
-        sql::workspaces::by_id(&mut *self.reader().await?, id).await
+        sql::workspaces::by_id(&mut self.reader().await?, id).await
     }
 
     /// The workspace of this name in the organization of the config file, if it was ever seen.
@@ -448,6 +448,6 @@ impl Records {
         organization: OrganizationId,
         name: &str,
     ) -> Result<Option<Workspace>, Error> {
-        sql::workspaces::by_name(&mut *self.reader().await?, organization, name).await
+        sql::workspaces::by_name(&mut self.reader().await?, organization, name).await
     }
 }

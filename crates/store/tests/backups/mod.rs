@@ -1,6 +1,8 @@
 //! A backup or a restore that reports no problem is complete.
 
 mod fixture;
+#[cfg(all(feature = "postgres", feature = "s3"))]
+mod remote;
 mod upgrade;
 
 use std::fs::{self, File};
@@ -35,7 +37,13 @@ async fn back_up(files: &Files, keys: &Keyring) -> Result<(Vec<u8>, Vec<Problem>
     let dir = tempfile::tempdir().unwrap();
     let (data_dir, archive) = (dir.path().join("data"), dir.path().join("backup"));
     write_files(&data_dir, files);
-    let done = store::back_up(&data_dir, keys, File::create(&archive).unwrap(), dir.path(), "test").await?;
+    let done = store::back_up(
+        &store::Storage::local(&data_dir, keys),
+        File::create(&archive).unwrap(),
+        dir.path(),
+        "test",
+    )
+    .await?;
     Ok((fs::read(archive).unwrap(), done.contents.problems))
 }
 
@@ -101,10 +109,13 @@ async fn every_kind_of_blob_is_required_and_other_digests_are_not() {
     let next_week = SystemTime::now() + Duration::from_secs(7 * 86_400);
     assert_eq!(store.repair_blob_refs().await, Ok(0));
     assert_eq!(store.sweep_blobs(next_week).await.unwrap().files, 0);
-    assert_eq!(store::examine(dir.path(), &keys, true).await.unwrap().problems, []);
+    assert_eq!(store::examine(&store::Storage::local(dir.path(), &keys), true).await.unwrap().problems, []);
     let count = blobs(read_files(dir.path())).len();
     fs::remove_dir_all(dir.path().join("blobs")).unwrap();
-    assert_eq!(store::examine(dir.path(), &keys, false).await.unwrap().problems.len(), count);
+    assert_eq!(
+        store::examine(&store::Storage::local(dir.path(), &keys), false).await.unwrap().problems.len(),
+        count
+    );
 }
 
 #[tokio::test]

@@ -106,7 +106,7 @@ async fn tokens_access_and_encrypted_blobs_survive_an_upgrade_and_a_restore() {
         // the daemon stops after the migration and before its first sweep
         Store::open_with(data_dir, keys.clone()).await.unwrap().close().await;
         let rotating = Keyring::new(Some(second_key.clone()), [first_key.clone()]);
-        store::reseal(data_dir, &rotating, &[], |_| ()).unwrap();
+        store::reseal(&store::Storage::local(data_dir, &rotating), &[], |_| ()).unwrap();
         let keys = Keyring::new(Some(second_key.clone()), []);
         let store = Store::open_with(data_dir, keys.clone()).await.unwrap();
         assert_eq!(store.all_objects().await.unwrap(), tokens);
@@ -115,7 +115,7 @@ async fn tokens_access_and_encrypted_blobs_survive_an_upgrade_and_a_restore() {
         store.blobs().put_bytes("unreferenced".to_owned()).await.unwrap();
         let next_week = SystemTime::now() + Duration::from_secs(7 * 86_400);
         assert_eq!(store.sweep_blobs(next_week).await.unwrap().files, 1);
-        let examined = store::examine(data_dir, &keys, true).await.unwrap();
+        let examined = store::examine(&store::Storage::local(data_dir, &keys), true).await.unwrap();
         assert_eq!((examined.problems, examined.files, examined.unencrypted), (Vec::new(), files, 0));
 
         store.remove(team).await.unwrap();
@@ -150,7 +150,7 @@ async fn damaged_orphaned_and_superseded_rows_grant_nothing_after_an_upgrade() {
     let grants = store.readable_objects::<TeamAccess>().await.unwrap();
     let grants: Vec<_> = grants.iter().map(|grant| grant.data.access).collect();
     assert_eq!(grants, [Access::Level(AccessLevel::Read)]);
-    let problems = store::examine(dir.path(), &keys, true).await.unwrap().problems;
+    let problems = store::examine(&store::Storage::local(dir.path(), &keys), true).await.unwrap().problems;
     assert_eq!(problems.len(), damaged.len(), "{problems:?}");
     for id in damaged {
         assert!(problems.iter().any(|problem| problem.to_string().contains(&id)), "{id}: {problems:?}");

@@ -350,3 +350,28 @@ pub(crate) async fn a_long_history_is_listed_as_a_short_one_is(store: Store) {
         }
     }
 }
+
+pub(crate) async fn text_keeps_its_control_characters_and_sorts_by_bytes(store: Store) {
+    let names = ["B", "a", "a\0b", "a\x01\x02", "a-b", "ab", "é"];
+    for name in names.into_iter().rev() {
+        workspace(&store, name).await;
+    }
+    let stored: Vec<_> =
+        store.workspaces().await.unwrap().into_iter().map(|workspace| workspace.name).collect();
+    assert_eq!(stored, names);
+}
+
+pub(crate) async fn runs_and_workspaces_are_found_by_agent_pool(store: Store) {
+    let (id, local) = (lifecycle::id::AgentPoolId::generate(), workspace(&store, "local").await);
+    let mut new = NewWorkspace::named("remote", at(0));
+    new.settings.execution_mode = Some(store::ExecutionMode::Agent(id));
+    let remote = store.create_workspace(new).await.unwrap();
+    assert_eq!(store.workspaces_of_pool(id).await.unwrap(), [remote.id]);
+
+    queued(&store, &local).await;
+    let agent_pool = Some(Box::new(store::ChosenPool { id, name: "private".into() }));
+    let options = RunOptions { agent_pool, message: "a \0 and a \\u0000".into(), ..RunOptions::default() };
+    let run = store.create_run(NewRun { options, ..new_run(&remote, Facts::default()) }).await.unwrap();
+    let filter = RunFilter { agent_pools: Some(vec!["private".into()]), ..RunFilter::default() };
+    assert_eq!(store.runs(&filter, PageRequest::first(10)).await.unwrap().items, [run]);
+}

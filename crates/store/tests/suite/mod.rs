@@ -18,14 +18,15 @@ use store::{
 };
 
 /// Makes a test of each rule for the database that `$open` opens: an async function that returns a store
-/// and whatever has to outlive it. A rule that is missing here is reported as never used.
+/// and whatever has to outlive it. Each test gets the attribute. A rule that is missing here is reported as never used.
 macro_rules! conformance {
-    ($open:ident; $($group:ident: $($rule:ident)*;)*) => {$(
+    ($open:path, $attribute:meta; $($group:ident: $($rule:ident)*;)*) => {$(
         mod $group {
             $(
                 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+                #[$attribute]
                 async fn $rule() {
-                    let (store, _bed) = crate::$open().await;
+                    let (store, _bed) = $open().await;
                     crate::suite::$group::$rule(store.clone()).await;
                     assert_eq!(store.repair_blob_refs().await, Ok(0), "a write left blob_refs outdated");
                 }
@@ -35,8 +36,8 @@ macro_rules! conformance {
 }
 
 macro_rules! conformance_of {
-    ($open:ident) => {
-        crate::suite::conformance! { $open;
+    ($open:path, $attribute:meta) => {
+        crate::suite::conformance! { $open, $attribute;
             workspaces:
                 a_name_keeps_its_id_and_a_workspace_that_comes_back_is_the_old_one
                 the_config_file_touches_only_its_own_workspaces
@@ -69,6 +70,8 @@ macro_rules! conformance_of {
                 a_reader_finds_what_lies_in_the_workspaces_of_their_teams
                 workspaces_are_found_by_name_and_by_the_state_of_their_run
                 workspaces_are_in_the_order_that_was_asked_for
+                text_keeps_its_control_characters_and_sorts_by_bytes
+                runs_and_workspaces_are_found_by_agent_pool
                 a_search_takes_signs_of_patterns_literally
                 pages_are_newest_first_and_know_the_total;
             configurations:

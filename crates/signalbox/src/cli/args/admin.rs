@@ -71,6 +71,9 @@ pub(crate) enum AdminCommand {
     /// Create encryption keys, and re-encrypt stored data
     #[command(subcommand)]
     Encryption(EncryptionCommand),
+    /// Move data to PostgreSQL and S3, or take over a database
+    #[command(subcommand)]
+    Storage(StorageCommand),
 }
 
 #[derive(Debug, Args)]
@@ -212,6 +215,26 @@ pub(crate) enum TokenCommand {
         /// Create the token for an agent pool
         #[arg(long)]
         agent_pool: bool,
+    },
+}
+
+#[derive(Debug, Subcommand)]
+pub(crate) enum StorageCommand {
+    /// Move the data directory's records to `database_url` and its files to the `bucket`
+    ///
+    /// Stop the daemon first. Every copy is read back before the installation switches to it. After a failure nothing has
+    /// changed, and you can run the command again.
+    Move {
+        #[command(flatten)]
+        config: ConfigFile,
+    },
+    /// Take over a database whose data directory was lost, or that was restored to an earlier time
+    ///
+    /// The previous daemon can no longer write. Unfinished runs are canceled, because their outcome is unknown. Workspaces
+    /// that had an apply in progress are locked.
+    Adopt {
+        #[command(flatten)]
+        config: ConfigFile,
     },
 }
 

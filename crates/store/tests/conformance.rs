@@ -1,8 +1,10 @@
-//! The conformance suite on SQLite, in real files.
+//! The conformance suite on SQLite with local files, and on PostgreSQL with a bucket.
 
 #![expect(clippy::unwrap_used, reason = "a test fails by it")]
 
 mod backups;
+#[cfg(all(feature = "postgres", feature = "s3"))]
+mod servers;
 mod suite;
 
 use store::Store;
@@ -13,4 +15,4 @@ async fn open() -> (Store, TempDir) {
     (Store::open(dir.path()).await.unwrap(), dir)
 }
 
-suite::conformance_of!(open);
+suite::conformance_of!(crate::open, cfg(test));

@@ -3,7 +3,7 @@
 use sha2::{Digest as _, Sha384};
 use sqlx::{Executor as _, SqliteConnection};
 
-use super::MIGRATIONS;
+use super::migrations::SQLITE;
 use crate::Error;
 
 /// The SHA-384 of its first migration.
@@ -23,12 +23,13 @@ pub(super) async fn is_used(db: &mut SqliteConnection) -> Result<bool, Error> {
 
 /// Converts the database to migration 1 in one transaction. After an error, close the connection to roll back.
 pub(super) async fn convert(db: &mut SqliteConnection) -> Result<(), Error> {
-    super::begin(db).await?;
+    db.execute("BEGIN IMMEDIATE").await?;
     db.execute(include_str!("format1.sql")).await?;
-    let (_, _, first) = MIGRATIONS[0];
+    let (_, _, first) = SQLITE[0];
     sqlx::query("UPDATE _sqlx_migrations SET checksum = $1")
         .bind(Sha384::digest(first).to_vec())
         .execute(&mut *db)
         .await?;
-    super::commit(db).await
+    db.execute("COMMIT").await?;
+    Ok(())
 }

@@ -1,0 +1,207 @@
+//! `database_url` and the `bucket` block.
+
+use std::path::Path;
+
+use hcl_reader::Block;
+use url::Url;
+
+use crate::context::{Context, Issue, Span};
+use crate::diagnostic::Code;
+use crate::fields::Fields;
+use crate::schema::BUCKET;
+use crate::sensitive::Sensitive;
+use crate::storage::BucketConfig;
+use crate::text::{Fault, FromText};
+
+/// The driver would ignore any other parameter, and log its value.
+const PARAMETERS: [&str; 11] = [
+    "application_name",
+    "dbname",
+    "host",
+    "options",
+    "password",
+    "port",
+    "sslcert",
+    "sslkey",
+    "sslmode",
+    "sslrootcert",
+    "user",
+];
+
+const SSL_MODES: [&str; 6] = ["disable", "allow", "prefer", "require", "verify-ca", "verify-full"];
+
+/// Its messages never repeat the text, which has a password.
+struct DatabaseUrl(String);
+
+impl FromText for DatabaseUrl {
+    fn from_text(text: &str, _: &Path) -> Result<Self, Fault> {
+        const HELP: &str =
+            "write \"postgres://USER:PASSWORD@HOST/DATABASE\", with special characters percent-encoded";
+        let text = text.trim();
+        let url = Url::parse(text).ok().filter(|url| {
+            matches!(url.scheme(), "postgres" | "postgresql")
+                && !url.cannot_be_a_base()
+                && url.fragment().is_none()
+        });
+        let url = url.filter(|url| !text.contains(char::is_control) && !url.path().contains('@'));
+        let url = url.ok_or_else(|| Fault::new("not a PostgreSQL URL", HELP))?;
+        for (name, value) in url.query_pairs() {
+            if !PARAMETERS.contains(&&*name) {
+                return Err(Fault::new(
+                    "it has an unsupported parameter",
+                    format!("use only {}", PARAMETERS.join(", ")),
+                ));
+            }
+            if name == "sslmode" && !SSL_MODES.contains(&&*value) {
+                return Err(Fault::new("unknown sslmode", format!("use one of {}", SSL_MODES.join(", "))));
+            }
+            if matches!(&*name, "sslcert" | "sslkey" | "sslrootcert") && !value.starts_with('/') {
+                return Err(Fault::new(format!("{name} is a relative path"), "write an absolute path"));
+            }
+        }
+        Ok(Self(text.to_owned()))
+    }
+}
+
+fn is_plain(text: &str) -> bool {
+    let is_allowed = |character: char| character.is_ascii_alphanumeric() || "-_.".contains(character);
+    text.chars().all(is_allowed) && !matches!(text, "" | "." | "..")
+}
+
+struct BucketUrl {
+    name: String,
+    prefix: String,
+}
+
+impl FromText for BucketUrl {
+    fn from_text(text: &str, _: &Path) -> Result<Self, Fault> {
+        let path = text.strip_prefix("s3://").map(|path| path.strip_suffix('/').unwrap_or(path));
+        let path = path.filter(|path| path.len() <= 512 && path.split('/').all(is_plain)).ok_or_else(|| {
+            Fault::new("not an S3 URL", "write \"s3://BUCKET\" or \"s3://BUCKET/PREFIX\", with only letters, digits, `-`, `_` and `.`")
+        })?;
+        let (name, prefix) = path.split_once('/').unwrap_or((path, ""));
+        Ok(Self { name: name.to_owned(), prefix: prefix.to_owned() })
+    }
+}
+
+/// Becomes part of a host name.
+struct Region(String);
+
+impl FromText for Region {
+    fn from_text(text: &str, _: &Path) -> Result<Self, Fault> {
+        let region = Some(text).filter(|text| is_plain(text) && !text.contains('.'));
+        region
+            .map(|text| Self(text.to_owned()))
+            .ok_or_else(|| Fault::new("not a region", "write it as \"eu-central-1\""))
+    }
+}
+
+struct Endpoint(String);
+
+impl FromText for Endpoint {
+    fn from_text(text: &str, base: &Path) -> Result<Self, Fault> {
+        match Url::from_text(text, base) {
+            Ok(url) => Ok(Self(url.as_str().trim_end_matches('/').to_owned())),
+            Err(_) => Err(Fault::new(
+                "not the URL of a server",
+                "write only scheme, host and port: \"https://s3.example.com\"",
+            )),
+        }
+    }
+}
+
+/// Becomes part of a header.
+struct AccessKey(String);
+
+impl FromText for AccessKey {
+    fn from_text(text: &str, _: &Path) -> Result<Self, Fault> {
+        let key = Some(text.trim())
+            .filter(|key| !key.is_empty() && key.bytes().all(|byte| byte.is_ascii_graphic()));
+        key.map(|key| Self(key.to_owned()))
+            .ok_or_else(|| Fault::new("not a key", "give one line of ASCII, without spaces"))
+    }
+}
+
+fn mark_secret(fields: &Fields<'_>, name: &str, context: &mut Context<'_>) {
+    if let Some(node) = fields.node(name) {
+        context.hide(&node.span);
+        context.secret(&node.span);
+    }
+}
+
+pub(super) fn database_url(fields: &Fields<'_>, context: &mut Context<'_>) -> Option<Sensitive<String>> {
+    mark_secret(fields, "database_url", context);
+    fields.optional("database_url", context).map(|DatabaseUrl(url)| Sensitive::new(url))
+}
+
+pub(super) fn bucket(block: &Block<'_>, span: &Span, context: &mut Context<'_>) -> Option<BucketConfig> {
+    let fields = Fields::read(&block.body, "`bucket`".into(), span, &BUCKET, context);
+    mark_secret(&fields, "secret_key", context);
+    let url = fields.required("url", context);
+    let region = fields.optional("region", context).map(|Region(region)| region);
+    let endpoint = fields.optional("endpoint", context).map(|Endpoint(endpoint)| endpoint);
+    if fields.node("access_key").is_some() != fields.node("secret_key").is_some() {
+        let issue =
+            Issue::error(Code::InvalidValue, span, "`bucket` has only one of `access_key` and `secret_key`");
+        context.report(issue.help("set both, or neither to use the environment's credentials"));
+    }
+    let access_key = fields.optional("access_key", context).map(|AccessKey(key)| key);
+    let secret_key = fields.optional("secret_key", context).map(|AccessKey(key)| Sensitive::new(key));
+    let BucketUrl { name, prefix } = url?;
+    Some(BucketConfig { name, prefix, region, endpoint, credentials: access_key.zip(secret_key) })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn read<T: FromText>(text: &str) -> Option<T> {
+        T::from_text(text, Path::new("/")).ok()
+    }
+
+    #[test]
+    fn a_database_url_has_only_parameters_that_take_effect() {
+        for good in [
+            "postgres://u:p%40@db/x?sslmode=verify-full&sslrootcert=/ca.pem\n",
+            "postgresql:///x?host=/run/postgresql",
+        ] {
+            assert_eq!(read::<DatabaseUrl>(good).unwrap().0, good.trim());
+        }
+        for bad in [
+            "",
+            "mysql://db/x",
+            "postgres:x",
+            "host=db user=u",
+            "postgres://u:12#b@db/x",
+            "postgres://u:12/b@db/x",
+            "postgres://db/x\npostgres://db/y",
+            "postgres://db/x?connect_timeout=1",
+            "postgres://db/x?sslmode=yes",
+            "postgres://db/x?sslkey=key.pem",
+        ] {
+            assert!(read::<DatabaseUrl>(bad).is_none(), "{bad}");
+        }
+    }
+
+    #[test]
+    fn a_bucket_url_is_a_name_and_a_plain_prefix() {
+        for (text, name, prefix) in
+            [("s3://a", "a", ""), ("s3://a/", "a", ""), ("s3://a.b/c/d_e/", "a.b", "c/d_e")]
+        {
+            let url = read::<BucketUrl>(text).unwrap();
+            assert_eq!((&*url.name, &*url.prefix), (name, prefix));
+        }
+        for bad in [
+            "a",
+            "s3://",
+            "s3:///a",
+            "s3://a//b",
+            "s3://a/../b",
+            "s3://k:s@a",
+            "s3://a?region=x",
+            "https://a",
+        ] {
+            assert!(read::<BucketUrl>(bad).is_none(), "{bad}");
+        }
+    }
+}

@@ -1,0 +1,72 @@
+//! Access to an installation whose daemon may be running.
+
+use std::path::PathBuf;
+
+use super::Storage;
+use super::binding::{Binding, Local};
+use super::open::Server;
+use crate::bucket::Bucket;
+use crate::db::{Db, migrations, query};
+use crate::{Error, Resealed};
+
+/// The places outside the data directory that hold data already.
+pub(crate) struct Inspected {
+    /// A snapshot of the PostgreSQL database.
+    pub(crate) records: Option<Db>,
+    pub(crate) bucket: Option<Bucket>,
+}
+
+impl Storage {
+    /// The bucket, if the blobs are in it.
+    fn bound_bucket(&self) -> Result<Option<Bucket>, Error> {
+        let binding = Binding::read(&self.data_dir)?;
+        binding.check_nothing_is_left_out(self)?;
+        Bucket::of(self.bucket.as_ref(), binding.bucket.as_deref())
+    }
+
+    /// Data that was not moved yet is found in the data directory, whatever the settings say.
+    pub(crate) async fn inspect(&self) -> Result<Inspected, Error> {
+        let (binding, bucket) = (Binding::read(&self.data_dir)?, self.bound_bucket()?);
+        let server = if binding.database.is_some() { Server::of(self, &binding).await? } else { None };
+        let Some(server) = server else { return Ok(Inspected { records: None, bucket }) };
+        let mut db = server.readers.snapshot().await?;
+        let migration: i64 = query("SELECT max(version) FROM _sqlx_migrations").one(&mut db).await?;
+        if migration > migrations::newest_migration() {
+            return Err(Error::NewerRelease { path: "database_url".into(), migration });
+        }
+        if migration < migrations::newest_migration() {
+            let reason = "the database has the schema of an earlier release: use that release, or start the daemon first";
+            return Err(Error::Refused(reason.to_owned()));
+        }
+        Ok(Inspected { records: Some(db), bucket })
+    }
+
+    /// Checks what a daemon would check before it uses the database and the bucket, and changes nothing.
+    ///
+    /// # Errors
+    /// With the name of the setting that is wrong.
+    pub async fn check(&self) -> Result<(), Error> {
+        let binding = Binding::read(&self.data_dir)?;
+        binding.check(self, Local::of(&self.data_dir)?)?;
+        Server::of(self, &binding).await?;
+        let bucket = Bucket::of(self.bucket.as_ref(), Some(binding.bucket.as_deref().unwrap_or("unused")))?;
+        let Some(bucket) = bucket else { return Ok(()) };
+        crate::blocking(move || {
+            if binding.bucket.is_some() { bucket.keys().map(drop) } else { bucket.list().map(drop) }
+        })
+        .await
+    }
+}
+
+/// Rewrites all blobs, and the small files in `beside`, with the current key. Blocks. With a bucket, it must be called on a
+/// blocking thread of a tokio runtime.
+///
+/// # Errors
+/// When a key is missing, a running daemon writes with another key, or the data directory or bucket cannot be used.
+pub fn reseal(
+    storage: &Storage,
+    beside: &[PathBuf],
+    progress: impl FnMut(&Resealed),
+) -> Result<Resealed, Error> {
+    crate::blobs::reseal(&storage.data_dir, &storage.keys, storage.bound_bucket()?.as_ref(), beside, progress)
+}

@@ -1,0 +1,51 @@
+//! Where an installation stores its records and blobs, and the checks that tie a data directory to those places.
+
+mod binding;
+mod inspect;
+mod open;
+mod ownership;
+mod primary;
+mod relocate;
+
+use std::path::PathBuf;
+
+use seal::Keyring;
+
+pub(crate) use inspect::Inspected;
+pub use inspect::reseal;
+pub use open::Adoption;
+pub(crate) use open::{Opened, open};
+pub(crate) use primary::Primary;
+pub use relocate::{Moved, move_storage};
+
+use crate::bucket::BucketSettings;
+
+/// The storage settings. Holds credentials, so it has no `Debug`.
+#[derive(Clone)]
+pub struct Storage {
+    /// Has the working directories of runs, and whatever is not stored elsewhere.
+    pub data_dir: PathBuf,
+    /// Blobs are encrypted with the current key, if there is one.
+    pub keys: Keyring,
+    /// A PostgreSQL database for the records, instead of SQLite.
+    pub database_url: Option<String>,
+    /// A bucket for the blobs. The data directory then only caches them.
+    pub bucket: Option<BucketSettings>,
+}
+
+impl Storage {
+    /// Everything is in the data directory.
+    pub fn local(data_dir: impl Into<PathBuf>, keys: &Keyring) -> Self {
+        Self { data_dir: data_dir.into(), keys: keys.clone(), database_url: None, bucket: None }
+    }
+
+    /// Whether everything is in the data directory.
+    pub const fn is_local(&self) -> bool {
+        self.database_url.is_none() && self.bucket.is_none()
+    }
+}
+
+/// Identifies a data directory or a directory in a bucket.
+fn new_id() -> String {
+    lifecycle::id::RunId::generate().to_string().replace("run-", "")
+}

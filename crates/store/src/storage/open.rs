@@ -1,0 +1,192 @@
+//! Connects a data directory to its database and bucket.
+
+use std::path::PathBuf;
+use std::sync::Arc;
+
+use super::binding::{Binding, Local, retire_sqlite};
+use super::ownership::{self, Installation, Ownership};
+use super::{Primary, Storage, new_id};
+use crate::blobs::{BlobStore, KeysInUse, Lies};
+use crate::bucket::Bucket;
+use crate::data_dir::DataDir;
+use crate::db::postgres::{self, Pool};
+use crate::db::{Db, Readers, sqlite};
+use crate::{Error, blocking};
+
+/// The parts of a store.
+pub(crate) struct Opened {
+    pub(crate) data_dir: Arc<DataDir>,
+    pub(crate) primary: Arc<Primary>,
+    /// For the first write.
+    pub(crate) connection: Option<Db>,
+    pub(crate) readers: Readers,
+    pub(crate) blobs: BlobStore,
+    pub(crate) has_unencrypted: bool,
+}
+
+pub(super) async fn claim(storage: &Storage) -> Result<(DataDir, Binding, Local), Error> {
+    let path = storage.data_dir.clone();
+    blocking(move || {
+        let data_dir = DataDir::claim(&path)?;
+        let (binding, local) = (Binding::read(data_dir.path())?, Local::of(data_dir.path())?);
+        Ok((data_dir, binding, local))
+    })
+    .await
+}
+
+/// A PostgreSQL database that was not changed yet.
+pub(super) struct Server {
+    pub(super) writer: Pool,
+    pub(super) readers: Readers,
+    pub(super) stored: Option<Installation>,
+}
+
+impl Server {
+    pub(super) async fn connect(url: &str) -> Result<Self, Error> {
+        let (writer, readers) = Box::pin(postgres::connect(url)).await?;
+        let readers = Readers::Postgres(readers);
+        let stored = Installation::read(&mut readers.reader().await?).await?;
+        Ok(Self { writer, readers, stored })
+    }
+
+    /// Fails unless the database, if there is one, may be used with this binding.
+    pub(super) async fn of(storage: &Storage, binding: &Binding) -> Result<Option<Self>, Error> {
+        let Some(url) = &storage.database_url else { return Ok(None) };
+        let server = Self::connect(url).await?;
+        ownership::check(binding, server.stored.as_ref()).map_err(Error::NotOwner)?;
+        Ok(Some(server))
+    }
+
+    pub(super) async fn migrate(&self) -> Result<(), Error> {
+        Box::pin(self.writer.migrate()).await.map_err(|error| match error {
+            Error::Database { reason, .. } => Error::Refused(format!(
+                "database_url: cannot create or upgrade the tables ({reason}); use a database that only Signalbox uses, \
+                 and that this user owns"
+            )),
+            other => other,
+        })
+    }
+}
+
+pub(crate) async fn open(storage: &Storage) -> Result<Opened, Error> {
+    let (data_dir, mut binding, local) = claim(storage).await?;
+    binding.check(storage, local)?;
+    let server = Server::of(storage, &binding).await?;
+    let path = data_dir.path();
+    let is_bucket_new = storage.bucket.is_some() && binding.bucket.is_none();
+    let directory =
+        if is_bucket_new { Some(binding.pending_id(path).await?) } else { binding.bucket.clone() };
+    let (blobs, has_unencrypted) = blobs(storage, &data_dir, directory.as_deref(), is_bucket_new).await?;
+    let (primary, connection, readers) = if let Some(server) = server {
+        server.migrate().await?;
+        let owner = match &binding.database {
+            Some(bound) => bound.id.clone(),
+            None => binding.pending_id(path).await?,
+        };
+        let ownership =
+            Ownership::claim(server.writer, server.stored.as_ref(), owner, directory, Some(path)).await?;
+        ownership.save().await?;
+        retire_sqlite(path)?;
+        (Primary::Postgres(ownership), None, server.readers)
+    } else {
+        if is_bucket_new {
+            Binding { bucket: directory, ..Binding::default() }.save(path).await?;
+        }
+        let database = data_dir.database();
+        let mut db = sqlite::writer(&database).await?;
+        sqlite::migrate(&mut db, &database).await?;
+        if let Err(error) = sqlite::lengthen_log(&mut db, &database).await {
+            tracing::warn!(%error, "the database's log could not be made longer: writes take longer until it is");
+            db = sqlite::writer(&database).await?;
+        }
+        let readers = Readers::Sqlite(sqlite::reader_pool(&database));
+        (Primary::Sqlite(database), Some(Db::Sqlite(db)), readers)
+    };
+    Ok(Opened {
+        data_dir: data_dir.into(),
+        primary: primary.into(),
+        connection,
+        readers,
+        blobs,
+        has_unencrypted,
+    })
+}
+
+/// Checks the keys and the bucket. Also returns whether blobs may be unencrypted.
+async fn blobs(
+    storage: &Storage,
+    data_dir: &DataDir,
+    directory: Option<&str>,
+    is_bucket_new: bool,
+) -> Result<(BlobStore, bool), Error> {
+    let bucket = Bucket::of(storage.bucket.as_ref(), directory)?;
+    let blobs = BlobStore::new(data_dir.blobs(), storage.keys.clone(), bucket.clone());
+    let (path, keys) = (data_dir.path().to_owned(), storage.keys.clone());
+    blocking(move || {
+        let mut in_use = KeysInUse::read_with(&path, bucket.as_ref().filter(|_| !is_bucket_new))?;
+        in_use.check(&keys)?;
+        in_use.add(Lies::written_with(&keys))?;
+        bucket.iter().try_for_each(|bucket| in_use.upload(bucket))?;
+        Ok((blobs, in_use.has(Lies::InClear)))
+    })
+    .await
+}
+
+/// A database that was taken from its owner. No daemon starts on it until [`finish`](Self::finish) is called.
+pub struct Adoption {
+    primary: Arc<Primary>,
+    data_dir: PathBuf,
+}
+
+impl Adoption {
+    pub(crate) async fn begin(storage: &Storage) -> Result<(Self, Opened), Error> {
+        let refused = |reason: &str| Error::Refused(reason.to_owned());
+        let url = storage.database_url.as_ref();
+        let url = url
+            .ok_or_else(|| refused("there is no database to adopt: set database_url in the server block"))?;
+        let (data_dir, binding, local) = claim(storage).await?;
+        if local.records && binding.database.is_none() {
+            return Err(refused("the data directory has records of its own: use an empty one"));
+        }
+        let server = Server::connect(url).await?;
+        let stored = server.stored.as_ref();
+        let stored = stored
+            .ok_or_else(|| refused("database_url: the database is empty, so there is nothing to adopt"))?;
+        let bucket = stored.bucket.clone();
+        match (&bucket, &storage.bucket) {
+            (Some(_), None) => {
+                return Err(refused("the installation stores its files in a bucket: add the bucket block"));
+            }
+            (None, Some(_)) => {
+                return Err(refused("the installation has no bucket: remove the bucket block"));
+            }
+            (None, None) if !local.blobs => {
+                return Err(refused(
+                    "the installation has no bucket: first copy `blobs` and `keys` from its data directory",
+                ));
+            }
+            _ => {}
+        }
+        let (blobs, has_unencrypted) = blobs(storage, &data_dir, bucket.as_deref(), false).await?;
+        server.migrate().await?;
+        let ownership = Ownership::claim(server.writer, Some(stored), new_id(), bucket, None).await?;
+        let primary = Arc::new(Primary::Postgres(ownership));
+        let adoption = Self { primary: Arc::clone(&primary), data_dir: data_dir.path().to_owned() };
+        let readers = server.readers;
+        Ok((
+            adoption,
+            Opened { data_dir: data_dir.into(), primary, connection: None, readers, blobs, has_unencrypted },
+        ))
+    }
+
+    /// Makes the data directory the owner. Call it after the unfinished runs were ended.
+    ///
+    /// # Errors
+    /// [`Error::DataDir`]. The adoption can be repeated.
+    pub async fn finish(self) -> Result<(), Error> {
+        if let Primary::Postgres(ownership) = &*self.primary {
+            ownership.binding().save(&self.data_dir).await?;
+        }
+        retire_sqlite(&self.data_dir)
+    }
+}
