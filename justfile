@@ -60,6 +60,11 @@ test-browser *TESTS:
 test-real *TESTS:
     .ci/test-real "$@"
 
+# Tests on real PostgreSQL and S3 servers. Needs micromamba. Arguments go to pytest.
+[positional-arguments]
+test-cluster *TESTS:
+    .ci/test-cluster "$@"
+
 # Has HashiCorp's Python client and terrasnek drive a daemon, and says what failed.
 clients:
     .ci/clients
@@ -74,7 +79,8 @@ dist:
 
 # Overhead, latency, throughput, memory and policies, in one table measured in one run. SENTINEL_CORPUS names a corpus.
 # PARTS choose: overhead confirm throughput memory scale logs load retention policies.
-# With micromamba: `providers` compares an AWS run with terraform by hand, `vcs` times webhooks, and `agents` measures agents.
+# With micromamba: `providers` compares an AWS run with terraform by hand, `vcs` times webhooks, `agents` measures agents,
+# and `cluster` compares PostgreSQL and S3 with SQLite.
 bench *PARTS:
     .ci/bench {{PARTS}}
 

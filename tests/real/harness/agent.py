@@ -29,6 +29,10 @@ class Machine(Account):
             self.process.terminate()
             assert self.process.wait(TIMEOUT_SECONDS) == 0
             shutil.rmtree(self.data_dir)
+        self.start(name, *options)
+
+    def start(self, name, *options):
+        """Starts an agent on the disk as it is."""
         command = ["signalbox", "agent", "--name", name, "--data-dir", self.data_dir, *options]
         self.process = subprocess.Popen(command, env=self.env, stdin=subprocess.DEVNULL)
 

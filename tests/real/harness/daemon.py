@@ -25,6 +25,7 @@ class Daemon(Account):
         self.url = f"http://{self.host}"
         self.token = "token-of-the-test-owner"
         self.server = {"listen": self.host, "data_dir": self.data_dir, "isolation": "on"}
+        self.bucket = None
         self.extra_config = ""
         self._workspaces = {}
         self._process = None
@@ -43,14 +44,23 @@ class Daemon(Account):
 
     def start(self):
         """Writes the config file and starts the daemon."""
+        self._write_config()
+        self.serve()
+
+    def admin(self, *arguments, **options):
+        """Writes the config file, and runs a command that takes `--config`."""
+        self._write_config()
+        return execute("signalbox", *arguments, "--config", self.config, env=self.env, **options)
+
+    def _write_config(self):
+        bucket = f"bucket {{\n{hcl_attributes(self.bucket)}}}\n" if self.bucket else ""
         self.config.write_text(
-            f"server {{\n{hcl_attributes(self.server)}}}\n"
+            f"server {{\n{hcl_attributes(self.server)}{bucket}}}\n"
             'organization = "acme"\n'
             f'user "owner" {{ token_sha256 = "{hashlib.sha256(self.token.encode()).hexdigest()}" }}\n'
             'team "owners" { members = ["owner"] }\n'
             f"{''.join(self._workspaces.values())}{self.extra_config}\n"
         )
-        self.serve()
 
     def serve(self, **options):
         """Starts the daemon on the existing config file. `options` go to Popen."""
@@ -75,6 +85,10 @@ class Daemon(Account):
         if self._process:
             self._process.send_signal(how)
             self._process.wait(TIMEOUT_SECONDS)
+
+    def exit_status(self):
+        """Waits for the daemon to exit by itself."""
+        return self._process.wait(TIMEOUT_SECONDS)
 
     def kill(self):
         self.stop(signal.SIGKILL)
@@ -104,6 +118,11 @@ class Daemon(Account):
     def run(self, workspace, *options):
         """Queues a run with the options of `signalbox run start`."""
         return Run(self, self.json("run", "start", workspace, *options)["id"])
+
+    def try_run(self, workspace, *options):
+        """Like `run`, but returns None if the command fails."""
+        result = self.cli("--json", "run", "start", workspace, *options, status=None)
+        return Run(self, json.loads(result.stdout)["id"]) if result.returncode == 0 else None
 
     def apply(self, workspace, *options):
         return self.run(workspace, "--auto-apply", *options).expect("Applied")

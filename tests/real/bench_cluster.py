@@ -1,0 +1,60 @@
+"""Compares the runs per second of a daemon on SQLite, on PostgreSQL, and on PostgreSQL with S3."""
+
+import argparse
+import time
+from contextlib import closing
+from pathlib import Path
+from statistics import median
+
+from harness.daemon import Daemon
+from harness.servers import Minio, Postgres
+from harness.util import wait_for
+
+MODULE = {"main.tf": 'resource "terraform_data" "this" { input = timestamp() }\n'}
+WORKSPACES = [f"app-{number}" for number in range(8)]
+RUNS_EACH = 5
+TARGET = 0.7
+
+
+def runs_per_second(daemon):
+    ids = [daemon.api(f"organizations/acme/workspaces/{name}")["data"]["id"] for name in WORKSPACES]
+    began = time.monotonic()
+    runs = []
+    for workspace in ids * RUNS_EACH:
+        relationships = {"workspace": {"data": {"type": "workspaces", "id": workspace}}}
+        body = {"type": "runs", "attributes": {"auto-apply": True}, "relationships": relationships}
+        runs.append(daemon.api("runs", {"data": body})["data"]["id"])
+    for run in runs:
+        wait_for(run, lambda run=run: daemon.api(f"runs/{run}")["data"]["attributes"]["status"] == "applied")
+    return len(runs) / (time.monotonic() - began)
+
+
+def measure(postgres, minio, rounds):
+    daemons = {name: Daemon(Path.home() / name) for name in ("SQLite", "PostgreSQL", "PostgreSQL+S3")}
+    for name, daemon in daemons.items():
+        if "PostgreSQL" in name:
+            daemon.server["database_url"] = postgres.database()
+        if "S3" in name:
+            daemon.bucket = minio.bucket()
+        for workspace in WORKSPACES:
+            daemon.workspace(workspace, MODULE)
+        daemon.start()
+    rates = [{name: runs_per_second(daemon) for name, daemon in daemons.items()} for _ in range(rounds)]
+    ratios = {name: median(rate[name] / rate["SQLite"] for rate in rates) for name in daemons}
+    for name, daemon in daemons.items():
+        daemon.stop()
+        print(f"{name:14} {median(rate[name] for rate in rates):5.1f} runs/s, {ratios[name]:.2f} of SQLite")
+    print(f"target for PostgreSQL: at least {TARGET}")
+    return ratios["PostgreSQL"] >= TARGET
+
+
+if __name__ == "__main__":
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--rounds", type=int, default=5)
+    rounds = parser.parse_args().rounds
+    with (
+        closing(Postgres(Path.home() / "postgres")) as postgres,
+        closing(Minio(Path.home() / "minio")) as minio,
+    ):
+        met = measure(postgres, minio, rounds)
+    raise SystemExit(0 if met else 1)

@@ -1,0 +1,92 @@
+"""Random faults of a daemon, an agent, PostgreSQL and S3. The resources record their own applies."""
+
+import itertools
+import os
+import random
+import signal
+import time
+from contextlib import closing, suppress
+from urllib.error import HTTPError
+
+from harness.agent import Machine
+from harness.proxy import Proxy
+from harness.util import wait_for
+
+FAULTS = int(os.environ.get("SIGNALBOX_CHAOS_FAULTS") or 24)
+SEED = int(os.environ.get("SIGNALBOX_CHAOS_SEED") or 1)
+WORKSPACES = {"local-1": None, "local-2": None, "agent-1": "private", "agent-2": "private"}
+
+MODULE = """
+variable "ledger" {}
+variable "round" {}
+resource "terraform_data" "this" {
+  triggers_replace = var.round
+  input            = "${var.round} ${var.ledger}"
+  provisioner "local-exec" { command = "echo create ${var.round} >>${var.ledger}" }
+  provisioner "local-exec" {
+    when    = destroy
+    command = "echo destroy ${split(" ", self.input)[0]} >>${split(" ", self.input)[1]}"
+  }
+}
+output "round" { value = terraform_data.this.triggers_replace }
+"""
+
+
+def expected_ledger(rounds):
+    """Each round destroys what the last one created, so a lost state or a repeated apply shows."""
+    return [f"{action} {number}" for number in rounds for action in ("create", "destroy")][:-1]
+
+
+def test_random_faults_lose_and_repeat_nothing(remote, postgres, minio, scratch, tmp_path):
+    choose = random.Random(SEED)
+    runs = {name: {} for name in WORKSPACES}
+    rounds = itertools.count()
+    for name, pool in WORKSPACES.items():
+        remote.workspace(name, {"main.tf": MODULE}, agent_pool=pool, variables={"ledger": scratch / name})
+
+    def keep_busy():
+        for name, started in runs.items():
+            # A request that is refused must have queued nothing.
+            with suppress(HTTPError):
+                if len(started) < 2 or list(started.values())[-2].status() == "applied":
+                    number = next(rounds)
+                    if run := remote.try_run(name, "--auto-apply", f"--var=round={number}"):
+                        started[number] = run
+
+    with closing(Proxy(postgres.port)) as proxy, closing(Machine(tmp_path / "machine", remote)) as machine:
+        url = remote.server["database_url"]
+        remote.server["database_url"] = url.replace(f":{postgres.port}/", f":{proxy.port}/")
+        remote.start()
+        machine.start("agent")
+        faults = [
+            (remote.kill, remote.serve),
+            (lambda: os.kill(remote.pid, signal.SIGSTOP), lambda: os.kill(remote.pid, signal.SIGCONT)),
+            (machine.close, lambda: machine.start("agent")),
+            (
+                lambda: machine.process.send_signal(signal.SIGSTOP),
+                lambda: machine.process.send_signal(signal.SIGCONT),
+            ),
+            (postgres.close, postgres.start),
+            (minio.close, minio.start),
+            (lambda: proxy.cut_at(b"COMMIT", deliver=True), proxy.disarm),
+            (lambda: proxy.cut_at(b"COMMIT", deliver=False), proxy.disarm),
+        ]
+        for number in range(FAULTS):
+            if number % len(faults) == 0:
+                choose.shuffle(faults)
+            begin, end = faults[number % len(faults)]
+            keep_busy()
+            # These are the times of the faults, not waits for a result.
+            time.sleep(choose.uniform(0, 0.6))
+            begin()
+            time.sleep(choose.uniform(0, 0.6))
+            end()
+
+        wait_for("the daemon", lambda: remote.cli("workspace", "list", status=None).returncode == 0)
+        for name, started in runs.items():
+            for run in started.values():
+                run.expect("Applied")
+            assert (scratch / name).read_text().splitlines() == expected_ledger(started)
+            assert remote.outputs(name) == {"round": str(max(started))}
+        assert "all intact" in remote.admin("doctor", "--deep").stdout
+        print(f"{FAULTS} faults, {sum(map(len, runs.values()))} applies, {proxy.cuts} broken commits")

@@ -1,0 +1,270 @@
+"""A daemon on PostgreSQL and S3."""
+
+import json
+import shutil
+from contextlib import closing
+from urllib.error import HTTPError
+
+import pytest
+
+from harness.daemon import Daemon
+from harness.proxy import Proxy
+from harness.servers import PASSWORD, SECRET_KEY
+from harness.util import execute, unused_port, wait_for
+
+SIMPLE = {
+    "main.tf": """
+    variable "text" { default = "first-value-in-the-state" }
+    resource "terraform_data" "this" { input = var.text }
+    output "text" { value = terraform_data.this.output }
+    """
+}
+FIRST = {"text": "first-value-in-the-state"}
+
+
+def gated(scratch):
+    """Its apply adds a line to `started`, and waits for the file `go`."""
+    command = f"cd {scratch}; echo apply >>started; until [ -e go ]; do sleep 0.05; done; echo last line"
+    resource = (
+        f'resource "terraform_data" "this" {{\nprovisioner "local-exec" {{ command = "{command}" }}\n}}\n'
+    )
+    return {"main.tf": resource + 'output "done" { value = true }\n'}
+
+
+def refusal(daemon):
+    """The message with which the daemon refuses to start."""
+    result = daemon.admin("serve", status=2)
+    assert PASSWORD not in result.stderr
+    assert SECRET_KEY not in result.stderr
+    return result.stderr
+
+
+def status_of(daemon, *arguments):
+    try:
+        daemon.api(*arguments)
+    except HTTPError as error:
+        return error.code
+    return 200
+
+
+@pytest.fixture
+def second(tmp_path):
+    second = Daemon(tmp_path / "second")
+    second.workspace("app", SIMPLE)
+    yield second
+    second.kill()
+    print(second.log())
+
+
+def test_the_store_suite(postgres, minio):
+    env = {
+        "SIGNALBOX_TEST_POSTGRES": postgres.url,
+        "SIGNALBOX_TEST_S3": minio.url,
+        "SIGNALBOX_TEST_S3_SECRET": SECRET_KEY,
+        "PROPTEST_RNG_SEED": "1",
+    }
+    output = execute(shutil.which("conformance"), "--ignored", env=env).stdout
+    assert "servers::runs::a_final_run_never_changes ... ok" in output
+
+
+def test_encryption_doctor_backup_and_restore(remote, second, postgres, minio, tmp_path):
+    remote.server["encryption_key"] = execute("signalbox", "encryption", "key").stdout.strip()
+    remote.workspace("app", SIMPLE)
+    remote.start()
+    run = remote.apply("app")
+    objects = minio.objects(remote.bucket)
+    assert objects
+    assert not any(FIRST["text"].encode() in content for content in objects.values())
+    assert "all intact" in remote.admin("doctor", "--deep").stdout
+    remote.admin("backup", tmp_path / "backup.tar.gz")
+
+    second.server["encryption_key"] = remote.server["encryption_key"]
+    for is_remote in (False, True):
+        if is_remote:
+            second.server["database_url"] = remote.server["database_url"]
+            assert (
+                "another data directory"
+                in second.admin("restore", tmp_path / "backup.tar.gz", status=1).stderr
+            )
+            second.server["database_url"], second.bucket = postgres.database(), minio.bucket()
+        second.admin("restore", tmp_path / "backup.tar.gz")
+        second.start()
+        assert second.outputs("app") == FIRST
+        assert second.cli("logs", run.id).stdout == run.log()
+        second.run("app").expect("No Changes")
+        second.stop()
+        shutil.rmtree(second.data_dir)
+
+    # The cache still has them.
+    damaged, missing, *_ = objects
+    minio.client.put_object(Bucket="test", Key=damaged, Body=objects[damaged][:-1])
+    minio.client.delete_object(Bucket="test", Key=missing)
+    report = remote.admin("doctor", "--deep", status=1).stdout
+    assert "is damaged" in report
+    assert "is missing" in report
+    assert PASSWORD not in remote.log() + report
+    assert SECRET_KEY not in remote.log() + report
+
+
+def test_a_waiting_plan_and_a_running_apply_survive_the_move(daemon, postgres, minio, scratch):
+    daemon.workspace("app", SIMPLE)
+    daemon.workspace("slow", gated(scratch))
+    daemon.start()
+    daemon.apply("app")
+    waiting = daemon.run("app", "--var=text=second").expect("Needs Confirmation")
+    applying = daemon.run("slow", "--auto-apply").wait_until("it applies", (scratch / "started").exists)
+    url = daemon.server["database_url"] = postgres.database()
+    daemon.bucket = minio.bucket()
+    assert "is in use" in daemon.admin("storage", "move", status=1).stderr
+    daemon.stop()
+    assert "signalbox storage move" in refusal(daemon)
+    moved = json.loads(daemon.admin("--json", "storage", "move").stdout)
+    assert moved["records"] > 0
+    assert moved["files"] == len(minio.objects(daemon.bucket))
+    shutil.rmtree(daemon.data_dir / "blobs")
+    (daemon.data_dir / "signalbox.db.moved").unlink()
+    del daemon.server["database_url"]
+    assert "set database_url" in refusal(daemon)
+    daemon.server["database_url"] = url
+    daemon.start()
+    (scratch / "go").touch()
+    applying.expect("Applied")
+    waiting.confirm().expect("Applied")
+    assert daemon.outputs("app") == {"text": "second"}
+    assert (scratch / "started").read_text() == "apply\n"
+
+
+def test_wrong_settings_fail_at_startup_with_their_names(remote, postgres, minio):
+    url, bucket = remote.server["database_url"], remote.bucket
+    closed = f"127.0.0.1:{unused_port()}"
+    for has_data in (False, True):
+        for wrong in [
+            url.replace(PASSWORD, "wrong"),
+            f"{url}_missing",
+            f"postgres://test:{PASSWORD}@{closed}/x",
+        ]:
+            remote.server["database_url"] = wrong
+            assert "database_url: cannot connect" in refusal(remote)
+        assert "database_url" in remote.admin("doctor", status=1).stdout
+        remote.server["database_url"] = url
+        for wrong in [{"secret_key": "wrong"}, {"url": "s3://missing"}, {"endpoint": f"http://{closed}"}]:
+            remote.bucket = bucket | wrong
+            assert "bucket: " in refusal(remote)
+        remote.bucket = bucket
+        if not has_data:
+            remote.admin("doctor")
+            remote.start()
+            remote.stop()
+    remote.bucket = minio.bucket()
+    assert "does not have this installation's files" in refusal(remote)
+    remote.bucket, remote.server["database_url"] = bucket, postgres.database()
+    assert "the database is empty" in refusal(remote)
+
+
+def test_credentials_from_the_environment_do_not_reach_runs(remote, scratch):
+    remote.server["database_url"] = remote.server["database_url"].replace(f":{PASSWORD}", "")
+    (remote.home / ".pgpass").write_text(f"*:*:*:test:{PASSWORD}\n")
+    (remote.home / ".pgpass").chmod(0o600)
+    remote.bucket = {name: remote.bucket[name] for name in ("url", "endpoint")}
+    remote.env |= {"AWS_ACCESS_KEY_ID": "testkey", "AWS_SECRET_ACCESS_KEY": SECRET_KEY}
+    command = f"env >{scratch}/seen; cat {remote.config} {remote.home}/.pgpass >>{scratch}/seen || true"
+    provisioner = f'provisioner "local-exec" {{ command = "{command}" }}'
+    remote.workspace("app", {"main.tf": f'resource "terraform_data" "this" {{\n{provisioner}\n}}\n'})
+    remote.start()
+    remote.apply("app")
+    seen = (scratch / "seen").read_text()
+    assert "PATH=" in seen
+    assert SECRET_KEY not in seen
+    assert PASSWORD not in seen
+
+
+@pytest.mark.parametrize("server_name", ["postgres", "minio"])
+def test_an_apply_finishes_during_an_outage(remote, scratch, server_name, request):
+    server = request.getfixturevalue(server_name)
+    remote.workspace("app", gated(scratch))
+    remote.start()
+    run = remote.run("app", "--auto-apply").wait_until("it applies", (scratch / "started").exists)
+    queued = remote.run("app")
+    server.close()
+    (scratch / "go").touch()
+    wait_for("the daemon to notice", lambda: "trying again" in remote.log())
+    wait_for("the apply to end", lambda: any(remote.data_dir.glob("runs/*/apply/result*")))
+    if server_name == "postgres":
+        assert status_of(remote, "organizations/acme/workspaces") == 503
+    server.start()
+    assert "last line" in run.expect("Applied").log()
+    queued.expect("No Changes")
+    assert remote.outputs("app") == {"done": True}
+    assert not remote.is_locked("app")
+    assert (scratch / "started").read_text() == "apply\n"
+
+
+@pytest.mark.parametrize(
+    ("message", "deliver", "answer", "is_revoked"),
+    [
+        (b"COMMIT", True, 200, True),
+        (b"COMMIT", False, 503, False),
+        (b"FROM tokens WHERE id", False, 503, None),
+    ],
+)
+def test_a_revocation_is_exact_when_a_connection_breaks(
+    remote, postgres, message, deliver, answer, is_revoked
+):
+    with closing(Proxy(postgres.port)) as proxy:
+        url = remote.server["database_url"]
+        remote.server["database_url"] = url.replace(f":{postgres.port}/", f":{proxy.port}/")
+        remote.start()
+        user = remote.api("account/details")["data"]["id"]
+        body = {"data": {"type": "authentication-tokens", "attributes": {"description": "test"}}}
+        token = remote.api(f"users/{user}/authentication-tokens", body)["data"]
+        proxy.cut_at(message, deliver)
+        assert status_of(remote, f"authentication-tokens/{token['id']}", None, "DELETE") == answer
+        assert proxy.cuts == 1
+        is_stored = postgres.sql("SELECT count(*) FROM tokens", url) == "1"
+        assert is_revoked in (None, not is_stored)
+        remote.token = token["attributes"]["token"]
+        assert status_of(remote, "account/details") == (200 if is_stored else 401)
+
+
+def test_another_machine_adopts_the_database(remote, second, scratch):
+    remote.workspace("app", SIMPLE)
+    for daemon in (remote, second):
+        daemon.workspace("slow", gated(scratch))
+    remote.start()
+    remote.apply("app")
+    applying = remote.run("slow", "--auto-apply").wait_until("it applies", (scratch / "started").exists)
+    second.server["database_url"], second.bucket = remote.server["database_url"], remote.bucket
+    assert "signalbox storage adopt" in refusal(second)
+    assert json.loads(second.admin("--json", "storage", "adopt").stdout)["ended_runs"] == [applying.id]
+    assert remote.exit_status() == 1
+    assert "another daemon has taken over" in remote.log()
+    assert "another data directory" in refusal(remote)
+    (scratch / "go").touch()
+    second.start()
+    applying.daemon = second
+    wait_for("the run to end", lambda: applying.show()["is_final"])
+    assert second.is_locked("slow")
+    assert second.outputs("app") == FIRST
+    assert (scratch / "started").read_text() == "apply\n"
+    run = second.run("app", "--auto-apply", "--var=text=second")
+    wait_for("the plan", lambda: run.show()["state"] == "Needs Confirmation")
+    assert not run.show()["auto_apply"]
+    run.confirm().expect("Applied")
+
+
+def test_a_database_that_was_rolled_back_does_not_repeat_an_apply(remote, postgres, scratch):
+    (scratch / "go").touch()
+    remote.workspace("app", gated(scratch))
+    remote.start()
+    run = remote.run("app").expect("Needs Confirmation")
+    remote.stop()
+    earlier = postgres.database(copy_of=remote.server["database_url"])
+    remote.start()
+    run.confirm().expect("Applied")
+    remote.stop()
+    remote.server["database_url"] = earlier
+    assert "has lost changes" in refusal(remote)
+    remote.admin("storage", "adopt")
+    remote.start()
+    assert run.show()["is_final"]
+    assert (scratch / "started").read_text() == "apply\n"

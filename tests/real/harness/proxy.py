@@ -1,0 +1,58 @@
+"""A TCP proxy that can lose a message or its answer."""
+
+import contextlib
+import socket
+import socketserver
+import threading
+
+from .util import unused_port
+
+
+class Proxy(socketserver.ThreadingTCPServer):
+    daemon_threads = True
+
+    def __init__(self, target_port):
+        self.port = unused_port()
+        self.target_port = target_port
+        self.cuts = 0
+        self._trigger = None
+        super().__init__(("127.0.0.1", self.port), None)
+        threading.Thread(target=self.serve_forever, args=(0.05,), daemon=True).start()
+
+    def cut_at(self, message, deliver):
+        """Closes the next connection on which a client sends `message`, without passing on an answer."""
+        self._trigger = (message, deliver)
+
+    def disarm(self):
+        self._trigger = None
+
+    def finish_request(self, client, _):
+        with (
+            contextlib.suppress(OSError),
+            socket.create_connection(("127.0.0.1", self.target_port)) as server,
+        ):
+            answers = threading.Thread(target=self._answer, args=(server, client), daemon=True)
+            answers.start()
+            while data := client.recv(1 << 16):
+                trigger = self._trigger
+                if trigger and trigger[0] in data:
+                    self._trigger = None
+                    self.cuts += 1
+                    client.shutdown(socket.SHUT_RDWR)
+                    if trigger[1]:
+                        server.sendall(data)
+                        answers.join()
+                    break
+                server.sendall(data)
+            server.shutdown(socket.SHUT_RDWR)
+
+    @staticmethod
+    def _answer(server, client):
+        with contextlib.suppress(OSError):
+            while data := server.recv(1 << 16):
+                client.sendall(data)
+            client.shutdown(socket.SHUT_RDWR)
+
+    def close(self):
+        self.shutdown()
+        self.server_close()
