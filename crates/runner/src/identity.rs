@@ -84,6 +84,45 @@ enum To {
 const AUDIENCE: &str = "TFC_WORKLOAD_IDENTITY_AUDIENCE";
 const TOKEN: &str = "TFC_WORKLOAD_IDENTITY_TOKEN";
 
+/// Read by the Vault provider's `auth_login_jwt` block.
+const VAULT_JWT: &str = "TERRAFORM_VAULT_AUTH_JWT";
+
+const CLOUDS: [&str; 4] = ["AWS", "GCP", "AZURE", "KUBERNETES"];
+
+/// The clouds whose `TFC_<CLOUD>_PROVIDER_AUTH` is true. Any other variable of that form is refused unless it is off, because
+/// its provider would fall back to other credentials.
+fn enabled_clouds(environment: &Environment) -> Result<Vec<&str>, String> {
+    let mut clouds = Vec::new();
+    for (name, value) in environment {
+        let parts = name.strip_prefix("TFC_").and_then(|rest| rest.split_once("_PROVIDER_AUTH"));
+        let Some((cloud, tag)) = parts.filter(|(_, tag)| tag.is_empty() || tag.starts_with('_')) else {
+            continue;
+        };
+        if value.is_empty() || value.eq_ignore_ascii_case("false") {
+            continue;
+        }
+        let fix = match cloud {
+            "VAULT" => {
+                "give the vault provider an auth_login_jwt block, and set TFC_WORKLOAD_IDENTITY_AUDIENCE_VAULT"
+            }
+            _ if !tag.is_empty() => {
+                "a run acts as one account of a cloud; give other providers a token of their own"
+            }
+            _ if cloud.starts_with("DEFAULT_") => "remove DEFAULT_ from its name",
+            _ if !CLOUDS.contains(&cloud) => {
+                "set TFC_WORKLOAD_IDENTITY_AUDIENCE, and pass that token to the provider"
+            }
+            _ if value.eq_ignore_ascii_case("true") => {
+                clouds.push(cloud);
+                continue;
+            }
+            _ => return Err(format!("{name} is neither true nor false; set it to one of these")),
+        };
+        return Err(format!("{name} is not supported: {fix} (docs/guides/workload-identity.md)"));
+    }
+    Ok(clouds)
+}
+
 /// The tokens that this environment asks for.
 ///
 /// # Errors
@@ -96,23 +135,22 @@ pub fn wanted(environment: &Environment, phase: Phase) -> Result<Vec<Wanted>, St
             continue;
         };
         wanted.push(Wanted { audience: audience.clone(), to: To::Variable(format!("{TOKEN}{tag}")) });
+        if tag == "_VAULT" && !environment.contains_key(VAULT_JWT) {
+            wanted.push(Wanted { audience: audience.clone(), to: To::Variable(VAULT_JWT.to_owned()) });
+        }
     }
-    for cloud in ["AWS", "GCP", "AZURE"] {
-        let tagged = format!("TFC_{cloud}_PROVIDER_AUTH_");
-        if let Some(name) = environment.keys().find(|name| name.starts_with(&tagged)) {
-            return Err(format!(
-                "{name} is not supported: a run acts as one account of a cloud; give other providers a token of their own \
-                 (docs/guides/workload-identity.md)"
-            ));
-        }
-        let get =
-            |name: &str| environment.get(&format!("TFC_{cloud}_{name}")).filter(|value| !value.is_empty());
-        if get("PROVIDER_AUTH").is_none_or(|value| value != "true") {
-            continue;
-        }
+    for cloud in enabled_clouds(environment)? {
+        // The first of these names that is set, or else the first that has a default.
+        let first = |names: &[&str]| {
+            let full = ["", "DEFAULT_"]
+                .into_iter()
+                .flat_map(|kind| names.iter().map(move |name| format!("TFC_{kind}{cloud}_{name}")));
+            full.filter_map(|name| environment.get(&name)).find(|value| !value.is_empty())
+        };
+        let get = |name: &str| first(&[name]);
         // what is said of the plan or the apply alone comes first
         let of_phase = |name: &str| {
-            get(&format!("{}_{name}", phase.as_str().to_uppercase())).or(get(&format!("RUN_{name}")))
+            first(&[&format!("{}_{name}", phase.as_str().to_uppercase()), &format!("RUN_{name}")])
         };
         let needed = |name: &str| {
             let missing =
@@ -122,6 +160,13 @@ pub fn wanted(environment: &Environment, phase: Phase) -> Result<Vec<Wanted>, St
         let (audience, to) = match cloud {
             "AWS" => ("aws.workload.identity".to_owned(), To::Aws { role: needed("ROLE_ARN")? }),
             "AZURE" => ("api://AzureADTokenExchange".to_owned(), To::Azure { client: needed("CLIENT_ID")? }),
+            "KUBERNETES" => {
+                let missing = "TFC_KUBERNETES_PROVIDER_AUTH is on, and TFC_KUBERNETES_WORKLOAD_IDENTITY_AUDIENCE is missing";
+                (
+                    get("WORKLOAD_IDENTITY_AUDIENCE").ok_or(missing)?.clone(),
+                    To::Variable("KUBE_TOKEN".to_owned()),
+                )
+            }
             _ => {
                 let parts = [get("PROJECT_NUMBER"), get("WORKLOAD_POOL_ID"), get("WORKLOAD_PROVIDER_ID")];
                 let provider = match (get("WORKLOAD_PROVIDER_NAME"), parts) {
@@ -142,11 +187,6 @@ pub fn wanted(environment: &Environment, phase: Phase) -> Result<Vec<Wanted>, St
         };
         let audience = get("WORKLOAD_IDENTITY_AUDIENCE").cloned().unwrap_or(audience);
         wanted.push(Wanted { audience, to });
-    }
-    if environment.get("TFC_VAULT_PROVIDER_AUTH").is_some_and(|value| value == "true") {
-        return Err("TFC_VAULT_PROVIDER_AUTH is not supported: give the vault provider an auth_login_jwt block, and set \
-                    TFC_WORKLOAD_IDENTITY_AUDIENCE_VAULT (docs/guides/workload-identity.md)"
-            .to_owned());
     }
     Ok(wanted)
 }
@@ -221,6 +261,21 @@ mod tests {
             told("TFC_WORKLOAD_IDENTITY_AUDIENCE=a TFC_WORKLOAD_IDENTITY_AUDIENCE_VAULT=v").unwrap();
         assert_eq!(plan[TOKEN], "for a");
         assert_eq!(plan["TFC_WORKLOAD_IDENTITY_TOKEN_VAULT"], "for v");
+        assert_eq!(plan[VAULT_JWT], "for v");
+        let [plan, _] = told("TFC_WORKLOAD_IDENTITY_AUDIENCE_VAULT=v TERRAFORM_VAULT_AUTH_JWT=own").unwrap();
+        assert!(!plan.contains_key(VAULT_JWT));
+        let [_, apply] =
+            told("TFC_KUBERNETES_PROVIDER_AUTH=True TFC_KUBERNETES_WORKLOAD_IDENTITY_AUDIENCE=k").unwrap();
+        assert_eq!(apply["KUBE_TOKEN"], "for k");
+    }
+
+    #[test]
+    fn a_default_applies_only_where_nothing_else_is_set() {
+        let defaults =
+            "TFC_AWS_PROVIDER_AUTH=true TFC_DEFAULT_AWS_RUN_ROLE_ARN=run TFC_DEFAULT_AWS_PLAN_ROLE_ARN=plan";
+        let roles = |text: &str| told(text).unwrap().map(|told| told["AWS_ROLE_ARN"].clone());
+        assert_eq!(roles(defaults), ["plan", "run"]);
+        assert_eq!(roles(&format!("{defaults} TFC_AWS_RUN_ROLE_ARN=own")), ["own", "own"]);
     }
 
     #[test]
@@ -247,6 +302,11 @@ mod tests {
             ("TFC_GCP_PROVIDER_AUTH=true", "TFC_GCP_WORKLOAD_PROVIDER_NAME"),
             ("TFC_AZURE_PROVIDER_AUTH=true", "TFC_AZURE_RUN_CLIENT_ID"),
             ("TFC_VAULT_PROVIDER_AUTH=true", "auth_login_jwt"),
+            ("TFC_VAULT_PROVIDER_AUTH_OTHER=true", "auth_login_jwt"),
+            ("TFC_KUBERNETES_PROVIDER_AUTH=true", "TFC_KUBERNETES_WORKLOAD_IDENTITY_AUDIENCE"),
+            ("TFC_HCP_PROVIDER_AUTH=true", "TFC_HCP_PROVIDER_AUTH is not supported"),
+            ("TFC_DEFAULT_AWS_PROVIDER_AUTH=true", "remove DEFAULT_"),
+            ("TFC_AWS_PROVIDER_AUTH=yes", "neither true nor false"),
             ("TFC_AWS_PROVIDER_AUTH_OTHER=true", "TFC_AWS_PROVIDER_AUTH_OTHER is not supported"),
         ] {
             assert!(told(text).unwrap_err().contains(missing), "{text}");
