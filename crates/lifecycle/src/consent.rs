@@ -81,7 +81,7 @@ pub enum Withheld {
     Off,
     #[error("the user who queued the run lacks the permission to apply")]
     NoPermission,
-    #[error("this is the first plan since a backup was restored")]
+    #[error("this is the first plan since a backup was restored or the database was adopted")]
     Restored,
     #[error("the plan destroys every resource")]
     Destroys,

@@ -33,7 +33,7 @@ const TEST_AFTER: Duration = Duration::from_millis(500);
 /// Commits are durable even if the server's default says otherwise. The server ends the transaction of a daemon that is
 /// paused or cut off, which would otherwise keep its locks.
 const WRITER: &str = "SET idle_in_transaction_session_timeout = '20s'; \
-    SET default_transaction_isolation = 'read committed'; \
+    SET client_min_messages = warning; SET default_transaction_isolation = 'read committed'; \
     SELECT set_config('synchronous_commit', 'on', false) WHERE current_setting('synchronous_commit') = 'off'";
 
 /// JIT compilation takes longer than any of these statements.
@@ -58,7 +58,10 @@ pub(crate) async fn connect(url: &str) -> Result<(Pool, Pool), Error> {
     let encoding =
         timeout(CONNECT_LIMIT * 2, probe).await.unwrap_or_else(|_| Err(silence())).map_err(|error| {
             let (host, port) = (options.get_host(), options.get_port());
-            unusable(&format_args!("cannot connect to {host}:{port}: {error}"))
+            let reason = error
+                .as_database_error()
+                .map_or_else(|| error.to_string(), |error| error.message().to_owned());
+            unusable(&format_args!("cannot connect to {host}:{port}: {reason}"))
         })?;
     if encoding != "UTF8" {
         return Err(unusable(&format_args!("the database has the encoding {encoding}; create it with UTF8")));
