@@ -17,15 +17,10 @@ TARGET = 0.7
 
 
 def runs_per_second(daemon):
-    ids = [daemon.api(f"organizations/acme/workspaces/{name}")["data"]["id"] for name in WORKSPACES]
     began = time.monotonic()
-    runs = []
-    for workspace in ids * RUNS_EACH:
-        relationships = {"workspace": {"data": {"type": "workspaces", "id": workspace}}}
-        body = {"type": "runs", "attributes": {"auto-apply": True}, "relationships": relationships}
-        runs.append(daemon.api("runs", {"data": body})["data"]["id"])
+    runs = [daemon.queue(workspace) for workspace in WORKSPACES * RUNS_EACH]
     for run in runs:
-        wait_for(run, lambda run=run: daemon.api(f"runs/{run}")["data"]["attributes"]["status"] == "applied")
+        wait_for(run.id, lambda run=run: run.status() == "applied")
     return len(runs) / (time.monotonic() - began)
 
 

@@ -46,12 +46,11 @@ def test_random_faults_lose_and_repeat_nothing(remote, postgres, minio, scratch,
 
     def keep_busy():
         for name, started in runs.items():
-            # A request that is refused must have queued nothing.
+            # After an error status, nothing may have been queued.
             with suppress(HTTPError):
                 if len(started) < 2 or list(started.values())[-2].status() == "applied":
                     number = next(rounds)
-                    if run := remote.try_run(name, "--auto-apply", f"--var=round={number}"):
-                        started[number] = run
+                    started[number] = remote.queue(name, round=number)
 
     with closing(Proxy(postgres.port)) as proxy, closing(Machine(tmp_path / "machine", remote)) as machine:
         url = remote.server["database_url"]

@@ -247,8 +247,10 @@ def test_another_machine_adopts_the_database(remote, second, scratch):
     assert second.outputs("app") == FIRST
     assert (scratch / "started").read_text() == "apply\n"
     run = second.run("app", "--auto-apply", "--var=text=second")
-    wait_for("the plan", lambda: run.show()["state"] == "Needs Confirmation")
-    assert not run.show()["auto_apply"]
+    wait_for(
+        "the plan to be held",
+        lambda: "this is the first plan since" in str(second.api(f"runs/{run.id}/run-events")),
+    )
     run.confirm().expect("Applied")
 
 

@@ -26,6 +26,7 @@ class Daemon(Account):
         self.token = "token-of-the-test-owner"
         self.server = {"listen": self.host, "data_dir": self.data_dir, "isolation": "on"}
         self.bucket = None
+        self.server_blocks = ""
         self.extra_config = ""
         self._workspaces = {}
         self._process = None
@@ -55,7 +56,7 @@ class Daemon(Account):
     def _write_config(self):
         bucket = f"bucket {{\n{hcl_attributes(self.bucket)}}}\n" if self.bucket else ""
         self.config.write_text(
-            f"server {{\n{hcl_attributes(self.server)}{bucket}}}\n"
+            f"server {{\n{hcl_attributes(self.server)}{bucket}{self.server_blocks}}}\n"
             'organization = "acme"\n'
             f'user "owner" {{ token_sha256 = "{hashlib.sha256(self.token.encode()).hexdigest()}" }}\n'
             'team "owners" { members = ["owner"] }\n'
@@ -119,10 +120,14 @@ class Daemon(Account):
         """Queues a run with the options of `signalbox run start`."""
         return Run(self, self.json("run", "start", workspace, *options)["id"])
 
-    def try_run(self, workspace, *options):
-        """Like `run`, but returns None if the command fails."""
-        result = self.cli("--json", "run", "start", workspace, *options, status=None)
-        return Run(self, json.loads(result.stdout)["id"]) if result.returncode == 0 else None
+    def queue(self, workspace, **variables):
+        """Queues a run with auto-apply through the API. Raises HTTPError if that fails."""
+        found = self.api(f"organizations/acme/workspaces/{workspace}")["data"]
+        relationships = {"workspace": {"data": {"type": "workspaces", "id": found["id"]}}}
+        listed = [{"key": key, "value": json.dumps(str(value))} for key, value in variables.items()]
+        attributes = {"auto-apply": True, "variables": listed}
+        body = {"data": {"type": "runs", "attributes": attributes, "relationships": relationships}}
+        return Run(self, self.api("runs", body)["data"]["id"])
 
     def apply(self, workspace, *options):
         return self.run(workspace, "--auto-apply", *options).expect("Applied")

@@ -33,25 +33,32 @@ class Proxy(socketserver.ThreadingTCPServer):
         ):
             answers = threading.Thread(target=self._answer, args=(server, client), daemon=True)
             answers.start()
-            while data := client.recv(1 << 16):
-                trigger = self._trigger
-                if trigger and trigger[0] in data:
-                    self._trigger = None
-                    self.cuts += 1
-                    client.shutdown(socket.SHUT_RDWR)
-                    if trigger[1]:
-                        server.sendall(data)
-                        answers.join()
-                    break
-                server.sendall(data)
-            server.shutdown(socket.SHUT_RDWR)
+            try:
+                self._ask(client, server, answers)
+            finally:
+                server.shutdown(socket.SHUT_RDWR)
+
+    def _ask(self, client, server, answers):
+        while data := client.recv(1 << 16):
+            trigger = self._trigger
+            if trigger and trigger[0] in data:
+                self._trigger = None
+                self.cuts += 1
+                client.shutdown(socket.SHUT_RDWR)
+                if trigger[1]:
+                    server.sendall(data)
+                    answers.join()
+                return
+            server.sendall(data)
 
     @staticmethod
     def _answer(server, client):
         with contextlib.suppress(OSError):
-            while data := server.recv(1 << 16):
-                client.sendall(data)
-            client.shutdown(socket.SHUT_RDWR)
+            try:
+                while data := server.recv(1 << 16):
+                    client.sendall(data)
+            finally:
+                client.shutdown(socket.SHUT_RDWR)
 
     def close(self):
         self.shutdown()
