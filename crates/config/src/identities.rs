@@ -31,6 +31,8 @@ pub struct TeamConfig {
     pub name: String,
     /// Names of users that are defined.
     pub members: Vec<String>,
+    /// Users who sign in with one of these groups are members too.
+    pub oidc_groups: Vec<String>,
     /// The block's header.
     pub defined_at: DefinedAt,
 }

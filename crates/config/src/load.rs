@@ -198,7 +198,7 @@ fn decode(fields: &Fields<'_>, file: PathBuf, context: &mut Context<'_>) -> Conf
     let agent_pools =
         decoded(agent_pools, |name, block| sections::agent_pool(name, block, &mut known.tokens, context));
     sections::warn_without_owners(&teams, context);
-    let teams = decoded(teams, |name, block| sections::team(name, block, context));
+    let teams = decoded(teams, |name, block| sections::team(name, block, server.oidc.is_some(), context));
     let connections = decoded(connections, |name, block| sections::connection(name, block, context));
     let policy_sets =
         decoded(policy_sets, |name, block| sections::policy_set(name, block, &connections, context));

@@ -269,6 +269,12 @@ pub struct OidcConfig {
     pub client_secret: Option<Sensitive<String>>,
     /// Whether an address counts of which the provider does not say that it has verified it.
     pub trust_email: bool,
+    /// Requested in addition to `openid` and `email`.
+    pub scopes: Vec<String>,
+    /// The claim with the user's groups.
+    pub groups_claim: String,
+    /// Audiences that an ID token may have in addition to the client ID.
+    pub extra_audiences: Vec<String>,
 }
 
 /// `source "git"`.

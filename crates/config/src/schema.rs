@@ -116,6 +116,9 @@ pub(crate) const OIDC: Schema = Schema {
         entry("client_id", "\"signalbox\""),
         entry("client_secret", "file(\"oidc.secret\")"),
         entry("trust_email", "true"),
+        entry("scopes", "[\"groups\"]"),
+        entry("groups_claim", "\"groups\""),
+        entry("extra_audiences", "[\"project-id\"]"),
     ],
     blocks: &[],
 };
@@ -135,8 +138,11 @@ pub(crate) const USER: Schema = Schema {
 pub(crate) const AGENT_POOL: Schema =
     Schema { what: "an agent pool", attributes: &[entry("token_sha256", "\"…\"")], blocks: &[] };
 
-pub(crate) const TEAM: Schema =
-    Schema { what: "a team", attributes: &[entry("members", "[\"name\"]")], blocks: &[] };
+pub(crate) const TEAM: Schema = Schema {
+    what: "a team",
+    attributes: &[entry("members", "[\"name\"]"), entry("oidc_groups", "[\"platform\"]")],
+    blocks: &[],
+};
 
 pub(crate) const POLICY_SET: Schema = Schema {
     what: "a policy set",

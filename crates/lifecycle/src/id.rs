@@ -96,6 +96,8 @@ kinds! {
     TaskResult TaskResultId "taskrs-" "task result";
     /// What the daemon signs tokens with.
     SigningKey SigningKeyId "sigkey-" "signing key";
+    /// The groups that a user had at their last single sign-on.
+    SignIn SignInId "signin-" "sign-in";
     /// An SSH key.
     SshKey SshKeyId "sshkey-" "SSH key";
     /// A VCS connection that is managed through the API.

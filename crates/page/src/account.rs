@@ -10,17 +10,19 @@ use base64::Engine as _;
 use base64::prelude::BASE64_URL_SAFE_NO_PAD;
 use futures::future::{BoxFuture, FutureExt as _};
 use jiff::Timestamp;
-use openidconnect::core::{CoreAuthenticationFlow, CoreClient, CoreProviderMetadata, CoreUserInfoClaims};
+use openidconnect::core::{CoreAuthenticationFlow, CoreClient, CoreGenderClaim, CoreProviderMetadata};
 use openidconnect::{
-    AsyncHttpClient, AuthorizationCode, ClientId, ClientSecret, CsrfToken, EndUserEmail, EndpointMaybeSet,
-    EndpointNotSet, EndpointSet, HttpRequest, HttpResponse, IssuerUrl, Nonce, OAuth2TokenResponse as _,
-    PkceCodeChallenge, PkceCodeVerifier, RedirectUrl, Scope, TokenResponse as _,
+    AccessToken, AdditionalClaims, AsyncHttpClient, AuthorizationCode, ClientId, ClientSecret, CsrfToken,
+    EndpointMaybeSet, EndpointNotSet, EndpointSet, HttpRequest, HttpResponse, IssuerUrl, Nonce,
+    OAuth2TokenResponse as _, PkceCodeChallenge, PkceCodeVerifier, RedirectUrl, Scope, SubjectIdentifier,
+    TokenResponse as _, UserInfoClaims,
 };
 use serde::{Deserialize, Serialize};
 
+use crate::claims::Claims;
 use crate::problem::{Problem, Result};
 use crate::session::{self, LASTS, Next, own};
-use crate::{Provider, Site};
+use crate::{Account, Provider, Site};
 
 /// Holds what a browser set out with, so that nobody is signed in as somebody else by a link.
 const COOKIE: &str = "signalbox-account";
@@ -145,14 +147,16 @@ fn provider(site: &Site) -> Result<Provider> {
 
 /// Sends a browser to the provider.
 pub(crate) async fn begin(State(site): State<Site>, Query(Next { next }): Query<Next>) -> Result<Response> {
-    let client = discover(&site, provider(&site)?).await?;
+    let provider = provider(&site)?;
+    let client = discover(&site, provider.clone()).await?;
     let (challenge, verifier) = PkceCodeChallenge::new_random_sha256();
     let request = client.authorize_url(
         CoreAuthenticationFlow::AuthorizationCode,
         CsrfToken::new_random,
         Nonce::new_random,
     );
-    let request = request.add_scope(Scope::new("email".to_owned())).set_pkce_challenge(challenge);
+    let scopes = std::iter::once("email".to_owned()).chain(provider.scopes);
+    let request = request.add_scopes(scopes.map(Scope::new)).set_pkce_challenge(challenge);
     let (to, state, nonce) = request.url();
     let out = SetOut { state: state.into_secret(), nonce, verifier, next };
     let cookie = cookie(&site, &out.to_cookie(), PATIENCE);
@@ -183,17 +187,22 @@ pub(crate) async fn back(
         return Err(Problem::new(StatusCode::FORBIDDEN, words));
     }
     let provider = provider(&site)?;
-    let trusts_addresses = provider.trusts_addresses;
-    let client = discover(&site, provider).await?;
-    let told = address(&client, back.code, out.verifier, &out.nonce).await?;
+    let client = discover(&site, provider.clone()).await?;
+    let Claims { email, email_verified, groups } =
+        Box::pin(claims(&client, &provider, back.code, out.verifier, &out.nonce)).await?;
     // one that anybody may have written there is nobody's
-    let is_theirs = |told: &Address| told.is_verified.unwrap_or(trusts_addresses);
-    let Some(Address { address, .. }) = told.filter(is_theirs) else {
+    let Some(address) = email.filter(|_| email_verified.unwrap_or(provider.trusts_addresses)) else {
         let words = "The identity provider did not supply a verified email address.";
         return Err(Problem::new(StatusCode::FORBIDDEN, words));
     };
     let until = Timestamp::now().checked_add(LASTS).unwrap_or(Timestamp::MAX);
-    let Some(token) = site.accounts().token_for(address.clone(), until).await else {
+    let account =
+        Account { issuer: provider.issuer, address: address.clone(), groups: groups.unwrap_or_default() };
+    let token = site.accounts().sign_in(account, until).await.map_err(|error| {
+        tracing::error!(%error, "cannot store a sign-in");
+        Problem::new(StatusCode::SERVICE_UNAVAILABLE, "The sign-in could not be stored. Try again.")
+    })?;
+    let Some(token) = token else {
         let words = format!(
             "No user has the email address {}. Ask an operator to add it to your user block in the config file.",
             text::terminal::line(&address)
@@ -205,34 +214,61 @@ pub(crate) async fn back(
     Ok((signed_in, over, Redirect::to(own(&out.next))).into_response())
 }
 
-/// An address as the provider tells it.
-struct Address {
-    address: String,
-    /// Whether it knows that it is theirs; many do not say.
-    is_verified: Option<bool>,
-}
-
-async fn address(
+/// Redeems the code, and verifies what the provider says.
+async fn claims(
     client: &Oidc,
+    provider: &Provider,
     code: String,
     verifier: PkceCodeVerifier,
     nonce: &Nonce,
-) -> Result<Option<Address>> {
+) -> Result<Claims> {
     let http = Http::new()?;
     let request = client.exchange_code(AuthorizationCode::new(code)).map_err(|error| failed(&error))?;
     let answer =
         request.set_pkce_verifier(verifier).request_async(&http).await.map_err(|error| failed(&error))?;
     let missing = std::io::Error::other("it gave no ID token");
     let id_token = answer.id_token().ok_or_else(|| failed(&missing))?;
-    let claims = id_token.claims(&client.id_token_verifier(), nonce).map_err(|error| failed(&error))?;
-    if let Some(email) = claims.email() {
-        return Ok(Some(Address { address: email.to_string(), is_verified: claims.email_verified() }));
+    let verifier = client
+        .id_token_verifier()
+        .set_other_audience_verifier_fn(|other| provider.extra_audiences.contains(other));
+    let verified = id_token.claims(&verifier, nonce).map_err(|error| failed(&error))?;
+    if verified.authorized_party().is_some_and(|party| **party != provider.client_id) {
+        return Err(failed(&std::io::Error::other("its ID token was issued to another client")));
     }
-    // many tell it only here
-    let request = client.user_info(answer.access_token().clone(), Some(claims.subject().clone()));
-    let request = request.map_err(|error| failed(&error))?;
-    let told: CoreUserInfoClaims = request.request_async(&http).await.map_err(|error| failed(&error))?;
-    let address =
-        |email: &EndUserEmail| Address { address: email.to_string(), is_verified: told.email_verified() };
-    Ok(told.email().map(address))
+    // The verified claims lack those that are not standard.
+    let payload =
+        id_token.to_string().split('.').nth(1).and_then(|part| BASE64_URL_SAFE_NO_PAD.decode(part).ok());
+    let payload = serde_json::from_slice(&payload.unwrap_or_default()).map_err(|error| failed(&error))?;
+    let groups_claim = provider.groups_claim.as_deref();
+    let claims = Claims::read(&payload, groups_claim);
+    if claims.is_complete() {
+        return Ok(claims);
+    }
+    match userinfo(client, &http, answer.access_token(), verified.subject()).await {
+        Ok(userinfo) => Ok(claims.with_userinfo(Claims::read(&userinfo, groups_claim))),
+        Err(error) if claims.email.is_none() => Err(failed(&*error)),
+        Err(error) => {
+            tracing::warn!(error = text::innermost(&*error), "cannot read userinfo; using only the ID token");
+            Ok(claims)
+        }
+    }
+}
+
+#[derive(Debug, Serialize, Deserialize)]
+struct OtherClaims {
+    #[serde(flatten)]
+    claims: serde_json::Map<String, serde_json::Value>,
+}
+
+impl AdditionalClaims for OtherClaims {}
+
+async fn userinfo(
+    client: &Oidc,
+    http: &Http,
+    token: &AccessToken,
+    subject: &SubjectIdentifier,
+) -> std::result::Result<serde_json::Value, Box<dyn std::error::Error + Send + Sync>> {
+    let request = client.user_info(token.clone(), Some(subject.clone()))?;
+    let claims: UserInfoClaims<OtherClaims, CoreGenderClaim> = request.request_async(http).await?;
+    Ok(serde_json::to_value(claims)?)
 }

@@ -29,6 +29,8 @@ mod account;
 mod agents;
 mod assets;
 mod changes;
+#[cfg(feature = "oidc")]
+mod claims;
 mod codes;
 mod decide;
 mod frame;
@@ -54,7 +56,7 @@ use axum::Router;
 use axum::routing::{get, post};
 use tower_http::compression::CompressionLayer;
 
-pub use site::{Accounts, MadeToken, Provider, Site};
+pub use site::{Account, Accounts, MadeToken, Provider, Site};
 
 /// All pages. The caller mounts them beside the API.
 pub fn router(site: Site) -> Router {

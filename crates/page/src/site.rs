@@ -21,6 +21,22 @@ pub struct Provider {
     pub client_secret: Option<String>,
     /// Whether an address is taken of which it does not say that it has verified it.
     pub trusts_addresses: bool,
+    /// Requested in addition to `openid` and `email`.
+    pub scopes: Vec<String>,
+    /// The claim with the user's groups; `None` if no team has any.
+    pub groups_claim: Option<String>,
+    /// Audiences that an ID token may have in addition to the client ID.
+    pub extra_audiences: Vec<String>,
+}
+
+/// A person whom a provider has authenticated.
+pub struct Account {
+    /// The provider.
+    pub issuer: String,
+    /// Their verified email address.
+    pub address: String,
+    /// Their groups there.
+    pub groups: Vec<String>,
 }
 
 /// Accounts that people have elsewhere, and sign in with.
@@ -28,8 +44,13 @@ pub trait Accounts: Send + Sync {
     /// Who keeps them now; `None` if nobody does.
     fn provider(&self) -> Option<Provider>;
 
-    /// Makes a token for whoever has this address, good until then; `None` if nobody here has it.
-    fn token_for(&self, address: String, until: Timestamp) -> BoxFuture<'static, Option<MadeToken>>;
+    /// Stores the account's groups and makes a token, both valid until then. `None` if no user has the address; the error is
+    /// for the log.
+    fn sign_in(
+        &self,
+        account: Account,
+        until: Timestamp,
+    ) -> BoxFuture<'static, Result<Option<MadeToken>, String>>;
 }
 
 /// A token for a browser.

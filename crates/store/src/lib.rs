@@ -78,10 +78,11 @@ pub use record::{
     Organization, Origin, Page, PageRequest, PinnedCommit, PlanSummary, Policy, PolicyCheckRecord,
     PolicyCounts, PolicyKind, PolicySet, PolicySetVersion, Project, PullRequestLink, Reach, RecordedOutputs,
     Relink, ReservedTagKey, ReviewComparison, Run, RunEvent, RunFilter, RunOptions, RunTask, RunTrigger,
-    RunUpdate, SALT, Settings, SigningKey, Slice, Source, SshKey, StateBinding, StateKeeper, StateUpload,
-    StateVersion, TagKind, TaskResult, TaskStatus, TaskTerms, Team, TeamAccess, TeamProjectAccess, Token,
-    Tracked, TrackedWrite, TriggeredBy, Variable, VariableCategory, VariableSet, VariableValue, VcsRepo,
-    Verdict, Visibility, Waiting, Workspace, WorkspaceFilter, WorkspaceOrder, WorkspaceTask,
+    RunUpdate, SALT, Settings, SignIn, SigningKey, Slice, Source, SshKey, StateBinding, StateKeeper,
+    StateUpload, StateVersion, TagKind, TaskResult, TaskStatus, TaskTerms, Team, TeamAccess,
+    TeamProjectAccess, Token, Tracked, TrackedWrite, TriggeredBy, Variable, VariableCategory, VariableSet,
+    VariableValue, VcsRepo, Verdict, Visibility, Waiting, Workspace, WorkspaceFilter, WorkspaceOrder,
+    WorkspaceTask,
 };
 pub use restore::{Restoring, restore};
 pub use revision::{Extent, Revision};

@@ -172,8 +172,11 @@ pub(super) fn of_config(config: &Config) -> BTreeMap<String, BTreeMap<String, St
             block.show("email", email);
         });
     }
-    for TeamConfig { name, members, defined_at: _ } in teams.values() {
-        add(format!("team.{name}"), &|block| block.show("members", members));
+    for TeamConfig { name, members, oidc_groups, defined_at: _ } in teams.values() {
+        add(format!("team.{name}"), &|block| {
+            block.show("members", members);
+            block.show("oidc_groups", oidc_groups);
+        });
     }
     for AgentPoolConfig { name, tokens } in agent_pools.values() {
         add(format!("agent_pool.{name}"), &|block| block.tokens(tokens));
@@ -279,11 +282,23 @@ pub(super) fn of_server(server: &ServerConfig) -> BTreeMap<String, String> {
         block.path("tls.cert", Some(cert));
         block.path("tls.key", Some(key));
     }
-    if let Some(OidcConfig { issuer, client_id, client_secret, trust_email }) = oidc {
+    if let Some(OidcConfig {
+        issuer,
+        client_id,
+        client_secret,
+        trust_email,
+        scopes,
+        groups_claim,
+        extra_audiences,
+    }) = oidc
+    {
         block.show("oidc.issuer", issuer);
         block.show("oidc.client_id", client_id);
         block.hide("oidc.client_secret", client_secret.as_ref().map(Sensitive::expose));
         block.show("oidc.trust_email", trust_email);
+        block.show("oidc.scopes", scopes);
+        block.show("oidc.groups_claim", groups_claim);
+        block.show("oidc.extra_audiences", extra_audiences);
     }
     block.0
 }

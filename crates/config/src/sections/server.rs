@@ -12,7 +12,7 @@ use super::labels::single_block;
 use super::retention::retention;
 use super::storage::{bucket, database_url};
 use crate::context::{Context, Issue, Span};
-use crate::decode::OneOrMore;
+use crate::decode::{List, OneOrMore};
 use crate::diagnostic::Code;
 use crate::fields::Fields;
 use crate::isolation::IsolationMode;
@@ -194,8 +194,13 @@ fn oidc(block: &Block<'_>, span: &Span, context: &mut Context<'_>) -> Option<Oid
     let client_secret = fields.optional::<String>("client_secret", context);
     let client_secret = client_secret.map(|secret| Sensitive::new(secret.trim().to_owned()));
     let trust_email = fields.optional("trust_email", context).unwrap_or_default();
+    let [scopes, extra_audiences] = ["scopes", "extra_audiences"].map(|name| {
+        let listed = fields.optional::<List<String>>(name, context);
+        listed.into_iter().flat_map(|List(items)| items).map(|(item, _)| item).collect()
+    });
+    let groups_claim = fields.optional("groups_claim", context).unwrap_or_else(|| "groups".to_owned());
     let (issuer, client_id) = issuer.zip(client_id)?;
-    Some(OidcConfig { issuer, client_id, client_secret, trust_email })
+    Some(OidcConfig { issuer, client_id, client_secret, trust_email, scopes, groups_claim, extra_audiences })
 }
 
 /// The keys that are read. What stands there is a secret, right or wrong, and no message repeats it.

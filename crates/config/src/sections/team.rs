@@ -11,10 +11,24 @@ use crate::schema::TEAM;
 use crate::suggest::{listed, quoted};
 
 /// A `team` block.
-pub(crate) fn team(name: &str, block: &Block<'_>, context: &mut Context<'_>) -> Option<TeamConfig> {
+pub(crate) fn team(
+    name: &str,
+    block: &Block<'_>,
+    has_oidc: bool,
+    context: &mut Context<'_>,
+) -> Option<TeamConfig> {
     let span = block.header();
     let fields = Fields::read(&block.body, format!("the team {}", quoted(name)), &span, &TEAM, context);
-    let List(listed) = fields.required::<List<String>>("members", context)?;
+    let groups = fields.optional::<List<String>>("oidc_groups", context);
+    if let Some(node) = fields.node("oidc_groups").filter(|_| !has_oidc) {
+        let issue = Issue::error(Code::InvalidValue, &node.span, "`oidc_groups` needs single sign-on");
+        context.report(issue.help("add an `oidc` block to `server`"));
+    }
+    let List(listed) = match fields.node("oidc_groups") {
+        Some(_) => fields.optional("members", context).unwrap_or(List(Vec::new())),
+        None => fields.required::<List<String>>("members", context)?,
+    };
+    let oidc_groups = groups.into_iter().flat_map(|List(groups)| groups).map(|(group, _)| group).collect();
     let mut members: IndexMap<String, Span> = IndexMap::with_capacity(listed.len());
     for (member, span) in listed {
         if !context.names.users.contains_key(&member) {
@@ -31,7 +45,7 @@ pub(crate) fn team(name: &str, block: &Block<'_>, context: &mut Context<'_>) -> 
         }
     }
     let members = members.into_keys().collect();
-    Some(TeamConfig { name: name.to_owned(), members, defined_at: context.defined_at(&span) })
+    Some(TeamConfig { name: name.to_owned(), members, oidc_groups, defined_at: context.defined_at(&span) })
 }
 
 /// Reports a reference to something that is not defined.
@@ -68,6 +82,7 @@ pub(crate) fn warn_without_owners(blocks: &[(&str, &Block<'_>)], context: &mut C
     let lists_nobody = |block: &Block<'_>| {
         let members = block.body.attribute("members");
         members.is_some_and(|members| members.value.kind == Kind::List(Vec::new()))
+            && block.body.attribute("oidc_groups").is_none()
     };
     let span = match blocks.iter().find(|(name, _)| *name == OWNERS) {
         None => 0..0,

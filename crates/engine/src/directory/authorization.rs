@@ -26,7 +26,11 @@ impl Directory {
             return OrganizationRights::NONE;
         }
         let own = match Who::of(who) {
-            Who::User(user) if self.config.is_owner(user) => return OrganizationRights::OWNER,
+            Who::User(user)
+                if self.config.is_owner(user) || self.oidc_teams(user).any(|team| team == config::OWNERS) =>
+            {
+                return OrganizationRights::OWNER;
+            }
             Who::User(user) => {
                 let mut invited = self.handles(user).filter_map(|handle| self.grants().members.get(handle));
                 let is_member = (is_file && self.config.users.contains_key(user))

@@ -8,8 +8,8 @@ use lifecycle::access::{ORGANIZATION_ACCESS, ProjectRights};
 use lifecycle::id::{OrganizationId, PolicySetId, ProjectId, TeamId, WorkspaceId};
 use lifecycle::{OrganizationRights, WorkspaceRights};
 use store::{
-    Access, Digest, ExecutionMode, Link, Membership, Object, Organization, PolicySet, Project, Records, Team,
-    TeamAccess, TeamProjectAccess, Token,
+    Access, Digest, ExecutionMode, Link, Membership, Object, Organization, PolicySet, Project, Records,
+    SignIn, Team, TeamAccess, TeamProjectAccess, Token,
 };
 
 /// The id of a team of the config file: its name makes it, so that it is the same on every start.
@@ -72,6 +72,8 @@ pub(super) struct Grants {
     pub(super) project_modes: HashMap<ProjectId, ExecutionMode>,
     pub(super) teams: HashMap<TeamId, KnownTeam>,
     pub(super) teams_of: HashMap<String, Vec<TeamId>>,
+    /// By email address.
+    pub(super) sign_ins: HashMap<String, SignIn>,
     pub(super) members: HashMap<String, HashSet<OrganizationId>>,
     pub(super) in_workspaces: HashMap<TeamId, HashMap<WorkspaceId, WorkspaceRights>>,
     pub(super) in_projects: HashMap<TeamId, HashMap<ProjectId, (ProjectRights, WorkspaceRights)>>,
@@ -118,6 +120,9 @@ impl Grants {
             if let Ok(team) = team.parse() {
                 granted.teams_of.entry(user).or_default().push(team);
             }
+        }
+        for sign_in in store.readable_objects::<SignIn>().await? {
+            granted.sign_ins.insert(sign_in.name().to_owned(), sign_in.data);
         }
         for membership in store.readable_objects::<Membership>().await? {
             let handle = membership.name().to_owned();

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use config::OWNERS;
+use jiff::Timestamp;
 use lifecycle::OrganizationRights;
 use lifecycle::id::{OrganizationId, TeamId};
 use store::{Object, Organization};
@@ -76,7 +77,8 @@ impl Directory {
         let teams: Vec<KnownTeam> = match Who::of(who) {
             Who::Team(team) => self.team(team).into_iter().collect(),
             Who::User(user) => {
-                let of_file = self.config.teams(user).map(|name| self.known(name));
+                let of_file =
+                    self.config.teams(user).chain(self.oidc_teams(user)).map(|name| self.known(name));
                 let made =
                     self.handles(user).filter_map(|handle| self.grants().teams_of.get(handle)).flatten();
                 let made = made.filter_map(|team| self.grants().teams.get(team).cloned());
@@ -85,6 +87,24 @@ impl Directory {
             Who::Organization(_) | Who::AgentPool(_) | Who::Run(_) | Who::Task(..) => Vec::new(),
         };
         teams.into_iter().filter(|team| team.organization == organization).collect()
+    }
+
+    /// The teams of the config file that the user is in only through their groups.
+    pub(super) fn oidc_teams<'a>(&'a self, user: &'a str) -> impl Iterator<Item = &'a str> {
+        let groups = self.config.server.oidc.as_ref().and_then(|oidc| {
+            let sign_in = self.grants().sign_ins.get(self.config.users.get(user)?.email.as_ref()?)?;
+            (sign_in.issuer == oidc.issuer && Timestamp::now() < sign_in.expires_at)
+                .then_some(&sign_in.groups)
+        });
+        let teams = groups.into_iter().flat_map(|groups| {
+            self.config
+                .teams
+                .values()
+                .filter(|team| team.oidc_groups.iter().any(|group| groups.contains(group)))
+        });
+        teams
+            .filter(move |team| team.members.iter().all(|member| member != user))
+            .map(|team| team.name.as_str())
     }
 
     /// What a user is known by: their name, and their address.
@@ -124,7 +144,10 @@ impl Directory {
     /// Who is in the team, by their handles.
     pub fn members_of(&self, team: &KnownTeam) -> Vec<String> {
         if team.of_file {
-            return self.config.teams.get(&team.name).map(|team| team.members.clone()).unwrap_or_default();
+            let listed = self.config.teams.get(&team.name).into_iter().flat_map(|team| &team.members);
+            let mapped =
+                self.config.users.keys().filter(|user| self.oidc_teams(user).any(|name| name == team.name));
+            return listed.chain(mapped).cloned().collect();
         }
         let in_it = self.grants().teams_of.iter().filter(|(_, teams)| teams.contains(&team.id));
         let mut members: Vec<String> =

@@ -13,6 +13,7 @@ mod organizations;
 mod policies;
 mod run_tasks;
 mod run_triggers;
+mod sign_ins;
 mod ssh_keys;
 mod tags;
 mod teams;

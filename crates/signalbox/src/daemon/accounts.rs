@@ -4,7 +4,8 @@ use config::OidcConfig;
 use engine::{Engine, TokenRequest, Who};
 use futures::future::{BoxFuture, FutureExt as _};
 use jiff::Timestamp;
-use page::{Accounts, MadeToken, Provider};
+use page::{Account, Accounts, MadeToken, Provider};
+use store::SignIn;
 
 /// The users of the config file, by their addresses.
 pub(super) struct OfConfigFile(pub(super) Engine);
@@ -12,28 +13,47 @@ pub(super) struct OfConfigFile(pub(super) Engine);
 impl Accounts for OfConfigFile {
     fn provider(&self) -> Option<Provider> {
         let config = self.0.config();
-        let OidcConfig { issuer, client_id, client_secret, trust_email } = config.server.oidc.as_ref()?;
+        let OidcConfig {
+            issuer,
+            client_id,
+            client_secret,
+            trust_email,
+            scopes,
+            groups_claim,
+            extra_audiences,
+        } = config.server.oidc.as_ref()?;
+        let maps_groups = config.teams.values().any(|team| !team.oidc_groups.is_empty());
         Some(Provider {
             issuer: issuer.clone(),
             client_id: client_id.clone(),
             client_secret: client_secret.as_ref().map(|secret| secret.expose().clone()),
             trusts_addresses: *trust_email,
+            scopes: scopes.clone(),
+            groups_claim: maps_groups.then(|| groups_claim.clone()),
+            extra_audiences: extra_audiences.clone(),
         })
     }
 
-    fn token_for(&self, address: String, until: Timestamp) -> BoxFuture<'static, Option<MadeToken>> {
-        let engine = self.0.clone();
+    fn sign_in(
+        &self,
+        account: Account,
+        until: Timestamp,
+    ) -> BoxFuture<'static, Result<Option<MadeToken>, String>> {
+        let (engine, Account { issuer, address, groups }) = (self.0.clone(), account);
         async move {
-            let name = engine.config().user_by_email(&address)?.name.clone();
+            let user =
+                engine.config().user_by_email(&address).map(|user| (user.name.clone(), user.email.clone()));
+            let Some((name, Some(email))) = user else { return Ok(None) };
+            let sign_in = SignIn { issuer, groups, expires_at: until };
+            engine.record_sign_in(&email, sign_in).await.map_err(|error| error.to_string())?;
             let request = TokenRequest {
                 description: "a browser".to_owned(),
                 expires_at: Some(until),
                 ..TokenRequest::default()
             };
             let made = engine.create_token(&name, Who::User(&name), request).await;
-            let (token, secret) =
-                made.inspect_err(|error| tracing::error!(%error, %name, "no token can be made")).ok()?;
-            Some(MadeToken { id: token.id.to_string(), secret })
+            let (token, secret) = made.map_err(|error| error.to_string())?;
+            Ok(Some(MadeToken { id: token.id.to_string(), secret }))
         }
         .boxed()
     }

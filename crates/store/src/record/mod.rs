@@ -15,6 +15,7 @@ mod run;
 mod run_task;
 mod run_trigger;
 mod settings;
+mod sign_in;
 mod signing_key;
 mod ssh_key;
 mod state_binding;
@@ -52,6 +53,7 @@ pub use run::{
 pub use run_task::{AskedStage, RunTask, TaskResult, TaskStatus, TaskTerms, WorkspaceTask};
 pub use run_trigger::RunTrigger;
 pub use settings::{ExecutionMode, Settings, Source};
+pub use sign_in::SignIn;
 pub use signing_key::SigningKey;
 pub use ssh_key::SshKey;
 pub use state_binding::{BackendLocation, RecordedOutputs, StateBinding};

@@ -16,8 +16,8 @@ use crate::digest::digests_in;
 use crate::record::{
     AgentPool, AskedStage, Comment, Lock, Membership, Notification, OAuthClient, ObjectData, Organization,
     PlanSummary, Policy, PolicySet, PolicySetVersion, Project, ReservedTagKey, RunTask, RunTrigger, Settings,
-    SigningKey, SshKey, TaskResult, Team, TeamAccess, TeamProjectAccess, Token, Variable, VariableSet,
-    VariableValue, WorkspaceTask,
+    SignIn, SigningKey, SshKey, TaskResult, Team, TeamAccess, TeamProjectAccess, Token, Variable,
+    VariableSet, VariableValue, WorkspaceTask,
 };
 use crate::{Digest, Error};
 
@@ -207,6 +207,7 @@ impl References {
             decoded::<Comment>,
             decoded::<ReservedTagKey>,
             decoded::<AgentPool>,
+            decoded::<SignIn>,
         ] {
             decode(row)?;
         }

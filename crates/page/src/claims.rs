@@ -1,0 +1,77 @@
+//! Reads the email address and the groups from an identity provider's verified claims.
+
+use serde_json::Value;
+
+/// What an ID token or the userinfo endpoint says.
+#[derive(Debug, Default, PartialEq, Eq)]
+pub(crate) struct Claims {
+    pub(crate) email: Option<String>,
+    pub(crate) email_verified: Option<bool>,
+    pub(crate) groups: Option<Vec<String>>,
+}
+
+impl Claims {
+    pub(crate) fn read(claims: &Value, groups_claim: Option<&str>) -> Self {
+        let email_verified = match &claims["email_verified"] {
+            Value::Null => None,
+            other => Some(*other == true || *other == "true"),
+        };
+        let groups = match groups_claim.map(|name| &claims[name]) {
+            Some(Value::Null) => None,
+            Some(Value::Array(groups)) => {
+                Some(groups.iter().filter_map(Value::as_str).map(str::to_owned).collect())
+            }
+            Some(Value::String(group)) => Some(vec![group.clone()]),
+            // Zitadel's roles
+            Some(Value::Object(groups)) => Some(groups.keys().cloned().collect()),
+            _ => Some(Vec::new()),
+        };
+        Self { email: claims["email"].as_str().map(str::to_owned), email_verified, groups }
+    }
+
+    pub(crate) const fn is_complete(&self) -> bool {
+        self.email.is_some() && self.email_verified.is_some() && self.groups.is_some()
+    }
+
+    /// Fills the gaps of an ID token. A verification counts only for the address that it came with.
+    pub(crate) fn with_userinfo(self, userinfo: Self) -> Self {
+        let (email, email_verified) = match (self.email, userinfo.email) {
+            (None, email) => (email, userinfo.email_verified),
+            (Some(email), Some(other)) if email.eq_ignore_ascii_case(&other) => {
+                (Some(email), self.email_verified.or(userinfo.email_verified))
+            }
+            (email, _) => (email, self.email_verified),
+        };
+        Self { email, email_verified, groups: self.groups.or(userinfo.groups) }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn a_verification_counts_only_for_its_own_address() {
+        let verified = json!({ "email": "a@example.com", "email_verified": true });
+        for (token, userinfo, expected) in [
+            (json!({ "email": "A@example.com" }), &verified, Some(true)),
+            (json!({ "email": "b@example.com" }), &verified, None),
+            (json!({ "email": "a@example.com", "email_verified": "false" }), &verified, Some(false)),
+            (json!({ "email": "a@example.com", "email_verified": "true" }), &Value::Null, Some(true)),
+            (json!({ "email_verified": true }), &json!({ "email": "a@example.com" }), None),
+        ] {
+            let claims = Claims::read(&token, None).with_userinfo(Claims::read(userinfo, None));
+            assert_eq!(claims.email_verified, expected, "{token}");
+        }
+    }
+
+    #[test]
+    fn groups_are_a_list_a_string_or_the_keys_of_an_object() {
+        for groups in [json!(["ops", 1]), json!("ops"), json!({ "ops": { "1": "acme" } })] {
+            assert_eq!(Claims::read(&json!({ "roles": groups }), Some("roles")).groups.unwrap(), ["ops"]);
+        }
+        assert_eq!(Claims::read(&json!({}), Some("roles")).groups, None);
+    }
+}

@@ -1,0 +1,164 @@
+"""Single sign-on with Gitea, and with a stub for what other providers send."""
+
+import base64
+import hashlib
+import hmac
+import html
+import json
+import re
+import threading
+import time
+import urllib.request
+from contextlib import closing
+from http.server import BaseHTTPRequestHandler, HTTPServer
+from urllib.error import HTTPError
+from urllib.parse import parse_qs, urlencode, urlsplit
+
+import pytest
+
+from harness.gitea import PASSWORD, Gitea
+from harness.util import TIMEOUT_SECONDS, hcl_attributes
+
+USER_TOKEN = "token-of-the-user"
+SECRET = "secret-of-the-client"
+
+
+def configure(daemon, groups, **oidc):
+    digest = hashlib.sha256(USER_TOKEN.encode()).hexdigest()
+    daemon.server_blocks = f"oidc {{\n{hcl_attributes(oidc)}}}\n"
+    daemon.extra_config = (
+        f'user "member" {{\nemail = "outsider@example.com"\ntoken_sha256 = "{digest}"\n}}\n'
+        f'team "platform" {{ oidc_groups = {json.dumps(groups)} }}\n'
+    )
+    daemon.workspace("app", access={"platform": "read"})
+    daemon.restart()
+
+
+def has_access(daemon):
+    return "app" in daemon.cli("--json", "workspace", "list", token=USER_TOKEN).stdout
+
+
+class Browser:
+    def __init__(self):
+        self.opener = urllib.request.build_opener(urllib.request.HTTPCookieProcessor())
+
+    def open(self, url, form=None):
+        """Returns the status, and keeps the final URL and page."""
+        try:
+            response = self.opener.open(url, form and urlencode(form).encode(), TIMEOUT_SECONDS)
+        except HTTPError as error:
+            response = error
+        with response:
+            self.url, self.page = response.url, response.read().decode()
+            return response.status
+
+    def submit(self, url, **fields):
+        hidden = re.findall(r'<input type="hidden" name="(\w+)" value="([^"]*)"', self.page)
+        return self.open(url, {name: html.unescape(value) for name, value in hidden} | fields)
+
+
+def test_gitea_groups_give_and_take_team_membership(daemon, tmp_path):
+    with closing(Gitea(tmp_path / "gitea")) as gitea:
+        application = {"name": "signalbox", "redirect_uris": [f"{daemon.url}/app/account/back"]}
+        client = gitea.api("user/applications/oauth2", application | {"confidential_client": True})
+        team = gitea.api(
+            "orgs/acme/teams", {"name": "platform", "units": ["repo.code"], "permission": "read"}
+        )
+        gitea.api(f"teams/{team['id']}/members/outsider", method="PUT")
+        issuer = json.load(urllib.request.urlopen(f"{gitea.url}/.well-known/openid-configuration"))["issuer"]
+        oidc = {name: client[name] for name in ("client_id", "client_secret")} | {"scopes": ["groups"]}
+        configure(daemon, ["acme:platform"], issuer=issuer, **oidc)
+        assert not has_access(daemon)
+
+        browser = Browser()
+        browser.open(f"{daemon.url}/app/account")
+        browser.submit(f"{gitea.url}/user/login", user_name="outsider", password=PASSWORD)
+        assert browser.submit(f"{gitea.url}/login/oauth/grant", granted="true") == 200, browser.page
+        assert browser.url.startswith(daemon.url)
+        assert has_access(daemon)
+        daemon.kill()
+        daemon.start()
+        assert has_access(daemon)
+        configure(daemon, ["acme:platform"], issuer="https://other.example.com", **oidc)
+        assert not has_access(daemon)
+        configure(daemon, ["acme:platform"], issuer=issuer, **oidc)
+        assert has_access(daemon)
+
+        gitea.api(f"teams/{team['id']}/members/outsider", method="DELETE")
+        assert browser.open(f"{daemon.url}/app/account") == 200
+        assert not has_access(daemon)
+
+
+def encode(data):
+    return base64.urlsafe_b64encode(data).rstrip(b"=").decode()
+
+
+@pytest.fixture
+def provider():
+    """Signs in everyone at once. Tests set its `token` and `userinfo` claims."""
+
+    class Handler(BaseHTTPRequestHandler):
+        def do_GET(self):
+            url = urlsplit(self.path)
+            if url.path == "/authorize":
+                query = {name: value for name, [value] in parse_qs(url.query).items()}
+                self.send_response(302)
+                back = urlencode({"code": query["nonce"], "state": query["state"]})
+                self.send_header("Location", f"{query['redirect_uri']}?{back}")
+                self.end_headers()
+                return
+            endpoints = {"authorization_endpoint": "authorize", "token_endpoint": "token"}
+            endpoints |= {"userinfo_endpoint": "userinfo", "jwks_uri": "keys"}
+            metadata = {name: f"{server.issuer}/{path}" for name, path in endpoints.items()} | {
+                "issuer": server.issuer,
+                "response_types_supported": ["code"],
+                "subject_types_supported": ["public"],
+                "id_token_signing_alg_values_supported": ["HS256"],
+            }
+            self.answer(
+                {"/keys": {"keys": []}, "/userinfo": {"sub": "1"} | server.userinfo}.get(url.path, metadata)
+            )
+
+        def do_POST(self):
+            [nonce] = parse_qs(self.rfile.read(int(self.headers["Content-Length"])).decode())["code"]
+            now = int(time.time())
+            claims = {"iss": server.issuer, "sub": "1", "aud": "signalbox", "nonce": nonce}
+            claims |= {"iat": now, "exp": now + 3600} | server.token
+            signed = ".".join(encode(json.dumps(part).encode()) for part in ({"alg": "HS256"}, claims))
+            signature = encode(hmac.digest(SECRET.encode(), signed.encode(), "sha256"))
+            self.answer({"access_token": "x", "token_type": "Bearer", "id_token": f"{signed}.{signature}"})
+
+        def answer(self, document):
+            self.send_response(200)
+            self.send_header("Content-Type", "application/json")
+            self.end_headers()
+            self.wfile.write(json.dumps(document).encode())
+
+    with HTTPServer(("127.0.0.1", 0), Handler) as server:
+        server.issuer = f"http://127.0.0.1:{server.server_port}"
+        threading.Thread(target=server.serve_forever, args=(0.05,), daemon=True).start()
+        yield server
+        server.shutdown()
+
+
+def test_claims_as_other_providers_send_them(daemon, provider):
+    oidc = {"client_id": "signalbox", "client_secret": SECRET, "extra_audiences": ["project"]}
+    configure(daemon, ["ops"], issuer=provider.issuer, groups_claim="roles", **oidc)
+    email = {"email": "outsider@example.com"}
+    verified = email | {"email_verified": True}
+    for token, userinfo, status, access in [
+        (email | {"roles": ["ops"]}, email, 403, False),
+        (email | {"email_verified": "false", "roles": ["ops"]}, verified, 403, False),
+        (verified | {"aud": ["signalbox", "other"], "roles": ["ops"]}, {}, 502, False),
+        (verified | {"aud": ["signalbox", "project"], "azp": "project", "roles": ["ops"]}, {}, 502, False),
+        (email, verified | {"roles": ["ops"]}, 200, True),
+        (email | {"email_verified": "true"}, {}, 200, False),
+        (
+            verified | {"aud": ["signalbox", "project"], "azp": "signalbox", "roles": {"ops": {}}},
+            {},
+            200,
+            True,
+        ),
+    ]:
+        provider.token, provider.userinfo = token, userinfo
+        assert (Browser().open(f"{daemon.url}/app/account"), has_access(daemon)) == (status, access), token
