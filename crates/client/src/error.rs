@@ -32,6 +32,13 @@ impl Problem {
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Problems(pub Vec<Problem>);
 
+impl Problems {
+    /// One problem that the client found itself.
+    pub(crate) fn of(detail: String) -> Self {
+        Self(vec![Problem { detail, place: None }])
+    }
+}
+
 impl fmt::Display for Problems {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         if self.0.is_empty() {
@@ -116,6 +123,10 @@ pub enum ClientError {
 }
 
 impl ClientError {
+    pub(crate) fn invalid(detail: String) -> Self {
+        Self::Invalid(Problems::of(detail))
+    }
+
     /// What a person can do about it, if that is known.
     pub fn help(&self) -> Option<&'static str> {
         match self {

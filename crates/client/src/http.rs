@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use http_body_util::BodyDataStream;
 use reqwest::header::{ACCEPT, AUTHORIZATION, CONTENT_LENGTH, CONTENT_TYPE, HeaderValue};
+use reqwest::redirect::Policy;
 use reqwest::{Method, RequestBuilder, Response, StatusCode};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -16,11 +17,11 @@ use crate::document::{self, FromDocument};
 use crate::error::{ClientError, Problem};
 use crate::page::Page;
 
-const MEDIA_TYPE: &str = "application/vnd.api+json";
+pub(crate) const MEDIA_TYPE: &str = "application/vnd.api+json";
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(30);
 /// Of something that may be large.
-const TRANSFER_TIMEOUT: Duration = Duration::from_secs(60 * 60);
+pub(crate) const TRANSFER_TIMEOUT: Duration = Duration::from_secs(60 * 60);
 /// How often a request is sent that comes too soon after others.
 const MOST_TURNS: usize = 20;
 /// How long a stream does without an answer before it gives up: longer than the restart of a daemon takes.
@@ -69,12 +70,7 @@ impl Client {
         base.set_fragment(None);
 
         let authorization = authorization(token)?;
-        let http = http_client::build(|builder| {
-            let builder = builder.connect_timeout(CONNECT_TIMEOUT);
-            // a proxy has another loopback, and would be shown the token
-            if http_client::is_loopback(&base) { builder.no_proxy() } else { builder }
-        });
-        let http = http.map_err(|error| bad_address(text::innermost(&error)))?;
+        let http = http_for(&base, Policy::default).map_err(|error| bad_address(text::innermost(&error)))?;
         let organization = Arc::default();
         Ok(Self { http, service: None, authorization, base, patience: PATIENCE, organization })
     }
@@ -118,6 +114,11 @@ impl Client {
     #[must_use]
     pub fn with_patience(self, patience: Duration) -> Self {
         Self { patience, ..self }
+    }
+
+    pub(crate) fn without_redirects(&self) -> Result<Self, ClientError> {
+        let http = http_for(&self.base, Policy::none).map_err(|error| self.unreachable(&error))?;
+        Ok(Self { http, ..self.clone() })
     }
 
     /// The daemon's address.
@@ -178,8 +179,12 @@ impl Client {
         }
     }
 
+    pub(crate) fn with_body(&self, method: Method, url: &Url, body: &impl Serialize) -> RequestBuilder {
+        self.request(method, url).header(CONTENT_TYPE, MEDIA_TYPE).json(body)
+    }
+
     fn posting(&self, url: &Url, body: &impl Serialize) -> RequestBuilder {
-        self.request(Method::POST, url).header(CONTENT_TYPE, MEDIA_TYPE).json(body)
+        self.with_body(Method::POST, url, body)
     }
 
     pub(crate) async fn get<T: FromDocument>(&self, url: Url, query: &Query<'_>) -> Result<T, ClientError> {
@@ -213,8 +218,7 @@ impl Client {
         url: Url,
         body: &impl Serialize,
     ) -> Result<T, ClientError> {
-        let request = self.request(Method::PATCH, &url).header(CONTENT_TYPE, MEDIA_TYPE).json(body);
-        self.one(request, &url).await
+        self.one(self.with_body(Method::PATCH, &url, body), &url).await
     }
 
     /// Sends a body; the answer has none.
@@ -322,7 +326,7 @@ impl Client {
     }
 
     /// Sends it again where it came too soon after others of this token, as soon as the daemon says.
-    async fn in_its_turn(&self, mut request: RequestBuilder) -> reqwest::Result<Response> {
+    pub(crate) async fn in_its_turn(&self, mut request: RequestBuilder) -> reqwest::Result<Response> {
         for _ in 0..MOST_TURNS {
             let again = request.try_clone();
             let response = self.carry_out(request).await?;
@@ -362,6 +366,14 @@ impl Client {
     fn shown(&self) -> String {
         self.base.as_str().trim_end_matches('/').to_owned()
     }
+}
+
+fn http_for(base: &Url, redirects: fn() -> Policy) -> reqwest::Result<reqwest::Client> {
+    http_client::build(|builder| {
+        let builder = builder.connect_timeout(CONNECT_TIMEOUT).redirect(redirects());
+        // a proxy has another loopback, and would be shown the token
+        if http_client::is_loopback(base) { builder.no_proxy() } else { builder }
+    })
 }
 
 fn authorization(token: &str) -> Result<HeaderValue, ClientError> {

@@ -21,31 +21,47 @@ mod config;
 mod document;
 mod error;
 mod http;
+mod labels;
 mod log;
+mod notifications;
 mod organization;
 mod page;
+mod raw;
+mod resources;
+mod retry;
 mod run;
 mod runs;
 pub mod sse;
+mod state_diff;
+mod state_history;
 mod states;
 mod stream;
+mod variables;
 mod vcs;
 mod workspace;
+mod workspace_settings;
 mod workspaces;
 
 pub use error::{ClientError, Problem, Problems};
 pub use http::Client;
+pub use labels::LabeledWorkspace;
 pub use lifecycle::{PlanOptions, Progress, RunVariable, Stage};
 pub use log::{LogPlace, LogView};
+pub use notifications::{DEFAULT_TRIGGERS, TRIGGERS, notification_host};
 pub use organization::Member;
 pub use page::Page;
+pub use raw::{RawRequest, RawResponse};
 pub use run::{Run, RunEvent, TaskStage, Tone};
-pub use runs::{RunAction, RunFilter};
+pub use runs::{RUN_OPERATIONS, RunAction, RunFilter, RunSearch};
+pub use state_diff::StateChange;
+pub use state_history::StateDiff;
 pub use stream::{LogChunk, Update};
+pub use variables::{AttachedSet, Scope, VariableOwner};
 pub use wire::{
     Account, Apply, Assessment, CheckedPolicy, CheckedSet, DriftStatus, NewRun, Plan, PolicyCheck,
     ResourceCounts, RunExtras, RunState, StateOutput, StateVersion, SyncedRepository, VcsExplanation,
     WorkspaceSource,
 };
 pub use workspace::{LockedBy, Workspace};
+pub use workspace_settings::{ACCESS_LEVELS, Grant};
 pub use workspaces::WorkspaceFilter;

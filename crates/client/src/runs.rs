@@ -8,9 +8,9 @@ use crate::{Apply, Client, ClientError, NewRun, Page, Plan, PolicyCheck, Run, Ru
 /// What comes along with a run.
 pub(crate) const INCLUDE: (&str, &str) =
     ("include", "plan,apply,created_by,workspace,configuration_version.ingress_attributes");
-/// Every kind of run: without it, plan-only runs are left out.
-const OPERATIONS: (&str, &str) =
-    ("filter[operation]", "plan_only,plan_and_apply,save_plan,refresh_only,destroy,empty_apply");
+/// Every kind of run. Unless a list names them, plan-only runs are left out.
+pub const RUN_OPERATIONS: [&str; 6] =
+    ["plan_only", "plan_and_apply", "save_plan", "refresh_only", "destroy", "empty_apply"];
 
 /// The start of a log as the API gives it, and its end once it is complete.
 const STX: u8 = 0x02;
@@ -52,6 +52,19 @@ pub struct RunFilter {
     pub statuses: Vec<String>,
 }
 
+/// Further criteria for a list of runs. An empty one matches every run.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct RunSearch {
+    /// Some of the [`RUN_OPERATIONS`].
+    pub operations: Vec<String>,
+    /// The user who queued the run.
+    pub user: String,
+    /// The start of its commit.
+    pub commit: String,
+    /// A part of its ID, message, user or commit.
+    pub text: String,
+}
+
 impl Client {
     /// Queues a run.
     ///
@@ -87,19 +100,46 @@ impl Client {
     /// # Errors
     /// [`ClientError`].
     pub async fn runs(&self, filter: &RunFilter, page: u32, size: u32) -> Result<Page<Run>, ClientError> {
+        self.search_runs(filter, &RunSearch::default(), page, size).await
+    }
+
+    /// A page of the runs that match both the filter and the search, newest first.
+    ///
+    /// # Errors
+    /// [`ClientError`].
+    pub async fn search_runs(
+        &self,
+        filter: &RunFilter,
+        search: &RunSearch,
+        page: u32,
+        size: u32,
+    ) -> Result<Page<Run>, ClientError> {
+        let operations =
+            if search.operations.is_empty() { RUN_OPERATIONS.join(",") } else { search.operations.join(",") };
         let url = match &filter.workspace_id {
             Some(id) => self.v2(["workspaces", id, "runs"]),
             None => self.v2(["organizations", self.organization().await?, "runs"]),
         };
         let mut query = vec![
             (INCLUDE.0, INCLUDE.1.to_owned()),
-            (OPERATIONS.0, OPERATIONS.1.to_owned()),
+            ("filter[operation]", operations),
             ("page[number]", page.to_string()),
             ("page[size]", size.to_string()),
         ];
         if !filter.statuses.is_empty() {
             query.push(("filter[status]", filter.statuses.join(",")));
         }
+        let searched = [
+            ("search[user]", &search.user),
+            ("search[commit]", &search.commit),
+            ("search[basic]", &search.text),
+        ];
+        query.extend(
+            searched
+                .into_iter()
+                .filter(|(_, text)| !text.is_empty())
+                .map(|(name, text)| (name, text.clone())),
+        );
         self.list(url, &query).await
     }
 

@@ -16,7 +16,21 @@ pub struct WorkspaceFilter {
     pub by_attention: bool,
 }
 
-const INCLUDE: (&str, &str) =
+impl WorkspaceFilter {
+    pub(crate) fn query(&self, page: u32, size: u32) -> Vec<(&'static str, String)> {
+        let all = [
+            ("page[number]", page.to_string()),
+            ("page[size]", size.to_string()),
+            ("search[name]", self.search.clone().unwrap_or_default()),
+            ("search[tags]", self.tags.join(",")),
+            ("filter[current-run][status]", self.run_statuses.join(",")),
+            ("sort", if self.by_attention { "attention".to_owned() } else { String::new() }),
+        ];
+        all.into_iter().filter(|(_, value)| !value.is_empty()).collect()
+    }
+}
+
+pub(crate) const INCLUDE: (&str, &str) =
     ("include", "current_run,current_run.plan,current_run.apply,current_run.created_by,locked_by");
 
 impl Client {
@@ -49,18 +63,8 @@ impl Client {
         size: u32,
     ) -> Result<Page<Workspace>, ClientError> {
         let url = self.v2(["organizations", self.organization().await?, "workspaces"]);
-        let mut query = vec![
-            (INCLUDE.0, INCLUDE.1.to_owned()),
-            ("page[number]", page.to_string()),
-            ("page[size]", size.to_string()),
-        ];
-        let listed = [
-            ("search[name]", filter.search.clone().unwrap_or_default()),
-            ("search[tags]", filter.tags.join(",")),
-            ("filter[current-run][status]", filter.run_statuses.join(",")),
-            ("sort", if filter.by_attention { "attention".to_owned() } else { String::new() }),
-        ];
-        query.extend(listed.into_iter().filter(|(_, value)| !value.is_empty()));
+        let mut query = vec![(INCLUDE.0, INCLUDE.1.to_owned())];
+        query.extend(filter.query(page, size));
         self.list(url, &query).await
     }
 

@@ -1,0 +1,86 @@
+//! Retries a run. A retry is an ordinary new run, so the daemon checks the permissions of the user who retries.
+
+use lifecycle::RunVariable;
+use wire::{ConfigurationVersionAttributes, CreateRun, NewRun, RunExtras};
+
+use crate::document::linked;
+use crate::resources::to_one;
+use crate::{Client, ClientError, Run};
+
+impl Run {
+    /// Why the run cannot be retried, given new values for some of its variables.
+    pub fn retry_obstacle(&self, given: &[RunVariable]) -> Option<String> {
+        if !self.is_final() {
+            return Some("the run has not finished; wait for it, or cancel it".to_owned());
+        }
+        if self.signalbox.commit.is_some() && linked(&self.relationships.configuration_version).is_none() {
+            return Some("the run never fetched its commit; start a new run".to_owned());
+        }
+        let hidden = self.variables.iter().filter(|variable| variable.value.is_none());
+        let missing: Vec<_> = hidden
+            .map(|variable| variable.key.as_str())
+            .filter(|key| given.iter().all(|one| one.key != *key))
+            .collect();
+        (!missing.is_empty()).then(|| {
+            let names = missing.join(", ");
+            format!("the run's values for {names} are not available; pass them to `signalbox run retry` with --var")
+        })
+    }
+
+    /// The request for a retry. Auto-apply and `allow-new-state` are consent to one run, and are not copied.
+    fn retry(&self, given: &[RunVariable]) -> NewRun {
+        let kept = self.variables.iter().filter(|variable| given.iter().all(|one| one.key != variable.key));
+        let kept =
+            kept.filter_map(|one| Some(RunVariable { key: one.key.clone(), value: one.value.clone()? }));
+        let subject: String = self.message.lines().next().unwrap_or_default().chars().take(200).collect();
+        NewRun {
+            options: self.options.0.clone(),
+            message: Some(format!("Retry of {}: {subject}", self.id)),
+            is_destroy: self.is_destroy,
+            plan_only: Some(self.plan_only),
+            auto_apply: Some(false),
+            allow_empty_apply: self.allow_empty_apply,
+            save_plan: self.save_plan,
+            allow_config_generation: self.allow_config_generation,
+            variables: kept.chain(given.iter().cloned()).collect(),
+            ..NewRun::default()
+        }
+    }
+}
+
+impl Client {
+    /// Queues a new run with the configuration version, options and run variables of a finished one. It is never
+    /// auto-applied. `variables` replace those of the run; see [`RunExtras::command_line_variables`] for the last argument.
+    ///
+    /// # Errors
+    /// [`ClientError::Conflict`] with the [`Run::retry_obstacle`], and as [`Client::create_run`].
+    pub async fn retry_run(
+        &self,
+        run: &Run,
+        variables: &[RunVariable],
+        command_line_variables: Vec<String>,
+    ) -> Result<Run, ClientError> {
+        if let Some(obstacle) = run.retry_obstacle(variables) {
+            return Err(ClientError::Conflict(crate::Problems::of(obstacle)));
+        }
+        let workspace: crate::Workspace =
+            self.get(self.v2(["workspaces", run.workspace_id().unwrap_or_default()]), &[]).await?;
+        let mut new = run.retry(variables);
+        // A plan-only run may have tried another version than the workspace's.
+        if let Some(version) = &run.terraform_version
+            && run.plan_only
+            && ![version.as_str(), "latest"].contains(&workspace.terraform_version_in_use())
+        {
+            new.terraform_version.clone_from(version);
+        }
+        let mut extras = RunExtras::default();
+        extras.exclude_addrs.clone_from(&run.signalbox.exclude_addrs);
+        extras.command_line_variables = command_line_variables;
+        let mut body = CreateRun::with_extras(&workspace.id, new, extras);
+        if let Some(id) = linked(&run.relationships.configuration_version) {
+            body["data"]["relationships"]["configuration-version"] =
+                to_one::<ConfigurationVersionAttributes>(id);
+        }
+        self.post(self.v2(["runs"]), &body).await
+    }
+}

@@ -1,0 +1,107 @@
+//! Finds, downloads and compares the state versions of a workspace.
+
+use review::Seen;
+use wire::{StateVersion, Variable};
+
+use crate::state_diff::{StateChange, compare};
+use crate::{Client, ClientError, Problems};
+
+/// The differences between two state versions.
+#[derive(Debug, Clone, PartialEq)]
+#[non_exhaustive]
+pub struct StateDiff {
+    /// The old version; `None` if the new one is the first.
+    pub from: Option<StateVersion>,
+    /// The new version.
+    pub to: StateVersion,
+    /// What differs.
+    pub changes: Vec<StateChange>,
+    /// All values are hidden, because the workspace may have sensitive variables that the state does not mark.
+    pub hides_all_values: bool,
+}
+
+/// The index of the newest version with this ID or serial, or of the newest of all.
+fn position(versions: &[StateVersion], wanted: Option<&str>) -> Result<usize, ClientError> {
+    let is_wanted = |version: &StateVersion| {
+        wanted.is_none_or(|wanted| version.id == wanted || wanted.parse() == Ok(version.serial))
+    };
+    versions.iter().position(is_wanted).ok_or_else(|| {
+        ClientError::NotFound(Problems::of(match wanted {
+            Some(wanted) => {
+                format!("the workspace has no state with serial or ID {wanted}; see its state history")
+            }
+            None => "the daemon stores no state for the workspace".to_owned(),
+        }))
+    })
+}
+
+impl Client {
+    async fn all_state_versions(&self, workspace_id: &str) -> Result<Vec<StateVersion>, ClientError> {
+        self.all(self.v2(["workspaces", workspace_id, "state-versions"]), &[]).await
+    }
+
+    /// The workspace's state version with this serial or ID.
+    ///
+    /// # Errors
+    /// [`ClientError::NotFound`], and the others.
+    pub async fn find_state_version(
+        &self,
+        workspace_id: &str,
+        wanted: &str,
+    ) -> Result<StateVersion, ClientError> {
+        let mut versions = self.all_state_versions(workspace_id).await?;
+        Ok(versions.swap_remove(position(&versions, Some(wanted))?))
+    }
+
+    /// A state as Terraform wrote it, including its secrets.
+    ///
+    /// # Errors
+    /// [`ClientError`].
+    pub async fn download_state(&self, version_id: &str) -> Result<Vec<u8>, ClientError> {
+        self.bytes(self.v2(["state-versions", version_id, "download"]), &[]).await
+    }
+
+    /// Compares two state versions, given by serial or ID. `to` defaults to the newest, and `from` to the one before `to`.
+    /// Sensitive values are hidden. `show_unmarked` turns off [`StateDiff::hides_all_values`].
+    ///
+    /// # Errors
+    /// [`ClientError::NotFound`]; [`ClientError::Conflict`] for an encrypted state. And the others.
+    pub async fn state_diff(
+        &self,
+        workspace_id: &str,
+        from: Option<&str>,
+        to: Option<&str>,
+        show_unmarked: bool,
+    ) -> Result<StateDiff, ClientError> {
+        let versions = self.all_state_versions(workspace_id).await?;
+        let newer = position(&versions, to)?;
+        let older = if from.is_some() { position(&versions, from)? } else { newer + 1 };
+        let (from, to) = (versions.get(older).cloned(), versions[newer].clone());
+        let before = match &from {
+            Some(version) => Some(self.download_state(&version.id).await?),
+            None => None,
+        };
+        let after = self.download_state(&to.id).await?;
+        let compared = tokio::task::spawn_blocking(move || compare(before.as_deref(), &after)).await;
+        let compared = compared.map_err(|error| error.to_string()).flatten();
+        let mut changes = compared.map_err(|why| ClientError::Conflict(Problems::of(why)))?;
+        let hides_all_values = !show_unmarked && self.may_have_sensitive_inputs(workspace_id).await?;
+        if hides_all_values {
+            let values = changes.iter_mut().flat_map(|change| &mut change.values);
+            let sides = values.flat_map(|value| [&mut value.before, &mut value.after]);
+            sides.filter(|side| **side != Seen::Unset).for_each(|side| *side = Seen::Sensitive);
+        }
+        Ok(StateDiff { from, to, changes, hides_all_values })
+    }
+
+    /// Terraform marks such a variable's value only if the configuration also declares it sensitive.
+    async fn may_have_sensitive_inputs(&self, workspace_id: &str) -> Result<bool, ClientError> {
+        let is_sensitive_input =
+            |one: &Variable| one.sensitive && (one.category == "terraform" || one.key.starts_with("TF_VAR_"));
+        match self.list(self.v2(["workspaces", workspace_id, "all-vars"]), &[]).await {
+            Ok(page) => Ok(page.items.iter().any(is_sensitive_input)),
+            Err(ClientError::NotFound(_)) => Ok(true),
+            Err(error) => Err(error),
+        }
+    }
+}

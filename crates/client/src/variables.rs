@@ -1,0 +1,180 @@
+//! Variables and variable sets.
+
+use reqwest::Method;
+use serde_json::json;
+use url::Url;
+use wire::{
+    Attributes as _, Body, Included, Organization, ProjectAttributes, Variable, VariableAttributes,
+    VariableSet, VariableSetAttributes, VariableSetSettings, VariableSettings, WorkspaceAttributes,
+};
+
+use crate::document::{FromDocument, Result as Read};
+use crate::{Client, ClientError};
+
+/// What a variable belongs to, by ID.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum VariableOwner {
+    /// A workspace.
+    Workspace(String),
+    /// A variable set.
+    Set(String),
+}
+
+/// A workspace or a project, by ID: what variable sets and notifications apply to.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Scope {
+    /// One workspace.
+    Workspace(String),
+    /// All workspaces of a project.
+    Project(String),
+}
+
+impl Scope {
+    /// Its JSON:API type, which is also its path segment, and its ID.
+    pub fn parts(&self) -> (&'static str, &str) {
+        match self {
+            Self::Workspace(id) => (WorkspaceAttributes::TYPE, id),
+            Self::Project(id) => (ProjectAttributes::TYPE, id),
+        }
+    }
+}
+
+/// A variable set with what it is attached to.
+#[derive(Debug, Clone, PartialEq)]
+#[non_exhaustive]
+pub struct AttachedSet {
+    /// The set.
+    pub set: VariableSet,
+    /// Each workspace and project with its name, or with its ID if the user cannot see it.
+    pub scopes: Vec<(Scope, String)>,
+}
+
+impl FromDocument for AttachedSet {
+    type Attributes = VariableSetAttributes;
+
+    fn from_document_of(set: VariableSet, included: &Included) -> Read<Self> {
+        let mut scopes = Vec::new();
+        for wire::Identifier { id, .. } in set.relationships.projects.to_many() {
+            let name = included.get::<ProjectAttributes>(id)?.map(|project| project.attributes.name);
+            scopes.push((Scope::Project(id.clone()), name.unwrap_or_else(|| id.clone())));
+        }
+        for wire::Identifier { id, .. } in set.relationships.workspaces.to_many() {
+            let name = included.get::<WorkspaceAttributes>(id)?.map(|workspace| workspace.attributes.name);
+            scopes.push((Scope::Workspace(id.clone()), name.unwrap_or_else(|| id.clone())));
+        }
+        Ok(Self { set, scopes })
+    }
+}
+
+impl Client {
+    fn variables_url(&self, owner: &VariableOwner, id: Option<&str>) -> Url {
+        match owner {
+            VariableOwner::Workspace(owner) => self.v2(["workspaces", owner, "vars"].into_iter().chain(id)),
+            VariableOwner::Set(owner) => {
+                self.v2(["varsets", owner, "relationships", "vars"].into_iter().chain(id))
+            }
+        }
+    }
+
+    /// The variables of a workspace or a set.
+    ///
+    /// # Errors
+    /// [`ClientError`].
+    pub async fn variables_in(&self, owner: &VariableOwner) -> Result<Vec<Variable>, ClientError> {
+        Ok(self.list(self.variables_url(owner, None), &[]).await?.items)
+    }
+
+    /// Changes the variable with this ID, or creates one without an ID.
+    ///
+    /// # Errors
+    /// [`ClientError::Invalid`], and the others.
+    pub async fn save_variable(
+        &self,
+        owner: &VariableOwner,
+        id: Option<&str>,
+        settings: &VariableSettings,
+    ) -> Result<Variable, ClientError> {
+        let (url, body) = (self.variables_url(owner, id), Body::new(VariableAttributes::TYPE, settings));
+        if id.is_some() { self.patch(url, &body).await } else { self.post(url, &body).await }
+    }
+
+    /// Deletes a variable.
+    ///
+    /// # Errors
+    /// [`ClientError`].
+    pub async fn delete_variable(&self, owner: &VariableOwner, id: &str) -> Result<(), ClientError> {
+        self.delete(self.variables_url(owner, Some(id))).await
+    }
+
+    /// Whether the user may manage all variable sets of the organization.
+    ///
+    /// # Errors
+    /// [`ClientError`].
+    pub async fn can_manage_variable_sets(&self) -> Result<bool, ClientError> {
+        let organization: Organization =
+            self.get(self.v2(["organizations", self.organization().await?]), &[]).await?;
+        Ok(organization.permissions.get("can-manage-varsets") == Some(&true))
+    }
+
+    /// All variable sets of the organization.
+    ///
+    /// # Errors
+    /// [`ClientError`].
+    pub async fn variable_sets(&self) -> Result<Vec<VariableSet>, ClientError> {
+        self.all(self.v2(["organizations", self.organization().await?, "varsets"]), &[]).await
+    }
+
+    /// The variable set with this ID.
+    ///
+    /// # Errors
+    /// [`ClientError`].
+    pub async fn variable_set(&self, id: &str) -> Result<AttachedSet, ClientError> {
+        self.get(self.v2(["varsets", id]), &[("include", "workspaces,projects".to_owned())]).await
+    }
+
+    /// Changes the variable set with this ID, or creates one without an ID.
+    ///
+    /// # Errors
+    /// [`ClientError::Invalid`], and the others.
+    pub async fn save_variable_set(
+        &self,
+        id: Option<&str>,
+        settings: &VariableSetSettings,
+    ) -> Result<VariableSet, ClientError> {
+        let body = Body::new(VariableSetAttributes::TYPE, settings);
+        match id {
+            Some(id) => self.patch(self.v2(["varsets", id]), &body).await,
+            None => self.post(self.v2(["organizations", self.organization().await?, "varsets"]), &body).await,
+        }
+    }
+
+    /// Deletes a variable set with its variables.
+    ///
+    /// # Errors
+    /// [`ClientError`].
+    pub async fn delete_variable_set(&self, id: &str) -> Result<(), ClientError> {
+        self.delete(self.v2(["varsets", id])).await
+    }
+
+    /// Attaches a variable set to a workspace or a project.
+    ///
+    /// # Errors
+    /// [`ClientError`].
+    pub async fn attach_variable_set(&self, id: &str, scope: &Scope) -> Result<(), ClientError> {
+        self.relate_set(Method::POST, id, scope).await
+    }
+
+    /// Detaches a variable set from a workspace or a project.
+    ///
+    /// # Errors
+    /// [`ClientError`].
+    pub async fn detach_variable_set(&self, id: &str, scope: &Scope) -> Result<(), ClientError> {
+        self.relate_set(Method::DELETE, id, scope).await
+    }
+
+    async fn relate_set(&self, method: Method, set: &str, scope: &Scope) -> Result<(), ClientError> {
+        let (kind, id) = scope.parts();
+        let url = self.v2(["varsets", set, "relationships", kind]);
+        self.relate(method, url, vec![json!({ "type": kind, "id": id })]).await
+    }
+}
