@@ -33,6 +33,7 @@ mod interface;
 mod isolation;
 mod load;
 mod logs;
+mod manage;
 mod outside;
 mod own_data;
 mod page;

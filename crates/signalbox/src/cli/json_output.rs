@@ -4,7 +4,8 @@
 use std::collections::BTreeMap;
 
 use client::{
-    CheckedSet, LockedBy, PlanOptions, PolicyCheck, ResourceCounts, Run, RunEvent, TaskStage, Workspace,
+    CheckedSet, LabeledWorkspace, LockedBy, PlanOptions, PolicyCheck, ResourceCounts, Run, RunEvent,
+    TaskStage,
 };
 use jiff::Timestamp;
 use review::Review;
@@ -280,10 +281,15 @@ pub(crate) struct WorkspaceShape<'a> {
     latest_change_at: Timestamp,
     /// `null` without drift detection.
     drift: SnakeCase<'a, Option<wire::Drift>>,
+    project: &'a str,
+    /// Each is `name` or `key=value`.
+    tags: &'a [String],
+    /// Its file and line; `null` if it is API-managed.
+    defined_at: Option<&'a str>,
 }
 
 impl<'a> WorkspaceShape<'a> {
-    pub(crate) fn new(workspace: &'a Workspace) -> Self {
+    pub(crate) fn new(LabeledWorkspace { workspace, project, tags, .. }: &'a LabeledWorkspace) -> Self {
         let (user, run) = match &workspace.locked_by {
             Some(LockedBy::User(name)) => (Some(name.as_str()), None),
             Some(LockedBy::Run(id)) => (None, Some(id.as_str())),
@@ -305,6 +311,9 @@ impl<'a> WorkspaceShape<'a> {
             created_at: workspace.created_at,
             latest_change_at: workspace.latest_change_at,
             drift: SnakeCase(&workspace.signalbox.drift),
+            project,
+            tags,
+            defined_at: workspace.signalbox.defined_at.as_deref(),
         }
     }
 }

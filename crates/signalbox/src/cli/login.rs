@@ -1,16 +1,13 @@
 //! `signalbox login` and `signalbox logout`.
 
-use std::io::{BufRead as _, IsTerminal as _};
-
 use client::Client;
-use rustix::termios::{LocalModes, OptionalActions, tcgetattr, tcsetattr};
 use serde_json::json;
 
 use super::args::Global;
 use super::credentials::Credentials;
 use super::failure::Failure;
 use super::output::Output;
-use super::terminal;
+use super::{secret, terminal};
 
 /// Tries a token and keeps it. It is asked for, or read from a pipe; an argument would be seen by others.
 pub(crate) async fn login(address: &str, global: &Global, output: Output) -> Result<(), Failure> {
@@ -56,25 +53,7 @@ pub(crate) fn logout(address: &str, output: Output) -> Result<(), Failure> {
 
 /// What is typed is not shown.
 fn asked(address: &str, output: Output) -> Result<String, Failure> {
-    let stdin = std::io::stdin();
-    let mut line = String::new();
-    if stdin.is_terminal() {
-        let before = tcgetattr(&stdin).ok();
-        // first, since whoever sees the question may type at once
-        if let Some(mut silent) = before.clone() {
-            silent.local_modes.remove(LocalModes::ECHO);
-            let _ = tcsetattr(&stdin, OptionalActions::Flush, &silent);
-        }
-        output.ask(&format!("Your token for {}: ", terminal::line(address)));
-        let read = stdin.lock().read_line(&mut line);
-        if let Some(before) = before {
-            let _ = tcsetattr(&stdin, OptionalActions::Now, &before);
-        }
-        output.note("");
-        read?;
-    } else {
-        stdin.lock().read_line(&mut line)?;
-    }
+    let line = secret::line(&format!("Your token for {}: ", terminal::line(address)), output)?;
     let token = files::text::decode(line.as_bytes())
         .map_err(|error| Failure::usage(format!("can't read the token: {}", error.problem()), error.fix()))?
         .trim();

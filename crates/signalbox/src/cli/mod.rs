@@ -9,6 +9,7 @@ mod admin;
 #[cfg(daemon)]
 mod agent;
 mod agent_pool;
+mod api;
 pub(crate) mod args;
 #[cfg(daemon)]
 mod backup;
@@ -33,6 +34,7 @@ mod json_output;
 mod login;
 mod login_config;
 mod logs;
+mod manage;
 mod names;
 mod next_steps;
 mod one_dash;
@@ -44,8 +46,10 @@ mod review;
 mod run;
 #[cfg(test)]
 mod sample;
+mod secret;
 mod sentinel;
 mod state;
+mod state_diff;
 #[cfg(daemon)]
 mod storage;
 mod table;
@@ -109,6 +113,21 @@ pub(crate) fn main(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
         Command::Man { directory } => man_pages(&directory).map(|()| Exit::Success.into()),
         Command::Workspace(command) => with_daemon(&global, output, async |context| {
             workspace::run(command, context).await.map(|()| Exit::Success)
+        }),
+        Command::Variable(command) => with_daemon(&global, output, async |context| {
+            manage::variables::run(command, context).await.map(|()| Exit::Success)
+        }),
+        Command::VariableSet(command) => with_daemon(&global, output, async |context| {
+            manage::variable_sets::run(command, context).await.map(|()| Exit::Success)
+        }),
+        Command::Notification(command) => with_daemon(&global, output, async |context| {
+            manage::notifications::run(command, context).await.map(|()| Exit::Success)
+        }),
+        Command::TeamAccess(command) => with_daemon(&global, output, async |context| {
+            manage::team_access::run(command, context).await.map(|()| Exit::Success)
+        }),
+        Command::Api(args) => with_daemon(&global, output, async |context| {
+            api::run(&args, context).await.map(|()| Exit::Success)
         }),
         Command::State(command) => with_daemon(&global, output, async |context| {
             state::run(command, context).await.map(|()| Exit::Success)

@@ -100,6 +100,30 @@ pub(crate) async fn workspace(name: &str, context: &Context) -> Result<Workspace
     Err(Failure::refused(error.to_string(), help))
 }
 
+pub(crate) async fn project_id(name: &str, context: &Context) -> Result<String, Failure> {
+    Ok(one_of(context.client.projects().await?, "project", name, |project| &project.name)?.id)
+}
+
+/// The only item with this name. `what` is the noun for the error.
+pub(crate) fn one_of<T>(
+    all: Vec<T>,
+    what: &str,
+    name: &str,
+    name_of: impl Fn(&T) -> &String,
+) -> Result<T, Failure> {
+    let (mut found, others): (Vec<_>, Vec<_>) = all.into_iter().partition(|item| name_of(item) == name);
+    if found.len() > 1 {
+        return Err(Failure::refused(format!("more than one {what} is named {name}"), "use its ID"));
+    }
+    found.pop().ok_or_else(|| {
+        let help = match text::nearest(name, others.iter().map(|item| name_of(item).as_str())) {
+            Some(near) => format!("did you mean {}?", terminal::line(near)),
+            None => "check the name, and that you have access to it".to_owned(),
+        };
+        Failure::refused(format!("there is no {what} named {name}"), help)
+    })
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

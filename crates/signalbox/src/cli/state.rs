@@ -15,12 +15,22 @@ use super::args::StateCommand;
 use super::context::Context;
 use super::failure::Failure;
 use super::table::Table;
-use super::{names, terminal, time};
+use super::{names, state_diff, terminal, time};
 
 pub(crate) async fn run(command: StateCommand, context: &Context) -> Result<(), Failure> {
     match command {
         StateCommand::List { workspace } => list(&workspace.workspace, context).await,
-        StateCommand::Pull { workspace } => pull(&workspace.workspace, context).await,
+        StateCommand::Pull { workspace, state, output } => {
+            pull(&workspace.workspace, state.as_deref(), output.as_deref(), context).await
+        }
+        StateCommand::Diff { workspace, from, to, show_unmarked } => {
+            let workspace = names::workspace(&workspace.workspace, context).await?;
+            let diff = context
+                .client
+                .state_diff(&workspace.id, from.as_deref(), to.as_deref(), show_unmarked)
+                .await?;
+            state_diff::print(&diff, context.output)
+        }
         StateCommand::History { workspace } => history(&workspace.workspace, context).await,
         StateCommand::Rollback { workspace, state } => roll_back(&workspace.workspace, &state, context).await,
         StateCommand::ForceUnlock { workspace, lock_id } => {
@@ -74,12 +84,46 @@ async fn list(name: &str, context: &Context) -> Result<(), Failure> {
         .print(&addresses.iter().map(|address| format!("{}\n", terminal::line(address))).collect::<String>())
 }
 
-async fn pull(name: &str, context: &Context) -> Result<(), Failure> {
-    // as it is: it is for programs
-    let state = current(name, context).await?;
-    let mut stdout = io::stdout().lock();
-    stdout.write_all(&state)?;
-    Ok(stdout.flush()?)
+async fn pull(
+    name: &str,
+    version: Option<&str>,
+    file: Option<&Path>,
+    context: &Context,
+) -> Result<(), Failure> {
+    let client = &context.client;
+    let state = match version {
+        Some(version) => {
+            let workspace = names::workspace(name, context).await?;
+            client.download_state(&client.find_state_version(&workspace.id, version).await?.id).await?
+        }
+        None => current(name, context).await?,
+    };
+    let Some(file) = file else {
+        // as it is: it is for programs
+        let mut stdout = io::stdout().lock();
+        stdout.write_all(&state)?;
+        return Ok(stdout.flush()?);
+    };
+    save(&state, file).map_err(|error| {
+        Failure::refused(
+            format!("can't create {}: {error}", file.display()),
+            "name a new file in a writable directory",
+        )
+    })?;
+    if context.output.json {
+        return context
+            .output
+            .document(&json!({ "file": file.to_string_lossy(), "size": state.len() }), false);
+    }
+    context.output.note(&format!("saved {}; it contains the state's secrets", file.display()));
+    Ok(())
+}
+
+/// Creates a private file, completely or not at all. An existing file may be the only copy of another state.
+fn save(state: &[u8], file: &Path) -> io::Result<()> {
+    let mut partial = NamedTempFile::new_in(std::path::absolute(file)?.parent().unwrap_or(file))?;
+    partial.write_all(state)?;
+    partial.persist_noclobber(file).map(drop).map_err(|error| error.error)
 }
 
 /// The current state of the workspace.
@@ -207,20 +251,7 @@ async fn roll_back(name: &str, to: &str, context: &Context) -> Result<(), Failur
     let client = &context.client;
     let workspace = names::workspace(name, context).await?;
     let id = match to.parse::<u64>() {
-        Ok(serial) => {
-            let known = client.state_versions(&workspace.id).await?;
-            let found = known.items.into_iter().find(|version| version.attributes.serial == serial);
-            let none = || {
-                Failure::refused(
-                    format!("{} has no state with serial {serial}", terminal::line(&workspace.name)),
-                    format!(
-                        "signalbox state history {} lists those that it had",
-                        terminal::line(&workspace.name)
-                    ),
-                )
-            };
-            found.ok_or_else(none)?.id
-        }
+        Ok(_) => client.find_state_version(&workspace.id, to).await?.id,
         Err(_) => to.to_owned(),
     };
     let back = client.roll_back_state(&workspace.id, &id);

@@ -75,10 +75,9 @@ fn instead_of(group: &str, verb: &str) -> Option<&'static str> {
         ("workspace", "get" | "describe" | "view" | "status" | "info" | "select") => {
             "signalbox workspace show WORKSPACE"
         }
-        ("workspace", "new" | "create" | "add") => {
-            "workspaces are blocks of the config file: `workspace \"NAME\" { … }`"
-        }
-        ("workspace", "delete" | "remove" | "rm") => "take the workspace's block out of the config file",
+        ("workspace", "add") => "signalbox workspace create WORKSPACE",
+        ("workspace", "remove" | "rm") => "signalbox workspace delete WORKSPACE",
+        ("", "retry" | "rerun") | ("run", "rerun" | "restart") => "signalbox run retry RUN",
         ("", "lock") => "signalbox workspace lock WORKSPACE",
         ("", "unlock" | "force-unlock") | ("workspace", "force-unlock") => {
             "signalbox workspace unlock WORKSPACE"
@@ -86,7 +85,7 @@ fn instead_of(group: &str, verb: &str) -> Option<&'static str> {
         ("", "outputs") | ("run" | "workspace" | "state", "output" | "outputs") => {
             "signalbox output WORKSPACE"
         }
-        ("", "pull") | ("state", "show" | "get" | "download") => "signalbox state pull WORKSPACE",
+        ("", "pull") | ("state", "show" | "get") => "signalbox state pull WORKSPACE",
         ("", "push") | ("state", "upload" | "import") => "signalbox state push WORKSPACE FILE",
         ("state", "mv" | "rm" | "replace-provider") => {
             "terraform itself does that, in a directory whose `cloud` block names this daemon"
@@ -130,7 +129,7 @@ mod tests {
             ("run apply run-1", "use `signalbox run confirm run-1`"),
             ("run logs net", "use `signalbox logs -f net`"),
             ("workspaces", "use `signalbox workspace list`"),
-            ("workspace new net", "workspaces are blocks of the config file: `workspace \"NAME\" { … }`"),
+            ("workspace add net", "use `signalbox workspace create net`"),
             ("state show net", "use `signalbox state pull net`"),
             ("validate", "use `signalbox config check`"),
         ] {

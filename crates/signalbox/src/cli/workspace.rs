@@ -2,14 +2,15 @@
 
 use std::fmt::Write as _;
 
-use client::{LockedBy, Workspace, WorkspaceSource};
+use client::{LabeledWorkspace, LockedBy, Workspace, WorkspaceFilter, WorkspaceSource};
 use jiff::Timestamp;
 use serde_json::json;
 
-use super::args::WorkspaceCommand;
+use super::args::workspace::WorkspaceCommand;
 use super::context::Context;
 use super::failure::Failure;
 use super::json_output::WorkspaceShape;
+use super::manage::workspaces;
 use super::paint::{self, Paint};
 use super::table::{Cell, Table};
 use super::{names, terminal, time};
@@ -18,14 +19,35 @@ pub(crate) async fn run(command: WorkspaceCommand, context: &Context) -> Result<
     let client = &context.client;
     super::rejected_reload::warn(context).await;
     match command {
-        WorkspaceCommand::List => list(&client.all_workspaces().await?, context),
+        WorkspaceCommand::List { search, project, tag } => {
+            let filter = WorkspaceFilter { search, tags: tag, ..WorkspaceFilter::default() };
+            let is_filtered = project.is_some() || filter != WorkspaceFilter::default();
+            list(&find(&filter, project.as_deref(), context).await?, is_filtered, context)
+        }
         WorkspaceCommand::Show { workspace } => {
-            show(&names::workspace(&workspace.workspace, context).await?, context)
+            let found = names::workspace(&workspace.workspace, context).await?;
+            show(&client.labeled_workspace(&found.id).await?, context)
+        }
+        WorkspaceCommand::Create { name, options } => {
+            done(&workspaces::create(name, &options, context).await?, "created", context).await
+        }
+        WorkspaceCommand::Edit { workspace, name, options, remove_tag } => {
+            let found = names::workspace(&workspace.workspace, context).await?;
+            done(
+                &Box::pin(workspaces::edit(found, name, &options, &remove_tag, context)).await?,
+                "changed",
+                context,
+            )
+            .await
+        }
+        WorkspaceCommand::Delete { workspace, force, yes } => {
+            workspaces::delete(&names::workspace(&workspace.workspace, context).await?, force, yes, context)
+                .await
         }
         WorkspaceCommand::Lock { workspace, reason } => {
             let found = names::workspace(&workspace.workspace, context).await?;
             client.lock_workspace(&found.id, reason.as_deref().unwrap_or_default()).await?;
-            done(&found.name, "locked; no run starts until it is unlocked", context).await
+            done(&found, "locked; no run starts until it is unlocked", context).await
         }
         WorkspaceCommand::Unlock { workspace, force } => {
             let found = names::workspace(&workspace.workspace, context).await?;
@@ -34,37 +56,68 @@ pub(crate) async fn run(command: WorkspaceCommand, context: &Context) -> Result<
             } else {
                 client.unlock_workspace(&found.id).await?;
             }
-            done(&found.name, "unlocked", context).await
+            done(&found, "unlocked", context).await
         }
     }
 }
 
-async fn done(name: &str, what: &str, context: &Context) -> Result<(), Failure> {
+async fn done(workspace: &Workspace, what: &str, context: &Context) -> Result<(), Failure> {
     if context.output.json {
-        let workspace = context.client.workspace(name).await?;
+        let workspace = context.client.labeled_workspace(&workspace.id).await?;
         return context.output.document(&WorkspaceShape::new(&workspace), false);
     }
-    context.output.print(&format!("{}: {what}\n", terminal::line(name)))
+    context.output.print(&format!("{}: {what}\n", terminal::line(&workspace.name)))
 }
 
-fn list(workspaces: &[Workspace], context: &Context) -> Result<(), Failure> {
+async fn find(
+    filter: &WorkspaceFilter,
+    project: Option<&str>,
+    context: &Context,
+) -> Result<Vec<LabeledWorkspace>, Failure> {
+    let project = match project {
+        Some(name) => Some(names::project_id(name, context).await?),
+        None => None,
+    };
+    let (mut all, mut next) = (Vec::new(), Some(1));
+    while let Some(number) = next {
+        let page = context.client.labeled_workspaces(filter, project.as_deref(), number, 100).await?;
+        next = page.next_page().filter(|next| *next > number);
+        all.extend(page.items);
+    }
+    all.sort_by(|a, b| a.workspace.name.cmp(&b.workspace.name));
+    Ok(all)
+}
+
+fn list(workspaces: &[LabeledWorkspace], is_filtered: bool, context: &Context) -> Result<(), Failure> {
     let output = context.output;
     if output.json {
         let shapes: Vec<_> = workspaces.iter().map(WorkspaceShape::new).collect();
         return output.document(&json!({ "workspaces": shapes }), false);
     }
     if workspaces.is_empty() {
-        output.note("there are no workspaces that you have access to");
+        output.note(if is_filtered {
+            "no workspaces match"
+        } else {
+            "there are no workspaces that you have access to"
+        });
         return Ok(());
     }
     output.print(&list_text(workspaces, Timestamp::now(), output.width, output.paint))
 }
 
-fn list_text(workspaces: &[Workspace], now: Timestamp, width: Option<usize>, paint: Paint) -> String {
-    let checks_drift = workspaces.iter().any(|workspace| workspace.signalbox.drift.is_some());
-    let mut table =
-        Table::new(["NAME", "STATE", "RUN", "CHANGED", "LOCKED BY", if checks_drift { "DRIFT" } else { "" }]);
-    for workspace in workspaces {
+fn list_text(workspaces: &[LabeledWorkspace], now: Timestamp, width: Option<usize>, paint: Paint) -> String {
+    let checks_drift = workspaces.iter().any(|one| one.workspace.signalbox.drift.is_some());
+    let mut table = Table::new([
+        "NAME",
+        "STATE",
+        "RUN",
+        "CHANGED",
+        "LOCKED BY",
+        if checks_drift { "DRIFT" } else { "" },
+        "PROJECT",
+        "TAGS",
+    ]);
+    for LabeledWorkspace { workspace, project, tags, .. } in workspaces {
         let run = workspace.current_run.as_deref();
         let locked_by = match &workspace.locked_by {
             Some(LockedBy::User(name)) => terminal::line(name),
@@ -84,12 +137,14 @@ fn list_text(workspaces: &[Workspace], now: Timestamp, width: Option<usize>, pai
                 || String::new().into(),
                 |drift| Cell::styled(drift.status.as_str(), paint::drift(drift.status)),
             ),
+            terminal::line(project).into(),
+            terminal::line(&tags.join(", ")).into(),
         ]);
     }
     table.render(width, paint)
 }
 
-fn show(workspace: &Workspace, context: &Context) -> Result<(), Failure> {
+fn show(workspace: &LabeledWorkspace, context: &Context) -> Result<(), Failure> {
     let output = context.output;
     if output.json {
         return output.document(&WorkspaceShape::new(workspace), false);
@@ -97,7 +152,11 @@ fn show(workspace: &Workspace, context: &Context) -> Result<(), Failure> {
     output.print(&show_text(workspace, Timestamp::now(), output.paint))
 }
 
-fn show_text(workspace: &Workspace, now: Timestamp, paint: Paint) -> String {
+fn show_text(
+    LabeledWorkspace { workspace, project, tags, .. }: &LabeledWorkspace,
+    now: Timestamp,
+    paint: Paint,
+) -> String {
     let mut text = paint.with(paint::HEADING, &terminal::line(&workspace.name)) + "\n";
     let mut field = |name: &str, value: &str| {
         if !value.is_empty() {
@@ -107,6 +166,9 @@ fn show_text(workspace: &Workspace, now: Timestamp, paint: Paint) -> String {
     };
     field("Id", &terminal::line(&workspace.id));
     field("Description", &terminal::line(workspace.description.as_deref().unwrap_or_default()));
+    field("Project", &terminal::line(project));
+    field("Tags", &terminal::line(&tags.join(", ")));
+    field("Defined at", &terminal::line(workspace.signalbox.defined_at.as_deref().unwrap_or_default()));
     let run = workspace.current_run.as_deref();
     field("State", &run.map_or_else(|| "no runs yet".to_owned(), |run| paint.state(run)));
     field("Run", &run.map(|run| terminal::line(&run.id)).unwrap_or_default());

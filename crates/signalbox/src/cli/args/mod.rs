@@ -2,15 +2,18 @@
 
 #[cfg(daemon)]
 pub(crate) mod admin;
+pub(crate) mod api;
+pub(crate) mod manage;
 mod run;
 pub(crate) mod vcs;
+pub(crate) mod workspace;
 
 use std::path::PathBuf;
 
 use clap::{Args, Parser, Subcommand, ValueEnum, ValueHint};
 use clap_complete::engine::ArgValueCompleter;
 
-pub(crate) use run::{ActionArgs, ListArgs, LogsArgs, RunCommand, StartArgs};
+pub(crate) use run::{ActionArgs, ListArgs, LogsArgs, RetryArgs, RunCommand, StartArgs};
 
 use super::complete;
 use super::sentinel::SentinelCommand;
@@ -153,9 +156,21 @@ pub(crate) enum Command {
     /// The output contains your token. Add it to ~/.terraformrc, or to the file in TF_CLI_CONFIG_FILE. `terraform plan` and
     /// `apply` then run remotely in any directory whose `cloud` block names this daemon.
     LoginConfig,
-    /// List, show, lock and unlock workspaces
+    /// List, create, change and lock workspaces
     #[command(subcommand)]
-    Workspace(WorkspaceCommand),
+    Workspace(workspace::WorkspaceCommand),
+    /// List, set and delete the variables of a workspace or a variable set
+    #[command(subcommand)]
+    Variable(manage::VariableCommand),
+    /// Share variables between workspaces
+    #[command(subcommand)]
+    VariableSet(manage::VariableSetCommand),
+    /// Send run events to Slack or a webhook
+    #[command(subcommand)]
+    Notification(manage::NotificationCommand),
+    /// Grant and revoke team access to API-managed workspaces
+    #[command(subcommand)]
+    TeamAccess(manage::TeamAccessCommand),
     /// Start, review, confirm and cancel runs
     #[command(subcommand)]
     Run(RunCommand),
@@ -165,7 +180,7 @@ pub(crate) enum Command {
     Logs(LogsArgs),
     /// Print the outputs of a workspace
     Output(OutputArgs),
-    /// List, pull and push the state of a workspace
+    /// List, pull, compare and push the state of a workspace
     #[command(subcommand)]
     State(StateCommand),
     /// Poll repositories, explain triggers, and plan pull requests
@@ -177,6 +192,12 @@ pub(crate) enum Command {
     /// List agent pools and their agents
     #[command(subcommand)]
     AgentPool(AgentPoolCommand),
+    /// Send an authenticated request to the daemon's API
+    ///
+    /// Prints the response, and exits with 1 unless its status is 2xx. Fields form a JSON body, in which the key
+    /// `data[attributes][name]` nests objects and `list[]` appends to an array. With GET or --input, fields are query
+    /// parameters. Other origins are refused, and redirects are not followed.
+    Api(api::ApiArgs),
     /// Test, apply and format Sentinel policies
     #[command(subcommand)]
     Sentinel(SentinelCommand),
@@ -217,44 +238,35 @@ pub(crate) enum AgentPoolCommand {
 }
 
 #[derive(Debug, Subcommand)]
-pub(crate) enum WorkspaceCommand {
-    /// List workspaces, each with its current run
-    #[command(alias = "ls")]
-    List,
-    /// Show a workspace
-    Show {
-        #[command(flatten)]
-        workspace: WorkspaceArg,
-    },
-    /// Lock a workspace: no run starts until it is unlocked
-    Lock {
-        #[command(flatten)]
-        workspace: WorkspaceArg,
-        /// Reason, shown to others
-        #[arg(long, value_name = "TEXT")]
-        reason: Option<String>,
-    },
-    /// Unlock a workspace
-    Unlock {
-        #[command(flatten)]
-        workspace: WorkspaceArg,
-        /// Unlock even if another user holds the lock
-        #[arg(long)]
-        force: bool,
-    },
-}
-
-#[derive(Debug, Subcommand)]
 pub(crate) enum StateCommand {
     /// List the resources in the current state
     List {
         #[command(flatten)]
         workspace: WorkspaceArg,
     },
-    /// Print the current state as terraform wrote it
+    /// Print or save a state as terraform wrote it
+    #[command(alias = "download")]
     Pull {
         #[command(flatten)]
         workspace: WorkspaceArg,
+        /// Serial or ID of the state version. Default: the current state
+        #[arg(value_name = "SERIAL")]
+        state: Option<String>,
+        /// Write a new file that only you can read, instead of printing
+        #[arg(long, short, value_name = "FILE", value_hint = ValueHint::FilePath)]
+        output: Option<PathBuf>,
+    },
+    /// Compare two state versions; sensitive values are hidden
+    Diff {
+        #[command(flatten)]
+        workspace: WorkspaceArg,
+        /// Serial or ID of the old version. Default: the one before the newest
+        from: Option<String>,
+        /// Serial or ID of the new version. Default: the newest
+        to: Option<String>,
+        /// Show values that the state does not mark as sensitive, even if the workspace has sensitive variables
+        #[arg(long)]
+        show_unmarked: bool,
     },
     /// List the state versions of a workspace, newest first
     History {

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 
 use clap::{Args, Subcommand, ValueEnum, ValueHint};
 use clap_complete::engine::ArgValueCompleter;
-use client::{NewRun, PlanOptions};
+use client::{NewRun, PlanOptions, RunSearch};
 
 use super::super::context::Context;
 use super::super::failure::Failure;
@@ -20,6 +20,11 @@ pub(crate) enum RunCommand {
     /// With --follow, streams the log and prompts for confirmation when the plan is ready. Without a terminal, it waits until
     /// the run is confirmed or discarded elsewhere.
     Start(Box<StartArgs>),
+    /// Run the configuration of a finished run again, with the same options
+    ///
+    /// The new run uses the workspace's current settings and variables, and your permissions. It always waits for
+    /// confirmation, even in a workspace with auto-apply. To plan newer code, use `run start`.
+    Retry(RetryArgs),
     /// List runs, newest first
     #[command(alias = "ls")]
     List(ListArgs),
@@ -154,6 +159,21 @@ impl StartArgs {
 }
 
 #[derive(Debug, Clone, Args)]
+pub(crate) struct RetryArgs {
+    #[command(flatten)]
+    pub(crate) run: RunArg,
+    /// Set a run variable, as for `run start`; required for those whose values are hidden or were not kept
+    #[arg(long, value_name = "NAME=VALUE", value_parser = variable::parse)]
+    pub(crate) var: Vec<variable::Argument>,
+    /// Set the run variables in this file; repeatable
+    #[arg(long, value_name = "FILE", value_hint = ValueHint::FilePath)]
+    pub(crate) var_file: Vec<PathBuf>,
+    /// Stream the log until the run finishes; the exit status reports the result
+    #[arg(long, short)]
+    pub(crate) follow: bool,
+}
+
+#[derive(Debug, Clone, Args)]
 pub(crate) struct ListArgs {
     /// Only runs of this workspace
     #[arg(value_name = "WORKSPACE", add = ArgValueCompleter::new(complete::workspaces))]
@@ -170,12 +190,33 @@ pub(crate) struct ListArgs {
     /// Only runs in this state; repeatable
     #[arg(long, short, value_name = "STATE", value_parser = StateFilter::parser(), ignore_case = true)]
     pub(crate) state: Vec<StateFilter>,
+    /// Only runs of this type; repeatable
+    #[arg(long = "type", value_name = "TYPE", value_parser = ["plan-and-apply", "plan-only", "destroy", "refresh-only", "save-plan", "empty-apply"])]
+    operation: Vec<String>,
+    /// Only runs that this user queued
+    #[arg(long, value_name = "USER")]
+    user: Option<String>,
+    /// Only runs of the commit that starts with this
+    #[arg(long, value_name = "SHA")]
+    commit: Option<String>,
+    /// Only runs whose ID, message, user or commit contains this text
+    #[arg(long, value_name = "TEXT")]
+    search: Option<String>,
     /// How many runs to list
     #[arg(long, short = 'n', value_name = "NUMBER", default_value = "20", value_parser = at_least_one)]
     pub(crate) limit: NonZeroUsize,
 }
 
 impl ListArgs {
+    pub(crate) fn search(&self) -> RunSearch {
+        RunSearch {
+            operations: self.operation.iter().map(|name| name.replace('-', "_")).collect(),
+            user: self.user.clone().unwrap_or_default(),
+            commit: self.commit.clone().unwrap_or_default(),
+            text: self.search.clone().unwrap_or_default(),
+        }
+    }
+
     /// The workspace whose runs are listed; none for all.
     pub(crate) fn workspace(&self) -> Option<&str> {
         self.workspace.as_deref().or(self.workspace_option.as_deref())

@@ -1,7 +1,7 @@
 use std::sync::LazyLock;
 
 use clap::builder::{PossibleValuesParser, TypedValueParser};
-use client::{Run, RunFilter};
+use client::{Run, RunFilter, RunSearch};
 use jiff::Timestamp;
 use lifecycle::State;
 use lifecycle::wire::run_status;
@@ -56,7 +56,11 @@ pub(super) async fn run(args: &ListArgs, context: &Context) -> Result<Exit, Fail
         let shapes: Vec<_> = runs.iter().map(RunShape::new).collect();
         output.document(&json!({ "runs": shapes, "has_more": more }), false)?;
     } else if runs.is_empty() {
-        output.note(if args.state.is_empty() { "no runs yet" } else { "no runs in that state" });
+        output.note(match args.state.is_empty() {
+            _ if args.search() != RunSearch::default() => "no runs match",
+            true => "no runs yet",
+            false => "no runs in that state",
+        });
     } else {
         output.print(&text(&runs, Timestamp::now(), output.width, output.paint))?;
         if more {
@@ -85,7 +89,10 @@ async fn find(args: &ListArgs, context: &Context) -> Result<(Vec<Run>, bool), Fa
     let mut runs = Vec::new();
     let mut next = Some(1);
     while let Some(number) = next.filter(|_| runs.len() < limit) {
-        let page = context.client.runs(&filter, number, u32::try_from(size).unwrap_or(u32::MAX)).await?;
+        let page = context
+            .client
+            .search_runs(&filter, &args.search(), number, u32::try_from(size).unwrap_or(u32::MAX))
+            .await?;
         next = page.next_page().filter(|next| *next > number);
         let wanted = |run: &Run| args.state.is_empty() || args.state.iter().any(|state| state.matches(run));
         runs.extend(page.items.into_iter().filter(wanted));

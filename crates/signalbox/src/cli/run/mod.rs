@@ -14,6 +14,7 @@ pub(crate) use list::StateFilter;
 pub(crate) async fn run(command: RunCommand, context: &Context) -> Result<Exit, Failure> {
     match command {
         RunCommand::Start(args) => Box::pin(start::run(&args, context)).await,
+        RunCommand::Retry(args) => Box::pin(start::retry(args, context)).await,
         RunCommand::List(args) => list::run(&args, context).await,
         RunCommand::Show { mut run } => {
             run.resolve(context).await?;

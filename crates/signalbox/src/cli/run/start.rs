@@ -1,6 +1,6 @@
 use client::{LockedBy, NewRun, Run, RunExtras, Workspace};
 
-use super::super::args::StartArgs;
+use super::super::args::{RetryArgs, StartArgs};
 use super::super::context::Context;
 use super::super::failure::{Exit, Failure};
 use super::super::follow::{self, Options};
@@ -8,9 +8,9 @@ use super::super::json_output::RunShape;
 use super::super::{names, paint, rejected_reload, terminal, variable};
 
 /// What may surprise who queued it.
-fn remarks(args: &StartArgs, workspace: &Workspace, run: &Run) -> Vec<String> {
+fn remarks(auto_apply: Option<bool>, workspace: &Workspace, run: &Run) -> Vec<String> {
     let mut remarks = Vec::new();
-    if args.auto_apply == Some(true) && !run.permissions.can_apply {
+    if auto_apply == Some(true) && !run.permissions.can_apply {
         remarks.push(format!(
             "applying in {} takes write access, which you don't have: its plan will wait for somebody who does",
             workspace.name
@@ -34,11 +34,33 @@ pub(super) async fn run(args: &StartArgs, context: &Context) -> Result<Exit, Fai
     extras.command_line_variables = variables.command_line;
     let new = NewRun { variables: variables.values, ..args.new_run() };
     let run = context.client.create_run_with(&workspace.id, &new, &extras).await?;
+    let remarks = [remarks(args.auto_apply, &workspace, &run), variables.remarks].concat();
+    report(&run, &workspace, remarks, args.follow, context).await
+}
+
+pub(super) async fn retry(mut args: RetryArgs, context: &Context) -> Result<Exit, Failure> {
+    let variables = variable::together(&args.var_file, &args.var)?;
+    args.run.resolve(context).await?;
+    let earlier = context.client.run(&args.run.run).await?;
+    let workspace = names::workspace(earlier.workspace_name.as_deref().unwrap_or_default(), context).await?;
+    let run = context.client.retry_run(&earlier, &variables.values, variables.command_line).await?;
+    let remarks = [remarks(None, &workspace, &run), variables.remarks].concat();
+    report(&run, &workspace, remarks, args.follow, context).await
+}
+
+/// Announces a queued run, and follows it if asked to.
+async fn report(
+    run: &Run,
+    workspace: &Workspace,
+    remarks: Vec<String>,
+    follows: bool,
+    context: &Context,
+) -> Result<Exit, Failure> {
     let output = context.output;
-    for remark in remarks(args, &workspace, &run).into_iter().chain(variables.remarks) {
+    for remark in remarks {
         output.note(&format!("{} {}", output.notes.with(paint::WAITS, "note:"), terminal::line(&remark)));
     }
-    if args.follow {
+    if follows {
         if !output.json {
             output.note(&format!(
                 "{}: queued in {}",

@@ -1,0 +1,64 @@
+//! `signalbox state diff`.
+
+use client::StateDiff;
+use review::Seen;
+use serde_json::{Value, json};
+
+use super::failure::Failure;
+use super::output::Output;
+use super::{paint, terminal};
+
+pub(super) fn print(diff: &StateDiff, output: Output) -> Result<(), Failure> {
+    if output.json {
+        return output.document(&shape(diff), false);
+    }
+    let from =
+        diff.from.as_ref().map_or_else(|| "no state".to_owned(), |from| format!("serial {}", from.serial));
+    let mut text =
+        format!("{from} -> serial {}: {}\n", diff.to.serial, text::count(diff.changes.len(), "difference"));
+    for change in &diff.changes {
+        let (mark, style) = match change.action {
+            "added" => ('+', paint::GOOD),
+            "removed" => ('-', paint::BAD),
+            _ => ('~', paint::WAITS),
+        };
+        text += &(output.paint.with(style, &format!("{mark} {}", terminal::line(&change.address))) + "\n");
+        for value in &change.values {
+            let sides = match mark {
+                '+' => shown(&value.after),
+                '-' => shown(&value.before),
+                _ => format!("{} -> {}", shown(&value.before), shown(&value.after)),
+            };
+            text += &format!("    {}\n", terminal::line(&format!("{}: {sides}", value.path)));
+        }
+    }
+    if diff.hides_all_values && !diff.changes.is_empty() {
+        output.note(
+            "All values are hidden, because the workspace may have sensitive variables that the state does not mark. \
+             --show-unmarked shows the unmarked ones.",
+        );
+    }
+    output.print(&text)
+}
+
+fn shown(side: &Seen) -> String {
+    match side {
+        Seen::Known(value) => value.to_string(),
+        Seen::Unset => "(not set)".to_owned(),
+        Seen::Sensitive | Seen::Unknown => "(sensitive value)".to_owned(),
+    }
+}
+
+fn shape(diff: &StateDiff) -> Value {
+    let version = |version: &client::StateVersion| json!({ "id": version.id, "serial": version.serial });
+    let change = |change: &client::StateChange| {
+        let value = |value: &review::ValueChange| json!({ "path": value.path, "before": value.before, "after": value.after });
+        json!({ "address": change.address, "action": change.action, "values": Value::from_iter(change.values.iter().map(value)) })
+    };
+    json!({
+        "from": diff.from.as_ref().map(version),
+        "to": version(&diff.to),
+        "hides_all_values": diff.hides_all_values,
+        "changes": Value::from_iter(diff.changes.iter().map(change)),
+    })
+}

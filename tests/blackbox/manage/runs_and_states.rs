@@ -1,0 +1,72 @@
+//! Retrying and filtering runs, and downloading and comparing states.
+
+use std::os::unix::fs::PermissionsExt as _;
+
+use serde_json::{Value, json};
+
+use super::{WITH_SECRET, apply_two_sizes, each, fails, json_of, ok, piped};
+use crate::support::{Setup, terraform};
+
+#[tokio::test]
+async fn a_retry_repeats_the_configuration_and_options_but_not_the_consent() {
+    let world = Setup::new()
+        .workspace_with("net", terraform::BROKEN_APPLY, |net| net.with("auto_apply = true"))
+        .start();
+    let start = "run start net --auto-apply --allow-new-state --target terraform_data.second -m first -f";
+    assert_eq!(piped(&world, "operator", start, "").0, 1);
+    std::fs::write(world.source("net").join("main.tf"), terraform::SIMPLE).unwrap();
+    fails(&world, "reader", "run retry net", 1, "plan access");
+    assert_eq!(piped(&world, "operator", "run retry net", "").0, 0);
+    let retry = world.reaches(&crate::terraform_cli::newest(&world).await, "Needs Confirmation").await;
+    assert!(!retry.auto_apply && !retry.allow_new_state && retry.message.ends_with(": first"));
+    assert_eq!(retry.options.target_addrs, ["terraform_data.second"]);
+    assert!(ok(&world, "run show net").contains("-/+ terraform_data.second"));
+    fails(&world, "operator", "run retry net", 1, "has not finished");
+}
+
+#[tokio::test]
+async fn a_retry_needs_the_run_variables_that_the_user_cannot_read() {
+    let world = Setup::new().workspace("net", terraform::SIMPLE).start();
+    ok(&world, "run start net --plan-only --var size=large -m audit -f");
+    let first = crate::terraform_cli::newest(&world).await;
+    fails(&world, "planner", &format!("run retry {}", first.id), 1, "values for size");
+    for (user, more, size) in [("planner", " --var size=tiny", "tiny"), ("owner", "", "large")] {
+        let (status, stdout, stderr) = piped(&world, user, &format!("run retry {} -f{more}", first.id), "");
+        assert!(status == 0 && stdout.contains(size), "{stdout}{stderr}");
+    }
+    let users = |filter: &str| each(&json_of(&world, &format!("run list {filter}"))["runs"], "created_by");
+    assert_eq!(users("--type plan-only"), json!(["owner", "planner", "owner"]));
+    assert_eq!(users("--user planner"), json!(["planner"]));
+    assert_eq!(users("net --search Retry"), json!(["owner", "planner"]));
+    assert_eq!(users("--type destroy"), json!([]));
+    assert_eq!(users("--commit abc"), json!([]));
+}
+
+#[test]
+fn states_are_downloaded_and_compared_without_their_secrets() {
+    let world = Setup::new().workspace("net", WITH_SECRET).start();
+    fails(&world, "owner", "state diff net", 1, "no state");
+    apply_two_sizes(&world);
+    let history = json_of(&world, "state history net");
+    let first = &history["states"].as_array().unwrap().last().unwrap()["serial"];
+    let diff = ok(&world, "state diff net");
+    assert!(diff.contains("input.size: \"small\" -> \"large\"") && diff.contains("~ output.key"), "{diff}");
+    assert!(diff.contains("input.keys[1]: (sensitive value) -> (sensitive value)"), "{diff}");
+    let shape = json_of(&world, &format!("state diff net {first}"));
+    assert_eq!(
+        each(&shape["changes"], "address"),
+        json!(["output.key", "terraform_data.copy", "terraform_data.thing"])
+    );
+    assert!(!format!("{diff}{shape}").contains("hunter"), "{diff}{shape}");
+    assert!(ok(&world, &format!("state diff net {first} {first}")).contains("0 differences"));
+    fails(&world, "owner", "state diff net 999", 1, "no state with serial");
+    fails(&world, "stranger", "state diff net", 1, "error");
+
+    let pull = format!("state pull net {first} -o old.tfstate");
+    ok(&world, &pull);
+    let file = world.path().join("old.tfstate");
+    assert_eq!(file.metadata().unwrap().permissions().mode() & 0o777, 0o600);
+    let saved: Value = serde_json::from_slice(&std::fs::read(file).unwrap()).unwrap();
+    assert_eq!(saved["outputs"]["key"]["value"], "hunter3-small");
+    fails(&world, "owner", &pull, 1, "name a new file");
+}
