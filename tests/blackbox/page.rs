@@ -42,7 +42,7 @@ impl Visitor {
         (answer.status(), answer.text().await.unwrap())
     }
 
-    async fn sends(&self, path: &str, form: &str) -> (StatusCode, String) {
+    pub async fn sends(&self, path: &str, form: &str) -> (StatusCode, String) {
         let answer =
             post(&self.http, &format!("{}{path}", self.address), &self.cookie, form.to_owned()).await;
         (answer.status(), answer.text().await.unwrap())

@@ -127,6 +127,24 @@ async fn override_policies(visitor: &Visitor, run: &str, comment: Option<&str>) 
     visitor.client.override_policy_check(check, comment).await.map(drop)
 }
 
+/// Queues the run again as the visitor, and shows the new run.
+pub(crate) async fn retry(visitor: Visitor, Path(place): Path<Place>) -> Result<Response> {
+    let run = visitor.client.run(&place.run).await?;
+    if run.workspace_name.as_ref() != Some(&place.workspace) {
+        return Err(Problem::not_found(format!(
+            "The workspace {} has no run {}.",
+            place.workspace, place.run
+        )));
+    }
+    match visitor.client.retry_run(&run, &[], Vec::new()).await {
+        Ok(new) => Ok(Redirect::to(&Place { run: new.resource.id, ..place }.address()).into_response()),
+        Err(ClientError::Conflict(why) | ClientError::Invalid(why)) => {
+            run::with_notice(&visitor, place, format!("The retry failed: {why}.")).await
+        }
+        Err(error) => Err(error.into()),
+    }
+}
+
 /// Says something of a run.
 pub(crate) async fn comment(
     visitor: Visitor,

@@ -13,7 +13,7 @@ pub(crate) struct Frame {
     pub(crate) user: String,
     /// The organization that the page is of.
     pub(crate) organization: Option<String>,
-    /// The part of the page that is shown: `workspaces`, `agents`, `people`, `policies`, `tokens`.
+    /// The part of the page that is shown: `workspaces`, `variable-sets`, `agents`, `people`, `policies`, `tokens`.
     pub(crate) part: &'static str,
     /// Set for owners while the daemon uses an outdated configuration.
     pub(crate) rejected_reload: Option<wire::RejectedReload>,

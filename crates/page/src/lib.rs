@@ -13,6 +13,7 @@
 //! account     signing in with an account that somebody has elsewhere
 //! login       a token for `terraform login`
 //! workspaces, workspace, run, log, …   a module for each page, with its template in templates/
+//! manage      the forms for API-managed objects, built with `form`
 //! live        what changes, for the script
 //! ```
 //!
@@ -33,23 +34,28 @@ mod changes;
 mod claims;
 mod codes;
 mod decide;
+mod form;
 mod frame;
 mod guard;
 mod live;
 mod log;
 mod log_lines;
 mod login;
+mod manage;
 mod organization;
 mod parts;
 mod plan;
 mod problem;
 mod run;
+mod run_filter;
 mod session;
 mod site;
 mod stages;
+mod state;
 mod tokens;
 mod values;
 mod workspace;
+mod workspace_head;
 mod workspaces;
 
 use axum::Router;
@@ -85,11 +91,10 @@ pub fn router(site: Site) -> Router {
         .route("/app/{organization}/people", get(organization::people))
         .route("/app/{organization}/policies", get(organization::policies))
         .route("/app/{organization}/workspaces/{workspace}", get(workspace::show))
-        .route("/app/{organization}/workspaces/{workspace}/runs", get(workspace::runs).post(workspace::start))
-        .route(
-            "/app/{organization}/workspaces/{workspace}/state",
-            get(workspace::state).post(workspace::roll_back),
-        )
+        .route("/app/{organization}/workspaces/{workspace}/runs", get(workspace::show).post(workspace::start))
+        .route("/app/{organization}/workspaces/{workspace}/state", get(state::show).post(state::roll_back))
+        .route("/app/{organization}/workspaces/{workspace}/state/diff", get(state::diff))
+        .route("/app/{organization}/workspaces/{workspace}/state/{id}/download", get(state::download))
         .route("/app/{organization}/workspaces/{workspace}/variables", get(workspace::variables))
         .route("/app/{organization}/workspaces/{workspace}/lock", post(workspace::lock))
         .route("/app/{organization}/workspaces/{workspace}/unlock", post(workspace::unlock))
@@ -102,7 +107,9 @@ pub fn router(site: Site) -> Router {
         .route(&of_run("/logs/{stage}/part"), get(log::part))
         .route(&of_run("/logs/{stage}/stream"), get(live::log))
         .route(&of_run("/comments"), post(decide::comment))
+        .route(&of_run("/retry"), post(decide::retry))
         .route(&of_run("/{action}"), post(decide::act))
+        .merge(manage::routes())
         .layer(axum::middleware::from_fn_with_state(site.clone(), guard::guard))
         .layer(CompressionLayer::new())
         .with_state(site)

@@ -39,6 +39,15 @@ impl Problem {
     }
 }
 
+/// What is there for who may see it.
+pub(crate) fn unless_hidden<T>(read: Result<T, ClientError>) -> Result<Option<T>, ClientError> {
+    match read {
+        Ok(read) => Ok(Some(read)),
+        Err(ClientError::NotFound(_)) => Ok(None),
+        Err(error) => Err(error),
+    }
+}
+
 impl From<getrandom::Error> for Problem {
     fn from(_: getrandom::Error) -> Self {
         Self::new(StatusCode::INTERNAL_SERVER_ERROR, "The system's random number generator failed.")

@@ -98,6 +98,7 @@ struct RunPage {
     run: Run,
     spans: Vec<Span>,
     decision: Decision,
+    can_retry: bool,
     review: Option<Review>,
     changes: Changes,
     drift: Changes,
@@ -170,6 +171,7 @@ async fn of(visitor: &Visitor, place: Place, wanted: Wanted, notice: Option<Stri
         frame: Frame::new(visitor, &place.organization, "workspaces"),
         spans: spans(&run, Timestamp::now()),
         decision: Decision::of(&run, review.as_ref(), Timestamp::now()),
+        can_retry: run.is_final() && workspace.permissions.can_queue_run,
         failed_policies,
         passed_policies,
         place,
@@ -297,6 +299,10 @@ impl RunPage {
         let facts = facts.into_iter().filter(|(is, _)| *is).map(|(_, name)| name);
         let auto_apply = self.run.auto_apply.then_some("auto-apply");
         facts.chain(self.run.options.modes()).chain(auto_apply).collect::<Vec<_>>().join(", ")
+    }
+
+    fn retry_obstacle(&self) -> Option<String> {
+        self.run.retry_obstacle(&[])
     }
 
     fn commit_subject(&self) -> &str {

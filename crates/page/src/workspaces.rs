@@ -5,15 +5,16 @@ use std::collections::BTreeMap;
 use askama::Template;
 use axum::extract::{Path, Query};
 use axum::response::{Html, IntoResponse as _, Redirect, Response};
-use client::{Page, Workspace, WorkspaceFilter};
+use client::{LabeledWorkspace, Page, WorkspaceFilter};
 use lifecycle::{State, wire as status};
 use serde::Deserialize;
-use wire::WorkspaceCounts;
+use wire::{Project, WorkspaceCounts};
 
 use crate::frame::{Frame, page};
 use crate::parts::Pages;
 use crate::problem::Result;
 use crate::session::{Visitor, frame_of};
+use crate::workspace_head::can_create_in;
 
 const PAGE: u32 = 50;
 
@@ -87,7 +88,9 @@ struct WorkspacesPage {
     organization: String,
     choices: Vec<Choice>,
     wanted: Wanted,
-    workspaces: Vec<Workspace>,
+    workspaces: Vec<LabeledWorkspace>,
+    projects: Vec<Project>,
+    can_create: bool,
     pages: Pages,
     /// There are none at all.
     is_new: bool,
@@ -100,6 +103,9 @@ pub(crate) struct Wanted {
     q: String,
     #[serde(default)]
     tag: String,
+    /// The ID of a project.
+    #[serde(default)]
+    project: String,
     /// The name of a group.
     #[serde(default)]
     show: String,
@@ -111,7 +117,13 @@ impl Wanted {
     fn address(&self, organization: &str, show: &str, page: u32) -> String {
         let mut query = url::form_urlencoded::Serializer::new(String::new());
         let page = if page > 1 { page.to_string() } else { String::new() };
-        for (name, value) in [("q", &*self.q), ("tag", &*self.tag), ("show", show), ("page", &*page)] {
+        for (name, value) in [
+            ("q", &*self.q),
+            ("tag", &*self.tag),
+            ("project", &*self.project),
+            ("show", show),
+            ("page", &*page),
+        ] {
             if !value.is_empty() {
                 query.append_pair(name, value);
             }
@@ -164,14 +176,20 @@ pub(crate) async fn list(
         by_attention: true,
     };
     let number = wanted.page.parse().unwrap_or(1).max(1);
-    let (found, counts) =
-        futures::try_join!(client.workspaces(&filter, number, PAGE), client.workspace_counts())?;
+    let project = text(&wanted.project);
+    let (found, counts, projects) = futures::try_join!(
+        client.labeled_workspaces(&filter, project.as_deref(), number, PAGE),
+        client.workspace_counts(),
+        client.projects()
+    )?;
     let pages = Pages::of(&found, |page| wanted.address(&organization, &wanted.show, page));
     let Page { items: workspaces, .. } = found;
     page(&WorkspacesPage {
         frame: Frame::new(&visitor, &organization, "workspaces"),
         choices: choices(&organization, &wanted, &counts),
         is_new: counts.total == 0,
+        can_create: projects.iter().any(can_create_in),
+        projects,
         organization,
         wanted,
         workspaces,

@@ -2,6 +2,7 @@
 
 mod api_command;
 mod commands;
+mod pages;
 mod runs_and_states;
 
 use std::io::Write as _;

@@ -1,0 +1,86 @@
+//! The form for a notification of a workspace.
+
+use axum::extract::{Form, Path};
+use axum::response::{Redirect, Response};
+use client::{Client, DEFAULT_TRIGGERS, Scope, TRIGGERS};
+use wire::{Notification, NotificationSettings, Patch};
+
+use crate::form::{Deletion, Field, FormPage, Submitted, edited};
+use crate::problem::Result;
+use crate::session::Visitor;
+use crate::workspace_head::{Head, ItemPlace};
+
+fn fields(notification: Option<&Notification>) -> Vec<Field> {
+    let is_new = notification.is_none();
+    let mut fields =
+        vec![Field::line("name", "Name", notification.map_or("", |one| &one.name)).required(true)];
+    let types = [("slack", "Slack"), ("generic", "Webhook (JSON)")];
+    fields.extend(is_new.then(|| Field::select("destination-type", "Type", "", types)));
+    let help = |for_new| if is_new { for_new } else { "Leave it empty to keep the current one." };
+    fields.extend([
+        Field::line("url", "URL", "").secret(true).required(is_new).help(help("It is not shown again.")),
+        Field::line("token", "Signing key", "").secret(true).help(help("Optional, for webhooks.")),
+        Field::checkbox("enabled", "Enabled", notification.is_none_or(|one| one.enabled))
+            .help("Saving an enabled notification sends a test message. Choose its events:"),
+    ]);
+    let is_sent = |name| {
+        notification
+            .map_or(DEFAULT_TRIGGERS.contains(&name), |one| one.triggers.iter().any(|own| own == name))
+    };
+    fields.extend(TRIGGERS.map(|(name, label)| Field::checkbox(name, label, is_sent(name))));
+    fields
+}
+
+fn settings(submitted: &Submitted, is_new: bool) -> NotificationSettings {
+    let names = TRIGGERS.map(|(name, _)| name);
+    let sets_triggers = is_new || names.iter().any(|name| !submitted.toggled(name).is_kept());
+    let triggers = names.into_iter().filter(|name| submitted.is_checked(name)).map(str::to_owned).collect();
+    NotificationSettings {
+        name: submitted.changed("name"),
+        destination_type: submitted.changed("destination-type"),
+        enabled: if is_new {
+            Patch::Set(submitted.is_checked("enabled"))
+        } else {
+            submitted.toggled("enabled")
+        },
+        url: submitted.secret("url").map(|url| url.trim().to_owned()),
+        token: submitted.secret("token"),
+        triggers: if sets_triggers { Patch::Set(triggers) } else { Patch::Keep },
+    }
+}
+
+async fn form(visitor: &Visitor, place: &ItemPlace) -> Result<(Client, Head, Option<String>, FormPage)> {
+    let (client, frame, head) = Head::of(visitor, &place.workspace, "settings").await?;
+    head.require_admin("change this workspace's notifications")?;
+    let all = client.notifications(&Scope::Workspace(head.workspace.id.clone())).await?;
+    let found = edited(all, &place.id, |one| &one.id)?;
+    let deletion = found.as_ref().map(|one| Deletion {
+        path: format!("{}/notifications/{}", head.address, one.id),
+        label: "Delete notification",
+        warning: "No more messages are sent to its URL.",
+    });
+    let title = if found.is_some() { "Edit notification" } else { "New notification" };
+    let form = FormPage::new(frame, title, head.link_to_tab(), fields(found.as_ref())).deletion(deletion);
+    Ok((client, head, found.map(|one| one.id), form))
+}
+
+pub(super) async fn edit(visitor: Visitor, Path(place): Path<ItemPlace>) -> Result<Response> {
+    form(&visitor, &place).await?.3.show()
+}
+
+pub(super) async fn save(
+    visitor: Visitor,
+    Path(place): Path<ItemPlace>,
+    Form(submitted): Form<Submitted>,
+) -> Result<Response> {
+    let (client, head, id, form) = form(&visitor, &place).await?;
+    let scope = Scope::Workspace(head.workspace.id.clone());
+    let saved = client.save_notification(&scope, id.as_deref(), &settings(&submitted, id.is_none())).await;
+    form.finish(&submitted, saved.map(|_| head.tab_path()))
+}
+
+pub(super) async fn delete(visitor: Visitor, Path(place): Path<ItemPlace>) -> Result<Redirect> {
+    let (client, head, ..) = form(&visitor, &place).await?;
+    client.delete_notification(&place.id).await?;
+    Ok(Redirect::to(&head.tab_path()))
+}

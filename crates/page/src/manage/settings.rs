@@ -1,0 +1,91 @@
+//! The settings tab of a workspace, with the forms for its tags and its deletion.
+
+use askama::Template;
+use axum::extract::{Form, Path};
+use axum::response::{Html, Response};
+use client::{Client, Grant, LabeledWorkspace, Scope};
+use wire::Notification;
+
+use crate::form::{Field, FormPage, Submitted, lines};
+use crate::frame::{Frame, page};
+use crate::problem::{Result, unless_hidden};
+use crate::session::Visitor;
+use crate::workspace_head::{Head, Place};
+
+#[derive(Template)]
+#[template(path = "settings.html")]
+struct SettingsPage {
+    frame: Frame,
+    head: Head,
+    project: String,
+    tags: Vec<String>,
+    /// `None` without admin access.
+    notifications: Option<Vec<Notification>>,
+    grants: Vec<Grant>,
+}
+
+pub(super) async fn show(visitor: Visitor, Path(place): Path<Place>) -> Result<Html<String>> {
+    let (client, frame, head) = Head::of(&visitor, &place, "settings").await?;
+    let id = &head.workspace.id;
+    let LabeledWorkspace { project, tags, .. } = client.labeled_workspace(id).await?;
+    let notifications = unless_hidden(client.notifications(&Scope::Workspace(id.clone())).await)?;
+    let grants = client.grants(id).await?;
+    page(&SettingsPage { frame, head, project, tags, notifications, grants })
+}
+
+async fn tags_form(visitor: &Visitor, place: &Place) -> Result<(Client, Head, FormPage)> {
+    let (client, frame, head) = Head::of(visitor, place, "settings").await?;
+    head.require_admin("change this workspace's tags")?;
+    let tags = Field::area("tags", "Tags", &client.own_tags(&head.workspace).await?.join("\n"))
+        .help("One per line: a name, or key=value. Tags of the project are inherited.");
+    let form = FormPage::new(frame, "Edit tags", head.link_to_tab(), vec![tags]);
+    Ok((client, head, form))
+}
+
+pub(super) async fn edit_tags(visitor: Visitor, Path(place): Path<Place>) -> Result<Response> {
+    tags_form(&visitor, &place).await?.2.show()
+}
+
+pub(super) async fn save_tags(
+    visitor: Visitor,
+    Path(place): Path<Place>,
+    Form(submitted): Form<Submitted>,
+) -> Result<Response> {
+    let (client, head, form) = tags_form(&visitor, &place).await?;
+    let saved = match submitted.changed("tags").apply(None) {
+        Some(tags) => client.set_tags(&head.workspace, &lines(&tags)).await,
+        None => Ok(()),
+    };
+    form.finish(&submitted, saved.map(|()| head.tab_path()))
+}
+
+async fn deletion_form(visitor: &Visitor, place: &Place) -> Result<(Client, Head, FormPage)> {
+    let (client, frame, head) = Head::of(visitor, place, "settings").await?;
+    let may = head.workspace.permissions;
+    head.require_api_managed(may.can_destroy, "delete this workspace")?;
+    let name = Field::line("confirmation", "Type the workspace's name to confirm", "")
+        .required(true)
+        .help("Its runs, variables and state are deleted. This cannot be undone.");
+    let force = Field::checkbox("force", "Delete it even if it is in use or manages resources", false)
+        .help("The resources are not destroyed.");
+    let fields = std::iter::once(name).chain(may.can_force_delete.then_some(force)).collect();
+    let form = FormPage::new(frame, format!("Delete {}", head.workspace.name), head.link_to_tab(), fields);
+    Ok((client, head, form.button("Delete workspace").dangerous()))
+}
+
+pub(super) async fn confirm_deletion(visitor: Visitor, Path(place): Path<Place>) -> Result<Response> {
+    deletion_form(&visitor, &place).await?.2.show()
+}
+
+pub(super) async fn delete(
+    visitor: Visitor,
+    Path(place): Path<Place>,
+    Form(submitted): Form<Submitted>,
+) -> Result<Response> {
+    let (client, head, form) = deletion_form(&visitor, &place).await?;
+    if submitted.text("confirmation").trim() != head.workspace.name {
+        return form.refuse(&submitted, format!("The name does not match. Type {}.", head.workspace.name));
+    }
+    let deleted = client.delete_workspace(&head.workspace.id, submitted.is_checked("force")).await;
+    form.finish(&submitted, deleted.map(|()| format!("/app/{}/workspaces", place.organization)))
+}

@@ -1,0 +1,135 @@
+//! The form for a variable of a workspace or of a variable set.
+
+use axum::extract::{Form, Path};
+use axum::response::{Redirect, Response};
+use client::{Client, VariableOwner};
+use serde::Deserialize;
+use wire::{Variable, VariableSettings};
+
+use super::variable_set::{self, SetPlace};
+use crate::form::{Deletion, Field, FormPage, Submitted, edited};
+use crate::frame::Frame;
+use crate::problem::Result;
+use crate::session::Visitor;
+use crate::workspace_head::{Head, Place};
+
+/// The path has either a workspace or a set.
+#[derive(Deserialize)]
+pub(super) struct VariablePlace {
+    organization: String,
+    workspace: Option<String>,
+    set: Option<String>,
+    id: String,
+}
+
+/// A variable that the visitor may change, or create.
+struct Target {
+    client: Client,
+    owner: VariableOwner,
+    variable: Option<Variable>,
+    /// The label and path of the page that lists the owner's variables.
+    parent: (String, String),
+    /// The path of the form.
+    path: String,
+}
+
+impl Target {
+    async fn of(visitor: &Visitor, place: VariablePlace) -> Result<(Frame, Self)> {
+        let VariablePlace { organization, workspace, set, id } = place;
+        let (client, frame, owner, parent, base) = if let Some(workspace) = workspace {
+            let (client, frame, head) =
+                Head::of(visitor, &Place { organization, workspace }, "variables").await?;
+            head.require_api_managed(
+                head.workspace.permissions.can_update_variable,
+                "change this workspace's variables",
+            )?;
+            (
+                client,
+                frame,
+                VariableOwner::Workspace(head.workspace.id.clone()),
+                head.link_to_tab(),
+                head.address,
+            )
+        } else {
+            let place = SetPlace { organization, set: set.unwrap_or_default() };
+            let (client, frame) = variable_set::as_manager(visitor, &place).await?;
+            let set = client.variable_set(&place.set).await?.set;
+            (client, frame, VariableOwner::Set(set.id), (set.attributes.name, place.path()), place.path())
+        };
+        let variable = edited(client.variables_in(&owner).await?, &id, |one| &one.id)?;
+        Ok((frame, Self { client, owner, variable, parent, path: format!("{base}/variables/{id}") }))
+    }
+
+    fn was_sensitive(&self) -> bool {
+        self.variable.as_ref().is_some_and(|variable| variable.sensitive)
+    }
+
+    fn form(&self, frame: Frame, is_sensitive: bool) -> FormPage {
+        let variable = self.variable.as_ref();
+        let text = |of: fn(&Variable) -> &str| variable.map_or("", of);
+        let categories = [("terraform", "Terraform variable"), ("env", "Environment variable")];
+        let value = Field::area("value", "Value", text(|one| one.value.as_deref().unwrap_or_default()))
+            .secret(is_sensitive)
+            .help(if self.was_sensitive() {
+                "Sensitive. Leave it empty to keep the current value."
+            } else {
+                ""
+            });
+        let mut fields = vec![
+            Field::line("key", "Name", text(|one| &one.key)).required(true),
+            value,
+            Field::select("category", "Category", text(|one| &one.category), categories),
+            Field::checkbox("hcl", "Parse the value as HCL", variable.is_some_and(|one| one.hcl)),
+        ];
+        if !self.was_sensitive() {
+            fields.push(
+                Field::checkbox("sensitive", "Sensitive", false).help("The value is never shown again."),
+            );
+        }
+        fields.push(Field::area("description", "Description", text(|one| &one.description)));
+        let deletion = variable.map(|_| Deletion {
+            path: self.path.clone(),
+            label: "Delete variable",
+            warning: "Runs that are already queued still use it.",
+        });
+        let title = if variable.is_some() { "Edit variable" } else { "New variable" };
+        FormPage::new(frame, title, self.parent.clone(), fields).deletion(deletion)
+    }
+}
+
+pub(super) async fn edit(visitor: Visitor, Path(place): Path<VariablePlace>) -> Result<Response> {
+    let (frame, target) = Target::of(&visitor, place).await?;
+    target.form(frame, target.was_sensitive()).show()
+}
+
+pub(super) async fn save(
+    visitor: Visitor,
+    Path(place): Path<VariablePlace>,
+    Form(submitted): Form<Submitted>,
+) -> Result<Response> {
+    let (frame, target) = Target::of(&visitor, place).await?;
+    let is_sensitive = target.was_sensitive() || submitted.is_checked("sensitive");
+    let form = target.form(frame, is_sensitive);
+    let id = target.variable.as_ref().map(|variable| variable.id.as_str());
+    // After an error the secret field is empty, and saving again must not store that.
+    if is_sensitive && id.is_none() && submitted.text("value").is_empty() {
+        return form.refuse(&submitted, "Value: a sensitive variable needs a value");
+    }
+    let settings = VariableSettings {
+        key: submitted.changed("key").map(|key| key.trim().to_owned()),
+        value: submitted.changed("value"),
+        description: submitted.changed("description"),
+        sensitive: submitted.toggled("sensitive"),
+        category: submitted.changed("category"),
+        hcl: submitted.toggled("hcl"),
+    };
+    let saved = target.client.save_variable(&target.owner, id, &settings).await;
+    form.finish(&submitted, saved.map(|_| target.parent.1.clone()))
+}
+
+pub(super) async fn delete(visitor: Visitor, Path(place): Path<VariablePlace>) -> Result<Redirect> {
+    let id = place.id.clone();
+    let (_, target) = Target::of(&visitor, place).await?;
+    target.client.delete_variable(&target.owner, &id).await?;
+    Ok(Redirect::to(&target.parent.1))
+}

@@ -1,0 +1,189 @@
+//! The pages and forms of variable sets.
+
+use askama::Template;
+use axum::extract::{Form, Path};
+use axum::response::{Html, Redirect, Response};
+use client::{AttachedSet, Client, Scope, VariableOwner};
+use serde::Deserialize;
+use wire::{Variable, VariableSet, VariableSetSettings};
+
+use crate::form::{Deletion, Field, FormPage, NEW, Submitted, require};
+use crate::frame::{Frame, page};
+use crate::problem::{Result, unless_hidden};
+use crate::session::Visitor;
+
+const PART: &str = "variable-sets";
+
+#[derive(Deserialize)]
+pub(super) struct SetPlace {
+    pub(super) organization: String,
+    pub(super) set: String,
+}
+
+fn list_path(organization: &str) -> String {
+    format!("/app/{organization}/{PART}")
+}
+
+impl SetPlace {
+    pub(super) fn path(&self) -> String {
+        format!("{}/{}", list_path(&self.organization), self.set)
+    }
+}
+
+/// Refuses a visitor who may not manage variable sets.
+pub(super) async fn as_manager(visitor: &Visitor, place: &SetPlace) -> Result<(Client, Frame)> {
+    let client = visitor.client.in_organization(&place.organization);
+    require(client.can_manage_variable_sets().await?, "change variable sets")?;
+    Ok((client, Frame::new(visitor, &place.organization, PART)))
+}
+
+#[derive(Template)]
+#[template(path = "variable_sets.html")]
+struct ListPage {
+    frame: Frame,
+    list_path: String,
+    /// `None` if the visitor may not read them.
+    sets: Option<Vec<VariableSet>>,
+    can_edit: bool,
+}
+
+pub(super) async fn list(visitor: Visitor, Path(organization): Path<String>) -> Result<Html<String>> {
+    let client = visitor.client.in_organization(&organization);
+    page(&ListPage {
+        can_edit: client.can_manage_variable_sets().await?,
+        sets: unless_hidden(client.variable_sets().await)?,
+        frame: Frame::new(&visitor, &organization, PART),
+        list_path: list_path(&organization),
+    })
+}
+
+#[derive(Template)]
+#[template(path = "variable_set.html")]
+struct SetPage {
+    frame: Frame,
+    list_path: String,
+    address: String,
+    set: VariableSet,
+    scopes: Vec<(Scope, String)>,
+    variables: Vec<Variable>,
+    can_edit: bool,
+}
+
+pub(super) async fn show(visitor: Visitor, Path(place): Path<SetPlace>) -> Result<Html<String>> {
+    let client = visitor.client.in_organization(&place.organization);
+    let AttachedSet { set, scopes, .. } = client.variable_set(&place.set).await?;
+    page(&SetPage {
+        variables: client.variables_in(&VariableOwner::Set(set.id.clone())).await?,
+        can_edit: client.can_manage_variable_sets().await?,
+        frame: Frame::new(&visitor, &place.organization, PART),
+        list_path: list_path(&place.organization),
+        address: place.path(),
+        set,
+        scopes,
+    })
+}
+
+async fn form(visitor: &Visitor, place: &SetPlace) -> Result<(Client, FormPage)> {
+    let (client, frame) = as_manager(visitor, place).await?;
+    let set = if place.set == NEW { None } else { Some(client.variable_set(&place.set).await?.set) };
+    let set = set.as_ref();
+    let fields = vec![
+        Field::line("name", "Name", set.map_or("", |set| &set.name)).required(true),
+        Field::area("description", "Description", set.map_or("", |set| &set.description)),
+        Field::checkbox("global", "Apply to every workspace", set.is_some_and(|set| set.global)),
+        Field::checkbox("priority", "Priority", set.is_some_and(|set| set.priority))
+            .help("Its values override those of runs and API-managed workspaces."),
+    ];
+    let Some(set) = set else {
+        let parent = ("Variable sets".to_owned(), list_path(&place.organization));
+        return Ok((client, FormPage::new(frame, "New variable set", parent, fields)));
+    };
+    let deletion = Deletion {
+        path: place.path(),
+        label: "Delete variable set",
+        warning: "Its variables are deleted, and later runs do not get them. This cannot be undone.",
+    };
+    let form = FormPage::new(frame, "Edit variable set", (set.name.clone(), place.path()), fields);
+    Ok((client, form.deletion(Some(deletion))))
+}
+
+pub(super) async fn edit(visitor: Visitor, Path(place): Path<SetPlace>) -> Result<Response> {
+    form(&visitor, &place).await?.1.show()
+}
+
+pub(super) async fn save(
+    visitor: Visitor,
+    Path(place): Path<SetPlace>,
+    Form(submitted): Form<Submitted>,
+) -> Result<Response> {
+    let (client, form) = form(&visitor, &place).await?;
+    let settings = VariableSetSettings {
+        name: submitted.changed("name"),
+        description: submitted.changed("description"),
+        global: submitted.toggled("global"),
+        priority: submitted.toggled("priority"),
+    };
+    let saved = client.save_variable_set(Some(place.set.as_str()).filter(|id| *id != NEW), &settings).await;
+    form.finish(&submitted, saved.map(|set| SetPlace { set: set.id, ..place }.path()))
+}
+
+pub(super) async fn delete(visitor: Visitor, Path(place): Path<SetPlace>) -> Result<Redirect> {
+    as_manager(&visitor, &place).await?.0.delete_variable_set(&place.set).await?;
+    Ok(Redirect::to(&list_path(&place.organization)))
+}
+
+/// The name is typed, because a list of thousands of workspaces would be unusable.
+async fn attach_form(visitor: &Visitor, place: &SetPlace) -> Result<(Client, FormPage)> {
+    let (client, frame) = as_manager(visitor, place).await?;
+    let parent = (client.variable_set(&place.set).await?.set.attributes.name, place.path());
+    let fields = vec![
+        Field::select(
+            "type",
+            "Attach to",
+            "",
+            [("workspaces", "A workspace"), ("projects", "All workspaces of a project")],
+        ),
+        Field::line("name", "Name of the workspace or project", "").required(true),
+    ];
+    Ok((client, FormPage::new(frame, "Attach variable set", parent, fields).button("Attach")))
+}
+
+pub(super) async fn choose_scope(visitor: Visitor, Path(place): Path<SetPlace>) -> Result<Response> {
+    attach_form(&visitor, &place).await?.1.show()
+}
+
+pub(super) async fn attach(
+    visitor: Visitor,
+    Path(place): Path<SetPlace>,
+    Form(submitted): Form<Submitted>,
+) -> Result<Response> {
+    let (client, form) = attach_form(&visitor, &place).await?;
+    let name = submitted.text("name").trim().to_owned();
+    let (noun, scope) = if submitted.text("type") == "projects" {
+        let project = client.projects().await?.into_iter().find(|project| project.name == name);
+        ("project", project.map(|project| Scope::Project(project.id)))
+    } else {
+        // `.` and `..` would be read as path segments
+        let workspace = if name.trim_matches('.').is_empty() {
+            None
+        } else {
+            unless_hidden(client.workspace(&name).await)?
+        };
+        ("workspace", workspace.map(|workspace| Scope::Workspace(workspace.resource.id)))
+    };
+    let Some(scope) = scope else {
+        return form.refuse(&submitted, format!("There is no {noun} named {name}."));
+    };
+    form.finish(&submitted, client.attach_variable_set(&place.set, &scope).await.map(|()| place.path()))
+}
+
+pub(super) async fn detach(
+    visitor: Visitor,
+    Path(place): Path<SetPlace>,
+    Form(submitted): Form<Submitted>,
+) -> Result<Redirect> {
+    let id = submitted.text("id");
+    let scope = if submitted.text("type") == "projects" { Scope::Project(id) } else { Scope::Workspace(id) };
+    as_manager(&visitor, &place).await?.0.detach_variable_set(&place.set, &scope).await?;
+    Ok(Redirect::to(&place.path()))
+}

@@ -1,0 +1,162 @@
+//! The form that creates or edits a workspace.
+
+use axum::extract::{Form, Path};
+use axum::response::Response;
+use client::{Client, Workspace};
+use wire::{Patch, Project, VcsRepoSettings, WorkspaceSettings};
+
+use crate::form::{Field, FormPage, Submitted, lines, require};
+use crate::frame::Frame;
+use crate::problem::Result;
+use crate::session::Visitor;
+use crate::workspace_head::{Head, Place, can_create_in};
+
+/// `projects` are those that the workspace can be put in.
+fn fields(workspace: Option<&Workspace>, projects: &[Project]) -> Vec<Field> {
+    let text = |of: fn(&Workspace) -> &str| workspace.map_or("", of);
+    let is = |of: fn(&Workspace) -> bool| workspace.is_some_and(of);
+    let repository =
+        |member: &str| workspace.and_then(|one| one.vcs_repo.as_ref()?[member].as_str()).unwrap_or_default();
+    let default_project =
+        projects.iter().find(|project| project.is_unified).map_or("", |project| &project.id);
+    let project =
+        workspace.and_then(|one| one.relationships.project.to_one()).map_or(default_project, |to| &to.id);
+    let mode =
+        workspace.filter(|one| one.setting_overwrites.execution_mode).map_or("", |one| &one.execution_mode);
+    let engines = [("terraform", "Terraform"), ("tofu", "OpenTofu")];
+    let var_files = workspace.map(|one| one.commands.var_files.join("\n")).unwrap_or_default();
+    vec![
+        Field::line("name", "Name", text(|one| &one.name)).required(true).help("Letters, digits, - and _."),
+        Field::area("description", "Description", text(|one| one.description.as_deref().unwrap_or_default())),
+        Field::select(
+            "project",
+            "Project",
+            project,
+            projects.iter().map(|one| (one.id.as_str(), one.name.as_str())),
+        ),
+        Field::line("working-directory", "Working directory", text(|one| &one.working_directory)),
+        Field::select(
+            "engine",
+            "Engine",
+            text(|one| &one.commands.engine),
+            workspace.is_none().then_some(("", "Default")).into_iter().chain(engines),
+        ),
+        Field::line("terraform-version", "Version", text(|one| &one.terraform_version))
+            .help("A version or a constraint. Leave it empty for the default."),
+        Field::select(
+            "execution-mode",
+            "Execution mode",
+            mode,
+            [("", "Project default"), ("remote", "Remote"), ("local", "Local")],
+        ),
+        Field::area("var-files", "Variable files", &var_files)
+            .help("One per line, relative to the working directory."),
+        Field::line("identifier", "Repository", repository("identifier"))
+            .help("owner/name. Leave it empty to upload the configuration with each run."),
+        Field::line("branch", "Branch", repository("branch")),
+        Field::line("oauth-token-id", "OAuth token ID", repository("oauth-token-id"))
+            .help("Of the repository's VCS connection."),
+        Field::checkbox("auto-apply", "Apply plans without confirmation", is(|one| one.auto_apply)),
+        Field::checkbox(
+            "allow-destroy-plan",
+            "Allow destroy runs",
+            workspace.is_none_or(|one| one.allow_destroy_plan),
+        ),
+        Field::checkbox(
+            "assessments-enabled",
+            "Check for drift every day",
+            is(|one| one.assessments_enabled),
+        ),
+    ]
+}
+
+fn settings(submitted: &Submitted) -> WorkspaceSettings {
+    let repository = VcsRepoSettings {
+        identifier: submitted.changed("identifier").apply(None),
+        oauth_token_id: submitted.changed("oauth-token-id").apply(None),
+        branch: submitted.changed("branch"),
+        ..VcsRepoSettings::default()
+    };
+    WorkspaceSettings {
+        name: submitted.changed("name").map(|name| name.trim().to_owned()),
+        description: submitted.changed("description"),
+        working_directory: submitted.changed("working-directory"),
+        engine: submitted.changed("engine"),
+        terraform_version: submitted.changed("terraform-version"),
+        execution_mode: match submitted.changed("execution-mode") {
+            Patch::Set(mode) if mode.is_empty() => Patch::Clear,
+            mode => mode,
+        },
+        var_files: submitted.changed("var-files").map(|text| lines(&text)),
+        auto_apply: submitted.toggled("auto-apply"),
+        allow_destroy_plan: submitted.toggled("allow-destroy-plan"),
+        assessments_enabled: submitted.toggled("assessments-enabled"),
+        vcs_repo: match repository.identifier.as_deref() {
+            Some("") => Patch::Clear,
+            _ if repository == VcsRepoSettings::default() => Patch::Keep,
+            _ => Patch::Set(repository),
+        },
+        ..WorkspaceSettings::default()
+    }
+}
+
+async fn creation_form(visitor: &Visitor, organization: &str) -> Result<(Client, FormPage)> {
+    let client = visitor.client.in_organization(organization);
+    let mut projects = client.projects().await?;
+    projects.retain(can_create_in);
+    require(!projects.is_empty(), "create workspaces")?;
+    let frame = Frame::new(visitor, organization, "workspaces");
+    let parent = ("Workspaces".to_owned(), format!("/app/{organization}/workspaces"));
+    Ok((
+        client,
+        FormPage::new(frame, "New workspace", parent, fields(None, &projects)).button("Create workspace"),
+    ))
+}
+
+pub(super) async fn new(visitor: Visitor, Path(organization): Path<String>) -> Result<Response> {
+    creation_form(&visitor, &organization).await?.1.show()
+}
+
+pub(super) async fn create(
+    visitor: Visitor,
+    Path(organization): Path<String>,
+    Form(submitted): Form<Submitted>,
+) -> Result<Response> {
+    let (client, form) = creation_form(&visitor, &organization).await?;
+    let project = Some(submitted.text("project")).filter(|id| !id.is_empty());
+    let created = client.create_workspace(&settings(&submitted), project.as_deref(), &[]).await;
+    form.finish(
+        &submitted,
+        created.map(|workspace| format!("/app/{organization}/workspaces/{}", workspace.name)),
+    )
+}
+
+async fn edit_form(visitor: &Visitor, place: &Place) -> Result<(Client, Head, FormPage)> {
+    let (client, frame, head) = Head::of(visitor, place, "settings").await?;
+    head.require_api_managed(head.workspace.permissions.can_update, "change this workspace")?;
+    let own = head.workspace.relationships.project.to_one().map(|project| &project.id);
+    let mut projects = client.projects().await?;
+    projects.retain(|project| can_create_in(project) || Some(&project.id) == own);
+    let form =
+        FormPage::new(frame, "Edit settings", head.link_to_tab(), fields(Some(&head.workspace), &projects));
+    Ok((client, head, form))
+}
+
+pub(super) async fn edit(visitor: Visitor, Path(place): Path<Place>) -> Result<Response> {
+    edit_form(&visitor, &place).await?.2.show()
+}
+
+pub(super) async fn update(
+    visitor: Visitor,
+    Path(place): Path<Place>,
+    Form(submitted): Form<Submitted>,
+) -> Result<Response> {
+    let (client, head, form) = edit_form(&visitor, &place).await?;
+    let project = submitted.changed("project").apply(None);
+    let updated =
+        client.update_workspace(&head.workspace.id, &settings(&submitted), project.as_deref()).await;
+    form.finish(
+        &submitted,
+        updated.map(|now| format!("/app/{}/workspaces/{}/settings", place.organization, now.name)),
+    )
+}

@@ -1,0 +1,159 @@
+//! The state of a workspace: its contents, its versions and their differences.
+
+use askama::Template;
+use axum::extract::{Form, Path, Query};
+use axum::http::{StatusCode, header};
+use axum::response::{Html, IntoResponse as _, Redirect, Response};
+use client::{ClientError, LockedBy, StateChange, StateDiff, StateOutput, StateVersion};
+use review::Values;
+use serde::Deserialize;
+
+use crate::frame::{Frame, page};
+use crate::problem::{Problem, Result, unless_hidden};
+use crate::session::Visitor;
+use crate::values::ValueRows;
+use crate::workspace_head::{Head, ItemPlace, Place};
+
+/// The most differences on a page.
+const MAX_CHANGES: usize = 500;
+
+#[derive(Template)]
+#[template(path = "state.html")]
+struct StatePage {
+    frame: Frame,
+    head: Head,
+    outputs: Vec<Output>,
+    versions: Vec<StateVersion>,
+    /// What is in the current one.
+    addresses: Option<Vec<String>>,
+    /// Why the current one cannot be read.
+    invalid: Option<String>,
+    /// The daemon keeps no state for it, or the visitor may not see it.
+    is_hidden: bool,
+}
+
+struct Output {
+    name: String,
+    /// None if it is sensitive.
+    value: Option<String>,
+}
+
+impl From<StateOutput> for Output {
+    fn from(output: StateOutput) -> Self {
+        let value = output.attributes.value.as_deref().map(crate::values::output);
+        Self { value: value.filter(|_| !output.attributes.sensitive), name: output.attributes.name }
+    }
+}
+
+/// Also tolerates an invalid state, since this page is where it is rolled back.
+fn unless_invalid<T>(
+    read: Result<Option<T>, ClientError>,
+    why: &mut Option<String>,
+) -> Result<Option<T>, ClientError> {
+    if let Err(ClientError::Conflict(problems)) = &read {
+        *why = Some(problems.to_string());
+        return Ok(None);
+    }
+    Ok(unless_hidden(read)?.flatten())
+}
+
+pub(crate) async fn show(visitor: Visitor, Path(place): Path<Place>) -> Result<Html<String>> {
+    let (client, frame, head) = Head::of(&visitor, &place, "state").await?;
+    let mut invalid = None;
+    let outputs = unless_invalid(client.current_outputs(&head.workspace.id).await, &mut invalid)?;
+    let versions = unless_hidden(client.state_versions(&head.workspace.id).await)?;
+    let addresses = unless_invalid(client.current_addresses(&head.workspace.id).await, &mut invalid)?;
+    page(&StatePage {
+        invalid,
+        addresses,
+        frame,
+        head,
+        is_hidden: outputs.is_none() && versions.as_ref().is_none_or(|versions| versions.items.is_empty()),
+        outputs: outputs.unwrap_or_default().into_iter().map(Output::from).collect(),
+        versions: versions.map(|page| page.items).unwrap_or_default(),
+    })
+}
+
+#[derive(Deserialize)]
+pub(crate) struct Earlier {
+    /// The id of a state.
+    #[serde(default)]
+    to: String,
+}
+
+/// Makes a copy of an earlier state the current one. Nobody else changes the workspace in between.
+pub(crate) async fn roll_back(
+    visitor: Visitor,
+    Path(place): Path<Place>,
+    Form(earlier): Form<Earlier>,
+) -> Result<Redirect> {
+    let client = visitor.client.in_organization(&place.organization);
+    let workspace = client.workspace(&place.workspace).await?;
+    let is_held = workspace.locked_by == Some(LockedBy::User(visitor.name.clone()));
+    let work = async move {
+        if !is_held {
+            client.lock_workspace(&workspace.id, "an earlier state is brought back").await?;
+        }
+        let rolled_back = client.roll_back_state(&workspace.id, &earlier.to).await;
+        if !is_held {
+            client.unlock_workspace(&workspace.id).await?;
+        }
+        rolled_back
+    };
+    // to its end, also if nobody waits for it any more: the lock would stay
+    let done = tokio::spawn(work).await;
+    done.map_err(|_| {
+        Problem::new(
+            StatusCode::INTERNAL_SERVER_ERROR,
+            "The operation was interrupted. Check whether the workspace is still locked.",
+        )
+    })??;
+    Ok(Redirect::to(&format!("{}/state", place.address())))
+}
+
+pub(crate) async fn download(visitor: Visitor, Path(place): Path<ItemPlace>) -> Result<Response> {
+    let (client, _, head) = Head::of(&visitor, &place.workspace, "state").await?;
+    let version = client.find_state_version(&head.workspace.id, &place.id).await?;
+    let file = format!("attachment; filename=\"{}-{}.tfstate\"", head.workspace.name, version.serial);
+    let headers =
+        [(header::CONTENT_TYPE, "application/json".to_owned()), (header::CONTENT_DISPOSITION, file)];
+    Ok((headers, client.download_state(&version.id).await?).into_response())
+}
+
+#[derive(Template)]
+#[template(path = "state_diff.html")]
+struct DiffPage {
+    frame: Frame,
+    head: Head,
+    from: Option<StateVersion>,
+    to: StateVersion,
+    total: usize,
+    changes: Vec<(StateChange, ValueRows)>,
+    hides_all_values: bool,
+}
+
+#[derive(Deserialize)]
+pub(crate) struct Compared {
+    from: Option<String>,
+    to: Option<String>,
+    unmarked: Option<String>,
+}
+
+pub(crate) async fn diff(
+    visitor: Visitor,
+    Path(place): Path<Place>,
+    Query(query): Query<Compared>,
+) -> Result<Html<String>> {
+    let (client, frame, head) = Head::of(&visitor, &place, "state").await?;
+    let show_unmarked = query.unmarked.as_deref() == Some("show");
+    let StateDiff { from, to, changes, hides_all_values, .. } = client
+        .state_diff(&head.workspace.id, query.from.as_deref(), query.to.as_deref(), show_unmarked)
+        .await?;
+    let with_rows = |mut change: StateChange| {
+        let rows = ValueRows::of(Values { changes: std::mem::take(&mut change.values), ..Values::default() });
+        (change, rows)
+    };
+    let total = changes.len();
+    let changes = changes.into_iter().take(MAX_CHANGES).map(with_rows).collect();
+    page(&DiffPage { frame, head, from, to, total, changes, hides_all_values })
+}

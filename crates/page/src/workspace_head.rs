@@ -1,0 +1,101 @@
+//! What all pages of a workspace share: its path, its heading and the visitor's permissions.
+
+use axum::http::StatusCode;
+use client::{Client, LockedBy, Workspace};
+use serde::Deserialize;
+use wire::{Project, WorkspaceSource};
+
+use crate::form::require;
+use crate::frame::Frame;
+use crate::problem::{Problem, Result};
+use crate::session::Visitor;
+
+#[derive(Deserialize)]
+pub(crate) struct Place {
+    pub(crate) organization: String,
+    pub(crate) workspace: String,
+}
+
+/// A workspace and one of its objects.
+#[derive(Deserialize)]
+pub(crate) struct ItemPlace {
+    #[serde(flatten)]
+    pub(crate) workspace: Place,
+    pub(crate) id: String,
+}
+
+pub(crate) fn can_create_in(project: &Project) -> bool {
+    project.permissions.get("can-create-workspace") == Some(&true)
+}
+
+impl Place {
+    pub(crate) fn address(&self) -> String {
+        format!("/app/{}/workspaces/{}", self.organization, self.workspace)
+    }
+}
+
+/// What stands above each page of a workspace.
+pub(crate) struct Head {
+    pub(crate) address: String,
+    pub(crate) workspace: Workspace,
+    /// Which of its pages is shown.
+    pub(crate) tab: &'static str,
+}
+
+impl Head {
+    pub(crate) async fn of(
+        visitor: &Visitor,
+        place: &Place,
+        tab: &'static str,
+    ) -> Result<(Client, Frame, Self)> {
+        let client = visitor.client.in_organization(&place.organization);
+        let workspace = client.workspace(&place.workspace).await?;
+        let frame = Frame::new(visitor, &place.organization, "workspaces");
+        Ok((client, frame, Self { address: place.address(), workspace, tab }))
+    }
+
+    pub(crate) fn tab_path(&self) -> String {
+        format!("{}/{}", self.address, self.tab)
+    }
+
+    /// The label and path of the link from a form back to the tab.
+    pub(crate) fn link_to_tab(&self) -> (String, String) {
+        (self.workspace.name.clone(), self.tab_path())
+    }
+
+    /// Unlike `can-update`, this permission also holds for a workspace of the config file.
+    pub(crate) fn is_admin(&self) -> bool {
+        self.workspace.permissions.can_manage_tags
+    }
+
+    pub(crate) fn require_admin(&self, action: &str) -> Result<()> {
+        require(self.is_admin(), action)
+    }
+
+    /// Refuses a workspace of the config file, and a visitor without the permission.
+    pub(crate) fn require_api_managed(&self, is_allowed: bool, action: &str) -> Result<()> {
+        let Some(place) = &self.workspace.signalbox.defined_at else { return require(is_allowed, action) };
+        Err(Problem::new(
+            StatusCode::FORBIDDEN,
+            format!("This workspace is defined in {place}. Change it there."),
+        ))
+    }
+
+    /// The person who locked it.
+    pub(crate) fn locked_by(&self) -> Option<&str> {
+        match &self.workspace.locked_by {
+            Some(LockedBy::User(name)) => Some(name),
+            _ => None,
+        }
+    }
+
+    pub(crate) fn source(&self) -> String {
+        let directory = self.workspace.working_directory.as_str();
+        let within = if directory.is_empty() { String::new() } else { format!(", in {directory}") };
+        match self.workspace.source() {
+            Some(WorkspaceSource::Git { url, r#ref }) => format!("{url} at {}{within}", r#ref),
+            Some(WorkspaceSource::Directory { path }) => format!("{path}{within}"),
+            _ => String::new(),
+        }
+    }
+}
