@@ -116,6 +116,18 @@ team "platform" {
 #  token_sha256 = "3333333333333333333333333333333333333333333333333333333333333333"
 #}
 
+# This pool runs each plan and apply as a Kubernetes Job; see docs/guides/kubernetes.md.
+#agent_pool "cluster" {
+#  kubernetes {
+#    namespace        = "signalbox-runs"
+#    pod_template     = "pod-template.yaml"
+#    address          = "https://signalbox.example.com" # where pods reach the daemon
+#    max_jobs         = 10
+#    start_time_limit = "15m"
+#    kubeconfig       = "kubeconfig" # default: the service account of the daemon's pod
+#  }
+#}
+
 # A connection to a forge, for pull requests and webhooks; see docs/guides/pull-requests.md.
 #vcs "company" {
 #  kind           = "gitea" # or "forgejo", "github" or "gitlab"

@@ -25,7 +25,12 @@ pub(crate) enum Failure {
     /// The job is no longer this agent's.
     #[error("the daemon has withdrawn the job")]
     Withdrawn,
-    /// No request will succeed with this token or this version.
+    /// No request will succeed with this token.
+    #[error(
+        "the daemon rejected the pool token; it may be revoked or expired, or be a user's token. Restart the agent with a valid one"
+    )]
+    Unauthorized,
+    /// No request will succeed with this version or these options.
     #[error("{0}")]
     Rejected(String),
 }
@@ -173,9 +178,12 @@ async fn send(request: RequestBuilder) -> Result<Response, Failure> {
     let body = response.json::<serde_json::Value>().await.unwrap_or_default();
     let detail = body["errors"][0]["detail"].as_str().map(text::escaped);
     Err(match (status, detail) {
-        (StatusCode::UNAUTHORIZED, _) => Failure::Rejected("the daemon rejected the pool token; it may be revoked or expired, or be a user's token. Restart the agent with a valid one".to_owned()),
+        (StatusCode::UNAUTHORIZED, _) => Failure::Unauthorized,
         (StatusCode::CONFLICT, Some(_)) => Failure::Withdrawn,
         (StatusCode::UNPROCESSABLE_ENTITY, Some(detail)) => Failure::Rejected(detail),
-        (_, detail) => Failure::Transient(format!("the daemon replied {status}: {}", detail.as_deref().unwrap_or("check --address"))),
+        (_, detail) => Failure::Transient(format!(
+            "the daemon replied {status}: {}",
+            detail.as_deref().unwrap_or("check --address")
+        )),
     })
 }

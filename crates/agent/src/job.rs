@@ -1,6 +1,8 @@
 //! Takes one claim to its end. Every part can be repeated, so a restarted agent simply begins again.
 
 use std::collections::BTreeSet;
+use std::fs::OpenOptions;
+use std::io::Write as _;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
@@ -67,6 +69,11 @@ pub(crate) async fn run(
         ended = job.execute(orders) => ended,
         never = send_log => never,
     };
+    if job.shared.eviction_grace.get().is_some()
+        && ended.as_ref().is_ok_and(|ended| ended.failure().is_some())
+    {
+        job.note_eviction();
+    }
     let may_hold_state = ticket.stage == Stage::Apply && ended.as_ref().is_ok_and(|ended| !ended.never_ran());
     let (result, is_complete) = match ended {
         Ok(ended) => job.pack(ended).await,
@@ -150,6 +157,7 @@ impl Job {
             Order::Interrupt => {
                 let grace =
                     self.grant.as_ref().map_or(DEFAULT_CANCEL_GRACE, |grant| grant.spec.limits.cancel_grace);
+                let grace = self.shared.eviction_grace.get().map_or(grace, |limit| grace.min(*limit));
                 executor.interrupt(directory, grace).await?;
             }
             Order::Kill => {
@@ -186,6 +194,15 @@ impl Job {
             }
         };
         (JobResult::Executed(Box::new(Executed::bare(Ended::Unknown(why)))), false)
+    }
+
+    /// Explains an interruption that no user asked for.
+    fn note_eviction(&self) {
+        const NOTE: &[u8] = b"\nThe stage was interrupted because its pod was evicted or deleted.\n";
+        let log = OpenOptions::new().create(true).append(true).open(self.run_dir.log(self.ticket.stage));
+        if let Err(error) = log.and_then(|mut log| log.write_all(NOTE)) {
+            tracing::warn!(%error, "cannot append to the log");
+        }
     }
 
     /// The end of the log, from its last error on.

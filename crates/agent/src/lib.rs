@@ -9,7 +9,9 @@ mod error;
 mod job;
 mod log_sender;
 mod owner;
+mod single;
 mod supervisor;
 
 pub use error::Error;
+pub use single::run_single;
 pub use supervisor::{Options, run};

@@ -2,6 +2,8 @@
 
 use std::io;
 use std::path::{Path, PathBuf};
+use std::sync::OnceLock;
+use std::time::Duration;
 
 use executor::LocalExecutor;
 use lifecycle::StageError;
@@ -21,6 +23,8 @@ pub(crate) struct Shared {
     pub(crate) runner: Runner,
     pub(crate) executor: LocalExecutor,
     pub(crate) token: String,
+    /// Set when a single-job agent is told to stop: how long the execution has to end.
+    pub(crate) eviction_grace: OnceLock<Duration>,
 }
 
 /// The owner of the runner for one job.

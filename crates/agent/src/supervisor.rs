@@ -1,9 +1,9 @@
 //! Polls the daemon, and runs a task for each claim.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::io;
 use std::path::PathBuf;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use executor::{Executor as _, LocalExecutor};
@@ -26,7 +26,7 @@ const FAREWELL_TIME_LIMIT: Duration = Duration::from_secs(3);
 pub struct Options {
     /// The daemon's URL.
     pub address: String,
-    /// The pool's token.
+    /// The token of the pool, or of a single job.
     pub token: String,
     /// For display.
     pub name: String,
@@ -76,7 +76,7 @@ pub async fn run(options: Options, mut stop: mpsc::Receiver<()>) -> Result<(), E
         tokio::select! {
             news = poll => match news.and_then(|news| agent.receive(news)) {
                 Ok(()) => failures = 0,
-                Err(Failure::Rejected(why)) => break why,
+                Err(failure @ (Failure::Unauthorized | Failure::Rejected(_))) => break failure.to_string(),
                 Err(error) => {
                     if failures % 20 == 0 {
                         tracing::warn!(%error, "cannot poll the daemon; retrying");
@@ -114,29 +114,36 @@ pub async fn run(options: Options, mut stop: mpsc::Receiver<()>) -> Result<(), E
     Err(Error::Rejected(rejection))
 }
 
+/// Locks the data directory. Also returns a poll without jobs, and the claims on disk.
+pub(crate) fn open(options: Options) -> Result<(Shared, Poll, BTreeSet<Ticket>), Error> {
+    let Options { address, token, name, data_dir: path, slots, program, host, machine } = options;
+    let unusable = |source: io::Error| Error::DataDir { path: path.clone(), source };
+    let data_dir = DataDir::open(&path).map_err(unusable)?;
+    let tickets = data_dir.tickets().map_err(unusable)?;
+    let poll = Poll {
+        name,
+        version: env!("CARGO_PKG_VERSION").to_owned(),
+        platform: format!("{}_{}", std::env::consts::OS, std::env::consts::ARCH),
+        data_dir: data_dir.path.display().to_string(),
+        slots,
+        availability: Availability::Available,
+        jobs: Vec::new(),
+        wait: false,
+    };
+    let shared = Shared {
+        daemon: Daemon::new(&address, &token, &data_dir.key)?,
+        runner: Runner::new(data_dir.path.clone(), program, host, machine),
+        executor: LocalExecutor::default(),
+        data_dir,
+        token,
+        eviction_grace: OnceLock::new(),
+    };
+    Ok((shared, poll, tickets))
+}
+
 impl Supervisor {
     fn open(options: Options) -> Result<Self, Error> {
-        let Options { address, token, name, data_dir: path, slots, program, host, machine } = options;
-        let unusable = |source: io::Error| Error::DataDir { path: path.clone(), source };
-        let data_dir = DataDir::open(&path).map_err(unusable)?;
-        let tickets = data_dir.tickets().map_err(unusable)?;
-        let poll = Poll {
-            name,
-            version: env!("CARGO_PKG_VERSION").to_owned(),
-            platform: format!("{}_{}", std::env::consts::OS, std::env::consts::ARCH),
-            data_dir: data_dir.path.display().to_string(),
-            slots,
-            availability: Availability::Available,
-            jobs: Vec::new(),
-            wait: false,
-        };
-        let shared = Shared {
-            daemon: Daemon::new(&address, &token, &data_dir.key)?,
-            runner: Runner::new(data_dir.path.clone(), program, host, machine),
-            executor: LocalExecutor::default(),
-            data_dir,
-            token,
-        };
+        let (shared, poll, tickets) = open(options)?;
         let claims = tickets.into_iter().map(|ticket| (ticket, watch::Sender::new(Order::Run))).collect();
         Ok(Self { shared: Arc::new(shared), poll, claims, tasks: JoinSet::new(), running: HashMap::new() })
     }

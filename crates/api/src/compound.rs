@@ -355,7 +355,9 @@ impl Reader {
             now: Timestamp::now(),
             policies: self.user.policies(workspace),
             position: if waits { queue.position(run.id) } else { 0 },
-            waits_for: if waits { self.waits_for(run, workspace, queue) } else { None },
+            waits_for: self.api.engine().job_note(run).or_else(|| {
+                waits.then(|| self.waits_for(run, workspace, queue)).flatten().map(|what| what.to_string())
+            }),
             events: None,
             plain_variables: &[],
         }

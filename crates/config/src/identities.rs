@@ -1,9 +1,12 @@
 //! Users, teams and agent pools, and the index that authenticates requests.
 
 use std::collections::HashMap;
+use std::path::PathBuf;
+use std::time::Duration;
 
 use indexmap::IndexMap;
 
+use crate::sensitive::Sensitive;
 use crate::source::DefinedAt;
 use crate::values::TokenDigest;
 
@@ -42,8 +45,28 @@ pub struct TeamConfig {
 pub struct AgentPoolConfig {
     /// Unique.
     pub name: String,
-    /// The digests of the tokens that authenticate its agents. There is at least one, and no user or other pool has it.
+    /// The digests of the tokens that authenticate its agents. No user or other pool has them. A Kubernetes pool has none, and
+    /// any other pool at least one.
     pub tokens: Vec<TokenDigest>,
+    /// Set if each stage runs as a Kubernetes Job.
+    pub kubernetes: Option<KubernetesConfig>,
+}
+
+/// The `kubernetes` block of an agent pool.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct KubernetesConfig {
+    /// Where the Jobs are created.
+    pub namespace: String,
+    /// The content of the pod template file, which may hold secrets.
+    pub pod_template: Sensitive<String>,
+    /// The URL at which pods reach the daemon.
+    pub address: String,
+    /// The limit on concurrent Jobs.
+    pub max_jobs: usize,
+    /// How long a pod may take to start its stage.
+    pub start_time_limit: Duration,
+    /// `None` selects the service account of the daemon's own pod.
+    pub kubeconfig: Option<PathBuf>,
 }
 
 impl TeamConfig {

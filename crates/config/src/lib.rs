@@ -91,7 +91,7 @@ mod values;
 pub use automation::{DriftConfig, ForgeLink, PullRequestConfig, ScheduleConfig, ScheduledRun, VcsConfig};
 pub use diagnostic::{Code, Diagnostic, Diagnostics, Related, Severity};
 pub use host::{Host, SystemHost};
-pub use identities::{AgentPoolConfig, OWNERS, TeamConfig, UserConfig};
+pub use identities::{AgentPoolConfig, KubernetesConfig, OWNERS, TeamConfig, UserConfig};
 pub use isolation::IsolationMode;
 pub use load::{Checked, Loaded};
 pub use model::{

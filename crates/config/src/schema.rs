@@ -135,8 +135,24 @@ pub(crate) const USER: Schema = Schema {
     blocks: &[],
 };
 
-pub(crate) const AGENT_POOL: Schema =
-    Schema { what: "an agent pool", attributes: &[entry("token_sha256", "\"…\"")], blocks: &[] };
+pub(crate) const AGENT_POOL: Schema = Schema {
+    what: "an agent pool",
+    attributes: &[entry("token_sha256", "\"…\"")],
+    blocks: &[entry("kubernetes", "kubernetes { … }")],
+};
+
+pub(crate) const KUBERNETES: Schema = Schema {
+    what: "`kubernetes`",
+    attributes: &[
+        entry("namespace", "\"signalbox-runs\""),
+        entry("pod_template", "\"pod-template.yaml\""),
+        entry("address", "\"https://signalbox.example.com\""),
+        entry("max_jobs", "10"),
+        entry("start_time_limit", "\"15m\""),
+        entry("kubeconfig", "\"/etc/signalbox/kubeconfig\""),
+    ],
+    blocks: &[],
+};
 
 pub(crate) const TEAM: Schema = Schema {
     what: "a team",
@@ -315,6 +331,7 @@ mod tests {
             &TLS,
             &USER,
             &AGENT_POOL,
+            &KUBERNETES,
             &TEAM,
             &POLICY_SET,
             &WORKSPACE,

@@ -379,6 +379,7 @@ fn the_shipped_file_loads_as_it_is_and_with_all_of_its_settings_on() {
     host.files.insert("/etc/signalbox/api-key".into(), b"x\n".to_vec());
     let publisher = b"-----BEGIN PGP PUBLIC KEY BLOCK-----\n".to_vec();
     host.files.insert("/etc/signalbox/publisher.asc".into(), publisher);
+    host.files.insert("/etc/signalbox/pod-template.yaml".into(), b"spec: {}\n".to_vec());
     let key = || seal::Key::generate().unwrap();
     host.env.insert("OLD_KEY".into(), key().into());
     host.files.insert("/etc/signalbox/oidc.secret".into(), b"hunter2\n".to_vec());
@@ -390,8 +391,8 @@ fn the_shipped_file_loads_as_it_is_and_with_all_of_its_settings_on() {
     let workspace = &config.workspaces["network-prod"];
     assert_eq!(config.server.encryption.ids().count(), 2);
     // what is not secret may be for runs to read as well
-    let secret = ["/etc/signalbox/api-key", "/etc/signalbox/encryption.key", "/etc/signalbox/oidc.secret"]
-        .map(std::path::PathBuf::from);
+    let secret = ["api-key", "encryption.key", "kubeconfig", "oidc.secret", "pod-template.yaml"]
+        .map(|name| Path::new("/etc/signalbox").join(name));
     assert!(config.secret_files.iter().eq(&secret), "{:?}", config.secret_files);
     assert!(config.server.public_url.is_some() && config.policy_sets.contains_key("baseline"));
     assert!(workspace.sensitive_variables.contains_key("api_key"));

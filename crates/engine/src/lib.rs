@@ -51,7 +51,7 @@ mod state;
 mod upkeep;
 mod workspaces;
 
-pub use agents::{AgentCaller, AgentError, JobInput, PoolStatus};
+pub use agents::{AgentCaller, AgentError, JobChanges, JobInput, JobSigner, PoolJob, PoolStatus};
 pub use automation::{
     Assessment, ConnectionCheck, Explanation, PullRequestStatus, Synced, check_repositories,
     check_trigger_settings,

@@ -45,6 +45,7 @@ impl Engine {
         run_variables::upgrade(&context).await?;
         ask_for_versions(&context);
         stage::recover_tokens(&context).await?;
+        crate::identity::load_signer(&context).await?;
         let data_dir = context.data_dir.clone();
         // now, so that no apply waits for it; it tries again by itself
         tokio::task::spawn_blocking(move || reserve::set_aside(&data_dir));

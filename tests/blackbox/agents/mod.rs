@@ -2,5 +2,6 @@
 
 mod access;
 mod faults;
+mod kubernetes;
 mod runs;
 mod support;

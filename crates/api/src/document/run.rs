@@ -3,7 +3,6 @@
 use jiff::Timestamp;
 use lifecycle::access::{Action, WorkspaceRights};
 use lifecycle::id::RunEventId;
-use lifecycle::waiting::WaitsFor;
 use lifecycle::{Consent, RunVariable, State, wire as status};
 use store::{Cancel, Run};
 use wire::{
@@ -15,7 +14,7 @@ use wire::{
 use super::{policy_check, user};
 
 /// What a run's document shows beside the run itself.
-#[derive(Debug, Clone, Copy)]
+#[derive(Debug, Clone)]
 pub(crate) struct View<'a> {
     /// What the reader may do with it.
     pub(crate) access: WorkspaceRights,
@@ -31,7 +30,7 @@ pub(crate) struct View<'a> {
     /// How many are ahead of it in the organization's queue, those that run included.
     pub(crate) position: usize,
     /// What it waits for in its queue.
-    pub(crate) waits_for: Option<WaitsFor<'a>>,
+    pub(crate) waits_for: Option<String>,
     /// Its journal; left out of lists, where a link leads to it.
     pub(crate) events: Option<&'a [RunEventId]>,
 }
@@ -150,7 +149,7 @@ fn attributes(run: &Run, view: &View) -> RunAttributes {
             state: RunState::Known(run.state),
             state_name: run.state.name().into(),
             is_final: run.state.is_final(),
-            waits_for: view.waits_for.map(|waits| waits.to_string()),
+            waits_for: view.waits_for.clone(),
             error: run.error.clone(),
             exclude_addrs: run.options.exclude_addrs.clone(),
             commit: super::commit::of_run(run),

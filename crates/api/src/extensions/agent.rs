@@ -31,6 +31,7 @@ pub(super) fn operations() -> Vec<Operation> {
     vec![
         post("/api/signalbox/v1/agent/poll", PoolToken)
             .says("Renews an agent's leases, and waits for a job or an order.")
+            .conflicts()
             .to(poll),
         post("/api/signalbox/v1/agent/start", PoolToken)
             .says("Starts a claimed job.")

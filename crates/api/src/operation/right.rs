@@ -20,7 +20,7 @@ pub enum Right {
     SecretInPath,
     /// A signature of the body, which the handler verifies.
     Signature,
-    /// The token of an agent pool.
+    /// The token of an agent pool, or of one of its jobs.
     Agent,
     /// A valid token, whoever's.
     Token,

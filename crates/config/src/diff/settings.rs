@@ -14,7 +14,7 @@ use sha2::{Digest as _, Sha256};
 use vcs::{Connection, Credentials, Secret, Site, TagFilter};
 
 use crate::automation::{DriftConfig, ForgeLink, PullRequestConfig, ScheduleConfig, ScheduledRun, VcsConfig};
-use crate::identities::{AgentPoolConfig, TeamConfig, UserConfig};
+use crate::identities::{AgentPoolConfig, KubernetesConfig, TeamConfig, UserConfig};
 use crate::isolation::IsolationMode;
 use crate::model::{
     Config, EngineChoice, EngineConfig, GitSource, OidcConfig, PolicySetConfig, PolicySource, ServerConfig,
@@ -94,6 +94,17 @@ impl Block {
             self.show(name, keep.newest);
             self.show(&format!("{name}_for"), keep.days.map_or("forever".into(), |days| format!("{days}d")));
         }
+    }
+
+    fn kubernetes(&mut self, settings: &KubernetesConfig) {
+        let KubernetesConfig { namespace, pod_template, address, max_jobs, start_time_limit, kubeconfig } =
+            settings;
+        self.show("kubernetes.namespace", namespace);
+        self.hide("kubernetes.pod_template", pod_template.expose());
+        self.show("kubernetes.address", address);
+        self.show("kubernetes.max_jobs", max_jobs);
+        self.duration("kubernetes.start_time_limit", Some(*start_time_limit));
+        self.path("kubernetes.kubeconfig", kubeconfig.as_ref());
     }
 
     fn git(&mut self, GitSource { url, reference, forge }: &GitSource) {
@@ -178,8 +189,11 @@ pub(super) fn of_config(config: &Config) -> BTreeMap<String, BTreeMap<String, St
             block.show("oidc_groups", oidc_groups);
         });
     }
-    for AgentPoolConfig { name, tokens } in agent_pools.values() {
-        add(format!("agent_pool.{name}"), &|block| block.tokens(tokens));
+    for AgentPoolConfig { name, tokens, kubernetes } in agent_pools.values() {
+        add(format!("agent_pool.{name}"), &|block| {
+            block.tokens(tokens);
+            kubernetes.iter().for_each(|settings| block.kubernetes(settings));
+        });
     }
     for (name, one) in connections {
         add(format!("vcs.{name}"), &|block| connection(one, block));

@@ -2,9 +2,12 @@
 
 use hcl_reader::Block;
 
+use super::kubernetes::kubernetes;
+use super::labels::single_block;
 use super::team::unknown;
 use super::tokens::{Holder, Tokens, hide_what_is_no_digest};
-use crate::context::Context;
+use crate::context::{Context, Issue};
+use crate::diagnostic::Code;
 use crate::fields::Fields;
 use crate::identities::AgentPoolConfig;
 use crate::schema::AGENT_POOL;
@@ -19,9 +22,21 @@ pub(crate) fn agent_pool(
     hide_what_is_no_digest(block, context);
     let subject = format!("the agent pool {}", quoted(name));
     let fields = Fields::read(&block.body, subject, &block.header(), &AGENT_POOL, context);
+    if let Some((block, span)) = single_block(&fields, "kubernetes", context) {
+        if let Some(node) = fields.node("token_sha256") {
+            let message = format!("the agent pool {} has both `kubernetes` and `token_sha256`", quoted(name));
+            let help = "remove `token_sha256`; each pod receives its own token";
+            context.report(Issue::error(Code::InvalidValue, &node.span, message).help(help));
+        }
+        let kubernetes = Some(kubernetes(block, &span, context)?);
+        return Some(AgentPoolConfig { name: name.to_owned(), tokens: Vec::new(), kubernetes });
+    }
+    if fields.is_attempted("kubernetes") {
+        return None;
+    }
     let holder = Holder { kind: "agent pool", name: name.to_owned() };
     let tokens = known.read(&holder, &fields, context)?;
-    Some(AgentPoolConfig { name: holder.name, tokens })
+    Some(AgentPoolConfig { name: holder.name, tokens, kubernetes: None })
 }
 
 /// A workspace's `agent_pool` attribute.

@@ -6,6 +6,7 @@ mod connection;
 mod defaults;
 mod engine;
 mod for_each;
+mod kubernetes;
 mod labels;
 mod policy_set;
 mod relations;

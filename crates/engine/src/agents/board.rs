@@ -1,6 +1,6 @@
 //! The open jobs, in memory. Drivers post them on every turn, so a wrong entry costs seconds, and never correctness.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, HashMap};
 use std::hash::{BuildHasher as _, RandomState};
 
 use lifecycle::Stage;
@@ -42,7 +42,16 @@ impl Posted {
     }
 }
 
+/// The site that an agent needs to claim the job.
+pub(super) fn required_site(record: &JobRecord) -> Option<&str> {
+    record.site.as_deref().filter(|_| record.job.stage == Stage::Apply)
+}
+
+/// What the runs of each pool wait for, according to its launcher.
+type Notes = HashMap<AgentPoolId, HashMap<RunId, String>>;
+
 pub(crate) struct Board {
+    notes: std::sync::Mutex<Notes>,
     jobs: watch::Sender<Jobs>,
     locks: [Mutex<()>; 64],
     hasher: RandomState,
@@ -51,6 +60,7 @@ pub(crate) struct Board {
 impl Default for Board {
     fn default() -> Self {
         Self {
+            notes: std::sync::Mutex::default(),
             jobs: watch::Sender::default(),
             locks: std::array::from_fn(|_| Mutex::new(())),
             hasher: RandomState::new(),
@@ -63,12 +73,19 @@ impl Board {
         self.jobs.subscribe()
     }
 
+    pub(super) fn notes(&self) -> std::sync::MutexGuard<'_, Notes> {
+        self.notes.lock().unwrap_or_else(std::sync::PoisonError::into_inner)
+    }
+
+    /// Lower ranks start first.
+    pub(super) fn rank(&self, run: RunId) -> Option<(Urgency, i64)> {
+        self.jobs.borrow().get(&run).map(|posted| posted.rank)
+    }
+
     pub(super) fn post(&self, run: &Run, record: &JobRecord, order: Order) {
         let (stage, epoch) = (record.job.stage, record.job.epoch);
         let taker = match record.job.state {
-            JobState::Offered if order == Order::Run => {
-                Taker::Any(record.site.clone().filter(|_| stage == Stage::Apply))
-            }
+            JobState::Offered if order == Order::Run => Taker::Any(required_site(record).map(str::to_owned)),
             JobState::Claimed(agent, _) => Taker::Claimant(agent),
             JobState::Offered | JobState::Started(..) => Taker::Nobody,
             JobState::Ended(_) | JobState::Revoked | JobState::Lost(_) => return self.remove(run.id),

@@ -7,15 +7,24 @@ use lifecycle::job::Claim;
 use runner::protocol::{self, Ticket};
 use store::{Digest, JobRecord};
 
+use super::job_token;
 use crate::Engine;
 use crate::context::Context;
 
-/// An agent whose pool token was valid when its request began.
+/// An agent whose token was valid when its request began.
 #[derive(Debug, Clone, Copy)]
 pub struct AgentCaller {
     pub(super) id: AgentId,
     pub(super) pool: AgentPoolId,
-    pub(super) token: TokenDigest,
+    pub(super) credential: Credential,
+}
+
+#[derive(Debug, Clone, Copy)]
+pub(super) enum Credential {
+    /// A token for every job of the pool.
+    Pool(TokenDigest),
+    /// A token for this claim only.
+    Job(Ticket),
 }
 
 /// Why an agent's request is refused.
@@ -43,13 +52,17 @@ impl Engine {
     ///
     /// # Errors
     /// [`AgentError::Unauthorized`], or [`AgentError::Rejected`] for another protocol version or a missing key.
-    pub fn admit_agent(
-        &self,
-        token: TokenDigest,
-        version: &str,
-        key: &str,
-    ) -> Result<AgentCaller, AgentError> {
-        let pool = self.directory().pool_with(&token, self.context.now()).ok_or(AgentError::Unauthorized)?;
+    pub fn admit_agent(&self, token: &str, version: &str, key: &str) -> Result<AgentCaller, AgentError> {
+        let digest = TokenDigest::of(token);
+        let of_pool = self.directory().pool_with(&digest, self.context.now());
+        let of_job = || {
+            let (pool, ticket) = job_token::verify(&self.context.signer.get()?.job_key, token)?;
+            Some((pool, Credential::Job(ticket)))
+        };
+        let (pool, credential) = of_pool
+            .map(|pool| (pool, Credential::Pool(digest)))
+            .or_else(of_job)
+            .ok_or(AgentError::Unauthorized)?;
         if version != protocol::VERSION {
             return Err(AgentError::Rejected(format!(
                 "the agent uses protocol version {version:.20?}, and the daemon uses {:?}; install Signalbox {} on the agent",
@@ -64,7 +77,7 @@ impl Engine {
             )));
         }
         let id = AgentId::from_entropy(Digest::of(format!("{pool} {key}").as_bytes()).first_half());
-        Ok(AgentCaller { id, pool, token })
+        Ok(AgentCaller { id, pool, credential })
     }
 }
 
@@ -75,6 +88,9 @@ impl AgentCaller {
 
     /// The job, if the ticket is this agent's current claim.
     pub(super) async fn job(&self, context: &Context, ticket: Ticket) -> Result<JobRecord, AgentError> {
+        if matches!(self.credential, Credential::Job(own) if own != ticket) {
+            return Err(AgentError::Unauthorized);
+        }
         let record = context.store.job(ticket.run, ticket.stage).await?;
         record.filter(|record| record.job.belongs_to(self.claim(ticket))).ok_or(AgentError::Withdrawn)
     }

@@ -6,6 +6,8 @@
 pub(crate) mod board;
 mod caller;
 mod grant;
+mod job_token;
+mod launcher;
 mod poll;
 pub(crate) mod pools;
 mod report;
@@ -15,4 +17,6 @@ pub(crate) mod turn;
 
 pub use caller::{AgentCaller, AgentError};
 pub use grant::JobInput;
+pub use job_token::JobSigner;
+pub use launcher::{JobChanges, PoolJob};
 pub use status::PoolStatus;

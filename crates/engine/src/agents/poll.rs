@@ -8,7 +8,9 @@ use lifecycle::job::{Availability, JobEvent, JobState};
 use runner::protocol::{MAX_SLOTS, News, Order, Poll, Ticket};
 use store::{Agent, AgentDescription, JobUpdate};
 
-use super::caller::{AgentCaller, AgentError};
+use super::board::required_site;
+use super::caller::{AgentCaller, AgentError, Credential};
+use super::launcher::ticket_of;
 use super::status::is_online;
 use crate::Engine;
 use crate::context::Context;
@@ -28,8 +30,21 @@ impl Engine {
         let context = &*self.context;
         let description = describe(&poll).map_err(AgentError::Rejected)?;
         let site = description.site();
-        let warning = if poll.wait { None } else { site_warning(context, caller, &description).await? };
+        let warning = match caller.credential {
+            Credential::Job(ticket) => {
+                if poll.jobs.iter().any(|(held, _)| *held != ticket) {
+                    return Err(AgentError::Unauthorized);
+                }
+                claim_own(context, caller, ticket, &site).await?;
+                None
+            }
+            Credential::Pool(_) if poll.wait => None,
+            Credential::Pool(_) => site_warning(context, caller, &description).await?,
+        };
         record(context, caller, description).await?;
+        if let (Credential::Job(ticket), []) = (caller.credential, poll.jobs.as_slice()) {
+            return Ok(News { claimed: Some(ticket), ..News::default() });
+        }
         let mut board = context.agents.watch();
         let mut tokens = context.directory.subscribe();
         let mut news = News { warning, ..News::default() };
@@ -42,11 +57,15 @@ impl Engine {
                     .map(|order| (*ticket, order)),
             );
         }
-        let has_slot = poll.availability == Availability::Available && poll.jobs.len() < poll.slots as usize;
+        let has_slot = matches!(caller.credential, Credential::Pool(_))
+            && poll.availability == Availability::Available
+            && poll.jobs.len() < poll.slots as usize;
         let deadline = tokio::time::sleep(if poll.jobs.is_empty() { IDLE_WAIT } else { BUSY_WAIT });
         tokio::pin!(deadline);
         loop {
-            if tokens.borrow_and_update().pool_with(&caller.token, context.now()) != Some(caller.pool) {
+            if let Credential::Pool(token) = caller.credential
+                && tokens.borrow_and_update().pool_with(&token, context.now()) != Some(caller.pool)
+            {
                 return Err(AgentError::Unauthorized);
             }
             let undelivered = {
@@ -185,4 +204,35 @@ async fn claim(
         }
     }
     Ok(None)
+}
+
+/// Claims the job of a single-job token, or checks that the caller holds it. Of the agents that share the token, the first wins.
+async fn claim_own(
+    context: &Context,
+    caller: AgentCaller,
+    ticket: Ticket,
+    site: &str,
+) -> Result<(), AgentError> {
+    let Ticket { run, stage, .. } = ticket;
+    let record = context.store.job(run, stage).await?.filter(|record| ticket_of(record) == ticket);
+    let record = record.ok_or(AgentError::Unauthorized)?;
+    let job = match (record.job.state, stage) {
+        (JobState::Offered, _) => {
+            if let Some(required) = required_site(&record).filter(|required| *required != site) {
+                return Err(AgentError::Rejected(format!(
+                    "the plan's platform and data directory were {required}, and this agent's are {site}; start a new run"
+                )));
+            }
+            let update = JobUpdate { site: Some(site.to_owned()), ..JobUpdate::default() };
+            let claimed =
+                context.store.change_job(run, stage, JobEvent::Claim(caller.id), context.now(), update);
+            claimed.await?.ok_or(AgentError::Withdrawn)?.job
+        }
+        // the state of a lost apply is still wanted
+        (JobState::Claimed(..) | JobState::Started(..), _) | (JobState::Lost(_), Stage::Apply) => record.job,
+        (JobState::Ended(_) | JobState::Revoked | JobState::Lost(_), _) => {
+            return Err(AgentError::Unauthorized);
+        }
+    };
+    if job.belongs_to(caller.claim(ticket)) { Ok(()) } else { Err(AgentError::Withdrawn) }
 }

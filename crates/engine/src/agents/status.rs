@@ -65,8 +65,14 @@ impl Engine {
         let mut agents = store.agents().await?;
         agents.sort_by(|a, b| a.description.name.cmp(&b.description.name));
         let mut by_pool = HashMap::<AgentPoolId, Vec<_>>::new();
+        let on_kubernetes = config.agent_pools.values().filter(|pool| pool.kubernetes.is_some());
+        let on_kubernetes: Vec<_> = on_kubernetes.map(|pool| pool_of_file(&pool.name)).collect();
         for agent in agents {
             let jobs = jobs.get(&agent.id).copied().unwrap_or_default();
+            // a pod ends with its job
+            if jobs == 0 && on_kubernetes.contains(&agent.pool) {
+                continue;
+            }
             let status = status(&agent, jobs, self.context.now());
             by_pool.entry(agent.pool).or_default().push((agent, status, jobs));
         }

@@ -94,8 +94,18 @@ fn claims(
 }
 
 /// The key of this daemon. It is made when it is first needed.
-async fn signer(context: &Context) -> Result<&Signer, Refusal> {
+pub(crate) async fn signer(context: &Context) -> Result<&Signer, Refusal> {
     context.signer.get_or_try_init(|| read_or_make(context)).await
+}
+
+/// Loads the key if there is one, so that pods which outlived the last daemon are admitted from the first request on.
+pub(crate) async fn load_signer(context: &Context) -> Result<(), store::Error> {
+    if !context.store.readable_objects::<SigningKey>().await?.is_empty()
+        && let Err(error) = signer(context).await
+    {
+        tracing::error!(%error, "cannot load the key that signs tokens");
+    }
+    Ok(())
 }
 
 async fn read_or_make(context: &Context) -> Result<Signer, Refusal> {

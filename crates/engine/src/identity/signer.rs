@@ -6,6 +6,7 @@ use ring::digest::{SHA256, digest};
 use ring::rand::SystemRandom;
 use ring::rsa::{KeyPair, PublicKeyComponents};
 use ring::signature::RSA_PKCS1_SHA256;
+use ring::{hkdf, hmac};
 use rsa::RsaPrivateKey;
 use rsa::pkcs8::EncodePrivateKey as _;
 use rsa::rand_core::OsRng;
@@ -18,6 +19,8 @@ const BITS: usize = 2048;
 pub(crate) struct Signer {
     key: KeyPair,
     public: PublicKeyComponents<Vec<u8>>,
+    /// Authenticates the tokens of single jobs. It is derived from the private key.
+    pub(crate) job_key: hmac::Key,
 }
 
 impl Signer {
@@ -34,7 +37,10 @@ impl Signer {
     pub(super) fn read(text: &str) -> Result<Self, String> {
         let der = BASE64_URL.decode(text).map_err(|error| error.to_string())?;
         let key = KeyPair::from_pkcs8(&der).map_err(|error| error.to_string())?;
-        Ok(Self { public: key.public().into(), key })
+        let secret = hkdf::Salt::new(hkdf::HKDF_SHA256, b"signalbox").extract(&der);
+        let job_key =
+            secret.expand(&[b"job tokens"], hmac::HMAC_SHA256).map_err(|error| error.to_string())?;
+        Ok(Self { public: key.public().into(), key, job_key: job_key.into() })
     }
 
     /// What others check signatures with (RFC 7517).

@@ -1,6 +1,7 @@
 //! `signalbox agent`.
 
 use std::process::ExitCode;
+use std::time::Duration;
 
 use config::IsolationMode;
 use runner::{HostEnvironment, MachineSettings};
@@ -69,9 +70,11 @@ pub(super) fn run(args: AgentArgs, global: &Global) -> Result<ExitCode, Failure>
             );
         }
         environment::warn_about_surroundings().await;
-        agent::run(options, stops)
-            .await
-            .map_err(|error| Failure::usage(error.to_string(), "see `signalbox agent --help`"))?;
+        match args.single_job {
+            Some(grace) => agent::run_single(options, Duration::from_secs(grace.into()), stops).await,
+            None => agent::run(options, stops).await,
+        }
+        .map_err(|error| Failure::usage(error.to_string(), "see `signalbox agent --help`"))?;
         Ok(ExitCode::SUCCESS)
     })
 }

@@ -61,6 +61,9 @@ pub(crate) enum StartError {
     /// The kernel can't do what the configuration requires.
     #[error(transparent)]
     Isolation(#[from] isolation::Unavailable),
+    /// A Kubernetes pool cannot work.
+    #[error(transparent)]
+    Kubernetes(#[from] kube_jobs::Error),
     /// The certificate.
     #[error(transparent)]
     Tls(#[from] api::TlsError),
@@ -97,8 +100,9 @@ impl Daemon {
     ///
     /// # Errors
     /// [`StartError`]; nothing is left running then.
-    pub(crate) async fn start(config: Config, mut hidden: Vec<PathBuf>) -> Result<Self, StartError> {
+    pub(crate) async fn start(mut config: Config, mut hidden: Vec<PathBuf>) -> Result<Self, StartError> {
         isolation::check(config.server.isolation)?;
+        kube_jobs::check(&mut config, None).await?;
         let tls = config.server.tls.as_ref().map(|tls| Tls::new(&tls.cert, &tls.key)).transpose()?;
         hidden.extend(config.server.tls.as_ref().map(|tls| tls.key.clone()));
         hidden.extend(crate::storage_settings::credential_files(&config.server));
@@ -135,6 +139,7 @@ impl Daemon {
         let site = Site::new(client.within(router.clone()), Arc::new(OfConfigFile(engine.clone())));
         let router = page::router(site.clone()).fallback_service(router);
         let server = tokio::spawn(api::serve(listener, tls, state.clone(), router));
+        tokio::spawn(shutdown.clone().run_until_cancelled_owned(kube_jobs::run(engine.clone())));
         Ok(Self { engine, actors, server, shutdown, address, public_url, site, api: state })
     }
 

@@ -59,7 +59,7 @@ impl Reloader {
             if asked || self.is_due(&mut last) {
                 let loaded;
                 (loaded, last) = load_settled(&self.file).await;
-                self.reload(loaded);
+                self.reload(loaded).await;
             }
         }
     }
@@ -86,9 +86,9 @@ impl Reloader {
         files.emptied().find(|path| running.included_files.contains(*path)).cloned()
     }
 
-    fn reload(&self, loaded: Result<Loaded, Diagnostics>) {
+    async fn reload(&self, loaded: Result<Loaded, Diagnostics>) {
         let file = self.file.display();
-        let Loaded { config, warnings } = match loaded {
+        let Loaded { mut config, warnings } = match loaded {
             Ok(loaded) => loaded,
             Err(mistakes) => {
                 self.hide(mistakes.included_files());
@@ -104,11 +104,9 @@ impl Reloader {
         };
         report(&warnings);
         let before = self.engine.config();
-        if config.server.isolation != before.server.isolation
-            && let Err(error) = super::isolation::check(config.server.isolation)
-        {
-            self.hide(warnings.included_files());
-            self.reject([error.to_string()], 1);
+        if let Err(error) = check(&mut config, &before).await {
+            self.hide(&Vec::from_iter(config.secret_files));
+            self.reject([error.clone()], 1);
             return tracing::error!(%file, "the config file was not reloaded: {error}");
         }
         warn_about_policy_sets(&config);
@@ -148,6 +146,14 @@ impl Reloader {
             error_count,
         }));
     }
+}
+
+/// Checks the changed settings that depend on the kernel or on a cluster.
+async fn check(config: &mut Config, before: &Config) -> Result<(), String> {
+    if config.server.isolation != before.server.isolation {
+        super::isolation::check(config.server.isolation).map_err(|error| error.to_string())?;
+    }
+    kube_jobs::check(config, Some(before)).await.map_err(|error| error.to_string())
 }
 
 async fn touched(files: &ConfigFiles) {

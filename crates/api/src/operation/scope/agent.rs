@@ -1,7 +1,6 @@
-//! An agent that has shown its pool's token.
+//! An agent that has shown its pool's token, or the token of a single job.
 
 use axum::http::HeaderMap;
-use config::TokenDigest;
 use engine::{AgentCaller, AgentError};
 use runner::protocol::{KEY_HEADER, VERSION_HEADER};
 
@@ -25,7 +24,7 @@ impl Requirement for PoolToken {
     }
 
     fn admit(api: &ApiState, headers: &HeaderMap) -> Result<OnAgent> {
-        let token = TokenDigest::of(bearer(headers).ok_or_else(ApiError::unauthorized)?);
+        let token = bearer(headers).ok_or_else(ApiError::unauthorized)?;
         let header = |name: &str| headers.get(name).and_then(|value| value.to_str().ok()).unwrap_or_default();
         let caller = api.engine().admit_agent(token, header(VERSION_HEADER), header(KEY_HEADER))?;
         Ok(OnAgent { api: api.clone(), caller })

@@ -99,6 +99,10 @@ pub(crate) struct AgentArgs {
     /// The size limit of the provider cache, in GiB; 0 disables the cache
     #[arg(long, value_name = "GIB", default_value_t = 10)]
     pub(crate) provider_cache_size: u32,
+    /// Execute the one job that the token names, as the pods of a Kubernetes pool do. SIGTERM interrupts the job, kills it after
+    /// this many seconds, and reports its result
+    #[arg(long, value_name = "SECONDS", conflicts_with = "slots")]
+    pub(crate) single_job: Option<u32>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]

@@ -1,0 +1,98 @@
+//! An agent for the one job that its token names, as in a Kubernetes pod. Its disk disappears when it exits.
+
+use std::convert::Infallible;
+use std::sync::Arc;
+use std::time::Duration;
+
+use lifecycle::Stage;
+use runner::protocol::{Order, Poll, Ticket};
+use tokio::sync::{mpsc, watch};
+
+use crate::daemon::{Daemon, Failure, pause_after, persist};
+use crate::error::Error;
+use crate::job;
+use crate::supervisor::{Options, open};
+
+/// Executes one job. A message on `stop` interrupts it, and kills it after `grace`; its result is still reported.
+///
+/// # Errors
+/// If it cannot start, or the daemon does not give it the job or does not accept its result.
+pub async fn run_single(
+    options: Options,
+    grace: Duration,
+    mut stop: mpsc::Receiver<()>,
+) -> Result<(), Error> {
+    let (shared, poll, on_disk) = open(options)?;
+    let shared = Arc::new(shared);
+    // a persistent volume may also have the claims of earlier pods
+    let ticket = match on_disk.into_iter().find(|ticket| shared.token.contains(&format!(".{ticket}."))) {
+        // the agent has crashed, and the container has restarted it
+        Some(ticket) => ticket,
+        None => tokio::select! {
+            ticket = claim(&shared.daemon, &poll) => ticket?,
+            Some(()) = stop.recv() => return Ok(()),
+        },
+    };
+    let data_dir = &shared.data_dir;
+    data_dir.add(ticket).map_err(|source| Error::DataDir { path: data_dir.path.clone(), source })?;
+    let orders = watch::Sender::new(Order::Run);
+    let evict = async {
+        while stop.recv().await.is_some() {
+            tracing::warn!("interrupting the job; the agent exits when its result is stored");
+            shared.eviction_grace.get_or_init(|| grace);
+            raise(&orders, Order::Interrupt);
+        }
+        std::future::pending::<Infallible>().await
+    };
+    let reported = tokio::select! {
+        reported = Box::pin(job::run(shared.clone(), ticket, orders.subscribe())) => reported,
+        never = follow_orders(&shared.daemon, poll, ticket, &orders) => match never {},
+        never = evict => match never {},
+    };
+    let has_files = ticket.stage == Stage::Apply && shared.runner.run_dir(ticket.run).root().exists();
+    if has_files && shared.eviction_grace.get().is_none() {
+        tracing::error!(directory = %data_dir.path.display(), "the apply's state may exist only here; copy it, then delete the pod");
+        stop.recv().await;
+    }
+    reported.map_err(|failure| Error::Rejected(failure.to_string()))
+}
+
+async fn claim(daemon: &Daemon, poll: &Poll) -> Result<Ticket, Error> {
+    let why = match persist(|| daemon.poll(poll)).await.map(|news| news.claimed) {
+        Ok(Some(ticket)) => return Ok(ticket),
+        Ok(None) => "the daemon has no job for this token; --single-job needs a job's token".to_owned(),
+        Err(Failure::Withdrawn) => "another pod has claimed this job, so this one does nothing".to_owned(),
+        Err(Failure::Unauthorized) => {
+            "the daemon rejected the job's token; the job is over, or --address names another daemon"
+                .to_owned()
+        }
+        Err(failure) => failure.to_string(),
+    };
+    Err(Error::Rejected(why))
+}
+
+/// Renews the lease, and passes on cancels.
+async fn follow_orders(
+    daemon: &Daemon,
+    poll: Poll,
+    ticket: Ticket,
+    orders: &watch::Sender<Order>,
+) -> Infallible {
+    loop {
+        let poll = Poll { jobs: vec![(ticket, *orders.borrow())], wait: true, ..poll.clone() };
+        match persist(|| daemon.poll(&poll)).await {
+            Ok(news) => news.orders.into_iter().for_each(|(_, order)| raise(orders, order)),
+            Err(_) => {
+                // an apply finishes even if the daemon has forgotten it
+                if ticket.stage == Stage::Plan {
+                    raise(orders, Order::Kill);
+                }
+                tokio::time::sleep(pause_after(5)).await;
+            }
+        }
+    }
+}
+
+fn raise(orders: &watch::Sender<Order>, order: Order) {
+    orders.send_if_modified(|current| std::mem::replace(current, order.max(*current)) < order);
+}

@@ -1,0 +1,113 @@
+//! The interface for a launcher, which starts a single-job agent for each job of a pool.
+
+use std::collections::HashMap;
+use std::sync::Arc;
+
+use lifecycle::id::RunId;
+use lifecycle::job::{JobEvent, JobState};
+use runner::protocol::Ticket;
+use runner::transfer::JobResult;
+use store::{JobRecord, JobUpdate, Run};
+use tokio::sync::watch;
+
+use super::board::{Jobs, required_site};
+use super::caller::AgentError;
+use super::job_token::JobSigner;
+use super::result;
+use crate::directory::{Directory, pool_of_file};
+use crate::{Engine, Refusal, identity};
+
+/// An open job of a pool.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct PoolJob {
+    /// Its current claim, or the next one if it is offered.
+    pub ticket: Ticket,
+    /// Offered, claimed or started.
+    pub state: JobState,
+    /// The platform that an apply needs, such as `linux_x86_64`.
+    pub platform: Option<String>,
+}
+
+/// Signals that jobs or the configuration may have changed.
+pub struct JobChanges(watch::Receiver<Jobs>, watch::Receiver<Arc<Directory>>);
+
+impl JobChanges {
+    /// Waits for a change since the last call.
+    pub async fn changed(&mut self) {
+        tokio::select! {
+            Ok(()) = self.0.changed() => {}
+            Ok(()) = self.1.changed() => {}
+            else => std::future::pending().await,
+        }
+    }
+}
+
+/// The job's current claim, or the next one if it is offered.
+pub(super) fn ticket_of(record: &JobRecord) -> Ticket {
+    let epoch = record.job.epoch.saturating_add(u32::from(record.job.state == JobState::Offered));
+    Ticket { run: record.run, stage: record.job.stage, epoch }
+}
+
+impl Engine {
+    /// Subscribes to changes.
+    pub fn job_changes(&self) -> JobChanges {
+        JobChanges(self.context.agents.watch(), self.context.directory.subscribe())
+    }
+
+    /// The issuer of job tokens. Its key is created on first use.
+    ///
+    /// # Errors
+    /// The key cannot be read or stored.
+    pub async fn job_signer(&self) -> Result<JobSigner, Refusal> {
+        Ok(JobSigner(identity::signer(&self.context).await?.job_key.clone()))
+    }
+
+    /// The open jobs of a pool of the config file, the most urgent first.
+    ///
+    /// # Errors
+    /// Of the store.
+    pub async fn jobs_of_pool(&self, pool: &str) -> Result<Vec<PoolJob>, store::Error> {
+        let (pool, mut records) = (pool_of_file(pool), self.context.store.open_jobs().await?);
+        records.retain(|record| record.pool == pool);
+        records.sort_by_cached_key(|record| {
+            let rank = self.context.agents.rank(record.run);
+            (rank.is_none(), rank)
+        });
+        let job = |record: &JobRecord| PoolJob {
+            ticket: ticket_of(record),
+            state: record.job.state,
+            platform: required_site(record).and_then(|site| site.split(' ').next()).map(str::to_owned),
+        };
+        Ok(records.iter().map(job).collect())
+    }
+
+    /// Ends the run with this error, unless the job is no longer offered.
+    ///
+    /// # Errors
+    /// The daemon failed.
+    pub async fn refuse_job(&self, ticket: Ticket, why: String) -> Result<(), AgentError> {
+        let (context, Ticket { run, stage, .. }) = (&*self.context, ticket);
+        let record = context.store.job(run, stage).await?;
+        if record.is_some_and(|record| record.job.state == JobState::Offered && ticket_of(&record) == ticket)
+        {
+            let result = Some(result::encode(&JobResult::Refused(why))?);
+            let update = JobUpdate { result, ..JobUpdate::default() };
+            context.store.change_job(run, stage, JobEvent::Revoke, context.now(), update).await?;
+        }
+        Ok(())
+    }
+
+    /// Replaces what the runs of a pool wait for. Each text completes "it waits for …".
+    pub fn explain_jobs(&self, pool: &str, notes: HashMap<RunId, String>) {
+        self.context.agents.notes().insert(pool_of_file(pool), notes);
+    }
+
+    /// What the launcher of the run's pool says that it waits for.
+    pub fn job_note(&self, run: &Run) -> Option<String> {
+        let pool = run.options.agent_pool.as_ref()?;
+        if run.entry().awaits_agent().is_none() && run.state.execution().is_none() {
+            return None;
+        }
+        self.context.agents.notes().get(&pool.id)?.get(&run.id).cloned()
+    }
+}

@@ -1,0 +1,168 @@
+//! Requests to the API server, within one namespace. config/kubernetes/rbac.yaml permits exactly these.
+
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use config::KubernetesConfig;
+use k8s_openapi::api::batch::v1::Job;
+use k8s_openapi::api::core::v1::{Event, Pod, Secret};
+use kube::api::{DeleteParams, ListParams, PostParams, Preconditions};
+use kube::config::{Kubeconfig, KubeconfigError};
+use kube::{Api, Client};
+use serde_json::Value;
+
+use crate::diagnosis::one_line;
+use crate::manifest::POOL_LABEL;
+
+const TIME_LIMIT: Duration = Duration::from_secs(15);
+
+/// Why a request failed.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum Failure {
+    /// The API server refused this request, with this status code.
+    #[error("Kubernetes refused the request: {1}")]
+    Refused(u16, String),
+    /// No request is likely to succeed now.
+    #[error("{0}")]
+    Unavailable(String),
+}
+
+#[derive(Clone)]
+pub(crate) struct Cluster {
+    client: Client,
+    namespace: String,
+    dry_run: bool,
+}
+
+/// The files with secrets that a kubeconfig refers to.
+pub(crate) fn credential_files(kubeconfig: &Path) -> Vec<PathBuf> {
+    let users = read(kubeconfig).map(|file| file.auth_infos).unwrap_or_default();
+    let users = users.into_iter().filter_map(|user| user.auth_info);
+    users.flat_map(|user| [user.token_file, user.client_key]).flatten().map(PathBuf::from).collect()
+}
+
+fn read(path: &Path) -> Result<Kubeconfig, String> {
+    // opening a named pipe would block
+    if path.metadata().is_ok_and(|file| !file.is_file()) {
+        return Err(format!("{} is not a regular file", path.display()));
+    }
+    Kubeconfig::read_from(path).map_err(|error| match error {
+        // the parser quotes lines, which may hold credentials
+        KubeconfigError::Parse(_) => format!("{} is not a valid kubeconfig", path.display()),
+        error => error.to_string(),
+    })
+}
+
+fn client(kubeconfig: Option<&Path>) -> Result<Client, String> {
+    let mut config = match kubeconfig {
+        Some(path) => kube::Config::try_from(read(path)?).map_err(|error| error.to_string())?,
+        None => kube::Config::incluster().map_err(|error| {
+            format!(
+                "the daemon has no in-cluster credentials ({error}); set `kubeconfig`, or run it in a pod"
+            )
+        })?,
+    };
+    // the next pass retries
+    config.default_retry = false;
+    Client::try_from(config).map_err(|error| describe(&error))
+}
+
+fn describe(error: &kube::Error) -> String {
+    match error {
+        // the error includes the output of a credential plugin
+        kube::Error::Auth(_) => "cannot obtain a token from the token file or credential plugin".to_owned(),
+        error => one_line(&text::innermost(error)),
+    }
+}
+
+async fn send<T>(request: impl Future<Output = kube::Result<T>>) -> Result<T, Failure> {
+    let problem = match tokio::time::timeout(TIME_LIMIT, Box::pin(request)).await {
+        Ok(Ok(answer)) => return Ok(answer),
+        Ok(Err(kube::Error::Api(status))) => match status.code {
+            401 | 408 | 429 | 500.. => format!("{} {}", status.code, one_line(&status.message)),
+            code => return Err(Failure::Refused(code, one_line(&status.message))),
+        },
+        Ok(Err(error)) => describe(&error),
+        Err(_) => format!("no answer within {TIME_LIMIT:?}"),
+    };
+    Err(Failure::Unavailable(format!("cannot use the API server: {problem}")))
+}
+
+/// `None` if the object exists already.
+fn created<T>(answer: Result<T, Failure>) -> Result<Option<T>, Failure> {
+    match answer {
+        Err(Failure::Refused(409, message)) if message.contains("already exists") => Ok(None),
+        answer => answer.map(Some),
+    }
+}
+
+impl Cluster {
+    /// Reads the credentials, which may run a plugin. Sends no request.
+    pub(crate) async fn connect(settings: &KubernetesConfig) -> Result<Self, Failure> {
+        let kubeconfig = settings.kubeconfig.clone();
+        let client = tokio::task::spawn_blocking(move || client(kubeconfig.as_deref()));
+        let client = match tokio::time::timeout(TIME_LIMIT, client).await {
+            Ok(client) => client.map_err(|error| error.to_string()).flatten(),
+            Err(_) => Err(format!("cannot obtain credentials within {TIME_LIMIT:?}")),
+        };
+        Ok(Self {
+            client: client.map_err(Failure::Unavailable)?,
+            namespace: settings.namespace.clone(),
+            dry_run: false,
+        })
+    }
+
+    /// The API server then validates changes without making them.
+    pub(crate) fn dry_run(self) -> Self {
+        Self { dry_run: true, ..self }
+    }
+
+    fn api<K>(&self) -> Api<K>
+    where
+        K: kube::Resource<Scope = k8s_openapi::NamespaceResourceScope, DynamicType = ()>,
+    {
+        Api::namespaced(self.client.clone(), &self.namespace)
+    }
+
+    /// The Jobs and pods of a pool. The pods are listed last, so a finished Job's pods are not out of date.
+    pub(crate) async fn list(&self, pool: &str) -> Result<(Vec<Job>, Vec<Pod>), Failure> {
+        let selector = ListParams::default().labels(&format!("{POOL_LABEL}={pool}"));
+        let jobs = send(self.api::<Job>().list(&selector)).await?;
+        Ok((jobs.items, send(self.api::<Pod>().list(&selector)).await?.items))
+    }
+
+    /// Why the Job controller last failed to create a pod. Only events record this.
+    pub(crate) async fn creation_failure(&self, job_uid: &str) -> Result<Option<String>, Failure> {
+        let selector =
+            ListParams::default().fields(&format!("involvedObject.uid={job_uid},reason=FailedCreate"));
+        let events = send(self.api::<Event>().list(&selector)).await?.items;
+        let last = events.into_iter().max_by_key(|event| event.last_timestamp.clone());
+        Ok(last.and_then(|event| event.message))
+    }
+
+    /// Sends untyped JSON, so that the API server judges every field of the template, however new or misspelled.
+    pub(crate) async fn create_job(&self, job: &Value) -> Result<Option<Job>, Failure> {
+        let dry_run = if self.dry_run { "&dryRun=All" } else { "" };
+        let path =
+            format!("/apis/batch/v1/namespaces/{}/jobs?fieldValidation=Strict{dry_run}", self.namespace);
+        let request = http::Request::post(path).header(http::header::CONTENT_TYPE, "application/json");
+        let request = request.body(job.to_string().into_bytes());
+        created(send(async { self.client.request(request.map_err(kube::Error::HttpError)?).await }).await)
+    }
+
+    /// False if it exists already.
+    pub(crate) async fn create_secret(&self, secret: &Secret) -> Result<bool, Failure> {
+        let options = PostParams { dry_run: self.dry_run, ..PostParams::default() };
+        Ok(created(send(self.api::<Secret>().create(&options, secret)).await)?.is_some())
+    }
+
+    /// The garbage collector then deletes its pods and its Secret.
+    pub(crate) async fn delete_job(&self, name: &str, uid: &str) -> Result<(), Failure> {
+        let preconditions = Some(Preconditions { uid: Some(uid.to_owned()), resource_version: None });
+        let options = DeleteParams { dry_run: self.dry_run, preconditions, ..DeleteParams::background() };
+        match send(self.api::<Job>().delete(name, &options)).await {
+            Ok(_) | Err(Failure::Refused(404 | 409, _)) => Ok(()),
+            Err(failure) => Err(failure),
+        }
+    }
+}
