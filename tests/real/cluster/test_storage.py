@@ -6,10 +6,11 @@ from contextlib import closing
 from urllib.error import HTTPError
 
 import pytest
+import trustme
 
 from harness.daemon import Daemon
 from harness.proxy import Proxy
-from harness.servers import PASSWORD, SECRET_KEY
+from harness.servers import PASSWORD, SECRET_KEY, Postgres
 from harness.util import execute, unused_port, wait_for
 
 SIMPLE = {
@@ -159,6 +160,20 @@ def test_wrong_settings_fail_at_startup_with_their_names(remote, postgres, minio
     assert "does not have this installation's files" in refusal(remote)
     remote.bucket, remote.server["database_url"] = bucket, postgres.database()
     assert "the database is empty" in refusal(remote)
+
+
+def test_tls_verifies_the_database_server(daemon, tmp_path):
+    authority, key = trustme.CA(), tmp_path / "server.pem"
+    authority.issue_cert("127.0.0.1").private_key_and_cert_chain_pem.write_to_path(key)
+    key.chmod(0o600)
+    authority.cert_pem.write_to_path(tmp_path / "ca.pem")
+    with closing(Postgres(tmp_path / "postgres", ssl="on", ssl_cert_file=key, ssl_key_file=key)) as postgres:
+        daemon.server["database_url"] = f"{postgres.database()}?sslmode=verify-full"
+        assert "certificate" in refusal(daemon)
+        daemon.server["database_url"] += f"&sslrootcert={tmp_path}/ca.pem"
+        daemon.start()
+        connections = "pg_stat_ssl JOIN pg_stat_activity USING (pid) WHERE application_name = 'signalbox'"
+        assert postgres.sql(f"SELECT bool_and(ssl) FROM {connections}") == "t"
 
 
 def test_credentials_from_the_environment_do_not_reach_runs(remote, scratch):

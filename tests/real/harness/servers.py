@@ -47,8 +47,9 @@ class Postgres(Server):
 
     BIN = TOOLS / "postgresql/bin"
 
-    def __init__(self, directory):
+    def __init__(self, directory, **settings):
         super().__init__(directory)
+        self.settings = [f"--{name}={value}" for name, value in settings.items()]
         self.url = f"postgres://test:{PASSWORD}@127.0.0.1:{self.port}"
         self._names = (f"database_{number}" for number in itertools.count())
         (directory / "password").write_text(PASSWORD)
@@ -63,7 +64,7 @@ class Postgres(Server):
     def start(self):
         address = ["-h", "127.0.0.1", "-p", str(self.port)]
         self._start(
-            [self.BIN / "postgres", "-D", self.directory / "data", "-k", "", *address],
+            [self.BIN / "postgres", "-D", self.directory / "data", "-k", "", *address, *self.settings],
             lambda: execute(self.BIN / "pg_isready", *address, status=None).returncode == 0,
         )
 
