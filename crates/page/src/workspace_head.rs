@@ -95,7 +95,7 @@ impl Head {
         match self.workspace.source() {
             Some(WorkspaceSource::Git { url, r#ref }) => format!("{url} at {}{within}", r#ref),
             Some(WorkspaceSource::Directory { path }) => format!("{path}{within}"),
-            _ => String::new(),
+            _ => format!("Uploaded configuration{within}"),
         }
     }
 }
