@@ -12,6 +12,7 @@ use crate::support::{PATIENCE, World, token, wait_for};
 /// A window of its own, with a profile of its own.
 pub struct Browser {
     driver: WebDriver,
+    first_window: thirtyfour::WindowHandle,
     address: String,
     process: Child,
     port: u16,
@@ -95,7 +96,8 @@ impl Browser {
         // what it sends to its driver is encrypted with nothing
         let _ = crate::support::http();
         let driver = WebDriver::new(format!("http://127.0.0.1:{port}"), wanted).await.expect("a browser");
-        Self { driver, address: world.daemon().address.clone(), process, port }
+        let first_window = driver.window().await.expect("a window");
+        Self { driver, first_window, address: world.daemon().address.clone(), process, port }
     }
 
     /// Opens a window as somebody who has signed in.
@@ -124,6 +126,28 @@ impl Browser {
 
     pub async fn types(&self, css: &str, keys: &str) {
         self.element(css).await.send_keys(keys).await.expect("it takes keys");
+    }
+
+    /// Replaces the text of a field.
+    pub async fn replaces(&self, css: &str, keys: &str) {
+        self.element(css).await.clear().await.expect("the field is editable");
+        self.types(css, keys).await;
+    }
+
+    /// The current value of a field.
+    pub async fn value(&self, css: &str) -> String {
+        self.element(css).await.value().await.expect("it is a field").unwrap_or_default()
+    }
+
+    /// Opens a page in a new window, and switches to it.
+    pub async fn opens_window(&self, path: &str) {
+        let window = self.driver.new_window().await.expect("a window opens");
+        self.driver.switch_to_window(window).await.expect("the window exists");
+        self.goes_to(path).await;
+    }
+
+    pub async fn returns_to_first_window(&self) {
+        self.driver.switch_to_window(self.first_window.clone()).await.expect("the window exists");
     }
 
     /// Presses a key wherever the focus is.

@@ -3,6 +3,7 @@
 #![allow(clippy::expect_used, clippy::unwrap_used, clippy::print_stderr, reason = "tests")]
 
 mod driver;
+mod forms;
 #[path = "../blackbox/support/mod.rs"]
 #[allow(dead_code, unused_imports, reason = "what the black-box tests stand on")]
 mod support;
@@ -302,10 +303,11 @@ async fn estate() -> (World, Vec<(&'static str, String)>) {
     let waits = world.queue_as("operator", "harbour", moved).await;
     world.reaches(&waits, "Policy Checked").await;
     let workspace = "/app/acme/workspaces";
-    let pages = vec![
+    let mut pages = vec![
         ("workspaces", workspace.to_owned()),
         ("workspace", format!("{workspace}/harbour")),
         ("state", format!("{workspace}/harbour/state")),
+        ("state-diff", format!("{workspace}/harbour/state/diff")),
         ("variables", format!("{workspace}/harbour/variables")),
         ("run", format!("{workspace}/harbour/runs/{}", waits.id)),
         ("change", format!("{workspace}/harbour/runs/{}/changes/changes/0", waits.id)),
@@ -317,6 +319,7 @@ async fn estate() -> (World, Vec<(&'static str, String)>) {
         ("tokens", "/app/settings/tokens".to_owned()),
         ("problem", format!("{workspace}/nothing")),
     ];
+    pages.extend(forms::pages(&world).await);
     (world, pages)
 }
 
@@ -325,7 +328,7 @@ async fn estate() -> (World, Vec<(&'static str, String)>) {
 async fn no_page_has_a_serious_fault_for_who_sees_or_works_otherwise() {
     let axe = std::fs::read_to_string(node_module("axe-core/axe.min.js")).unwrap();
     let pictures = std::env::var_os("SIGNALBOX_PICTURES").map(std::path::PathBuf::from);
-    let (world, pages) = estate().await;
+    let (world, pages) = Box::pin(estate()).await;
     for (looks, name) in [(DESKTOP, "wide"), (PHONE, "phone")] {
         let browser = Browser::of(&world, "owner", looks).await;
         for dark in [false, true] {
@@ -348,9 +351,11 @@ async fn nothing_is_wider_than_a_phone() {
     let world = Setup::new().workspace("net", terraform::SIMPLE).start();
     let run = world.queue_as("operator", "net", auto_apply()).await;
     world.reaches(&run, "Applied").await;
-    let browser = Browser::of(&world, "operator", PHONE).await;
-    let pages = ["", "/state", "/variables"].map(|page| format!("/app/acme/workspaces/net{page}"));
-    for path in pages.into_iter().chain(["/app/acme/workspaces".to_owned(), of_run(&run)]) {
+    let managed = forms::pages(&world).await.into_iter().map(|(_, path)| path);
+    let browser = Browser::of(&world, "owner", PHONE).await;
+    let pages = ["", "/state", "/state/diff", "/variables", "/settings"]
+        .map(|page| format!("/app/acme/workspaces/net{page}"));
+    for path in pages.into_iter().chain(managed).chain(["/app/acme/workspaces".to_owned(), of_run(&run)]) {
         browser.goes_to(&path).await;
         let wide = browser
             .asks("return document.documentElement.scrollWidth - document.documentElement.clientWidth")
