@@ -52,8 +52,10 @@ pub(super) fn read(what: &str, output: Output) -> Result<String, Failure> {
 
 /// `echo` adds a line break to a single line. In longer text, such as a PEM key, the last one is significant.
 fn without_line_break(text: &str) -> &str {
-    let line = text.strip_suffix("\r\n").or_else(|| text.strip_suffix('\n'));
-    line.filter(|line| !line.contains('\n')).unwrap_or(text)
+    match text.split_once(['\r', '\n']) {
+        Some((line, rest)) if rest.trim().is_empty() => line,
+        _ => text,
+    }
 }
 
 #[cfg(test)]
@@ -62,7 +64,14 @@ mod tests {
 
     #[test]
     fn only_a_single_line_loses_its_line_break() {
-        for (text, expected) in [("a\n", "a"), (" a \r\n", " a "), ("a", "a"), ("a\nb\n", "a\nb\n")] {
+        for (text, expected) in [
+            ("a\n", "a"),
+            (" a \r\n", " a "),
+            ("a", "a"),
+            ("a\r", "a"),
+            ("a\n \n", "a"),
+            ("a\nb\n", "a\nb\n"),
+        ] {
             assert_eq!(without_line_break(text), expected);
         }
     }
