@@ -72,13 +72,18 @@ impl KeysInUse {
     pub(crate) fn read_with(data_dir: &Path, bucket: Option<&Bucket>) -> Result<Self, Error> {
         let mut in_use = Self::read(data_dir)?;
         if let Some(bucket) = bucket {
+            if !in_use.path.exists() {
+                // Cached files say nothing about how they are encrypted.
+                in_use.ways.clear();
+            }
             in_use.ways.extend(parse(&bucket.keys()?, Path::new("`keys` in the bucket"))?);
         }
         Ok(in_use)
     }
 
-    /// Replaces the bucket's list.
+    /// Replaces the data directory's list and the bucket's.
     pub(crate) fn upload(&self, bucket: &Bucket) -> Result<(), Error> {
+        self.write()?;
         let text: String = self.ways.iter().map(|way| way.to_string() + "\n").collect();
         bucket.upload(Path::new(crate::data_dir::KEYS), &mut text.as_bytes())
     }

@@ -148,7 +148,10 @@ async fn rotation_encrypts_reencrypts_and_decrypts_the_bucket() {
             (examined.problems, examined.unencrypted),
             (vec![], if new.is_some() { 0 } else { files })
         );
-        Store::open_storage(&only_new).await.unwrap().close().await;
+        fs::remove_file(dir.path().join("keys")).unwrap();
+        let store = Store::open_storage(&only_new).await.unwrap();
+        assert_eq!(store.lies_in_clear(), new.is_none());
+        store.close().await;
     }
 }
 
