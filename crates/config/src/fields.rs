@@ -75,6 +75,9 @@ impl<'a> Fields<'a> {
                 let may_be_secret = |known: &str| {
                     known.starts_with("sensitive_")
                         || known == "encryption_key" && (name.contains("crypt") || name.contains("key"))
+                        || known == "secret_key"
+                        || known == "database_url"
+                            && ["base", "db", "postgres"].iter().any(|part| name.contains(part))
                 };
                 if schema.names().any(may_be_secret) {
                     // it may be such a one, misspelt

@@ -162,6 +162,12 @@ def test_wrong_settings_fail_at_startup_with_their_names(remote, postgres, minio
     assert "the database is empty" in refusal(remote)
 
 
+def test_a_misspelled_setting_does_not_show_its_secret(daemon):
+    daemon.server["database_uri"] = f"postgres://test:{PASSWORD}@127.0.0.1/x"
+    daemon.bucket = {"url": "s3://test", "secret_access_key": SECRET_KEY}
+    assert "did you mean `database_url`" in refusal(daemon)
+
+
 def test_tls_verifies_the_database_server(daemon, tmp_path):
     authority, key = trustme.CA(), tmp_path / "server.pem"
     authority.issue_cert("127.0.0.1").private_key_and_cert_chain_pem.write_to_path(key)
