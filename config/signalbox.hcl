@@ -8,6 +8,16 @@ server {
   listen   = "127.0.0.1:8080"
   data_dir = "./data" # relative paths start at this file's directory
 
+  # Store records in PostgreSQL and files in S3 (docs/operations/postgresql-and-s3.md).
+  #database_url = "postgres://signalbox@db.example.com/signalbox?sslmode=verify-full" # use file() if it has a password
+  #bucket {
+  #  url        = "s3://example/signalbox"
+  #  region     = "eu-central-1"
+  #  endpoint   = "https://s3.example.com" # only for servers other than AWS
+  #  access_key = "signalbox"
+  #  secret_key = file("./bucket.secret")
+  #}
+
   # The URL that clients use, if it differs from `listen`: behind a reverse proxy, for example.
   #public_url = "https://signalbox.example.com"
 
@@ -24,6 +34,10 @@ server {
   #  client_id     = "signalbox"
   #  client_secret = file("./oidc.secret")
   #  trust_email   = false # true accepts addresses that the provider does not report as verified
+  #
+  #  scopes          = ["groups"] # requested besides `openid` and `email`
+  #  groups_claim    = "groups"
+  #  extra_audiences = [] # allowed in ID tokens besides the client ID
   #}
 
   # Defaults for workspaces. Without a version, runs use the binary in PATH, or else the newest version.
@@ -109,6 +123,9 @@ team "owners" {
 
 team "platform" {
   members = ["operator"]
+
+  # With single sign-on, users in these groups are members too.
+  #oidc_groups = ["acme:platform"]
 }
 
 # Agents of this pool execute the runs of workspaces that select it. `signalbox token new --agent-pool private` prints this block.

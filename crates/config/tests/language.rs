@@ -383,6 +383,7 @@ fn the_shipped_file_loads_as_it_is_and_with_all_of_its_settings_on() {
     let key = || seal::Key::generate().unwrap();
     host.env.insert("OLD_KEY".into(), key().into());
     host.files.insert("/etc/signalbox/oidc.secret".into(), b"hunter2\n".to_vec());
+    host.files.insert("/etc/signalbox/bucket.secret".into(), b"hunter2\n".to_vec());
     host.files.insert("/etc/signalbox/encryption.key".into(), format!("{}\n", key()).into_bytes());
     let loaded = Config::parse(&all, Path::new("/etc/signalbox/signalbox.hcl"), &host);
     let loaded = loaded.unwrap_or_else(|diagnostics| panic!("{}", diagnostics.render(false)));
@@ -391,8 +392,9 @@ fn the_shipped_file_loads_as_it_is_and_with_all_of_its_settings_on() {
     let workspace = &config.workspaces["network-prod"];
     assert_eq!(config.server.encryption.ids().count(), 2);
     // what is not secret may be for runs to read as well
-    let secret = ["api-key", "encryption.key", "kubeconfig", "oidc.secret", "pod-template.yaml"]
-        .map(|name| Path::new("/etc/signalbox").join(name));
+    let secret =
+        ["api-key", "bucket.secret", "encryption.key", "kubeconfig", "oidc.secret", "pod-template.yaml"]
+            .map(|name| Path::new("/etc/signalbox").join(name));
     assert!(config.secret_files.iter().eq(&secret), "{:?}", config.secret_files);
     assert!(config.server.public_url.is_some() && config.policy_sets.contains_key("baseline"));
     assert!(workspace.sensitive_variables.contains_key("api_key"));
