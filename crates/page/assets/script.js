@@ -174,7 +174,10 @@ const follow = () => {
       if (older.nextElementSibling?.id === "b0") older.remove();
     };
     older.addEventListener("click", fetchOlder);
-    new IntersectionObserver(([seen]) => seen.isIntersecting && log.scrollTop < 40 && !sticks && fetchOlder(), { root: log }).observe(older);
+    const fetchAtTop = () => older.isConnected && log.scrollTop < 40 && !sticks && fetchOlder();
+    new IntersectionObserver(([seen]) => seen.isIntersecting && fetchAtTop(), { root: log }).observe(older);
+    // The observer is silent if the reader is back at the top before the next frame.
+    log.addEventListener("scroll", fetchAtTop, { passive: true });
   }
 
   if (!log.dataset.stream) return;
