@@ -221,16 +221,14 @@ def test_an_apply_finishes_during_an_outage(remote, scratch, server_name, reques
 
 
 @pytest.mark.parametrize(
-    ("message", "deliver", "answer", "is_revoked"),
+    ("fault", "answer", "is_revoked"),
     [
-        (b"COMMIT", True, 200, True),
-        (b"COMMIT", False, 503, False),
-        (b"FROM tokens WHERE id", False, 503, None),
+        pytest.param(lambda proxy: proxy.cut_at(b"COMMIT", deliver=True), 200, True, id="lost answer"),
+        pytest.param(lambda proxy: proxy.cut_at(b"COMMIT", deliver=False), 503, False, id="lost commit"),
+        pytest.param(lambda proxy: proxy.fail_after(b"COMMIT"), 503, True, id="outage after the commit"),
     ],
 )
-def test_a_revocation_is_exact_when_a_connection_breaks(
-    remote, postgres, message, deliver, answer, is_revoked
-):
+def test_a_revocation_is_exact_when_a_connection_breaks(remote, postgres, fault, answer, is_revoked):
     with closing(Proxy(postgres.port)) as proxy:
         url = remote.server["database_url"]
         remote.server["database_url"] = url.replace(f":{postgres.port}/", f":{proxy.port}/")
@@ -238,13 +236,14 @@ def test_a_revocation_is_exact_when_a_connection_breaks(
         user = remote.api("account/details")["data"]["id"]
         body = {"data": {"type": "authentication-tokens", "attributes": {"description": "test"}}}
         token = remote.api(f"users/{user}/authentication-tokens", body)["data"]
-        proxy.cut_at(message, deliver)
+        fault(proxy)
         assert status_of(remote, f"authentication-tokens/{token['id']}", None, "DELETE") == answer
-        assert proxy.cuts == 1
-        is_stored = postgres.sql("SELECT count(*) FROM tokens", url) == "1"
-        assert is_revoked in (None, not is_stored)
+        assert postgres.sql("SELECT count(*) FROM tokens", url) == ("0" if is_revoked else "1")
+        assert proxy.cuts == 1 or status_of(remote, "account/details") == 503
+        proxy.disarm()
         remote.token = token["attributes"]["token"]
-        assert status_of(remote, "account/details") == (200 if is_stored else 401)
+        status = wait_for("the database", lambda: {status_of(remote, "account/details")} - {503})
+        assert status == {401 if is_revoked else 200}
 
 
 def test_another_machine_adopts_the_database(remote, second, scratch):

@@ -15,7 +15,7 @@ class Proxy(socketserver.ThreadingTCPServer):
         self.port = unused_port()
         self.target_port = target_port
         self.cuts = 0
-        self._trigger = None
+        self.disarm()
         super().__init__(("127.0.0.1", self.port), None)
         threading.Thread(target=self.serve_forever, args=(0.05,), daemon=True).start()
 
@@ -23,8 +23,13 @@ class Proxy(socketserver.ThreadingTCPServer):
         """Closes the next connection on which a client sends `message`, without passing on an answer."""
         self._trigger = (message, deliver)
 
+    def fail_after(self, message):
+        """Passes on `message` and its answer, then closes each connection that a client uses."""
+        self._last_message = message
+
     def disarm(self):
-        self._trigger = None
+        self._trigger = self._last_message = None
+        self._is_down = False
 
     def finish_request(self, client, _):
         with (
@@ -39,7 +44,9 @@ class Proxy(socketserver.ThreadingTCPServer):
                 server.shutdown(socket.SHUT_RDWR)
 
     def _ask(self, client, server, answers):
-        while data := client.recv(1 << 16):
+        while (data := client.recv(1 << 16)) and not self._is_down:
+            if self._last_message and self._last_message in data:
+                self._is_down = True
             trigger = self._trigger
             if trigger and trigger[0] in data:
                 self._trigger = None
