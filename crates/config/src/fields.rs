@@ -138,6 +138,14 @@ impl<'a> Fields<'a> {
         self.blocks.iter().copied().filter(move |block| block.kind.as_str() == name)
     }
 
+    /// Keeps the attribute's value out of messages, and the files that it reads away from runs.
+    pub(crate) fn mark_secret(&self, name: &str, context: &mut Context<'_>) {
+        if let Some(node) = self.node(name) {
+            context.hide(&node.span);
+            context.secret(&node.span);
+        }
+    }
+
     /// The attribute's value, unless it is not set. `null` is as good as not set, as in terraform.
     pub(crate) fn node(&self, name: &str) -> Option<&Node> {
         debug_assert!(self.schema.attribute(name).is_some(), "`{name}` is missing in the schema");

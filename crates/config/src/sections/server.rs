@@ -185,10 +185,7 @@ impl FromText for Issuer {
 
 fn oidc(block: &Block<'_>, span: &Span, context: &mut Context<'_>) -> Option<OidcConfig> {
     let fields = Fields::read(&block.body, "`oidc`".into(), span, &OIDC, context);
-    if let Some(node) = fields.node("client_secret") {
-        context.hide(&node.span);
-        context.secret(&node.span);
-    }
+    fields.mark_secret("client_secret", context);
     let issuer = fields.required("issuer", context).map(|Issuer(issuer)| issuer);
     let client_id = fields.required::<String>("client_id", context);
     let client_secret = fields.optional::<String>("client_secret", context);
@@ -206,10 +203,7 @@ fn oidc(block: &Block<'_>, span: &Span, context: &mut Context<'_>) -> Option<Oid
 /// The keys that are read. What stands there is a secret, right or wrong, and no message repeats it.
 fn encryption(fields: &Fields<'_>, context: &mut Context<'_>) -> Keyring {
     for name in ["encryption_key", "previous_encryption_keys"] {
-        if let Some(node) = fields.node(name) {
-            context.hide(&node.span);
-            context.secret(&node.span);
-        }
+        fields.mark_secret(name, context);
     }
     let current: Option<Key> = fields.optional("encryption_key", context);
     let previous = fields.optional::<OneOrMore<Key>>("previous_encryption_keys", context);

@@ -122,21 +122,14 @@ impl FromText for AccessKey {
     }
 }
 
-fn mark_secret(fields: &Fields<'_>, name: &str, context: &mut Context<'_>) {
-    if let Some(node) = fields.node(name) {
-        context.hide(&node.span);
-        context.secret(&node.span);
-    }
-}
-
 pub(super) fn database_url(fields: &Fields<'_>, context: &mut Context<'_>) -> Option<Sensitive<String>> {
-    mark_secret(fields, "database_url", context);
+    fields.mark_secret("database_url", context);
     fields.optional("database_url", context).map(|DatabaseUrl(url)| Sensitive::new(url))
 }
 
 pub(super) fn bucket(block: &Block<'_>, span: &Span, context: &mut Context<'_>) -> Option<BucketConfig> {
     let fields = Fields::read(&block.body, "`bucket`".into(), span, &BUCKET, context);
-    mark_secret(&fields, "secret_key", context);
+    fields.mark_secret("secret_key", context);
     let url = fields.required("url", context);
     let region = fields.optional("region", context).map(|Region(region)| region);
     let endpoint = fields.optional("endpoint", context).map(|Endpoint(endpoint)| endpoint);
