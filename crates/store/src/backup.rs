@@ -10,13 +10,13 @@ use std::io::{self, Read, Write};
 use std::os::unix::fs::MetadataExt as _;
 use std::path::Path;
 
-use files::Hashed;
 use flate2::Compression;
 use flate2::write::GzEncoder;
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 use sqlx::{AssertSqlSafe, Connection as _, Executor as _};
 
+use crate::blobs::checksum;
 use crate::data_dir::{DATABASE, KEYS};
 use crate::db::{Db, sqlite};
 use crate::examine::{self, Examined, Findings, Inventory, Problem, Stock, StoredBlob};
@@ -126,14 +126,6 @@ async fn export(mut records: Db, copy: &Path) -> Result<(), Error> {
     sql::copy::all(&mut records, &mut file).await?;
     file.commit().await?;
     file.close().await
-}
-
-/// The SHA-256 of a file.
-pub(crate) fn checksum(path: &Path) -> Result<Digest, Error> {
-    let mut hashed = Hashed::new(io::sink());
-    let read = File::open(path).and_then(|mut file| io::copy(&mut file, &mut hashed));
-    read.map_err(|error| Error::file(path, &error))?;
-    Ok(Digest::new(hashed.into_parts().1))
 }
 
 fn write(

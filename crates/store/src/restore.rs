@@ -13,8 +13,8 @@ use std::path::{Path, PathBuf};
 use flate2::read::GzDecoder;
 use seal::Keyring;
 
-use crate::backup::{FORMAT, MANIFEST, Manifest, checksum};
-use crate::blobs::KeysInUse;
+use crate::backup::{FORMAT, MANIFEST, Manifest};
+use crate::blobs::{KeysInUse, checksum, digest_of};
 use crate::data_dir::{BLOBS, DATABASE, KEYS, RESTORING, private_dir};
 use crate::examine::{Findings, Inventory, Problem, Stock, blob_paths};
 use crate::{Error, blocking};
@@ -206,8 +206,7 @@ fn unpack(from: impl Read, into: &Path) -> Result<(Manifest, u64), Error> {
     for entry in entries {
         let entry = entry.map_err(broken)?;
         let path = entry.path().map_err(broken)?.into_owned();
-        let digest = path.file_stem().and_then(|name| name.to_str()?.parse().ok());
-        let is_blob = digest.is_some_and(|digest| blob_paths(digest).contains(&path));
+        let is_blob = digest_of(&path).is_some_and(|digest| blob_paths(digest).contains(&path));
         let is_expected = is_blob || path == Path::new(DATABASE) || path == Path::new(KEYS);
         if !is_expected || !entry.header().entry_type().is_file() {
             return Err(broken(format_args!("unexpected entry {}", path.display())));

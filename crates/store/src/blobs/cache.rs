@@ -12,7 +12,7 @@ use files::Hashed;
 
 use super::sink::Unfinished;
 use super::sweep::{GRACE, Swept};
-use super::{BlobStore, Blobs, PublishError, digest_of, unfinished_name};
+use super::{BlobStore, Blobs, PublishError, checksum, digest_of, unfinished_name};
 use crate::bucket::{Bucket, Object};
 use crate::data_dir::{BLOBS, private_dir};
 use crate::{Digest, Error};
@@ -60,13 +60,11 @@ impl BlobStore {
     pub(crate) fn copy_to(&self, bucket: &Bucket) -> Result<u64, Error> {
         let files = self.files()?;
         for path in &files {
-            let mut original = Hashed::new(io::sink());
-            let read = File::open(path).and_then(|mut file| io::copy(&mut file, &mut original));
-            read.map_err(|error| Error::blob(path, &error))?;
+            let original = checksum(path)?;
             self.upload(bucket, path)?;
             let mut copy = Hashed::new(io::sink());
             if !bucket.download(&self.object_name(path), &mut copy)?
-                || copy.into_parts().1 != original.into_parts().1
+                || Digest::new(copy.into_parts().1) != original
             {
                 return Err(Error::Bucket(format!(
                     "the copy of {} differs from the original",

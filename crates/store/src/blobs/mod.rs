@@ -512,8 +512,16 @@ fn copy(
     }
 }
 
+/// The SHA-256 of a file.
+pub(crate) fn checksum(path: &Path) -> Result<Digest, Error> {
+    let mut hashed = Hashed::new(io::sink());
+    let read = File::open(path).and_then(|mut file| io::copy(&mut file, &mut hashed));
+    read.map_err(|error| Error::file(path, &error))?;
+    Ok(Digest::new(hashed.into_parts().1))
+}
+
 /// The digest that a blob's file is named by.
-fn digest_of(path: &Path) -> Option<Digest> {
+pub(crate) fn digest_of(path: &Path) -> Option<Digest> {
     path.file_stem()?.to_str()?.parse().ok()
 }
 
