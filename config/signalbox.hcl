@@ -18,6 +18,12 @@ server {
   #  secret_key = file("./bucket.secret")
   #}
 
+  # Run several daemons on that database and bucket (docs/operations/high-availability.md).
+  #cluster {
+  #  address    = "10.0.0.11:8080" # use env(), so that every daemon has the same file
+  #  agent_pool = "private"
+  #}
+
   # The URL that clients use, if it differs from `listen`: behind a reverse proxy, for example.
   #public_url = "https://signalbox.example.com"
 

@@ -10,12 +10,15 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use axum::Router;
-use axum::middleware::{from_fn, from_fn_with_state};
+use axum::extract::{Request, State};
+use axum::middleware::{Next, from_fn, from_fn_with_state};
+use axum::response::{IntoResponse as _, Response};
 use hyper::server::conn::http1;
 use hyper_util::rt::{TokioIo, TokioTimer};
 use hyper_util::server::graceful::{GracefulShutdown, Watcher};
 use hyper_util::service::TowerToHyperService;
 use rustix::net::sockopt;
+use store::Lease;
 use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
@@ -24,6 +27,7 @@ use tokio_util::sync::CancellationToken;
 use tower_http::timeout::RequestBodyTimeoutLayer;
 
 use crate::ApiState;
+use crate::jsonapi::ApiError;
 use crate::tls::Tls;
 use crate::{rates, unread};
 
@@ -65,8 +69,17 @@ pub async fn serve(listener: TcpListener, tls: Option<Tls>, state: ApiState, rou
     let most = most_connections(rustix::process::getrlimit(rustix::process::Resource::Nofile).current);
     let shutdown = state.shutdown().clone();
     let most = Most { of_all: most, of_one: state.engine().config().server.max_connections_per_address };
-    let router = router.layer(from_fn_with_state(rates::Counted::new(state), rates::count));
+    let lease = state.store().lease().cloned();
+    let mut router = router.layer(from_fn_with_state(rates::Counted::new(state), rates::count));
+    if let Some(lease) = lease {
+        router = router.layer(from_fn_with_state(lease, require_lease));
+    }
     serve_within(listener, tls, router, shutdown, most, SILENCE).await;
+}
+
+/// A leader that was replaced would answer from outdated tokens and permissions.
+async fn require_lease(State(lease): State<Lease>, request: Request, next: Next) -> Response {
+    if lease.becomes_valid().await { next.run(request).await } else { ApiError::not_leader().into_response() }
 }
 
 /// How many connections there may be.
@@ -148,6 +161,30 @@ async fn answer_in_clear(mut stream: TcpStream, status: &str, words: &str, patie
     };
     // it is gone, or takes its time
     let _ = tokio::time::timeout(patience, told).await;
+}
+
+/// Accepts connections until the future is dropped, and passes each to `handle`. Keeps as few open as [`serve`] does.
+pub async fn accept_each<F>(
+    listener: &TcpListener,
+    handle: impl Fn(TcpStream) -> F,
+) -> std::convert::Infallible
+where
+    F: Future<Output = ()> + Send + 'static,
+{
+    let most = most_connections(rustix::process::getrlimit(rustix::process::Resource::Nofile).current);
+    let slots = Arc::new(Semaphore::new(most));
+    loop {
+        let slot = slot(&slots, most).await;
+        let (stream, _) = accept(listener).await;
+        if let Err(error) = prepare(&stream) {
+            tracing::debug!(%error, "cannot set the options of a connection");
+        }
+        let handled = handle(stream);
+        tokio::spawn(async move {
+            let _held = slot;
+            handled.await;
+        });
+    }
 }
 
 /// How many connections leave the daemon enough descriptors, if it may have `descriptors` (`None`: any number).

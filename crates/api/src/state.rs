@@ -44,7 +44,10 @@ impl ApiState {
     /// # Errors
     /// [`AddressKeyError`] when the key of addresses can't be read from or made in the data directory.
     pub fn new(engine: Engine, shutdown: CancellationToken) -> Result<Self, AddressKeyError> {
-        let address_key = AddressKey::load_or_create(&engine.config().server.data_dir)?;
+        let address_key = match engine.shared_url_key() {
+            Some(key) => AddressKey::new(key),
+            None => AddressKey::load_or_create(&engine.config().server.data_dir)?,
+        };
         Ok(Self(Arc::new(Inner {
             engine,
             address_key,

@@ -101,5 +101,5 @@ pub use model::{
 pub use sections::{check_environment_size, forbidden_environment};
 pub use sensitive::Sensitive;
 pub use source::{DefinedAt, Location};
-pub use storage::BucketConfig;
+pub use storage::{BucketConfig, ClusterConfig};
 pub use values::{HttpHost, Pattern, TOKEN_PREFIX, TokenDigest};

@@ -15,7 +15,7 @@ use crate::identities::{AgentPoolConfig, Index, OWNERS, TeamConfig, UserConfig};
 use crate::isolation::IsolationMode;
 use crate::sensitive::Sensitive;
 use crate::source::DefinedAt;
-use crate::storage::BucketConfig;
+use crate::storage::{BucketConfig, ClusterConfig};
 use crate::values::{HttpHost, Pattern, TokenDigest};
 
 /// A whole configuration. Every map is in the order of the file.
@@ -61,6 +61,8 @@ pub struct ServerConfig {
     pub database_url: Option<Sensitive<String>>,
     /// A bucket for the blobs, instead of the data directory.
     pub bucket: Option<BucketConfig>,
+    /// Set if this daemon is one of several.
+    pub cluster: Option<ClusterConfig>,
     /// How many stages of terraform may run at once.
     pub max_concurrent_runs: usize,
     /// How many configurations may be fetched from elsewhere at once.

@@ -94,7 +94,18 @@ pub(crate) const SERVER: Schema = Schema {
         entry("previous_encryption_keys", "[file(\"previous.key\")]"),
         entry("database_url", "file(\"database.url\")"),
     ],
-    blocks: &[entry("tls", "tls { … }"), entry("oidc", "oidc { … }"), entry("bucket", "bucket { … }")],
+    blocks: &[
+        entry("tls", "tls { … }"),
+        entry("oidc", "oidc { … }"),
+        entry("bucket", "bucket { … }"),
+        entry("cluster", "cluster { … }"),
+    ],
+};
+
+pub(crate) const CLUSTER: Schema = Schema {
+    what: "`cluster`",
+    attributes: &[entry("address", "\"10.0.0.11:8080\""), entry("agent_pool", "\"private\"")],
+    blocks: &[],
 };
 
 pub(crate) const BUCKET: Schema = Schema {

@@ -1,4 +1,4 @@
-//! The settings of a bucket.
+//! The settings of a bucket and of a cluster.
 
 use crate::sensitive::Sensitive;
 
@@ -15,4 +15,13 @@ pub struct BucketConfig {
     pub endpoint: Option<String>,
     /// An access key and its secret.
     pub credentials: Option<(String, Sensitive<String>)>,
+}
+
+/// The `cluster` block: this daemon is one of several that share a database and a bucket.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ClusterConfig {
+    /// The host and port at which the other daemons reach this one.
+    pub address: String,
+    /// The agent pool for workspaces that have none.
+    pub agent_pool: String,
 }

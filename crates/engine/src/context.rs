@@ -170,6 +170,11 @@ impl Context {
         self.now().duration_since(at) - passed
     }
 
+    /// Whether this daemon is the leader of a cluster. It is fixed at startup.
+    pub(crate) fn is_clustered(&self) -> bool {
+        self.store.lease().is_some()
+    }
+
     pub(crate) fn cipher(&self) -> BlobKeys<'_> {
         BlobKeys(self.store.blobs())
     }

@@ -52,6 +52,11 @@ impl Engine {
         self.context.store.clone().close().await;
     }
 
+    /// The key that signs URLs, if the daemons of a cluster have to share it.
+    pub fn shared_url_key(&self) -> Option<[u8; 32]> {
+        self.context.signer.get().filter(|_| self.context.is_clustered()).map(|signer| signer.url_key)
+    }
+
     /// Where clients reach the daemon, without a slash at its end.
     pub fn address(&self) -> &str {
         self.context.address()

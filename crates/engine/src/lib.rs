@@ -73,6 +73,7 @@ pub use runs::request::RunRequest;
 pub use stage::set_settings;
 pub use start::{Ended, StartError};
 pub use state::push::{StateAnnouncement, StatePush};
+pub use upkeep::leftovers::discard_run_files;
 pub use upkeep::restored::{Recovery, end_what_was_under_way};
 pub use upkeep::retention::Removed;
 pub use workspaces::settings::PublicSettings;

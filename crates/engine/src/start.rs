@@ -10,7 +10,7 @@ use crate::actors::Root;
 use crate::context::{Context, Parts};
 use crate::directory::Granted;
 use crate::engine::{Engine, ask_for_versions};
-use crate::runs::run_variables;
+use crate::runs::{run_variables, shared_files};
 use crate::stage;
 use crate::workspaces::sync::sync_workspaces;
 
@@ -42,6 +42,7 @@ impl Engine {
         let context = Arc::new(Context::new(parts, granted));
         // whoever is told that the daemon is ready finds the workspaces there
         sync_workspaces(&context).await?;
+        shared_files::restore_all(&context).await?;
         run_variables::upgrade(&context).await?;
         ask_for_versions(&context);
         stage::recover_tokens(&context).await?;

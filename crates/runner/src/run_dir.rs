@@ -100,6 +100,11 @@ impl RunDir {
         self.root.join("transfers")
     }
 
+    /// Describes the snapshot of a fetched configuration, in a cluster.
+    pub fn fetched(&self) -> PathBuf {
+        self.root.join("fetched.json")
+    }
+
     /// What is asked of the step that takes the configuration.
     pub fn take_request(&self) -> PathBuf {
         self.root.join("take.json")
@@ -329,6 +334,15 @@ impl RunDir {
     /// providers.
     pub async fn clean_up_in_background(self, logs: BTreeSet<Stage>) -> io::Result<()> {
         tokio::task::spawn_blocking(move || self.clean_up(&logs)).await.map_err(io::Error::other)?
+    }
+
+    /// Like [`clean_up`](Self::clean_up), and also removes claims, results and logs, unless a state is retained.
+    ///
+    /// # Errors
+    /// When something cannot be removed.
+    pub fn discard(&self) -> io::Result<()> {
+        self.clean_up(&BTreeSet::new())?;
+        if self.state_not_kept().exists() { Ok(()) } else { remove(&self.root) }
     }
 
     fn leftovers(&self) -> io::Result<Vec<PathBuf>> {

@@ -71,6 +71,14 @@ impl DataDir {
         self.path.join(BLOBS)
     }
 
+    /// Deletes the cached blobs and the list of their keys. Only for a data directory whose blobs are in a bucket.
+    pub(crate) fn empty_cache(&self) -> Result<(), Error> {
+        let emptied = files::remove_tree(&self.blobs())
+            .and_then(|()| files::remove(&self.path.join(KEYS)))
+            .and_then(|()| private_dir(&self.blobs().join(UNFINISHED)));
+        emptied.map_err(|error| Error::data_dir(&self.blobs(), &error))
+    }
+
     /// SQLite would make the file readable for all; its journals take over the mode of the file.
     fn prepare_database(&self, database: &Path) -> std::io::Result<()> {
         OpenOptions::new().create(true).append(true).mode(0o600).open(database)?;

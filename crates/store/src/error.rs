@@ -114,6 +114,15 @@ pub enum NotOwner {
          adopt`; otherwise use another database"
     )]
     Other,
+    /// It belongs to a cluster, and this daemon is not configured for one.
+    #[error(
+        "the database belongs to a cluster: add the cluster block. To return to a single daemon, stop every daemon and run \
+         `signalbox storage adopt`"
+    )]
+    Cluster,
+    /// Another daemon of the cluster has taken the lease.
+    #[error("another daemon is now the leader; restart this one to make it a follower")]
+    Replaced,
     /// It has no installation.
     #[error(
         "the database is empty, but this installation has records: correct the URL, or restore the database"

@@ -86,12 +86,15 @@ pub use record::{
 };
 pub use restore::{Restoring, restore};
 pub use revision::{Extent, Revision};
+pub use sql::run_files::RunFile;
 pub use state_check::check_state;
 pub use state_file::{
     InvalidState, ReadStateError, StateMeta, StateOutput, StateResource, copy_with_serial, state_outputs,
     state_resources,
 };
-pub use storage::{Adoption, Moved, Storage, move_storage, reseal};
+pub use storage::{
+    Adoption, Candidate, ConfigStamp, Leadership, Lease, Member, Moved, Storage, move_storage, reseal,
+};
 pub use store::{Expired, Records, Store, Synced};
 pub use sweep_lock::SweepLock;
 

@@ -152,6 +152,14 @@ impl ApiError {
         Self::new(StatusCode::TOO_MANY_REQUESTS, detail)
     }
 
+    /// 503: another daemon may have become the leader.
+    pub(crate) fn not_leader() -> Self {
+        Self::new(
+            StatusCode::SERVICE_UNAVAILABLE,
+            "the daemon cannot confirm that it is the leader; try again",
+        )
+    }
+
     /// 503: too much is asked for at once.
     pub(crate) fn busy() -> Self {
         Self::new(

@@ -73,6 +73,10 @@ pub struct AddressKeyError {
 pub(crate) struct AddressKey([u8; LENGTH]);
 
 impl AddressKey {
+    pub(crate) const fn new(key: [u8; LENGTH]) -> Self {
+        Self(key)
+    }
+
     /// The key of this data directory, made when it is first asked for.
     pub(crate) fn load_or_create(data_dir: &Path) -> Result<Self, AddressKeyError> {
         let path = data_dir.join(FILE);

@@ -8,7 +8,7 @@ use crate::model::Config;
 use settings::DIGEST_PREFIX;
 
 /// The settings of the `server` block that are read only at startup.
-const NEED_RESTART: [&str; 15] = [
+const NEED_RESTART: [&str; 16] = [
     "listen",
     "metrics_listen",
     "data_dir",
@@ -18,6 +18,7 @@ const NEED_RESTART: [&str; 15] = [
     "bucket.endpoint",
     "bucket.access_key",
     "bucket.secret_key",
+    "cluster.address",
     "public_url",
     "tls.cert",
     "tls.key",

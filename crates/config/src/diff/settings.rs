@@ -21,7 +21,7 @@ use crate::model::{
     Source, TlsConfig, WorkspaceConfig,
 };
 use crate::sensitive::Sensitive;
-use crate::storage::BucketConfig;
+use crate::storage::{BucketConfig, ClusterConfig};
 use crate::values::{HttpHost, Pattern, TokenDigest};
 
 /// No JSON text begins like this.
@@ -213,6 +213,7 @@ pub(super) fn of_server(server: &ServerConfig) -> BTreeMap<String, String> {
         data_dir,
         database_url,
         bucket,
+        cluster,
         max_concurrent_runs,
         max_concurrent_fetches,
         max_concurrent_policy_checks,
@@ -291,6 +292,10 @@ pub(super) fn of_server(server: &ServerConfig) -> BTreeMap<String, String> {
         block.show("bucket.endpoint", endpoint);
         block.hide("bucket.access_key", credentials.as_ref().map(|(id, _)| id));
         block.hide("bucket.secret_key", credentials.as_ref().map(|(_, secret)| secret.expose()));
+    }
+    if let Some(ClusterConfig { address, agent_pool }) = cluster {
+        block.show("cluster.address", address);
+        block.show("cluster.agent_pool", agent_pool);
     }
     if let Some(TlsConfig { cert, key }) = tls {
         block.path("tls.cert", Some(cert));

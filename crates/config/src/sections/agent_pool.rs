@@ -39,7 +39,7 @@ pub(crate) fn agent_pool(
     Some(AgentPoolConfig { name: holder.name, tokens, kubernetes: None })
 }
 
-/// A workspace's `agent_pool` attribute.
+/// The `agent_pool` attribute of a workspace or of the cluster.
 pub(super) fn selected_pool(workspace: &Fields<'_>, context: &mut Context<'_>) -> Option<String> {
     let name: String = workspace.optional("agent_pool", context)?;
     if context.names.agent_pools.contains_key(&name) {

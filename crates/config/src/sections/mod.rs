@@ -1,6 +1,7 @@
 //! One file for each kind of block.
 
 mod agent_pool;
+mod cluster;
 mod command_options;
 mod connection;
 mod defaults;

@@ -6,6 +6,7 @@ use hcl_reader::Block;
 use lifecycle::retention::Retention;
 use seal::{Key, Keyring};
 
+use super::cluster::cluster;
 use super::connection::poll_interval;
 use super::engine::choice;
 use super::labels::single_block;
@@ -34,6 +35,7 @@ pub(crate) fn server<'a>(
         data_dir: context.base.join("data"),
         database_url: None,
         bucket: None,
+        cluster: None,
         max_concurrent_runs: 4,
         max_concurrent_fetches: 4,
         max_concurrent_policy_checks: 4,
@@ -126,6 +128,8 @@ fn read(block: &Block<'_>, settings: &mut ServerConfig, context: &mut Context<'_
     settings.database_url = database_url(&fields, context);
     settings.bucket =
         single_block(&fields, "bucket", context).and_then(|(block, span)| bucket(block, &span, context));
+    settings.cluster = single_block(&fields, "cluster", context)
+        .and_then(|(block, span)| cluster(block, &span, &fields, context));
     settings.encryption = encryption(&fields, context);
     settings.engine = choice(&fields, context);
     set(&mut settings.force_cancel_after, fields.optional("force_cancel_after", context));

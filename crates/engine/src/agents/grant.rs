@@ -15,6 +15,7 @@ use super::caller::{AgentCaller, AgentError};
 use super::result;
 use crate::context::Context;
 use crate::logs::secrets;
+use crate::runs::shared_files;
 use crate::stage::job::{self, Target};
 use crate::{Engine, fault};
 
@@ -61,6 +62,8 @@ impl Engine {
             grant => grant?,
         };
         let log_start = save(context, &run_dir, &record, &grant).await?;
+        let paths = vec![run_dir.job(ticket.stage), run_dir.log(ticket.stage), run_dir.planned_on()];
+        shared_files::share(context, &run_dir, paths).await?;
         let launch = RunEvent {
             run: run.id,
             event: Event::Launch,

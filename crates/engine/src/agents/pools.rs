@@ -8,12 +8,30 @@ use crate::context::Context;
 use crate::directory::pool_of_file;
 
 impl Context {
-    /// The pool, if this workspace may use it now. Pools of the config file are for its workspaces alone.
+    /// The pool for workspaces that have none. A cluster needs one, because a run must outlive its daemon's machine.
+    pub(crate) fn cluster_pool(&self) -> Result<Option<ChosenPool>, Refusal> {
+        match (self.is_clustered(), &self.config().server.cluster) {
+            (false, _) => Ok(None),
+            (true, Some(cluster)) => Ok(Some(ChosenPool {
+                id: pool_of_file(&cluster.agent_pool),
+                name: cluster.agent_pool.clone(),
+            })),
+            (true, None) => Err(Refusal::Conflict(
+                "a cluster runs Terraform only on agents; restore the cluster block in the config file"
+                    .to_owned(),
+            )),
+        }
+    }
+
+    /// The pool, if this workspace may use it now. Pools of the config file are for its workspaces alone, except the cluster's.
     pub(crate) async fn pool_for(
         &self,
         workspace: &Workspace,
         id: AgentPoolId,
     ) -> Result<ChosenPool, Refusal> {
+        if let Some(pool) = self.cluster_pool().ok().flatten().filter(|pool| pool.id == id) {
+            return Ok(pool);
+        }
         if workspace.origin == store::Origin::Api {
             return self
                 .stored_pool_for(workspace.organization, workspace.project, Some(workspace.id), id)

@@ -14,6 +14,7 @@ use store::{JobRecord, JobUpdate, Run};
 use super::caller::{AgentCaller, AgentError};
 use super::result;
 use crate::context::Context;
+use crate::runs::shared_files;
 use crate::{Engine, fault, stage};
 
 impl Engine {
@@ -90,6 +91,10 @@ impl Engine {
         match (record.job.state, ticket.stage) {
             (JobState::Ended(_), _) => return Ok(Receipt::Stored),
             (JobState::Started(..), _) if has_files && log_length(&run_dir, &record) >= report.log_length => {
+                let files =
+                    executed.iter().flat_map(|executed| executed.files()).map(|file| file.path(&run_dir));
+                let paths = files.chain([run_dir.log(ticket.stage)]).collect();
+                shared_files::share(context, &run_dir, paths).await?;
             }
             (JobState::Started(..), _) => return Ok(Receipt::Incomplete),
             (JobState::Lost(_), Stage::Apply) => {

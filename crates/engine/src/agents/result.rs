@@ -8,6 +8,7 @@ use runner::{Ended, RunDir};
 use store::JobRecord;
 
 use crate::context::Context;
+use crate::runs::shared_files;
 
 pub(super) fn encode(result: &JobResult) -> Result<String, StageError> {
     serde_json::to_string(result)
@@ -28,6 +29,7 @@ pub(super) async fn unpack(
 ) -> Result<Ended, StageError> {
     context.runner.leave_place(run).await;
     let run_dir = RunDir::new(&context.data_dir, run);
+    shared_files::restore_transfers(context, &run_dir, executed.files().cloned().collect()).await?;
     blocking(move || executed.unpack(&run_dir, stage)).await
 }
 

@@ -98,8 +98,14 @@ pub(crate) async fn signer(context: &Context) -> Result<&Signer, Refusal> {
     context.signer.get_or_try_init(|| read_or_make(context)).await
 }
 
-/// Loads the key if there is one, so that pods which outlived the last daemon are admitted from the first request on.
+/// Loads the key if there is one, so that pods which outlived the last daemon are admitted from the first request on. A
+/// cluster always needs it, to sign URLs.
 pub(crate) async fn load_signer(context: &Context) -> Result<(), store::Error> {
+    if context.is_clustered() {
+        let unusable =
+            |error| store::Error::Refused(format!("cannot load the key that signs tokens: {error}"));
+        return signer(context).await.map(drop).map_err(unusable);
+    }
     if !context.store.readable_objects::<SigningKey>().await?.is_empty()
         && let Err(error) = signer(context).await
     {

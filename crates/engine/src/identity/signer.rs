@@ -21,6 +21,8 @@ pub(crate) struct Signer {
     public: PublicKeyComponents<Vec<u8>>,
     /// Authenticates the tokens of single jobs. It is derived from the private key.
     pub(crate) job_key: hmac::Key,
+    /// Signs URLs in a cluster. It is derived likewise.
+    pub(crate) url_key: [u8; 32],
 }
 
 impl Signer {
@@ -40,7 +42,11 @@ impl Signer {
         let secret = hkdf::Salt::new(hkdf::HKDF_SHA256, b"signalbox").extract(&der);
         let job_key =
             secret.expand(&[b"job tokens"], hmac::HMAC_SHA256).map_err(|error| error.to_string())?;
-        Ok(Self { public: key.public().into(), key, job_key: job_key.into() })
+        let mut url_key = [0; 32];
+        let derived =
+            secret.expand(&[b"signed urls"], hkdf::HKDF_SHA256).and_then(|key| key.fill(&mut url_key));
+        derived.map_err(|error| error.to_string())?;
+        Ok(Self { public: key.public().into(), key, job_key: job_key.into(), url_key })
     }
 
     /// What others check signatures with (RFC 7517).

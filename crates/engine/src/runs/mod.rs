@@ -7,6 +7,7 @@ pub(crate) mod queue;
 mod record;
 pub(crate) mod request;
 pub(crate) mod run_variables;
+pub(crate) mod shared_files;
 pub(crate) mod stored_plan;
 pub(crate) mod tokens;
 pub(crate) mod upload;

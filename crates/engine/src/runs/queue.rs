@@ -96,7 +96,7 @@ impl Context {
         };
         let pool = match self.execution_mode(workspace, &settings).agent_pool() {
             Some(pool) => Some(Box::new(self.pool_for(workspace, pool).await?)),
-            None => None,
+            None => self.cluster_pool()?.map(Box::new),
         };
         let new = NewRun {
             id: asked.id,
@@ -217,10 +217,11 @@ impl Context {
         let run_dir = RunDir::new(&self.data_dir, new.id);
         // there before the run is, since its turn may come at once
         settings::write(self.store.blobs(), run_dir.clone(), settings).await?;
-        let (durable, run) = tokio::join!(
-            settings::make_durable(run_dir.clone()),
-            self.store.create_tracked_run(new, progress)
-        );
+        let create = async {
+            super::shared_files::share(self, &run_dir, vec![run_dir.settings()]).await?;
+            self.store.create_tracked_run(new, progress).await
+        };
+        let (durable, run) = tokio::join!(settings::make_durable(run_dir.clone()), create);
         if run.is_err() {
             settings::discard(run_dir).await;
         } else if let Err(error) = durable {

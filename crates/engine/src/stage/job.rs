@@ -57,7 +57,11 @@ pub(crate) async fn plan(
             Target::Daemon => Configuration::Fetched,
             Target::Agent(_) => {
                 let run_dir = RunDir::new(&context.data_dir, run.id);
-                Configuration::Snapshot(Box::new(blocking(move || Snapshot::take(&run_dir, true)).await?))
+                let snapshot = match read_json(&run_dir.fetched())? {
+                    Some(shared) => shared,
+                    None => blocking(move || Snapshot::take(&run_dir, true)).await?,
+                };
+                Configuration::Snapshot(Box::new(snapshot))
             }
         }
     } else {

@@ -16,6 +16,7 @@ use super::verify;
 use crate::automation::reviewed;
 use crate::context::Context;
 use crate::logs::secrets;
+use crate::runs::shared_files;
 
 /// What was fetched is kept, and the plan may go on.
 pub(super) async fn conclude_fetch(
@@ -25,6 +26,9 @@ pub(super) async fn conclude_fetch(
 ) -> Result<Conclusion, StageError> {
     let workspace = context.store.workspace(run.workspace).await?;
     let run_dir = RunDir::new(&context.data_dir, run.id);
+    if ended.failure().is_none() {
+        shared_files::share_fetched(context, &run_dir).await?;
+    }
     let configuration_version =
         keep_configuration(context, run, &workspace, &run_dir, ended.result()).await?;
     let running = matches!(run.state.execution(), Some((_, Execution::Running)));

@@ -1,9 +1,12 @@
-//! Finds the finished runs whose files were not removed.
+//! Removes the files that runs left when their daemon stopped.
 
 use std::collections::BTreeSet;
+use std::io;
+use std::path::Path;
 use std::sync::Arc;
 
-use lifecycle::id::RunId;
+use executor::Executor;
+use lifecycle::Stage;
 use runner::RunDir;
 
 use crate::context::Context;
@@ -20,14 +23,9 @@ pub(crate) async fn clean_up_again(context: Arc<Context>) {
 /// already, left files with secrets behind.
 pub(crate) async fn clean_up_after_final_runs(context: Arc<Context>) {
     let data_dir = context.data_dir.clone();
-    let unclean = move || -> Vec<RunId> {
-        let Ok(entries) = std::fs::read_dir(data_dir.join("runs")) else { return Vec::new() };
-        let runs = entries.flatten().filter_map(|entry| entry.file_name().to_str()?.parse().ok());
-        runs.filter(|run| !RunDir::new(&data_dir, *run).is_clean()).collect()
-    };
-    let Ok(unclean) = tokio::task::spawn_blocking(unclean).await else { return };
-    for id in unclean {
-        let run_dir = RunDir::new(&context.data_dir, id);
+    let Ok(unclean) = tokio::task::spawn_blocking(move || unclean(&data_dir)).await else { return };
+    for run_dir in unclean {
+        let id = run_dir.run();
         let logs = match context.store.run(id).await {
             Ok(run) if run.state.is_final() => run.logs.into_keys().collect(),
             // one that is about to be recorded has its files already: it is never older than the daemon
@@ -38,4 +36,28 @@ pub(crate) async fn clean_up_after_final_runs(context: Arc<Context>) {
         };
         context.clean_up(id, logs).await;
     }
+}
+
+/// Ends the fetches and policy checks that this daemon ran as an earlier leader, and deletes the files of its unfinished runs.
+/// Other leaders may have continued those runs. A state that is stored nowhere else stays.
+///
+/// # Errors
+/// If something cannot be ended or deleted.
+pub async fn discard_run_files(data_dir: &Path, executor: &dyn Executor) -> io::Result<()> {
+    for run_dir in unclean(data_dir) {
+        for execution in [run_dir.fetch(), run_dir.execution(Stage::PolicyCheck)] {
+            if execution.exists() {
+                executor.destroy(&execution).await.map_err(io::Error::other)?;
+            }
+        }
+        tokio::task::spawn_blocking(move || run_dir.discard()).await??;
+    }
+    Ok(())
+}
+
+/// The run directories that still have working files. Blocks.
+fn unclean(data_dir: &Path) -> Vec<RunDir> {
+    let entries = std::fs::read_dir(data_dir.join("runs")).into_iter().flatten().flatten();
+    let runs = entries.filter_map(|entry| entry.file_name().to_str()?.parse().ok());
+    runs.map(|run| RunDir::new(data_dir, run)).filter(|run_dir| !run_dir.is_clean()).collect()
 }

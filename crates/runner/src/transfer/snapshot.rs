@@ -81,6 +81,11 @@ impl Snapshot {
         Ok(Self { archive: file.finish(durable)?, taken })
     }
 
+    /// Writes the report of the step that took the configuration, without unpacking the files.
+    pub fn restore_report(&self, run_dir: &RunDir) -> Result<(), StageError> {
+        self.taken.write(run_dir, &run_dir.work())
+    }
+
     /// Unpacks it into an empty place.
     pub(crate) async fn restore(
         &self,

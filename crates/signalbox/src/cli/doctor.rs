@@ -237,6 +237,15 @@ async fn look_at_storage(config: &Config, findings: &mut Findings) -> bool {
             return false;
         }
     }
+    if config.server.cluster.is_some() {
+        match storage.leader().await {
+            Ok(Some(leader)) => findings.good("cluster", format!("{leader} holds the leader's lease")),
+            Ok(None) => findings.good("cluster", "no daemon holds the leader's lease".to_owned()),
+            Err(error) => {
+                findings.bad("cluster", error.to_string(), "see docs/operations/high-availability.md")
+            }
+        }
+    }
     true
 }
 

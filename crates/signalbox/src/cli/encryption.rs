@@ -35,6 +35,17 @@ pub(crate) async fn rotate(file: &Path, output: Output) -> Result<Exit, Failure>
     })?;
     let bar = bar(output);
     let storage = crate::storage_settings::of(&config.server);
+    if let Some(cluster) = &config.server.cluster {
+        // The leader's cache and run directories have to be rewritten too.
+        let leader = storage.leader().await.map_err(|error| Failure::Local(error.to_string()))?;
+        if leader.as_ref() != Some(&cluster.address) {
+            let leader = leader.as_deref().unwrap_or("none is running");
+            return Err(Failure::Local(format!(
+                "run this on the cluster's leader ({})",
+                terminal::line(leader)
+            )));
+        }
+    }
     let rotation = tokio::task::spawn_blocking(move || {
         let done = store::reseal(&storage, &beside, |done| bar.set_message(words(done)));
         bar.finish_and_clear();

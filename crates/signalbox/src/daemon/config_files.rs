@@ -8,7 +8,8 @@ use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 
 use config::{Config, Diagnostics, Host, Loaded, SystemHost};
-use store::Digest;
+use jiff::Timestamp;
+use store::{ConfigStamp, Digest};
 
 /// The files that one load read or failed to read, as they were then.
 #[derive(Default)]
@@ -54,6 +55,17 @@ impl ConfigFiles {
             || self.searches.iter().any(|((directory, pattern), before)| {
                 SystemHost.find_files(directory, pattern).ok() != *before
             })
+    }
+
+    /// Identifies the files as they were last read, wherever they are installed.
+    pub(super) fn stamp(&self) -> ConfigStamp {
+        let digests: String =
+            self.files.values().filter_map(|file| file.content).map(|digest| digest.to_string()).collect();
+        let times =
+            self.files.values().filter_map(|file| file.stamp).filter_map(|(.., seconds, nanoseconds)| {
+                Timestamp::new(seconds, i32::try_from(nanoseconds).ok()?).ok()
+            });
+        ConfigStamp { digest: Digest::of(digests.as_bytes()), changed_at: times.max().unwrap_or_default() }
     }
 
     /// The files that the patterns matched when they were last checked.

@@ -5,6 +5,7 @@
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
+use std::sync::{Arc, OnceLock};
 
 use axum::Router;
 use axum::extract::State;
@@ -16,7 +17,6 @@ use jiff::Timestamp;
 use metrics::{Unit, describe_counter, describe_gauge, describe_histogram, gauge};
 use metrics_exporter_prometheus::{Matcher, PrometheusBuilder, PrometheusHandle};
 use tokio::net::TcpListener;
-use tokio_util::sync::CancellationToken;
 
 /// Workspaces that wait longest are told by name, and no more than so many: a label with ten thousand values is a fault of its own.
 const NAMED: usize = 200;
@@ -73,32 +73,36 @@ pub(crate) fn install() -> Result<PrometheusHandle, String> {
     describe_gauge!("signalbox_agent_jobs_queued", "Plans and applies that wait for an agent.");
     describe_gauge!("signalbox_workspaces", "Workspaces that are configured.");
     describe_gauge!("signalbox_free_bytes", Unit::Bytes, "Free space where the data lies.");
+    describe_gauge!("signalbox_cluster_leader", "1 on the leader of a cluster, and 0 on a follower.");
+    describe_gauge!("signalbox_cluster_can_lead", "0 on a follower that would not take over.");
     describe_gauge!("signalbox_info", "Always 1; its label is the release.");
     Ok(handle)
 }
 
-/// Serves them until it is told to end.
+/// Serves them until the process ends. A follower has no engine yet.
 pub(crate) async fn serve(
     address: SocketAddr,
     handle: PrometheusHandle,
-    engine: Engine,
-    shutdown: CancellationToken,
+    engine: Arc<OnceLock<Engine>>,
 ) -> Result<SocketAddr, Failed> {
     let failed = |error: std::io::Error| Failed { address, why: error.to_string() };
     let listener = TcpListener::bind(address).await.map_err(failed)?;
     let address = listener.local_addr().map_err(failed)?;
     let router = Router::new().route("/metrics", get(scrape)).with_state((handle, engine));
     tokio::spawn(async move {
-        let served = axum::serve(listener, router).with_graceful_shutdown(shutdown.cancelled_owned()).await;
-        if let Err(error) = served {
+        if let Err(error) = axum::serve(listener, router).await {
             tracing::error!(%error, "metrics are not served any more");
         }
     });
     Ok(address)
 }
 
-async fn scrape(State((handle, engine)): State<(PrometheusHandle, Engine)>) -> Response {
-    match look(&engine).await {
+async fn scrape(State((handle, engine)): State<(PrometheusHandle, Arc<OnceLock<Engine>>)>) -> Response {
+    let named = match engine.get() {
+        Some(engine) => look(engine).await,
+        None => Ok(String::new()),
+    };
+    match named {
         Ok(named) => {
             let text = handle.render() + &named;
             ([(header::CONTENT_TYPE, "text/plain; version=0.0.4")], text).into_response()

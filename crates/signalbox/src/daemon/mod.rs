@@ -4,6 +4,8 @@ mod accounts;
 mod config_files;
 pub(crate) mod container_init;
 pub(crate) mod environment;
+mod follower;
+mod forward;
 pub(crate) mod isolation;
 mod metrics;
 mod notify_systemd;
@@ -22,7 +24,7 @@ use config::Config;
 use engine::{Engine, HostEnvironment, Parts};
 use executor::LocalExecutor;
 use page::Site;
-use store::Store;
+use store::{Candidate, Store};
 use tokio::net::TcpListener;
 use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
@@ -40,6 +42,14 @@ pub(crate) struct Daemon {
     public_url: Url,
     site: Site,
     api: ApiState,
+}
+
+/// How a daemon gets its storage and its address.
+pub(crate) enum Role {
+    /// It is the only daemon of the installation.
+    Single,
+    /// It has taken the lease of a cluster, and is already listening.
+    Leader(Box<Candidate>, TcpListener),
 }
 
 /// Why a daemon could not be started; each is one clear line.
@@ -93,6 +103,17 @@ fn say_what_lies_in_clear(store: &Store) {
     }
 }
 
+/// Checks the settings that depend on the kernel, a Kubernetes cluster or a certificate.
+async fn check_machine(config: &mut Config) -> Result<Option<Tls>, StartError> {
+    isolation::check(config.server.isolation)?;
+    kube_jobs::check(config, None).await?;
+    Ok(config.server.tls.as_ref().map(|tls| Tls::new(&tls.cert, &tls.key)).transpose()?)
+}
+
+async fn listen(address: SocketAddr) -> Result<TcpListener, StartError> {
+    TcpListener::bind(address).await.map_err(|source| StartError::Listen { address, source })
+}
+
 impl Daemon {
     /// Starts everything. What was under way when the last daemon on this data directory died goes on.
     ///
@@ -100,19 +121,25 @@ impl Daemon {
     ///
     /// # Errors
     /// [`StartError`]; nothing is left running then.
-    pub(crate) async fn start(mut config: Config, mut hidden: Vec<PathBuf>) -> Result<Self, StartError> {
-        isolation::check(config.server.isolation)?;
-        kube_jobs::check(&mut config, None).await?;
-        let tls = config.server.tls.as_ref().map(|tls| Tls::new(&tls.cert, &tls.key)).transpose()?;
+    pub(crate) async fn start(
+        mut config: Config,
+        mut hidden: Vec<PathBuf>,
+        role: Role,
+    ) -> Result<Self, StartError> {
+        let tls = check_machine(&mut config).await?;
         hidden.extend(config.server.tls.as_ref().map(|tls| tls.key.clone()));
         hidden.extend(crate::storage_settings::credential_files(&config.server));
         let config = Arc::new(config);
-        let store = Store::open_storage(&crate::storage_settings::of(&config.server)).await?;
+        // It listens before the actors start, since a daemon that can't be reached should not work either.
+        let (store, listener) = match role {
+            Role::Single => {
+                let store = Store::open_storage(&crate::storage_settings::of(&config.server)).await?;
+                (store, listen(config.server.listen).await?)
+            }
+            Role::Leader(candidate, listener) => (Store::open_as_leader(*candidate).await?, listener),
+        };
         say_what_lies_in_clear(&store);
-        let listen = config.server.listen;
-        let failed = |source| StartError::Listen { address: listen, source };
-        // before the actors start, since a daemon that can't be reached should not work either
-        let listener = TcpListener::bind(listen).await.map_err(failed)?;
+        let failed = |source| StartError::Listen { address: config.server.listen, source };
         let address = listener.local_addr().map_err(failed)?;
         let public_url = config.server.public_url(address);
         // each page is asked for as its visitor; this client itself asks for nothing
@@ -156,18 +183,6 @@ impl Daemon {
     /// Its pages.
     pub(crate) fn site(&self) -> &Site {
         &self.site
-    }
-
-    /// Serves metrics until the daemon stops.
-    ///
-    /// # Errors
-    /// [`metrics::Failed`].
-    async fn serve_metrics(
-        &self,
-        address: SocketAddr,
-        handle: metrics_exporter_prometheus::PrometheusHandle,
-    ) -> Result<SocketAddr, metrics::Failed> {
-        metrics::serve(address, handle, self.engine.clone(), self.shutdown.clone()).await
     }
 
     /// Its engine.

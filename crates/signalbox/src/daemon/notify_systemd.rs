@@ -30,6 +30,11 @@ pub(super) fn stopping() {
     tell(&[NotifyState::Stopping]);
 }
 
+/// Resets the watchdog of a follower.
+pub(super) fn alive() {
+    tell(&[NotifyState::Watchdog]);
+}
+
 /// Says again and again that the daemon works, as long as its records can be read, if systemd wants to know.
 pub(super) async fn watchdog(engine: Engine) {
     let Some(limit) = sd_notify::watchdog_enabled() else { return };

@@ -59,7 +59,7 @@ impl Reloader {
             if asked || self.is_due(&mut last) {
                 let loaded;
                 (loaded, last) = load_settled(&self.file).await;
-                self.reload(loaded).await;
+                self.reload(loaded, &last).await;
             }
         }
     }
@@ -86,7 +86,7 @@ impl Reloader {
         files.emptied().find(|path| running.included_files.contains(*path)).cloned()
     }
 
-    async fn reload(&self, loaded: Result<Loaded, Diagnostics>) {
+    async fn reload(&self, loaded: Result<Loaded, Diagnostics>, files: &ConfigFiles) {
         let file = self.file.display();
         let Loaded { mut config, warnings } = match loaded {
             Ok(loaded) => loaded,
@@ -120,6 +120,9 @@ impl Reloader {
         // Even if it is equal, because a block may have moved to another file or line.
         self.engine.reconfigure(Arc::new(config));
         self.api.rejected_reload().send_replace(None);
+        if let Some(lease) = self.engine.store().lease() {
+            lease.publish_config(files.stamp().digest).await;
+        }
         if is_same {
             tracing::info!(%file, "config file read again, nothing has changed");
         } else {

@@ -2,13 +2,16 @@
 
 use std::path::Path;
 use std::process::ExitCode;
+use std::sync::{Arc, OnceLock};
 
-use config::Loaded;
-use tokio::signal::unix::{SignalKind, signal};
+use config::{Config, Loaded};
+use engine::Engine;
+use tokio::signal::unix::{Signal, SignalKind, signal};
 
 use super::config_files::ConfigFiles;
 use super::environment::warn_about_surroundings;
-use super::{Daemon, container_init, metrics, notify_systemd, reload};
+use super::follower::Follower;
+use super::{Daemon, Role, container_init, metrics, notify_systemd, reload};
 use crate::cli::credentials;
 
 /// Exit status of a daemon that could not start: bad configuration, a port or a data directory in use.
@@ -35,75 +38,139 @@ pub(crate) async fn run(file: &Path, colour: bool) -> anyhow::Result<ExitCode> {
     // they have the text of the file
     drop(warnings);
     reload::warn_about_policy_sets(&config);
-    let mut interrupt = signal(SignalKind::interrupt())?;
-    let mut terminate = signal(SignalKind::terminate())?;
-    let workspaces = config.workspaces.len();
-    let data_dir = config.server.data_dir.clone();
-    // the tokens of whoever runs it too: with one, the code of a run could confirm the run
-    let hidden = std::iter::once(file.to_owned()).chain(credentials::path()).collect();
     let metrics_listen = config.server.metrics_listen;
     // before anything that is measured
     let measured = match metrics_listen.map(|_| metrics::install()).transpose() {
         Ok(measured) => measured,
-        Err(error) => {
-            eprintln!("error: nothing can be measured: {error}");
-            return Ok(ExitCode::from(CAN_NOT_START));
-        }
+        Err(error) => return Ok(cannot_start(&format_args!("nothing can be measured: {error}"))),
     };
-    let mut daemon = match Daemon::start(config, hidden).await {
-        Ok(daemon) => daemon,
-        Err(error) => {
-            eprintln!("error: {error}");
-            return Ok(ExitCode::from(CAN_NOT_START));
-        }
+    let process = Process {
+        file,
+        hangup,
+        interrupt: signal(SignalKind::interrupt())?,
+        terminate: signal(SignalKind::terminate())?,
+        metrics: metrics_listen.zip(measured),
+        engine: Arc::default(),
     };
-    if let (Some(address), Some(handle)) = (metrics_listen, measured) {
-        match daemon.serve_metrics(address, handle).await {
-            Ok(address) => tracing::info!(%address, "metrics are served"),
-            Err(error) => {
-                eprintln!("error: {error}");
-                daemon.stop().await;
-                return Ok(ExitCode::from(CAN_NOT_START));
-            }
+    Ok(match config.server.cluster.clone() {
+        Some(cluster) => Box::pin(process.join(config, cluster, read)).await,
+        None => Box::pin(process.lead(config, read, Role::Single)).await,
+    })
+}
+
+fn cannot_start(error: &dyn std::fmt::Display) -> ExitCode {
+    eprintln!("error: {error}");
+    ExitCode::from(CAN_NOT_START)
+}
+
+/// What outlasts a follower's promotion.
+struct Process<'a> {
+    file: &'a Path,
+    hangup: Signal,
+    interrupt: Signal,
+    terminate: Signal,
+    /// Until they are served.
+    metrics: Option<(std::net::SocketAddr, metrics_exporter_prometheus::PrometheusHandle)>,
+    engine: Arc<OnceLock<Engine>>,
+}
+
+impl Process<'_> {
+    async fn serve_metrics(&mut self) -> Result<(), metrics::Failed> {
+        if let Some((address, handle)) = self.metrics.take() {
+            let address = metrics::serve(address, handle, self.engine.clone()).await?;
+            tracing::info!(%address, "metrics are served");
         }
+        Ok(())
     }
-    tracing::info!(
-        address = %daemon.address(),
-        data_dir = %data_dir.display(),
-        workspaces,
-        "signalbox {} is ready",
-        env!("CARGO_PKG_VERSION"),
-    );
-    let reloader =
-        reload::Reloader { file: file.to_owned(), engine: daemon.engine().clone(), api: daemon.api.clone() };
-    let reloading = tokio::spawn(reloader.follow(hangup, read));
-    send_traces(daemon.engine());
-    notify_systemd::ready();
-    let watched = tokio::spawn(notify_systemd::watchdog(daemon.engine().clone()));
-    warn_about_surroundings().await;
-    let failure = tokio::select! {
-        _ = interrupt.recv() => None,
-        _ = terminate.recv() => None,
-        failure = daemon.failed() => Some(failure),
-    };
-    reloading.abort();
-    watched.abort();
-    notify_systemd::stopping();
-    match failure {
-        None => {
-            tracing::info!("stopping; runs that are under way go on, and the next start finds them");
-            daemon.stop().await;
-            Ok(ExitCode::SUCCESS)
+
+    /// Follows the leader of a cluster, and leads when it is gone.
+    async fn join(mut self, config: Config, cluster: config::ClusterConfig, read: ConfigFiles) -> ExitCode {
+        let mut follower = match Follower::join(config, cluster, read).await {
+            Ok(follower) => follower,
+            Err(error) => return cannot_start(&error),
+        };
+        ::metrics::gauge!("signalbox_cluster_leader").set(0);
+        if let Err(error) = self.serve_metrics().await {
+            return cannot_start(&error);
         }
-        Some(failure) => {
-            tracing::error!("{failure}");
-            Ok(ExitCode::FAILURE)
+        tracing::info!("signalbox {} has joined the cluster", env!("CARGO_PKG_VERSION"));
+        notify_systemd::ready();
+        let won = tokio::select! {
+            _ = self.interrupt.recv() => None,
+            _ = self.terminate.recv() => None,
+            won = follower.follow(self.file) => Some(won),
+        };
+        let lease = match won {
+            Some(Ok(lease)) => lease,
+            Some(Err(error)) => return cannot_start(&error),
+            None => {
+                notify_systemd::stopping();
+                follower.stop().await;
+                return ExitCode::SUCCESS;
+            }
+        };
+        tracing::info!("this daemon is now the leader");
+        ::metrics::gauge!("signalbox_cluster_leader").set(1);
+        ::metrics::gauge!("signalbox_cluster_can_lead").set(1);
+        let (role, config, read) = follower.promote(lease.clone()).await;
+        let status = self.lead(config, read, role).await;
+        lease.release().await;
+        status
+    }
+
+    /// Runs the engine and the API.
+    async fn lead(mut self, config: Config, read: ConfigFiles, role: Role) -> ExitCode {
+        let workspaces = config.workspaces.len();
+        let data_dir = config.server.data_dir.clone();
+        // the tokens of whoever runs it too: with one, the code of a run could confirm the run
+        let hidden = std::iter::once(self.file.to_owned()).chain(credentials::path()).collect();
+        let mut daemon = match Daemon::start(config, hidden, role).await {
+            Ok(daemon) => daemon,
+            Err(error) => return cannot_start(&error),
+        };
+        let engine = self.engine.get_or_init(|| daemon.engine().clone()).clone();
+        if let Err(error) = self.serve_metrics().await {
+            daemon.stop().await;
+            return cannot_start(&error);
+        }
+        tracing::info!(
+            address = %daemon.address(),
+            data_dir = %data_dir.display(),
+            workspaces,
+            "signalbox {} is ready",
+            env!("CARGO_PKG_VERSION"),
+        );
+        let reloader =
+            reload::Reloader { file: self.file.to_owned(), engine: engine.clone(), api: daemon.api.clone() };
+        let reloading = tokio::spawn(reloader.follow(self.hangup, read));
+        send_traces(&engine);
+        notify_systemd::ready();
+        let watched = tokio::spawn(notify_systemd::watchdog(engine));
+        warn_about_surroundings().await;
+        let failure = tokio::select! {
+            _ = self.interrupt.recv() => None,
+            _ = self.terminate.recv() => None,
+            failure = daemon.failed() => Some(failure),
+        };
+        reloading.abort();
+        watched.abort();
+        notify_systemd::stopping();
+        match failure {
+            None => {
+                tracing::info!("stopping; runs that are under way go on, and the next start finds them");
+                daemon.stop().await;
+                ExitCode::SUCCESS
+            }
+            Some(failure) => {
+                tracing::error!("{failure}");
+                ExitCode::FAILURE
+            }
         }
     }
 }
 
 /// By the variables that OpenTelemetry's own documents name.
-fn send_traces(engine: &engine::Engine) {
+fn send_traces(engine: &Engine) {
     let is_wanted = ["OTEL_EXPORTER_OTLP_ENDPOINT", "OTEL_EXPORTER_OTLP_TRACES_ENDPOINT"]
         .iter()
         .any(|name| std::env::var_os(name).is_some_and(|value| !value.is_empty()));

@@ -81,6 +81,7 @@ impl BlobStore {
         bucket: &Bucket,
         referred_to: &HashSet<Digest>,
         now: SystemTime,
+        may_delete: &dyn Fn() -> bool,
     ) -> Result<Swept, Error> {
         let is_old = |object: &Object| now.duration_since(object.modified).is_ok_and(|age| age >= GRACE);
         bucket.keys()?;
@@ -92,7 +93,7 @@ impl BlobStore {
             }
             // It may have been put again since the listing.
             let _alone = self.publishing.write().unwrap_or_else(PoisonError::into_inner);
-            if bucket.find(name)?.is_some_and(|object| is_old(&object)) {
+            if bucket.find(name)?.is_some_and(|object| is_old(&object)) && may_delete() {
                 bucket.delete(name)?;
                 swept.files += 1;
                 swept.bytes += object.size;

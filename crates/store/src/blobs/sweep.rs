@@ -25,9 +25,15 @@ pub struct Swept {
 
 impl BlobStore {
     /// Removes blobs that are not among these and were not put of late. What can't be removed stays for the next time.
-    pub(crate) fn sweep(&self, referred_to: &HashSet<Digest>, now: SystemTime) -> Result<Swept, Error> {
+    /// `may_delete` is false if another daemon may be using the bucket.
+    pub(crate) fn sweep(
+        &self,
+        referred_to: &HashSet<Digest>,
+        now: SystemTime,
+        may_delete: &dyn Fn() -> bool,
+    ) -> Result<Swept, Error> {
         if let Some(bucket) = &self.bucket {
-            return self.sweep_bucket(bucket, referred_to, now);
+            return self.sweep_bucket(bucket, referred_to, now, may_delete);
         }
         let mut unused = self.files()?;
         unused.retain(|file| digest_of(file).is_some_and(|digest| !referred_to.contains(&digest)));

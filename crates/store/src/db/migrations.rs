@@ -12,7 +12,7 @@ use crate::Error;
 type Step = (i64, &'static str, &'static str);
 
 /// In their order; a migration that was released never changes.
-pub(super) const SQLITE: [Step; 18] = [
+pub(super) const SQLITE: [Step; 19] = [
     (1, "records", include_str!("../../migrations/0001_records.sql")),
     (2, "state keeper", include_str!("../../migrations/0002_state_keeper.sql")),
     (3, "state uploads", include_str!("../../migrations/0003_state_uploads.sql")),
@@ -31,6 +31,7 @@ pub(super) const SQLITE: [Step; 18] = [
     (16, "automation", include_str!("../../migrations/0016_automation.sql")),
     (17, "references", include_str!("../../migrations/0017_references.sql")),
     (18, "agents", include_str!("../../migrations/0018_agents.sql")),
+    (19, "cluster", include_str!("../../migrations/0019_cluster.sql")),
 ];
 
 /// The newest that this release knows.
@@ -40,8 +41,10 @@ pub(crate) fn newest_migration() -> i64 {
 
 /// The first creates the schema that SQLite has at the same version.
 #[cfg(any(test, feature = "postgres"))]
-pub(super) const POSTGRES: [Step; 1] =
-    [(18, "schema", include_str!("../../migrations/postgres/0018_schema.sql"))];
+pub(super) const POSTGRES: [Step; 2] = [
+    (18, "schema", include_str!("../../migrations/postgres/0018_schema.sql")),
+    (19, "cluster", include_str!("../../migrations/postgres/0019_cluster.sql")),
+];
 
 pub(super) fn migrator(steps: &[Step]) -> Migrator {
     let migration = |(version, name, text): &Step| {

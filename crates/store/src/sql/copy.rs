@@ -44,8 +44,8 @@ const COUNTED: [&str; 10] = [
     "team_project_access",
 ];
 
-/// These describe one database, and hold no records.
-const NOT_COPIED: [&str; 2] = ["_sqlx_migrations", "installation"];
+/// These describe one database or cluster, and hold no records.
+const NOT_COPIED: [&str; 4] = ["_sqlx_migrations", "installation", "cluster", "run_files"];
 
 /// Keeps an `INSERT` below the limit on bound parameters.
 const ROWS_PER_INSERT: usize = 200;

@@ -17,6 +17,7 @@ pub(crate) mod plaintext;
 mod read;
 pub(crate) mod references;
 pub(crate) mod retention;
+pub(crate) mod run_files;
 pub(crate) mod runs;
 pub(crate) mod state_bindings;
 pub(crate) mod state_uploads;

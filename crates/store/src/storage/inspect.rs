@@ -4,6 +4,7 @@ use std::path::PathBuf;
 
 use super::Storage;
 use super::binding::{Binding, Local};
+use super::election::LeaseRow;
 use super::open::Server;
 use crate::bucket::Bucket;
 use crate::db::{Db, migrations, query};
@@ -41,6 +42,16 @@ impl Storage {
         Ok(Inspected { records: Some(db), bucket })
     }
 
+    /// The address of the daemon that holds the cluster's lease, if there is one.
+    ///
+    /// # Errors
+    /// If the database cannot be read.
+    pub async fn leader(&self) -> Result<Option<String>, Error> {
+        let Some(url) = &self.database_url else { return Ok(None) };
+        let mut db = Server::connect(url).await?.readers.reader().await?;
+        Ok(LeaseRow::find(&mut db).await?.and_then(|row| row.address))
+    }
+
     /// Checks what a daemon would check before it uses the database and the bucket, and changes nothing.
     ///
     /// # Errors
@@ -48,7 +59,14 @@ impl Storage {
     pub async fn check(&self) -> Result<(), Error> {
         let binding = Binding::read(&self.data_dir)?;
         binding.check(self, Local::of(&self.data_dir)?)?;
-        Server::of(self, &binding).await?;
+        if let Some(url) = &self.database_url {
+            let server = Server::connect(url).await?;
+            let may_join = binding.database.is_none()
+                && LeaseRow::find(&mut server.readers.reader().await?).await?.is_some();
+            if !may_join {
+                super::ownership::check(&binding, server.stored.as_ref()).map_err(Error::NotOwner)?;
+            }
+        }
         let bucket = Bucket::of(self.bucket.as_ref(), Some(binding.bucket.as_deref().unwrap_or("unused")))?;
         let Some(bucket) = bucket else { return Ok(()) };
         crate::blocking(move || {

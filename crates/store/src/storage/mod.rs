@@ -1,7 +1,10 @@
 //! Where an installation stores its records and blobs, and the checks that tie a data directory to those places.
 
 mod binding;
+mod election;
 mod inspect;
+mod lease;
+mod member;
 mod open;
 mod ownership;
 mod primary;
@@ -11,10 +14,13 @@ use std::path::PathBuf;
 
 use seal::Keyring;
 
+pub use election::ConfigStamp;
 pub(crate) use inspect::Inspected;
 pub use inspect::reseal;
+pub use lease::Lease;
+pub use member::{Candidate, Leadership, Member};
 pub use open::Adoption;
-pub(crate) use open::{Opened, open};
+pub(crate) use open::{Opened, open, open_as_leader};
 pub(crate) use primary::Primary;
 pub use relocate::{Moved, move_storage};
 

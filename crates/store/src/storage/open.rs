@@ -4,6 +4,8 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use super::binding::{Binding, Local, retire_sqlite};
+use super::election::LeaseRow;
+use super::lease::Lease;
 use super::ownership::{self, Installation, Ownership};
 use super::{Primary, Storage, new_id};
 use crate::blobs::{BlobStore, KeysInUse, Lies};
@@ -11,7 +13,7 @@ use crate::bucket::Bucket;
 use crate::data_dir::DataDir;
 use crate::db::postgres::{self, Pool};
 use crate::db::{Db, Readers, sqlite};
-use crate::{Error, blocking};
+use crate::{Error, NotOwner, blocking};
 
 /// The parts of a store.
 pub(crate) struct Opened {
@@ -22,6 +24,16 @@ pub(crate) struct Opened {
     pub(crate) readers: Readers,
     pub(crate) blobs: BlobStore,
     pub(crate) has_unencrypted: bool,
+    /// Of a cluster's leader.
+    pub(crate) lease: Option<Lease>,
+}
+
+/// A data directory whose daemon has just taken the lease.
+pub(crate) struct Candidacy {
+    pub(super) storage: Storage,
+    pub(super) data_dir: DataDir,
+    pub(super) binding: Binding,
+    pub(super) lease: Lease,
 }
 
 pub(super) async fn claim(storage: &Storage) -> Result<(DataDir, Binding, Local), Error> {
@@ -69,9 +81,45 @@ impl Server {
 }
 
 pub(crate) async fn open(storage: &Storage) -> Result<Opened, Error> {
-    let (data_dir, mut binding, local) = claim(storage).await?;
+    let (data_dir, binding, local) = claim(storage).await?;
     binding.check(storage, local)?;
-    let server = Server::of(storage, &binding).await?;
+    let server = match &storage.database_url {
+        Some(url) => Some(Server::connect(url).await?),
+        None => None,
+    };
+    if let Some(server) = &server {
+        if LeaseRow::find(&mut server.readers.reader().await?).await?.is_some() {
+            return Err(Error::NotOwner(NotOwner::Cluster));
+        }
+        ownership::check(&binding, server.stored.as_ref()).map_err(Error::NotOwner)?;
+    }
+    open_checked(storage, data_dir, binding, server).await
+}
+
+/// Ends the open transaction of the previous leader, which would hold its locks while that daemon is paused or cut off.
+const END_WRITERS: &str = "SELECT pg_terminate_backend(pid) FROM pg_locks WHERE relation = 'installation'::regclass \
+    AND mode IN ('RowExclusiveLock', 'RowShareLock') AND pid <> pg_backend_pid() \
+    AND database = (SELECT oid FROM pg_database WHERE datname = current_database())";
+
+pub(crate) async fn open_as_leader(candidacy: Candidacy) -> Result<Opened, Error> {
+    let Candidacy { storage, data_dir, binding, lease } = candidacy;
+    let server = Server::of(&storage, &binding).await?;
+    // After the epoch was read: if another daemon leads from here on, it changes the epoch, and one of the claims fails.
+    lease.renew().await?;
+    if let Some(server) = &server
+        && let Err(error) = Db::Postgres(server.writer.acquire().await?).run(END_WRITERS).await
+    {
+        tracing::warn!(%error, "cannot end the previous leader's transaction; waiting for it to time out");
+    }
+    Ok(Opened { lease: Some(lease), ..open_checked(&storage, data_dir, binding, server).await? })
+}
+
+async fn open_checked(
+    storage: &Storage,
+    data_dir: DataDir,
+    mut binding: Binding,
+    server: Option<Server>,
+) -> Result<Opened, Error> {
     let path = data_dir.path();
     let is_bucket_new = storage.bucket.is_some() && binding.bucket.is_none();
     let directory =
@@ -109,6 +157,7 @@ pub(crate) async fn open(storage: &Storage) -> Result<Opened, Error> {
         readers,
         blobs,
         has_unencrypted,
+        lease: None,
     })
 }
 
@@ -170,12 +219,14 @@ impl Adoption {
         let (blobs, has_unencrypted) = blobs(storage, &data_dir, bucket.as_deref(), false).await?;
         server.migrate().await?;
         let ownership = Ownership::claim(server.writer, Some(stored), new_id(), bucket, None).await?;
+        ownership.connect().await?.run("DELETE FROM run_files; DELETE FROM cluster").await?;
         let primary = Arc::new(Primary::Postgres(ownership));
         let adoption = Self { primary: Arc::clone(&primary), data_dir: data_dir.path().to_owned() };
         let readers = server.readers;
+        let data_dir = data_dir.into();
         Ok((
             adoption,
-            Opened { data_dir: data_dir.into(), primary, connection: None, readers, blobs, has_unencrypted },
+            Opened { data_dir, primary, connection: None, readers, blobs, has_unencrypted, lease: None },
         ))
     }
 

@@ -2,7 +2,8 @@
 //!
 //! The database names the data directory that owns it, because the claims that keep an apply from running twice are files in
 //! that directory. Every write transaction starts by locking that row, and checks the owner, the epoch and the number of
-//! commits. A daemon stops if another has taken over, or if the database has lost commits.
+//! commits. A daemon stops if another has taken over, or if the database has lost commits. The data directories of a cluster
+//! share one owner ID, and each new leader raises the epoch.
 
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicI64, Ordering};
@@ -37,7 +38,7 @@ impl Installation {
         })
     }
 
-    async fn select(db: &mut Db, statement: &'static str) -> Result<Option<Self>, Error> {
+    pub(super) async fn select(db: &mut Db, statement: &'static str) -> Result<Option<Self>, Error> {
         query(statement).fetch_optional(db).await?.as_ref().map(Self::from_row).transpose()
     }
 

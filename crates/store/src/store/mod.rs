@@ -7,6 +7,7 @@ mod follow_up;
 mod objects;
 mod plaintext;
 mod retention;
+mod run_files;
 mod runs;
 mod state_bindings;
 mod states;
@@ -23,13 +24,13 @@ use std::time::SystemTime;
 use seal::Keyring;
 use tokio::sync::broadcast;
 
-use crate::Error;
 use crate::blobs::{BlobStore, Blobs};
 use crate::change::Change;
 use crate::db::{Db, Readers};
 use crate::revision::{Extent, Revision, Revisions};
-use crate::storage::{self, Adoption, Opened, Primary, Storage};
+use crate::storage::{self, Adoption, Candidate, Lease, Opened, Primary, Storage};
 use crate::writer::{Job, Tx, Writer};
+use crate::{Error, NotOwner};
 
 pub use retention::Expired;
 pub use workspaces::Synced;
@@ -50,6 +51,7 @@ pub struct Records {
     path: Arc<Path>,
     claimed_at: SystemTime,
     in_clear: bool,
+    lease: Option<Lease>,
 }
 
 /// The records of one data directory, for reading and writing. Clones are cheap and share everything.
@@ -111,6 +113,14 @@ impl Store {
         Box::pin(storage::open(storage)).await.map(Self::new)
     }
 
+    /// Opens the storage of a cluster. The previous leader can no longer write.
+    ///
+    /// # Errors
+    /// As [`open_storage`](Self::open_storage).
+    pub async fn open_as_leader(candidate: Candidate) -> Result<Self, Error> {
+        Box::pin(storage::open_as_leader(candidate.0)).await.map(Self::new)
+    }
+
     /// Opens a PostgreSQL database that belongs to another data directory, or that has lost changes. Its previous daemon can
     /// no longer write.
     ///
@@ -122,7 +132,7 @@ impl Store {
     }
 
     fn new(
-        Opened { data_dir, primary, connection, readers, blobs, has_unencrypted: in_clear }: Opened,
+        Opened { data_dir, primary, connection, readers, blobs, has_unencrypted: in_clear, lease }: Opened,
     ) -> Self {
         let (path, claimed_at) = (data_dir.path().into(), data_dir.claimed_at());
         let (changes, _) = broadcast::channel(CHANGES_KEPT);
@@ -131,13 +141,17 @@ impl Store {
             Writer::start(connection, Arc::clone(&primary), changes.clone(), revisions.clone(), data_dir);
         let blobs_reader = blobs.reader().clone();
         let records =
-            Records { readers, changes, revisions, blobs: blobs_reader, path, claimed_at, in_clear };
+            Records { readers, changes, revisions, blobs: blobs_reader, path, claimed_at, in_clear, lease };
         Self { records, writer, primary, blobs, blob_refs_repaired: Arc::default() }
     }
 
     /// Resolves when this store may no longer write to its database. The daemon must then stop.
     pub async fn lost(&self) -> Error {
-        Error::NotOwner(self.primary.lost().await)
+        let Some(lease) = &self.lease else { return Error::NotOwner(self.primary.lost().await) };
+        Error::NotOwner(tokio::select! {
+            lost = self.primary.lost() => if lost == NotOwner::TakenOver { NotOwner::Replaced } else { lost },
+            () = lease.lost() => NotOwner::Replaced,
+        })
     }
 
     /// Waits until every write that was begun is done, closes the database and frees the data directory.
@@ -177,6 +191,11 @@ impl Records {
     /// Where it keeps its files.
     pub fn data_dir(&self) -> &Path {
         &self.path
+    }
+
+    /// The leader's lease, if the installation is a cluster.
+    pub const fn lease(&self) -> Option<&Lease> {
+        self.lease.as_ref()
     }
 
     /// When this store was opened, by the clock of the file system that its files are dated by: what is older there was

@@ -108,9 +108,13 @@ impl Store {
             self.repair_blob_refs().await?;
             self.blob_refs_repaired.store(true, Ordering::Release);
         }
-        let referred_to = sql::blob_refs::all(&mut self.reader().await?).await?;
-        let blobs = self.blobs.clone();
-        crate::blocking(move || blobs.sweep(&referred_to, now)).await
+        let (blobs, lease) = (self.blobs.clone(), self.lease().cloned());
+        // First, because a run's files become references of its record.
+        let run_files = if lease.is_some() { self.needed_run_files().await? } else { Vec::new() };
+        let mut referred_to = sql::blob_refs::all(&mut self.reader().await?).await?;
+        referred_to.extend(run_files.into_iter().map(|file| file.digest));
+        let may_delete = move || lease.as_ref().is_none_or(crate::Lease::is_valid);
+        crate::blocking(move || blobs.sweep(&referred_to, now, &may_delete)).await
     }
 }
 

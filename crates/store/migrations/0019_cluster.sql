@@ -1,0 +1,1 @@
+-- Only PostgreSQL has the tables of a cluster.

@@ -1,0 +1,130 @@
+//! Decides when a daemon of a cluster may take the leader's lease.
+//!
+//! No clocks are compared for the lease. A leader trusts it for [`VALID_FOR`] after it sent a renewal, and a follower takes
+//! it only after it has watched the same renewal for longer.
+
+use std::time::{Duration, Instant};
+
+use jiff::Timestamp;
+
+use crate::db::{Db, query};
+use crate::{Digest, Error};
+
+pub(super) const RENEW_EVERY: Duration = Duration::from_secs(1);
+pub(super) const VALID_FOR: Duration = Duration::from_secs(4);
+const EXPIRES_AFTER: Duration = Duration::from_secs(5);
+
+/// Identifies a daemon's config files.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct ConfigStamp {
+    /// Of their content.
+    pub digest: Digest,
+    /// When the last of them changed.
+    pub changed_at: Timestamp,
+}
+
+/// The row of the `cluster` table.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(super) struct LeaseRow {
+    /// `None` if nobody holds the lease.
+    pub(super) address: Option<String>,
+    pub(super) renewals: i64,
+    config: Option<String>,
+    config_since: i64,
+}
+
+impl LeaseRow {
+    /// `None` if the installation is not a cluster.
+    pub(super) async fn find(db: &mut Db) -> Result<Option<Self>, Error> {
+        if db.tables().await?.iter().any(|table| table == "cluster") {
+            Self::read(db).await
+        } else {
+            Ok(None)
+        }
+    }
+
+    /// The same, if the table is known to exist.
+    pub(super) async fn read(db: &mut Db) -> Result<Option<Self>, Error> {
+        let Some(row) = query("SELECT * FROM cluster").fetch_optional(db).await? else { return Ok(None) };
+        Ok(Some(Self {
+            address: row.try_get("address")?,
+            renewals: row.try_get("renewals")?,
+            config: row.try_get("config")?,
+            config_since: row.try_get("config_since")?,
+        }))
+    }
+
+    /// Whether these config files predate the leader's. Leading with them would undo changes, such as a revoked token.
+    pub(super) fn supersedes(&self, own: ConfigStamp) -> bool {
+        self.config.as_ref().is_some_and(|digest| *digest != own.digest.to_string())
+            && own.changed_at.as_millisecond() < self.config_since
+    }
+}
+
+/// What a follower knows about the lease.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Standing {
+    /// Its holder has renewed it since the last look.
+    Renewed,
+    /// It may still be valid.
+    Held,
+    Free,
+}
+
+/// The last renewal that a follower saw, and when it first saw it.
+#[derive(Debug, Default)]
+pub(super) struct Watch(Option<(i64, Instant)>);
+
+impl Watch {
+    /// `now` is a time after the row was read.
+    pub(super) fn see(&mut self, row: &LeaseRow, now: Instant) -> Standing {
+        match self.0 {
+            _ if row.address.is_none() => Standing::Free,
+            Some((renewals, since)) if renewals == row.renewals => {
+                if now.duration_since(since) >= EXPIRES_AFTER { Standing::Free } else { Standing::Held }
+            }
+            earlier => {
+                self.0 = Some((row.renewals, now));
+                if earlier.is_some() { Standing::Renewed } else { Standing::Held }
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn row(address: Option<&str>, renewals: i64) -> LeaseRow {
+        let config = Some(Digest::of(b"leader").to_string());
+        LeaseRow { address: address.map(str::to_owned), renewals, config, config_since: 2000 }
+    }
+
+    #[test]
+    fn a_lease_is_free_only_after_its_holder_has_stopped_trusting_it() {
+        let (mut watch, start) = (Watch::default(), Instant::now());
+        assert_eq!(watch.see(&row(Some("a"), 1), start), Standing::Held);
+        assert_eq!(watch.see(&row(Some("a"), 1), start + VALID_FOR), Standing::Held);
+        let renewed = start + EXPIRES_AFTER;
+        assert_eq!(watch.see(&row(Some("a"), 2), renewed), Standing::Renewed);
+        assert_eq!(watch.see(&row(Some("a"), 2), renewed + VALID_FOR), Standing::Held);
+        assert_eq!(watch.see(&row(Some("a"), 2), renewed + EXPIRES_AFTER), Standing::Free);
+    }
+
+    #[test]
+    fn a_released_lease_is_free_at_once() {
+        assert_eq!(Watch::default().see(&row(None, 7), Instant::now()), Standing::Free);
+    }
+
+    #[test]
+    fn only_different_and_older_config_files_are_superseded() {
+        let stamp = |content: &str, second| ConfigStamp {
+            digest: Digest::of(content.as_bytes()),
+            changed_at: Timestamp::from_second(second).unwrap(),
+        };
+        assert!(row(None, 1).supersedes(stamp("other", 1)));
+        assert!(!row(None, 1).supersedes(stamp("other", 3)));
+        assert!(!row(None, 1).supersedes(stamp("leader", 1)));
+        assert!(!LeaseRow { config: None, ..row(None, 0) }.supersedes(stamp("other", 1)));
+    }
+}

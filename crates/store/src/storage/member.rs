@@ -1,0 +1,158 @@
+//! A daemon of a cluster before it leads. It holds its data directory, and watches the lease.
+
+use std::time::{Duration, Instant};
+
+use lifecycle::id::RunId;
+
+use super::Storage;
+use super::binding::{Binding, DatabaseBinding, retire_sqlite};
+use super::election::{ConfigStamp, LeaseRow, Standing, VALID_FOR, Watch};
+use super::lease::Lease;
+use super::open::{Candidacy, Server, claim};
+use super::ownership::{self, Installation};
+use crate::data_dir::DataDir;
+use crate::db::{Db, migrations, query};
+use crate::{DatabaseFailure, Error, NotOwner, blocking, sql};
+
+/// How often the number of commits is saved. It lets this daemon refuse a database that was rolled back.
+const SAVE_EVERY: Duration = Duration::from_secs(2);
+
+/// A follower.
+pub struct Member {
+    storage: Storage,
+    address: String,
+    data_dir: DataDir,
+    binding: Binding,
+    saved_at: Option<Instant>,
+    server: Server,
+    watch: Watch,
+}
+
+/// What a follower has seen.
+pub struct Leadership {
+    /// The address of the daemon that holds the lease, unless it is this daemon's own.
+    pub leader: Option<String>,
+    /// Why this daemon will not take over.
+    pub obstacle: Option<&'static str>,
+    /// Set if this daemon has just taken the lease.
+    pub won: Option<Lease>,
+}
+
+/// A member that holds the lease, for [`Store::open_as_leader`](crate::Store::open_as_leader).
+pub struct Candidate(pub(crate) Candidacy);
+
+impl Member {
+    /// Joins the cluster in the database, or makes the installation a cluster. `has_files` says whether the data directory has
+    /// files of a run.
+    ///
+    /// # Errors
+    /// As for [`Store::open_storage`](crate::Store::open_storage); [`Error::Refused`] if a single daemon has left unfinished runs.
+    pub async fn join(
+        storage: &Storage,
+        address: &str,
+        has_files: impl Fn(RunId) -> bool,
+    ) -> Result<Self, Error> {
+        let (Some(url), Some(_)) = (&storage.database_url, &storage.bucket) else {
+            return Err(Error::Refused("a cluster needs database_url and a bucket".to_owned()));
+        };
+        let (data_dir, binding, local) = claim(storage).await?;
+        binding.check(storage, local)?;
+        let server = Server::connect(url).await?;
+        if LeaseRow::find(&mut server.readers.reader().await?).await?.is_none() {
+            found(&server, &binding, has_files).await?;
+        }
+        let (storage, address) = (storage.clone(), address.to_owned());
+        let mut member =
+            Self { storage, address, data_dir, binding, saved_at: None, server, watch: Watch::default() };
+        member.check_installation(&mut member.server.readers.reader().await?).await?;
+        member.storage.check().await?;
+        // Another leader may have rotated the encryption key.
+        blocking(move || member.data_dir.empty_cache().map(|()| member)).await
+    }
+
+    /// Reads the lease, and takes it if it is free.
+    ///
+    /// # Errors
+    /// [`Error::NotOwner`] and [`Error::Refused`] are final. Repeat the call after any other.
+    pub async fn poll(&mut self, config: ConfigStamp) -> Result<Leadership, Error> {
+        let polled = tokio::time::timeout(VALID_FOR, Box::pin(self.try_poll(config))).await;
+        let reason = "the server does not answer".to_owned();
+        let polled = polled.unwrap_or(Err(Error::Database { kind: DatabaseFailure::Unavailable, reason }));
+        if polled.is_err() {
+            // The leader may have had the same outage, so its time starts again.
+            self.watch = Watch::default();
+        }
+        polled
+    }
+
+    async fn try_poll(&mut self, config: ConfigStamp) -> Result<Leadership, Error> {
+        let mut db = self.server.readers.reader().await?;
+        self.check_installation(&mut db).await?;
+        let row = LeaseRow::read(&mut db).await?.ok_or(Error::NotOwner(NotOwner::Other))?;
+        let standing = self.watch.see(&row, Instant::now());
+        let is_own = row.address.as_ref() == Some(&self.address);
+        if is_own && standing == Standing::Renewed {
+            return Err(Error::Refused(format!(
+                "cluster.address: the leader uses {} too; give each daemon its own address",
+                self.address
+            )));
+        }
+        let schema: i64 = query("SELECT max(version) FROM _sqlx_migrations").one(&mut db).await?;
+        let obstacle = if schema > migrations::newest_migration() {
+            Some("the database has the schema of a newer release; upgrade this daemon")
+        } else {
+            row.supersedes(config).then_some(
+                "its config files differ from the leader's and are older; update them, or `touch` the config file to use them",
+            )
+        };
+        let won = match (standing, obstacle) {
+            (Standing::Free, None) => {
+                Lease::take(&self.server.writer, &row, &self.address, config.digest).await?
+            }
+            _ => None,
+        };
+        Ok(Leadership { leader: row.address.filter(|_| !is_own && won.is_none()), obstacle, won })
+    }
+
+    /// Binds a new data directory to the installation, and refuses a database that is another one or has lost commits.
+    async fn check_installation(&mut self, db: &mut Db) -> Result<(), Error> {
+        let stored = Installation::select(db, "SELECT * FROM installation").await?;
+        if self.binding.database.is_some() {
+            ownership::check(&self.binding, stored.as_ref()).map_err(Error::NotOwner)?;
+        }
+        let Some(Installation { owner, commits, bucket, .. }) = stored else { return Ok(()) };
+        let seen = Binding { database: Some(DatabaseBinding { id: owner, commits }), bucket, pending: None };
+        if self.saved_at.is_none_or(|at| seen != self.binding && at.elapsed() >= SAVE_EVERY) {
+            seen.save(self.data_dir.path()).await?;
+            if self.saved_at.is_none() {
+                retire_sqlite(self.data_dir.path())?;
+            }
+            self.saved_at = Some(Instant::now());
+        }
+        self.binding = seen;
+        Ok(())
+    }
+
+    /// Ends the wait.
+    pub async fn promote(self, lease: Lease) -> Candidate {
+        self.server.readers.close().await;
+        let Self { storage, data_dir, binding, .. } = self;
+        Candidate(Candidacy { storage, data_dir, binding, lease })
+    }
+}
+
+/// Makes the installation a cluster. Only its owner may, or any daemon if the database is empty.
+async fn found(server: &Server, binding: &Binding, has_files: impl Fn(RunId) -> bool) -> Result<(), Error> {
+    ownership::check(binding, server.stored.as_ref()).map_err(Error::NotOwner)?;
+    server.migrate().await?;
+    let mut db = Db::Postgres(server.writer.acquire().await?);
+    let unfinished = sql::runs::non_final(&mut db).await?;
+    if let Some(run) = unfinished.iter().find(|run| has_files(run.id)) {
+        return Err(Error::Refused(format!(
+            "{} is unfinished, and only this daemon has its files. Start without the cluster block, and finish or discard \
+             every run first",
+            run.id
+        )));
+    }
+    db.run("INSERT INTO cluster DEFAULT VALUES ON CONFLICT DO NOTHING").await
+}

@@ -1,0 +1,49 @@
+//! The files that the next leader of a cluster needs to continue a run.
+
+use super::Store;
+use crate::{Error, RunFile, sql};
+
+impl Store {
+    /// Records these files, in place of earlier ones with the same names.
+    ///
+    /// # Errors
+    /// [`Error`] of the database.
+    pub async fn put_run_files(&self, files: Vec<RunFile>) -> Result<(), Error> {
+        self.write(move |tx| {
+            Box::pin(async move {
+                tx.stays_within_deliveries();
+                for file in &files {
+                    sql::run_files::put(tx.sql(), file).await?;
+                }
+                Ok(())
+            })
+        })
+        .await
+    }
+
+    /// The files of unfinished runs. Forgets all others, so call it only while no run is being queued.
+    ///
+    /// # Errors
+    /// [`Error`] of the database.
+    pub async fn take_over_run_files(&self) -> Result<Vec<RunFile>, Error> {
+        self.write(|tx| {
+            Box::pin(async move {
+                sql::run_files::delete_orphans(tx.sql()).await?;
+                sql::run_files::all(tx.sql()).await
+            })
+        })
+        .await
+    }
+
+    /// The files whose blobs must be kept. Forgets those of finished runs.
+    pub(super) async fn needed_run_files(&self) -> Result<Vec<RunFile>, Error> {
+        self.write(|tx| {
+            Box::pin(async move {
+                tx.stays_within_deliveries();
+                sql::run_files::delete_finished(tx.sql()).await?;
+                sql::run_files::all(tx.sql()).await
+            })
+        })
+        .await
+    }
+}
