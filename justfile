@@ -65,6 +65,10 @@ test-real *TESTS:
 test-cluster *TESTS:
     .ci/test-cluster "$@"
 
+# Starts PostgreSQL, MinIO, two daemons and two agents, and completes a run across a failover. Needs micromamba.
+cluster:
+    .ci/real-python local_cluster.py
+
 # Has HashiCorp's Python client and terrasnek drive a daemon, and says what failed.
 clients:
     .ci/clients
@@ -80,7 +84,7 @@ dist:
 # Overhead, latency, throughput, memory and policies, in one table measured in one run. SENTINEL_CORPUS names a corpus.
 # PARTS choose: overhead confirm throughput memory scale logs load retention policies.
 # With micromamba: `providers` compares an AWS run with terraform by hand, `vcs` times webhooks, `agents` measures agents,
-# and `cluster` compares PostgreSQL and S3 with SQLite.
+# and `cluster` compares PostgreSQL and S3 with SQLite, and times failovers.
 bench *PARTS:
     .ci/bench {{PARTS}}
 

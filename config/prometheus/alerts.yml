@@ -36,3 +36,15 @@ groups:
         labels: { severity: warn }
         annotations:
           summary: The p99 write latency is above 500 ms. Check whether the disk is slow or full.
+      - alert: SignalboxNoLeader
+        expr: max(signalbox_cluster_leader) == 0
+        for: 1m
+        labels: { severity: page }
+        annotations:
+          summary: No daemon of the cluster is the leader. Check their logs.
+      - alert: SignalboxFollowerCannotLead
+        expr: signalbox_cluster_can_lead == 0
+        for: 10m
+        labels: { severity: warn }
+        annotations:
+          summary: "{{ $labels.instance }} would not take over from the leader. Its log says why."

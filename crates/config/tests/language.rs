@@ -415,3 +415,12 @@ fn a_workspace_selects_an_agent_pool_whose_tokens_authenticate_no_user() {
     assert_eq!(config.workspaces["local"].agent_pool, None);
     assert!(config.user_by_token(&tokens[0]).is_none());
 }
+
+#[test]
+fn a_cluster_needs_shared_storage_a_public_url_and_a_known_pool() {
+    let text = "organization = \"acme\"\nserver {\ncluster {\naddress = \"10.0.0.11:8080\"\nagent_pool = \"typo\"\n}\n}\n";
+    let errors = parse(text).unwrap_err().to_string();
+    for expected in ["needs `database_url`", "needs `bucket`", "needs `public_url`", "typo"] {
+        assert!(errors.contains(expected), "{errors}");
+    }
+}

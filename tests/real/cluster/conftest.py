@@ -4,6 +4,7 @@ from contextlib import closing
 
 import pytest
 
+from harness.cluster import Cluster
 from harness.servers import Minio, Postgres
 
 
@@ -34,3 +35,11 @@ def remote(daemon, postgres, minio):
     daemon.server["database_url"] = postgres.database()
     daemon.bucket = minio.bucket()
     return daemon
+
+
+@pytest.fixture
+def cluster(tmp_path, postgres, minio):
+    """Two daemons and two agents, which have not been started."""
+    with closing(Cluster(tmp_path / "cluster", postgres, minio)) as cluster:
+        yield cluster
+        print(cluster.log()[-40_000:])

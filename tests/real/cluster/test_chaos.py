@@ -9,32 +9,11 @@ from contextlib import closing, suppress
 from urllib.error import HTTPError
 
 from harness.agent import Machine
+from harness.ledger import FAULTS, MODULE, SEED, expected_ledger
 from harness.proxy import Proxy
 from harness.util import wait_for
 
-FAULTS = int(os.environ.get("SIGNALBOX_CHAOS_FAULTS") or 24)
-SEED = int(os.environ.get("SIGNALBOX_CHAOS_SEED") or 1)
 WORKSPACES = {"local-1": None, "local-2": None, "agent-1": "private", "agent-2": "private"}
-
-MODULE = """
-variable "ledger" {}
-variable "round" {}
-resource "terraform_data" "this" {
-  triggers_replace = var.round
-  input            = "${var.round} ${var.ledger}"
-  provisioner "local-exec" { command = "echo create ${var.round} >>${var.ledger}" }
-  provisioner "local-exec" {
-    when    = destroy
-    command = "echo destroy ${split(" ", self.input)[0]} >>${split(" ", self.input)[1]}"
-  }
-}
-output "round" { value = terraform_data.this.triggers_replace }
-"""
-
-
-def expected_ledger(rounds):
-    """Each round destroys what the last one created, so a lost state or a repeated apply shows."""
-    return [f"{action} {number}" for number in rounds for action in ("create", "destroy")][:-1]
 
 
 def test_random_faults_lose_and_repeat_nothing(remote, postgres, minio, scratch, tmp_path):

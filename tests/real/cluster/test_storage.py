@@ -3,33 +3,15 @@
 import json
 import shutil
 from contextlib import closing
-from urllib.error import HTTPError
 
 import pytest
 import trustme
 
 from harness.daemon import Daemon
 from harness.proxy import Proxy
+from harness.samples import FIRST, SIMPLE, gated, status_of
 from harness.servers import PASSWORD, SECRET_KEY, Postgres
 from harness.util import execute, unused_port, wait_for
-
-SIMPLE = {
-    "main.tf": """
-    variable "text" { default = "first-value-in-the-state" }
-    resource "terraform_data" "this" { input = var.text }
-    output "text" { value = terraform_data.this.output }
-    """
-}
-FIRST = {"text": "first-value-in-the-state"}
-
-
-def gated(scratch):
-    """Its apply adds a line to `started`, and waits for the file `go`."""
-    command = f"cd {scratch}; echo apply >>started; until [ -e go ]; do sleep 0.05; done; echo last line"
-    resource = (
-        f'resource "terraform_data" "this" {{\nprovisioner "local-exec" {{ command = "{command}" }}\n}}\n'
-    )
-    return {"main.tf": resource + 'output "done" { value = true }\n'}
 
 
 def refusal(daemon):
@@ -38,14 +20,6 @@ def refusal(daemon):
     assert PASSWORD not in result.stderr
     assert SECRET_KEY not in result.stderr
     return result.stderr
-
-
-def status_of(daemon, *arguments):
-    try:
-        daemon.api(*arguments)
-    except HTTPError as error:
-        return error.code
-    return 200
 
 
 @pytest.fixture

@@ -22,7 +22,9 @@ class Machine(Account):
         self.env |= {"SIGNALBOX_ADDRESS": daemon.url, "SIGNALBOX_AGENT_TOKEN": TOKEN}
         self.process = None
         digest = hashlib.sha256(TOKEN.encode()).hexdigest()
-        daemon.extra_config += f'agent_pool "private" {{ token_sha256 = "{digest}" }}\n'
+        pool = f'agent_pool "private" {{ token_sha256 = "{digest}" }}\n'
+        if pool not in daemon.extra_config:
+            daemon.extra_config += pool
 
     def replace(self, name, *options):
         if self.process:

@@ -15,6 +15,8 @@ AWAITING_USER = {"Needs Confirmation", "Policy Override", "Policy Checked", "Pla
 class Daemon(Account):
     """Declare workspaces and settings, then call `start`. Later changes take effect on `restart`."""
 
+    READY = "is ready"
+
     def __init__(self, directory):
         super().__init__(directory / "home")
         self.directory = directory
@@ -63,18 +65,22 @@ class Daemon(Account):
             f"{''.join(self._workspaces.values())}{self.extra_config}\n"
         )
 
-    def serve(self, **options):
+    def launch(self, **options):
         """Starts the daemon on the existing config file. `options` go to Popen."""
-        starts = self.log().count("is ready")
         with self.log_file.open("a") as log:
             command = ["signalbox", "serve", "--config", self.config]
             self._process = subprocess.Popen(
                 command, env=self.env, stdin=subprocess.DEVNULL, stdout=log, stderr=log, **options
             )
 
+    def serve(self, **options):
+        """Launches the daemon, and waits until it is ready."""
+        starts = self.log().count(self.READY)
+        self.launch(**options)
+
         def is_ready():
             assert self._process.poll() is None, f"the daemon exited:\n{self.log()}"
-            return self.log().count("is ready") > starts
+            return self.log().count(self.READY) > starts
 
         wait_for("the daemon to start", is_ready)
 

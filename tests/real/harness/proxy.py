@@ -1,6 +1,7 @@
-"""A TCP proxy that can lose a message or its answer."""
+"""A TCP proxy that can balance connections, lose a message or its answer, and partition the network."""
 
 import contextlib
+import itertools
 import socket
 import socketserver
 import threading
@@ -10,10 +11,15 @@ from .util import unused_port
 
 class Proxy(socketserver.ThreadingTCPServer):
     daemon_threads = True
+    request_queue_size = 128
 
-    def __init__(self, target_port):
+    def __init__(self, *target_ports):
+        """Each connection goes to the next target that accepts it."""
         self.port = unused_port()
-        self.target_port = target_port
+        self.target_ports = target_ports
+        self._turns = itertools.count()
+        self._is_connected = threading.Event()
+        self.heal()
         self.cuts = 0
         self.disarm()
         super().__init__(("127.0.0.1", self.port), None)
@@ -31,11 +37,36 @@ class Proxy(socketserver.ThreadingTCPServer):
         self._trigger = self._last_message = None
         self._is_down = False
 
+    def partition(self):
+        """Delivers nothing, and closes nothing, until `heal`."""
+        self._is_connected.clear()
+
+    def partition_at(self, message):
+        """Begins a partition when a client sends `message`, which is delivered afterwards."""
+        self._first_held = message
+
+    def heal(self):
+        self._first_held = None
+        self._is_connected.set()
+
+    def _connect(self):
+        self._is_connected.wait()
+        first = next(self._turns) % len(self.target_ports)
+        for port in self.target_ports[first:] + self.target_ports[:first]:
+            with contextlib.suppress(ConnectionRefusedError):
+                return socket.create_connection(("127.0.0.1", port))
+        raise ConnectionRefusedError
+
+    def _receive(self, connection):
+        try:
+            return connection.recv(1 << 16)
+        finally:
+            self._is_connected.wait()
+
     def finish_request(self, client, _):
-        with (
-            contextlib.suppress(OSError),
-            socket.create_connection(("127.0.0.1", self.target_port)) as server,
-        ):
+        with contextlib.suppress(OSError), self._connect() as server:
+            for connection in (client, server):
+                connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
             answers = threading.Thread(target=self._answer, args=(server, client), daemon=True)
             answers.start()
             try:
@@ -44,7 +75,10 @@ class Proxy(socketserver.ThreadingTCPServer):
                 server.shutdown(socket.SHUT_RDWR)
 
     def _ask(self, client, server, answers):
-        while (data := client.recv(1 << 16)) and not self._is_down:
+        while (data := self._receive(client)) and not self._is_down:
+            if self._first_held and self._first_held in data:
+                self.partition()
+                self._is_connected.wait()
             if self._last_message and self._last_message in data:
                 self._is_down = True
             trigger = self._trigger
@@ -58,15 +92,15 @@ class Proxy(socketserver.ThreadingTCPServer):
                 return
             server.sendall(data)
 
-    @staticmethod
-    def _answer(server, client):
+    def _answer(self, server, client):
         with contextlib.suppress(OSError):
             try:
-                while data := server.recv(1 << 16):
+                while data := self._receive(server):
                     client.sendall(data)
             finally:
                 client.shutdown(socket.SHUT_RDWR)
 
     def close(self):
+        self.heal()
         self.shutdown()
         self.server_close()

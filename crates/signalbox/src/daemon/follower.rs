@@ -3,7 +3,7 @@
 use std::path::Path;
 use std::time::Duration;
 
-use config::{ClusterConfig, Config};
+use config::{ClusterConfig, Config, Loaded};
 use engine::RunDir;
 use executor::LocalExecutor;
 use store::{ConfigStamp, Leadership, Lease, Member};
@@ -116,11 +116,16 @@ impl Watcher {
         let loaded;
         (loaded, self.files) = ConfigFiles::load(file);
         match loaded {
-            Ok(loaded) if self.config.changes_that_need_restart(&loaded.config).is_empty() => {
-                (self.config, self.stamp) = (loaded.config, self.files.stamp());
+            Ok(Loaded { mut config, .. }) => {
+                for setting in self.config.changes_that_need_restart(&config) {
+                    tracing::warn!("server.{setting} has changed; restart the daemon to apply it");
+                }
+                // The member stays bound to these.
+                config.server.data_dir.clone_from(&self.config.server.data_dir);
+                config.server.database_url.clone_from(&self.config.server.database_url);
+                (self.config, self.stamp) = (config, self.files.stamp());
                 tracing::info!(file = %file.display(), "reloaded the config file");
             }
-            Ok(_) => tracing::warn!("the config file was not reloaded, because a change needs a restart"),
             Err(mistakes) => {
                 reload::report(&mistakes);
                 tracing::error!("the config file was not reloaded: see `signalbox config check`");

@@ -1,0 +1,163 @@
+"""Random faults of two daemons, two agents, PostgreSQL and S3, while runs are being queued."""
+
+import itertools
+import random
+import shutil
+import signal
+import threading
+import time
+from collections import Counter
+from contextlib import contextmanager, suppress
+from http.client import HTTPException
+
+import pytest
+
+from harness.ledger import FAULTS, MODULE, SEED, expected_ledger
+from harness.util import wait_for
+
+WORKSPACES = ["one", "two", "three"]
+# The share of faults that last longer than the leader's lease.
+LONG = 0.12
+
+
+def check(cluster, name, ledger, acknowledged):
+    """Each run has applied exactly once, on the state that the one before it left."""
+    lines = ledger.read_text().splitlines()
+    rounds = [int(line.split()[1]) for line in lines if line.startswith("create")]
+    assert len(rounds) == len(set(rounds)), "an apply was repeated"
+    assert lines == expected_ledger(rounds), "a state was lost"
+    assert set(acknowledged) <= set(rounds), "a run was lost"
+    assert Counter(statuses(cluster, name)) == {"applied": len(rounds)}
+    assert cluster.outputs(name) == {"round": str(rounds[-1])}
+    return len(rounds)
+
+
+def statuses(cluster, name, pages=1000):
+    """Of the workspace's runs, newest first."""
+    workspace = cluster.api(f"organizations/acme/workspaces/{name}")["data"]["id"]
+    found = []
+    for page in range(1, pages + 1):
+        if not (runs := cluster.api(f"workspaces/{workspace}/runs?page%5Bnumber%5D={page}")["data"]):
+            break
+        found += [run["attributes"]["status"] for run in runs]
+    return found
+
+
+def unfinished(cluster, name):
+    final = ("applied", "errored", "canceled", "force_canceled", "discarded")
+    return sum(status not in final for status in statuses(cluster, name, pages=1))
+
+
+@contextmanager
+def repeating(action):
+    stop = threading.Event()
+
+    def repeat():
+        while not stop.wait(0.3):
+            action()
+
+    thread = threading.Thread(target=repeat, daemon=True)
+    thread.start()
+    try:
+        yield
+    finally:
+        stop.set()
+    thread.join()
+
+
+def faults_of(cluster, postgres, minio):
+    """Pairs of functions that begin and end a fault."""
+    faults = [(postgres.close, postgres.start), (minio.close, minio.start)]
+    for node in cluster.nodes:
+        link, database = node.link, node.database_link
+        faults += [
+            (node.kill, lambda: None),
+            (lambda node=node: node.signal(signal.SIGTERM), lambda: None),
+            (node.pause, node.resume),
+            (link.partition, link.heal),
+            (database.partition, database.heal),
+            (lambda database=database: database.partition_at(b"COMMIT"), database.heal),
+            (lambda database=database: database.cut_at(b"COMMIT", deliver=True), database.disarm),
+        ]
+    for machine in cluster.machines:
+        faults += [
+            (machine.close, lambda machine=machine: machine.start("agent")),
+            (
+                lambda machine=machine: machine.process.send_signal(signal.SIGSTOP),
+                lambda machine=machine: machine.process.send_signal(signal.SIGCONT),
+            ),
+            (machine.link.partition, machine.link.heal),
+        ]
+    return faults
+
+
+def test_random_faults_of_a_cluster_lose_and_repeat_nothing(cluster, postgres, minio, scratch):
+    choose, rounds = random.Random(SEED), itertools.count()
+    acknowledged = {name: [] for name in WORKSPACES}
+    for name in WORKSPACES:
+        cluster.workspace(name, {"main.tf": MODULE}, variables={"ledger": scratch / name})
+    cluster.start(agents=2)
+
+    def queue(name):
+        number = next(rounds)
+        cluster.queue(name, round=number)
+        acknowledged[name].append(number)
+
+    def keep_busy():
+        for name in WORKSPACES:
+            # Without an answer, the run may or may not have been queued.
+            with suppress(OSError, HTTPException):
+                if unfinished(cluster, name) < 3:
+                    queue(name)
+
+    def restart_exited():
+        """As a service manager would."""
+        for node in cluster.nodes:
+            if node.has_exited():
+                node.launch()
+
+    def is_idle():
+        restart_exited()
+        with suppress(OSError, HTTPException):
+            return not any(unfinished(cluster, name) for name in WORKSPACES)
+
+    for name in WORKSPACES:
+        queue(name)
+    faults = faults_of(cluster, postgres, minio)
+    with repeating(keep_busy):
+        for number in range(FAULTS):
+            if number % len(faults) == 0:
+                choose.shuffle(faults)
+            begin, end = faults[number % len(faults)]
+            # These are the times of the faults, not waits for a result.
+            time.sleep(choose.uniform(0, 0.8))
+            begin()
+            time.sleep(choose.uniform(6, 7) if choose.random() < LONG else choose.uniform(0, 0.6))
+            end()
+            restart_exited()
+
+    # A request that was held in a partition could otherwise still queue a run.
+    for node in cluster.nodes:
+        node.kill()
+    wait_for("the runs to finish", is_idle)
+    applies = sum(check(cluster, name, scratch / name, acknowledged[name]) for name in WORKSPACES)
+    assert "all intact" in cluster.leader().admin("doctor", "--deep").stdout
+    print(f"{FAULTS} faults, {applies} applies, {cluster.sql('SELECT epoch FROM installation')} leaders")
+
+
+def test_the_checker_fails_if_a_started_apply_is_offered_again(cluster, scratch):
+    """Removes the fence in the database, as a timer that reassigns a silent agent's apply would."""
+    ledger = scratch / "ledger"
+    gate = f"; until [ -e {scratch}/go ]; do sleep 0.05; done"
+    module = MODULE.replace(">>${var.ledger}", ">>${var.ledger}" + gate)
+    cluster.workspace("one", {"main.tf": module}, variables={"ledger": ledger})
+    cluster.start()
+    run = cluster.queue("one", round=0).wait_until("it applies", ledger.exists)
+    cluster.machines[0].close()
+    cluster.sql("UPDATE jobs SET state = 'offered', agent = NULL, lease_until = NULL WHERE stage = 'apply'")
+    shutil.move(cluster.machines[0].data_dir, cluster.directory / "disk-of-the-first-agent")
+    cluster.machines[0].start("second")
+    run.wait_until("the second apply", lambda: len(ledger.read_text().splitlines()) == 2)
+    (scratch / "go").touch()
+    with pytest.raises(AssertionError, match="an apply was repeated"):
+        check(cluster, "one", ledger, [0])
