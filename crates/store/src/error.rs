@@ -135,7 +135,7 @@ pub enum NotOwner {
     )]
     RolledBack,
     /// A daemon has started on it meanwhile.
-    #[error("another daemon has taken over the database: run only one daemon on it")]
+    #[error("another daemon has taken over the database; to run several, add a cluster block to each")]
     TakenOver,
 }
 

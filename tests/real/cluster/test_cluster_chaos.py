@@ -141,6 +141,7 @@ def test_random_faults_of_a_cluster_lose_and_repeat_nothing(cluster, postgres, m
         node.kill()
     wait_for("the runs to finish", is_idle)
     applies = sum(check(cluster, name, scratch / name, acknowledged[name]) for name in WORKSPACES)
+    assert "panicked" not in cluster.log()
     assert "all intact" in cluster.leader().admin("doctor", "--deep").stdout
     print(f"{FAULTS} faults, {applies} applies, {cluster.sql('SELECT epoch FROM installation')} leaders")
 

@@ -14,6 +14,7 @@ use object_store::{
     RetryConfig,
 };
 use tokio::runtime::Handle;
+use tokio::sync::watch;
 
 use super::types::{BucketSettings, Object};
 use crate::Error;
@@ -27,6 +28,8 @@ pub(super) struct Client {
     /// For messages.
     place: String,
     runtime: Handle,
+    /// Its sender is in a task, so it closes when the runtime shuts down.
+    is_running: watch::Receiver<()>,
 }
 
 impl std::fmt::Debug for Client {
@@ -89,7 +92,21 @@ impl Client {
         let builder = builder.with_bucket_name(name).with_retry(retry).with_disable_bulk_delete(true);
         let s3 = builder.with_http_connector(Connector).build().map_err(failure)?;
         let root = Key::from(format!("{prefix}/{directory}"));
-        Ok(Self { s3, place: format!("s3://{name}/{root}"), root, runtime: Handle::current() })
+        let (running, is_running) = watch::channel(());
+        tokio::spawn(async move { running.closed().await });
+        Ok(Self { s3, place: format!("s3://{name}/{root}"), root, runtime: Handle::current(), is_running })
+    }
+
+    /// Blocks on a request. A shutdown ends it with an error, because its timers would panic.
+    fn wait<T>(&self, request: impl Future<Output = Result<T, Error>>) -> Result<T, Error> {
+        let mut is_running = self.is_running.clone();
+        self.runtime.block_on(async {
+            tokio::select! {
+                biased;
+                _ = is_running.changed() => Err(Error::Closed),
+                answer = request => answer,
+            }
+        })
     }
 
     pub(super) fn place(&self) -> &str {
@@ -106,7 +123,7 @@ impl Client {
             content.take(PART).read_to_end(&mut part).map(|_| part).map_err(|error| Error::blob(name, &error))
         };
         let (key, mut part) = (self.key(name), next_part()?);
-        self.runtime.block_on(async {
+        self.wait(async {
             if (part.len() as u64) < PART {
                 return self.s3.put(&key, part.into()).await.map(drop).map_err(failure);
             }
@@ -129,7 +146,7 @@ impl Client {
 
     /// Returns whether the object exists.
     pub(super) fn get(&self, name: &Path, most: Option<u64>, into: &mut dyn Write) -> Result<bool, Error> {
-        self.runtime.block_on(async {
+        self.wait(async {
             let options =
                 GetOptions { range: most.map(|most| GetRange::Bounded(0..most)), ..GetOptions::default() };
             let Some(answer) = found(self.s3.get_opts(&self.key(name), options).await)? else {
@@ -144,7 +161,7 @@ impl Client {
     }
 
     pub(super) fn head(&self, name: &Path) -> Result<Option<Object>, Error> {
-        Ok(found(self.runtime.block_on(self.s3.head(&self.key(name))))?.as_ref().map(object))
+        Ok(self.wait(async { found(self.s3.head(&self.key(name)).await) })?.as_ref().map(object))
     }
 
     pub(super) fn list(&self, directory: &Path) -> Result<HashMap<PathBuf, Object>, Error> {
@@ -152,10 +169,10 @@ impl Client {
             let name = meta.location.prefix_match(&self.root).into_iter().flatten();
             (name.map(|part| part.as_ref().to_owned()).collect(), object(&meta))
         });
-        self.runtime.block_on(listed.try_collect()).map_err(failure)
+        self.wait(listed.map_err(failure).try_collect())
     }
 
     pub(super) fn delete(&self, name: &Path) -> Result<(), Error> {
-        found(self.runtime.block_on(self.s3.delete(&self.key(name)))).map(drop)
+        self.wait(async { found(self.s3.delete(&self.key(name)).await) }).map(drop)
     }
 }
