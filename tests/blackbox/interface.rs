@@ -107,6 +107,7 @@ async fn json_fields_are_kept() {
         "workspace show net",
         "workspace list",
         "run start net",
+        "audit",
         "config check",
         "config diff",
         "doctor",

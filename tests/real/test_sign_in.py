@@ -162,3 +162,14 @@ def test_claims_as_other_providers_send_them(daemon, provider):
     ]:
         provider.token, provider.userinfo = token, userinfo
         assert (Browser().open(f"{daemon.url}/app/account"), has_access(daemon)) == (status, access), token
+    entries = [json.loads(line) for line in daemon.cli("audit").stdout.splitlines()]
+    teams = [entry for entry in entries if entry["action"] == "oidc.teams"]
+    assert [(len(entry["attributes"]), len(entry["resources"])) for entry in teams] == [
+        (1, 1),
+        (1, 0),
+        (1, 1),
+    ]
+    sign_ins = [entry for entry in entries if entry["action"] == "oidc.sign-in"]
+    assert [(entry["actor"], entry["resources"][0]["id"][:3]) for entry in sign_ins] == [
+        ("member", "at-")
+    ] * 3

@@ -42,7 +42,7 @@ const FEATURES: &[(&[&str], &str)] = &[
     (&["admin"], "the daemon is administered in its config file"),
     (&["password"], "users have no passwords: they have tokens, or an account elsewhere"),
     (&["metrics-tokens"], "metrics are read without a token, where metrics_listen says"),
-    (&["audit-trail"], "there is no audit trail: run events say who did what to a run"),
+    (&["audit-trail"], "the audit trails API is not supported; use /api/signalbox/v1/audit-log"),
     (
         &["errored-state"],
         "the state that an apply leaves is kept as a state version; where that fails, the run says where it lies",

@@ -62,7 +62,9 @@ use tower_http::normalize_path::NormalizePath;
 
 pub use crate::jsonapi::AddressKeyError;
 use crate::jsonapi::ApiError;
-pub use crate::operation::{BodyInfo, Content, Operation, Parameter, Right, SchemaOf, Success, Variable};
+pub use crate::operation::{
+    Audit, BodyInfo, Content, Operation, Parameter, Right, SchemaOf, Success, Variable,
+};
 pub use crate::serve::{accept_each, serve};
 pub use crate::state::ApiState;
 pub use crate::tls::{Tls, TlsError};

@@ -17,6 +17,7 @@
 //! growing pauses, says so ([`Update::Interrupted`]), and ends with the error when it had no answer for longer than
 //! [`Client::with_patience`] allows. A run that is followed goes on in the daemon whatever becomes of the client.
 
+mod audit;
 mod config;
 mod document;
 mod error;
@@ -58,9 +59,9 @@ pub use state_history::StateDiff;
 pub use stream::{LogChunk, Update};
 pub use variables::{AttachedSet, Scope, VariableOwner};
 pub use wire::{
-    Account, Apply, Assessment, CheckedPolicy, CheckedSet, DriftStatus, NewRun, Plan, PolicyCheck,
-    ResourceCounts, RunExtras, RunState, StateOutput, StateVersion, SyncedRepository, VcsExplanation,
-    WorkspaceSource,
+    Account, Apply, Assessment, AuditEntry, AuditResource, CheckedPolicy, CheckedSet, DriftStatus, NewRun,
+    Plan, PolicyCheck, ResourceCounts, RunExtras, RunState, StateOutput, StateVersion, SyncedRepository,
+    VcsExplanation, WorkspaceSource,
 };
 pub use workspace::{LockedBy, Workspace};
 pub use workspace_settings::{ACCESS_LEVELS, Grant};

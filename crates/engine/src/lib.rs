@@ -28,6 +28,7 @@
 
 mod actors;
 mod agents;
+mod audit;
 mod automation;
 mod context;
 mod directory;

@@ -38,6 +38,7 @@ impl Engine {
     /// # Errors
     /// [`StartError`].
     pub async fn start(parts: Parts) -> Result<(Self, JoinHandle<()>), StartError> {
+        crate::audit::record_start(&parts.store, &parts.config).await?;
         let granted = Granted::read(&parts.store).await?;
         let context = Arc::new(Context::new(parts, granted));
         // whoever is told that the daemon is ready finds the workspaces there

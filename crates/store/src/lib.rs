@@ -34,6 +34,7 @@
 //! [`Error`] in words, and the next write begins on a fresh connection. A write goes to its end even if
 //! who asked for it stops waiting.
 
+mod audit_scope;
 mod backup;
 mod blobs;
 mod bucket;
@@ -59,6 +60,7 @@ mod transition;
 mod wal;
 mod writer;
 
+pub use audit_scope::{audited, with_current_audit};
 pub use backup::{BackedUp, Manifest, back_up};
 pub use blobs::{Blob, BlobSink, BlobStore, Blobs, PutBlob, Resealed, Scratch, Swept};
 pub use bucket::BucketSettings;
@@ -84,6 +86,7 @@ pub use record::{
     VariableValue, VcsRepo, Verdict, Visibility, Waiting, Workspace, WorkspaceFilter, WorkspaceOrder,
     WorkspaceTask,
 };
+pub use record::{AuditCursor, AuditEntry, AuditEvent, AuditResource, InvalidAuditCursor};
 pub use restore::{Restoring, restore};
 pub use revision::{Extent, Revision};
 pub use sql::run_files::RunFile;

@@ -40,6 +40,8 @@ pub(crate) struct Tx {
     changes: Vec<Change>,
     /// Of the write that is being done.
     extent: Option<Extent>,
+    /// The IDs of the records that it has created.
+    created: Vec<String>,
 }
 
 impl Tx {
@@ -53,9 +55,18 @@ impl Tx {
         self.extent = Some(Extent::Workspace(workspace));
     }
 
-    /// This whole write is about deliveries or progress records, which lie in no [`Extent`].
+    /// This whole write is about deliveries, progress records or the audit log, which lie in no [`Extent`].
     pub(crate) fn stays_within_deliveries(&mut self) {
         self.extent = None;
+    }
+
+    /// Names a new record in this write's audit entry, if it has one.
+    pub(crate) fn created(&mut self, id: impl ToString) {
+        self.created.push(id.to_string());
+    }
+
+    pub(crate) fn take_created(&mut self) -> Vec<String> {
+        std::mem::take(&mut self.created)
     }
 
     /// Is published if this write is committed.
@@ -230,11 +241,13 @@ async fn transact(
     batch: &mut [Box<dyn Write>],
     shared: &Shared,
 ) -> Result<(Option<Db>, Vec<Change>), Error> {
-    let mut tx = Tx { db: shared.primary.begin(db).await?, changes: Vec::new(), extent: None };
+    let mut tx =
+        Tx { db: shared.primary.begin(db).await?, changes: Vec::new(), extent: None, created: Vec::new() };
     let mut extents = Vec::new();
     for write in batch {
         let published = tx.changes.len();
         tx.extent = Some(Extent::All);
+        tx.created.clear();
         tx.db.run("SAVEPOINT write").await?;
         if write.run(&mut tx).await {
             tx.db.run("RELEASE write").await?;

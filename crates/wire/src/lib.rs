@@ -25,6 +25,7 @@
 mod agent;
 mod agent_pool;
 mod assessment;
+mod audit;
 mod body;
 mod config;
 mod configuration_version;
@@ -74,6 +75,7 @@ pub type Permissions = std::collections::BTreeMap<Text, bool>;
 pub use agent::{Agent, AgentAttributes, AgentPoolStatus, AgentStatus};
 pub use agent_pool::{AgentPool, AgentPoolAttributes, AgentPoolRelationships, AgentPoolSettings};
 pub use assessment::{Assessment, AssessmentAttributes, AssessmentRelationships, Drift, DriftStatus};
+pub use audit::{AuditEntry, AuditResource};
 pub use body::{Body, Comment, Data, Linked, LockReason, Misfit, Patch, Related, RelatedTo, read};
 pub use config::{
     ConfigAction, ConfigBlockChange, ConfigDiff, ConfigDiffRequest, ConfigSettingChange, ConfigStatus,

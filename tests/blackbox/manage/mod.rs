@@ -1,6 +1,7 @@
 //! Managing workspaces through the CLI and the web UI.
 
 mod api_command;
+mod audit;
 mod commands;
 mod pages;
 mod runs_and_states;

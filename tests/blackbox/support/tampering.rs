@@ -8,12 +8,17 @@ impl World {
     /// Restarts the daemon, and runs SQL statements on its database while it is down.
     pub async fn restart_after_sql(&mut self, statements: &str) {
         self.kill_daemon();
+        self.sql(statements).await;
+        self.start_daemon();
+    }
+
+    /// Runs SQL statements on its database.
+    pub async fn sql(&self, statements: &str) {
         let options =
             sqlx::sqlite::SqliteConnectOptions::new().filename(self.data_dir().join("signalbox.db"));
         let mut database = options.connect().await.expect("the database opens");
         sqlx::raw_sql(sqlx::AssertSqlSafe(statements)).execute(&mut database).await.expect("valid SQL");
         database.close().await.expect("the database closes");
-        self.start_daemon();
     }
 
     /// The result of a query that counts rows.

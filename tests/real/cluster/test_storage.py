@@ -88,6 +88,8 @@ def test_a_waiting_plan_and_a_running_apply_survive_the_move(daemon, postgres, m
     daemon.apply("app")
     waiting = daemon.run("app", "--var=text=second").expect("Needs Confirmation")
     applying = daemon.run("slow", "--auto-apply").wait_until("it applies", (scratch / "started").exists)
+    audit_log = daemon.cli("audit").stdout
+    assert "POST /api/v2/runs" in audit_log
     url = daemon.server["database_url"] = postgres.database()
     daemon.bucket = minio.bucket()
     assert "is in use" in daemon.admin("storage", "move", status=1).stderr
@@ -107,6 +109,10 @@ def test_a_waiting_plan_and_a_running_apply_survive_the_move(daemon, postgres, m
     waiting.confirm().expect("Applied")
     assert daemon.outputs("app") == {"text": "second"}
     assert (scratch / "started").read_text() == "apply\n"
+    cursor = json.loads(audit_log.splitlines()[-1])["cursor"]
+    later = daemon.cli("audit", "--after", cursor).stdout
+    assert "/actions/apply" in later
+    assert daemon.cli("audit").stdout == audit_log + later
 
 
 def test_wrong_settings_fail_at_startup_with_their_names(remote, postgres, minio):

@@ -24,6 +24,8 @@ const OFFSET: Parameter = Parameter::new("offset", "The position of the chunk in
 const MESSAGE: Limits = Limits { size: MAX_MESSAGE_BYTES, time: Duration::from_secs(45) };
 const FILE: Limits = Limits { size: MAX_FILE_BYTES, time: Duration::from_secs(3600) };
 
+const OF_JOB: &str = "is part of a run, which has its own history";
+
 type Json = Raw<TerraformJson>;
 
 pub(super) fn operations() -> Vec<Operation> {
@@ -32,12 +34,14 @@ pub(super) fn operations() -> Vec<Operation> {
         post("/api/signalbox/v1/agent/poll", PoolToken)
             .says("Renews an agent's leases, and waits for a job or an order.")
             .conflicts()
+            .unaudited(OF_JOB)
             .to(poll),
         post("/api/signalbox/v1/agent/start", PoolToken)
             .says("Starts a claimed job.")
             .parameters(&[JOB])
             .conflicts()
             .refuses()
+            .unaudited(OF_JOB)
             .to(start),
         get(FILES, PoolToken)
             .says("Downloads an input of a job.")
@@ -49,16 +53,19 @@ pub(super) fn operations() -> Vec<Operation> {
             .says("Uploads a file of a job's result.")
             .parameters(&[JOB])
             .conflicts()
+            .unaudited(OF_JOB)
             .to(upload),
         put("/api/signalbox/v1/agent/log", PoolToken)
             .says("Appends to a job's log.")
             .parameters(&[JOB, OFFSET])
             .conflicts()
+            .unaudited(OF_JOB)
             .to(log),
         post("/api/signalbox/v1/agent/end", PoolToken)
             .says("Stores a job's result.")
             .parameters(&[JOB])
             .conflicts()
+            .unaudited(OF_JOB)
             .to(end),
     ]
 }

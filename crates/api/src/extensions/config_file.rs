@@ -13,7 +13,7 @@ use wire::{
 
 use crate::ApiState;
 use crate::jsonapi::{ApiError, Result};
-use crate::operation::{Ask, Body, BodyInfo, OnDaemon, Plain};
+use crate::operation::{Ask, Body, BodyInfo, OnDaemon, Outline, Plain};
 use crate::spool::{self, Limits};
 
 /// Enough for the settings of about 30,000 workspaces.
@@ -70,7 +70,7 @@ impl Body for ConfigDiffRequest {
         Some(BodyInfo { required: true, schema: Some(SchemaGenerator::subschema_for::<Self>) })
     }
 
-    async fn read(api: &ApiState, request: Request) -> Result<Self> {
+    async fn read(api: &ApiState, request: Request) -> Result<(Self, Outline)> {
         let (head, body) = request.into_parts();
         let bytes = spool::receive(&head.headers, body, CANDIDATE, Vec::new()).await?;
         let _share = api.budget().take(3 * bytes.len() as u64).await?;
@@ -78,6 +78,7 @@ impl Body for ConfigDiffRequest {
         parsed
             .await
             .map_err(io::Error::other)?
+            .map(|body| (body, Outline::default()))
             .map_err(|error| ApiError::bad_request(format!("invalid body: {error}")))
     }
 }

@@ -4,6 +4,7 @@
 mod addresses;
 mod agent;
 mod agent_pools;
+mod audit_log;
 mod changes;
 mod config_file;
 mod execution;
@@ -21,7 +22,7 @@ use lifecycle::OrganizationRights;
 
 use crate::compound::RUN_INCLUDES;
 use crate::jsonapi::Parameter;
-use crate::operation::{Action, Operation, Visible, get, post};
+use crate::operation::{Action, NO_STATE_VALUES, Operation, Visible, get, post};
 
 const AFTER: [Parameter; 1] = [Parameter::new(
     "after",
@@ -71,6 +72,7 @@ pub(crate) fn operations() -> Vec<Operation> {
         get("/api/signalbox/v1/workspaces/{workspace}/addresses", Action::ReadState)
             .says("Lists the addresses of all resources in the current state.")
             .conflicts()
+            .unaudited(NO_STATE_VALUES)
             .to(addresses::list),
         get("/api/signalbox/v1/workspaces/{workspace}/limits", Action::Read)
             .says("Reads the size limit for states.")
@@ -100,7 +102,13 @@ pub(crate) fn operations() -> Vec<Operation> {
             .says(
                 "Compares the config files, or a candidate, with the running configuration. Changes nothing.",
             )
+            .unaudited("changes nothing")
             .to(config_file::diff),
+        get("/api/signalbox/v1/audit-log", OrganizationRights::OWN)
+            .says("Exports a page of the audit log as JSON lines, oldest first. An empty page marks the end.")
+            .parameters(&audit_log::PARAMETERS)
+            .conflicts()
+            .to(audit_log::export),
     ];
     all.into_iter().chain(agent::operations()).map(|operation| operation.of_group("Extensions")).collect()
 }

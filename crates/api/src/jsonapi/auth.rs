@@ -46,6 +46,11 @@ impl User {
         Self::of(self.token, self.is_terraform, engine)
     }
 
+    /// How the audit log identifies their token.
+    pub(crate) fn token_id(&self) -> Option<String> {
+        self.directory.token_id(&self.token)
+    }
+
     /// Whether policy sets apply to the workspace.
     pub(crate) fn policies(&self, workspace: &Workspace) -> bool {
         self.directory.has_policies(workspace)

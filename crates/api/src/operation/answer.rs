@@ -241,6 +241,17 @@ pub(crate) enum PlainText {}
 /// Events, as they happen. The schema is that of their data.
 pub(crate) struct EventStream<D>(PhantomData<fn() -> D>);
 
+/// One JSON document per line. The schema is that of a line.
+pub(crate) struct JsonLines<D>(PhantomData<fn() -> D>);
+
+impl<D: JsonSchema + 'static> Media for JsonLines<D> {
+    const TYPE: &'static str = "application/x-ndjson";
+
+    fn schema() -> Option<SchemaOf> {
+        Some(SchemaGenerator::subschema_for::<D>)
+    }
+}
+
 impl Media for TerraformJson {
     const TYPE: &'static str = "application/json";
 }

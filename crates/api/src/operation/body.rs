@@ -14,6 +14,7 @@ use store::Blob;
 use wire::{CreateRun, NewStateVersion};
 
 use super::answer::SchemaOf;
+use super::outline::Outline;
 use crate::ApiState;
 use crate::json_values::{Counted, Values, too_many};
 use crate::jsonapi::{ApiError, Result};
@@ -48,7 +49,8 @@ pub(crate) trait Body: Sized + Send + 'static {
     /// `None` for a body that is not read.
     fn info() -> Option<BodyInfo>;
 
-    fn read(api: &ApiState, request: Request) -> impl Future<Output = Result<Self>> + Send;
+    /// Also returns what the audit log records of it.
+    fn read(api: &ApiState, request: Request) -> impl Future<Output = Result<(Self, Outline)>> + Send;
 }
 
 /// A body that is not read: whatever is sent does no harm.
@@ -57,8 +59,8 @@ impl Body for () {
         None
     }
 
-    async fn read(_: &ApiState, _: Request) -> Result<Self> {
-        Ok(())
+    async fn read(_: &ApiState, _: Request) -> Result<(Self, Outline)> {
+        Ok(((), Outline::default()))
     }
 }
 
@@ -70,8 +72,8 @@ impl Body for Upload {
         Some(BodyInfo { required: true, schema: None })
     }
 
-    async fn read(_: &ApiState, request: Request) -> Result<Self> {
-        Ok(Self(request.into_body()))
+    async fn read(_: &ApiState, request: Request) -> Result<(Self, Outline)> {
+        Ok((Self(request.into_body()), Outline::default()))
     }
 }
 
@@ -87,7 +89,7 @@ impl<B: JsonBody> Body for B {
         Some(B::info())
     }
 
-    async fn read(api: &ApiState, request: Request) -> Result<Self> {
+    async fn read(api: &ApiState, request: Request) -> Result<(Self, Outline)> {
         let (head, body) = request.into_parts();
         let announced = head.headers.get(header::CONTENT_LENGTH);
         let announced = announced.and_then(|length| length.to_str().ok()?.parse::<u64>().ok());
@@ -101,9 +103,10 @@ impl<B: JsonBody> Body for B {
         if !bytes.is_empty() {
             check_media_type(&head.headers)?;
         }
-        let parsed = B::parse(&bytes);
+        let outline = json(&bytes)?.as_ref().map(Outline::of).unwrap_or_default();
+        let parsed = B::parse(&bytes)?;
         drop(share);
-        parsed
+        Ok((parsed, outline))
     }
 }
 
@@ -169,7 +172,7 @@ impl Body for StateBody {
         Some(BodyInfo { required: true, schema: Some(schema) })
     }
 
-    async fn read(api: &ApiState, request: Request) -> Result<Self> {
+    async fn read(api: &ApiState, request: Request) -> Result<(Self, Outline)> {
         let (head, body) = request.into_parts();
         let limits = Limits { size: STATE_LIMIT, time: api.engine().config().server.upload_time_limit };
         let scratch = api.store().blobs().scratch();
@@ -182,7 +185,7 @@ impl Body for StateBody {
             tokio::task::spawn_blocking(move || state_apart(&blob)).await.map_err(io::Error::other)??;
         share.keep(state.as_ref().map_or(0, |state| state.len() as u64));
         let body: wire::Body<NewStateVersion> = wire::read(&value)?;
-        Ok(Self(NewStateVersion { state, ..body.data.attributes }))
+        Ok((Self(NewStateVersion { state, ..body.data.attributes }), Outline::of(&value)))
     }
 }
 

@@ -10,7 +10,9 @@
 //! with the declared right ([`Scope::resolve`]), the query is read, the body is read, and only then the handler runs.
 
 mod answer;
+mod audit;
 mod body;
+mod outline;
 mod purpose;
 mod request;
 mod right;
@@ -20,6 +22,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use axum::http::{Method, StatusCode};
+use axum::response::IntoResponse as _;
 use axum::routing::{MethodFilter, MethodRouter};
 use futures::future::BoxFuture;
 
@@ -28,12 +31,16 @@ pub use crate::jsonapi::Parameter;
 use crate::jsonapi::Result;
 
 pub(crate) use answer::{
-    Accepted, Answer, Archive, Binary, Created, Download, EventStream, NoContent, Nothing, Page, Plain,
-    PlainText, Raw, TerraformJson,
+    Accepted, Answer, Archive, Binary, Created, Download, EventStream, JsonLines, NoContent, Nothing, Page,
+    Plain, PlainText, Raw, TerraformJson,
 };
 pub use answer::{Content, SchemaOf, Success};
+pub use audit::Audit;
+use audit::Auditor;
+pub(crate) use audit::NO_STATE_VALUES;
 pub use body::BodyInfo;
 pub(crate) use body::{Body, StateBody, Upload};
+pub(crate) use outline::Outline;
 use purpose::Bearer;
 pub(crate) use request::Ask;
 use request::{Rules, Serve};
@@ -74,6 +81,8 @@ pub struct Operation {
     pub refusals: BTreeSet<StatusCode>,
     /// Whether one of them is for good, whatever the request says.
     pub refuses: bool,
+    /// Whether the audit log records it.
+    pub audit: Audit,
     route: MethodRouter<ApiState>,
 }
 
@@ -100,6 +109,7 @@ pub(crate) struct Declaration<R> {
     refuses: bool,
     asks_others: bool,
     on_the_way: bool,
+    audit: Audit,
 }
 
 /// The address of an operation of which nothing is said yet.
@@ -125,6 +135,7 @@ impl<R: Requirement> Address<R> {
     pub(crate) fn says(self, summary: &'static str) -> Declaration<R> {
         let parameters = Arc::default();
         Declaration {
+            audit: Audit::by_default(&self.method, self.right.right()),
             address: self,
             summary,
             includes: &[],
@@ -151,6 +162,11 @@ impl<R: Requirement<Caller: Bearer>> Declaration<R> {
     /// Clients ask for it on their way to a workspace, so the tokens of runs and of run tasks are good for it too.
     pub(crate) fn on_the_way(self) -> Self {
         Self { on_the_way: true, ..self }
+    }
+
+    /// The audit log omits it for this reason, although it is not a GET or needs access to state.
+    pub(crate) fn unaudited(self, reason: &'static str) -> Self {
+        Self { audit: Audit::Exempt(reason), ..self }
     }
 
     /// It may be impossible now: 409.
@@ -194,6 +210,8 @@ impl<R: Requirement<Caller: Bearer>> Declaration<R> {
             parameters: self.parameters.clone(),
             on_the_way: self.on_the_way,
             paged: A::PAGED,
+            auditor: (self.audit == Audit::Recorded)
+                .then(|| Auditor::new(method.clone(), path, B::info().and_then(|body| body.schema))),
             statuses: successes
                 .iter()
                 .map(|success| success.status)
@@ -203,11 +221,15 @@ impl<R: Requirement<Caller: Bearer>> Declaration<R> {
         let serve: Serve = Arc::new(move |rules, api, request| {
             let handler = handler.clone();
             Box::pin(async move {
-                let answer = match rules.admit::<S, B>(right, &api, request).await {
-                    Ok((scope, ask)) => handler(scope, ask).await,
-                    Err(refusal) => Err(refusal),
+                let (scope, ask, event) = match rules.admit::<S, B>(right, &api, request).await {
+                    Ok(admitted) => admitted,
+                    Err(refusal) => return refusal.into_response(),
                 };
-                answer::respond(&api, answer).await
+                let respond = Box::pin(async { answer::respond(&api, handler(scope, ask).await).await });
+                match rules.auditor.as_ref().zip(event) {
+                    Some((auditor, event)) => auditor.record(&api, event, respond).await,
+                    None => respond.await,
+                }
             })
         });
         Operation {
@@ -225,6 +247,7 @@ impl<R: Requirement<Caller: Bearer>> Declaration<R> {
             successes,
             refusals,
             refuses: self.refuses,
+            audit: self.audit,
             route: rules.route(filter, serve),
         }
     }

@@ -4,6 +4,7 @@
 use engine::Who;
 use lifecycle::id::RunId;
 
+use super::audit::Actor;
 use super::right::{Action, Right};
 use crate::ApiState;
 use crate::jsonapi::{ApiError, Result};
@@ -61,15 +62,26 @@ const REVIEW: &str = "the token of a run task reads only the run that it was iss
 /// A caller who was let in.
 pub(crate) trait Bearer {
     fn purpose(&self) -> Purpose;
+
+    /// Who the audit log names.
+    fn actor(&self) -> Actor;
 }
 
 impl Bearer for ApiState {
+    fn actor(&self) -> Actor {
+        Actor { name: "system:signed-url".to_owned(), token: None }
+    }
+
     fn purpose(&self) -> Purpose {
         Purpose::Any
     }
 }
 
 impl Bearer for Reader {
+    fn actor(&self) -> Actor {
+        Actor { name: self.user.name.clone(), token: self.user.token_id() }
+    }
+
     fn purpose(&self) -> Purpose {
         match Who::of(&self.user.name) {
             Who::Run(_) => Purpose::States,

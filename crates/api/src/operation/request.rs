@@ -11,10 +11,11 @@ use axum::http::{HeaderMap, StatusCode};
 use axum::response::Response;
 use axum::routing::{MethodFilter, MethodRouter, on};
 use futures::future::BoxFuture;
-use store::PageRequest;
+use store::{AuditEvent, PageRequest};
 use wire::{Attributes, Resource};
 
 use super::answer::Page;
+use super::audit::Auditor;
 use super::body::Body;
 use super::purpose::{Bearer, Purpose};
 use super::right::{Requirement, Right};
@@ -56,6 +57,8 @@ pub(super) struct Rules {
     pub(super) parameters: Arc<[Parameter]>,
     pub(super) on_the_way: bool,
     pub(super) paged: bool,
+    /// `None` unless the audit log records the operation.
+    pub(super) auditor: Option<Auditor>,
     pub(super) statuses: BTreeSet<StatusCode>,
 }
 
@@ -85,7 +88,7 @@ impl Rules {
         right: S::Right,
         api: &ApiState,
         request: Request,
-    ) -> Result<(S, Ask<B>)>
+    ) -> Result<(S, Ask<B>, Option<AuditEvent>)>
     where
         S: Scope<Right: Requirement<Caller: Bearer>>,
         B: Body,
@@ -95,11 +98,15 @@ impl Rules {
         let caller = S::Right::admit(api, &parts.headers)?;
         let purpose = caller.purpose();
         purpose.admit(self.right, self.on_the_way)?;
-        let scope = S::resolve(caller, names(&mut parts).await?, right).await?;
+        let audit = self.auditor.as_ref().map(|auditor| (auditor, caller.actor()));
+        let names = names(&mut parts).await?;
+        let scope =
+            S::resolve(caller, Names::new(names.iter().map(|(_, value)| value.clone())), right).await?;
         purpose.admit_subject(scope.run(), self.on_the_way)?;
         let Ask { headers, query, include, page, body: () } = self.head(&parts, purpose)?;
-        let body = B::read(api, Request::from_parts(parts, body)).await?;
-        Ok((scope, Ask { headers, query, include, page, body }))
+        let (body, outline) = B::read(api, Request::from_parts(parts, body)).await?;
+        let event = audit.map(|(auditor, actor)| auditor.event(actor, names, scope.subjects(), outline));
+        Ok((scope, Ask { headers, query, include, page, body }, event))
     }
 
     fn head(&self, parts: &Parts, purpose: Purpose) -> Result<Ask> {
@@ -111,9 +118,10 @@ impl Rules {
     }
 }
 
-async fn names(parts: &mut Parts) -> Result<Names> {
+/// The variables of the path, with their decoded values.
+async fn names(parts: &mut Parts) -> Result<Vec<(String, String)>> {
     let names = Path::<Vec<(String, String)>>::from_request_parts(parts, &()).await;
     // what is not text names nothing
     let Path(names) = names.map_err(|_| ApiError::no_such_endpoint())?;
-    Ok(Names::new(names.into_iter().map(|(_, value)| value)))
+    Ok(names)
 }

@@ -16,7 +16,8 @@ use wire::{
 use super::plan_json;
 use crate::jsonapi::{ApiError, Fault, Result, identity};
 use crate::operation::{
-    Action, Archive, Ask, Created, NoContent, OnNamedWorkspace, OnRun, Operation, Raw, delete, get, post,
+    Action, Archive, Ask, Created, NO_STATE_VALUES, NoContent, OnNamedWorkspace, OnRun, Operation, Raw,
+    delete, get, post,
 };
 
 /// The largest plan that mocks are made of here. They take some twelve times its memory.
@@ -29,7 +30,10 @@ pub(super) fn operations() -> Vec<Operation> {
             .says("Exports a plan: as mocks, with which Sentinel policies are tried out.")
             .conflicts()
             .to(create),
-        get(ONE, Action::ReadPlanJson).says("Reads what an export of a plan is.").to(read),
+        get(ONE, Action::ReadPlanJson)
+            .says("Reads what an export of a plan is.")
+            .unaudited(NO_STATE_VALUES)
+            .to(read),
         get("/api/v2/plan-exports/{plan_export}/download", Action::ReadPlanJson)
             .says("Reads the export of a plan: a tar.gz, in which what is sensitive is masked.")
             .refuses()

@@ -11,8 +11,8 @@ use wire::{
 use crate::document::{state_version, user};
 use crate::jsonapi::{ApiError, Fault, Include, Parameter, Result, cut, identity};
 use crate::operation::{
-    Accepted, Action, AnyStateVersion, Ask, Download, OnAnyStateVersion, OnNamedWorkspace, OnOutput,
-    OnStateVersion, OnWorkspace, Operation, Page, TerraformJson, get, patch, post,
+    Accepted, Action, AnyStateVersion, Ask, Download, NO_STATE_VALUES, OnAnyStateVersion, OnNamedWorkspace,
+    OnOutput, OnStateVersion, OnWorkspace, Operation, Page, TerraformJson, get, patch, post,
 };
 use crate::reader::Reader;
 use crate::resource_counts::if_valid;
@@ -55,11 +55,13 @@ pub(super) fn operations() -> Vec<Operation> {
             .includes(&INCLUDES)
             .parameters(&WORKSPACE)
             .parameters(&STATUS)
+            .unaudited(NO_STATE_VALUES)
             .to(search),
         get("/api/v2/workspaces/{workspace}/state-versions", Action::ReadState)
             .says("Lists the state versions of a workspace.")
             .includes(&INCLUDES)
             .parameters(&STATUS)
+            .unaudited(NO_STATE_VALUES)
             .to(list),
         patch("/api/v2/workspaces/{workspace}/state-versions", Action::WriteState)
             .says("Makes a copy of an earlier state the current one.")
@@ -68,18 +70,22 @@ pub(super) fn operations() -> Vec<Operation> {
         get("/api/v2/workspaces/{workspace}/resources", Action::ReadState)
             .says("Lists the resources in the current state.")
             .conflicts()
+            .unaudited(NO_STATE_VALUES)
             .to(resources),
         get("/api/v2/workspaces/{workspace}/current-state-version", Action::ReadState)
             .says("Reads the current state version.")
             .includes(&INCLUDES)
+            .unaudited(NO_STATE_VALUES)
             .to(current),
         get("/api/v2/workspaces/{workspace}/current-state-version-outputs", Action::ReadOutputs)
             .says("Lists the outputs of the current state version.")
             .conflicts()
+            .unaudited(NO_STATE_VALUES)
             .to(current_outputs),
         get("/api/v2/state-versions/{state_version}", Action::ReadState)
             .says("Reads a state version.")
             .includes(&INCLUDES)
+            .unaudited(NO_STATE_VALUES)
             .to(read),
         get("/api/v2/state-versions/{state_version}/download", Action::ReadState)
             .says("Reads a state as terraform wrote it.")
@@ -90,6 +96,7 @@ pub(super) fn operations() -> Vec<Operation> {
         get("/api/v2/state-versions/{state_version}/outputs", Action::ReadOutputs)
             .says("Lists the outputs of a state version.")
             .conflicts()
+            .unaudited(NO_STATE_VALUES)
             .to(outputs),
         get("/api/v2/state-version-outputs/{state_version_output}", Action::ReadOutputs)
             .says("Reads an output, with its value even if it is sensitive.")

@@ -167,7 +167,7 @@ fn organization(on: &OnOrganization, query: &Query) -> Result<Who<'static>> {
         None => Ok(Who::Organization(on.id)),
         Some(_) => Err(ApiError::bad_parameter(
             KIND.name,
-            "an organization has one kind of token: there are no audit trails",
+            "an organization has one kind of token: audit trail tokens are not supported",
         )),
     }
 }

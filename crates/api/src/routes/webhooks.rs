@@ -13,7 +13,12 @@ use crate::spool::{self, Limits};
 const LIMITS: Limits = Limits { size: MAX_BYTES, time: Duration::from_secs(10) };
 
 pub(super) fn operations() -> Vec<Operation> {
-    vec![post("/webhooks/vcs/{connection}", Signed).says("Receives a webhook from a forge.").to(receive)]
+    vec![
+        post("/webhooks/vcs/{connection}", Signed)
+            .says("Receives a webhook from a forge.")
+            .unaudited("only brings the next poll forward")
+            .to(receive),
+    ]
 }
 
 async fn receive(on: OnConnection, ask: Ask<Upload>) -> Result<Accepted> {

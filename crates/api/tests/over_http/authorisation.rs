@@ -7,7 +7,7 @@ use std::fmt::Write as _;
 use std::sync::atomic::{AtomicU32, Ordering};
 
 use crate::support::{Seed, Seeding, Server, new_run, request};
-use api::{Operation, Right};
+use api::{Audit, Operation, Right};
 use axum::body::to_bytes;
 use axum::http::{Method, StatusCode, header};
 use base64::Engine as _;
@@ -732,6 +732,49 @@ async fn each_operation_is_for_who_has_its_right_and_for_nobody_else() {
         }
     }
     insta::assert_snapshot!(matrix);
+}
+
+/// Each operation is requested while the audit log cannot be written, and then while it can.
+#[tokio::test]
+async fn no_recorded_operation_succeeds_without_its_audit_entry() {
+    const BREAK: &str =
+        "CREATE TRIGGER no_log BEFORE INSERT ON audit_log BEGIN SELECT RAISE(ABORT, 'no'); END";
+    let mut refused = Vec::new();
+    for operation in api::operations().iter().filter(|operation| operation.audit == Audit::Recorded) {
+        let name = format!("{} {}", operation.method, operation.path);
+        let world = World::new(suitable(operation)).await;
+        let log = async || world.server.engine.store().audit_log(None, None, 1000).await.unwrap();
+        if needs_lock(operation) {
+            let lock = format!("/api/v2/workspaces/{}/actions/lock", world.run.workspace);
+            world.server.post("owner", &lock, "").await.ok(200);
+        }
+        let address =
+            if is_upload(operation) { world.announced(operation).await } else { world.address(operation) };
+        let (records, known) = (world.records().await, log().await.len());
+        world.server.sql(BREAK).await;
+        let (status, _) = world.ask(operation, "owner", &address).await;
+        assert!(!status.is_success(), "{name} succeeded unrecorded");
+        assert_eq!(world.records().await, records, "{name} changed something unrecorded");
+        world.server.sql("DROP TRIGGER no_log").await;
+        let (status, _) = world.ask(operation, "owner", &address).await;
+        let added: Vec<_> = log().await.drain(known..).map(|entry| entry.event).collect();
+        if status.is_success() {
+            let (actor, target) = match address.rsplit_once('/') {
+                Some((path, _)) if is_upload(operation) => {
+                    ("system:signed-url", format!("{path}/{{secret}}"))
+                }
+                _ => ("owner", address),
+            };
+            let added: Vec<_> =
+                added.iter().map(|event| (&*event.actor, &event.action, &event.target)).collect();
+            assert_eq!(added, [(actor, &name, &target)]);
+        } else {
+            assert_eq!(added, [], "{name} was refused");
+            refused.push(format!("{} {name}", status.as_u16()));
+        }
+    }
+    // These fixtures do not let them succeed, so they are checked only for leaving no entry.
+    insta::assert_snapshot!(refused.join("\n"));
 }
 
 #[tokio::test]

@@ -3,6 +3,7 @@
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, reason = "helpers of tests are tests")]
 #![allow(unreachable_pub, reason = "there is nobody outside")]
 
+mod audit;
 mod authorisation;
 mod configuration_uploads;
 mod conformance;

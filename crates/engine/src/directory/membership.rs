@@ -90,19 +90,25 @@ impl Directory {
     }
 
     /// The teams of the config file that the user is in only through their groups.
-    pub(super) fn oidc_teams<'a>(&'a self, user: &'a str) -> impl Iterator<Item = &'a str> {
+    pub(crate) fn oidc_teams<'a>(&'a self, user: &'a str) -> impl Iterator<Item = &'a str> {
         let groups = self.config.server.oidc.as_ref().and_then(|oidc| {
             let sign_in = self.grants().sign_ins.get(self.config.users.get(user)?.email.as_ref()?)?;
             (sign_in.issuer == oidc.issuer && Timestamp::now() < sign_in.expires_at)
                 .then_some(&sign_in.groups)
         });
-        let teams = groups.into_iter().flat_map(|groups| {
-            self.config
-                .teams
-                .values()
-                .filter(|team| team.oidc_groups.iter().any(|group| groups.contains(group)))
-        });
-        teams
+        groups.into_iter().flat_map(|groups| self.teams_through(user, groups))
+    }
+
+    /// The teams of the config file that these groups add the user to.
+    pub(crate) fn teams_through<'a>(
+        &'a self,
+        user: &'a str,
+        groups: &'a [String],
+    ) -> impl Iterator<Item = &'a str> {
+        self.config
+            .teams
+            .values()
+            .filter(|team| team.oidc_groups.iter().any(|group| groups.contains(group)))
             .filter(move |team| team.members.iter().all(|member| member != user))
             .map(|team| team.name.as_str())
     }

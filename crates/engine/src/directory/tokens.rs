@@ -53,6 +53,15 @@ impl Directory {
         }
     }
 
+    /// How the audit log identifies a token: by its ID, or by the start of its digest in the config file. A run's has neither.
+    pub fn token_id(&self, token: &TokenDigest) -> Option<String> {
+        let digest = token.to_string();
+        if self.config.user_by_token(token).is_some() {
+            return Some(format!("sha256:{digest:.8}"));
+        }
+        Some(self.granted.tokens.get(&digest.parse::<Digest>().ok()?)?.id.to_string())
+    }
+
     fn holder_of(&self, token: &TokenDigest, now: Timestamp) -> Option<&str> {
         let token = self.granted.tokens.get(&token.to_string().parse::<Digest>().ok()?)?;
         token.data.expires_at.is_none_or(|at| now < at).then_some(&token.data.who)

@@ -1,16 +1,41 @@
 //! Groups from single sign-on.
 
-use lifecycle::id::OrganizationId;
-use store::{Object, ObjectFilter, SignIn, Token};
+use std::collections::BTreeSet;
 
-use crate::{Engine, Refusal};
+use lifecycle::id::OrganizationId;
+use store::{AuditEvent, AuditResource, Object, ObjectFilter, SignIn, Token};
+
+use crate::{Engine, Refusal, team_of_file};
 
 impl Engine {
     /// Replaces the groups of the user with this email address.
     ///
     /// # Errors
     /// Of the store. The sign-in must then fail, because the earlier groups still apply.
-    pub async fn record_sign_in(&self, email: &str, sign_in: SignIn) -> Result<(), Refusal> {
+    pub async fn record_sign_in(&self, user: &str, email: &str, sign_in: SignIn) -> Result<(), Refusal> {
+        store::audited(self.teams_event(user, &sign_in), self.replace_groups(email, sign_in)).await.0
+    }
+
+    /// Its attributes are the teams that the user joins or leaves, and its resources are those that the groups now grant.
+    fn teams_event(&self, user: &str, sign_in: &SignIn) -> AuditEvent {
+        let directory = self.directory();
+        let before: BTreeSet<&str> = directory.oidc_teams(user).collect();
+        let after: BTreeSet<&str> = directory.teams_through(user, &sign_in.groups).collect();
+        let team = |name: &&str| AuditResource {
+            name: Some((*name).to_owned()),
+            ..AuditResource::new(team_of_file(name))
+        };
+        AuditEvent {
+            actor: user.to_owned(),
+            token: None,
+            action: "oidc.teams".to_owned(),
+            target: format!("user.{user}"),
+            attributes: before.symmetric_difference(&after).map(|name| (*name).to_owned()).collect(),
+            resources: after.iter().map(team).collect(),
+        }
+    }
+
+    async fn replace_groups(&self, email: &str, sign_in: SignIn) -> Result<(), Refusal> {
         let filter =
             ObjectFilter { names: Some(vec![email.to_owned()]), ..ObjectFilter::within(Token::USERS) };
         match self.context.store.all_matching::<SignIn>(&filter).await?.pop() {

@@ -73,6 +73,7 @@ pub(crate) async fn sweep(context: Arc<Context>) -> Result<Option<Removed>, Erro
     }
     remove_orphans(&context).await;
     remove_records(&context).await?;
+    context.store.expire_audit_log(context.now() - crate::audit::RETENTION).await?;
     removed.blobs = context.store.sweep_blobs(SystemTime::now()).await?;
     if removed != Removed::default() {
         tracing::info!(

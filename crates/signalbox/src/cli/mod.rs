@@ -11,6 +11,7 @@ mod agent;
 mod agent_pool;
 mod api;
 pub(crate) mod args;
+mod audit;
 #[cfg(daemon)]
 mod backup;
 #[cfg(daemon)]
@@ -128,6 +129,9 @@ pub(crate) fn main(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
         }),
         Command::Api(args) => with_daemon(&global, output, async |context| {
             api::run(&args, context).await.map(|()| Exit::Success)
+        }),
+        Command::Audit(args) => with_daemon(&global, output, async |context| {
+            audit::run(args, context).await.map(|()| Exit::Success)
         }),
         Command::State(command) => with_daemon(&global, output, async |context| {
             state::run(command, context).await.map(|()| Exit::Success)

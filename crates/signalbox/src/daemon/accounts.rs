@@ -5,7 +5,7 @@ use engine::{Engine, TokenRequest, Who};
 use futures::future::{BoxFuture, FutureExt as _};
 use jiff::Timestamp;
 use page::{Account, Accounts, MadeToken, Provider};
-use store::SignIn;
+use store::{AuditEvent, SignIn};
 
 /// The users of the config file, by their addresses.
 pub(super) struct OfConfigFile(pub(super) Engine);
@@ -45,13 +45,20 @@ impl Accounts for OfConfigFile {
                 engine.config().user_by_email(&address).map(|user| (user.name.clone(), user.email.clone()));
             let Some((name, Some(email))) = user else { return Ok(None) };
             let sign_in = SignIn { issuer, groups, expires_at: until };
-            engine.record_sign_in(&email, sign_in).await.map_err(|error| error.to_string())?;
+            engine.record_sign_in(&name, &email, sign_in).await.map_err(|error| error.to_string())?;
             let request = TokenRequest {
                 description: "a browser".to_owned(),
                 expires_at: Some(until),
                 ..TokenRequest::default()
             };
-            let made = engine.create_token(&name, Who::User(&name), request).await;
+            let event = AuditEvent {
+                actor: name.clone(),
+                action: "oidc.sign-in".to_owned(),
+                target: format!("user.{name}"),
+                ..AuditEvent::default()
+            };
+            let (made, _) =
+                store::audited(event, engine.create_token(&name, Who::User(&name), request)).await;
             let (token, secret) = made.map_err(|error| error.to_string())?;
             Ok(Some(MadeToken { id: token.id.to_string(), secret }))
         }

@@ -25,6 +25,9 @@ const PATIENCE: Duration = Duration::from_secs(2);
 /// How often the files are checked. They may lie anywhere, behind links and on mounts that report no events.
 const POLL: Duration = Duration::from_secs(1);
 
+/// How soon a reload is tried again that the audit log could not record.
+const RETRY: Duration = Duration::from_secs(5);
+
 /// How many errors of a rejected reload owners are shown.
 const SHOWN_ERRORS: usize = 10;
 
@@ -45,21 +48,29 @@ impl Reloader {
         let _watcher = watch(&self.file, changed).inspect_err(|error| {
             tracing::warn!(file = %self.file.display(), %error, "the config file can't be watched; SIGHUP still reads it again");
         });
+        let mut is_unrecorded = false;
         loop {
             let asked = tokio::select! {
                 _ = hangup.recv() => true,
                 Some(()) = changes.recv() => false,
                 () = touched(&last) => false,
+                () = tokio::time::sleep(RETRY), if is_unrecorded => false,
             };
             if !asked {
                 let settling =
                     async { while let Ok(Some(())) = tokio::time::timeout(QUIET, changes.recv()).await {} };
                 let _ = tokio::time::timeout(PATIENCE, settling).await;
             }
-            if asked || self.is_due(&mut last) {
+            if asked || self.is_due(&mut last) || is_unrecorded && self.emptied_include(&last).is_none() {
                 let loaded;
                 (loaded, last) = load_settled(&self.file).await;
-                self.reload(loaded, &last).await;
+                let recorded = self.reload(loaded, &last).await;
+                is_unrecorded = recorded.is_err();
+                if let Err(error) = recorded {
+                    let error = format!("cannot write the audit log, so the reload will be retried: {error}");
+                    tracing::error!("{error}");
+                    self.reject([error], 1);
+                }
             }
         }
     }
@@ -86,7 +97,12 @@ impl Reloader {
         files.emptied().find(|path| running.included_files.contains(*path)).cloned()
     }
 
-    async fn reload(&self, loaded: Result<Loaded, Diagnostics>, files: &ConfigFiles) {
+    /// Fails only if the audit log cannot record the change; other errors are reported here.
+    async fn reload(
+        &self,
+        loaded: Result<Loaded, Diagnostics>,
+        files: &ConfigFiles,
+    ) -> Result<(), store::Error> {
         let file = self.file.display();
         let Loaded { mut config, warnings } = match loaded {
             Ok(loaded) => loaded,
@@ -95,11 +111,12 @@ impl Reloader {
                 let errors = mistakes.iter().filter(|finding| finding.severity == Severity::Error);
                 self.reject(errors.map(ToString::to_string), mistakes.count(Severity::Error));
                 report(&mistakes);
-                return tracing::error!(
+                tracing::error!(
                     %file,
                     mistakes = mistakes.len(),
                     "config file has mistakes, nothing was changed: see `signalbox config check`"
                 );
+                return Ok(());
             }
         };
         report(&warnings);
@@ -107,7 +124,12 @@ impl Reloader {
         if let Err(error) = check(&mut config, &before).await {
             self.hide(&Vec::from_iter(config.secret_files));
             self.reject([error.clone()], 1);
-            return tracing::error!(%file, "the config file was not reloaded: {error}");
+            tracing::error!(%file, "the config file was not reloaded: {error}");
+            return Ok(());
+        }
+        if let Err(error) = self.engine.audit_reload(&config).await {
+            self.hide(&Vec::from_iter(config.secret_files));
+            return Err(error);
         }
         warn_about_policy_sets(&config);
         for setting in before.changes_that_need_restart(&config) {
@@ -129,6 +151,7 @@ impl Reloader {
             tracing::info!(%file, "config file taken over");
         }
         notify_systemd::ready();
+        Ok(())
     }
 
     /// Hides included files from runs although they were not loaded, because they may hold secrets.

@@ -12,7 +12,7 @@ use crate::Error;
 type Step = (i64, &'static str, &'static str);
 
 /// In their order; a migration that was released never changes.
-pub(super) const SQLITE: [Step; 19] = [
+pub(super) const SQLITE: [Step; 20] = [
     (1, "records", include_str!("../../migrations/0001_records.sql")),
     (2, "state keeper", include_str!("../../migrations/0002_state_keeper.sql")),
     (3, "state uploads", include_str!("../../migrations/0003_state_uploads.sql")),
@@ -32,6 +32,7 @@ pub(super) const SQLITE: [Step; 19] = [
     (17, "references", include_str!("../../migrations/0017_references.sql")),
     (18, "agents", include_str!("../../migrations/0018_agents.sql")),
     (19, "cluster", include_str!("../../migrations/0019_cluster.sql")),
+    (20, "audit", include_str!("../../migrations/0020_audit.sql")),
 ];
 
 /// The newest that this release knows.
@@ -41,9 +42,10 @@ pub(crate) fn newest_migration() -> i64 {
 
 /// The first creates the schema that SQLite has at the same version.
 #[cfg(any(test, feature = "postgres"))]
-pub(super) const POSTGRES: [Step; 2] = [
+pub(super) const POSTGRES: [Step; 3] = [
     (18, "schema", include_str!("../../migrations/postgres/0018_schema.sql")),
     (19, "cluster", include_str!("../../migrations/postgres/0019_cluster.sql")),
+    (20, "audit", include_str!("../../migrations/postgres/0020_audit.sql")),
 ];
 
 pub(super) fn migrator(steps: &[Step]) -> Migrator {

@@ -2,6 +2,7 @@
 
 mod agent;
 mod agent_pool;
+mod audit;
 mod comment;
 mod configuration;
 mod journal;
@@ -31,6 +32,7 @@ pub use self::vcs::{
 };
 pub use agent::{Agent, AgentDescription, JobRecord, JobUpdate};
 pub use agent_pool::AgentPool;
+pub use audit::{AuditCursor, AuditEntry, AuditEvent, AuditResource, InvalidAuditCursor};
 pub use comment::Comment;
 pub use configuration::{
     Commit, ConfigurationPurpose, ConfigurationResult, ConfigurationStatus, ConfigurationVersion,

@@ -7,7 +7,7 @@ use crate::Error;
 use crate::db::{Db, Row, Statement, Value, query};
 
 /// Each comes after those that it refers to.
-const TABLES: [&str; 20] = [
+const TABLES: [&str; 22] = [
     "workspaces",
     "objects",
     "workspace_access",
@@ -28,10 +28,12 @@ const TABLES: [&str; 20] = [
     "blob_refs",
     "agents",
     "jobs",
+    "audit_log",
+    "audit_baseline",
 ];
 
 /// The tables that count `seq` up, and never reuse a number.
-const COUNTED: [&str; 10] = [
+const COUNTED: [&str; 11] = [
     "workspaces",
     "objects",
     "configuration_versions",
@@ -42,6 +44,7 @@ const COUNTED: [&str; 10] = [
     "tokens",
     "team_workspace_access",
     "team_project_access",
+    "audit_log",
 ];
 
 /// These describe one database or cluster, and hold no records.

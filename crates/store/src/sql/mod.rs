@@ -1,6 +1,7 @@
 //! The statements on records. Each runs on SQLite and on PostgreSQL.
 
 pub(crate) mod agents;
+pub(crate) mod audit;
 pub(crate) mod backing;
 pub(crate) mod blob_refs;
 pub(crate) mod configurations;

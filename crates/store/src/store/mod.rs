@@ -1,6 +1,7 @@
 //! The one door to the records.
 
 mod agents;
+mod audit;
 mod backing;
 mod configurations;
 mod follow_up;
@@ -24,6 +25,7 @@ use std::time::SystemTime;
 use seal::Keyring;
 use tokio::sync::broadcast;
 
+use crate::audit_scope::Pending;
 use crate::blobs::{BlobStore, Blobs};
 use crate::change::Change;
 use crate::db::{Db, Readers};
@@ -173,7 +175,7 @@ impl Store {
     }
 
     /// Carries out one write. It goes to its end even if the caller stops waiting for it, so that a
-    /// client that hangs up can't undo or hide what it asked for.
+    /// client that hangs up can't undo or hide what it asked for. It also stores the caller's pending audit event.
     async fn write<T, E, F>(&self, work: F) -> Result<T, E>
     where
         T: Send + 'static,
@@ -181,7 +183,25 @@ impl Store {
         F: for<'t> FnOnce(&'t mut Tx) -> Job<'t, Result<T, E>> + Send + 'static,
     {
         let started = std::time::Instant::now();
-        let done = self.writer.write(work).await;
+        let audit = Pending::current();
+        let in_write = audit.clone();
+        let done = self.writer.write(move |tx| {
+            Box::pin(async move {
+                let event = match in_write {
+                    Some(audit) => Some(audit.begin(tx).await?),
+                    None => None,
+                };
+                let done = work(tx).await?;
+                if let Some(event) = event {
+                    Pending::finish(event, tx).await?;
+                }
+                Ok(done)
+            })
+        });
+        let done: Result<T, E> = done.await;
+        if let (Ok(_), Some(audit)) = (&done, audit) {
+            audit.committed();
+        }
         metrics::histogram!(WRITE_SECONDS).record(started.elapsed().as_secs_f64());
         done
     }

@@ -21,6 +21,7 @@ impl Store {
         self.write(move |tx| {
             Box::pin(async move {
                 sql::objects::insert(tx.sql(), &new).await?;
+                tx.created(new.id);
                 sql::objects::by_id(tx.sql(), new.id).await
             })
         })
@@ -93,6 +94,7 @@ impl Store {
         self.write(move |tx| {
             Box::pin(async move {
                 sql::objects::insert(tx.sql(), &new).await?;
+                tx.created(new.id);
                 sql::objects::insert(tx.sql(), &project).await?;
                 sql::objects::insert(tx.sql(), &owners).await?;
                 let owners = owners.id.to_string();

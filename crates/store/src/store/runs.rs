@@ -40,6 +40,7 @@ impl Store {
                     return Err(Error::Refused(format!("{configuration} belongs to another workspace")));
                 }
                 let run = sql::runs::insert(tx.sql(), &transition::queued(new)).await?;
+                tx.created(run.id);
                 sql::tracked::write(tx.sql(), &progress).await?;
                 let by = Actor::User(run.created_by.clone());
                 sql::journal::insert(tx.sql(), &run, by, None, None, None).await?;

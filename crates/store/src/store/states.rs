@@ -65,6 +65,7 @@ impl Store {
                 }
                 sql::state_uploads::remove_before(tx.sql(), upload.created_at - ANNOUNCED_FOR).await?;
                 sql::state_uploads::insert(tx.sql(), &upload).await?;
+                tx.created(upload.id);
                 Ok(())
             })
         })
@@ -85,6 +86,7 @@ impl Store {
                 if version.id != new.id {
                     // it is the current one again, and whoever announced it asks for its id
                     sql::states::insert(tx.sql(), &new).await?;
+                    tx.created(new.id);
                     tx.changed(Change::Workspace { id: new.workspace });
                     version = sql::states::by_id(tx.sql(), new.id).await?;
                 }
@@ -217,6 +219,7 @@ async fn add<E: From<Error> + From<StateConflict>>(
         }
     }
     sql::states::insert(tx.sql(), new).await?;
+    tx.created(new.id);
     tx.changed(Change::Workspace { id: new.workspace });
     Ok(sql::states::by_id(tx.sql(), new.id).await?)
 }

@@ -31,6 +31,7 @@ impl Store {
             Box::pin(async move {
                 sql::objects::by_id::<Project>(tx.sql(), new.project).await?;
                 sql::workspaces::insert(tx.sql(), &new, Origin::Api).await?;
+                tx.created(new.id);
                 tx.changed(Change::Workspace { id: new.id });
                 sql::workspaces::by_id(tx.sql(), new.id).await
             })

@@ -1,5 +1,6 @@
 //! What every store has to do, whatever database is below it. Each test gets an empty store.
 
+pub(crate) mod audit;
 pub(crate) mod configurations;
 pub(crate) mod deliveries;
 pub(crate) mod lists;
@@ -96,6 +97,10 @@ macro_rules! conformance_of {
                 deleting_a_parent_or_team_deletes_its_tokens_and_access
                 an_object_needs_its_parent
                 a_blob_is_kept_until_its_last_reference_is_gone;
+            audit:
+                an_event_is_stored_with_the_first_write_that_succeeds
+                old_entries_expire_and_their_cursors_stay_valid
+                a_page_of_large_entries_ends_early;
             deliveries:
                 a_message_waits_until_the_one_before_it_was_tried;
             property:

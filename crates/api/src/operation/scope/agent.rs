@@ -4,6 +4,7 @@ use axum::http::HeaderMap;
 use engine::{AgentCaller, AgentError};
 use runner::protocol::{KEY_HEADER, VERSION_HEADER};
 
+use super::super::audit::Actor;
 use super::super::purpose::{Bearer, Purpose};
 use super::super::right::{PoolToken, Requirement, Right};
 use super::{Names, Scope, Variable};
@@ -32,6 +33,10 @@ impl Requirement for PoolToken {
 }
 
 impl Bearer for OnAgent {
+    fn actor(&self) -> Actor {
+        Actor { name: "system:agent".to_owned(), token: None }
+    }
+
     fn purpose(&self) -> Purpose {
         Purpose::Any
     }

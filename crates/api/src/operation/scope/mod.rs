@@ -95,6 +95,11 @@ pub(crate) trait Scope: Sized + Send + 'static {
         None
     }
 
+    /// The IDs that its audit entries need in addition to those in the path.
+    fn subjects(&self) -> Vec<String> {
+        self.run().iter().map(ToString::to_string).collect()
+    }
+
     /// Finds it, if the caller has the right; otherwise it is refused as not found.
     fn resolve(
         caller: <Self::Right as Requirement>::Caller,

@@ -200,6 +200,10 @@ impl Scope for OnOutput {
     type Right = Action;
     const NAME: &'static str = "state version output";
 
+    fn subjects(&self) -> Vec<String> {
+        vec![self.workspace.id.to_string()]
+    }
+
     fn variables() -> Vec<Variable> {
         vec![id_variable::<OutputId>()]
     }

@@ -41,6 +41,10 @@ impl Scope for OnWorkspace<ByName> {
     type Right = Action;
     const NAME: &'static str = "workspace by name";
 
+    fn subjects(&self) -> Vec<String> {
+        vec![self.workspace.id.to_string()]
+    }
+
     fn variables() -> Vec<Variable> {
         vec![organization_variable(), path_variable("name", "The name of the workspace.")]
     }

@@ -17,6 +17,7 @@ use lifecycle::history::events_to;
 use lifecycle::id::{RunId, WorkspaceId};
 use lifecycle::{Event, Facts, PolicyOutcome, Stage, State, WorkspaceRights};
 use serde_json::Value;
+use sqlx::{ConnectOptions as _, Connection as _};
 use store::{
     Actor, NewRun, PlanSummary, PolicyCheckRecord, PolicyCounts, Run, RunEvent, RunOptions, RunUpdate, Store,
 };
@@ -326,6 +327,14 @@ impl Server {
 
     pub async fn workspace(&self, name: &str) -> WorkspaceId {
         self.engine.store().workspace_by_name(name).await.unwrap().unwrap().id
+    }
+
+    /// Runs SQL on the database, behind the store's back.
+    pub async fn sql(&self, statements: &str) {
+        let file = self.store.data_dir().join("signalbox.db");
+        let mut database = sqlx::sqlite::SqliteConnectOptions::new().filename(file).connect().await.unwrap();
+        sqlx::raw_sql(sqlx::AssertSqlSafe(statements)).execute(&mut database).await.unwrap();
+        database.close().await.unwrap();
     }
 
     /// Writes what a stage would have written.

@@ -3,6 +3,7 @@
 #[cfg(daemon)]
 pub(crate) mod admin;
 pub(crate) mod api;
+pub(crate) mod audit;
 pub(crate) mod manage;
 mod run;
 pub(crate) mod vcs;
@@ -192,6 +193,10 @@ pub(crate) enum Command {
     /// List agent pools and their agents
     #[command(subcommand)]
     AgentPool(AgentPoolCommand),
+    /// Print the audit log as JSON lines, oldest first
+    ///
+    /// Shows who changed settings, variables, access and tokens, and who downloaded state. Needs an owner's token.
+    Audit(audit::AuditArgs),
     /// Send an authenticated request to the daemon's API
     ///
     /// Prints the response, and exits with 1 unless its status is 2xx. Fields form a JSON body, in which the key

@@ -1,0 +1,51 @@
+//! Exports the audit log as JSON lines (docs/security/audit-log.md).
+
+use std::fmt::Display;
+use std::io;
+use std::str::FromStr;
+
+use engine::Directory;
+use store::{AuditEntry, AuditEvent, AuditResource};
+
+use crate::jsonapi::{ApiError, Parameter, Query, Result};
+use crate::operation::{Ask, JsonLines, OnDaemon, Raw};
+use crate::reader::Reader;
+
+pub(super) const PARAMETERS: [Parameter; 2] = [
+    Parameter::new("after", "The cursor of the last entry that you have read."),
+    Parameter::new("since", "The earliest time, in RFC 3339 format."),
+];
+
+const PAGE_SIZE: u32 = 1000;
+
+pub(super) async fn export(on: OnDaemon, ask: Ask) -> Result<Raw<JsonLines<wire::AuditEntry>>> {
+    let Reader { api, user } = &on.reader;
+    let (after, since) = (parameter(&ask.query, "after")?, parameter(&ask.query, "since")?);
+    let entries = api.store().audit_log(after, since, PAGE_SIZE).await.map_err(|error| match error {
+        store::Error::Refused(why) => ApiError::conflict(why),
+        other => other.into(),
+    })?;
+    let mut lines = Vec::new();
+    for entry in entries {
+        serde_json::to_writer(&mut lines, &line(entry, &user.directory)).map_err(io::Error::other)?;
+        lines.push(b'\n');
+    }
+    Ok(Raw::with(lines, []))
+}
+
+fn parameter<T: FromStr<Err: Display>>(query: &Query, name: &str) -> Result<Option<T>> {
+    let invalid = |error| ApiError::bad_parameter(name, format!("invalid value for {name}: {error}"));
+    query.get(name).map(str::parse).transpose().map_err(invalid)
+}
+
+fn line(AuditEntry { cursor, event }: AuditEntry, directory: &Directory) -> wire::AuditEntry {
+    let AuditEvent { actor, token, action, target, attributes, resources } = event;
+    let resource = |AuditResource { id, name }| {
+        // The store does not know the teams of the config file, whose IDs derive from their names.
+        let name = name.or_else(|| Some(directory.team(id.parse().ok()?)?.name));
+        wire::AuditResource { id, name }
+    };
+    let resources = resources.into_iter().map(resource).collect();
+    let (cursor, time) = (cursor.to_string(), cursor.at);
+    wire::AuditEntry { cursor, time, actor, token, action, target, attributes, resources }
+}

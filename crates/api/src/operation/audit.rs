@@ -1,0 +1,100 @@
+//! Which operations the audit log records, and what it records of them (docs/security/audit-log.md).
+
+use std::collections::BTreeSet;
+use std::sync::OnceLock;
+
+use axum::http::{Method, StatusCode};
+use axum::response::{IntoResponse as _, Response};
+use futures::future::BoxFuture;
+use store::{AuditEvent, AuditResource};
+
+use super::answer::SchemaOf;
+use super::outline::{Outline, property_names};
+use super::right::{Action, Right};
+use crate::ApiState;
+use crate::jsonapi::ApiError;
+
+/// Whether the audit log records an operation.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Audit {
+    /// Each successful request is recorded.
+    Recorded,
+    /// It would be recorded, but its declaration gives this reason not to.
+    Exempt(&'static str),
+    /// It changes nothing and has no access to state.
+    NotNeeded,
+}
+
+impl Audit {
+    /// A new operation is recorded unless it is declared exempt. Unredacted plans count as state, which they contain.
+    pub(super) fn by_default(method: &Method, right: Right) -> Self {
+        let reads_state =
+            matches!(right, Right::In(Action::ReadState | Action::ReadOutputs | Action::ReadPlanJson));
+        if method != Method::GET || reads_state { Self::Recorded } else { Self::NotNeeded }
+    }
+}
+
+/// Why an operation that needs access to state is exempt.
+pub(crate) const NO_STATE_VALUES: &str = "returns only metadata and non-sensitive outputs";
+
+/// Who sent a request.
+pub(crate) struct Actor {
+    pub(super) name: String,
+    pub(super) token: Option<String>,
+}
+
+/// Describes the requests of one recorded operation.
+pub(super) struct Auditor {
+    method: Method,
+    path: &'static str,
+    schema: Option<SchemaOf>,
+    known_attributes: OnceLock<BTreeSet<String>>,
+}
+
+impl Auditor {
+    pub(super) fn new(method: Method, path: &'static str, schema: Option<SchemaOf>) -> Self {
+        Self { method, path, schema, known_attributes: OnceLock::new() }
+    }
+
+    /// `variables` are those of the path, and `subjects` are the IDs that its scope adds.
+    pub(super) fn event(
+        &self,
+        actor: Actor,
+        mut variables: Vec<(String, String)>,
+        subjects: Vec<String>,
+        body: Outline,
+    ) -> AuditEvent {
+        let known = self.known_attributes.get_or_init(|| self.schema.map(property_names).unwrap_or_default());
+        variables.retain(|(name, _)| name != "secret");
+        let fill =
+            |path: String, (name, value): &(String, String)| path.replace(&format!("{{{name}}}"), value);
+        let target = variables.iter().fold(self.path.to_owned(), fill);
+        let ids = variables.into_iter().filter(|(name, _)| name != "organization" && name != "name");
+        let in_path = ids.map(|(_, id)| id);
+        AuditEvent {
+            actor: actor.name,
+            token: actor.token,
+            action: format!("{} {}", self.method, self.path),
+            target,
+            attributes: body.names(known),
+            resources: in_path.chain(subjects).chain(body.related).map(AuditResource::new).collect(),
+        }
+    }
+
+    /// Runs a handler. Its first write stores the event; if it succeeds without one, the response waits for the entry.
+    pub(super) async fn record(
+        &self,
+        api: &ApiState,
+        event: AuditEvent,
+        handler: BoxFuture<'_, Response>,
+    ) -> Response {
+        let (response, unrecorded) = store::audited(event, handler).await;
+        let is_not_ready = self.method == Method::GET && response.status() == StatusCode::NO_CONTENT;
+        if let Some(event) = unrecorded.filter(|_| response.status().is_success() && !is_not_ready)
+            && let Err(error) = api.engine().record_audit(event).await
+        {
+            return ApiError::from(error).into_response();
+        }
+        response
+    }
+}

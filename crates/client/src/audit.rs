@@ -1,0 +1,26 @@
+//! The audit log.
+
+use jiff::Timestamp;
+use wire::AuditEntry;
+
+use crate::http::unexpected;
+use crate::{Client, ClientError};
+
+impl Client {
+    /// The next entries after a cursor, oldest first. An empty list marks the end.
+    ///
+    /// # Errors
+    /// [`ClientError::NotFound`] unless the caller is an owner, and the others.
+    pub async fn audit_log(
+        &self,
+        after: Option<&str>,
+        since: Option<Timestamp>,
+    ) -> Result<Vec<AuditEntry>, ClientError> {
+        let url = self.own(["audit-log"]);
+        let query = [("after", after.map(str::to_owned)), ("since", since.map(|since| since.to_string()))];
+        let query: Vec<_> = query.into_iter().filter_map(|(name, value)| Some((name, value?))).collect();
+        let lines = self.bytes(url.clone(), &query).await?;
+        let entries = serde_json::Deserializer::from_slice(&lines).into_iter();
+        entries.collect::<Result<_, _>>().map_err(|error| unexpected(&url, error))
+    }
+}

@@ -1,0 +1,85 @@
+//! The audit log's retention and its entries for the config file (docs/security/audit-log.md).
+
+use std::collections::BTreeMap;
+
+use config::Config;
+use config::diff::{Action, BlockChange, Snapshot};
+use jiff::SignedDuration;
+use store::{AuditEvent, Digest, Store};
+
+use crate::Engine;
+
+/// A year, and time to complete a yearly review.
+pub(crate) const RETENTION: SignedDuration = SignedDuration::from_hours(400 * 24);
+
+impl Engine {
+    /// Stores an event that has no write of its own; see [`store::audited`] for the others.
+    ///
+    /// # Errors
+    /// Of the store. The request must then fail.
+    pub async fn record_audit(&self, event: AuditEvent) -> Result<(), store::Error> {
+        self.context.store.record_audit(event).await
+    }
+
+    /// Records how `new` differs from the running configuration. Call it before [`Engine::reconfigure`].
+    ///
+    /// # Errors
+    /// Of the store. The configuration must then stay as it is.
+    pub async fn audit_reload(&self, new: &Config) -> Result<(), store::Error> {
+        let snapshot = Snapshot::of(new);
+        let changes = Snapshot::of(&self.config()).changes(&snapshot);
+        if changes.is_empty() {
+            return Ok(());
+        }
+        record(&self.context.store, "config.reload", new, changes, &baseline(&snapshot)).await
+    }
+}
+
+/// Records the start, and what changed in the config file while no daemon was running.
+pub(crate) async fn record_start(store: &Store, config: &Config) -> Result<(), store::Error> {
+    let new = baseline(&Snapshot::of(config));
+    let old = store.config_audit_baseline().await?.and_then(|text| serde_json::from_str(&text).ok());
+    let changes = old.map(|old| Snapshot(old).changes(&new)).unwrap_or_default();
+    record(store, "config.load", config, changes, &new).await
+}
+
+async fn record(
+    store: &Store,
+    action: &str,
+    config: &Config,
+    changes: Vec<BlockChange>,
+    baseline: &Snapshot,
+) -> Result<(), store::Error> {
+    let whole = event(action, config.file.display().to_string(), Vec::new());
+    let blocks = changes.into_iter().map(|BlockChange { address, action, settings }| {
+        let action = match action {
+            Action::Add => "config.add",
+            Action::Change => "config.change",
+            Action::Remove => "config.remove",
+        };
+        event(action, address, settings.into_iter().map(|setting| setting.name).collect())
+    });
+    let events = std::iter::once(whole).chain(blocks).collect();
+    store.record_config_audit(events, serde_json::json!(baseline.0).to_string()).await
+}
+
+fn event(action: &str, target: String, attributes: Vec<String>) -> AuditEvent {
+    let actor = "system:config-file".to_owned();
+    AuditEvent { actor, action: action.to_owned(), target, attributes, ..AuditEvent::default() }
+}
+
+/// Reduces each value to a checksum. A hidden value leaves only its name, because the checksum of a weak password can be
+/// guessed. Token digests are the exception: they are as safe to store as those of API tokens.
+fn baseline(snapshot: &Snapshot) -> Snapshot {
+    let block = |BlockChange { address, settings, .. }| {
+        let settings = settings.into_iter().map(|setting| {
+            let tokens = snapshot.0.get(&address).filter(|_| setting.name == "token_sha256");
+            let value = setting.after.as_ref().or_else(|| tokens?.get(&setting.name));
+            let checksum = value.map(|value| text::hex(&Digest::of(value.as_bytes()).first_half()[..8]));
+            (setting.name, checksum.unwrap_or_default())
+        });
+        let settings = settings.collect();
+        (address, settings)
+    };
+    Snapshot(Snapshot(BTreeMap::new()).changes(snapshot).into_iter().map(block).collect())
+}

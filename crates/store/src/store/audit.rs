@@ -1,0 +1,87 @@
+//! The audit log. Entries are dated by the writer, so that their times follow their order.
+
+use jiff::Timestamp;
+
+use super::{Records, Store};
+use crate::record::{AuditCursor, AuditEntry, AuditEvent};
+use crate::{Error, audited, sql};
+
+/// The most that one write removes: others wait for it.
+const AT_ONCE: u32 = 1000;
+
+impl Store {
+    /// Stores an event that has no write of its own, such as a download.
+    ///
+    /// # Errors
+    /// [`Error`] of the database.
+    pub async fn record_audit(&self, event: AuditEvent) -> Result<(), Error> {
+        let nothing_else = self.write(|tx| {
+            tx.stays_within_deliveries();
+            Box::pin(async { Ok(()) })
+        });
+        audited(event, nothing_else).await.0
+    }
+
+    /// Stores the events of a config change, together with the description that the next start compares with.
+    ///
+    /// # Errors
+    /// [`Error`] of the database.
+    pub async fn record_config_audit(&self, events: Vec<AuditEvent>, baseline: String) -> Result<(), Error> {
+        self.write(move |tx| {
+            Box::pin(async move {
+                tx.stays_within_deliveries();
+                sql::audit::insert(tx.sql(), &events, Timestamp::now()).await?;
+                sql::audit::set_baseline(tx.sql(), &baseline).await
+            })
+        })
+        .await
+    }
+
+    /// Deletes older entries, a batch at a time.
+    ///
+    /// # Errors
+    /// [`Error`] of the database.
+    pub async fn expire_audit_log(&self, before: Timestamp) -> Result<(), Error> {
+        loop {
+            let removed = self.write(move |tx| {
+                tx.stays_within_deliveries();
+                Box::pin(sql::audit::remove_before(tx.sql(), before, AT_ONCE))
+            });
+            if removed.await? < AT_ONCE.into() {
+                return Ok(());
+            }
+        }
+    }
+}
+
+impl Records {
+    /// The next entries, oldest first. A page of large entries ends early, so only an empty one marks the end.
+    ///
+    /// # Errors
+    /// [`Error::Refused`] for a cursor that this log did not issue; [`Error`] of the database.
+    pub async fn audit_log(
+        &self,
+        after: Option<AuditCursor>,
+        since: Option<Timestamp>,
+        limit: u32,
+    ) -> Result<Vec<AuditEntry>, Error> {
+        let db = &mut self.reader().await?;
+        if let Some(cursor) = after
+            && !sql::audit::has_issued(db, cursor).await?
+        {
+            return Err(Error::Refused(
+                "the audit log has no entry with this cursor, perhaps because a backup was restored; export by time instead"
+                    .to_owned(),
+            ));
+        }
+        sql::audit::page(db, after, since, limit).await
+    }
+
+    /// The last baseline given to [`Store::record_config_audit`].
+    ///
+    /// # Errors
+    /// [`Error`] of the database.
+    pub async fn config_audit_baseline(&self) -> Result<Option<String>, Error> {
+        sql::audit::baseline(&mut self.reader().await?).await
+    }
+}

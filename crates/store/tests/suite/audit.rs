@@ -1,0 +1,53 @@
+//! The audit log.
+
+use jiff::Timestamp;
+use store::{AuditEvent, AuditResource, Error, NewWorkspace, Store, audited, with_current_audit};
+
+fn event(action: &str) -> AuditEvent {
+    AuditEvent { actor: "ada".to_owned(), action: action.to_owned(), ..AuditEvent::default() }
+}
+
+pub(crate) async fn an_event_is_stored_with_the_first_write_that_succeeds(store: Store) {
+    let create = |name: &str| {
+        let (store, new) = (store.clone(), NewWorkspace::named(name, Timestamp::UNIX_EPOCH));
+        async move { store.create_workspace(new).await }
+    };
+    create("taken").await.unwrap();
+    let (refused, unrecorded) = audited(event("refused"), create("taken")).await;
+    assert!(refused.is_err() && unrecorded == Some(event("refused")));
+    let (app, unrecorded) = audited(event("create"), async {
+        create("taken").await.unwrap_err();
+        let app = tokio::spawn(with_current_audit(create("app"))).await.unwrap().unwrap();
+        create("other").await.unwrap();
+        app
+    })
+    .await;
+    assert_eq!(unrecorded, None);
+    let resources = vec![AuditResource { name: Some("app".to_owned()), ..AuditResource::new(app.id) }];
+    let entries = store.audit_log(None, None, 10).await.unwrap();
+    let events: Vec<_> = entries.into_iter().map(|entry| entry.event).collect();
+    assert_eq!(events, [AuditEvent { resources, ..event("create") }]);
+}
+
+pub(crate) async fn old_entries_expire_and_their_cursors_stay_valid(store: Store) {
+    store.record_config_audit(vec![event("old"); 2500], "first".to_owned()).await.unwrap();
+    let old = store.audit_log(None, None, 1).await.unwrap()[0].cursor;
+    let border = Timestamp::now();
+    store.record_audit(event("new")).await.unwrap();
+    let new = store.audit_log(None, Some(border), 10).await.unwrap();
+    assert_eq!((new.len(), &new[0].event), (1, &event("new")));
+    let foreign = "1-1".parse().unwrap();
+    assert!(matches!(store.audit_log(Some(foreign), None, 1).await, Err(Error::Refused(_))));
+    store.expire_audit_log(border).await.unwrap();
+    assert_eq!(store.audit_log(None, None, 10).await.unwrap(), new);
+    assert_eq!(store.audit_log(Some(old), None, 10).await.unwrap(), new);
+    store.record_config_audit(Vec::new(), "second".to_owned()).await.unwrap();
+    assert_eq!(store.config_audit_baseline().await.unwrap().as_deref(), Some("second"));
+}
+
+pub(crate) async fn a_page_of_large_entries_ends_early(store: Store) {
+    store.record_config_audit(vec![event(&"x".repeat(600_000)); 3], String::new()).await.unwrap();
+    let first = store.audit_log(None, None, 10).await.unwrap();
+    assert_eq!(first.len(), 2);
+    assert_eq!(store.audit_log(Some(first[1].cursor), None, 10).await.unwrap().len(), 1);
+}

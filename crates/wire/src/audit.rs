@@ -1,0 +1,35 @@
+//! The audit log.
+
+use jiff::Timestamp;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+/// One line of the audit log.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct AuditEntry {
+    /// Pass it as `after` to read the entries that follow.
+    pub cursor: String,
+    /// When the entry was written.
+    pub time: Timestamp,
+    /// A user's name, or another principal such as `team:ID`.
+    pub actor: String,
+    /// The ID of the actor's token, or the start of its digest if it is in the config file.
+    pub token: Option<String>,
+    /// The method and route of an API operation, or an event such as `config.change`.
+    pub action: String,
+    /// The requested path, or a block of the config file.
+    pub target: String,
+    /// The names of the attributes that were set.
+    pub attributes: Vec<String>,
+    /// The records involved.
+    pub resources: Vec<AuditResource>,
+}
+
+/// A record that an entry of the audit log involves.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct AuditResource {
+    /// Its ID.
+    pub id: String,
+    /// Its name before the change, if it has one.
+    pub name: Option<String>,
+}
