@@ -17,12 +17,12 @@ use super::{paint, terminal};
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum TerraformCommand {
-    /// Install a version, and print where its program is; one that is there already is not downloaded again
+    /// Install a version, and print the path of its binary
     ///
-    /// The archive has to be what its publisher signed. A daemon installs what its runs need by itself, unless its config file
-    /// says otherwise.
+    /// Verifies the publisher's signature. An installed version is not downloaded again. The daemon automatically
+    /// installs the versions that its runs need, unless its config file disables that.
     Install {
-        /// The version, as 1.11.4, or a constraint, as '~> 1.11'; if not given, the newest
+        /// A version such as 1.11.4, or a constraint such as '~> 1.11'. Default: the latest version
         #[arg(value_parser = wanted)]
         version: Option<Constraint>,
         #[command(flatten)]
@@ -30,9 +30,9 @@ pub(crate) enum TerraformCommand {
         #[command(flatten)]
         publisher: PublisherArgs,
     },
-    /// List what is installed, the newest first
+    /// List installed versions, newest first
     List {
-        /// What could be installed instead
+        /// List the versions available for download instead
         #[arg(long)]
         available: bool,
         #[command(flatten)]
@@ -40,9 +40,9 @@ pub(crate) enum TerraformCommand {
         #[command(flatten)]
         publisher: PublisherArgs,
     },
-    /// Remove a version; a run that needs it again installs it again
+    /// Uninstall a version; it is reinstalled if a run needs it
     Uninstall {
-        /// The version, as 1.11.4
+        /// A version such as 1.11.4
         #[arg(value_parser = Version::parse)]
         version: Version,
         #[command(flatten)]
@@ -52,20 +52,21 @@ pub(crate) enum TerraformCommand {
 
 #[derive(Debug, Clone, Args)]
 pub(crate) struct PlaceArgs {
-    /// Which engine: terraform or tofu
+    /// The engine: terraform or tofu
     #[arg(long, value_name = "ENGINE", default_value_t)]
     engine: Engine,
-    /// The config file of the daemon that it is for; if not given, it is for all that you start on this machine
+    /// Manage the versions of the daemon with this config file. Default: the versions shared by all daemons that you
+    /// start on this machine
     #[arg(long, value_name = "FILE", value_hint = ValueHint::FilePath)]
     config: Option<PathBuf>,
 }
 
 #[derive(Debug, Clone, Default, Args)]
 pub(crate) struct PublisherArgs {
-    /// A mirror of the publisher's files; if not given, SIGNALBOX_TERRAFORM_MIRROR or what the config file says
+    /// A mirror of the publisher's releases. Default: SIGNALBOX_TERRAFORM_MIRROR, else the config file's setting
     #[arg(long, value_name = "URL", value_hint = ValueHint::Url)]
     mirror: Option<String>,
-    /// A file with the OpenPGP key that releases are signed with, if not the publisher's; or SIGNALBOX_TERRAFORM_KEY
+    /// A file with the OpenPGP key that signs the releases. Default: SIGNALBOX_TERRAFORM_KEY, else the publisher's key
     #[arg(long, value_name = "FILE", value_hint = ValueHint::FilePath)]
     key: Option<String>,
 }

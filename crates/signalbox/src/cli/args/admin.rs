@@ -13,7 +13,7 @@ use crate::cli::token;
 pub(crate) enum AdminCommand {
     /// Try three runs on a temporary daemon, then delete its data
     Demo(DemoArgs),
-    /// Write a config file for the terraform configurations in a directory
+    /// Write a config file for the Terraform configurations in a directory
     ///
     /// Creates a workspace for each root module and environment, with you as the owner, and saves your token as `signalbox
     /// login` does. Prints the command that imports each existing state.
@@ -34,7 +34,7 @@ pub(crate) enum AdminCommand {
     Token(TokenCommand),
     /// Diagnose the daemon's setup and suggest fixes
     ///
-    /// Checks the config file, terraform, git, the data directory and this machine, and changes nothing. Exits with 1 on
+    /// Checks the config file, Terraform, git, the data directory and this machine, and changes nothing. Exits with 1 on
     /// errors, and with 0 if there are only warnings.
     Doctor {
         #[command(flatten)]
@@ -59,13 +59,13 @@ pub(crate) enum AdminCommand {
     /// The config file names the directory. Runs that were in progress during the backup are canceled, because their outcome
     /// is unknown. Workspaces that had an apply in progress are locked.
     Restore {
-        /// The backup
+        /// The backup file
         #[arg(value_hint = ValueHint::FilePath)]
         file: PathBuf,
         #[command(flatten)]
         config: ConfigFile,
     },
-    /// Install and list versions of terraform and OpenTofu
+    /// Install and list versions of Terraform and OpenTofu
     #[command(subcommand)]
     Terraform(TerraformCommand),
     /// Create encryption keys, and re-encrypt stored data
@@ -81,19 +81,19 @@ pub(crate) struct AgentArgs {
     /// A file with the pool token. Default: the value of SIGNALBOX_AGENT_TOKEN
     #[arg(long, value_name = "FILE", value_hint = ValueHint::FilePath)]
     pub(crate) token_file: Option<PathBuf>,
-    /// The agent's identity, working directories and caches. Use the same path on every agent of a pool
+    /// Where the agent stores its identity, working directories and caches. Use the same path on every agent of a pool
     #[arg(long, value_name = "DIRECTORY", value_hint = ValueHint::DirPath, default_value = "/var/lib/signalbox-agent")]
     pub(crate) data_dir: PathBuf,
-    /// The name in lists and logs. Default: the host name
+    /// The agent's name in lists and logs. Default: the host name
     #[arg(long)]
     pub(crate) name: Option<String>,
     /// How many plans and applies to execute at once
     #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u32).range(1..=i64::from(runner::protocol::MAX_SLOTS)))]
     pub(crate) slots: u32,
-    /// As the server setting `isolation`
+    /// Whether to isolate runs, like the server setting `isolation`
     #[arg(long, value_enum, default_value_t = Isolation::On)]
     pub(crate) isolation: Isolation,
-    /// A further path that runs may write to; can be repeated
+    /// An additional path that runs may write to; repeatable
     #[arg(long, value_name = "PATH", value_hint = ValueHint::AnyPath)]
     pub(crate) writable_path: Vec<PathBuf>,
     /// The size limit of the provider cache, in GiB; 0 disables the cache
@@ -146,7 +146,7 @@ pub(crate) fn config_file(named: Option<&Path>) -> Result<PathBuf, Failure> {
 
 #[derive(Debug, Clone, Args)]
 pub(crate) struct DemoArgs {
-    /// Answer all questions with yes
+    /// Answer yes to all prompts
     #[arg(long)]
     pub(crate) yes: bool,
     /// Keep the daemon running, with a run to confirm in the web UI
@@ -156,13 +156,13 @@ pub(crate) struct DemoArgs {
 
 #[derive(Debug, Clone, Args)]
 pub(crate) struct InitArgs {
-    /// The directory with your terraform configurations
+    /// The directory with your Terraform configurations
     #[arg(default_value = ".", value_hint = ValueHint::DirPath)]
     pub(crate) directory: PathBuf,
     /// Source of the configurations: this directory, or the remote of its git repository
     #[arg(long, value_name = "SOURCE", value_enum)]
     pub(crate) source: Option<InitSource>,
-    /// Your user name in signalbox. Default: your account name
+    /// Your user name in Signalbox. Default: your account name
     #[arg(long, value_name = "NAME", value_parser = token::user_name)]
     pub(crate) user: Option<String>,
     /// The file to write. Default: signalbox.hcl in the directory
@@ -191,7 +191,7 @@ pub(crate) enum ConfigCommand {
     ///
     /// Exits with 2 if the file is invalid, and with 0 if there are only warnings.
     Check {
-        /// The config file. Default: as for `signalbox serve`
+        /// The config file. Default: the same as for `signalbox serve`
         #[arg(value_hint = ValueHint::FilePath)]
         file: Option<PathBuf>,
     },

@@ -94,7 +94,7 @@ pub(crate) enum VariableSetCommand {
     Delete {
         /// Name or ID of the set
         set: String,
-        /// Don't ask
+        /// Skip the confirmation prompt
         #[arg(long, short)]
         yes: bool,
     },
@@ -200,7 +200,7 @@ pub(crate) struct NotificationOptions {
     /// An event to send; repeatable. Default for a new notification: run:needs_attention and run:errored
     #[arg(long, value_name = "EVENT", value_parser = PossibleValuesParser::new(client::TRIGGERS.map(|(name, _)| name)))]
     pub(crate) trigger: Option<Vec<String>>,
-    /// Send messages
+    /// Enable the notification
     #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
     pub(crate) enabled: Option<bool>,
 }

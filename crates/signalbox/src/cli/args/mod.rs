@@ -5,6 +5,8 @@ pub(crate) mod admin;
 pub(crate) mod api;
 pub(crate) mod audit;
 pub(crate) mod manage;
+#[cfg(all(test, daemon))]
+mod reference;
 mod run;
 pub(crate) mod vcs;
 pub(crate) mod workspace;
@@ -22,7 +24,7 @@ use super::sentinel::SentinelCommand;
 const GETTING_STARTED: &str = if cfg!(daemon) {
     "\
 Getting started:
-  signalbox demo                      see it work, on this machine, in a minute
+  signalbox demo                      try it on this machine, in about a minute
   signalbox init                      write a config file for the configurations in this directory
   signalbox serve                     run the daemon
   signalbox run start WORKSPACE -f    plan, review, confirm and apply"
@@ -36,14 +38,16 @@ Getting started (this build has no daemon):
 const EXIT_STATUS: &str = "\
 Exit status:
   0    success; a followed run was applied, or had nothing to apply
-  1    failure: the run errored, or the daemon refused the request or can't be reached
-  2    wrong usage or configuration
+  1    failure: the run errored, or the daemon refused the request or is unreachable
+  2    invalid usage or configuration
   3    the run was discarded or canceled
-  130  stopped following with Ctrl-C; the run goes on
-  141  the reader of the output went away while following; the run goes on
+  130  Ctrl-C stopped --follow; the run continues
+  141  a closed pipe stopped --follow; the run continues
 
-Results go to stdout; errors and remarks go to stderr. With --json a command prints one
-JSON document, or one per line while it follows a run.";
+The `sentinel` commands have their own exit statuses.
+
+Results go to stdout; errors and warnings go to stderr. With --json a command prints one
+JSON document, or one per line while it follows a run. Options accept one dash or two.";
 
 /// Self-hosted run orchestrator for Terraform.
 #[derive(Debug, Parser)]
@@ -62,17 +66,17 @@ pub(crate) struct Global {
     /// Address of the daemon. Default: SIGNALBOX_ADDRESS, else your last login, else http://127.0.0.1:8080
     #[arg(long, global = true, value_name = "URL", value_hint = ValueHint::Url)]
     address: Option<String>,
-    /// Your token. Default: SIGNALBOX_TOKEN, else the one that `signalbox login` saved; both are safer than this option, since
-    /// other users of the machine can read command lines
+    /// Your token. Default: SIGNALBOX_TOKEN, else the one saved by `signalbox login`. Prefer those, because other users
+    /// of the machine can read command lines
     #[arg(long, global = true, value_name = "TOKEN")]
     token: Option<String>,
     /// Print JSON instead of text
     #[arg(long, global = true)]
     pub(crate) json: bool,
-    /// Format of signalbox's own log on stderr; RUST_LOG sets its level
+    /// Format of the diagnostic log on stderr; RUST_LOG sets its level
     #[arg(long, global = true, value_name = "FORMAT", value_enum, default_value_t, hide_short_help = true)]
     pub(crate) log_format: LogFormat,
-    /// When to use colours, terraform's included
+    /// When to use colors, including in Terraform's output
     #[arg(long, global = true, value_name = "WHEN", value_enum, default_value_t, hide_short_help = true)]
     pub(crate) color: Color,
 }
@@ -177,7 +181,7 @@ pub(crate) enum Command {
     Run(RunCommand),
     /// Print the log of a run
     ///
-    /// With --follow, streams the log until the run finishes; the exit status reports the result.
+    /// Prints the log so far. With --follow, streams it until the run finishes; the exit status reports the result.
     Logs(LogsArgs),
     /// Print the outputs of a workspace
     Output(OutputArgs),
@@ -249,7 +253,7 @@ pub(crate) enum StateCommand {
         #[command(flatten)]
         workspace: WorkspaceArg,
     },
-    /// Print or save a state as terraform wrote it
+    /// Print or save a raw state file
     #[command(alias = "download")]
     Pull {
         #[command(flatten)]
@@ -281,7 +285,7 @@ pub(crate) enum StateCommand {
     /// Release a stale lock in an external backend
     ///
     /// Runs `terraform force-unlock` in a plan-only run, with the workspace's credentials. Needs admin access. Make sure that
-    /// the process that took the lock has ended.
+    /// the process that acquired the lock has ended.
     ForceUnlock {
         #[command(flatten)]
         workspace: WorkspaceArg,
@@ -300,7 +304,7 @@ pub(crate) enum StateCommand {
     },
     /// Upload a state file as the new state of a workspace
     ///
-    /// Imports an existing state, or one that signalbox could not save after an apply. In that case it also unlocks the
+    /// Imports an existing state, or one that Signalbox could not save after an apply. In that case it also unlocks the
     /// workspace. No run starts during the upload.
     Push {
         #[command(flatten)]
@@ -325,7 +329,7 @@ pub(crate) struct WorkspaceArg {
 pub(crate) struct OutputArgs {
     #[command(flatten)]
     pub(crate) workspace: WorkspaceArg,
-    /// Only this output; its value is shown even if it is sensitive
+    /// Print only this output, even if it is sensitive
     #[arg(value_name = "NAME")]
     pub(crate) name: Option<String>,
     /// Print a string, number or bool without quotes and newline, for scripts
@@ -458,32 +462,5 @@ mod tests {
             panic!("not understood");
         };
         assert_eq!((start.auto_apply, start.workspace.workspace.as_str()), (Some(true), "w"));
-    }
-
-    /// The help of each command, as it is printed in a pipe.
-    #[test]
-    fn the_help_of_every_command_is_as_agreed() {
-        let mut pages = Vec::new();
-        collect(Cli::command().term_width(100), &mut pages);
-        insta::assert_snapshot!("help", pages.join(&format!("\n{}\n\n", "─".repeat(80))));
-    }
-
-    fn collect(mut command: clap::Command, pages: &mut Vec<String>) {
-        command.build();
-        walk(&command, pages);
-    }
-
-    fn walk(command: &clap::Command, pages: &mut Vec<String>) {
-        let mut page = command.clone().term_width(100);
-        // the global options are the same everywhere, and are shown once
-        if !pages.is_empty() {
-            for name in ["address", "token", "json", "log_format", "color"] {
-                page = page.mut_arg(name, |arg| arg.hide(true));
-            }
-        }
-        pages.push(page.render_long_help().to_string());
-        for subcommand in command.get_subcommands().filter(|subcommand| subcommand.get_name() != "help") {
-            walk(subcommand, pages);
-        }
     }
 }

@@ -42,9 +42,8 @@ fn section(command: &Command, depth: usize) -> String {
     } else if depth == 0 {
         blocks.push(table("Command", subcommands.iter().map(|one| command_row(one))));
     }
-    let is_listed = |arg: &&Arg| {
-        !arg.is_hide_set() && arg.get_id() != "help" && (depth == 0 || !arg.is_global_set())
-    };
+    let is_listed =
+        |arg: &&Arg| !arg.is_hide_set() && arg.get_id() != "help" && (depth == 0 || !arg.is_global_set());
     let heading = if depth == 0 { "Global option" } else { "Argument" };
     blocks.push(table(heading, command.get_arguments().filter(is_listed).map(argument_row)));
     blocks.push(prose(command.get_after_help()));
@@ -53,11 +52,12 @@ fn section(command: &Command, depth: usize) -> String {
 }
 
 fn name(command: &Command) -> &str {
-    command.get_bin_name().unwrap()
+    command.get_bin_name().unwrap_or(command.get_name())
 }
 
 fn table(heading: &str, rows: impl Iterator<Item = [String; 2]>) -> String {
-    let row = |cells: [String; 2]| format!("\n| {} |", cells.map(|cell| cell.replace('|', "\\|")).join(" | "));
+    let row =
+        |cells: [String; 2]| format!("\n| {} |", cells.map(|cell| cell.replace('|', "\\|")).join(" | "));
     let rows: String = rows.map(row).collect();
     if rows.is_empty() { rows } else { format!("| {heading} | Description |\n|---|---|{rows}") }
 }
@@ -92,7 +92,12 @@ fn prose(text: Option<&StyledStr>) -> String {
         let parts = parts.map(|(index, part)| if index % 2 == 0 { escaped(part) } else { part.to_owned() });
         parts.collect::<Vec<_>>().join("`")
     };
-    text.map(ToString::to_string).unwrap_or_default().split("\n\n").map(paragraph).collect::<Vec<_>>().join("\n\n")
+    text.map(ToString::to_string)
+        .unwrap_or_default()
+        .split("\n\n")
+        .map(paragraph)
+        .collect::<Vec<_>>()
+        .join("\n\n")
 }
 
 /// Sets flags as code, and escapes what Markdown would interpret.

@@ -39,7 +39,7 @@ pub(crate) enum RunCommand {
     Confirm {
         #[command(flatten)]
         action: ActionArgs,
-        /// Don't ask
+        /// Skip the confirmation prompt
         #[arg(long, short)]
         yes: bool,
         /// Stream the log until the run finishes
@@ -53,12 +53,12 @@ pub(crate) enum RunCommand {
     },
     /// Cancel a run
     ///
-    /// terraform is interrupted, as by Ctrl-C, and finishes operations in progress. It is killed if it takes longer than
+    /// Terraform is interrupted, as with Ctrl-C, and finishes operations in progress. It is killed if it takes longer than
     /// `cancel_grace`.
     Cancel {
         #[command(flatten)]
         action: ActionArgs,
-        /// Kill terraform. The run is canceled first, and killed once that is allowed
+        /// Kill Terraform. The run is canceled first, and killed once that is allowed
         #[arg(long)]
         force: bool,
     },
@@ -90,10 +90,10 @@ pub(crate) struct StartArgs {
     /// Plan to destroy all resources
     #[arg(long, conflicts_with_all = ["refresh_only", "replace"])]
     pub(crate) destroy: bool,
-    /// Only plan: the run does not wait in the queue, and can't be applied
+    /// Only plan: the run does not wait in the queue, and cannot be applied
     #[arg(long, conflicts_with_all = ["auto_apply", "allow_empty_apply"])]
     pub(crate) plan_only: bool,
-    /// Try another version of terraform in a plan-only run
+    /// Try another Terraform version in a plan-only run
     #[arg(long, value_name = "VERSION", requires = "plan_only")]
     pub(crate) terraform_version: Option<String>,
     /// Only update the state to match the real resources
@@ -121,13 +121,13 @@ pub(crate) struct StartArgs {
     /// --var overrides files
     #[arg(long, value_name = "FILE", value_hint = ValueHint::FilePath)]
     pub(crate) var_file: Vec<PathBuf>,
-    /// Apply the plan without asking. With =false the run asks even if the workspace has auto_apply
+    /// Apply the plan without confirmation. With =false, confirmation is required even if the workspace has auto_apply
     #[arg(long, alias = "auto-approve", value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
     pub(crate) auto_apply: Option<bool>,
     /// Also apply a plan without changes
     #[arg(long)]
     pub(crate) allow_empty_apply: bool,
-    /// Continue although the backend location changed, or an existing state was found elsewhere
+    /// Continue even if the backend location changed, or an existing state was found elsewhere
     #[arg(long)]
     pub(crate) allow_new_state: bool,
     /// Stream the log until the run finishes; the exit status reports the result
@@ -162,7 +162,7 @@ impl StartArgs {
 pub(crate) struct RetryArgs {
     #[command(flatten)]
     pub(crate) run: RunArg,
-    /// Set a run variable, as for `run start`; required for those whose values are hidden or were not kept
+    /// Set a run variable, as for `run start`; required for those whose values are hidden or were not stored
     #[arg(long, value_name = "NAME=VALUE", value_parser = variable::parse)]
     pub(crate) var: Vec<variable::Argument>,
     /// Set the run variables in this file; repeatable
@@ -196,7 +196,7 @@ pub(crate) struct ListArgs {
     /// Only runs that this user queued
     #[arg(long, value_name = "USER")]
     user: Option<String>,
-    /// Only runs of the commit that starts with this
+    /// Only runs of the commit with this hash or hash prefix
     #[arg(long, value_name = "SHA")]
     commit: Option<String>,
     /// Only runs whose ID, message, user or commit contains this text
@@ -225,7 +225,7 @@ impl ListArgs {
 
 #[derive(Debug, Clone, Args)]
 pub(crate) struct RunArg {
-    /// ID of the run, or the start of it; a workspace, for its current run; or `latest`
+    /// A run ID or ID prefix, a workspace name (for its current run), or `latest`
     #[arg(value_name = "RUN", value_parser = names::means_run, add = ArgValueCompleter::new(complete::runs))]
     pub(crate) run: String,
 }

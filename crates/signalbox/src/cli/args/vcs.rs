@@ -21,7 +21,7 @@ pub(crate) enum VcsCommand {
         workspace: WorkspaceArg,
         /// Number of the pull request
         number: u64,
-        /// Refuse unless this full hash is its head
+        /// Fail unless this full hash is the pull request's head commit
         #[arg(long, value_name = "SHA")]
         commit: Option<String>,
     },
@@ -48,7 +48,7 @@ pub(crate) enum DriftCommand {
     },
     /// Check for drift now, and wait for the result
     ///
-    /// The check starts when the workspace is idle and unlocked. The exit status is 0 only if the workspace is clean.
+    /// The check starts when the workspace is idle and unlocked. The exit status is 0 only if there is no drift.
     Check {
         #[command(flatten)]
         workspace: WorkspaceArg,

@@ -34,7 +34,7 @@ pub(crate) enum WorkspaceCommand {
     },
     /// Change an API-managed workspace, or the tags of any workspace
     ///
-    /// Settings that you do not name keep their values. An empty value resets a setting.
+    /// Settings that you do not specify keep their values. An empty value resets a setting.
     Edit {
         #[command(flatten)]
         workspace: WorkspaceArg,
@@ -54,7 +54,7 @@ pub(crate) enum WorkspaceCommand {
         /// Delete it even if it is in use or manages resources. The resources are not destroyed
         #[arg(long)]
         force: bool,
-        /// Don't ask
+        /// Skip the confirmation prompt
         #[arg(long, short)]
         yes: bool,
     },
@@ -81,19 +81,19 @@ pub(crate) struct WorkspaceOptions {
     /// Description
     #[arg(long, value_name = "TEXT")]
     pub(crate) description: Option<String>,
-    /// Name of its project
+    /// Name of the project
     #[arg(long, value_name = "PROJECT")]
     pub(crate) project: Option<String>,
     /// Add a tag, NAME or KEY=VALUE; repeatable
     #[arg(long, value_name = "TAG")]
     pub(crate) tag: Vec<String>,
-    /// The directory of the configuration in which terraform runs
+    /// The directory of the configuration in which Terraform runs
     #[arg(long, value_name = "DIRECTORY")]
     pub(crate) working_directory: Option<String>,
     /// The program that runs the configuration
     #[arg(long, value_name = "ENGINE", value_parser = ["terraform", "tofu"])]
     pub(crate) engine: Option<String>,
-    /// A version or a version constraint
+    /// The Terraform or OpenTofu version, or a version constraint
     #[arg(long, value_name = "VERSION")]
     pub(crate) terraform_version: Option<String>,
     /// Where runs execute
@@ -105,13 +105,13 @@ pub(crate) struct WorkspaceOptions {
     /// A variable file, relative to the working directory; repeatable. Replaces the current list
     #[arg(long, value_name = "FILE")]
     pub(crate) var_file: Option<Vec<String>>,
-    /// The repository to follow
+    /// The VCS repository to connect
     #[arg(long, value_name = "OWNER/NAME")]
     pub(crate) repository: Option<String>,
-    /// Its branch
+    /// The branch to track
     #[arg(long, value_name = "BRANCH")]
     pub(crate) branch: Option<String>,
-    /// The token of the repository's VCS connection
+    /// The OAuth token ID of the repository's VCS connection
     #[arg(long, value_name = "ID")]
     pub(crate) oauth_token_id: Option<String>,
     /// Apply plans without confirmation

@@ -10,98 +10,98 @@ use crate::cli::names;
 
 #[derive(Debug, Subcommand)]
 #[command(after_help = "\
-Options may be written with one dash, as the reference's command line has them: `-run=REGEX`.
+Options accept one dash, as in the Sentinel CLI: `-run=REGEX`.
 
 From a run to a tested policy:
   signalbox sentinel mocks run-CZcmD7eagjhyX1vN -o mocks
   signalbox sentinel apply -config=mocks/sentinel.hcl small-servers.sentinel
   signalbox sentinel test")]
 pub(crate) enum SentinelCommand {
-    /// Run the test cases of policies: test/POLICY/*.hcl and *.json beside POLICY.sentinel
+    /// Run policy tests
     ///
-    /// A case is a configuration with mocks, params and a `test` block of the rules that it expects; without one
-    /// the policy has to pass. Exit status 0 if nothing failed, 1 if a case failed or could not be run.
+    /// The test cases of POLICY.sentinel are `test/POLICY/*.hcl` and `*.json` in its directory. Each has mocks,
+    /// parameters and a `test` block with the expected rule values; without that block, the policy must pass. Exits
+    /// with 1 if a case fails or cannot be run.
     Test(TestArgs),
     /// Evaluate a policy, or all policies of a configuration
     ///
-    /// Exit status 0 if it passed, 1 if it failed, 2 if it was undefined, 3 if it could not be evaluated to its end, 9 if there
-    /// was nothing to evaluate. Of a configuration: the highest of its policies that are not advisory.
+    /// Exits with 0 if the policy passes, 1 if it fails, 2 if it is undefined, 3 on a runtime error, and 9 on any other
+    /// error. For a configuration, the status is the highest among its non-advisory policies.
     Apply(ApplyArgs),
-    /// Format policies, and print the names of those that were not
+    /// Format policies, and print the names of the changed files
     ///
-    /// A file that can't be parsed is left as it is, and so is one that is formatted already.
+    /// Files with syntax errors are left unchanged.
     Fmt(FmtArgs),
-    /// Write the mocks of a run or of a plan, so that policies can be tried on it
+    /// Generate mocks from a run or a plan, to test policies with
     ///
-    /// They are mocks of tfplan/v2, tfconfig/v2, tfstate/v2, of their forerunners and of tfrun, with a
-    /// sentinel.hcl that names them. Sensitive values are masked. Of a run they are for admins of its workspace,
-    /// since the plan has to be read in the clear.
+    /// Writes mocks of tfplan/v2, tfconfig/v2, tfstate/v2, their legacy versions and tfrun, and a sentinel.hcl that
+    /// loads them. Sensitive values are masked. For a run, you need admin access to its workspace, because the
+    /// unredacted plan is read.
     Mocks(MocksArgs),
 }
 
 #[derive(Debug, Clone, Args)]
 pub(crate) struct TestArgs {
-    /// Policies, or folders of them; without any the current directory
+    /// Policy files or directories. Default: the current directory
     #[arg(value_name = "PATH", value_hint = ValueHint::AnyPath)]
     pub(crate) paths: Vec<String>,
-    /// Only policies with a name that matches; after a / only such cases
+    /// Test only matching policies; POLICY/CASE also filters the test cases
     #[arg(long, value_name = "REGEX")]
     pub(crate) run: Option<String>,
-    /// A host that the http import may reach, HOST or HOST:PORT, as http_hosts of a policy set; may be repeated
+    /// Allow the http import to reach HOST or HOST:PORT, like `http_hosts` in a policy set; repeatable
     #[arg(long, value_name = "HOST")]
     pub(crate) http_host: Vec<HttpHost>,
-    /// Traces and prints of cases that passed, too
+    /// Also show traces and print output for passing cases
     #[arg(long)]
     pub(crate) verbose: bool,
-    /// How long all cases together may take, such as 30s or 1m30s
+    /// Time limit for all cases together, such as 30s or 1m30s
     #[arg(long, value_name = "DURATION", default_value = "5m", value_parser = duration::parse)]
     pub(crate) timeout: Duration,
-    /// How many cases may run at once; without it as many as there are processors
+    /// How many cases run at once. Default: the number of processors
     #[arg(long, visible_alias = "maxConcurrency", value_name = "NUMBER")]
     pub(crate) max_concurrency: Option<NonZeroUsize>,
 }
 
 #[derive(Debug, Clone, Args)]
 pub(crate) struct ApplyArgs {
-    /// A file, or the name of a policy in the configuration; without it all policies of the configuration
+    /// A policy file, or the name of a policy in the configuration. Default: all policies in the configuration
     #[arg(value_hint = ValueHint::FilePath)]
     pub(crate) policy: Option<String>,
-    /// The configuration: a file, or a folder; without it the .hcl files or the sentinel.json of the current
-    /// directory, if there are any. Paths in it are relative to its folder; what a file names and is not there
-    /// may be in the current directory. Different files in both are refused
+    /// A configuration file or directory. Default: the .hcl files or sentinel.json in the current directory. Its paths
+    /// are relative to its own directory, or else to the current one; a path that matches different files in both is an
+    /// error
     #[arg(long, value_name = "PATH", value_hint = ValueHint::AnyPath)]
     pub(crate) config: Option<String>,
-    /// The value of a parameter: text, a number, which is a float, or a list or a map in JSON; may be repeated.
-    /// It wins over the environment variable
-    /// SENTINEL_PARAM_name, which wins over the configuration. What is missing is asked for on a terminal
+    /// Set a parameter to a string, a number (read as a float), or a JSON list or map; repeatable. Overrides
+    /// SENTINEL_PARAM_name, which overrides the configuration. On a terminal, you are prompted for missing parameters
     #[arg(long, value_name = "NAME=VALUE", value_parser = key_value)]
     pub(crate) param: Vec<(String, String)>,
-    /// A value in the global scope; likewise
+    /// Set a global value, in the same format as --param; repeatable
     #[arg(long, value_name = "NAME=VALUE", value_parser = key_value)]
     pub(crate) global: Vec<(String, String)>,
-    /// A host that the http import may reach, HOST or HOST:PORT, as http_hosts of a policy set; may be repeated
+    /// Allow the http import to reach HOST or HOST:PORT, like `http_hosts` in a policy set; repeatable
     #[arg(long, value_name = "HOST")]
     pub(crate) http_host: Vec<HttpHost>,
-    /// How long all of it may take, such as 30s or 1m30s; without it a minute for each policy
+    /// Time limit for all policies together, such as 30s or 1m30s. Default: one minute per policy
     #[arg(long, value_name = "DURATION", value_parser = duration::parse)]
     pub(crate) timeout: Option<Duration>,
-    /// The values of the rules even if the policy passed
+    /// Show rule values even if the policy passes
     #[arg(long)]
     pub(crate) trace: bool,
-    /// Print nothing but the value of this rule of the policy, as JSON
+    /// Print only the value of this rule, as JSON
     #[arg(long, value_name = "RULE", requires = "policy")]
     pub(crate) json_rule: Option<String>,
 }
 
 #[derive(Debug, Clone, Args)]
 pub(crate) struct FmtArgs {
-    /// Policies; - is stdin, and is written to stdout
+    /// Policy files; - reads from stdin and writes to stdout
     #[arg(value_name = "FILE", required = true, value_hint = ValueHint::FilePath)]
     pub(crate) files: Vec<String>,
-    /// Change and write nothing: exit status 1 if a file is not formatted
+    /// Change nothing, and exit with 1 if a file is not formatted
     #[arg(long)]
     pub(crate) check: bool,
-    /// Write to the files; =false writes to stdout
+    /// Rewrite the files; =false prints to stdout instead
     #[arg(
         long, value_name = "BOOL", action = ArgAction::Set, default_value_t = true, num_args = 0..=1,
         require_equals = true, default_missing_value = "true", hide_default_value = true
@@ -111,13 +111,13 @@ pub(crate) struct FmtArgs {
 
 #[derive(Debug, Clone, Args)]
 pub(crate) struct MocksArgs {
-    /// Id of a run, run-…; or a file of what `terraform show -json` prints of a saved plan
+    /// A run ID, or a file with the output of `terraform show -json` for a saved plan
     #[arg(value_name = "RUN|PLAN.json", value_hint = ValueHint::FilePath)]
     pub(crate) source: String,
-    /// The folder to write, which is made if it is not there
+    /// The output directory; created if missing
     #[arg(long, short, value_name = "DIR", value_hint = ValueHint::DirPath)]
     pub(crate) output: PathBuf,
-    /// Replace mocks that are there
+    /// Overwrite existing mocks
     #[arg(long)]
     pub(crate) force: bool,
 }
