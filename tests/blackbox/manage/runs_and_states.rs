@@ -1,11 +1,13 @@
 //! Retrying and filtering runs, and downloading and comparing states.
 
 use std::os::unix::fs::PermissionsExt as _;
+use std::process::Command;
 
 use serde_json::{Value, json};
 
 use super::{WITH_SECRET, apply_two_sizes, each, fails, json_of, ok, piped};
 use crate::support::{Setup, terraform};
+use crate::terraform_cli::{Block, Desk, newest};
 
 #[tokio::test]
 async fn a_retry_repeats_the_configuration_and_options_but_not_the_consent() {
@@ -17,7 +19,7 @@ async fn a_retry_repeats_the_configuration_and_options_but_not_the_consent() {
     std::fs::write(world.source("net").join("main.tf"), terraform::SIMPLE).unwrap();
     fails(&world, "reader", "run retry net", 1, "plan access");
     assert_eq!(piped(&world, "operator", "run retry net", "").0, 0);
-    let retry = world.reaches(&crate::terraform_cli::newest(&world).await, "Needs Confirmation").await;
+    let retry = world.reaches(&newest(&world).await, "Needs Confirmation").await;
     assert!(!retry.auto_apply && !retry.allow_new_state && retry.message.ends_with(": first"));
     assert_eq!(retry.options.target_addrs, ["terraform_data.second"]);
     assert!(ok(&world, "run show net").contains("-/+ terraform_data.second"));
@@ -28,7 +30,7 @@ async fn a_retry_repeats_the_configuration_and_options_but_not_the_consent() {
 async fn a_retry_needs_the_run_variables_that_the_user_cannot_read() {
     let world = Setup::new().workspace("net", terraform::SIMPLE).start();
     ok(&world, "run start net --plan-only --var size=large -m audit -f");
-    let first = crate::terraform_cli::newest(&world).await;
+    let first = newest(&world).await;
     fails(&world, "planner", &format!("run retry {}", first.id), 1, "values for size");
     for (user, more, size) in [("planner", " --var size=tiny", "tiny"), ("owner", "", "large")] {
         let (status, stdout, stderr) = piped(&world, user, &format!("run retry {} -f{more}", first.id), "");
@@ -40,6 +42,58 @@ async fn a_retry_needs_the_run_variables_that_the_user_cannot_read() {
     assert_eq!(users("net --search Retry"), json!(["owner", "planner"]));
     assert_eq!(users("--type destroy"), json!([]));
     assert_eq!(users("--commit abc"), json!([]));
+}
+
+#[tokio::test]
+async fn a_retry_of_a_git_run_applies_its_commit_although_the_branch_has_moved() {
+    let setup = Setup::new();
+    let repository = setup.path().join("repository");
+    std::fs::create_dir(&repository).unwrap();
+    let commit = |size: &str| {
+        std::fs::write(repository.join("main.tf"), terraform::SIMPLE.replace("small", size)).unwrap();
+        let script =
+            "git init -qb main && git add . && git -c user.name=t -c user.email=t@example.com commit -qm t";
+        assert!(Command::new("sh").args(["-c", script]).current_dir(&repository).status().unwrap().success());
+    };
+    commit("first");
+    let source = format!("source \"git\" {{ url = \"file://{}\" }}", repository.display());
+    let world = setup.block(&format!("workspace \"net\" {{\n{source}\n}}")).start();
+    ok(&world, "run start net");
+    let first = world.reaches(&newest(&world).await, "Needs Confirmation").await;
+    ok(&world, "run discard net");
+    world.ends(&first).await;
+    commit("second");
+    ok(&world, "run start net --auto-apply --follow");
+    assert_eq!(ok(&world, "output net size --raw"), "second");
+
+    ok(&world, &format!("run retry {}", first.id));
+    let retry = world.reaches(&newest(&world).await, "Needs Confirmation").await;
+    let sha = |run: &client::Run| run.commit.as_ref().unwrap().commit_sha.clone();
+    assert_eq!(sha(&retry), sha(&first));
+    ok(&world, &format!("run confirm {} --yes --follow", retry.id));
+    assert_eq!(ok(&world, "output net size --raw"), "first");
+}
+
+#[tokio::test]
+async fn a_retry_uses_its_own_upload_and_a_speculative_one_stays_plan_only() {
+    let world = Setup::new().workspace_without_source("net").start();
+    let desk = Desk::at_net(&world, Block::Cloud, terraform::SIMPLE).await;
+    let upload = async |size: &str, arguments: &[&str]| {
+        desk.write("main.tf", &terraform::SIMPLE.replace("small", size));
+        desk.terraform(arguments).await.exits(0);
+        newest(&world).await.id.clone()
+    };
+    let applied = upload("first", &["apply", "-auto-approve"]).await;
+    let speculative = upload("draft", &["plan"]).await;
+    upload("second", &["apply", "-auto-approve"]).await;
+
+    assert!(ok(&world, &format!("run retry {speculative} --follow")).contains("draft"));
+    assert!(newest(&world).await.plan_only);
+    ok(&world, &format!("run retry {applied}"));
+    let retry = world.reaches(&newest(&world).await, "Needs Confirmation").await;
+    assert_eq!(ok(&world, "output net size --raw"), "second");
+    ok(&world, &format!("run confirm {} --yes --follow", retry.id));
+    assert_eq!(ok(&world, "output net size --raw"), "first");
 }
 
 #[test]
