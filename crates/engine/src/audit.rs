@@ -1,16 +1,12 @@
-//! The audit log's retention and its entries for the config file (docs/security/audit-log.md).
+//! The audit log's entries for the config file (docs/security/audit-log.md).
 
 use std::collections::BTreeMap;
 
 use config::Config;
 use config::diff::{Action, BlockChange, Snapshot};
-use jiff::SignedDuration;
 use store::{AuditEvent, Digest, Store};
 
 use crate::Engine;
-
-/// A year, and time to complete a yearly review.
-pub(crate) const RETENTION: SignedDuration = SignedDuration::from_hours(400 * 24);
 
 impl Engine {
     /// Stores an event that has no write of its own; see [`store::audited`] for the others.

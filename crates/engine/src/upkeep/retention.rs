@@ -18,6 +18,9 @@ const ORPHAN_AGE: Duration = Duration::from_secs(24 * 60 * 60);
 /// A clock that was set further ahead than this is wrong.
 const MOST_AHEAD: SignedDuration = SignedDuration::from_hours(24);
 
+/// How long audit entries are retained: a year, and time to complete a yearly review.
+const AUDIT_LOG_AGE: SignedDuration = SignedDuration::from_hours(400 * 24);
+
 /// So many versions of a policy set are kept, beside the one that counts.
 const POLICY_SET_VERSIONS: usize = 20;
 
@@ -73,7 +76,7 @@ pub(crate) async fn sweep(context: Arc<Context>) -> Result<Option<Removed>, Erro
     }
     remove_orphans(&context).await;
     remove_records(&context).await?;
-    context.store.expire_audit_log(context.now() - crate::audit::RETENTION).await?;
+    context.store.expire_audit_log(context.now() - AUDIT_LOG_AGE).await?;
     removed.blobs = context.store.sweep_blobs(SystemTime::now()).await?;
     if removed != Removed::default() {
         tracing::info!(
