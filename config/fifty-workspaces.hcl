@@ -1,4 +1,4 @@
-# Fifty workspaces: a network and nine services in each of five stages. See docs/guides/many-workspaces.md.
+# Fifty workspaces in two projects: a network and nine services in each of five stages. See docs/guides/many-workspaces.md.
 organization = "acme"
 
 user "owner" { email = "owner@example.com" }
@@ -11,15 +11,29 @@ locals {
   is_prod  = { prod-eu = true, prod-us = true }
 }
 
+variable_set "monitoring" {
+  variables             = { alert_email = "oncall@example.com" }
+  sensitive_environment = { DD_API_KEY = env("DD_API_KEY") }
+}
+
+project "platform" {}
+project "services" { variable_sets = ["monitoring"] }
+
 workspace_defaults {
   source "git" { url = "https://git.example.com/infra.git" }
   vcs { push = true }
   backend_config = { key = "${workspace.name}.tfstate" }
   access         = { developers = "plan" }
+  notification "slack" {
+    type = "slack"
+    url  = env("SLACK_WEBHOOK_URL")
+  }
 }
 
 workspace "network" {
   for_each          = local.regions
+  project           = "platform"
+  tags              = { stage = each.key }
   working_directory = "network"
   variables         = { stage = each.key, region = each.value }
 }
@@ -27,6 +41,8 @@ workspace "network" {
 workspace "service" {
   for_each          = { for p in setproduct(local.services, keys(local.regions)) : join("-", p) => { service = p[0], stage = p[1] } }
   name              = each.key
+  project           = "services"
+  tags              = each.value
   working_directory = "services/${each.value.service}"
   variables         = { stage = each.value.stage, region = local.regions[each.value.stage] }
   run_triggers      = ["network-${each.value.stage}"]

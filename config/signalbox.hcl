@@ -173,6 +173,37 @@ team "platform" {
 #  sensitive_parameters = { api_token = env("API_TOKEN") }
 #}
 
+# Variables for several workspaces. A workspace or a project attaches the set with `variable_sets`.
+#variable_set "aws" {
+#  description           = "Shared AWS settings"
+#  global                = false # true applies it to every workspace
+#  priority              = false # true overrides the values of runs and API-managed workspaces
+#  variables             = { region = "eu-west-1" }
+#  sensitive_environment = { AWS_SECRET_ACCESS_KEY = env("AWS_SECRET_ACCESS_KEY") }
+#}
+
+# An external service that can stop runs; see docs/guides/run-tasks.md.
+#run_task "scan" {
+#  url               = "https://scan.example.com"
+#  hmac_key          = env("SIGNING_KEY")
+#  enabled           = true
+#  global            = false # true applies it to every workspace
+#  stages            = ["post_plan"]
+#  enforcement_level = "advisory" # or "mandatory"
+#}
+
+# Its tags, variable sets and notifications apply to all its workspaces.
+#project "platform" {
+#  tags          = { team = "platform" }
+#  variable_sets = ["aws"]
+#  notification "audit" { # also in a workspace or in workspace_defaults
+#    type     = "generic" # or "slack"
+#    url      = env("WEBHOOK_URL")
+#    token    = env("SIGNING_KEY")
+#    triggers = ["run:needs_attention", "run:errored"]
+#  }
+#}
+
 # A workspace with a local directory as its source.
 workspace "hello" {
   source "directory" {
@@ -187,6 +218,11 @@ workspace "hello" {
 # A workspace with a git source.
 workspace "network-prod" {
   description = "Production networks"
+
+  #project   = "platform"
+  #tags      = { stage = "prod" }
+  #tag_names = ["network"]
+  #run_task "scan" { enforcement_level = "mandatory" }
 
   source "git" {
     url  = "https://git.example.com/infra.git" # or git@host:path, ssh://…, or a path

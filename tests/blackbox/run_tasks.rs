@@ -37,7 +37,7 @@ async fn as_asked(question: &Value, method: &str, url: &Value, body: Value) -> (
     (answer.status().as_u16(), serde_json::from_str(&answer.text().await.unwrap()).unwrap_or_default())
 }
 
-async fn answer(question: &Value, status: &str, message: &str) -> u16 {
+pub async fn answer(question: &Value, status: &str, message: &str) -> u16 {
     let answer = json!({ "data": { "type": "task-results", "attributes": {
         "status": status, "message": message, "url": "https://costs.example/1",
     } } });

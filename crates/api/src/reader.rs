@@ -29,6 +29,11 @@ pub(crate) struct Reader {
 }
 
 impl Reader {
+    /// Where the config file defines this object, if it does.
+    pub(crate) fn definition(&self, id: impl ToString) -> Option<wire::FileDefinition> {
+        self.api.engine().defined_at(id).map(|defined_at| wire::FileDefinition { defined_at })
+    }
+
     /// The run and its workspace. A plan, an apply and a policy check are parts of their run, and name it.
     pub(crate) async fn run<K: Kind>(&self, id: Id<K>) -> Result<(Run, Workspace)> {
         self.run_for(id, Action::Read).await

@@ -36,6 +36,9 @@ pub(crate) struct Registry {
     pub(crate) agent_pools: Names,
     pub(crate) connections: Names,
     pub(crate) policy_sets: Names,
+    pub(crate) projects: Names,
+    pub(crate) variable_sets: Names,
+    pub(crate) run_tasks: Names,
     pub(crate) workspaces: Names,
     /// Whether a `for_each` failed, so that an unknown workspace may be one that it would have generated.
     pub(crate) lacks_workspaces: bool,

@@ -74,6 +74,7 @@ mod load;
 mod locals;
 mod model;
 mod node;
+mod objects;
 mod parse;
 mod render;
 mod schema;
@@ -98,6 +99,7 @@ pub use model::{
     Config, EngineChoice, EngineConfig, GitSource, OidcConfig, PolicySetConfig, PolicySource, ServerConfig,
     Source, TlsConfig, WorkspaceConfig,
 };
+pub use objects::{AttachedTask, NotificationConfig, ProjectConfig, RunTaskConfig, VariableSetConfig};
 pub use sections::{check_environment_size, forbidden_environment};
 pub use sensitive::Sensitive;
 pub use source::{DefinedAt, Location};

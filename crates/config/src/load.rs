@@ -16,7 +16,7 @@ use crate::locals;
 use crate::model::Config;
 use crate::parse::parse;
 use crate::schema::{FILE, INCLUDED_FILE};
-use crate::sections::{self, Identities, Workspaces};
+use crate::sections::{self, Identities, Shared, Workspaces};
 use crate::source::SourceFile;
 use crate::sources::Sources;
 use crate::staged::Staged;
@@ -187,6 +187,9 @@ fn decode(fields: &Fields<'_>, file: PathBuf, context: &mut Context<'_>) -> Conf
     let agent_pools = labelled(fields, "agent_pool", |names| &mut names.agent_pools, context);
     let connections = labelled(fields, "vcs", |names| &mut names.connections, context);
     let policy_sets = labelled(fields, "policy_set", |names| &mut names.policy_sets, context);
+    let projects = labelled(fields, "project", |names| &mut names.projects, context);
+    let variable_sets = labelled(fields, "variable_set", |names| &mut names.variable_sets, context);
+    let run_tasks = labelled(fields, "run_task", |names| &mut names.run_tasks, context);
     let blocks = |kind| fields.blocks(kind).collect::<Vec<_>>();
     let workspaces = Workspaces::new(&blocks("workspace"), &blocks("workspace_defaults"), context);
 
@@ -202,7 +205,12 @@ fn decode(fields: &Fields<'_>, file: PathBuf, context: &mut Context<'_>) -> Conf
     let connections = decoded(connections, |name, block| sections::connection(name, block, context));
     let policy_sets =
         decoded(policy_sets, |name, block| sections::policy_set(name, block, &connections, context));
-    let workspaces = workspaces.read(server.retention, &connections, context);
+    let projects = decoded(projects, |name, block| Some(sections::project(name, block, context)));
+    let variable_sets =
+        decoded(variable_sets, |name, block| Some(sections::variable_set(name, block, context)));
+    let run_tasks = decoded(run_tasks, |name, block| sections::run_task(name, block, context));
+    let shared = Shared { retention: server.retention, connections: &connections, run_tasks: &run_tasks };
+    let workspaces = workspaces.read(&shared, context);
     let index = Index::of(&users, &teams);
     let included_files: BTreeSet<PathBuf> = context.included.iter().cloned().collect();
     let secret_files = &context.secret_files() | &included_files;
@@ -216,6 +224,9 @@ fn decode(fields: &Fields<'_>, file: PathBuf, context: &mut Context<'_>) -> Conf
         agent_pools,
         connections,
         policy_sets,
+        projects,
+        variable_sets,
+        run_tasks,
         workspaces,
         included_files,
         secret_files,

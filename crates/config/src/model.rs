@@ -13,6 +13,7 @@ use versions::{Constraint, Engine, EngineSettings};
 use crate::automation::{DriftConfig, ForgeLink, ScheduleConfig, VcsConfig};
 use crate::identities::{AgentPoolConfig, Index, OWNERS, TeamConfig, UserConfig};
 use crate::isolation::IsolationMode;
+use crate::objects::{AttachedTask, NotificationConfig, ProjectConfig, RunTaskConfig, VariableSetConfig};
 use crate::sensitive::Sensitive;
 use crate::source::DefinedAt;
 use crate::storage::{BucketConfig, ClusterConfig};
@@ -41,6 +42,12 @@ pub struct Config {
     pub connections: IndexMap<String, vcs::Connection>,
     /// Policy sets by name.
     pub policy_sets: IndexMap<String, PolicySetConfig>,
+    /// Projects by name.
+    pub projects: IndexMap<String, ProjectConfig>,
+    /// Variable sets by name.
+    pub variable_sets: IndexMap<String, VariableSetConfig>,
+    /// Run tasks by name.
+    pub run_tasks: IndexMap<String, RunTaskConfig>,
     /// Workspaces by name.
     pub workspaces: IndexMap<String, WorkspaceConfig>,
     /// The absolute paths of the files that `include` names.
@@ -235,6 +242,18 @@ pub struct WorkspaceConfig {
     pub schedules: Vec<ScheduleConfig>,
     /// When it is checked for drift.
     pub drift_detection: Option<DriftConfig>,
+    /// Its project, which is defined; `None` leaves that to the API.
+    pub project: Option<String>,
+    /// Its tag bindings.
+    pub tags: BTreeMap<String, String>,
+    /// Its tag names.
+    pub tag_names: BTreeSet<String>,
+    /// The variable sets that are attached to it. They are defined.
+    pub variable_sets: BTreeSet<String>,
+    /// Its own notifications.
+    pub notifications: Vec<NotificationConfig>,
+    /// The run tasks that are attached to it.
+    pub run_tasks: Vec<AttachedTask>,
     /// The block's header.
     pub defined_at: DefinedAt,
 }

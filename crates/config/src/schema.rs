@@ -46,6 +46,9 @@ pub(crate) const FILE: Schema = Schema {
         entry("engine", "engine \"terraform\" { … }"),
         entry("vcs", "vcs \"github\" { … }"),
         entry("agent_pool", "agent_pool \"name\" { … }"),
+        entry("project", "project \"name\" { … }"),
+        entry("variable_set", "variable_set \"name\" { … }"),
+        entry("run_task", "run_task \"name\" { … }"),
         entry("locals", "locals { … }"),
         entry("workspace_defaults", "workspace_defaults { … }"),
     ],
@@ -214,6 +217,10 @@ pub(crate) const WORKSPACE: Schema = Schema {
         entry("keep_runs_for", "\"365d\""),
         entry("keep_states", "200"),
         entry("keep_states_for", "\"365d\""),
+        entry("project", "\"shop\""),
+        entry("tags", "{ stage = \"prod\" }"),
+        entry("tag_names", "[\"network\"]"),
+        entry("variable_sets", "[\"aws\"]"),
         // The last three identify a workspace, so they have no defaults.
         entry("renamed_from", "\"net\""),
         entry("for_each", "toset([\"staging\", \"prod\"])"),
@@ -224,6 +231,8 @@ pub(crate) const WORKSPACE: Schema = Schema {
         entry("vcs", "vcs { … }"),
         entry("schedule", "schedule \"name\" { … }"),
         entry("drift_detection", "drift_detection { … }"),
+        entry("notification", "notification \"name\" { … }"),
+        entry("run_task", "run_task \"name\" {}"),
     ],
 };
 
@@ -232,6 +241,60 @@ pub(crate) const WORKSPACE_DEFAULTS: Schema = Schema {
     attributes: WORKSPACE.attributes.split_at(WORKSPACE.attributes.len() - 3).0,
     blocks: WORKSPACE.blocks,
 };
+
+pub(crate) const PROJECT: Schema = Schema {
+    what: "a project",
+    attributes: &[
+        entry("description", "\"…\""),
+        entry("tags", "{ team = \"shop\" }"),
+        entry("variable_sets", "[\"aws\"]"),
+    ],
+    blocks: &[entry("notification", "notification \"name\" { … }")],
+};
+
+pub(crate) const VARIABLE_SET: Schema = Schema {
+    what: "a variable set",
+    attributes: &[
+        entry("description", "\"…\""),
+        entry("global", "false"),
+        entry("priority", "false"),
+        entry("variables", "{ region = \"eu-west-1\" }"),
+        entry("sensitive_variables", "{ db_password = env(\"DB_PASSWORD\") }"),
+        entry("environment", "{ AWS_PROFILE = \"prod\" }"),
+        entry("sensitive_environment", "{ AWS_SECRET_ACCESS_KEY = env(\"AWS_SECRET_ACCESS_KEY\") }"),
+    ],
+    blocks: &[],
+};
+
+pub(crate) const NOTIFICATION: Schema = Schema {
+    what: "a notification",
+    attributes: &[
+        entry("type", "\"slack\""),
+        entry("url", "file(\"slack.url\")"),
+        entry("token", "env(\"SIGNING_KEY\")"),
+        entry("triggers", "[\"run:errored\"]"),
+        entry("enabled", "true"),
+    ],
+    blocks: &[],
+};
+
+pub(crate) const RUN_TASK: Schema = Schema {
+    what: "a run task",
+    attributes: &[
+        entry("stages", "[\"post_plan\"]"),
+        entry("enforcement_level", "\"mandatory\""),
+        // A workspace cannot override the rest.
+        entry("url", "\"https://scan.example.com\""),
+        entry("hmac_key", "env(\"HMAC_KEY\")"),
+        entry("description", "\"…\""),
+        entry("enabled", "true"),
+        entry("global", "false"),
+    ],
+    blocks: &[],
+};
+
+pub(crate) const ATTACHED_TASK: Schema =
+    Schema { what: "a workspace's run task", attributes: RUN_TASK.attributes.split_at(2).0, blocks: &[] };
 
 pub(crate) const ENGINE: Schema = Schema {
     what: "an engine",
@@ -346,6 +409,10 @@ mod tests {
             &TEAM,
             &POLICY_SET,
             &WORKSPACE,
+            &PROJECT,
+            &VARIABLE_SET,
+            &NOTIFICATION,
+            &RUN_TASK,
             &ENGINE,
             &GIT_SOURCE,
             &DIRECTORY_SOURCE,

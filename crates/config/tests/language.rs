@@ -7,6 +7,8 @@ mod diff;
 mod for_each;
 #[path = "language/includes.rs"]
 mod includes;
+#[path = "language/objects.rs"]
+mod objects;
 #[path = "language/secrets.rs"]
 mod secrets;
 
@@ -373,9 +375,10 @@ fn the_shipped_file_loads_as_it_is_and_with_all_of_its_settings_on() {
     let all: String = text.lines().map(on).collect();
     let mut host = FakeHost::new();
     host.env.insert("AWS_SECRET_ACCESS_KEY".into(), "x".into());
-    for name in ["API_TOKEN", "GIT_TOKEN", "WEBHOOK_SECRET"] {
+    for name in ["API_TOKEN", "GIT_TOKEN", "WEBHOOK_SECRET", "SIGNING_KEY"] {
         host.env.insert(name.into(), "x".into());
     }
+    host.env.insert("WEBHOOK_URL".into(), "https://chat.example.com/hook".into());
     host.files.insert("/etc/signalbox/api-key".into(), b"x\n".to_vec());
     let publisher = b"-----BEGIN PGP PUBLIC KEY BLOCK-----\n".to_vec();
     host.files.insert("/etc/signalbox/publisher.asc".into(), publisher);

@@ -70,6 +70,7 @@ checks! {
     engines_and_versions_that_cannot_be_had: "engines", REST;
     policy_sets_that_would_not_be_checked: "policy_sets", REST;
     workspaces_that_could_not_run_or_would_break_a_promise: "workspaces", REST;
+    projects_variable_sets_notifications_and_run_tasks_that_are_invalid: "objects", REST;
     expressions_without_a_value: "expressions", REST;
     locals_for_each_and_defaults_that_are_invalid: "generated", REST;
     a_file_that_is_not_hcl_gets_a_place_and_a_guess: "syntax", "";

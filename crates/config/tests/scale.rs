@@ -173,6 +173,20 @@ fn ten_thousand_generated_workspaces_share_a_large_map_and_form_a_chain() {
 }
 
 #[test]
+fn ten_thousand_generated_workspaces_inherit_a_project_a_notification_and_a_run_task() {
+    let text = format!(
+        "locals {{\nkeys = {}\n}}\nproject \"shop\" {{}}\nvariable_set \"set\" {{}}\nrun_task \"scan\" {{ url = \"https://a\" }}\n\
+         workspace_defaults {{\nproject = \"shop\"\nvariable_sets = [\"set\"]\nrun_task \"scan\" {{}}\n\
+         notification \"chat\" {{\ntype = \"slack\"\nurl = \"https://b\"\n}}\n}}\n\
+         workspace \"w\" {{\nfor_each = local.keys\ntags = {{ key = each.key }}\n}}",
+        keys(10)
+    );
+    let workspaces = parse(&text).unwrap().config.workspaces;
+    let last = &workspaces["w-9-999"];
+    assert_eq!((workspaces.len(), last.notifications.len(), last.run_tasks.len()), (10_000, 1, 1));
+}
+
+#[test]
 fn too_many_generated_workspaces_are_refused_before_any_is_read() {
     let block = |label| format!("workspace \"{label}\" {{\nfor_each = local.keys\nauto_apply = 1\n}}\n");
     let found =

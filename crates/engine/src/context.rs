@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 use std::path::PathBuf;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Weak};
 
 use config::Config;
 use executor::Executor;
@@ -26,6 +26,7 @@ use crate::local::{BlobKeys, Local, machine_settings};
 use crate::logs::watch::LogWatch;
 use crate::runs::tokens::RunTokens;
 use crate::upkeep::clean_up::{Unclean, clean_up};
+use crate::workspaces::declare::FileManaged;
 
 /// What the engine is made of.
 pub struct Parts {
@@ -59,6 +60,10 @@ pub(crate) struct Context {
     pub(crate) reading_directory: tokio::sync::Mutex<()>,
     /// The directory may lack a stored change, because reading it failed.
     pub(crate) is_directory_stale: AtomicBool,
+    /// The configuration that was last copied into the store. Locked while one is.
+    pub(crate) synced: tokio::sync::Mutex<Weak<Config>>,
+    /// What that configuration manages.
+    pub(crate) file_managed: watch::Sender<Arc<FileManaged>>,
     /// Absolute.
     pub(crate) data_dir: PathBuf,
     pub(crate) runner: Runner,
@@ -126,6 +131,8 @@ impl Context {
             directory: watch::Sender::new(Arc::new(Directory::new(config, Arc::new(granted)))),
             reading_directory: tokio::sync::Mutex::default(),
             is_directory_stale: AtomicBool::new(false),
+            synced: tokio::sync::Mutex::default(),
+            file_managed: watch::Sender::default(),
             runner,
             agents: Board::default(),
             hidden,

@@ -20,6 +20,7 @@ use crate::logs::secrets;
 use crate::runs::run_variables;
 use crate::upkeep::retention::{Removed, sweep};
 use crate::workspaces::settings::PublicSettings;
+use crate::workspaces::sync;
 
 /// A running engine: a handle that is cheap to clone.
 #[derive(Clone)]
@@ -164,6 +165,14 @@ impl Engine {
         self.context.runner.reconfigure(machine_settings(&config, &self.context.hidden));
         self.context.directory.send_modify(|now| *now = Arc::new(Directory::new(config, now.granted())));
         ask_for_versions(&self.context);
+    }
+
+    /// Copies a changed configuration into the store, and then [reconfigures](Self::reconfigure).
+    ///
+    /// # Errors
+    /// Its conflicts with what was created through the API. Nothing was changed.
+    pub async fn reload(&self, config: Arc<Config>) -> Result<(), Vec<String>> {
+        sync::reload(&self.context, &config, || self.reconfigure(config.clone())).await
     }
 
     /// Stops the actors. Executions go on; the next start finds them.

@@ -20,7 +20,7 @@ impl Context {
         self.put_salted(&json).await
     }
 
-    async fn put_salted(&self, content: &[u8]) -> Result<Digest, store::Error> {
+    pub(crate) async fn put_salted(&self, content: &[u8]) -> Result<Digest, store::Error> {
         let mut bytes = vec![0; SALT];
         getrandom::fill(&mut bytes)
             .map_err(|error| store::Error::Refused(format!("the system has no randomness: {error}")))?;

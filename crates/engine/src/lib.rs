@@ -62,9 +62,9 @@ pub use directory::{ActingRun, Directory, KnownTeam, Who, rights as rights_of, t
 pub use engine::Engine;
 pub use logs::watch::LogTail;
 pub use manage::{
-    LONGEST_TAG, MAX_POLICY, NotificationChange, OAuthClientChange, RunTaskChange, ShownNotification,
-    ShownRunTask, ShownVariable, TaskAnswer, TokenRequest, VariableChange, WorkspaceRequest, check_name,
-    enforcement_level, is_tag_key, membership_id,
+    MAX_POLICY, NotificationChange, OAuthClientChange, RunTaskChange, ShownNotification, ShownRunTask,
+    ShownVariable, TaskAnswer, TokenRequest, VariableChange, WorkspaceRequest, check_name, enforcement_level,
+    membership_id,
 };
 pub use new_token::new_token;
 pub use refusal::Refusal;
@@ -78,3 +78,4 @@ pub use upkeep::leftovers::discard_run_files;
 pub use upkeep::restored::{Recovery, end_what_was_under_way};
 pub use upkeep::retention::Removed;
 pub use workspaces::settings::PublicSettings;
+pub use workspaces::sync::SyncError;

@@ -12,7 +12,7 @@ use crate::directory::Granted;
 use crate::engine::{Engine, ask_for_versions};
 use crate::runs::{run_variables, shared_files};
 use crate::stage;
-use crate::workspaces::sync::sync_workspaces;
+use crate::workspaces::sync::{SyncError, sync};
 
 /// The engine stopped working by itself. The daemon has to end, so that it is started afresh.
 #[derive(Debug, thiserror::Error)]
@@ -25,6 +25,9 @@ pub enum StartError {
     /// The store can't be read or written.
     #[error(transparent)]
     Store(#[from] store::Error),
+    /// The config file cannot be copied into the store.
+    #[error(transparent)]
+    Sync(#[from] SyncError),
     /// The root supervisor.
     #[error(transparent)]
     Actors(#[from] ractor::SpawnErr),
@@ -42,7 +45,7 @@ impl Engine {
         let granted = Granted::read(&parts.store).await?;
         let context = Arc::new(Context::new(parts, granted));
         // whoever is told that the daemon is ready finds the workspaces there
-        sync_workspaces(&context).await?;
+        sync(&context).await?;
         shared_files::restore_all(&context).await?;
         run_variables::upgrade(&context).await?;
         ask_for_versions(&context);

@@ -98,6 +98,8 @@ kinds! {
     SigningKey SigningKeyId "sigkey-" "signing key";
     /// The groups that a user had at their last single sign-on.
     SignIn SignInId "signin-" "sign-in";
+    /// The list of the records that the config file manages.
+    FileInventory FileInventoryId "inventory-" "config file inventory";
     /// An SSH key.
     SshKey SshKeyId "sshkey-" "SSH key";
     /// A VCS connection that is managed through the API.

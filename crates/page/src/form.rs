@@ -251,6 +251,16 @@ pub(crate) fn require(is_allowed: bool, action: &str) -> Result<()> {
     }
 }
 
+/// The refusal to change something that the config file defines at `place`.
+pub(crate) fn defined_in(noun: &str, place: &str) -> Problem {
+    Problem::new(StatusCode::FORBIDDEN, format!("This {noun} is defined in {place}. Change it there."))
+}
+
+/// Refuses an object of the config file.
+pub(crate) fn require_editable(noun: &str, definition: Option<&wire::FileDefinition>) -> Result<()> {
+    definition.map_or(Ok(()), |file| Err(defined_in(noun, &file.defined_at)))
+}
+
 /// In a form's path, this takes the place of the ID of an object that does not exist yet.
 pub(crate) const NEW: &str = "new";
 

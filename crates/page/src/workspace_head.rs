@@ -1,13 +1,12 @@
 //! What all pages of a workspace share: its path, its heading and the visitor's permissions.
 
-use axum::http::StatusCode;
 use client::{Client, LockedBy, Workspace};
 use serde::Deserialize;
 use wire::{Project, WorkspaceSource};
 
-use crate::form::require;
+use crate::form::{defined_in, require};
 use crate::frame::Frame;
-use crate::problem::{Problem, Result};
+use crate::problem::Result;
 use crate::session::Visitor;
 
 #[derive(Deserialize)]
@@ -75,10 +74,7 @@ impl Head {
     /// Refuses a workspace of the config file, and a visitor without the permission.
     pub(crate) fn require_api_managed(&self, is_allowed: bool, action: &str) -> Result<()> {
         let Some(place) = &self.workspace.signalbox.defined_at else { return require(is_allowed, action) };
-        Err(Problem::new(
-            StatusCode::FORBIDDEN,
-            format!("This workspace is defined in {place}. Change it there."),
-        ))
+        Err(defined_in("workspace", place))
     }
 
     /// The person who locked it.

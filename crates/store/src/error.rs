@@ -384,3 +384,23 @@ pub enum BackingError {
     #[error(transparent)]
     Store(#[from] Error),
 }
+
+/// Why the config file was not copied into the store. Nothing was changed.
+#[derive(Debug, thiserror::Error)]
+pub enum SyncError {
+    /// It would replace or delete something that was created through the API.
+    #[error("the config file conflicts with what was created through the API")]
+    Conflicts(Vec<Conflict>),
+    /// The store failed.
+    #[error(transparent)]
+    Store(#[from] Error),
+}
+
+/// One reason for [`SyncError::Conflicts`].
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Conflict {
+    /// The ID of the config file's object or workspace.
+    pub id: String,
+    /// The problem, then the fix.
+    pub message: String,
+}

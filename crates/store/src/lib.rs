@@ -67,24 +67,24 @@ pub use bucket::BucketSettings;
 pub use change::Change;
 pub use digest::{Digest, InvalidDigest};
 pub use error::{
-    AddStateError, BackingError, DatabaseFailure, Error, LockError, NotOwner, PushStateError, RecordError,
-    StateConflict,
+    AddStateError, BackingError, Conflict, DatabaseFailure, Error, LockError, NotOwner, PushStateError,
+    RecordError, StateConflict, SyncError,
 };
 pub use examine::{Examined, Problem, examine};
 pub use record::{
     Access, Actor, Agent, AgentDescription, AgentPool, AppliedSet, AskedStage, BackendLocation, Cancel,
     Cause, ChosenPool, Comment, Commit, ConfigurationPurpose, ConfigurationResult, ConfigurationStatus,
-    ConfigurationVersion, DRIFT_CHECK, Delivery, Destination, ExecutionMode, ForgeLinks, JobRecord,
-    JobUpdate, JournalEntry, Link, Lock, Membership, NamePattern, NewConfigurationVersion, NewRun,
-    NewStateVersion, NewWorkspace, Notification, OAuthClient, Object, ObjectData, ObjectFilter, Operation,
-    Organization, Origin, Page, PageRequest, PinnedCommit, PlanSummary, Policy, PolicyCheckRecord,
-    PolicyCounts, PolicyKind, PolicySet, PolicySetVersion, Project, PullRequestLink, Reach, RecordedOutputs,
-    Relink, ReservedTagKey, ReviewComparison, Run, RunEvent, RunFilter, RunOptions, RunTask, RunTrigger,
-    RunUpdate, SALT, Settings, SignIn, SigningKey, Slice, Source, SshKey, StateBinding, StateKeeper,
-    StateUpload, StateVersion, TagKind, TaskResult, TaskStatus, TaskTerms, Team, TeamAccess,
-    TeamProjectAccess, Token, Tracked, TrackedWrite, TriggeredBy, Variable, VariableCategory, VariableSet,
-    VariableValue, VcsRepo, Verdict, Visibility, Waiting, Workspace, WorkspaceFilter, WorkspaceOrder,
-    WorkspaceTask,
+    ConfigurationVersion, DRIFT_CHECK, Declared, Delivery, Destination, ExecutionMode, FileInventory,
+    ForgeLinks, JobRecord, JobUpdate, JournalEntry, Labels, Link, Lock, Membership, NamePattern,
+    NewConfigurationVersion, NewRun, NewStateVersion, NewWorkspace, Notification, OAuthClient, Object,
+    ObjectData, ObjectFilter, Operation, Organization, Origin, Page, PageRequest, PinnedCommit, PlanSummary,
+    Policy, PolicyCheckRecord, PolicyCounts, PolicyKind, PolicySet, PolicySetVersion, Project,
+    PullRequestLink, Reach, RecordedOutputs, Relink, ReservedTagKey, ReviewComparison, Run, RunEvent,
+    RunFilter, RunOptions, RunTask, RunTrigger, RunUpdate, SALT, Settings, SignIn, SigningKey, Slice, Source,
+    SshKey, StateBinding, StateKeeper, StateUpload, StateVersion, TagKind, TaskResult, TaskStatus, TaskTerms,
+    Team, TeamAccess, TeamProjectAccess, Token, Tracked, TrackedWrite, TriggeredBy, Variable,
+    VariableCategory, VariableSet, VariableValue, VcsRepo, Verdict, Visibility, Waiting, Workspace,
+    WorkspaceFilter, WorkspaceOrder, WorkspaceTask,
 };
 pub use record::{AuditCursor, AuditEntry, AuditEvent, AuditResource, InvalidAuditCursor};
 pub use restore::{Restoring, restore};
@@ -98,7 +98,7 @@ pub use state_file::{
 pub use storage::{
     Adoption, Candidate, ConfigStamp, Leadership, Lease, Member, Moved, Storage, move_storage, reseal,
 };
-pub use store::{Expired, Records, Store, Synced};
+pub use store::{Expired, FileWorkspaces, Records, Store, Synced};
 pub use sweep_lock::SweepLock;
 
 /// File work, away from the threads that drive everything else.

@@ -86,3 +86,11 @@ pub struct ConfigSettingChange {
     /// Whether the change takes effect only after a restart.
     pub needs_restart: bool,
 }
+
+/// Marks an object that the config file manages. The API cannot change it.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+pub struct FileDefinition {
+    /// Where it is defined, such as `signalbox.hcl:12`.
+    pub defined_at: String,
+}

@@ -79,7 +79,7 @@ pub use audit::{AuditEntry, AuditResource};
 pub use body::{Body, Comment, Data, Linked, LockReason, Misfit, Patch, Related, RelatedTo, read};
 pub use config::{
     ConfigAction, ConfigBlockChange, ConfigDiff, ConfigDiffRequest, ConfigSettingChange, ConfigStatus,
-    RejectedReload,
+    FileDefinition, RejectedReload,
 };
 pub use configuration_version::{
     ConfigurationVersion, ConfigurationVersionAttributes, ConfigurationVersionRelationships,

@@ -26,7 +26,7 @@ pub struct NotificationAttributes {
     pub destination_type: Text,
     /// Whether anything is sent.
     pub enabled: bool,
-    /// Where to.
+    /// Where to; only the scheme, host and port if the config file manages it.
     pub url: String,
     /// Always `null`: it is written and never read.
     pub token: Option<String>,
@@ -40,6 +40,9 @@ pub struct NotificationAttributes {
     pub created_at: Timestamp,
     /// When it last changed.
     pub updated_at: Timestamp,
+    /// Present if the config file manages it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub signalbox: Option<crate::FileDefinition>,
 }
 
 /// What came of a message.

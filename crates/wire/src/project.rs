@@ -59,6 +59,9 @@ pub struct ProjectAttributes {
     pub created_at: Timestamp,
     /// What the reader may do with it.
     pub permissions: Permissions,
+    /// Present if the config file manages it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub signalbox: Option<crate::FileDefinition>,
 }
 
 /// Which settings are of the project itself, and not those of its organization.

@@ -55,6 +55,9 @@ pub struct RunTaskAttributes {
     pub hmac_key: Option<String>,
     /// Whether it is asked in every workspace, and how.
     pub global_configuration: GlobalTask,
+    /// Present if the config file manages it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub signalbox: Option<crate::FileDefinition>,
 }
 
 /// How a run task is asked in every workspace.
@@ -115,6 +118,9 @@ pub struct WorkspaceTaskAttributes {
     pub stage: Text,
     /// At which stages.
     pub stages: Vec<Text>,
+    /// Present if the config file manages it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub signalbox: Option<crate::FileDefinition>,
 }
 
 /// What a run task in a workspace is linked to.

@@ -101,6 +101,9 @@ pub struct VariableSetAttributes {
     pub workspace_count: usize,
     /// How many projects it is given to.
     pub project_count: usize,
+    /// Present if the config file manages it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub signalbox: Option<crate::FileDefinition>,
 }
 
 /// What a variable set is linked to.

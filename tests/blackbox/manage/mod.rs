@@ -3,6 +3,7 @@
 mod api_command;
 mod audit;
 mod commands;
+mod config_file;
 mod pages;
 mod runs_and_states;
 

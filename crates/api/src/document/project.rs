@@ -4,8 +4,9 @@ use lifecycle::access::ProjectRights as Rights;
 use lifecycle::id::{OrganizationId, TagId};
 use store::{ExecutionMode, Object};
 use wire::{
-    OrganizationAttributes, Project, ProjectAttributes, ProjectRelationships, ProjectSettingOverwrites,
-    Relationship, Tag, TagAttributes, TagBinding, TagBindingAttributes, TagRelationships,
+    FileDefinition, OrganizationAttributes, Project, ProjectAttributes, ProjectRelationships,
+    ProjectSettingOverwrites, Relationship, Tag, TagAttributes, TagBinding, TagBindingAttributes,
+    TagRelationships,
 };
 
 use super::user::entropy;
@@ -17,6 +18,7 @@ pub(crate) struct View<'a> {
     pub(crate) default_mode: ExecutionMode,
     pub(crate) workspaces: u64,
     pub(crate) teams: u64,
+    pub(crate) definition: Option<FileDefinition>,
 }
 
 const PERMISSIONS: [(&str, Rights); 8] = [
@@ -35,7 +37,11 @@ pub(crate) fn resource(project: &Object<store::Project>, view: &View) -> Project
     let own = project.data.default_execution_mode;
     let is_default = project.id == project.organization.default_project();
     let may = |(name, right): (&'static str, Rights)| {
-        (name.into(), view.rights.contains(right) && !(is_default && right == Rights::DELETE))
+        let is_read_only = view.definition.is_some() && [Rights::UPDATE, Rights::DELETE].contains(&right);
+        (
+            name.into(),
+            view.rights.contains(right) && !is_read_only && !(is_default && right == Rights::DELETE),
+        )
     };
     let attributes = ProjectAttributes {
         name: project.name().to_owned(),
@@ -51,6 +57,7 @@ pub(crate) fn resource(project: &Object<store::Project>, view: &View) -> Project
         team_count: view.teams,
         created_at: project.created_at,
         permissions: PERMISSIONS.map(may).into(),
+        signalbox: view.definition.clone(),
     };
     let relationships = ProjectRelationships {
         organization: Relationship::one::<OrganizationAttributes>(view.organization),

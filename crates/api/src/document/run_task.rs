@@ -6,20 +6,18 @@ use engine::ShownRunTask;
 use jiff::Timestamp;
 use lifecycle::access::{Action, WorkspaceRights};
 use lifecycle::id::TaskStageId;
+use lifecycle::integration::enforcement_level as level;
 use lifecycle::{State, TaskStage};
 use store::{Object, Run, TaskResult, TaskStatus, TaskTerms, WorkspaceTask};
 use wire::{
-    GlobalTask, Identifier, OrganizationAttributes, Relationship, RunAttributes, RunTask, RunTaskAttributes,
-    RunTaskRelationships, TaskResultAttributes, TaskResultRelationships, TaskStageAttributes,
-    TaskStageRelationships, WorkspaceAttributes, WorkspaceTaskAttributes, WorkspaceTaskRelationships,
+    FileDefinition, GlobalTask, Identifier, OrganizationAttributes, Relationship, RunAttributes, RunTask,
+    RunTaskAttributes, RunTaskRelationships, TaskResultAttributes, TaskResultRelationships,
+    TaskStageAttributes, TaskStageRelationships, WorkspaceAttributes, WorkspaceTaskAttributes,
+    WorkspaceTaskRelationships,
 };
 
-const fn level(is_mandatory: bool) -> &'static str {
-    if is_mandatory { "mandatory" } else { "advisory" }
-}
-
 /// A run task of an organization.
-pub(crate) fn task(shown: &ShownRunTask, organization: &str) -> RunTask {
+pub(crate) fn task(shown: &ShownRunTask, organization: &str, definition: Option<FileDefinition>) -> RunTask {
     let ShownRunTask { task, url, workspace_tasks } = shown;
     let words = |terms: &TaskTerms| terms.stages.iter().map(|stage| stage.as_str().to_owned()).collect();
     let everywhere = task.data.everywhere.as_ref().or(task.data.disabled_terms.as_ref());
@@ -35,6 +33,7 @@ pub(crate) fn task(shown: &ShownRunTask, organization: &str) -> RunTask {
             stages: everywhere.map(words).unwrap_or_default(),
             enforcement_level: level(everywhere.is_some_and(|terms| terms.is_mandatory)).into(),
         },
+        signalbox: definition,
     };
     let workspace_tasks = workspace_tasks.iter().map(Identifier::of::<WorkspaceTaskAttributes>);
     let relationships = RunTaskRelationships {
@@ -47,12 +46,16 @@ pub(crate) fn task(shown: &ShownRunTask, organization: &str) -> RunTask {
 }
 
 /// A run task in a workspace.
-pub(crate) fn in_workspace(one: &Object<WorkspaceTask>) -> wire::WorkspaceTask {
+pub(crate) fn in_workspace(
+    one: &Object<WorkspaceTask>,
+    definition: Option<FileDefinition>,
+) -> wire::WorkspaceTask {
     let TaskTerms { stages, is_mandatory } = &one.data.terms;
     let attributes = WorkspaceTaskAttributes {
         enforcement_level: level(*is_mandatory).into(),
         stage: stages.first().map_or("", |stage| stage.as_str()).into(),
         stages: stages.iter().map(|stage| stage.as_str().into()).collect(),
+        signalbox: definition,
     };
     let relationships = WorkspaceTaskRelationships {
         task: Relationship::one::<RunTaskAttributes>(one.data.task),
@@ -167,9 +170,4 @@ pub(crate) fn result(
     wire::TaskResult::new(result.id, attributes)
         .related(TaskResultRelationships { task_stage: Relationship::one::<TaskStageAttributes>(stage) })
         .link("self", format!("/api/v2/task-results/{}", result.id))
-}
-
-/// The stage of that word.
-pub(crate) fn stage_named(word: &str) -> Option<TaskStage> {
-    TaskStage::ALL.into_iter().find(|stage| stage.as_str() == word)
 }

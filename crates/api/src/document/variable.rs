@@ -4,9 +4,9 @@ use engine::ShownVariable;
 use lifecycle::id::{PolicySetId, ProjectId, VariableId, VariableSetId, WorkspaceId};
 use store::{Object, Workspace};
 use wire::{
-    Identifier, OrganizationAttributes, PolicySetAttributes, ProjectAttributes, Relationship, Variable,
-    VariableAttributes, VariableRelationships, VariableSet, VariableSetAttributes, VariableSetRelationships,
-    WorkspaceAttributes,
+    FileDefinition, Identifier, OrganizationAttributes, PolicySetAttributes, ProjectAttributes, Relationship,
+    Variable, VariableAttributes, VariableRelationships, VariableSet, VariableSetAttributes,
+    VariableSetRelationships, WorkspaceAttributes,
 };
 
 use super::user::entropy;
@@ -64,6 +64,7 @@ pub(crate) fn set(
     organization: &str,
     variables: &[VariableId],
     given_to: &[String],
+    definition: Option<FileDefinition>,
 ) -> VariableSet {
     let workspaces: Vec<WorkspaceId> = given_to.iter().filter_map(|id| id.parse().ok()).collect();
     let projects: Vec<ProjectId> = given_to.iter().filter_map(|id| id.parse().ok()).collect();
@@ -76,6 +77,7 @@ pub(crate) fn set(
         var_count: variables.len(),
         workspace_count: workspaces.len(),
         project_count: projects.len(),
+        signalbox: definition,
     };
     let organization = Relationship::one::<OrganizationAttributes>(organization);
     let parent = match set.parent.parse::<ProjectId>() {

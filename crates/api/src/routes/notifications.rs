@@ -3,9 +3,9 @@
 use engine::{NotificationChange, ShownNotification};
 use lifecycle::access::{Action, ProjectRights};
 use lifecycle::id::{OrganizationId, ProjectId, WorkspaceId};
-use store::{Delivery, Destination, Notification, Object, ObjectFilter};
+use store::{Delivery, Notification, Object, ObjectFilter};
 use wire::{
-    Body, DeliveryResponse, Identifier, NotificationAttributes, NotificationRelationships,
+    Body, DeliveryResponse, FileDefinition, Identifier, NotificationAttributes, NotificationRelationships,
     NotificationSettings, One, Patch, ProjectAttributes, Relationship, WorkspaceAttributes,
 };
 
@@ -60,7 +60,11 @@ fn response(url: &str, delivery: &Delivery) -> Option<DeliveryResponse> {
     })
 }
 
-fn document(shown: &ShownNotification, deliveries: &[Delivery]) -> wire::Notification {
+fn document(
+    shown: &ShownNotification,
+    deliveries: &[Delivery],
+    definition: Option<FileDefinition>,
+) -> wire::Notification {
     let ShownNotification { notification, url } = shown;
     let data = &notification.data;
     let attributes = NotificationAttributes {
@@ -74,6 +78,7 @@ fn document(shown: &ShownNotification, deliveries: &[Delivery]) -> wire::Notific
         delivery_responses: deliveries.iter().filter_map(|delivery| response(url, delivery)).collect(),
         created_at: notification.created_at,
         updated_at: notification.updated_at,
+        signalbox: definition,
     };
     let parent = match notification.parent.parse::<ProjectId>() {
         Ok(project) => Identifier::of::<ProjectAttributes>(project),
@@ -92,7 +97,7 @@ impl Reader {
     async fn notification(&self, one: Object<Notification>) -> Result<wire::Notification> {
         let deliveries = self.api.store().deliveries_of(one.id).await?;
         let shown = self.api.engine().shown_notification(one).await?;
-        Ok(document(&shown, &deliveries))
+        Ok(document(&shown, &deliveries, self.definition(shown.notification.id)))
     }
 
     async fn notifications_in(
@@ -125,20 +130,13 @@ fn change_of(settings: NotificationSettings) -> Result<NotificationChange> {
     let destination = match destination_type {
         Patch::Keep | Patch::Clear => None,
         Patch::Set(word) => Some(match word.as_str() {
-            "generic" => Destination::Generic,
-            "slack" => Destination::Slack,
             "email" | "microsoft-teams" => {
                 let why = format!(
                     "nothing is sent to {word}: generic sends JSON to any address, slack a text to a channel"
                 );
                 return Err(refused("destination-type", &why));
             }
-            _ => {
-                return Err(refused(
-                    "destination-type",
-                    &format!("{word:.40?} is neither generic nor slack"),
-                ));
-            }
+            _ => word.parse().map_err(|why| refused("destination-type", &format!("{word:.40?} {why}")))?,
         }),
     };
     Ok(NotificationChange {

@@ -5,6 +5,7 @@ use std::collections::HashMap;
 use lifecycle::OrganizationRights;
 use lifecycle::access::ProjectRights;
 use lifecycle::id::ProjectId;
+use lifecycle::names::check_project_name;
 use store::{
     ExecutionMode, Object, ObjectFilter, PageRequest, Project, Relink, TeamProjectAccess, WorkspaceFilter,
     WorkspaceOrder,
@@ -78,6 +79,7 @@ impl Reader {
                 default_mode: directory.organization_execution_mode(one.organization),
                 workspaces,
                 teams,
+                definition: self.definition(one.id),
             };
             documents.push(project::resource(one, &view));
         }
@@ -117,15 +119,6 @@ async fn list(on: OnOrganization, ask: Ask) -> Result<Page<ProjectAttributes>> {
     Ok(ask.paged(found.total, on.reader.project_documents(&found.items).await?))
 }
 
-/// A name of a project may have spaces in it.
-fn check_name(name: &str) -> Result<()> {
-    let is_fit = |char: char| char.is_alphanumeric() || "-_ ".contains(char);
-    match name.chars().count() {
-        3..=40 if name.chars().all(is_fit) && name.trim() == name => Ok(()),
-        _ => Err(refused("name", "a project's name has 3 to 40 letters, digits, spaces, - and _")),
-    }
-}
-
 /// What the settings make of a project.
 fn apply(
     settings: ProjectSettings,
@@ -148,7 +141,7 @@ fn apply(
         return Err(refused("auto-destroy-activity-duration", "auto-destroy is not supported"));
     }
     *name = new_name.apply(name.take());
-    check_name(name.as_deref().unwrap_or_default())?;
+    check_project_name(name.as_deref().unwrap_or_default()).map_err(|rule| refused("name", rule))?;
     data.description = description.apply(Some(std::mem::take(&mut data.description))).unwrap_or_default();
     data.default_execution_mode = match default_execution_mode {
         Patch::Keep => data.default_execution_mode,

@@ -3,7 +3,7 @@
 use engine::RunTaskChange;
 use lifecycle::access::Action;
 use lifecycle::id::RunTaskId;
-use lifecycle::{OrganizationRights, TaskStage};
+use lifecycle::{OrganizationRights, TaskStage, integration};
 use store::{Object, ObjectFilter, RunTask, TaskTerms, WorkspaceTask};
 use wire::{
     Body, GlobalTask, Included, One, Patch, RunTaskAttributes, RunTaskSettings, WorkspaceTaskAttributes,
@@ -61,7 +61,11 @@ impl Reader {
     async fn run_task(&self, task: Object<RunTask>) -> Result<wire::RunTask> {
         let organization = self.user.directory.organization_name(task.organization).to_owned();
         let shown = self.api.engine().shown_run_task(task).await?;
-        Ok(run_task::task(&shown, &organization))
+        Ok(run_task::task(&shown, &organization, self.definition(shown.task.id)))
+    }
+
+    fn workspace_task(&self, one: &Object<WorkspaceTask>) -> wire::WorkspaceTask {
+        run_task::in_workspace(one, self.definition(one.id))
     }
 }
 
@@ -79,7 +83,7 @@ impl Reader {
             let Ok(workspace) = one.parent.parse() else { continue };
             let workspace = self.api.store().workspace(workspace).await?;
             if self.user.access(&workspace).allows(Action::Read) {
-                seen.push(run_task::in_workspace(&one));
+                seen.push(self.workspace_task(&one));
                 if include.has("workspace_tasks.workspace") {
                     included.add(&self.workspace_resource(&workspace).await?);
                 }
@@ -94,17 +98,15 @@ impl Reader {
 
 fn stages(place: &str, words: &[String]) -> Result<Vec<TaskStage>> {
     let stage = |word: &String| {
-        let all = TaskStage::ALL.map(TaskStage::as_str).join(", ");
-        run_task::stage_named(word).ok_or_else(|| refused(place, &format!("{word:.40?} is none of {all}")))
+        integration::task_stage(word).map_err(|why| refused(place, &format!("{word:.40?} {why}")))
     };
     words.iter().map(stage).collect()
 }
 
 fn is_mandatory(place: &str, level: &str) -> Result<bool> {
     match level {
-        "mandatory" => Ok(true),
-        "advisory" | "" => Ok(false),
-        _ => Err(refused(place, &format!("{level:.40?} is neither advisory nor mandatory"))),
+        "" => Ok(false),
+        _ => integration::is_mandatory(level).map_err(|why| refused(place, &format!("{level:.40?} {why}"))),
     }
 }
 
@@ -145,7 +147,7 @@ fn change_of(settings: RunTaskSettings) -> Result<RunTaskChange> {
 /// What a body makes of the terms on which a task is asked.
 fn terms(settings: WorkspaceTaskSettings, before: Option<TaskTerms>) -> Result<TaskTerms> {
     let WorkspaceTaskSettings { enforcement_level, stage, stages: all } = settings;
-    let before = before.unwrap_or(TaskTerms { stages: vec![TaskStage::PostPlan], is_mandatory: false });
+    let before = before.unwrap_or_default();
     let given = all.apply(None).filter(|all| !all.is_empty()).or_else(|| Some(vec![stage.apply(None)?]));
     let asked = match given {
         Some(words) => stages("stages", &words)?,
@@ -210,7 +212,7 @@ async fn list_workspaces(on: OnRunTask, ask: Ask) -> Result<Page<WorkspaceTaskAt
 async fn list_in_workspace(on: OnWorkspace, ask: Ask) -> Result<Page<WorkspaceTaskAttributes>> {
     let within = ObjectFilter::within(on.workspace.id);
     let found = on.reader.api.store().objects::<WorkspaceTask>(&within, ask.page).await?;
-    Ok(ask.paged(found.total, found.items.iter().map(run_task::in_workspace).collect()))
+    Ok(ask.paged(found.total, found.items.iter().map(|one| on.reader.workspace_task(one)).collect()))
 }
 
 async fn attach(
@@ -223,11 +225,11 @@ async fn attach(
     let task = identity(ask.body.data.relationships.id("task").ok_or_else(missing)?)?;
     let terms = terms(ask.body.data.attributes, None)?;
     let made = on.reader.api.engine().attach_run_task(&on.workspace, task, terms).await?;
-    Ok(Created(run_task::in_workspace(&made).into()))
+    Ok(Created(on.reader.workspace_task(&made).into()))
 }
 
 async fn read_in_workspace(on: OnWorkspaceTask, _: Ask) -> Result<One<WorkspaceTaskAttributes>> {
-    Ok(run_task::in_workspace(&on.task).into())
+    Ok(on.reader.workspace_task(&on.task).into())
 }
 
 async fn change_in_workspace(
@@ -240,7 +242,7 @@ async fn change_in_workspace(
         Ok(())
     };
     let changed = on.reader.api.engine().alter(on.task.id, change).await?;
-    Ok(run_task::in_workspace(&changed).into())
+    Ok(on.reader.workspace_task(&changed).into())
 }
 
 async fn detach(on: OnWorkspaceTask, _: Ask) -> Result<NoContent> {

@@ -2,9 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use engine::{LONGEST_TAG, is_tag_key};
 use lifecycle::OrganizationRights;
 use lifecycle::id::{OrganizationId, TagId};
+use lifecycle::names::{LONGEST_TAG, is_tag_key, is_tag_value};
 use store::{Relink, TagKind};
 use wire::{EffectiveTagBindingAttributes, Many, RelatedTo, TagAttributes, TagBindingAttributes};
 
@@ -65,7 +65,7 @@ pub(super) fn bindings(related: &RelatedTo) -> Result<BTreeMap<String, String>> 
         if key.is_empty() {
             return Err(at("a tag needs a key".to_owned()));
         }
-        if !is_tag_key(key) || value.len() > LONGEST_TAG {
+        if !is_tag_key(key) || !is_tag_value(value) {
             return Err(at(format!(
                 "{key:.40?} is not a tag: it has at most {LONGEST_TAG} characters and no comma"
             )));

@@ -4,6 +4,7 @@ use engine::ShownVariable;
 use lifecycle::OrganizationRights;
 use lifecycle::access::Action;
 use lifecycle::id::{ProjectId, VariableId, VariableSetId, WorkspaceId};
+use lifecycle::names::check_title;
 use store::{Link, Object, ObjectFilter, Relink, Variable, VariableSet};
 use wire::{
     Body, Included, Many, One, Related, RelatedTo, VariableAttributes, VariableSetAttributes,
@@ -84,7 +85,8 @@ impl Reader {
             let variables = store.all_matching::<Variable>(&ObjectFilter::within(set.id)).await?;
             let ids: Vec<VariableId> = variables.iter().map(|one| one.id).collect();
             let to = given_to.get(&set.id.to_string()).map(Vec::as_slice).unwrap_or_default();
-            documents.push(variable::set(set, directory.organization_name(set.organization), &ids, to));
+            let organization = directory.organization_name(set.organization);
+            documents.push(variable::set(set, organization, &ids, to, self.definition(set.id)));
             if include.has("vars") {
                 let shown = variables.iter().map(ShownVariable::from);
                 shown.for_each(|one| included.add(&variable::of_set(set.id, &one)));
@@ -161,10 +163,8 @@ fn apply(
 ) -> Result<()> {
     let VariableSetSettings { name: new_name, description, global, priority } = settings;
     *name = new_name.apply(name.take());
-    let length = name.as_deref().unwrap_or_default().trim().chars().count();
-    if !(1..=90).contains(&length) {
-        return Err(refused("name", "Name can't be blank: a variable set has a name of 1 to 90 characters"));
-    }
+    check_title("variable set", name.as_deref().unwrap_or_default())
+        .map_err(|rule| refused("name", &format!("Name can't be blank: {rule}")))?;
     data.description = description.apply(Some(std::mem::take(&mut data.description))).unwrap_or_default();
     data.global = global.apply(Some(data.global)).unwrap_or_default();
     if data.global && parent.parse::<ProjectId>().is_ok() {

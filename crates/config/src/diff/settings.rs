@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use jiff::SignedDuration;
 use lifecycle::CommandOptions;
+use lifecycle::integration::{TaskTerms, enforcement_level};
 use lifecycle::retention::Retention;
 use serde::Serialize;
 use serde_json::Value;
@@ -20,6 +21,7 @@ use crate::model::{
     Config, EngineChoice, EngineConfig, GitSource, OidcConfig, PolicySetConfig, PolicySource, ServerConfig,
     Source, TlsConfig, WorkspaceConfig,
 };
+use crate::objects::{AttachedTask, NotificationConfig, ProjectConfig, RunTaskConfig, VariableSetConfig};
 use crate::sensitive::Sensitive;
 use crate::storage::{BucketConfig, ClusterConfig};
 use crate::values::{HttpHost, Pattern, TokenDigest};
@@ -96,6 +98,28 @@ impl Block {
         }
     }
 
+    fn notification(&mut self, notification: &NotificationConfig) {
+        let NotificationConfig { name, destination, enabled, url, token, triggers, defined_at: _ } =
+            notification;
+        self.show(&format!("notification.{name}.type"), destination);
+        self.show(&format!("notification.{name}.enabled"), enabled);
+        self.hide(&format!("notification.{name}.url"), url.expose());
+        self.hide(&format!("notification.{name}.token"), token.as_ref().map(Sensitive::expose));
+        self.show(&format!("notification.{name}.triggers"), triggers);
+    }
+
+    fn terms(&mut self, prefix: &str, TaskTerms { stages, is_mandatory }: &TaskTerms) {
+        self.show(&format!("{prefix}stages"), stages);
+        self.show(&format!("{prefix}enforcement_level"), enforcement_level(*is_mandatory));
+    }
+
+    /// Every reader of a workspace sees its tags, so their values are shown.
+    fn tags(&mut self, tags: &BTreeMap<String, String>) {
+        self.0.extend(
+            tags.iter().map(|(key, value)| (format!("tags.{key}"), Value::from(&**value).to_string())),
+        );
+    }
+
     fn kubernetes(&mut self, settings: &KubernetesConfig) {
         let KubernetesConfig { namespace, pod_template, address, max_jobs, start_time_limit, kubeconfig } =
             settings;
@@ -161,6 +185,9 @@ pub(super) fn of_config(config: &Config) -> BTreeMap<String, BTreeMap<String, St
         agent_pools,
         connections,
         policy_sets,
+        projects,
+        variable_sets,
+        run_tasks,
         workspaces,
     } = config;
     let mut blocks = BTreeMap::from([("server".to_owned(), of_server(server))]);
@@ -200,6 +227,15 @@ pub(super) fn of_config(config: &Config) -> BTreeMap<String, BTreeMap<String, St
     }
     for (name, one) in policy_sets {
         add(format!("policy_set.{name}"), &|block| policy_set(one, block));
+    }
+    for (name, one) in projects {
+        add(format!("project.{name}"), &|block| project(one, block));
+    }
+    for (name, one) in variable_sets {
+        add(format!("variable_set.{name}"), &|block| variable_set(one, block));
+    }
+    for (name, one) in run_tasks {
+        add(format!("run_task.{name}"), &|block| run_task(one, block));
     }
     for (name, one) in workspaces {
         add(format!("workspace.{name}"), &|block| workspace(one, &server.retention, block));
@@ -371,6 +407,44 @@ fn policy_set(set: &PolicySetConfig, block: &mut Block) {
     block.show("http_hosts", http_hosts.iter().map(HttpHost::as_str).collect::<Vec<_>>());
 }
 
+fn project(project: &ProjectConfig, block: &mut Block) {
+    let ProjectConfig { description, tags, variable_sets, notifications, defined_at: _ } = project;
+    block.hide("description", description);
+    block.tags(tags);
+    block.show("variable_sets", variable_sets);
+    notifications.iter().for_each(|one| block.notification(one));
+}
+
+fn variable_set(set: &VariableSetConfig, block: &mut Block) {
+    let VariableSetConfig {
+        description,
+        global,
+        priority,
+        variables,
+        sensitive_variables,
+        environment,
+        sensitive_environment,
+        defined_at: _,
+    } = set;
+    block.hide("description", description);
+    block.show("global", global);
+    block.show("priority", priority);
+    block.map("variables", variables);
+    block.sensitive("sensitive_variables", sensitive_variables);
+    block.map("environment", environment);
+    block.sensitive("sensitive_environment", sensitive_environment);
+}
+
+fn run_task(task: &RunTaskConfig, block: &mut Block) {
+    let RunTaskConfig { description, enabled, url, hmac_key, global, terms, defined_at: _ } = task;
+    block.hide("description", description);
+    block.show("enabled", enabled);
+    block.hide("url", url.expose());
+    block.hide("hmac_key", hmac_key.as_ref().map(Sensitive::expose));
+    block.show("global", global);
+    block.terms("", terms);
+}
+
 fn workspace(workspace: &WorkspaceConfig, default_retention: &Retention, block: &mut Block) {
     let WorkspaceConfig {
         name: _,
@@ -395,7 +469,21 @@ fn workspace(workspace: &WorkspaceConfig, default_retention: &Retention, block: 
         vcs,
         schedules,
         drift_detection,
+        project,
+        tags,
+        tag_names,
+        variable_sets,
+        notifications,
+        run_tasks,
     } = workspace;
+    block.show("project", project);
+    block.tags(tags);
+    block.show("tag_names", tag_names);
+    block.show("variable_sets", variable_sets);
+    notifications.iter().for_each(|one| block.notification(one));
+    for AttachedTask { task, terms, defined_at: _ } in run_tasks {
+        block.terms(&format!("run_task.{task}."), terms);
+    }
     block.hide("description", description);
     match source {
         Some(Source::Git(git)) => block.git(git),

@@ -12,12 +12,16 @@ use crate::node::{Entry, Node, Value};
 use crate::schema::WORKSPACE_DEFAULTS;
 
 /// Maps that are merged by key. The maps of one group share their keys.
-const MERGED: [&[&str]; 4] = [
+const MERGED: [&[&str]; 5] = [
     &["variables", "sensitive_variables"],
     &["environment", "sensitive_environment"],
     &["backend_config", "sensitive_backend_config"],
     &["access"],
+    &["tags"],
 ];
+
+/// Blocks that replace only the inherited block of the same name.
+const NAMED: [&str; 3] = ["schedule", "notification", "run_task"];
 
 /// Attributes that exclude each other, so setting one overrides both.
 const ALTERNATIVES: [&str; 2] = ["terraform", "terraform_version"];
@@ -101,7 +105,7 @@ fn inherit<'a>(mut own: Fields<'a>, mut defaults: Fields<'a>) -> Fields<'a> {
         }
     }
     let identity = |block: &'a Block<'a>| match block.kind.as_str() {
-        "schedule" => ("schedule", block.labels.first().map(hcl_reader::Word::as_str)),
+        kind if NAMED.contains(&kind) => (kind, block.labels.first().map(hcl_reader::Word::as_str)),
         kind => (kind, None),
     };
     let replaced: HashSet<_> = own.blocks.iter().copied().map(identity).collect();

@@ -1,10 +1,13 @@
+use std::path::Path;
+
 use hcl_reader::Block;
+use lifecycle::names::{check_project_name, check_title};
 
 use crate::context::{Context, Issue, Names, Span};
 use crate::diagnostic::Code;
 use crate::fields::Fields;
 use crate::suggest::quoted;
-use crate::text::{FromText, Name};
+use crate::text::{Fault, FromText, Line, Name};
 
 /// The only label of a block that needs exactly one.
 pub(crate) fn only_label<'a>(
@@ -46,7 +49,7 @@ pub(super) fn register_name(
     names: &mut Names,
     context: &mut Context<'_>,
 ) {
-    if let Err(fault) = Name::from_text(name, context.base) {
+    if let Err(fault) = check_name(kind, name, context.base) {
         let message = format!("invalid {} {}: {}", quoted(kind), quoted(name), fault.what);
         context.report(Issue::error(Code::InvalidValue, &span, message).help(fault.help));
     }
@@ -63,6 +66,19 @@ pub(super) fn register_name(
         return;
     }
     names.insert(name.to_owned(), span);
+}
+
+/// Objects that the API can create too follow its rules.
+fn check_name(kind: &str, name: &str, base: &Path) -> Result<(), Fault> {
+    let fault = |rule: &str| Fault::new(rule, "choose another name");
+    match kind {
+        "project" => check_project_name(name).map_err(fault),
+        "variable_set" | "notification" => {
+            check_title(&kind.replace('_', " "), name).map_err(|rule| fault(&rule))?;
+            Line::from_text(name, base).map(drop)
+        }
+        _ => Name::from_text(name, base).map(drop),
+    }
 }
 
 /// The block of this name, of which there may be one.

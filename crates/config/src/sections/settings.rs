@@ -49,7 +49,7 @@ pub(crate) type Values =
 /// Keeps what stands in sensitive attributes out of what is shown. Keys and calls stay: they say where to look.
 pub(super) fn hide_sensitive_literals(block: &Block<'_>, context: &mut Context<'_>) {
     block.body.blocks.iter().for_each(|inner| hide_sensitive_literals(inner, context));
-    let sensitive = |attribute: &&Attribute<'_>| attribute.name.as_str().starts_with("sensitive_");
+    let sensitive = |attribute: &&Attribute<'_>| is_sensitive(block.kind.as_str(), attribute.name.as_str());
     for attribute in block.body.attributes.iter().filter(sensitive) {
         context.secret(&attribute.value.span);
     }
@@ -58,6 +58,17 @@ pub(super) fn hide_sensitive_literals(block: &Block<'_>, context: &mut Context<'
             Kind::Map(entries) => entries.iter().for_each(|entry| hide_unless_read(&entry.value, context)),
             _ => hide_unless_read(&attribute.value, context),
         }
+    }
+}
+
+/// In a block with a URL and a key, an unknown attribute may be one of those, misspelled.
+fn is_sensitive(block: &str, attribute: &str) -> bool {
+    match block {
+        "notification" => !["type", "triggers", "enabled"].contains(&attribute),
+        "run_task" => {
+            !["description", "enabled", "global", "stages", "enforcement_level"].contains(&attribute)
+        }
+        _ => attribute.starts_with("sensitive_"),
     }
 }
 
@@ -128,7 +139,7 @@ pub(crate) fn environment(
     )
 }
 
-fn entries<'f>(fields: &'f Fields<'_>, name: &str, context: &mut Context<'_>) -> &'f [Entry] {
+pub(super) fn entries<'f>(fields: &'f Fields<'_>, name: &str, context: &mut Context<'_>) -> &'f [Entry] {
     match fields.node(name) {
         None => &[],
         Some(Node { value: Value::Map(entries), .. }) => entries,

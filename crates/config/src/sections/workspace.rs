@@ -11,12 +11,17 @@ use super::connection::Connections;
 use super::defaults::{Defaults, with_defaults};
 use super::engine::choice;
 use super::for_each::{Instance, expand};
+use super::notification::notifications;
+use super::project::selected_project;
 use super::relations::{Trigger, refuse_circles, remote_state_consumers, run_triggers};
 use super::retention::retention;
+use super::run_task::{RunTasks, attached_tasks};
 use super::schedules::{drift_detection, schedules};
 use super::settings::{environment, hide_sensitive_literals, variables, warn_about_variables_set_twice};
 use super::source::source;
+use super::tags::{tag_names, tags};
 use super::team::unknown;
+use super::variable_set::attached_sets;
 use super::vcs::vcs;
 use crate::context::{Context, Issue, Scope, Span};
 use crate::decode::{Decode, mismatch};
@@ -31,6 +36,14 @@ use crate::text::Line;
 
 /// After this many errors in generated or inheriting workspaces, the rest are not read.
 const MAX_FAILED: usize = 1_000;
+
+/// What workspaces take from other blocks.
+pub(crate) struct Shared<'a> {
+    /// Applies where they set none.
+    pub(crate) retention: Retention,
+    pub(crate) connections: &'a Connections,
+    pub(crate) run_tasks: &'a RunTasks,
+}
 
 /// The workspaces of all files, before their settings are read.
 pub(crate) struct Workspaces<'a> {
@@ -49,11 +62,10 @@ impl<'a> Workspaces<'a> {
         Self { defaults: Defaults::new(defaults, blocks, context), instances: expand(blocks, context) }
     }
 
-    /// Reads their settings. `retention` applies where they set none.
+    /// Reads their settings.
     pub(crate) fn read(
         self,
-        retention: Retention,
-        connections: &Connections,
+        shared: &Shared<'_>,
         context: &mut Context<'_>,
     ) -> IndexMap<String, WorkspaceConfig> {
         let mut all = IndexMap::with_capacity(self.instances.len());
@@ -75,9 +87,7 @@ impl<'a> Workspaces<'a> {
             let is_setting = |name: &str| !matches!(name, "for_each" | "name");
             let fields = Fields::read_some(&block.body, subject, &span, &WORKSPACE, is_setting, context);
             let fields = with_defaults(fields, &defaults, context);
-            if let Some(workspace) =
-                workspace(&name, &span, &fields, retention, connections, &mut triggers, context)
-            {
+            if let Some(workspace) = workspace(&name, &span, &fields, shared, &mut triggers, context) {
                 all.entry(name).or_insert(workspace);
             }
             if is_shared {
@@ -94,13 +104,12 @@ fn workspace(
     name: &str,
     span: &Span,
     fields: &Fields<'_>,
-    default: Retention,
-    connections: &Connections,
+    shared: &Shared<'_>,
     triggers: &mut Vec<Trigger>,
     context: &mut Context<'_>,
 ) -> Option<WorkspaceConfig> {
     let mut source = source(name, fields, context);
-    let vcs = vcs(fields, source.as_mut().map(|(source, _)| source), connections, context);
+    let vcs = vcs(fields, source.as_mut().map(|(source, _)| source), shared.connections, context);
     let (schedules, drift_detection) = (schedules(fields, context), drift_detection(fields, context));
     let (variables, sensitive_variables) = variables(fields, context);
     let (environment, sensitive_environment) = environment(fields, context);
@@ -114,7 +123,11 @@ fn workspace(
     let renamed_from = fields.optional("renamed_from", context);
     let run_triggers = run_triggers(name, fields, triggers, context);
     let remote_state_consumers = remote_state_consumers(fields, context);
-    let retention = retention(fields, default, context);
+    let retention = retention(fields, shared.retention, context);
+    let (project, variable_sets) = (selected_project(fields, context), attached_sets(fields, context));
+    let (tags, tag_names) = (tags(fields, context), tag_names(fields, context));
+    let notifications = notifications(fields, context);
+    let run_tasks = attached_tasks(fields, shared.run_tasks, context);
     // last: whatever else is wrong was reported
     let (source, working_directory) = source?;
     Some(WorkspaceConfig {
@@ -139,6 +152,12 @@ fn workspace(
         vcs,
         schedules,
         drift_detection,
+        project,
+        tags,
+        tag_names,
+        variable_sets,
+        notifications,
+        run_tasks,
         defined_at: context.defined_at(span),
     })
 }

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use config::{Config, SystemHost};
+use config::Config;
 use lifecycle::AccessLevel;
 use serde_json::json;
 
@@ -158,11 +158,17 @@ fn null_removes_an_inherited_setting_key_or_block() {
 #[test]
 fn the_shipped_example_has_fifty_workspaces_in_few_lines() {
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../config/fifty-workspaces.hcl");
-    assert!(std::fs::read_to_string(&path).unwrap().lines().count() <= 45);
-    let loaded = Config::load(&path, &SystemHost).unwrap();
+    let text = std::fs::read_to_string(&path).unwrap();
+    assert!(text.lines().count() <= 60);
+    let mut host = crate::common::FakeHost::new();
+    host.env.insert("DD_API_KEY".into(), "key".into());
+    host.env.insert("SLACK_WEBHOOK_URL".into(), "https://chat.example.com/hook".into());
+    let loaded = Config::parse(&text, &path, &host).unwrap();
+    assert_eq!((loaded.config.projects.len(), loaded.config.variable_sets.len()), (2, 1));
     assert!(loaded.warnings.is_empty(), "{}", loaded.warnings);
     let workspaces = loaded.config.workspaces;
     assert_eq!(workspaces.len(), 50);
+    assert!(workspaces.values().all(|one| one.project.is_some() && one.notifications.len() == 1));
     let (prod, dev) = (&workspaces["billing-prod-eu"], &workspaces["billing-dev"]);
     assert_eq!((prod.auto_apply, dev.auto_apply), (false, true));
     assert_eq!(

@@ -22,7 +22,7 @@ use crate::directory::Directory;
 use crate::fault;
 use crate::upkeep::leftovers::{clean_up_after_final_runs, clean_up_again};
 use crate::upkeep::retention::sweep;
-use crate::workspaces::sync::sync_workspaces;
+use crate::workspaces::sync::sync;
 
 /// Supervises the actors of the workspaces: one for each that has a run which is not over, from the moment at which it has
 /// one. Owns the execution slots.
@@ -233,7 +233,7 @@ impl WorkspacesState {
 
     /// Brings the workspaces in line with the configuration.
     async fn sync(&mut self) {
-        match sync_workspaces(&self.context).await {
+        match sync(&self.context).await {
             Ok(()) => self.sync_due = false,
             // what is there works on; the reconciler tries again
             Err(error) => tracing::error!(%error, "the configuration can't be taken over yet; trying again"),

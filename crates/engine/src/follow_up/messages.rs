@@ -8,19 +8,6 @@ use store::{Delivery, Destination, JournalEntry, Notification, Object, ObjectFil
 
 use crate::context::Context;
 
-/// The events that a notification can subscribe to, by their names in the API.
-pub(crate) const TRIGGERS: [&str; 9] = [
-    "run:created",
-    "run:planning",
-    "run:needs_attention",
-    "run:applying",
-    "run:completed",
-    "run:errored",
-    "assessment:drifted",
-    "assessment:failed",
-    "assessment:check_failure",
-];
-
 /// Which moment an entry of the journal is, with what is said of it.
 fn moment(entry: &JournalEntry, facts: Facts) -> Option<(&'static str, &'static str)> {
     let is_new_state = entry.from.is_none_or(|from| from.name() != entry.to.name());

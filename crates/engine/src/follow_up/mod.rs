@@ -29,7 +29,7 @@ use tokio::task::AbortHandle;
 use crate::automation::drift;
 use crate::context::Context;
 
-pub(crate) use messages::{TRIGGERS, send, verification};
+pub(crate) use messages::{send, verification};
 
 /// Entries of the journal that are read at once.
 const ENTRIES: u32 = 100;

@@ -6,6 +6,7 @@
 mod agent_pools;
 mod backing;
 mod comments;
+mod file_managed;
 mod notifications;
 mod oauth_clients;
 mod objects;
@@ -32,7 +33,6 @@ pub use notifications::{NotificationChange, ShownNotification};
 pub use oauth_clients::OAuthClientChange;
 pub use policies::{MAX_POLICY, enforcement_level};
 pub use run_tasks::{RunTaskChange, ShownRunTask, TaskAnswer};
-pub use tags::{LONGEST_TAG, is_tag_key};
 pub use teams::membership_id;
 pub use tokens::TokenRequest;
 pub use variables::{ShownVariable, VariableChange};

@@ -1,10 +1,11 @@
 //! Notifications: who is told what happens to runs.
 
 use lifecycle::id::{NotificationId, OrganizationId};
+use lifecycle::{integration, names};
 use store::{Delivery, Destination, Notification, Object};
 use url::Url;
 
-use crate::follow_up::{TRIGGERS, send, verification};
+use crate::follow_up::{send, verification};
 use crate::{Engine, Refusal};
 
 /// What a request makes of a notification. `None` is what it says nothing of.
@@ -29,7 +30,7 @@ pub struct NotificationChange {
 pub struct ShownNotification {
     /// Its record.
     pub notification: Object<Notification>,
-    /// Where to.
+    /// Where to; only the scheme, host and port for one of the config file.
     pub url: String,
 }
 
@@ -46,7 +47,11 @@ impl Engine {
         &self,
         notification: Object<Notification>,
     ) -> Result<ShownNotification, store::Error> {
-        let url = self.context.reveal(notification.data.url).await?;
+        let mut url = self.context.reveal(notification.data.url).await?;
+        if self.defined_at(notification.id).is_some() {
+            // the operator's secret, which a workspace's admins did not enter
+            url = url.parse::<Url>().map(|url| url.origin().ascii_serialization()).unwrap_or_default();
+        }
         Ok(ShownNotification { notification, url })
     }
 
@@ -88,6 +93,8 @@ impl Engine {
         notification: &Object<Notification>,
         change: NotificationChange,
     ) -> Result<Object<Notification>, Refusal> {
+        // before the test message, which would go to the new URL
+        self.refuse_file_managed(notification.id)?;
         let mut data = notification.data.clone();
         if change.destination.is_some_and(|destination| destination != data.destination) {
             return Err(invalid(
@@ -150,30 +157,19 @@ impl Engine {
 }
 
 fn name(name: &str) -> Result<String, Refusal> {
-    match name.trim().chars().count() {
-        1..=90 => Ok(name.trim().to_owned()),
-        _ => Err(invalid(
-            "/data/attributes/name",
-            "Name can't be blank: a notification has a name of 1 to 90 characters",
-        )),
-    }
+    names::check_title("notification", name)
+        .map_err(|rule| invalid("/data/attributes/name", format!("Name can't be blank: {rule}")))?;
+    Ok(name.trim().to_owned())
 }
 
 pub(super) fn check_url(url: &str) -> Result<&str, Refusal> {
-    match url.parse::<Url>() {
-        Ok(parsed) if matches!(parsed.scheme(), "http" | "https") && parsed.has_host() => Ok(url),
-        Ok(_) | Err(_) => {
-            Err(invalid("/data/attributes/url", "an address that begins with https:// or http:// is needed"))
-        }
-    }
+    integration::check_url(url).map(|()| url).map_err(|rule| invalid("/data/attributes/url", rule))
 }
 
 fn check_triggers(triggers: Vec<String>) -> Result<Vec<String>, Refusal> {
-    match triggers.iter().find(|trigger| !TRIGGERS.contains(&trigger.as_str())) {
-        None => Ok(triggers),
-        Some(unknown) => {
-            let detail = format!("{unknown:.60?} is none of {}", TRIGGERS.join(", "));
-            Err(invalid("/data/attributes/triggers", detail))
-        }
+    for trigger in &triggers {
+        integration::check_trigger(trigger)
+            .map_err(|why| invalid("/data/attributes/triggers", format!("{trigger:.60?} {why}")))?;
     }
+    Ok(triggers)
 }

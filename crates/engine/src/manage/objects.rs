@@ -1,6 +1,6 @@
 //! Records that belong to organizations, projects and workspaces.
 
-use lifecycle::id::{Id, Kind, OrganizationId, ProjectId, WorkspaceId};
+use lifecycle::id::{Id, Kind, OrganizationId, ProjectId, VariableSetId, WorkspaceId};
 use store::{Link, Object, ObjectData, Project, Relink, Token};
 
 use super::{found, taken};
@@ -27,6 +27,7 @@ impl Engine {
         id: Id<D::Kind>,
         change: impl FnOnce(&mut Object<D>) -> Result<(), Refusal> + Send + 'static,
     ) -> Result<Object<D>, Refusal> {
+        self.refuse_file_managed(id)?;
         let kind = D::Kind::NAME;
         let changed = self.context.store.change(id, self.context.now(), change).await;
         let changed = changed.map_err(|refusal: Refusal| match refusal {
@@ -46,6 +47,7 @@ impl Engine {
     /// # Errors
     /// Of the store.
     pub async fn discard<D: ObjectData>(&self, id: Id<D::Kind>) -> Result<(), Refusal> {
+        self.refuse_file_managed(id)?;
         self.context.store.remove(id).await?;
         self.granted::<D>(id).await
     }
@@ -92,6 +94,10 @@ impl Engine {
         others: Vec<String>,
         how: Relink,
     ) -> Result<(), Refusal> {
+        let owner = owner.to_string();
+        if let Ok(set) = owner.parse::<VariableSetId>() {
+            self.refuse_file_managed(set)?;
+        }
         self.context.store.relink(link, owner, others, how).await?;
         if link.grants() {
             self.context.read_directory().await?;

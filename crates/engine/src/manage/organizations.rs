@@ -100,6 +100,7 @@ impl Engine {
     /// [`Refusal`]: no right, workspaces that are left, or the default project.
     pub async fn delete_project(&self, who: &str, id: ProjectId) -> Result<(), Refusal> {
         let project = self.project_for(who, id, ProjectRights::DELETE).await?;
+        self.refuse_file_managed(id)?;
         let refused = |detail: String| Refusal::Invalid { pointer: "", detail };
         if id == project.organization.default_project() {
             let why = "the default project can't be deleted: it takes the workspaces that name no other";

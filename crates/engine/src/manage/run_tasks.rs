@@ -103,6 +103,7 @@ impl Engine {
         task: &Object<RunTask>,
         change: RunTaskChange,
     ) -> Result<Object<RunTask>, Refusal> {
+        self.refuse_file_managed(task.id)?;
         let name = change.name.clone().unwrap_or_else(|| task.name().to_owned());
         check_name(&name, 90)?;
         let mut data = task.data.clone();
@@ -154,6 +155,7 @@ impl Engine {
     /// # Errors
     /// Of the store.
     pub async fn delete_run_task(&self, id: RunTaskId) -> Result<(), Refusal> {
+        self.refuse_file_managed(id)?;
         let named = ObjectFilter { names: Some(vec![id.to_string()]), ..ObjectFilter::default() };
         for attached in self.context.store.all_matching::<WorkspaceTask>(&named).await? {
             self.discard::<WorkspaceTask>(attached.id).await?;
@@ -175,6 +177,7 @@ impl Engine {
         if known.organization != workspace.organization {
             return Err(Refusal::not_found(task.described()));
         }
+        self.refuse_file_managed(task)?;
         let data = WorkspaceTask { task, terms };
         let name = Some(task.to_string());
         self.keep(Object::new(workspace.organization, workspace.id, name, data, self.now())).await

@@ -3,17 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use lifecycle::id::{OrganizationId, ProjectId, ReservedTagKeyId, WorkspaceId};
-use store::{Object, ObjectFilter, Relink, ReservedTagKey, Workspace};
+use lifecycle::names::{LONGEST_TAG, check_overrides, is_tag_key};
+use store::{Object, ObjectFilter, Relink, ReservedTagKey, TagKind, Workspace};
 
 use crate::{Engine, Refusal};
-
-/// The most that a key or a value may measure.
-pub const LONGEST_TAG: usize = 256;
-
-/// Whether a tag may have this key.
-pub fn is_tag_key(key: &str) -> bool {
-    !key.is_empty() && !key.contains(',') && key.len() <= LONGEST_TAG
-}
 
 impl Engine {
     /// Changes the tag bindings of a workspace or a project.
@@ -27,6 +20,10 @@ impl Engine {
         how: Relink,
     ) -> Result<(), Refusal> {
         let owner = owner.to_string();
+        if let Ok(project) = owner.parse::<ProjectId>() {
+            self.refuse_file_managed(project)?;
+        }
+        self.keep_file_tags(&owner, TagKind::Binding, &tags, how)?;
         if how != Relink::Remove
             && let Ok(workspace) = owner.parse::<WorkspaceId>()
         {
@@ -46,6 +43,7 @@ impl Engine {
         names: &BTreeSet<String>,
         how: Relink,
     ) -> Result<(), Refusal> {
+        self.keep_file_tags(&workspace.id.to_string(), TagKind::Name, &without_values(names), how)?;
         if how != Relink::Remove {
             self.check_tag_names(workspace.organization, workspace.project, names).await?;
         }
@@ -59,8 +57,7 @@ impl Engine {
         project: ProjectId,
         names: &BTreeSet<String>,
     ) -> Result<(), Refusal> {
-        let tags = names.iter().map(|name| (name.clone(), String::new())).collect();
-        self.check_tags(organization, project, &tags).await
+        self.check_tags(organization, project, &without_values(names)).await
     }
 
     /// Takes tag names from every workspace of an organization.
@@ -68,6 +65,7 @@ impl Engine {
     /// # Errors
     /// Of the store.
     pub async fn remove_tags(&self, organization: OrganizationId, keys: Vec<String>) -> Result<(), Refusal> {
+        self.keep_file_tag_names(organization, &keys)?;
         Ok(self.context.store.remove_tags(organization, keys).await?)
     }
 
@@ -95,15 +93,8 @@ impl Engine {
             return Ok(());
         }
         let of_project = self.context.store.tags([project]).await?.remove(&project.to_string());
-        for (key, value) in of_project.unwrap_or_default() {
-            if fixed.contains(&key) && tags.get(&key) != Some(&value) {
-                let detail = format!(
-                    "{key} is a reserved tag key: its value in the project, {value:?}, holds for all of its workspaces"
-                );
-                return Err(Refusal::Invalid { pointer: "/data", detail });
-            }
-        }
-        Ok(())
+        check_overrides(tags, &of_project.unwrap_or_default(), |key| fixed.contains(key))
+            .map_err(|detail| Refusal::Invalid { pointer: "/data", detail })
     }
 
     /// Reserves a key of tags.
@@ -140,6 +131,10 @@ impl Engine {
         };
         self.alter(id, change).await.map_err(of_key)
     }
+}
+
+fn without_values(names: &BTreeSet<String>) -> BTreeMap<String, String> {
+    names.iter().map(|name| (name.clone(), String::new())).collect()
 }
 
 const KEY: &str = "/data/attributes/key";

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, HashSet};
 use lifecycle::id::{OrganizationId, VariableId, VariableSetId};
 use store::{Digest, Object, ObjectFilter, Origin, Variable, VariableCategory, VariableValue, Workspace};
 
+use crate::workspaces::declare::variable_text;
 use crate::workspaces::layers::layers;
 use crate::{Engine, Refusal};
 use runner::variables::{is_name, literal};
@@ -139,9 +140,9 @@ impl Engine {
         };
         let env = |key, value| shown(VariableCategory::Env, key, false, value);
         let terraform = |key, hcl, value| shown(VariableCategory::Terraform, key, hcl, value);
-        let clear = of_file.variables.iter().map(|(key, value)| match value {
-            serde_json::Value::String(text) => terraform(key, false, Some(text.clone())),
-            other => terraform(key, true, Some(hcl_reader::literal_of(other))),
+        let clear = of_file.variables.iter().map(|(key, value)| {
+            let (text, hcl) = variable_text(value);
+            terraform(key, hcl, Some(text))
         });
         let mut all: Vec<_> = clear
             .chain(
@@ -192,6 +193,9 @@ impl Engine {
         change: VariableChange,
     ) -> Result<Object<Variable>, Refusal> {
         let parent = parent.to_string();
+        if let Ok(set) = parent.parse::<VariableSetId>() {
+            self.refuse_file_managed(set)?;
+        }
         let new = self.changed(None, change).await?;
         let name = Some(new.object_name());
         self.keep(Object::new(organization, parent, name, new, self.now())).await.map_err(taken)

@@ -1,4 +1,5 @@
-//! Workspaces that are made through the API. Those of the config file are changed there, and can be moved between projects.
+//! Workspaces that are made through the API. Those of the config file are changed there, and can be moved between
+//! projects unless they name one.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -274,6 +275,7 @@ impl Engine {
         for id in &workspaces {
             let workspace = self.workspace_for(who, *id, Action::Move).await?;
             self.project_to_move_to(who, &workspace, project).await?;
+            self.keep_file_project(&workspace, project)?;
         }
         self.context.store.move_workspaces(workspaces, project).await?;
         self.context.watched.invalidate();

@@ -13,7 +13,7 @@ use versions::Engine;
 use crate::context::Context;
 use crate::runs::request::EXCLUDE;
 use crate::runs::run_variables;
-use crate::workspaces::settings;
+use crate::workspaces::{settings, sync};
 use crate::{Refusal, RunRequest, run_tasks};
 use runner::RunDir;
 
@@ -53,6 +53,8 @@ impl Context {
     }
 
     pub(crate) async fn settings_to_queue(&self, workspace: &Workspace) -> Result<Settings, Refusal> {
+        // a run must not miss a run task or a variable set that the running configuration has
+        sync::sync(self).await?;
         self.settings(workspace)
             .await?
             .ok_or_else(|| Refusal::not_found(format_args!("workspace {}", workspace.name)))

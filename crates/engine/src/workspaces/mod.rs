@@ -1,5 +1,6 @@
 //! The settings of workspaces, from the config file or the API.
 
+pub(crate) mod declare;
 pub(crate) mod layers;
 pub(crate) mod settings;
 pub(crate) mod sync;

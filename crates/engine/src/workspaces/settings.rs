@@ -181,7 +181,7 @@ impl Context {
         Ok(Some(settings))
     }
 
-    /// Adds the variables that were made through the API: those of the workspace, and those of sets. What the config file says of
+    /// Adds the stored variables: those of the workspace, and those of sets. What the config file says of
     /// its workspace is above all of them.
     async fn add_variables(
         &self,
@@ -198,7 +198,8 @@ impl Context {
         for variable in layers.below.into_iter().chain(&own).chain(layers.above.iter().copied()) {
             if !has(&of_file, variable.data.category, &variable.data.key) {
                 let text = self.value_of(&variable.data).await?;
-                put(settings, variable, text)?;
+                let is_operators = self.file_managed.borrow().objects.contains_key(&variable.parent);
+                put(settings, variable, text, is_operators)?;
             }
         }
         let fixed = layers.above.iter().filter(|above| above.data.category == VariableCategory::Terraform);
@@ -228,12 +229,21 @@ fn has(settings: &Settings, category: VariableCategory, key: &str) -> bool {
     }
 }
 
-/// Lays a variable over those that are there.
-fn put(settings: &mut Settings, variable: &Object<Variable>, text: String) -> Result<(), store::Error> {
+/// Lays a variable over those that are there. `is_operators`: it belongs to a set of the config file.
+fn put(
+    settings: &mut Settings,
+    variable: &Object<Variable>,
+    text: String,
+    is_operators: bool,
+) -> Result<(), store::Error> {
     let (key, is_sensitive) = (variable.data.key.clone(), variable.data.is_sensitive());
     match variable.data.category {
         VariableCategory::Env => {
-            settings.api_environment.insert(key.clone());
+            if is_operators {
+                settings.api_environment.remove(&key);
+            } else {
+                settings.api_environment.insert(key.clone());
+            }
             let (clear, sensitive) = (&mut settings.environment, &mut settings.sensitive_environment);
             let (into, from) = if is_sensitive { (sensitive, clear) } else { (clear, sensitive) };
             from.remove(&key);
@@ -338,6 +348,12 @@ fn of_file(config: &Config, name: &str) -> Option<Settings> {
         vcs: _,
         schedules: _,
         drift_detection: _,
+        project: _,
+        tags: _,
+        tag_names: _,
+        variable_sets: _,
+        notifications: _,
+        run_tasks: _,
         defined_at: _,
     } = workspace;
     let exposed = sensitive_variables.iter().map(|(name, value)| (name.clone(), value.expose().clone()));

@@ -5,7 +5,7 @@ use axum::response::{Redirect, Response};
 use client::{Client, DEFAULT_TRIGGERS, Scope, TRIGGERS};
 use wire::{Notification, NotificationSettings, Patch};
 
-use crate::form::{Deletion, Field, FormPage, Submitted, edited};
+use crate::form::{Deletion, Field, FormPage, Submitted, edited, require_editable};
 use crate::problem::Result;
 use crate::session::Visitor;
 use crate::workspace_head::{Head, ItemPlace};
@@ -54,6 +54,7 @@ async fn form(visitor: &Visitor, place: &ItemPlace) -> Result<(Client, Head, Opt
     head.require_admin("change this workspace's notifications")?;
     let all = client.notifications(&Scope::Workspace(head.workspace.id.clone())).await?;
     let found = edited(all, &place.id, |one| &one.id)?;
+    require_editable("notification", found.as_ref().and_then(|one| one.signalbox.as_ref()))?;
     let deletion = found.as_ref().map(|one| Deletion {
         path: format!("{}/notifications/{}", head.address, one.id),
         label: "Delete notification",

@@ -7,7 +7,7 @@ use client::{AttachedSet, Client, Scope, VariableOwner};
 use serde::Deserialize;
 use wire::{Variable, VariableSet, VariableSetSettings};
 
-use crate::form::{Deletion, Field, FormPage, NEW, Submitted, require};
+use crate::form::{Deletion, Field, FormPage, NEW, Submitted, require, require_editable};
 use crate::frame::{Frame, page};
 use crate::problem::{Result, unless_hidden};
 use crate::session::Visitor;
@@ -30,10 +30,13 @@ impl SetPlace {
     }
 }
 
-/// Refuses a visitor who may not manage variable sets.
+/// Refuses a visitor who may not manage variable sets, and a set of the config file.
 pub(super) async fn as_manager(visitor: &Visitor, place: &SetPlace) -> Result<(Client, Frame)> {
     let client = visitor.client.in_organization(&place.organization);
     require(client.can_manage_variable_sets().await?, "change variable sets")?;
+    if place.set != NEW {
+        require_editable("variable set", client.variable_set(&place.set).await?.set.signalbox.as_ref())?;
+    }
     Ok((client, Frame::new(visitor, &place.organization, PART)))
 }
 
@@ -74,7 +77,7 @@ pub(super) async fn show(visitor: Visitor, Path(place): Path<SetPlace>) -> Resul
     let AttachedSet { set, scopes, .. } = client.variable_set(&place.set).await?;
     page(&SetPage {
         variables: client.variables_in(&VariableOwner::Set(set.id.clone())).await?,
-        can_edit: client.can_manage_variable_sets().await?,
+        can_edit: set.signalbox.is_none() && client.can_manage_variable_sets().await?,
         frame: Frame::new(&visitor, &place.organization, PART),
         list_path: list_path(&place.organization),
         address: place.path(),

@@ -3,7 +3,7 @@
 use serde_json::Value;
 
 /// The bytes of a value.
-pub(super) const MAX_BYTES: usize = 1 << 20;
+pub(super) const MAX_BYTES: usize = lifecycle::names::MAX_LITERAL_BYTES;
 
 /// The value that an HCL literal stands for: `"\"abc\""` is the text abc, `"[1, 2]"` a list.
 ///

@@ -132,15 +132,27 @@ impl Reloader {
             return Err(error);
         }
         warn_about_policy_sets(&config);
+        notify_systemd::reloading();
+        let is_same = *before == config;
+        // Even if it is equal, because a block may have moved to another file or line.
+        let config = Arc::new(config);
+        if let Err(conflicts) = self.engine.reload(config.clone()).await {
+            self.hide(&Vec::from_iter(config.secret_files.iter().cloned()));
+            for conflict in conflicts.iter().take(SHOWN_ERRORS) {
+                tracing::error!(%file, "the config file was not reloaded: {conflict}");
+            }
+            self.reject(
+                conflicts.iter().map(|conflict| format!("{conflict}, then send SIGHUP")),
+                conflicts.len(),
+            );
+            notify_systemd::ready();
+            return Ok(());
+        }
         for setting in before.changes_that_need_restart(&config) {
             tracing::warn!(
                 "server.{setting} has changed in the config file: restart the daemon to take it over"
             );
         }
-        notify_systemd::reloading();
-        let is_same = *before == config;
-        // Even if it is equal, because a block may have moved to another file or line.
-        self.engine.reconfigure(Arc::new(config));
         self.api.rejected_reload().send_replace(None);
         if let Some(lease) = self.engine.store().lease() {
             lease.publish_config(files.stamp().digest).await;

@@ -5,6 +5,7 @@ mod agent_pool;
 mod audit;
 mod comment;
 mod configuration;
+mod declared;
 mod journal;
 pub(crate) mod lock;
 mod notification;
@@ -38,9 +39,11 @@ pub use configuration::{
     Commit, ConfigurationPurpose, ConfigurationResult, ConfigurationStatus, ConfigurationVersion,
     NewConfigurationVersion, Verdict,
 };
+pub use declared::{Declared, FileInventory, Labels};
 pub use journal::{Actor, JournalEntry};
+pub use lifecycle::integration::{Destination, TaskTerms};
 pub use lock::Lock;
-pub use notification::{Delivery, Destination, Notification};
+pub use notification::{Delivery, Notification};
 pub use object::{Link, Object, ObjectData, ObjectFilter, Relink};
 pub use organization::{
     Access, Membership, Organization, Project, Team, TeamAccess, TeamProjectAccess, Token,
@@ -52,7 +55,7 @@ pub use run::{
     Cancel, ChosenPool, DRIFT_CHECK, NewRun, Operation, PlanSummary, PolicyCheckRecord, PolicyCounts, Run,
     RunEvent, RunFilter, RunOptions, RunUpdate, TriggeredBy, Waiting,
 };
-pub use run_task::{AskedStage, RunTask, TaskResult, TaskStatus, TaskTerms, WorkspaceTask};
+pub use run_task::{AskedStage, RunTask, TaskResult, TaskStatus, WorkspaceTask};
 pub use run_trigger::RunTrigger;
 pub use settings::{ExecutionMode, Settings, Source};
 pub use sign_in::SignIn;

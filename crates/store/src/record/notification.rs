@@ -2,31 +2,12 @@
 
 use jiff::Timestamp;
 use lifecycle::id::{self, NotificationId};
+use lifecycle::integration::Destination;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use super::ObjectData;
 use crate::Digest;
-
-/// To what a message is sent, which decides what it looks like.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case")]
-pub enum Destination {
-    /// A program that reads JSON.
-    Generic,
-    /// A channel of Slack.
-    Slack,
-}
-
-impl Destination {
-    /// The word in the API.
-    pub const fn as_str(self) -> &'static str {
-        match self {
-            Self::Generic => "generic",
-            Self::Slack => "slack",
-        }
-    }
-}
 
 /// Tells another system what happens to runs of the workspace or the project that is its parent.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

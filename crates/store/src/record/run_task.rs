@@ -3,20 +3,11 @@
 use jiff::Timestamp;
 use lifecycle::TaskStage;
 use lifecycle::id::{self, RunTaskId};
+use lifecycle::integration::TaskTerms;
 use serde::{Deserialize, Serialize};
 
 use super::ObjectData;
 use crate::Digest;
-
-/// When a task is asked, and whether its word counts.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case")]
-pub struct TaskTerms {
-    /// At which stages.
-    pub stages: Vec<TaskStage>,
-    /// Whether a run ends that it objects to.
-    pub is_mandatory: bool,
-}
 
 /// Another system, known to the organization that is its parent.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

@@ -6,6 +6,7 @@ pub(crate) mod backing;
 pub(crate) mod blob_refs;
 pub(crate) mod configurations;
 pub(crate) mod copy;
+pub(crate) mod declared;
 pub(crate) mod follow_up;
 pub(crate) mod integrity;
 pub(crate) mod jobs;

@@ -14,10 +14,10 @@ use super::table::Table;
 use crate::db::{Db, Row, Statement};
 use crate::digest::digests_in;
 use crate::record::{
-    AgentPool, AskedStage, Comment, Lock, Membership, Notification, OAuthClient, ObjectData, Organization,
-    PlanSummary, Policy, PolicySet, PolicySetVersion, Project, ReservedTagKey, RunTask, RunTrigger, Settings,
-    SignIn, SigningKey, SshKey, TaskResult, Team, TeamAccess, TeamProjectAccess, Token, Variable,
-    VariableSet, VariableValue, WorkspaceTask,
+    AgentPool, AskedStage, Comment, FileInventory, Lock, Membership, Notification, OAuthClient, ObjectData,
+    Organization, PlanSummary, Policy, PolicySet, PolicySetVersion, Project, ReservedTagKey, RunTask,
+    RunTrigger, Settings, SignIn, SigningKey, SshKey, TaskResult, Team, TeamAccess, TeamProjectAccess, Token,
+    Variable, VariableSet, VariableValue, WorkspaceTask,
 };
 use crate::{Digest, Error};
 
@@ -208,6 +208,7 @@ impl References {
             decoded::<ReservedTagKey>,
             decoded::<AgentPool>,
             decoded::<SignIn>,
+            decoded::<FileInventory>,
         ] {
             decode(row)?;
         }

@@ -548,3 +548,10 @@ pub(crate) async fn set_current_run(db: &mut Db, id: WorkspaceId) -> Result<(), 
     .await?;
     Ok(())
 }
+
+/// Moves the removed workspaces of a project that is about to be deleted, because they may return.
+pub(crate) async fn move_removed(db: &mut Db, from: ProjectId, to: ProjectId) -> Result<(), Error> {
+    let update = query("UPDATE workspaces SET project = $2 WHERE project = $1 AND removed_at IS NOT NULL");
+    update.bind(from.to_string()).bind(to.to_string()).execute(db).await?;
+    Ok(())
+}

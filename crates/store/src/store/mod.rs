@@ -3,6 +3,7 @@
 mod agents;
 mod audit;
 mod backing;
+mod config_file;
 mod configurations;
 mod follow_up;
 mod objects;
@@ -34,8 +35,8 @@ use crate::storage::{self, Adoption, Candidate, Lease, Opened, Primary, Storage}
 use crate::writer::{Job, Tx, Writer};
 use crate::{Error, NotOwner};
 
+pub use config_file::{FileWorkspaces, Synced};
 pub use retention::Expired;
-pub use workspaces::Synced;
 
 /// How long a write takes, from the moment at which it is asked for to that at which the disk has it.
 const WRITE_SECONDS: &str = "signalbox_store_write_seconds";

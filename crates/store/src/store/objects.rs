@@ -118,6 +118,9 @@ impl Store {
                         "the project has {count}: move or delete them first"
                     )));
                 }
+                let default =
+                    sql::objects::by_id::<Project>(tx.sql(), id).await?.organization.default_project();
+                sql::workspaces::move_removed(tx.sql(), id, default).await?;
                 sql::objects::remove(tx.sql(), &id.to_string()).await
             })
         })

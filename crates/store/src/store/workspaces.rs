@@ -2,24 +2,14 @@ use std::collections::{BTreeMap, HashMap, HashSet};
 
 use jiff::Timestamp;
 use lifecycle::id::{OrganizationId, ProjectId, SshKeyId, WorkspaceId};
-use lifecycle::{AccessLevel, State, queue};
+use lifecycle::{State, queue};
 
 use super::{Change, Records, Store};
 use crate::record::{
     Lock, NewWorkspace, Origin, Page, PageRequest, Project, Relink, RunTrigger, Settings, StateKeeper,
     TagKind, Visibility, Workspace, WorkspaceFilter, WorkspaceOrder,
 };
-use crate::sync::{self, Step};
 use crate::{Digest, Error, LockError, sql};
-
-/// What a [`Store::sync_workspaces`] did that people should know.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Synced {
-    /// Names of workspaces that are in the config file no more.
-    pub removed: Vec<String>,
-    /// Names in the config file that workspaces of another origin have.
-    pub foreign: Vec<String>,
-}
 
 impl Store {
     /// Makes a workspace that is not the config file's.
@@ -34,87 +24,6 @@ impl Store {
                 tx.created(new.id);
                 tx.changed(Change::Workspace { id: new.id });
                 sql::workspaces::by_id(tx.sql(), new.id).await
-            })
-        })
-        .await
-    }
-
-    /// Makes the workspaces of the config file what the file says: their names, and what each team may do there. One that
-    /// was never seen is made; one that is in the file no more is removed, and its runs go on to their end; one that comes
-    /// back is the one it was. Workspaces of another origin are left alone.
-    ///
-    /// # Errors
-    /// [`Error`] of the database: nothing was changed.
-    pub async fn sync_workspaces(
-        &self,
-        configured: BTreeMap<String, BTreeMap<String, AccessLevel>>,
-        now: Timestamp,
-    ) -> Result<Synced, Error> {
-        // most starts change nothing, and need not wait for the writer
-        if sync::steps(&self.workspaces().await?, &configured).is_empty() {
-            return Ok(Synced::default());
-        }
-        self.write(move |tx| {
-            Box::pin(async move {
-                let mut synced = Synced::default();
-                for step in sync::steps(&sql::workspaces::all(tx.sql()).await?, &configured) {
-                    let id = match step {
-                        Step::Insert { name, access } => {
-                            let new = NewWorkspace { access, ..NewWorkspace::named(name, now) };
-                            let id = new.id;
-                            sql::workspaces::insert(tx.sql(), &new, Origin::ConfigFile).await?;
-                            id
-                        }
-                        Step::Return { id } => {
-                            sql::workspaces::set_removed(tx.sql(), id, None, now).await?;
-                            id
-                        }
-                        Step::SetAccess { id, access } => {
-                            sql::workspaces::set_access(tx.sql(), id, &access).await?;
-                            id
-                        }
-                        Step::Remove { id, name } => {
-                            sql::workspaces::set_removed(tx.sql(), id, Some(now), now).await?;
-                            synced.removed.push(name);
-                            id
-                        }
-                        Step::Foreign { name } => {
-                            synced.foreign.push(name);
-                            continue;
-                        }
-                    };
-                    tx.changed(Change::Workspace { id });
-                }
-                Ok(synced)
-            })
-        })
-        .await
-    }
-
-    /// Gives a workspace of the config file the name that it has there now, if there is one of the name that it had, and none with
-    /// runs or states of the new one. False: nothing was to be done.
-    ///
-    /// # Errors
-    /// [`Error`] of the database.
-    pub async fn rename_workspace(&self, before: &str, name: &str, now: Timestamp) -> Result<bool, Error> {
-        let find = async |name: &str| self.workspace_named(OrganizationId::OF_FILE, name).await;
-        let of_file = |found: &Workspace| found.origin == Origin::ConfigFile;
-        let Some(old) = find(before).await?.filter(of_file) else { return Ok(false) };
-        let new = find(name).await?;
-        if new.as_ref().is_some_and(|new| !of_file(new) || new.current_state_version.is_some()) {
-            return Ok(false);
-        }
-        let (name, new) = (name.to_owned(), new.map(|new| new.id));
-        self.write(move |tx| {
-            Box::pin(async move {
-                if let Some(new) = new
-                    && !sql::workspaces::remove_unused(tx.sql(), new).await?
-                {
-                    return Ok(false);
-                }
-                sql::workspaces::rename(tx.sql(), old.id, &name, now).await?;
-                tx.changed(Change::Workspace { id: old.id });
-                Ok(true)
             })
         })
         .await

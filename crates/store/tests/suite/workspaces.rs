@@ -72,7 +72,10 @@ pub(crate) async fn the_config_file_touches_only_its_own_workspaces(store: Store
     configure(&store, &["network"], &nobody, at(2)).await;
     assert_eq!(store.workspace_settings(named(&store, "network").await.id).await.unwrap(), None);
     let synced = configure(&store, &["made"], &nobody, at(3)).await;
-    assert_eq!(synced, Synced { removed: vec!["network".into()], foreign: vec!["made".into()] });
+    assert_eq!(
+        synced,
+        Synced { removed: vec!["network".into()], foreign: vec!["made".into()], ..Synced::default() }
+    );
     assert_eq!(store.workspace(made.id).await.unwrap(), made);
 }
 

@@ -2,7 +2,7 @@
 
 use client::{Scope, Workspace};
 use serde_json::{Value, json};
-use wire::{Patch, VariableSet};
+use wire::{FileDefinition, Patch, VariableSet};
 
 use crate::cli::args::manage::ScopeArgs;
 use crate::cli::context::Context;
@@ -10,6 +10,17 @@ use crate::cli::failure::Failure;
 use crate::cli::output::Output;
 use crate::cli::table::Table;
 use crate::cli::{names, terminal};
+
+/// The field that only objects of the config file have.
+pub(super) const DEFINED_AT: &str = "defined_at";
+
+/// Adds that field, if the config file manages the object.
+pub(super) fn with_definition(mut shape: Value, definition: Option<&FileDefinition>) -> Value {
+    if let Some(FileDefinition { defined_at }) = definition {
+        shape[DEFINED_AT] = defined_at.as_str().into();
+    }
+    shape
+}
 
 /// An option that was not given leaves its setting unchanged.
 pub(super) fn patch<T>(option: Option<T>) -> Patch<T> {
@@ -88,7 +99,11 @@ pub(super) fn list<const N: usize>(
     for shape in &shapes {
         table.row(columns.map(|(_, field)| cell(&shape[field]).into()));
     }
-    output.print(&table.render(output.width, output.paint))
+    output.print(&table.render(output.width, output.paint))?;
+    for shape in shapes.iter().filter(|shape| shape.get(DEFINED_AT).is_some()) {
+        output.note(&format!("{} is defined at {}", cell(&shape["name"]), cell(&shape[DEFINED_AT])));
+    }
+    Ok(())
 }
 
 pub(super) fn cell(value: &Value) -> String {

@@ -87,12 +87,13 @@ fn settings(
 }
 
 fn shape(notification: &Notification) -> Value {
-    json!({
+    let shape = json!({
         "id": notification.id,
         "name": notification.name,
         "type": notification.destination_type,
         "enabled": notification.enabled,
         "host": client::notification_host(notification),
         "triggers": notification.triggers,
-    })
+    });
+    common::with_definition(shape, notification.signalbox.as_ref())
 }

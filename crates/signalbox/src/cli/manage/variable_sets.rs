@@ -43,10 +43,13 @@ pub(crate) async fn run(command: VariableSetCommand, context: &Context) -> Resul
                 "variable_count",
                 "workspaces",
                 "projects",
+                common::DEFINED_AT,
             ];
             let line =
                 |field: &str| format!("{:<15} {}", field.replace('_', " "), common::cell(&shape[field]));
-            return output.print(&fields.map(|field| line(field).trim_end().to_owned() + "\n").concat());
+            let present = fields.into_iter().filter(|field| shape.get(field).is_some());
+            return output
+                .print(&present.map(|field| line(field).trim_end().to_owned() + "\n").collect::<String>());
         }
         VariableSetCommand::Delete { set, yes } => {
             let set = variable_set(&set, context).await?;
@@ -98,7 +101,7 @@ fn settings(
 }
 
 fn shape(set: &VariableSet) -> Value {
-    json!({
+    let shape = json!({
         "id": set.id,
         "name": set.name,
         "description": set.description,
@@ -107,7 +110,8 @@ fn shape(set: &VariableSet) -> Value {
         "variable_count": set.var_count,
         "workspace_count": set.workspace_count,
         "project_count": set.project_count,
-    })
+    });
+    common::with_definition(shape, set.signalbox.as_ref())
 }
 
 fn details(attached: &AttachedSet) -> Value {

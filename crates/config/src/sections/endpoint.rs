@@ -1,0 +1,33 @@
+//! The URL and the signing key of a notification or a run task.
+
+use std::path::Path;
+
+use lifecycle::integration::check_url;
+
+use crate::context::Context;
+use crate::fields::Fields;
+use crate::sensitive::Sensitive;
+use crate::text::{Fault, FromText};
+
+/// The required `url`.
+pub(super) fn url(fields: &Fields<'_>, context: &mut Context<'_>) -> Option<Sensitive<String>> {
+    fields.required("url", context).map(|Endpoint(url)| Sensitive::new(url))
+}
+
+/// An optional key. An empty one is refused, because requests would go out unsigned.
+pub(super) fn signing_key(
+    fields: &Fields<'_>,
+    name: &str,
+    context: &mut Context<'_>,
+) -> Option<Sensitive<String>> {
+    fields.optional::<vcs::Secret>(name, context).map(|key| Sensitive::new(key.expose().to_owned()))
+}
+
+struct Endpoint(String);
+
+impl FromText for Endpoint {
+    fn from_text(text: &str, _: &Path) -> Result<Self, Fault> {
+        check_url(text).map_err(|rule| Fault::new(rule, "write it as \"https://example.com/hook\""))?;
+        Ok(Self(text.to_owned()))
+    }
+}

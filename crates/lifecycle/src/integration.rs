@@ -1,0 +1,113 @@
+//! The settings of notifications and run tasks, which the API and the config file share.
+//!
+//! An error completes a sentence that begins with the value. It never contains the value, which may be a secret.
+
+use std::str::FromStr;
+
+use serde::{Deserialize, Serialize};
+use url::Url;
+
+use crate::TaskStage;
+
+/// The events that a notification can subscribe to.
+pub const TRIGGERS: [&str; 9] = [
+    "run:created",
+    "run:planning",
+    "run:needs_attention",
+    "run:applying",
+    "run:completed",
+    "run:errored",
+    "assessment:drifted",
+    "assessment:failed",
+    "assessment:check_failure",
+];
+
+/// The triggers of a notification that is created without any, except through the API.
+pub const DEFAULT_TRIGGERS: [&str; 2] = ["run:needs_attention", "run:errored"];
+
+/// Checks that a notification can subscribe to this event.
+///
+/// # Errors
+/// The valid events.
+pub fn check_trigger(trigger: &str) -> Result<(), String> {
+    if TRIGGERS.contains(&trigger) { Ok(()) } else { Err(format!("is none of {}", TRIGGERS.join(", "))) }
+}
+
+/// Checks the URL of a notification or a run task.
+///
+/// # Errors
+/// The rule, as a whole sentence.
+pub fn check_url(url: &str) -> Result<(), &'static str> {
+    match url.parse::<Url>() {
+        Ok(parsed) if matches!(parsed.scheme(), "http" | "https") && parsed.has_host() => Ok(()),
+        Ok(_) | Err(_) => Err("an address that begins with https:// or http:// is needed"),
+    }
+}
+
+/// The receiver of a notification, which decides its format.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Destination {
+    /// A program that reads JSON.
+    Generic,
+    /// A Slack channel.
+    Slack,
+}
+
+impl Destination {
+    /// The word in the API.
+    pub const fn as_str(self) -> &'static str {
+        match self {
+            Self::Generic => "generic",
+            Self::Slack => "slack",
+        }
+    }
+}
+
+impl FromStr for Destination {
+    type Err = &'static str;
+
+    fn from_str(word: &str) -> Result<Self, Self::Err> {
+        let found = [Self::Generic, Self::Slack].into_iter().find(|known| known.as_str() == word);
+        found.ok_or("is neither generic nor slack")
+    }
+}
+
+/// When a run task is called, and whether it can stop a run.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub struct TaskTerms {
+    /// At which stages.
+    pub stages: Vec<TaskStage>,
+    /// Whether its failure ends the run.
+    pub is_mandatory: bool,
+}
+
+impl Default for TaskTerms {
+    fn default() -> Self {
+        Self { stages: vec![TaskStage::PostPlan], is_mandatory: false }
+    }
+}
+
+/// Reads the stage of a run task.
+///
+/// # Errors
+/// The valid stages.
+pub fn task_stage(word: &str) -> Result<TaskStage, String> {
+    let found = TaskStage::ALL.into_iter().find(|stage| stage.as_str() == word);
+    found.ok_or_else(|| format!("is none of {}", TaskStage::ALL.map(TaskStage::as_str).join(", ")))
+}
+
+/// The enforcement level of a run task.
+pub const fn enforcement_level(is_mandatory: bool) -> &'static str {
+    if is_mandatory { "mandatory" } else { "advisory" }
+}
+
+/// Reads an enforcement level.
+///
+/// # Errors
+/// The valid levels.
+pub fn is_mandatory(level: &str) -> Result<bool, &'static str> {
+    let found = [true, false].into_iter().find(|is| enforcement_level(*is) == level);
+    found.ok_or("is neither advisory nor mandatory")
+}

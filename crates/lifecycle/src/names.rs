@@ -1,0 +1,62 @@
+//! The rules for names, tags and values, which the API and the config file share.
+
+use std::collections::BTreeMap;
+
+/// The most bytes in the HCL literal of a variable.
+pub const MAX_LITERAL_BYTES: usize = 1 << 20;
+
+/// The most bytes in the key or the value of a tag.
+pub const LONGEST_TAG: usize = 256;
+
+/// Whether a tag may have this key, or be this name.
+pub fn is_tag_key(key: &str) -> bool {
+    !key.is_empty() && !key.contains(',') && key.len() <= LONGEST_TAG
+}
+
+/// Whether a tag may have this value.
+pub const fn is_tag_value(value: &str) -> bool {
+    value.len() <= LONGEST_TAG
+}
+
+/// Checks the name of a project, which may contain spaces.
+///
+/// # Errors
+/// The rule.
+pub fn check_project_name(name: &str) -> Result<(), &'static str> {
+    let is_fit = |char: char| char.is_alphanumeric() || "-_ ".contains(char);
+    match name.chars().count() {
+        3..=40 if name.chars().all(is_fit) && name.trim() == name => Ok(()),
+        _ => Err("a project's name has 3 to 40 letters, digits, spaces, - and _"),
+    }
+}
+
+/// Checks the name of a `kind` that allows any characters: a variable set or a notification.
+///
+/// # Errors
+/// The rule.
+pub fn check_title(kind: &str, name: &str) -> Result<(), String> {
+    match name.trim().chars().count() {
+        1..=90 => Ok(()),
+        _ => Err(format!("a {kind} has a name of 1 to 90 characters")),
+    }
+}
+
+/// Checks that a workspace's `own` tags keep each value that its project has for a key whose overrides are disabled.
+///
+/// # Errors
+/// The first key that they override.
+pub fn check_overrides(
+    own: &BTreeMap<String, String>,
+    of_project: &BTreeMap<String, String>,
+    is_fixed: impl Fn(&str) -> bool,
+) -> Result<(), String> {
+    match of_project
+        .iter()
+        .find(|(key, value)| is_fixed(key) && own.get(*key).is_some_and(|own| own != *value))
+    {
+        Some((key, value)) => Err(format!(
+            "{key} is a reserved tag key: its value in the project, {value:?}, holds for all of its workspaces"
+        )),
+        None => Ok(()),
+    }
+}
