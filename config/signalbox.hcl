@@ -248,6 +248,13 @@ workspace "network-prod" {
   #  }
   #}
 
+  # A shell command around init, plan or apply; see docs/guides/hooks.md.
+  #hook "validate" {
+  #  when       = "before_plan"
+  #  command    = "$SIGNALBOX_ENGINE validate"
+  #  time_limit = "10m"
+  #}
+
   #drift_detection {
   #  cron   = "0 0 * * *"
   #  ignore = ["aws_autoscaling_group.*"]

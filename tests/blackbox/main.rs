@@ -25,6 +25,7 @@ mod faults;
 mod first_hour;
 mod follow_up;
 mod habits;
+mod hooks;
 mod identity;
 mod input_files;
 mod input_states;

@@ -4,6 +4,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use indexmap::IndexMap;
+use lifecycle::hook::Hook;
 use lifecycle::retention::Retention;
 use lifecycle::{AccessLevel, CommandOptions};
 use seal::Keyring;
@@ -254,6 +255,8 @@ pub struct WorkspaceConfig {
     pub notifications: Vec<NotificationConfig>,
     /// The run tasks that are attached to it.
     pub run_tasks: Vec<AttachedTask>,
+    /// Its hooks, inherited ones first.
+    pub hooks: Vec<Hook>,
     /// The block's header.
     pub defined_at: DefinedAt,
 }

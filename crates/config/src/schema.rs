@@ -233,6 +233,7 @@ pub(crate) const WORKSPACE: Schema = Schema {
         entry("drift_detection", "drift_detection { … }"),
         entry("notification", "notification \"name\" { … }"),
         entry("run_task", "run_task \"name\" {}"),
+        entry("hook", "hook \"name\" { … }"),
     ],
 };
 
@@ -240,6 +241,16 @@ pub(crate) const WORKSPACE_DEFAULTS: Schema = Schema {
     what: "`workspace_defaults`",
     attributes: WORKSPACE.attributes.split_at(WORKSPACE.attributes.len() - 3).0,
     blocks: WORKSPACE.blocks,
+};
+
+pub(crate) const HOOK: Schema = Schema {
+    what: "a hook",
+    attributes: &[
+        entry("when", "\"before_plan\""),
+        entry("command", "\"tflint\""),
+        entry("time_limit", "\"10m\""),
+    ],
+    blocks: &[],
 };
 
 pub(crate) const PROJECT: Schema = Schema {
@@ -409,6 +420,7 @@ mod tests {
             &TEAM,
             &POLICY_SET,
             &WORKSPACE,
+            &HOOK,
             &PROJECT,
             &VARIABLE_SET,
             &NOTIFICATION,

@@ -58,7 +58,7 @@ pub(crate) fn mismatch(path: &Path, sha256: &str) -> Option<String> {
     }
 }
 
-fn digest(mut file: &File) -> io::Result<(u64, String)> {
+pub(crate) fn digest(mut file: &File) -> io::Result<(u64, String)> {
     let mut hashed = Hashed::new(io::sink());
     io::copy(&mut file, &mut hashed)?;
     let (sha256, size) = hashed.finish()?;

@@ -127,6 +127,16 @@ pub struct Step {
     /// `terraform plan -detailed-exitcode` says "there are changes" with the same 2.
     #[serde(default)]
     pub must_write: Vec<PathBuf>,
+    /// Files and directory trees that the step must leave as they are, or else it failed. If there are any, the files of
+    /// [`Spec::salvage`] that it changes are restored.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub preserve: Vec<PathBuf>,
+    /// Whether the log names the step when it starts.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub announce: bool,
+    /// Whether an interrupt goes to its whole process group, as from a terminal. A shell does not pass one on.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub interrupts_group: bool,
 }
 
 /// Where a step's standard output goes.
@@ -265,6 +275,9 @@ impl Step {
             exclusive: None,
             require: Vec::new(),
             must_write: Vec::new(),
+            preserve: Vec::new(),
+            announce: false,
+            interrupts_group: false,
         }
     }
 

@@ -35,6 +35,7 @@ pub mod consent;
 mod event;
 mod facts;
 pub mod history;
+pub mod hook;
 pub mod id;
 pub mod integration;
 pub mod job;

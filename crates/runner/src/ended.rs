@@ -1,4 +1,5 @@
 use executor::{ExecutionResult, Lost, Outcome, Salvaged, StepEnd};
+use lifecycle::hook::HookPoint;
 use serde::{Deserialize, Serialize};
 
 use crate::steps;
@@ -44,6 +45,11 @@ impl Ended {
     /// Whether its program was killed, and had no time to write down what it was at.
     pub fn was_cut_short(&self) -> bool {
         match self {
+            Self::Finished(result)
+                if result.step(steps::APPLY).is_some_and(|step| step.started_at.is_none()) =>
+            {
+                false
+            }
             Self::Finished(result) => {
                 // terraform exits with 1 after an error or an interrupt, and with a higher code after a crash
                 result.killed
@@ -78,6 +84,18 @@ impl Ended {
         }
     }
 
+    /// The first `after_apply` hook that did not succeed, if the apply did.
+    pub fn failed_after_apply(&self) -> Option<&str> {
+        match self {
+            Self::Finished(result) if result.outcome == Outcome::Succeeded => {
+                let failed = result.steps.iter().filter(|step| step.exit_code() != Some(0));
+                failed.map(|step| step.name.as_str()).find(|step| is_after_apply(step))
+            }
+            Self::Lost(lost) => lost.step.as_deref().filter(|step| is_after_apply(step)),
+            Self::Finished(_) | Self::Unknown(_) => None,
+        }
+    }
+
     /// Why it did not succeed, in words; `None` if it did.
     pub fn failure(&self) -> Option<String> {
         match self {
@@ -87,10 +105,14 @@ impl Ended {
                 Outcome::Interrupted if result.killed => Some("its processes were killed".to_owned()),
                 Outcome::Interrupted => Some("it was interrupted".to_owned()),
             },
-            // the step starts only after `terraform apply` has succeeded
-            Self::Lost(lost) if lost.step.as_deref() == Some(steps::PULL) => None,
+            // these steps start only after `terraform apply` has succeeded
+            Self::Lost(Lost { step: Some(step), .. }) if step == steps::PULL || is_after_apply(step) => None,
             Self::Lost(lost) => Some(lost.reason.clone()),
             Self::Unknown(why) => Some(format!("it is not known how it ended: {why}")),
         }
     }
+}
+
+fn is_after_apply(step: &str) -> bool {
+    steps::is_hook(step, HookPoint::AfterApply)
 }

@@ -7,6 +7,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use lifecycle::CommandOptions;
+use lifecycle::hook::Hook;
 use lifecycle::id::{RunId, WorkspaceId};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -198,6 +199,9 @@ pub struct Setup {
     pub address: String,
     /// The run's API token.
     pub token: String,
+    /// The operator's commands around the engine's.
+    #[serde(default)]
+    pub hooks: Vec<Hook>,
 }
 
 /// The workspace's environment variables and SSH key.

@@ -13,8 +13,10 @@ use serde::{Deserialize, Serialize};
 use crate::job::JobSpec;
 use crate::transfer::JobResult;
 
-/// The daemon refuses agents with any other version.
-pub const VERSION: &str = "1";
+/// The daemon refuses agents with any version but this and the next constant.
+pub const VERSION: &str = "2";
+/// Such agents would ignore hooks, so they get no job that has any. They can still report an apply that spans an upgrade.
+pub const VERSION_WITHOUT_HOOKS: &str = "1";
 /// The header with [`VERSION`].
 pub const VERSION_HEADER: &str = "signalbox-agent-protocol";
 /// The header with the secret that distinguishes the agents of a pool.

@@ -2,6 +2,7 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 use lifecycle::StageError;
+use lifecycle::hook::Hook;
 use serde::{Deserialize, Serialize};
 use versions::Engine;
 
@@ -36,6 +37,9 @@ pub struct StageSettings {
     /// Whether terraform sees its directory at the workspace's usual path.
     #[serde(default)]
     pub relocated: bool,
+    /// The workspace's hooks.
+    #[serde(default)]
+    pub(crate) hooks: Vec<Hook>,
 }
 
 /// Arguments that follow from the workspace's settings.
@@ -60,6 +64,7 @@ impl StageSettings {
         token: String,
         options: Options,
         relocated: bool,
+        hooks: Vec<Hook>,
     ) -> Self {
         Self {
             format: FORMAT,
@@ -71,6 +76,7 @@ impl StageSettings {
             token: Some(token),
             options,
             relocated,
+            hooks,
         }
     }
 

@@ -1,5 +1,7 @@
 //! The names of steps. A name without a space is also the hidden subcommand that runs the step.
 
+use lifecycle::hook::HookPoint;
+
 /// Installs the engine.
 pub const INSTALL: &str = "install-engine";
 /// Puts the configuration into the working directory.
@@ -11,6 +13,14 @@ pub(crate) const GET: &str = "terraform get";
 pub(crate) const INIT: &str = "terraform init";
 pub(crate) const APPLY: &str = "terraform apply";
 pub(crate) const PULL: &str = "terraform state pull";
+
+pub(crate) fn hook(point: HookPoint, name: &str) -> String {
+    format!("{} hook {name}", point.as_str())
+}
+
+pub(crate) fn is_hook(step: &str, point: HookPoint) -> bool {
+    step.starts_with(&hook(point, ""))
+}
 
 /// Whether this step of a plan waits for the network rather than for the CPU.
 pub fn is_download(step: &str) -> bool {

@@ -189,3 +189,31 @@ async fn a_new_pool_token_works_as_it_is_printed() {
     world.change_config(|config| config + block).await;
     Agent::spawn(&world, "one", "agent", &world.daemon().address, token).logs("connected").await;
 }
+
+#[tokio::test]
+async fn an_agent_without_hooks_gets_only_jobs_without_hooks() {
+    let hook = crate::hooks::hook("before_apply", "true");
+    let world = super::support::with_workspace(terraform::SIMPLE)
+        .workspace_with("hooked", terraform::SIMPLE, |one| one.with(super::support::IN_POOL).with(&hook))
+        .start();
+    let key = "0".repeat(64);
+    let old = [POOL_TOKEN, runner::protocol::VERSION_WITHOUT_HOOKS, &key];
+    let poll = json!({ "name": "old", "version": "0", "platform": "any", "data_dir": "/any", "slots": 2,
+        "availability": "available", "jobs": [], "wait": false });
+    for (workspace, expected) in [("hooked", 409), ("net", 200)] {
+        let run = world.queue(workspace).await;
+        crate::support::wait_for("the job is claimed", async || {
+            let request = http().build().unwrap().post(format!("{}{PATH}poll", world.daemon().address));
+            let request =
+                request.bearer_auth(POOL_TOKEN).header(VERSION_HEADER, old[1]).header(KEY_HEADER, &key);
+            let news: Value = request.json(&poll).send().await.unwrap().json().await.unwrap();
+            (news["claimed"]["run"] == json!(run.id)).then_some(())
+        })
+        .await;
+        assert_eq!(ask(&world, old, "POST", &format!("start?job={}.plan.1", run.id)).await.0, expected);
+        if workspace == "hooked" {
+            let run = world.reaches(&run, "Plan Errored").await;
+            assert!(run.error().unwrap().contains("cannot run hooks"), "{:?}", run.error());
+        }
+    }
+}

@@ -278,3 +278,12 @@ async fn a_drift_check_that_waits_for_an_agent_holds_up_no_other() {
     let result = wait_for("the check ends", async || client.current_assessment(&net).await.ok()).await;
     assert_eq!(client::DriftStatus::of(result.findings.as_ref()), client::DriftStatus::Clean);
 }
+
+#[tokio::test]
+async fn an_agent_runs_hooks() {
+    let hooks = crate::hooks::every_hook();
+    let world =
+        setup().workspace_with("net", crate::hooks::MAIN_TF, |net| net.with(IN_POOL).with(&hooks)).start();
+    let _agent = Agent::start(&world, "one").await;
+    crate::hooks::runs_every_hook(&world).await;
+}

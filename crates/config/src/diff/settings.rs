@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use jiff::SignedDuration;
 use lifecycle::CommandOptions;
+use lifecycle::hook::Hook;
 use lifecycle::integration::{TaskTerms, enforcement_level};
 use lifecycle::retention::Retention;
 use serde::Serialize;
@@ -475,7 +476,15 @@ fn workspace(workspace: &WorkspaceConfig, default_retention: &Retention, block: 
         variable_sets,
         notifications,
         run_tasks,
+        hooks,
     } = workspace;
+    // for their order
+    block.show("hooks", hooks.iter().map(|hook| &hook.name).collect::<Vec<_>>());
+    for Hook { name, when, command, time_limit } in hooks {
+        block.show(&format!("hook.{name}.when"), when);
+        block.hide(&format!("hook.{name}.command"), command);
+        block.duration(&format!("hook.{name}.time_limit"), Some(*time_limit));
+    }
     block.show("project", project);
     block.tags(tags);
     block.show("tag_names", tag_names);

@@ -21,7 +21,7 @@ const MERGED: [&[&str]; 5] = [
 ];
 
 /// Blocks that replace only the inherited block of the same name.
-const NAMED: [&str; 3] = ["schedule", "notification", "run_task"];
+const NAMED: [&str; 4] = ["schedule", "notification", "run_task", "hook"];
 
 /// Attributes that exclude each other, so setting one overrides both.
 const ALTERNATIVES: [&str; 2] = ["terraform", "terraform_version"];

@@ -8,6 +8,7 @@ mod defaults;
 mod endpoint;
 mod engine;
 mod for_each;
+mod hook;
 mod kubernetes;
 mod labels;
 mod notification;

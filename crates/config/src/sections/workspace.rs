@@ -11,6 +11,7 @@ use super::connection::Connections;
 use super::defaults::{Defaults, with_defaults};
 use super::engine::choice;
 use super::for_each::{Instance, expand};
+use super::hook::hooks;
 use super::notification::notifications;
 use super::project::selected_project;
 use super::relations::{Trigger, refuse_circles, remote_state_consumers, run_triggers};
@@ -128,6 +129,7 @@ fn workspace(
     let (tags, tag_names) = (tags(fields, context), tag_names(fields, context));
     let notifications = notifications(fields, context);
     let run_tasks = attached_tasks(fields, shared.run_tasks, context);
+    let hooks = hooks(fields, context);
     // last: whatever else is wrong was reported
     let (source, working_directory) = source?;
     Some(WorkspaceConfig {
@@ -158,6 +160,7 @@ fn workspace(
         variable_sets,
         notifications,
         run_tasks,
+        hooks,
         defined_at: context.defined_at(span),
     })
 }

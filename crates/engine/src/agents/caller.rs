@@ -17,6 +17,7 @@ pub struct AgentCaller {
     pub(super) id: AgentId,
     pub(super) pool: AgentPoolId,
     pub(super) credential: Credential,
+    pub(super) runs_hooks: bool,
 }
 
 #[derive(Debug, Clone, Copy)]
@@ -63,7 +64,8 @@ impl Engine {
             .map(|pool| (pool, Credential::Pool(digest)))
             .or_else(of_job)
             .ok_or(AgentError::Unauthorized)?;
-        if version != protocol::VERSION {
+        let runs_hooks = version == protocol::VERSION;
+        if !runs_hooks && version != protocol::VERSION_WITHOUT_HOOKS {
             return Err(AgentError::Rejected(format!(
                 "the agent uses protocol version {version:.20?}, and the daemon uses {:?}; install Signalbox {} on the agent",
                 protocol::VERSION,
@@ -77,7 +79,7 @@ impl Engine {
             )));
         }
         let id = AgentId::from_entropy(Digest::of(format!("{pool} {key}").as_bytes()).first_half());
-        Ok(AgentCaller { id, pool, credential })
+        Ok(AgentCaller { id, pool, credential, runs_hooks })
     }
 }
 

@@ -53,7 +53,7 @@ impl Engine {
         let change = async |event, update| {
             context.store.change_job(run.id, ticket.stage, event, context.now(), update).await
         };
-        let grant = match build(context, &run, &record, ticket, &name).await {
+        let grant = match build(context, &run, &record, ticket, &name, caller.runs_hooks).await {
             Err(StageError::Impossible(why)) => {
                 let result = Some(result::encode(&JobResult::Refused(why))?);
                 change(JobEvent::End(claim), JobUpdate { result, ..JobUpdate::default() }).await?;
@@ -135,7 +135,14 @@ async fn build(
     record: &JobRecord,
     ticket: Ticket,
     agent: &str,
+    runs_hooks: bool,
 ) -> Result<Grant, StageError> {
+    let settings = job::settings_of(context, run)?;
+    if !runs_hooks && !settings.hooks.is_empty() {
+        return Err(StageError::Impossible(format!(
+            "the agent {agent:?} cannot run hooks; upgrade every agent of the pool to the daemon's release"
+        )));
+    }
     let workspace = context.store.workspace(run.workspace).await?;
     context.pool_for(&workspace, record.pool).await?;
     let spec = if ticket.stage == Stage::Apply {
@@ -144,7 +151,6 @@ async fn build(
     } else {
         job::plan(context, run, &workspace, Target::Agent(agent)).await?
     };
-    let settings = job::settings_of(context, run)?;
     Ok(Grant {
         ticket,
         spec,

@@ -92,7 +92,7 @@ impl Driver {
     pub(crate) async fn drive(mut self) {
         let mut past = Past::default();
         loop {
-            match self.turn().await {
+            match Box::pin(self.turn()).await {
                 Ok(Next::Again) => {}
                 Ok(Next::Wait) => {
                     past = Past::default();

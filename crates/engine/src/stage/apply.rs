@@ -68,8 +68,14 @@ pub(super) async fn conclude(context: &Context, run: &Run, ended: &Ended) -> Res
     if trouble.is_some() {
         take_out_of_service(context, run, &run_dir).await?;
     }
-    let notes =
-        trouble.into_iter().chain(warning.map(str::to_owned)).reduce(|first, second| first + "\n" + &second);
+    let hook = ended
+        .failed_after_apply()
+        .map(|hook| format!("the apply succeeded, but {hook} did not; see the log"));
+    let notes = trouble
+        .into_iter()
+        .chain(warning.map(str::to_owned))
+        .chain(hook)
+        .reduce(|first, second| first + "\n" + &second);
     Ok(conclusion(context, run, ended, notes).await)
 }
 

@@ -196,6 +196,7 @@ async fn setup(
         values: values.map_err(StageError::Impossible)?,
         address: context.address().to_owned(),
         token,
+        hooks: settings.hooks.clone(),
     })
 }
 

@@ -354,6 +354,7 @@ fn of_file(config: &Config, name: &str) -> Option<Settings> {
         variable_sets: _,
         notifications: _,
         run_tasks: _,
+        hooks,
         defined_at: _,
     } = workspace;
     let exposed = sensitive_variables.iter().map(|(name, value)| (name.clone(), value.expose().clone()));
@@ -368,6 +369,7 @@ fn of_file(config: &Config, name: &str) -> Option<Settings> {
             .iter()
             .map(|(name, value)| (name.clone(), value.expose().clone()))
             .collect(),
+        hooks: hooks.clone(),
         ..without_values(config, workspace)
     })
 }

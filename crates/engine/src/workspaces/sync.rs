@@ -29,10 +29,11 @@ impl From<SyncError> for Refusal {
     fn from(error: SyncError) -> Self {
         match error {
             SyncError::Store(error) => Self::Failed(error),
-            SyncError::Conflicts(_) => Self::Conflict(
-                "the config file is not fully loaded; an owner finds the cause in the daemon's log"
-                    .to_owned(),
-            ),
+            // transient, so that runs for pushes, schedules and triggers are retried
+            SyncError::Conflicts(_) => Self::Failed(store::Error::Database {
+                kind: store::DatabaseFailure::Busy,
+                reason: "the config file is not fully loaded; the daemon's log has the cause".to_owned(),
+            }),
         }
     }
 }

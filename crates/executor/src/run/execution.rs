@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 
 use jiff::Timestamp;
 use rustix::fs::{FlockOperation, flock};
-use rustix::process::{Signal, kill_process};
+use rustix::process::{Signal, kill_process, kill_process_group};
 use wait4::{ResourceUsage, try_wait4_pid};
 
 use crate::control::{Reply, Request, Status};
@@ -22,6 +22,7 @@ use crate::run::child::{self, Started};
 use crate::run::diagnostics::complain;
 use crate::run::events::{Answer, Events, Woken};
 use crate::run::log::Log;
+use crate::run::preserve::Preserved;
 use crate::run::space::Space;
 use crate::run::stop::StopRequest;
 use crate::run::{messages, sweep};
@@ -148,7 +149,11 @@ impl Execution {
         let clock = Instant::now();
         self.state.step = Some(CurrentStep { name: step.name.clone(), child: None });
         self.record();
-        let started = match child::start(&self.spec, &self.claim, &self.log, step) {
+        if step.announce {
+            self.log.say(&format!("running {}", step.name));
+        }
+        let start = |preserved| Ok((preserved, child::start(&self.spec, &self.claim, &self.log, step)?));
+        let (preserved, started) = match Preserved::record(&self.spec, step).and_then(start) {
             Ok(started) => started,
             Err(why) => {
                 self.state.step = None;
@@ -172,7 +177,9 @@ impl Execution {
             && self.spec.steps.iter().rfind(|step| !step.optional).is_some_and(|last| last.name == step.name);
         let ended = if timed_out && !is_done { StepEnd::TimeLimit } else { natural };
         let peak_memory_bytes = used.iter().map(|used| used.maxrss).max().unwrap_or_default();
-        let failure = messages::failure(step, &ended, self.state.killed, peak_memory_bytes)
+        let failure = preserved
+            .and_then(|preserved| preserved.verify(step))
+            .or_else(|| messages::failure(step, &ended, self.state.killed, peak_memory_bytes))
             .or_else(|| self.complete(step, &started));
         StepOutcome {
             failure: failure.map(|why| Failure { why, asked }),
@@ -234,7 +241,7 @@ impl Execution {
                 self.wishes.time_is_over(now, step.time_limit_grace);
             }
             if self.wishes.take_interrupt(now) {
-                self.interrupt(pid);
+                self.interrupt(pid, step.interrupts_group);
             }
             if !tree_killed && self.wishes.kill_is_due(now) {
                 tree_killed = true;
@@ -253,13 +260,17 @@ impl Execution {
         }
     }
 
-    /// The one SIGINT, to this process alone: others in its group (providers) must live on until it has ended.
-    fn interrupt(&mut self, pid: u32) {
+    /// The one SIGINT, usually to this process alone: others in its group (providers) must live on until it has ended.
+    fn interrupt(&mut self, pid: u32, whole_group: bool) {
         self.state.interrupt_sent = self.wishes.interrupt_sent();
         self.record();
         if let Some(pid) = procfs::raw_pid(pid) {
             // it was not reaped yet, so the pid is still its own
-            let _ = kill_process(pid, Signal::INT);
+            let _ = if whole_group {
+                kill_process_group(pid, Signal::INT)
+            } else {
+                kill_process(pid, Signal::INT)
+            };
         }
     }
 

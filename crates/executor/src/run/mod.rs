@@ -7,6 +7,7 @@ mod events;
 mod execution;
 mod log;
 mod messages;
+mod preserve;
 mod program;
 mod space;
 mod stop;

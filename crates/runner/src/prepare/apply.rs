@@ -1,11 +1,13 @@
 //! The steps of an apply: `terraform apply` of exactly the approved plan.
 
 use executor::{FileDigest, Spec, Step};
+use lifecycle::hook::HookPoint;
 use lifecycle::{Stage, StageError};
 use source::{StateKept, TakeReport};
 use versions::Engine;
 
 use super::commands::Commands;
+use super::hooks::Hooks;
 use super::restore::{self, Prepared};
 use super::{confinement, install};
 use crate::job::{Apply, JobSpec};
@@ -49,7 +51,8 @@ pub(super) async fn apply(
     step.require = vec![FileDigest { path: run_dir.plan(), sha256: apply.plan_digest.clone() }];
 
     let mut spec = Spec::new(format!("{}/{}", job.run, Stage::Apply), &settings.root);
-    spec.steps = steps.into_iter().chain([step]).collect();
+    let hooks = Hooks { runner, run_dir: &run_dir, place: &place, stages: &settings };
+    spec.steps = steps.into_iter().chain(hooks.at(HookPoint::BeforeApply)).chain([step]).collect();
     // OpenTofu may encrypt the state
     if report.as_ref().is_none_or(|report| report.state != StateKept::ByDaemon)
         || terraform.engine == Engine::Tofu
@@ -58,6 +61,7 @@ pub(super) async fn apply(
         pull.limit_time(job.limits.fetch, "fetch_time_limit in the server block");
         spec.steps.push(pull);
     }
+    spec.steps.extend(hooks.at(HookPoint::AfterApply));
     let regular =
         report.and_then(|report| report.state_file).unwrap_or_else(|| settings.root.join(REGULAR_STATE));
     spec.preamble = preamble(&terraform) + &notes;

@@ -4,6 +4,7 @@ mod apply;
 mod commands;
 mod confinement;
 mod environment;
+mod hooks;
 mod install;
 mod plan;
 mod provider_cache;

@@ -3,10 +3,12 @@
 use std::path::PathBuf;
 
 use executor::{Spec, Step};
+use lifecycle::hook::HookPoint;
 use lifecycle::{Stage, StageError};
 
 use super::commands::Commands;
 use super::environment::{self, Environment};
+use super::hooks::Hooks;
 use super::install::{self, Provided, warning_about_state};
 use super::setup::{self, Ready};
 use super::{confinement, provider_cache, take};
@@ -76,13 +78,14 @@ pub(super) async fn plan(
     spec.steps.extend(terraform_steps(runner, plan, &run_dir, &place, &stages, providers));
     spec.steps
         .iter_mut()
+        .filter(|step| step.time_limit.is_none())
         .for_each(|step| step.limit_time(job.limits.plan, "plan_time_limit in the server block"));
     spec.steps.splice(..0, install);
     spec.environment = stages.environment;
     Ok(spec)
 }
 
-/// The steps from installing modules to showing the plan.
+/// The steps from installing modules to showing the plan, with their hooks.
 fn terraform_steps(
     runner: &Runner,
     plan: &Plan,
@@ -98,7 +101,8 @@ fn terraform_steps(
     };
     let commands = Commands { run_dir, stages };
     let downloads = environment::for_downloads(runner.host(), stages.environment.clone());
-    let mut steps = Vec::new();
+    let hooks = Hooks { runner, run_dir, place, stages };
+    let mut steps = Vec::from_iter(hooks.at(HookPoint::BeforeInit));
     let mut init = commands.init();
     if let Some(providers) = providers {
         init = provider_cache::fast_init(init, runner.program(), run_dir, &stages.terraform());
@@ -111,7 +115,9 @@ fn terraform_steps(
         steps.extend(commands.create_workspace(&name, init.clone()).map(|step| confined(step, &in_default)));
     }
     steps.push(confined(init, &downloads));
+    steps.extend(hooks.at(HookPoint::AfterInit).chain(hooks.at(HookPoint::BeforePlan)));
     steps.extend(commands.plan(plan).into_iter().map(|step| confined(step, &stages.environment)));
+    steps.extend(hooks.at(HookPoint::AfterPlan));
     steps
 }
 

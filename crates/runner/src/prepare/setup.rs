@@ -52,8 +52,15 @@ pub(super) async fn write(
     identity::provide(&job.identity, &run_dir, &mut environment)?;
     let options = commands::options(setup, &run_dir)?;
     let relocated = job.beside && confinement::can_relocate(runner).await;
-    let mut stages =
-        StageSettings::new(terraform, environment, root, setup.token.clone(), options, relocated);
+    let mut stages = StageSettings::new(
+        terraform,
+        environment,
+        root,
+        setup.token.clone(),
+        options,
+        relocated,
+        setup.hooks.clone(),
+    );
     let scope = confinement::read_scope(runner, &run_dir, place);
     let mut warnings = write_cli_config(runner, owner, &setup.address, &run_dir, &scope, &mut stages)?;
     warnings.extend(environment::warnings(&setup.access));

@@ -102,6 +102,9 @@ pub struct Settings {
     pub backend_secrets: BTreeMap<String, Digest>,
     /// The engine that was chosen through the API.
     pub chosen_engine: Option<Engine>,
+    /// The hooks of a config file workspace. Only a run's snapshot has them.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub hooks: Vec<lifecycle::hook::Hook>,
     /// The SSH key itself, which only runs have.
     pub ssh_private_key: Option<String>,
 }
