@@ -5,8 +5,8 @@ use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 use jiff::Timestamp;
 use lifecycle::id::{FileInventoryId, Kind as _, OrganizationId, ProjectId, WorkspaceId};
 
-use super::{objects, tags, workspaces};
-use crate::db::{Db, query};
+use super::{objects, push_in, tags, workspaces};
+use crate::db::{Db, Statement, query};
 use crate::record::{
     Declared, FileInventory, Labels, Link, Object, ObjectData, ObjectFilter, Project, Relink, ReservedTagKey,
     TagKind, TeamProjectAccess, Workspace,
@@ -18,6 +18,9 @@ const INVENTORY: FileInventoryId = ORGANIZATION.sibling();
 
 /// How many of the records that keep a project from being deleted are named.
 const MAX_NAMED: usize = 5;
+
+/// Well below SQLite's limit of bound values.
+const PER_STATEMENT: usize = 500;
 
 /// A damaged inventory counts as empty. Declared objects are still found by their IDs, and no other is deleted.
 pub(crate) async fn inventory(db: &mut Db) -> Result<FileInventory, Error> {
@@ -37,9 +40,7 @@ pub(crate) async fn store(
     }
     let gone = before.objects.difference(&after.objects);
     let gone_projects: Vec<ProjectId> = gone.clone().filter_map(|id| id.parse().ok()).collect();
-    for id in gone.filter(|id| id.parse::<ProjectId>().is_err()) {
-        objects::remove(db, id).await?;
-    }
+    remove_all(db, &Vec::from_iter(gone.filter(|id| id.parse::<ProjectId>().is_err()))).await?;
     // parents first, and their conflicts alone, because their children cannot be written
     let mut conflicts = put(db, &declared.projects).await?;
     conflicts.extend(put(db, &declared.variable_sets).await?);
@@ -92,6 +93,19 @@ pub(crate) async fn store(
 
 fn refuse(conflicts: Vec<Conflict>) -> Result<(), SyncError> {
     if conflicts.is_empty() { Ok(()) } else { Err(SyncError::Conflicts(conflicts)) }
+}
+
+/// Deletes objects whose children are all among them. [`objects::remove`] would scan all links for each one.
+async fn remove_all(db: &mut Db, ids: &[&String]) -> Result<(), Error> {
+    let links = format!("DELETE FROM links WHERE kind = '{}' AND owner", Link::VariableSet.as_str());
+    for batch in ids.chunks(PER_STATEMENT) {
+        for start in [&links, "DELETE FROM deliveries WHERE notification", "DELETE FROM objects WHERE id"] {
+            let mut delete = Statement::new(start.to_owned());
+            push_in(&mut delete, batch);
+            delete.execute(db).await?;
+        }
+    }
+    Ok(())
 }
 
 /// Creates and updates these objects, except those whose name another object has.
