@@ -8,6 +8,9 @@ use store::{AuditEvent, Digest, Store};
 
 use crate::Engine;
 
+/// The settings of `server` that differ between the daemons of a cluster. A failover does not change them.
+const PER_DAEMON: [&str; 4] = ["listen", "metrics_listen", "data_dir", "cluster.address"];
+
 impl Engine {
     /// Stores an event that has no write of its own; see [`store::audited`] for the others.
     ///
@@ -29,13 +32,31 @@ impl Engine {
         }
         record(&self.context.store, "config.reload", new, changes, &baseline(&snapshot)).await
     }
+
+    /// Records that the reload which was just recorded did not take effect.
+    ///
+    /// # Errors
+    /// Of the store.
+    pub async fn audit_rejected_reload(&self) -> Result<(), store::Error> {
+        let running = self.config();
+        record(&self.context.store, "config.reject", &running, Vec::new(), &baseline(&Snapshot::of(&running)))
+            .await
+    }
 }
 
 /// Records the start, and what changed in the config file while no daemon was running.
 pub(crate) async fn record_start(store: &Store, config: &Config) -> Result<(), store::Error> {
     let new = baseline(&Snapshot::of(config));
     let old = store.config_audit_baseline().await?.and_then(|text| serde_json::from_str(&text).ok());
-    let changes = old.map(|old| Snapshot(old).changes(&new)).unwrap_or_default();
+    let mut changes = old.map(|old| Snapshot(old).changes(&new)).unwrap_or_default();
+    if store.lease().is_some() {
+        changes.retain_mut(|block| {
+            block
+                .settings
+                .retain(|setting| block.address != "server" || !PER_DAEMON.contains(&&*setting.name));
+            block.action != Action::Change || !block.settings.is_empty()
+        });
+    }
     record(store, "config.load", config, changes, &new).await
 }
 

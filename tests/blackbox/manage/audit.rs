@@ -104,3 +104,17 @@ async fn a_reload_waits_until_it_can_be_recorded() {
     wait_for("the reload is retried", async || owner.workspace("new").await.ok()).await;
     assert_eq!(entries(&world, "").last().unwrap()["target"], "workspace.new");
 }
+
+#[tokio::test]
+async fn a_reload_that_conflicts_with_the_api_is_recorded_as_rejected() {
+    let world = Setup::new().start();
+    ok(&world, "variable-set create taken");
+    let cursor = after(&entries(&world, ""));
+    let original = fs::read_to_string(world.config_file()).unwrap();
+    fs::write(world.config_file(), format!("{original}variable_set \"taken\" {{}}\n")).unwrap();
+    let rejected = async || {
+        let actions = Vec::from_iter(entries(&world, &cursor).iter().map(|entry| entry["action"].clone()));
+        actions.contains(&json!("config.reject")).then_some(actions)
+    };
+    assert_eq!(wait_for("the rejection", rejected).await, ["config.reload", "config.add", "config.reject"]);
+}

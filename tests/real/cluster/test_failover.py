@@ -289,3 +289,19 @@ def test_two_daemons_cannot_share_an_address(cluster):
     first.serve()
     cluster.leader()
     assert "give each daemon its own address" in second.admin("serve", status=2).stderr
+
+
+def test_hooks_variable_sets_and_the_audit_log_continue_across_a_failover(cluster):
+    values = f'sensitive_environment = {{ PASSWORD = "{SECRET}" }}'
+    cluster.extra_config += f'variable_set "shared" {{\n{values}\n}}\n'
+    hook = 'hook "show" {\nwhen = "after_apply"\ncommand = "echo hook got $PASSWORD"\n}\n'
+    cluster.workspace("app", SIMPLE, blocks=hook, variable_sets=["shared"])
+    cluster.start()
+    run = cluster.run("app").expect("Needs Confirmation")
+    cluster.fail_over()
+    log = run.confirm().expect("Applied").log()
+    assert "hook got (sensitive value)" in log
+    assert SECRET not in log
+    actions = [json.loads(line)["action"] for line in cluster.cli("audit").stdout.splitlines()]
+    assert [action for action in actions if action.startswith("config.")] == ["config.load"] * 2
+    assert actions[-1].endswith("/actions/apply")

@@ -146,7 +146,7 @@ impl Reloader {
                 conflicts.len(),
             );
             notify_systemd::ready();
-            return Ok(());
+            return self.engine.audit_rejected_reload().await;
         }
         for setting in before.changes_that_need_restart(&config) {
             tracing::warn!(
