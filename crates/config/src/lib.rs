@@ -76,6 +76,8 @@ mod model;
 mod node;
 mod objects;
 mod parse;
+#[cfg(test)]
+mod reference;
 mod render;
 mod schema;
 mod sections;

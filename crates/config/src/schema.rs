@@ -1,10 +1,19 @@
-//! The language: what may stand where. Checks, messages and suggestions are made from these tables.
+//! The attributes and blocks of the config file. Checks, suggestions and the reference are generated from these tables.
 
 /// An attribute or a block, with how to write it.
 pub(crate) struct Entry {
     pub(crate) name: &'static str,
     /// An attribute's value, or a whole block.
     pub(crate) example: &'static str,
+    /// An attribute's type, default and purpose, in Markdown. A default in backticks is a value that tests verify.
+    pub(crate) doc: [&'static str; 3],
+}
+
+impl Entry {
+    const fn doc(mut self, kind: &'static str, default: &'static str, purpose: &'static str) -> Self {
+        self.doc = [kind, default, purpose];
+        self
+    }
 }
 
 /// What a body may hold.
@@ -31,12 +40,23 @@ impl Schema {
 }
 
 const fn entry(name: &'static str, example: &'static str) -> Entry {
-    Entry { name, example }
+    Entry { name, example, doc: [""; 3] }
 }
 
 pub(crate) const FILE: Schema = Schema {
     what: "a config file",
-    attributes: &[entry("organization", "\"acme\""), entry("include", "[\"workspaces/*.hcl\"]")],
+    attributes: &[
+        entry("organization", "\"acme\"").doc(
+            "name",
+            "required",
+            "The organization of the workspaces in these files",
+        ),
+        entry("include", "[\"workspaces/*.hcl\"]").doc(
+            "patterns",
+            "`[]`",
+            "[Further files](../guides/many-workspaces.md)",
+        ),
+    ],
     blocks: &[
         entry("server", "server { … }"),
         entry("user", "user \"name\" { … }"),
@@ -61,41 +81,105 @@ pub(crate) const INCLUDED_FILE: Schema =
 pub(crate) const SERVER: Schema = Schema {
     what: "`server`",
     attributes: &[
-        entry("listen", "\"127.0.0.1:8080\""),
-        entry("data_dir", "\"./data\""),
-        entry("max_concurrent_runs", "4"),
-        entry("engine", "\"terraform\""),
-        entry("terraform_version", "\"~> 1.11\""),
-        entry("terraform", "\"/usr/local/bin/terraform\""),
-        entry("cancel_grace", "\"2m\""),
-        entry("force_cancel_after", "\"10s\""),
-        entry("public_url", "\"https://signalbox.example.com\""),
-        entry("max_concurrent_fetches", "4"),
-        entry("max_concurrent_policy_checks", "4"),
-        entry("plan_time_limit", "\"2h\""),
-        entry("apply_time_limit", "\"24h\""),
-        entry("isolation", "\"on\""),
-        entry("writable_paths", "[\"/srv/artifacts\"]"),
-        entry("fetch_time_limit", "\"10m\""),
-        entry("upload_time_limit", "\"1h\""),
-        entry("max_configuration_size", "\"512 MiB\""),
-        entry("max_configuration_files", "50000"),
-        entry("max_state_size", "\"1 GiB\""),
-        entry("provider_cache", "true"),
-        entry("provider_cache_size", "\"10 GiB\""),
-        entry("metrics_listen", "\"127.0.0.1:9464\""),
-        entry("min_free_space", "\"256 MiB\""),
-        entry("keep_runs", "1000"),
-        entry("keep_runs_for", "\"365d\""),
-        entry("keep_states", "200"),
-        entry("keep_states_for", "\"365d\""),
-        entry("max_connections_per_address", "512"),
-        entry("max_requests_per_second", "200"),
-        entry("max_concurrent_drift_checks", "1"),
-        entry("vcs_poll_interval", "\"30s\""),
-        entry("encryption_key", "file(\"encryption.key\")"),
-        entry("previous_encryption_keys", "[file(\"previous.key\")]"),
-        entry("database_url", "file(\"database.url\")"),
+        entry("listen", "\"127.0.0.1:8080\"").doc("IP:port", "`\"127.0.0.1:8080\"`", "API and web UI"),
+        entry("data_dir", "\"./data\"").doc("path", "`\"./data\"`", "Stored data"),
+        entry("max_concurrent_runs", "4").doc("1–1,000", "`4`", "Plans and applies"),
+        entry("engine", "\"terraform\"").doc(
+            "`\"terraform\"`, `\"tofu\"`",
+            "`\"terraform\"`",
+            "[Default engine](../guides/terraform-versions.md)",
+        ),
+        entry("terraform_version", "\"~> 1.11\"").doc("version or constraint", "none", "Default version"),
+        entry("terraform", "\"/usr/local/bin/terraform\"").doc(
+            "program",
+            "none",
+            "Default binary; excludes `terraform_version`",
+        ),
+        entry("cancel_grace", "\"2m\"").doc("duration, from 100 ms", "`\"2m\"`", "From interrupt to kill"),
+        entry("force_cancel_after", "\"10s\"").doc(
+            "duration",
+            "`\"10s\"`",
+            "From cancel until force-cancel is allowed",
+        ),
+        entry("public_url", "\"https://signalbox.example.com\"").doc(
+            "URL",
+            "from `listen` and `tls`",
+            "URL given to clients",
+        ),
+        entry("max_concurrent_fetches", "4").doc(
+            "1–1,000",
+            "`4`",
+            "Git fetches of runs. Polling has the same limit, which needs a restart",
+        ),
+        entry("max_concurrent_policy_checks", "4").doc("1–1,000", "`4`", "Policy checks"),
+        entry("plan_time_limit", "\"2h\"").doc("duration", "`\"2h\"`", "Each step of a plan"),
+        entry("apply_time_limit", "\"24h\"").doc("duration", "`\"24h\"`", "An apply"),
+        entry("isolation", "\"on\"").doc(
+            "`\"on\"`, `\"required\"`, `\"off\"`",
+            "`\"on\"`",
+            "[Isolation](../security/isolation.md)",
+        ),
+        entry("writable_paths", "[\"/srv/artifacts\"]").doc(
+            "paths",
+            "`[]`",
+            "Extra paths that runs can write",
+        ),
+        entry("fetch_time_limit", "\"10m\"").doc(
+            "duration",
+            "`\"10m\"`",
+            "A git fetch, engine installation or state pull",
+        ),
+        entry("upload_time_limit", "\"1h\"").doc("duration", "`\"1h\"`", "An upload"),
+        entry("max_configuration_size", "\"512 MiB\"").doc("size", "`\"512 MiB\"`", "Per configuration"),
+        entry("max_configuration_files", "50000").doc("1–10,000,000", "`50000`", "Per configuration"),
+        entry("max_state_size", "\"1 GiB\"").doc("size", "`\"1 GiB\"`", "Uploads only, not an apply's state"),
+        entry("provider_cache", "true").doc("bool", "`true`", "[Provider cache](../guides/providers.md)"),
+        entry("provider_cache_size", "\"10 GiB\"").doc("size", "`\"10 GiB\"`", "Eviction threshold"),
+        entry("metrics_listen", "\"127.0.0.1:9464\"").doc(
+            "IP:port",
+            "none",
+            "[Metrics](../operations/monitoring.md)",
+        ),
+        entry("min_free_space", "\"256 MiB\"").doc("size", "`\"256 MiB\"`", "Needed to start a run"),
+        entry("keep_runs", "1000").doc(
+            "1–10,000,000",
+            "`1000`",
+            "[Retention](../operations/retention.md) of runs, per workspace",
+        ),
+        entry("keep_runs_for", "\"365d\"").doc("age", "`\"365d\"`", "Retention of runs"),
+        entry("keep_states", "200").doc(
+            "1–10,000,000",
+            "`200`",
+            "Retention of state versions, per workspace",
+        ),
+        entry("keep_states_for", "\"365d\"").doc("age", "`\"365d\"`", "Retention of state versions"),
+        entry("max_connections_per_address", "512").doc("1–100,000", "`512`", "Per IPv4 address or IPv6 /64"),
+        entry("max_requests_per_second", "200").doc("1–1,000,000", "`200`", "Per token"),
+        entry("max_concurrent_drift_checks", "1").doc(
+            "1–1,000",
+            "`1`",
+            "[Drift checks](../guides/drift-and-schedules.md)",
+        ),
+        entry("vcs_poll_interval", "\"30s\"").doc(
+            "duration, from 1 s",
+            "`\"30s\"`",
+            "[Polling](../guides/runs-on-push.md) without webhooks",
+        ),
+        entry("encryption_key", "file(\"encryption.key\")").doc(
+            "key",
+            "none",
+            "[Encryption](../security/encryption.md)",
+        ),
+        entry("previous_encryption_keys", "[file(\"previous.key\")]").doc(
+            "keys",
+            "`[]`",
+            "Keys for reading only",
+        ),
+        entry("database_url", "file(\"database.url\")").doc(
+            "URL",
+            "none",
+            "[PostgreSQL](../operations/postgresql-and-s3.md) instead of SQLite",
+        ),
     ],
     blocks: &[
         entry("tls", "tls { … }"),
@@ -107,18 +191,41 @@ pub(crate) const SERVER: Schema = Schema {
 
 pub(crate) const CLUSTER: Schema = Schema {
     what: "`cluster`",
-    attributes: &[entry("address", "\"10.0.0.11:8080\""), entry("agent_pool", "\"private\"")],
+    attributes: &[
+        entry("address", "\"10.0.0.11:8080\"").doc(
+            "host:port",
+            "required",
+            "Where the other daemons reach this one",
+        ),
+        entry("agent_pool", "\"private\"").doc(
+            "pool name",
+            "required",
+            "The pool for workspaces that have none",
+        ),
+    ],
     blocks: &[],
 };
 
 pub(crate) const BUCKET: Schema = Schema {
     what: "`bucket`",
     attributes: &[
-        entry("url", "\"s3://example/signalbox\""),
-        entry("region", "\"eu-central-1\""),
-        entry("endpoint", "\"https://s3.example.com\""),
-        entry("access_key", "\"signalbox\""),
-        entry("secret_key", "file(\"bucket.secret\")"),
+        entry("url", "\"s3://example/signalbox\"").doc(
+            "URL",
+            "required",
+            "`s3://BUCKET` or `s3://BUCKET/PREFIX`",
+        ),
+        entry("region", "\"eu-central-1\"").doc(
+            "string",
+            "us-east-1, or `AWS_REGION` without keys",
+            "The bucket's region",
+        ),
+        entry("endpoint", "\"https://s3.example.com\"").doc("URL", "AWS", "Another S3 server"),
+        entry("access_key", "\"signalbox\"").doc(
+            "string",
+            "from the environment",
+            "The ID of the credentials",
+        ),
+        entry("secret_key", "file(\"bucket.secret\")").doc("string", "from the environment", "Their secret"),
     ],
     blocks: &[],
 };
@@ -126,65 +233,150 @@ pub(crate) const BUCKET: Schema = Schema {
 pub(crate) const OIDC: Schema = Schema {
     what: "`oidc`",
     attributes: &[
-        entry("issuer", "\"https://login.example.com\""),
-        entry("client_id", "\"signalbox\""),
-        entry("client_secret", "file(\"oidc.secret\")"),
-        entry("trust_email", "true"),
-        entry("scopes", "[\"groups\"]"),
-        entry("groups_claim", "\"groups\""),
-        entry("extra_audiences", "[\"project-id\"]"),
+        entry("issuer", "\"https://login.example.com\"").doc(
+            "HTTPS URL",
+            "required",
+            "The identity provider",
+        ),
+        entry("client_id", "\"signalbox\"").doc("string", "required", "The client at the provider"),
+        entry("client_secret", "file(\"oidc.secret\")").doc("string", "none", "The client's secret"),
+        entry("trust_email", "true").doc(
+            "bool",
+            "`false`",
+            "Accept email addresses that the provider does not mark as verified",
+        ),
+        entry("scopes", "[\"groups\"]").doc("strings", "`[]`", "Additional scopes to request"),
+        entry("groups_claim", "\"groups\"").doc(
+            "string",
+            "`\"groups\"`",
+            "The claim that lists a user's groups",
+        ),
+        entry("extra_audiences", "[\"project-id\"]").doc(
+            "strings",
+            "`[]`",
+            "Other audiences that an ID token may have",
+        ),
     ],
     blocks: &[],
 };
 
 pub(crate) const TLS: Schema = Schema {
     what: "`tls`",
-    attributes: &[entry("cert", "\"./signalbox.crt\""), entry("key", "\"./signalbox.key\"")],
+    attributes: &[
+        entry("cert", "\"./signalbox.crt\"").doc("path", "required", "The PEM certificate chain"),
+        entry("key", "\"./signalbox.key\"").doc("path", "required", "The PEM private key"),
+    ],
     blocks: &[],
 };
 
 pub(crate) const USER: Schema = Schema {
     what: "a user",
-    attributes: &[entry("token_sha256", "\"…\""), entry("email", "\"ada@example.com\"")],
+    attributes: &[
+        entry("token_sha256", "\"…\"").doc(
+            "one or more digests",
+            "required without `email`",
+            "The user's tokens",
+        ),
+        entry("email", "\"ada@example.com\"").doc("email address", "none", "For single sign-on"),
+    ],
     blocks: &[],
 };
 
 pub(crate) const AGENT_POOL: Schema = Schema {
     what: "an agent pool",
-    attributes: &[entry("token_sha256", "\"…\"")],
+    attributes: &[entry("token_sha256", "\"…\"").doc(
+        "one or more digests",
+        "required without `kubernetes`",
+        "The pool's tokens",
+    )],
     blocks: &[entry("kubernetes", "kubernetes { … }")],
 };
 
 pub(crate) const KUBERNETES: Schema = Schema {
     what: "`kubernetes`",
     attributes: &[
-        entry("namespace", "\"signalbox-runs\""),
-        entry("pod_template", "\"pod-template.yaml\""),
-        entry("address", "\"https://signalbox.example.com\""),
-        entry("max_jobs", "10"),
-        entry("start_time_limit", "\"15m\""),
-        entry("kubeconfig", "\"/etc/signalbox/kubeconfig\""),
+        entry("namespace", "\"signalbox-runs\"").doc("name", "required", "Where Jobs are created"),
+        entry("pod_template", "\"pod-template.yaml\"").doc(
+            "path",
+            "required",
+            "A YAML pod template of up to 256 KiB",
+        ),
+        entry("address", "\"https://signalbox.example.com\"").doc(
+            "URL",
+            "required",
+            "Where pods reach the daemon",
+        ),
+        entry("max_jobs", "10").doc("1–1,000", "`10`", "Concurrent Jobs"),
+        entry("start_time_limit", "\"15m\"").doc(
+            "duration",
+            "`\"15m\"`",
+            "How long a pod may take to start its stage",
+        ),
+        entry("kubeconfig", "\"/etc/signalbox/kubeconfig\"").doc(
+            "path",
+            "in-cluster credentials",
+            "Its current context selects the cluster",
+        ),
     ],
     blocks: &[],
 };
 
 pub(crate) const TEAM: Schema = Schema {
     what: "a team",
-    attributes: &[entry("members", "[\"name\"]"), entry("oidc_groups", "[\"platform\"]")],
+    attributes: &[
+        entry("members", "[\"name\"]").doc(
+            "user names",
+            "required without `oidc_groups`",
+            "Permanent members",
+        ),
+        entry("oidc_groups", "[\"platform\"]").doc(
+            "strings",
+            "none",
+            "[Groups](../operations/authentication.md#map-groups-to-teams) whose users are members",
+        ),
+    ],
     blocks: &[],
 };
 
 pub(crate) const POLICY_SET: Schema = Schema {
     what: "a policy set",
     attributes: &[
-        entry("path", "\"./policies/baseline\""),
-        entry("policies_path", "\"aws\""),
-        entry("workspaces", "[\"network-*\"]"),
-        entry("time_limit", "\"10s\""),
-        entry("opa", "\"/usr/local/bin/opa\""),
-        entry("http_hosts", "[\"api.example.com\"]"),
-        entry("parameters", "{ allowed_sizes = [\"small\"] }"),
-        entry("sensitive_parameters", "{ api_token = env(\"API_TOKEN\") }"),
+        entry("path", "\"./policies/baseline\"").doc(
+            "path",
+            "required without `source`",
+            "Directory that policies cannot leave",
+        ),
+        entry("policies_path", "\"aws\"").doc(
+            "path within `path`",
+            "its root",
+            "Directory with the manifest",
+        ),
+        entry("workspaces", "[\"network-*\"]").doc(
+            "patterns",
+            "all",
+            "Workspaces of this organization to check",
+        ),
+        entry("time_limit", "\"10s\"").doc("duration, 100 ms–5 min", "`\"10s\"`", "Per policy"),
+        entry("opa", "\"/usr/local/bin/opa\"").doc(
+            "path",
+            "embedded engine",
+            "An [OPA executable](rego.md#use-opa) for a Rego set",
+        ),
+        entry("http_hosts", "[\"api.example.com\"]").doc(
+            "hosts, with optional ports",
+            "`[]`",
+            "Allowed for Sentinel's `http` import",
+        ),
+        entry("parameters", "{ allowed_sizes = [\"small\"] }").doc(
+            "map",
+            "`{}`",
+            "Override those in `sentinel.hcl`",
+        ),
+        entry("sensitive_parameters", "{ api_token = env(\"API_TOKEN\") }").doc(
+            "map",
+            "`{}`",
+            "Secret parameters",
+        ),
     ],
     blocks: &[entry("source", "source \"git\" { … }")],
 };
@@ -192,39 +384,119 @@ pub(crate) const POLICY_SET: Schema = Schema {
 pub(crate) const WORKSPACE: Schema = Schema {
     what: "a workspace",
     attributes: &[
-        entry("description", "\"…\""),
-        entry("working_directory", "\"network\""),
-        entry("engine", "\"terraform\""),
-        entry("terraform_version", "\"~> 1.11\""),
-        entry("terraform", "\"/usr/local/bin/terraform\""),
-        entry("auto_apply", "false"),
-        entry("variables", "{ region = \"eu-west-1\" }"),
-        entry("sensitive_variables", "{ db_password = env(\"DB_PASSWORD\") }"),
-        entry("environment", "{ AWS_PROFILE = \"prod\" }"),
-        entry("sensitive_environment", "{ AWS_SECRET_ACCESS_KEY = env(\"AWS_SECRET_ACCESS_KEY\") }"),
-        entry("var_files", "[\"env/prod.tfvars\"]"),
-        entry("backend_config", "{ key = \"prod.tfstate\" }"),
-        entry("sensitive_backend_config", "{ secret_key = env(\"STATE_SECRET_KEY\") }"),
-        entry("backend_config_files", "[\"env/prod.s3.tfbackend\"]"),
-        entry("terraform_workspace", "\"prod\""),
-        entry("parallelism", "10"),
-        entry("lock_timeout", "\"30s\""),
-        entry("access", "{ platform = \"write\" }"),
-        entry("agent_pool", "\"private\""),
-        entry("run_triggers", "[\"network\"]"),
-        entry("remote_state_consumers", "[\"app-*\"]"),
-        entry("keep_runs", "1000"),
-        entry("keep_runs_for", "\"365d\""),
-        entry("keep_states", "200"),
-        entry("keep_states_for", "\"365d\""),
-        entry("project", "\"shop\""),
-        entry("tags", "{ stage = \"prod\" }"),
-        entry("tag_names", "[\"network\"]"),
-        entry("variable_sets", "[\"aws\"]"),
+        entry("description", "\"…\"").doc("string", "none", "Shown to users"),
+        entry("working_directory", "\"network\"").doc(
+            "path within the source",
+            "its root",
+            "Where Terraform runs",
+        ),
+        entry("engine", "\"terraform\"").doc("as in `server`", "the server's", "Terraform or OpenTofu"),
+        entry("terraform_version", "\"~> 1.11\"").doc(
+            "as in `server`",
+            "the server's",
+            "The engine's version",
+        ),
+        entry("terraform", "\"/usr/local/bin/terraform\"").doc(
+            "as in `server`",
+            "the server's",
+            "The engine's binary",
+        ),
+        entry("auto_apply", "false").doc(
+            "bool",
+            "`false`",
+            "[Auto-apply](../guides/workspaces.md#auto-apply)",
+        ),
+        entry("variables", "{ region = \"eu-west-1\" }").doc(
+            "map",
+            "`{}`",
+            "[Terraform variables](../guides/variables.md)",
+        ),
+        entry("sensitive_variables", "{ db_password = env(\"DB_PASSWORD\") }").doc(
+            "map",
+            "`{}`",
+            "Secret Terraform variables",
+        ),
+        entry("environment", "{ AWS_PROFILE = \"prod\" }").doc(
+            "map of strings",
+            "`{}`",
+            "[Environment variables](../guides/run-environment.md)",
+        ),
+        entry("sensitive_environment", "{ AWS_SECRET_ACCESS_KEY = env(\"AWS_SECRET_ACCESS_KEY\") }").doc(
+            "map of strings",
+            "`{}`",
+            "Secret environment variables",
+        ),
+        entry("var_files", "[\"env/prod.tfvars\"]").doc(
+            "up to 100 paths",
+            "`[]`",
+            "Relative to the working directory",
+        ),
+        entry("backend_config", "{ key = \"prod.tfstate\" }").doc(
+            "map",
+            "`{}`",
+            "[Backend arguments](../guides/backends.md)",
+        ),
+        entry("sensitive_backend_config", "{ secret_key = env(\"STATE_SECRET_KEY\") }").doc(
+            "map",
+            "`{}`",
+            "Secret backend arguments",
+        ),
+        entry("backend_config_files", "[\"env/prod.s3.tfbackend\"]").doc(
+            "up to 100 paths",
+            "`[]`",
+            "Relative to the working directory",
+        ),
+        entry("terraform_workspace", "\"prod\"").doc(
+            "name",
+            "[derived](../guides/backends.md#terraform-cli-workspaces)",
+            "`terraform.workspace`",
+        ),
+        entry("parallelism", "10").doc("1–256", "the engine's", "`-parallelism`"),
+        entry("lock_timeout", "\"30s\"").doc("duration", "the engine's", "`-lock-timeout`"),
+        entry("access", "{ platform = \"write\" }").doc(
+            "map of team to level",
+            "`{}`",
+            "[Permissions](../operations/permissions.md)",
+        ),
+        entry("agent_pool", "\"private\"").doc(
+            "pool name",
+            "none",
+            "Executes runs on that pool's [agents](../guides/agents.md)",
+        ),
+        entry("run_triggers", "[\"network\"]").doc(
+            "workspace names",
+            "`[]`",
+            "[Upstream workspaces](../guides/connecting-workspaces.md)",
+        ),
+        entry("remote_state_consumers", "[\"app-*\"]").doc(
+            "patterns",
+            "`[]`",
+            "Workspaces that can read the state",
+        ),
+        entry("keep_runs", "1000").doc("as in `server`", "the server's", "Retention of runs"),
+        entry("keep_runs_for", "\"365d\"").doc("as in `server`", "the server's", "Retention of runs"),
+        entry("keep_states", "200").doc("as in `server`", "the server's", "Retention of state versions"),
+        entry("keep_states_for", "\"365d\"").doc(
+            "as in `server`",
+            "the server's",
+            "Retention of state versions",
+        ),
+        entry("project", "\"shop\"").doc("name of a `project` block", "none", "Its project"),
+        entry("tags", "{ stage = \"prod\" }").doc("map of strings", "none", "Tags with values"),
+        entry("tag_names", "[\"network\"]").doc("strings", "none", "Tags without values"),
+        entry("variable_sets", "[\"aws\"]").doc("names of `variable_set` blocks", "`[]`", "Attached sets"),
         // The last three identify a workspace, so they have no defaults.
-        entry("renamed_from", "\"net\""),
-        entry("for_each", "toset([\"staging\", \"prod\"])"),
-        entry("name", "\"${each.key}-network\""),
+        entry("renamed_from", "\"net\"").doc("name", "none", "The workspace's previous name"),
+        entry("for_each", "toset([\"staging\", \"prod\"])").doc(
+            "map, or set of strings",
+            "none",
+            "[Generates workspaces](../guides/many-workspaces.md)",
+        ),
+        entry("name", "\"${each.key}-network\"").doc(
+            "name",
+            "LABEL-KEY",
+            "The name of each generated workspace",
+        ),
     ],
     blocks: &[
         entry("source", "source \"directory\" { … }"),
@@ -246,9 +518,13 @@ pub(crate) const WORKSPACE_DEFAULTS: Schema = Schema {
 pub(crate) const HOOK: Schema = Schema {
     what: "a hook",
     attributes: &[
-        entry("when", "\"before_plan\""),
-        entry("command", "\"tflint\""),
-        entry("time_limit", "\"10m\""),
+        entry("when", "\"before_plan\"").doc(
+            "phase",
+            "required",
+            "`before_` or `after_`, then `init`, `plan` or `apply`",
+        ),
+        entry("command", "\"tflint\"").doc("string", "required", "A shell command"),
+        entry("time_limit", "\"10m\"").doc("duration", "`\"10m\"`", "Until it is stopped"),
     ],
     blocks: &[],
 };
@@ -256,9 +532,13 @@ pub(crate) const HOOK: Schema = Schema {
 pub(crate) const PROJECT: Schema = Schema {
     what: "a project",
     attributes: &[
-        entry("description", "\"…\""),
-        entry("tags", "{ team = \"shop\" }"),
-        entry("variable_sets", "[\"aws\"]"),
+        entry("description", "\"…\"").doc("string", "none", "Shown to users"),
+        entry("tags", "{ team = \"shop\" }").doc("map of strings", "none", "Inherited by its workspaces"),
+        entry("variable_sets", "[\"aws\"]").doc(
+            "names of `variable_set` blocks",
+            "`[]`",
+            "Attached to its workspaces",
+        ),
     ],
     blocks: &[entry("notification", "notification \"name\" { … }")],
 };
@@ -266,13 +546,25 @@ pub(crate) const PROJECT: Schema = Schema {
 pub(crate) const VARIABLE_SET: Schema = Schema {
     what: "a variable set",
     attributes: &[
-        entry("description", "\"…\""),
-        entry("global", "false"),
-        entry("priority", "false"),
-        entry("variables", "{ region = \"eu-west-1\" }"),
-        entry("sensitive_variables", "{ db_password = env(\"DB_PASSWORD\") }"),
-        entry("environment", "{ AWS_PROFILE = \"prod\" }"),
-        entry("sensitive_environment", "{ AWS_SECRET_ACCESS_KEY = env(\"AWS_SECRET_ACCESS_KEY\") }"),
+        entry("description", "\"…\"").doc("string", "none", "Shown to users"),
+        entry("global", "false").doc("bool", "`false`", "Apply to every workspace"),
+        entry("priority", "false").doc("bool", "`false`", "Take [precedence](../guides/variables.md)"),
+        entry("variables", "{ region = \"eu-west-1\" }").doc("map", "`{}`", "Terraform variables"),
+        entry("sensitive_variables", "{ db_password = env(\"DB_PASSWORD\") }").doc(
+            "map",
+            "`{}`",
+            "Secret Terraform variables",
+        ),
+        entry("environment", "{ AWS_PROFILE = \"prod\" }").doc(
+            "map of strings",
+            "`{}`",
+            "Environment variables",
+        ),
+        entry("sensitive_environment", "{ AWS_SECRET_ACCESS_KEY = env(\"AWS_SECRET_ACCESS_KEY\") }").doc(
+            "map of strings",
+            "`{}`",
+            "Secret environment variables",
+        ),
     ],
     blocks: &[],
 };
@@ -280,11 +572,15 @@ pub(crate) const VARIABLE_SET: Schema = Schema {
 pub(crate) const NOTIFICATION: Schema = Schema {
     what: "a notification",
     attributes: &[
-        entry("type", "\"slack\""),
-        entry("url", "file(\"slack.url\")"),
-        entry("token", "env(\"SIGNING_KEY\")"),
-        entry("triggers", "[\"run:errored\"]"),
-        entry("enabled", "true"),
+        entry("type", "\"slack\"").doc("`\"slack\"`, `\"generic\"`", "required", "The message format"),
+        entry("url", "file(\"slack.url\")").doc("URL", "required", "Where messages are sent"),
+        entry("token", "env(\"SIGNING_KEY\")").doc("string", "unsigned", "Signs a generic message"),
+        entry("triggers", "[\"run:errored\"]").doc(
+            "event names",
+            "`[\"run:needs_attention\", \"run:errored\"]`",
+            "When a message is sent",
+        ),
+        entry("enabled", "true").doc("bool", "`true`", "Send messages"),
     ],
     blocks: &[],
 };
@@ -292,14 +588,18 @@ pub(crate) const NOTIFICATION: Schema = Schema {
 pub(crate) const RUN_TASK: Schema = Schema {
     what: "a run task",
     attributes: &[
-        entry("stages", "[\"post_plan\"]"),
-        entry("enforcement_level", "\"mandatory\""),
+        entry("stages", "[\"post_plan\"]").doc("stage names", "`[\"post_plan\"]`", "When it is called"),
+        entry("enforcement_level", "\"mandatory\"").doc(
+            "`\"advisory\"`, `\"mandatory\"`",
+            "`\"advisory\"`",
+            "Whether a failure stops the run",
+        ),
         // A workspace cannot override the rest.
-        entry("url", "\"https://scan.example.com\""),
-        entry("hmac_key", "env(\"HMAC_KEY\")"),
-        entry("description", "\"…\""),
-        entry("enabled", "true"),
-        entry("global", "false"),
+        entry("url", "\"https://scan.example.com\"").doc("URL", "required", "The task's service"),
+        entry("hmac_key", "env(\"HMAC_KEY\")").doc("string", "unsigned", "Signs requests"),
+        entry("description", "\"…\"").doc("string", "none", "Shown to users"),
+        entry("enabled", "true").doc("bool", "`true`", "Call the task"),
+        entry("global", "false").doc("bool", "`false`", "Apply to every workspace"),
     ],
     blocks: &[],
 };
@@ -310,9 +610,17 @@ pub(crate) const ATTACHED_TASK: Schema =
 pub(crate) const ENGINE: Schema = Schema {
     what: "an engine",
     attributes: &[
-        entry("install", "true"),
-        entry("mirror", "\"https://mirror.example.com/terraform\""),
-        entry("key", "file(\"./publisher.asc\")"),
+        entry("install", "true").doc("bool", "`true`", "Let runs install missing versions"),
+        entry("mirror", "\"https://mirror.example.com/terraform\"").doc(
+            "URL",
+            "the publisher",
+            "Download location",
+        ),
+        entry("key", "file(\"./publisher.asc\")").doc(
+            "OpenPGP public key",
+            "the publisher's",
+            "Signer of custom builds",
+        ),
     ],
     blocks: &[],
 };
@@ -320,24 +628,39 @@ pub(crate) const ENGINE: Schema = Schema {
 pub(crate) const GIT_SOURCE: Schema = Schema {
     what: "a git source",
     attributes: &[
-        entry("url", "\"https://git.example.com/infra.git\""),
-        entry("ref", "\"main\""),
-        entry("path", "\"network\""),
+        entry("url", "\"https://git.example.com/infra.git\"").doc(
+            "HTTPS or SSH URL, or path",
+            "required",
+            "The repository",
+        ),
+        entry("ref", "\"main\"").doc("branch, tag, full ref or commit", "`\"HEAD\"`", "The revision"),
+        entry("path", "\"network\"").doc("path", "repository root", "An alternative to `working_directory`"),
     ],
     blocks: &[],
 };
 
-pub(crate) const DIRECTORY_SOURCE: Schema =
-    Schema { what: "a directory source", attributes: &[entry("path", "\"./infra/network\"")], blocks: &[] };
+pub(crate) const DIRECTORY_SOURCE: Schema = Schema {
+    what: "a directory source",
+    attributes: &[entry("path", "\"./infra/network\"").doc(
+        "path",
+        "required",
+        "A directory on the daemon's machine",
+    )],
+    blocks: &[],
+};
 
 pub(crate) const POLICY_SOURCE: Schema = Schema {
     what: "a git source",
     attributes: &[
-        entry("url", "\"https://git.example.com/policies.git\""),
-        entry("ref", "\"main\""),
-        entry("path", "\"terraform\""),
-        entry("connection", "\"github\""),
-        entry("repository", "\"acme/infra\""),
+        entry("url", "\"https://git.example.com/policies.git\"").doc(
+            "HTTPS or SSH URL, or path",
+            "required",
+            "The repository",
+        ),
+        entry("ref", "\"main\"").doc("branch, tag, full ref or commit", "`\"HEAD\"`", "The revision"),
+        entry("path", "\"terraform\"").doc("path", "repository root", "The set's directory"),
+        entry("connection", "\"github\"").doc("name of a `vcs` block", "from `url`", "Its credentials"),
+        entry("repository", "\"acme/infra\"").doc("owner/name", "from `url`", "Its name on the forge"),
     ],
     blocks: &[],
 };
@@ -345,14 +668,30 @@ pub(crate) const POLICY_SOURCE: Schema = Schema {
 pub(crate) const CONNECTION: Schema = Schema {
     what: "a VCS connection",
     attributes: &[
-        entry("kind", "\"github\""),
-        entry("url", "\"https://git.example.com\""),
-        entry("api_url", "\"https://git.example.com/api/v3\""),
-        entry("token", "env(\"VCS_TOKEN\")"),
-        entry("app_id", "\"123456\""),
-        entry("app_private_key", "file(\"app.private-key.pem\")"),
-        entry("webhook_secret", "env(\"WEBHOOK_SECRET\")"),
-        entry("poll_interval", "\"5m\""),
+        entry("kind", "\"github\"").doc(
+            "`\"github\"`, `\"gitlab\"`, `\"gitea\"`, `\"forgejo\"`",
+            "the block's name",
+            "The forge's API",
+        ),
+        entry("url", "\"https://git.example.com\"").doc(
+            "URL",
+            "github.com or gitlab.com",
+            "The forge's web address",
+        ),
+        entry("api_url", "\"https://git.example.com/api/v3\"").doc("URL", "from `url`", "The API's address"),
+        entry("token", "env(\"VCS_TOKEN\")").doc(
+            "string",
+            "required without an app",
+            "For the API, and git over HTTP",
+        ),
+        entry("app_id", "\"123456\"").doc("string", "none", "A GitHub App"),
+        entry("app_private_key", "file(\"app.private-key.pem\")").doc("PEM key", "none", "The app's key"),
+        entry("webhook_secret", "env(\"WEBHOOK_SECRET\")").doc(
+            "string, or a list for rotation",
+            "none",
+            "Enables webhooks",
+        ),
+        entry("poll_interval", "\"5m\"").doc("duration", "the server's; 5 min with webhooks", "Polling"),
     ],
     blocks: &[],
 };
@@ -360,12 +699,24 @@ pub(crate) const CONNECTION: Schema = Schema {
 pub(crate) const VCS: Schema = Schema {
     what: "`vcs`",
     attributes: &[
-        entry("push", "true"),
-        entry("tags", "[\"v*\"]"),
-        entry("paths", "[\"templates/**\"]"),
-        entry("auto_apply_reviewed", "true"),
-        entry("connection", "\"github\""),
-        entry("repository", "\"acme/infra\""),
+        entry("push", "true").doc("bool", "false; true with `tags`", "Start runs on push"),
+        entry("tags", "[\"v*\"]").doc("patterns", "none", "Follow tags instead of the branch"),
+        entry("paths", "[\"templates/**\"]").doc(
+            "up to 200 globs",
+            "none",
+            "Further trigger paths, from the repository's root",
+        ),
+        entry("auto_apply_reviewed", "true").doc(
+            "bool",
+            "`false`",
+            "Apply a merge whose plan matches the reviewed one",
+        ),
+        entry("connection", "\"github\"").doc("name of a `vcs` block", "from the source's URL", "The forge"),
+        entry("repository", "\"acme/infra\"").doc(
+            "owner/name",
+            "from the source's URL",
+            "Its name on the forge",
+        ),
     ],
     blocks: &[entry("pull_requests", "pull_requests { … }")],
 };
@@ -373,13 +724,25 @@ pub(crate) const VCS: Schema = Schema {
 pub(crate) const PULL_REQUESTS: Schema = Schema {
     what: "`pull_requests`",
     attributes: &[
-        entry("plan", "true"),
-        entry("drafts", "false"),
-        entry("forks", "\"approve\""),
-        entry("comment", "true"),
-        entry("cancel_outdated", "true"),
-        entry("environment", "{ AWS_PROFILE = \"read-only\" }"),
-        entry("sensitive_environment", "{ AWS_SECRET_ACCESS_KEY = env(\"READ_ONLY_KEY\") }"),
+        entry("plan", "true").doc("bool", "`true`", "Plan pull requests"),
+        entry("drafts", "false").doc("bool", "`false`", "Also plan drafts"),
+        entry("forks", "\"approve\"").doc(
+            "`\"approve\"`, `\"skip\"`",
+            "`\"approve\"`",
+            "How untrusted pull requests are handled",
+        ),
+        entry("comment", "true").doc("bool", "`true`", "Post the plan as a comment"),
+        entry("cancel_outdated", "true").doc("bool", "`true`", "Cancel the plan of an earlier commit"),
+        entry("environment", "{ AWS_PROFILE = \"read-only\" }").doc(
+            "map of strings",
+            "the workspace's",
+            "Environment variables for these plans",
+        ),
+        entry("sensitive_environment", "{ AWS_SECRET_ACCESS_KEY = env(\"READ_ONLY_KEY\") }").doc(
+            "map of strings",
+            "the workspace's",
+            "Secret environment variables for these plans",
+        ),
     ],
     blocks: &[],
 };
@@ -387,9 +750,13 @@ pub(crate) const PULL_REQUESTS: Schema = Schema {
 pub(crate) const SCHEDULE: Schema = Schema {
     what: "a schedule",
     attributes: &[
-        entry("cron", "\"0 6 * * MON-FRI\""),
-        entry("time_zone", "\"UTC\""),
-        entry("run", "\"plan-and-apply\""),
+        entry("cron", "\"0 6 * * MON-FRI\"").doc("five fields", "required", "When a run starts"),
+        entry("time_zone", "\"UTC\"").doc("IANA name", "`\"UTC\"`", "Of `cron`"),
+        entry("run", "\"plan-and-apply\"").doc(
+            "`\"plan-and-apply\"`, `\"plan-only\"`, `\"refresh-only\"`, `\"destroy\"`",
+            "`\"plan-and-apply\"`",
+            "The kind of run",
+        ),
     ],
     blocks: &[],
 };
@@ -397,48 +764,13 @@ pub(crate) const SCHEDULE: Schema = Schema {
 pub(crate) const DRIFT_DETECTION: Schema = Schema {
     what: "`drift_detection`",
     attributes: &[
-        entry("cron", "\"0 0 * * *\""),
-        entry("time_zone", "\"UTC\""),
-        entry("ignore", "[\"aws_autoscaling_group.*\"]"),
+        entry("cron", "\"0 0 * * *\"").doc("five fields", "`\"0 0 * * *\"`", "When a check starts"),
+        entry("time_zone", "\"UTC\"").doc("IANA name", "`\"UTC\"`", "Of `cron`"),
+        entry("ignore", "[\"aws_autoscaling_group.*\"]").doc(
+            "address patterns",
+            "none",
+            "Resources whose drift is ignored",
+        ),
     ],
     blocks: &[],
 };
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn every_example_of_an_attribute_is_a_value() {
-        for schema in [
-            &FILE,
-            &SERVER,
-            &TLS,
-            &USER,
-            &AGENT_POOL,
-            &KUBERNETES,
-            &TEAM,
-            &POLICY_SET,
-            &WORKSPACE,
-            &HOOK,
-            &PROJECT,
-            &VARIABLE_SET,
-            &NOTIFICATION,
-            &RUN_TASK,
-            &ENGINE,
-            &GIT_SOURCE,
-            &DIRECTORY_SOURCE,
-            &POLICY_SOURCE,
-            &CONNECTION,
-            &VCS,
-            &PULL_REQUESTS,
-            &SCHEDULE,
-            &DRIFT_DETECTION,
-        ] {
-            for attribute in schema.attributes {
-                let text = format!("{} = {}", attribute.name, attribute.example);
-                assert!(hcl_reader::parse(&text, text.len()).is_ok(), "{text}");
-            }
-        }
-    }
-}

@@ -8,7 +8,7 @@ use crate::model::Config;
 use settings::DIGEST_PREFIX;
 
 /// The settings of the `server` block that are read only at startup.
-const NEED_RESTART: [&str; 16] = [
+pub(crate) const NEED_RESTART: [&str; 16] = [
     "listen",
     "metrics_listen",
     "data_dir",
