@@ -268,7 +268,7 @@ fn a_demo_that_is_told_to_end_leaves_nothing_behind() {
         .spawn()
         .unwrap();
     let plan = BufReader::new(demo.stdout.take().unwrap()).lines().map_while(Result::ok);
-    assert!(plan.into_iter().any(|line| line.contains("Terraform will perform")), "it has begun");
+    assert!(plan.into_iter().any(|line| line.contains("Terraform will perform")), "its current operations");
     rustix::process::kill_process(rustix::process::Pid::from_child(&demo), Signal::TERM).unwrap();
     assert_eq!(demo.wait().unwrap().code(), Some(130));
     let left: Vec<_> = std::fs::read_dir(home.path()).unwrap().flatten().map(|entry| entry.path()).collect();

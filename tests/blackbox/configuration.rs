@@ -39,8 +39,10 @@ async fn a_change_is_taken_over_although_something_beside_the_file_is_never_quie
     });
     let config = std::fs::read_to_string(world.config_file()).unwrap();
     std::fs::write(world.config_file(), config.replace("acme", "umbrella")).unwrap();
-    wait_for("the file is taken over", async || world.daemon().log().contains("taken over").then_some(()))
-        .await;
+    wait_for("the file is taken over", async || {
+        world.daemon().log().contains("reloaded the config file").then_some(())
+    })
+    .await;
     over.store(true, Ordering::Relaxed);
     busy.join().unwrap();
     // which is no reason for a restart
@@ -151,7 +153,7 @@ async fn a_run_that_nobody_is_left_to_decide_on_is_canceled_when_its_workspace_i
             .await;
     assert_eq!(run.state_name(), "Canceled");
     let events = reader.run_events(&run.id).await.unwrap();
-    let why = events.iter().any(|event| event.description.contains("nobody is left"));
+    let why = events.iter().any(|event| event.description.contains("no user can confirm"));
     assert!(why, "{events:?}");
 }
 
@@ -170,8 +172,10 @@ async fn a_run_keeps_the_settings_with_which_its_plan_started() {
     world.reaches(&run, "Needs Confirmation").await;
     let config = std::fs::read_to_string(world.config_file()).unwrap();
     std::fs::write(world.config_file(), config.replace("red", "blue")).unwrap();
-    wait_for("the file is taken over", async || world.daemon().log().contains("taken over").then_some(()))
-        .await;
+    wait_for("the file is taken over", async || {
+        world.daemon().log().contains("reloaded the config file").then_some(())
+    })
+    .await;
     world.confirm(&run).await;
     world.reaches(&run, "Applied").await;
     assert_eq!(std::fs::read_to_string(seen).unwrap().trim(), "red");

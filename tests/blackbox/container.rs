@@ -74,7 +74,7 @@ async fn a_container_that_is_stopped_waits_for_the_apply_that_goes_on() {
     kill_process(first, Signal::TERM).unwrap();
     wait_for("the daemon has stopped", async || {
         let log = std::fs::read_to_string(world.path().join("container.log")).unwrap();
-        log.contains("the container ends when the runs under way have ended").then_some(())
+        log.contains("the container exits when the runs in progress have finished").then_some(())
     })
     .await;
     assert!(container.0.try_wait().unwrap().is_none(), "it waits");

@@ -144,7 +144,11 @@ async fn a_state_of_before_that_was_put_back_is_not_taken_for_the_one_that_was_g
     apply("second", "true", "Applied").await;
     let put_back = format!("cp {} terraform.tfstate; kill -9 $PPID", kept.display());
     let run = apply("third", &put_back, "Apply Errored").await;
-    assert!(run.error().unwrap().contains("not the state that terraform was given"), "{:?}", run.error());
+    assert!(
+        run.error().unwrap().contains("older than the state that terraform was given"),
+        "{:?}",
+        run.error()
+    );
     assert!(world.workspace("net").await.locked);
 }
 

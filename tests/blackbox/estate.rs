@@ -219,7 +219,7 @@ async fn a_configuration_that_changes_who_keeps_the_state_stops_until_a_person_h
     std::fs::write(&main, absolute(&kept)).unwrap();
     assert_stops(
         &world,
-        "signalbox has kept the state of this workspace until now",
+        "signalbox has stored the state of this workspace until now",
         "signalbox state pull net > net.tfstate",
     )
     .await;

@@ -109,8 +109,7 @@ async fn a_state_that_was_taken_is_not_reported_lost_when_it_is_taken_again() {
 /// Has the actor of the run that is under way fail until it is given up.
 async fn give_up(world: &World) {
     world.arm("run-actor", TOO_OFTEN);
-    wait_for("the run is given up", async || world.daemon().log().contains("again and again").then_some(()))
-        .await;
+    wait_for("the run is given up", async || world.daemon().log().contains("repeatedly").then_some(())).await;
 }
 
 /// A run in the middle of its apply whose actor is given up, and waited for without one.

@@ -130,7 +130,7 @@ async fn what_may_surprise_who_queues_a_run_is_said() {
     let world = Setup::new().workspace("net", terraform::SIMPLE).start();
     let said =
         |user: &str, arguments: &[&str]| String::from_utf8(cli(&world, user, arguments).stderr).unwrap();
-    assert!(said("planner", &["run", "start", "net", "--auto-apply"]).contains("takes write access"));
+    assert!(said("planner", &["run", "start", "net", "--auto-apply"]).contains("requires write access"));
     let run = world.client("owner").runs(&client::RunFilter::default(), 1, 1).await.unwrap().items.remove(0);
     world.reaches(&run, "Needs Confirmation").await;
     world.act("owner", &run, client::RunAction::Discard).await.unwrap();

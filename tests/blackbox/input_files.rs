@@ -28,7 +28,7 @@ async fn a_secret_file_is_read_without_its_bom_and_reloaded_when_it_is_rotated()
     writes(b"", "is now empty").await;
     writes(b"\xff\xfea\0", "UTF-16").await;
     assert_eq!(length("No Changes").await, 7);
-    writes(b"a longer one\n", "taken over").await;
+    writes(b"a longer one\n", "reloaded the config file").await;
     assert_eq!(length("Applied").await, 12);
 }
 

@@ -81,10 +81,10 @@ async fn who_may_not_decide_is_offered_nothing_and_refused() {
     let path = format!("/app/acme/workspaces/net/runs/{}", run.id);
     let reader = Visitor::signs_in(&world, "reader").await;
     let (_, page) = reader.sees(&path).await;
-    assert!(page.contains("waits for somebody with write access"), "{page}");
+    assert!(page.contains("waiting for a user with write access"), "{page}");
     assert!(!page.contains("/apply\"") && !page.contains("/discard\""), "{page}");
     let (status, page) = reader.sends(&format!("{path}/apply"), "comment=").await;
-    assert!(status == 404 && page.contains("it takes write access"), "{status}: {page}");
+    assert!(status == 404 && page.contains("it requires write access"), "{status}: {page}");
     let stranger = Visitor::signs_in(&world, "stranger").await;
     assert_eq!(stranger.sees(&path).await.0, 404);
     assert_eq!(world.run(&run).await.state_name(), "Needs Confirmation");

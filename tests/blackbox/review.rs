@@ -193,7 +193,7 @@ async fn who_sits_before_a_question_is_told_who_else_decided() {
     client.act_on_run(&runs.items[0].id, RunAction::Discard, Some("not today")).await.unwrap();
     assert_eq!(terminal.ends().await.code(), Some(3));
     let screen = terminal.screen();
-    let told = screen.lines().find(|line| line.contains("somebody else has decided")).expect("it is told");
+    let told = screen.lines().find(|line| line.contains("another user has decided")).expect("it is told");
     assert!(told.contains("owner") && told.contains("“not today”"), "{told}");
 }
 

@@ -264,7 +264,7 @@ async fn t11_a_failed_hard_mandatory_policy_ends_the_run() {
     let run = world.reaches(&run, "Plan Errored").await;
     assert_eq!(run.error(), Some("policy rules/never failed (hard-mandatory)"));
     assert!(world.log(&run, Stage::PolicyCheck).await.contains("nothing is ever good enough"));
-    assert!(world.override_policies("owner", &run).await.is_err(), "nobody can override it");
+    assert!(world.override_policies("owner", &run).await.is_err(), "it cannot be overridden");
     assert_eq!(world.state("net").await, None);
 }
 

@@ -63,7 +63,9 @@ fn the_demo_runs_on_a_machine_without_terraform() {
     let demo = signalbox("demo --yes");
     let said = words(&demo);
     assert!(demo.status.success(), "{said}");
-    assert!(said.contains("There is no terraform on this machine yet: getting the newest from 127.0.0.1"));
+    assert!(said.contains(
+        "Terraform is not installed on this machine: downloading the newest version from 127.0.0.1"
+    ));
     assert!(
         said.contains(&format!("Terraform {version} is installed")) && said.contains("Applied"),
         "{said}"
@@ -111,7 +113,7 @@ async fn a_run_gets_the_version_that_its_workspace_wants() {
     let log = world.log(&one, Stage::Plan).await + &world.log(&other, Stage::Plan).await;
     assert!(log.contains(&format!("Terraform v{version}\n")), "{log}");
     assert!(
-        log.contains(&format!("Terraform {version} is not installed here yet: getting it from 127.0.0.1"))
+        log.contains(&format!("Terraform {version} is not installed yet: downloading it from 127.0.0.1"))
     );
     assert_eq!(
         mirror.asked().iter().filter(|path| path.contains(".zip")).count(),

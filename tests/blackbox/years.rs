@@ -44,7 +44,7 @@ async fn a_backup_that_is_made_at_work_comes_back_and_nothing_of_it_is_applied_a
         assert_eq!(said.contains("in it unencrypted"), setting.is_empty(), "{said}");
         assert!(!of_daemon(&world, &["backup", &file]).status.success(), "what is there stays");
         let occupied = of_daemon(&world, &["restore", &file]);
-        assert!(String::from_utf8_lossy(&occupied.stderr).contains("holds something already"));
+        assert!(String::from_utf8_lossy(&occupied.stderr).contains("is not empty"));
         gate.open();
         world.reaches(&applying, "Applied").await;
 
@@ -126,7 +126,7 @@ async fn a_backup_and_a_restore_that_are_killed_leave_nothing_that_could_be_take
     std::fs::write(&half, &whole[..whole.len() / 2]).unwrap();
     let refused = of_daemon(&world, &["restore", half.to_str().unwrap()]);
     let words = String::from_utf8_lossy(&refused.stderr).into_owned();
-    assert!(!refused.status.success() && words.contains("no whole backup"), "{words}");
+    assert!(!refused.status.success() && words.contains("not a complete backup"), "{words}");
     assert!(!world.data_dir().exists());
     done(&world, &["restore", backup.to_str().unwrap()]);
     world.start_daemon();
@@ -180,7 +180,7 @@ async fn a_doctor_names_secrets_that_everybody_can_read() {
     for (mode, is_named) in [(0o644, true), (0o640, false)] {
         std::fs::set_permissions(&key, std::fs::Permissions::from_mode(mode)).unwrap();
         let said = done(&world, &["doctor"]);
-        assert_eq!(said.contains("key can be read by everybody"), is_named, "{said}");
+        assert_eq!(said.contains("key can be read by every user"), is_named, "{said}");
     }
 }
 

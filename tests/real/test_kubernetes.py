@@ -103,7 +103,7 @@ def test_a_pod_that_is_started_twice_applies_once(configure, daemon, node, scrat
     (scratch / "open").touch()
     pod.finish()
     run.expect("Applied")
-    assert "the job is over" in pod.spawn("disk").communicate(timeout=TIMEOUT_SECONDS)[1]
+    assert "the job has ended" in pod.spawn("disk").communicate(timeout=TIMEOUT_SECONDS)[1]
     assert (scratch / "ledger").read_text() == "apply\n"
 
 
@@ -209,7 +209,7 @@ def test_wrong_settings_are_named(configure, daemon, cluster):
     (daemon.directory / "pod.yaml").write_text(TEMPLATE.replace("resources:", "resourcez:"))
     wait_for("the rejection", lambda: "agent_pool.cluster.kubernetes.pod_template" in daemon.log())
     assert "resourcez" in daemon.log()
-    assert "taken over" not in daemon.log()
+    assert "reloaded the config file" not in daemon.log()
     daemon.stop()
 
     def start(template=TEMPLATE, old="", new=""):

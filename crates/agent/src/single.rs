@@ -63,7 +63,7 @@ async fn claim(daemon: &Daemon, poll: &Poll) -> Result<Ticket, Error> {
         Ok(None) => "the daemon has no job for this token; --single-job needs a job's token".to_owned(),
         Err(Failure::Withdrawn) => "another pod has claimed this job, so this one does nothing".to_owned(),
         Err(Failure::Unauthorized) => {
-            "the daemon rejected the job's token; the job is over, or --address names another daemon"
+            "the daemon rejected the job's token; the job has ended, or --address names another daemon"
                 .to_owned()
         }
         Err(failure) => failure.to_string(),

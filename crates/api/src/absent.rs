@@ -7,7 +7,7 @@ use crate::jsonapi::ApiError;
 /// By the words that their paths have.
 const FEATURES: &[(&[&str], &str)] = &[
     (&["agents"], "single agents cannot be read or deleted; list them at /api/v2/agent-pools/ID/agents"),
-    (&["cost-estimates"], "there are no cost estimates: a run task can make them"),
+    (&["cost-estimates"], "cost estimates are not supported; use a run task"),
     (
         &["assessments", "assessment-results"],
         "a drift check is a plan-only run: the result's `source` names the run, which has the log and the plan",
@@ -23,12 +23,9 @@ const FEATURES: &[(&[&str], &str)] = &[
     ),
     (
         &["registry", "registry-modules", "registry-providers", "module-producers"],
-        "there is no registry: modules can come from git",
+        "the private registry is not supported; use modules from git",
     ),
-    (
-        &["data-retention-policy"],
-        "how long things are kept is set in the config file: keep_runs_for, keep_states_for",
-    ),
+    (&["data-retention-policy"], "retention is set in the config file: keep_runs_for, keep_states_for"),
     (
         &[
             "hyok-configurations",
@@ -36,18 +33,18 @@ const FEATURES: &[(&[&str], &str)] = &[
             "hyok-encrypted-data-keys",
             "oidc-configurations",
         ],
-        "the key for what is kept is set in the config file: encryption_key",
+        "the encryption key is set in the config file: encryption_key",
     ),
-    (&["tf-policy-evaluations", "tf-policy-set-outcomes"], "policies are written in Sentinel or Rego here"),
+    (&["tf-policy-evaluations", "tf-policy-set-outcomes"], "only Sentinel and Rego policies are supported"),
     (&["admin"], "the daemon is administered in its config file"),
-    (&["password"], "users have no passwords: they have tokens, or an account elsewhere"),
-    (&["metrics-tokens"], "metrics are read without a token, where metrics_listen says"),
+    (&["password"], "users have no passwords; they use tokens or single sign-on"),
+    (&["metrics-tokens"], "metrics are served without a token at metrics_listen"),
     (&["audit-trail"], "the audit trails API is not supported; use /api/signalbox/v1/audit-log"),
     (
         &["errored-state"],
-        "the state that an apply leaves is kept as a state version; where that fails, the run says where it lies",
+        "an apply's state is stored as a state version; if that fails, the run's error gives its location",
     ),
-    (&["stacks"], "there are no stacks: run triggers let one workspace follow another"),
+    (&["stacks"], "stacks are not supported; use run triggers to chain workspaces"),
 ];
 
 /// The answer to a request that no operation takes: 404, which is how clients find out that a server lacks a feature.

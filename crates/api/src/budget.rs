@@ -71,7 +71,7 @@ impl Budget {
         let held: usize = held.unwrap_or_default();
         if held + wanted as usize > units(TOTAL) as usize {
             return Err(ApiError::not_supported(
-                "the answer would be too large: ask for less at once, with page[size] or without include",
+                "the response would be too large; use a smaller page[size], or leave out include",
             ));
         }
         let taken =

@@ -81,9 +81,7 @@ pub fn router(state: ApiState) -> Router {
         .fold(Router::new(), |router, operation| router.route(operation.path, operation.route()));
     let router = routes
         .fallback(absent::refuse)
-        .method_not_allowed_fallback(async || {
-            ApiError::absent("there is nothing at this address for this method")
-        })
+        .method_not_allowed_fallback(async || ApiError::absent("this endpoint does not support this method"))
         .with_state(state);
     // some clients write a slash at the end, which the reference overlooks
     Router::new().fallback_service(NormalizePath::trim_trailing_slash(jsonapi::layered(router)))

@@ -33,7 +33,7 @@ pub(crate) fn document(operations: &[Operation]) -> Value {
         "info": {
             "title": "Signalbox",
             "version": env!("CARGO_PKG_VERSION"),
-            "description": "The dialect of the Terraform Enterprise API v2 that this daemon speaks, and what it adds.",
+            "description": "The subset of the Terraform Enterprise API v2 that this daemon serves, and its extensions.",
         },
         "servers": [{ "url": "/" }],
         "tags": tags.iter().map(|name| json!({ "name": name })).collect::<Vec<_>>(),
@@ -76,7 +76,7 @@ fn id(operation: &Operation) -> String {
 fn who(operation: &Operation) -> String {
     match operation.right {
         Right::Public => "For anybody.".to_owned(),
-        Right::SecretInPath => "For whoever has the address, which is good for a day.".to_owned(),
+        Right::SecretInPath => "For anyone with the URL, which is valid for a day.".to_owned(),
         Right::Signature => {
             "For a forge that signs the body with the connection's webhook secret.".to_owned()
         }
@@ -84,17 +84,17 @@ fn who(operation: &Operation) -> String {
             "For `signalbox agent`, with the token of an agent pool. Not a stable interface.".to_owned()
         }
         Right::Token => "For every user.".to_owned(),
-        Right::Own => "For whose it is; for others there is nothing.".to_owned(),
+        Right::Own => "For its owner; other users get 404.".to_owned(),
         Right::Asked => {
-            "For the system that was asked, with the token that came with the question.".to_owned()
+            "For the run task's service, with the token from the request that it received.".to_owned()
         }
-        Right::Visible => "For every user: they get what they may read.".to_owned(),
-        Right::In(Action::Read) => "For who may read the workspace; for others there is nothing.".to_owned(),
+        Right::Visible => "For every user, filtered by their permissions.".to_owned(),
+        Right::In(Action::Read) => "For users who can read the workspace; other users get 404.".to_owned(),
         Right::In(action) => {
-            format!("In the workspace it takes {}; without it the answer is 404.", action.needs().words())
+            format!("Requires {} in the workspace; otherwise the response is 404.", action.needs().words())
         }
-        Right::Organization(rights) => format!("For {}; without it the answer is 404.", rights.words()),
-        Right::Project(rights) => format!("For {}; without it the answer is 404.", rights.words()),
+        Right::Organization(rights) => format!("For {}; otherwise the response is 404.", rights.words()),
+        Right::Project(rights) => format!("For {}; otherwise the response is 404.", rights.words()),
     }
 }
 
@@ -116,14 +116,14 @@ fn parameters(operation: &Operation, schemas: &mut SchemaGenerator) -> Vec<Value
         let names = json!({ "type": "array", "items": { "type": "string", "enum": operation.includes } });
         all.push(json!({
             "name": "include", "in": "query", "style": "form", "explode": false,
-            "description": "What comes along, in the member included.", "schema": names,
+            "description": "Related resources to return in the member included.", "schema": names,
         }));
     }
     if operation.paged {
         let number = schemas.subschema_for::<u32>();
         for (name, about) in [
-            ("page[number]", "Which page, from 1 on."),
-            ("page[size]", "How many a page holds; 20 if left out, and no more than 100."),
+            ("page[number]", "The page number, from 1."),
+            ("page[size]", "The page size. The default is 20, and the limit is 100."),
         ] {
             all.push(json!({ "name": name, "in": "query", "description": about, "schema": number }));
         }
@@ -165,7 +165,7 @@ fn responses(operation: &Operation, schemas: &mut SchemaGenerator) -> Map<String
 fn refusal(schemas: &mut SchemaGenerator) -> Value {
     let schema = schemas.subschema_for::<wire::Errors>();
     json!({
-        "description": "It was not done, and nothing was changed.",
+        "description": "The request failed, and nothing was changed.",
         "content": { "application/vnd.api+json": { "schema": schema } },
     })
 }

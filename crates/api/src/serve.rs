@@ -218,7 +218,7 @@ async fn serve_within(
             let slot = slot(&slots, most.of_all).await;
             let (stream, address) = accept(&listener).await;
             let Some(counted) = addresses.count(address.ip(), most.of_one) else {
-                tracing::debug!(%address, "an address has as many connections as it may");
+                tracing::debug!(%address, "an address has reached its connection limit");
                 if let Ok(place) = told.clone().try_acquire_owned() {
                     tokio::spawn(async move {
                         let _held = (slot, place);
@@ -247,7 +247,7 @@ async fn serve_within(
                             Ok(Ok(stream)) => {
                                 connection(stream, &http, service, watcher, silence.write).await
                             }
-                            Ok(Err(error)) => tracing::debug!(%error, "no encrypted connection came about"),
+                            Ok(Err(error)) => tracing::debug!(%error, "the TLS handshake failed"),
                             Err(_) => {}
                         }
                     }
@@ -262,7 +262,7 @@ async fn serve_within(
     }
     drop(listener);
     if tokio::time::timeout(DRAIN, graceful.shutdown()).await.is_err() {
-        tracing::warn!("requests that did not end were cut off");
+        tracing::warn!("unfinished requests were closed");
     }
 }
 
@@ -273,7 +273,7 @@ async fn slot(slots: &Arc<Semaphore>, most: usize) -> Option<OwnedSemaphorePermi
     }
     tracing::warn!(
         connections = most,
-        "as many connections as the limit on open files allows: further ones wait (LimitNOFILE raises it)"
+        "the open file limit allows no more connections, so new ones wait; raise LimitNOFILE"
     );
     slots.clone().acquire_owned().await.ok()
 }
@@ -285,7 +285,7 @@ async fn accept(listener: &TcpListener) -> (TcpStream, SocketAddr) {
             // the other end has gone already
             Err(error) if error.kind() == io::ErrorKind::ConnectionAborted => {}
             Err(error) => {
-                tracing::warn!(%error, "no connection can be accepted");
+                tracing::warn!(%error, "cannot accept a connection");
                 tokio::time::sleep(BREATH).await;
             }
         }
@@ -295,7 +295,7 @@ async fn accept(listener: &TcpListener) -> (TcpStream, SocketAddr) {
 /// Prepares a connection and waits for its first byte: none when it has ended.
 async fn prepared(stream: &TcpStream) -> io::Result<Option<u8>> {
     if let Err(error) = prepare(stream) {
-        tracing::debug!(%error, "a connection stays slow, or without a check that its other end is there");
+        tracing::debug!(%error, "cannot set the options of a connection");
     }
     // not `readable`, which may say so of a connection that has just been made
     let mut first = [0];

@@ -115,11 +115,11 @@ impl ResolvesServerCert for Renewed {
         if changed_at != state.changed_at {
             match self.files.read() {
                 Ok(renewed) => {
-                    tracing::info!(cert = %self.files.cert.display(), "the certificate was taken over");
+                    tracing::info!(cert = %self.files.cert.display(), "reloaded the certificate");
                     (state.certified, state.changed_at) = (Arc::new(renewed), changed_at);
                 }
                 Err(why) => {
-                    tracing::error!(cert = %self.files.cert.display(), %why, "the changed certificate can't be used; the one before stays");
+                    tracing::error!(cert = %self.files.cert.display(), %why, "the changed certificate can't be used; still serving the previous one");
                 }
             }
         }

@@ -102,7 +102,7 @@ pub enum ClientError {
         problems: Problems,
     },
     /// An answer that is not one of this API.
-    #[error("{url} does not answer as a signalbox daemon does: {why}")]
+    #[error("{url} does not respond as a signalbox daemon: {why}")]
     Unexpected {
         /// What was asked.
         url: Url,
@@ -110,7 +110,7 @@ pub enum ClientError {
         why: String,
     },
     /// The address can't be one.
-    #[error("{address:?} is not the address of a daemon: {why}")]
+    #[error("{address:?} is not a valid daemon address: {why}")]
     BadAddress {
         /// As it was given.
         address: String,
@@ -118,7 +118,7 @@ pub enum ClientError {
         why: String,
     },
     /// The token has characters that no token has.
-    #[error("the token has characters that can't be sent: it is printable ASCII without blanks")]
+    #[error("the token has invalid characters; it must be printable ASCII without spaces")]
     BadToken,
 }
 
@@ -131,13 +131,13 @@ impl ClientError {
     pub fn help(&self) -> Option<&'static str> {
         match self {
             Self::Unauthorized { .. } => Some(
-                "the daemon knows a token by `token_sha256` in its config file; `signalbox token new USER` makes one",
+                "tokens are listed as `token_sha256` in the daemon's config file; `signalbox token new USER` creates one",
             ),
             Self::Unreachable { .. } => Some(
                 "is `signalbox serve` running there? --address or SIGNALBOX_ADDRESS names another address",
             ),
-            Self::BadAddress { .. } => Some("an address is like http://127.0.0.1:8080"),
-            Self::Server { .. } => Some("the daemon's own log says more"),
+            Self::BadAddress { .. } => Some("an address looks like http://127.0.0.1:8080"),
+            Self::Server { .. } => Some("see the daemon's log"),
             Self::Unexpected { .. } => {
                 Some("does something else listen at this address, or a much older release?")
             }

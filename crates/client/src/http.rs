@@ -321,7 +321,7 @@ impl Client {
             | StatusCode::UNPROCESSABLE_ENTITY => ClientError::Invalid(problems),
             StatusCode::TOO_MANY_REQUESTS => ClientError::Server { status: status.as_u16(), problems },
             _ if status.is_server_error() => ClientError::Server { status: status.as_u16(), problems },
-            _ => unexpected(url, format_args!("its answer is {status}")),
+            _ => unexpected(url, format_args!("it responded with {status}")),
         })
     }
 
@@ -350,10 +350,11 @@ impl Client {
     }
 
     pub(crate) fn unreachable(&self, error: &reqwest::Error) -> ClientError {
-        let why = if error.is_timeout() { "no answer in time".to_owned() } else { text::innermost(error) };
+        let why =
+            if error.is_timeout() { "the request timed out".to_owned() } else { text::innermost(error) };
         // what TLS makes of an answer in clear
         if self.base.scheme() == "https" && why.contains("InvalidContentType") {
-            return self.lost("it does not speak TLS: write http:// instead of https://");
+            return self.lost("it does not use TLS; write http:// instead of https://");
         }
         self.lost(why)
     }

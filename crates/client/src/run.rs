@@ -96,11 +96,11 @@ impl Run {
         let may = self.permissions;
         if self.waits_for_override() && !may.can_override_policy_check {
             return Some(
-                "it waits for an owner to override the failed policies, or for somebody to discard the run",
+                "it is waiting for an owner to override the failed policies, or for a user to discard the run",
             );
         }
         let confirmable = self.actions.is_confirmable && !may.can_apply;
-        confirmable.then_some("it waits for somebody with write access to confirm or discard it")
+        confirmable.then_some("it is waiting for a user with write access to confirm or discard it")
     }
 
     /// When it came into the state that it is in, as far as its timestamps tell.

@@ -22,7 +22,7 @@ impl Client {
             Err(ClientError::NotFound(_)) => return Ok(None),
             Err(error) => return Err(error),
         };
-        let missing = || unexpected(&url, "it does not say where the state is");
+        let missing = || unexpected(&url, "its response has no download URL for the state");
         let address = version.attributes.hosted_state_download_url.as_deref().ok_or_else(missing)?;
         self.bytes(self.given(address, &url)?, &[]).await.map(Some)
     }
@@ -113,7 +113,7 @@ impl Client {
         let body = Body::new(StateVersionAttributes::TYPE, attributes);
         let url = self.v2(["workspaces", workspace_id, "state-versions"]);
         let announced: StateVersion = self.post(url.clone(), &body).await?;
-        let missing = || unexpected(&url, "it does not say where the state is to be sent");
+        let missing = || unexpected(&url, "its response has no upload URL for the state");
         let address = announced.attributes.hosted_state_upload_url.as_deref().ok_or_else(missing)?;
         let opened = tokio::fs::File::open(file).await.map_err(unreadable)?;
         self.put_file(self.given(address, &url)?, opened, length).await?;

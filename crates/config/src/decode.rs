@@ -74,7 +74,7 @@ impl<T: FromText> Decode for T {
             && let Some(meant) = context.quotable(node).and_then(|written| T::of_number(written))
         {
             let message = format!("{}: expected a string, found {}", quoted(name), node.kind());
-            let help = format!("say of what, in quotes: \"{meant}\"");
+            let help = format!("add a unit, in quotes: \"{meant}\"");
             context.report(Issue::error(Code::WrongType, &node.span, message).label(node.kind()).help(help));
             return None;
         }

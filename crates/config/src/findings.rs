@@ -180,7 +180,7 @@ fn untold(severity: Severity, more: usize, file: &str) -> Diagnostic {
         location: None,
         message: format!("left out: {}", ::text::count(more, &format!("more {}", severity.as_str()))),
         label: String::new(),
-        help: Some("mend the others first".to_owned()),
+        help: Some("fix the other errors first".to_owned()),
         related: Vec::new(),
     }
 }

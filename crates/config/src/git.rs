@@ -19,7 +19,7 @@ impl FromText for RepositoryUrl {
             return fault("it must not begin with `-`: git would take it for an option");
         }
         if text.chars().any(char::is_control) {
-            return fault("it must not hold control characters");
+            return fault("it must not contain control characters");
         }
         if text.starts_with("./") || text.starts_with("../") {
             return Ok(Self(resolve(text, base)?.to_string_lossy().into_owned()));
@@ -30,14 +30,14 @@ impl FromText for RepositoryUrl {
             }
             let (login, host) = rest.rsplit_once('@').unwrap_or(("", rest));
             if scheme.contains("ssh") && login.contains(':') {
-                return fault("it holds a password, which ssh does not take: use an SSH key");
+                return fault("it contains a password, which ssh does not accept; use an SSH key");
             }
             if host.starts_with('-') || host.is_empty() {
                 return fault("no host");
             }
             if scheme.starts_with("http") && cuts_its_password(text, rest) {
                 return Err(Fault::new(
-                    "its user or password holds `/`, `?`, `#` or `@`, which end it for git",
+                    "its user or password contains `/`, `?`, `#` or `@`, which git reads as a delimiter",
                     "percent-encode them: `/` as %2F, `?` as %3F, `#` as %23, `@` as %40",
                 ));
             }
@@ -57,7 +57,7 @@ impl FromText for RepositoryUrl {
             {
                 Ok(Self(text.to_owned()))
             }
-            _ => fault("not the address of a repository"),
+            _ => fault("not a repository URL"),
         }
     }
 }
@@ -93,10 +93,10 @@ impl FromText for Reference {
             return fault("it must not begin with `-`: git would take it for an option".into());
         }
         if text.chars().any(|char| char.is_control() || char.is_whitespace()) {
-            return fault("it must not hold white space or control characters".into());
+            return fault("it must not contain white space or control characters".into());
         }
         if let Some(char) = text.chars().find(|char| "~^:?*[\\+".contains(*char)) {
-            return fault(format!("it must not hold `{char}`"));
+            return fault(format!("it must not contain `{char}`"));
         }
         let parts_are_legal = text
             .split('/')
@@ -119,12 +119,13 @@ pub(crate) struct InnerFolder(pub(crate) String);
 
 impl FromText for InnerFolder {
     fn from_text(text: &str, _: &Path) -> Result<Self, Fault> {
-        let fault = |what: &str| Err(Fault::new(what, "write a folder within, such as \"network/prod\""));
+        let fault =
+            |what: &str| Err(Fault::new(what, "write a relative directory, such as \"network/prod\""));
         if text.starts_with('/') {
             return fault("it must not be absolute");
         }
         if text.chars().any(char::is_control) {
-            return fault("it must not hold control characters");
+            return fault("it must not contain control characters");
         }
         let parts: Vec<&str> = text.split('/').filter(|part| !matches!(*part, "" | ".")).collect();
         if parts.contains(&"..") {

@@ -23,8 +23,8 @@ impl FromText for IsolationMode {
             "required" => Ok(Self::Required),
             "off" => Ok(Self::Off),
             _ => Err(Fault::new(
-                "no mode of isolation",
-                "write \"on\", \"required\" (the daemon does not start where the kernel can't) or \"off\"",
+                "not an isolation mode",
+                "write \"on\", \"required\" (the daemon does not start without kernel support) or \"off\"",
             )),
         }
     }

@@ -51,7 +51,7 @@ impl FromText for Name {
             return Err(Fault::new("a name must not be empty", help));
         }
         if let Some(char) = text.chars().find(|char| !char.is_ascii_alphanumeric() && !"-_".contains(*char)) {
-            return Err(Fault::new(format!("a name must not hold {}", shown(char)), help));
+            return Err(Fault::new(format!("a name must not contain {}", shown(char)), help));
         }
         if text.starts_with('-') {
             return Err(Fault::new(
@@ -120,7 +120,7 @@ impl FromText for Url {
             Err(_) => return fault("not an absolute URL"),
         };
         if !url.username().is_empty() || url.password().is_some() {
-            return fault("it must not hold a user or a password: it is shown to every client");
+            return fault("it must not contain a user or a password, because every client sees it");
         }
         if url.path() != "/" || url.query().is_some() || url.fragment().is_some() {
             return fault("nothing may follow host and port: terraform looks for the API at the root");
@@ -139,7 +139,7 @@ impl FromText for Duration {
         match Self::try_from(duration) {
             Err(_) => Err(Fault::new("a duration can't be negative", HELP)),
             Ok(duration) if duration > Self::from_secs(24 * 60 * 60) => {
-                Err(Fault::new("longer than a day", "the most is \"24h\""))
+                Err(Fault::new("longer than a day", "the maximum is \"24h\""))
             }
             Ok(duration) => Ok(duration),
         }
@@ -187,7 +187,7 @@ impl FromText for Days {
         }
         let days = text.strip_suffix('d').and_then(|days| days.trim_end().parse().ok());
         match days {
-            Some(0) => Err(Fault::new("nothing would be kept", HELP)),
+            Some(0) => Err(Fault::new("nothing would be retained", HELP)),
             Some(days @ ..=36_500) => Ok(Self(Some(days))),
             Some(_) => Err(Fault::new("longer than a hundred years", HELP)),
             None => Err(Fault::new("not a number of days", HELP)),
@@ -228,11 +228,11 @@ pub(crate) fn resolve(text: &str, base: &Path) -> Result<PathBuf, Fault> {
         return Err(Fault::new("a path must not be empty", HELP));
     }
     if text.contains('\0') {
-        return Err(Fault::new("a path must not hold a NUL", HELP));
+        return Err(Fault::new("a path must not contain a NUL", HELP));
     }
     if text == "~" || text.starts_with("~/") {
         return Err(Fault::new(
-            "`~` is a shell's word for a home directory",
+            "`~` is only expanded by a shell",
             "write the path in full, or as \"${env(\"HOME\")}/…\"",
         ));
     }
@@ -252,7 +252,7 @@ impl FromText for Program {
         if matches!(text, "." | "..") || text.trim() != text || text.contains(char::is_whitespace) {
             return Err(Fault::new(
                 "not the name of a binary",
-                "write a name such as \"terraform\", or a path; arguments have no place here",
+                "write a name such as \"terraform\", or a path, without arguments",
             ));
         }
         Ok(Self(text.into()))

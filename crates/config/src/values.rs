@@ -41,16 +41,16 @@ impl fmt::Display for TokenDigest {
 
 impl FromText for TokenDigest {
     fn from_text(text: &str, _: &std::path::Path) -> Result<Self, Fault> {
-        const HELP: &str = "`signalbox token new USER` makes a token and prints the line that belongs here";
+        const HELP: &str = "`signalbox token new USER` creates a token and prints the line to add here";
         match Self::parse(text) {
             Some(digest) if digest == Self::of("") => {
                 Err(Fault::new("this is the digest of an empty token", HELP))
             }
             Some(digest) => Ok(digest),
             None if text.starts_with(TOKEN_PREFIX) => Err(Fault::new(
-                "this is a token, and not the SHA-256 of one",
-                "take it out of the file and make a new one, since it was readable here: `signalbox token new USER` prints \
-                 both, and the line that belongs here",
+                "this is a token, not the SHA-256 of one",
+                "remove it and create a new one, because it was exposed here: `signalbox token new USER` prints the \
+                 token and the line to add",
             )),
             None => Err(Fault::new("a SHA-256 is 64 hexadecimal digits", HELP)),
         }
@@ -84,7 +84,7 @@ impl FromText for Pattern {
         if text.is_empty() || !text.chars().all(legal) {
             return Err(Fault::new(
                 "no workspace name can match this",
-                "names have letters, digits, `-` and `_`; in a pattern `*` stands for any of them, `?` for one",
+                "names have letters, digits, `-` and `_`; in a pattern, `*` matches any number of them and `?` matches one",
             ));
         }
         Ok(Self(text.to_owned()))

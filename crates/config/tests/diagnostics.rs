@@ -84,7 +84,7 @@ fn findings_are_shown_with_their_lines_as_rustc_does() {
 fn a_file_in_which_nobody_is_an_owner_gets_one_warning() {
     let user = format!("organization = \"acme\"\nuser \"u\" {{ token_sha256 = \"{}\" }}\n", "1".repeat(64));
     let warnings = |rest: &str| mistakes(&format!("{user}{rest}")).to_string();
-    let warning = "warning[no-owner]: nobody is an owner: failed policies can't be overridden; \
+    let warning = "warning[no-owner]: there is no owner, so failed policies can't be overridden; \
                    add `team \"owners\" { members = [\"name\"] }`";
     assert_eq!(warnings(""), format!("signalbox.hcl:1:1: {warning}"));
     assert_eq!(warnings("team \"owners\" { members = [] }"), format!("signalbox.hcl:3:1: {warning}"));
@@ -146,7 +146,7 @@ fn as_json_each_finding_says_where_and_what() {
         serde_json::json!({
             "code": "duplicate", "severity": "error", "file": "signalbox.hcl", "line": 4, "column": 1,
             "span": {"start": 33, "end": 39}, "message": "there are two `server` blocks", "label": "again here",
-            "help": "put all into one",
+            "help": "merge the blocks",
             "related": [{"location": {"line": 2, "column": 1, "span": {"start": 22, "end": 28}}, "label": "first here"}],
         })
     );
@@ -219,8 +219,8 @@ fn a_secret_is_shown_by_no_finding_wherever_it_stands() {
     };
     let secret = "pa55-of_the_house";
     for (text, told) in [
-        (user(&format!("token_sha256 = {TOKEN:?}")), "this is a token, and not the SHA-256 of one"),
-        (user(&format!("token_sha256 = [{TOKEN:?}]")), "make a new one"),
+        (user(&format!("token_sha256 = {TOKEN:?}")), "this is a token, not the SHA-256 of one"),
+        (user(&format!("token_sha256 = [{TOKEN:?}]")), "create a new one"),
         (user(&format!("token_sha256 = {TOKEN}")), "not defined"),
         (user(&format!("token_sha256 = {secret:?}")), "64 hexadecimal digits"),
         (user(&format!("token = {secret:?}")), "has no attribute `token`"),

@@ -28,7 +28,7 @@ fn ten_thousand_workspaces_are_read_and_their_secrets_hidden() {
     assert!(told.iter().all(|finding| finding.code == Code::UnknownReference));
     assert_eq!(
         more.to_string(),
-        "/etc/signalbox/f: error[too-many]: left out: 9000 more errors; mend the others first"
+        "/etc/signalbox/f: error[too-many]: left out: 9000 more errors; fix the other errors first"
     );
     let shown = found.render(false);
     assert_eq!(shown.matches("did you mean `platform`?").count(), 1_000);
@@ -169,7 +169,7 @@ fn ten_thousand_generated_workspaces_share_a_large_map_and_form_a_chain() {
     assert_eq!(workspaces.len(), 10_001);
     assert_eq!(workspaces["w-10000"].run_triggers, ["w-9999"]);
     let found = parse(&text.replace("\"w-0\" {}", "\"w-0\" { run_triggers = [\"w-10000\"] }")).unwrap_err();
-    assert!(found.to_string().contains("would lead to itself"), "{found}");
+    assert!(found.to_string().contains("would trigger itself"), "{found}");
 }
 
 #[test]

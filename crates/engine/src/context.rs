@@ -158,14 +158,14 @@ impl Context {
         let free = match executor::space_left(&self.data_dir) {
             Ok(free) => free,
             Err(error) => {
-                tracing::warn!(%error, "can't see how much space is free");
+                tracing::warn!(%error, "can't read the free disk space");
                 return false;
             }
         };
         let low = (free < least).then_some(LowSpace { free, least });
         let before = self.low_space.send_replace(low);
         if low.is_some() && before.is_none() {
-            tracing::warn!(free = %text::bytes(free), "too little space is free: no run starts until there is more");
+            tracing::warn!(free = %text::bytes(free), "disk space is low; no run starts until there is more");
         }
         low.is_some() || before.is_some()
     }

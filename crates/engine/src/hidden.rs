@@ -22,8 +22,9 @@ impl Context {
 
     pub(crate) async fn put_salted(&self, content: &[u8]) -> Result<Digest, store::Error> {
         let mut bytes = vec![0; SALT];
-        getrandom::fill(&mut bytes)
-            .map_err(|error| store::Error::Refused(format!("the system has no randomness: {error}")))?;
+        getrandom::fill(&mut bytes).map_err(|error| {
+            store::Error::Refused(format!("the system's random number generator failed: {error}"))
+        })?;
         bytes.extend_from_slice(content);
         Ok(self.store.blobs().put_bytes(bytes).await?.digest)
     }
@@ -40,7 +41,7 @@ impl Context {
         let bytes = self.store.blobs().read(digest).await?;
         let text = bytes.get(SALT..).and_then(|bytes| std::str::from_utf8(bytes).ok());
         let damaged =
-            || store::Error::Damaged { id: format!("blob {digest}"), reason: "it is no text".to_owned() };
+            || store::Error::Damaged { id: format!("blob {digest}"), reason: "it is not text".to_owned() };
         text.map(str::to_owned).ok_or_else(damaged)
     }
 }

@@ -10,7 +10,7 @@ pub enum Refusal {
         what: String,
     },
     /// They may see it, and may not do this.
-    #[error("you are not authorized to do this in workspace {workspace}: it takes {}", needs.words())]
+    #[error("you are not authorized to do this in workspace {workspace}: it requires {}", needs.words())]
     NotAuthorized {
         /// Its name.
         workspace: String,
@@ -18,7 +18,7 @@ pub enum Refusal {
         needs: WorkspaceRights,
     },
     /// They may see it, and may not do this: not in a workspace, but in an organization or a project.
-    #[error("you are not authorized to do this in {place}: it takes {takes}")]
+    #[error("you are not authorized to do this in {place}: it requires {takes}")]
     Forbidden {
         /// "organization acme".
         place: String,

@@ -16,7 +16,7 @@ use crate::workspaces::sync::{SyncError, sync};
 
 /// The engine stopped working by itself. The daemon has to end, so that it is started afresh.
 #[derive(Debug, thiserror::Error)]
-#[error("the root supervisor ended: something failed again and again; see the log")]
+#[error("the root supervisor stopped after repeated failures; see the log")]
 pub struct Ended;
 
 /// Why the engine could not be started.

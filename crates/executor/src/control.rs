@@ -83,7 +83,10 @@ pub(crate) fn ask(directory: &Directory, request: Request) -> io::Result<Reply> 
     stream.write_all(&line(directory, request)?)?;
     let mut answer = String::new();
     if BufReader::new(stream).read_line(&mut answer)? == 0 {
-        return Err(io::Error::new(io::ErrorKind::UnexpectedEof, "it hung up without an answer"));
+        return Err(io::Error::new(
+            io::ErrorKind::UnexpectedEof,
+            "it closed the connection without a response",
+        ));
     }
     Ok(serde_json::from_str(&answer)?)
 }

@@ -57,7 +57,7 @@ pub enum Error {
         why: String,
     },
     /// The executor runs, but does not answer.
-    #[error("the executor of {directory:?} did not answer: {why}")]
+    #[error("the executor of {directory:?} did not respond: {why}")]
     Control {
         /// Its execution directory.
         directory: PathBuf,
@@ -65,7 +65,7 @@ pub enum Error {
         why: String,
     },
     /// The executor died, and what it left cannot be ended.
-    #[error("processes of {directory:?} were killed and do not end: {pids}")]
+    #[error("processes of {directory:?} were killed and have not exited: {pids}")]
     Leftovers {
         /// The execution directory.
         directory: PathBuf,

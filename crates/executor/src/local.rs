@@ -101,7 +101,10 @@ impl LocalExecutor {
             Ok(Ok(_)) => {}
             Ok(Err(error)) => return Err(failed(error.to_string())),
             Err(_) => {
-                return Err(failed(format!("it said nothing within {} seconds", LAUNCH_PATIENCE.as_secs())));
+                return Err(failed(format!(
+                    "it did not respond within {} seconds",
+                    LAUNCH_PATIENCE.as_secs()
+                )));
             }
         }
         self.stand_by();
@@ -116,7 +119,9 @@ impl LocalExecutor {
                     Err(error) => error.to_string(),
                 };
                 let said = String::from_utf8_lossy(&said);
-                Err(failed(format!("it ended ({end}) without the words of an executor; it said {said:?}")))
+                Err(failed(format!(
+                    "it exited ({end}) without an executor's greeting; its output was {said:?}"
+                )))
             }
         }
     }

@@ -38,7 +38,7 @@ pub enum ErrorKind {
     #[error("nested more than {} deep", crate::MAX_DEPTH)]
     TooDeep,
     /// A character that no token has.
-    #[error("`{}` means nothing here", shown(*.0))]
+    #[error("unexpected `{}`", shown(*.0))]
     Character(char),
     /// A string that doesn't end on its line.
     #[error("a quoted string must end on the line it begins on")]
@@ -73,7 +73,7 @@ pub enum ErrorKind {
     #[error("{0} cannot be used here: the value must be a constant")]
     NotConstant(What),
     /// A number that 64 bits would round.
-    #[error("this number has more digits than can be kept")]
+    #[error("this number has too many digits")]
     Precision,
     /// The key of a map is null, a list or a map.
     #[error("expected a string as the key, found {found}")]
@@ -91,12 +91,12 @@ impl ErrorKind {
     pub const fn help(self) -> &'static str {
         const STRUCTURE: &str =
             "an attribute is `name = value`, a block `name \"label\" { … }`, each on lines of its own";
-        const BETWEEN_ATTRIBUTES: &str = "nothing stands between two attributes but the end of the line";
+        const BETWEEN_ATTRIBUTES: &str = "separate attributes with line breaks only";
         const DIRECTIVES: &str = "write `%{ if … }…%{ else }…%{ endif }` or `%{ for x in … }…%{ endfor }`";
         match self {
-            Self::TooLarge { .. } => "split it, or leave out what nobody needs",
+            Self::TooLarge { .. } => "split it, or remove unneeded parts",
             Self::TooDeep => "write it with fewer levels",
-            Self::Character('\'') => "strings stand in double quotes",
+            Self::Character('\'') => "put strings in double quotes",
             Self::Character('\r') => "a carriage return (CR) alone does not end a line: use LF or CRLF",
             Self::Character('\u{feff}') => {
                 "remove this byte order mark (BOM): it is allowed only at the start of a file"
@@ -120,9 +120,9 @@ impl ErrorKind {
                 Expected::Label => "the name of a block is plain text in double quotes",
                 Expected::Key | Expected::KeyValue => "an entry of a map is `key = value`",
                 Expected::MapEnd => {
-                    "`,` or a new line stands between two entries; is every `{`, `[` and `(` closed?"
+                    "separate entries with `,` or a new line; is every `{`, `[` and `(` closed?"
                 }
-                Expected::ListEnd => "`,` stands between two items; is every `{`, `[` and `(` closed?",
+                Expected::ListEnd => "separate items with `,`; is every `{`, `[` and `(` closed?",
                 Expected::Parenthesis | Expected::InterpolationEnd | Expected::IndexEnd => {
                     "is every `{`, `[` and `(` closed?"
                 }

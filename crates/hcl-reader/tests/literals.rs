@@ -125,7 +125,7 @@ fn heredocs_are_text_without_escapes() {
 
 #[test]
 fn a_number_that_64_bits_would_round_is_refused_with_its_place() {
-    let words = "this number has more digits than can be kept; put it in quotes: terraform turns the string into a number";
+    let words = "this number has too many digits; put it in quotes: terraform turns the string into a number";
     assert_eq!(refusal("12345678901234567890123"), format!("1:1 {words}"));
     assert_eq!(refusal("[1,\n  0.1234567890123456789012345]"), format!("2:3 {words}"));
     assert_eq!(refusal("{ a = { b = -1e400 } }"), format!("1:13 {words}"));
@@ -189,17 +189,17 @@ fn what_is_not_hcl_is_refused_with_what_would_be_right() {
             "[\"a\nb\"]",
             "1:2 a quoted string must end on the line it begins on; close the quote, write `\\n` for a line break, or use a heredoc: <<EOT",
         ),
-        ("'a'", "1:1 `'` means nothing here; strings stand in double quotes"),
+        ("'a'", "1:1 unexpected `'`; put strings in double quotes"),
         (
             "[1 2]",
-            "1:4 expected `,` or the closing bracket, found a number; `,` stands between two items; is every `{`, `[` and `(` closed?",
+            "1:4 expected `,` or the closing bracket, found a number; separate items with `,`; is every `{`, `[` and `(` closed?",
         ),
         ("[1", "1:1 this `[` is not closed; is every `{`, `[` and `(` closed?"),
         ("[1,", "1:1 this `[` is not closed; is every `{`, `[` and `(` closed?"),
         ("(1", "1:1 this `(` is not closed; is every `{`, `[` and `(` closed?"),
         (
             "{ a = [1 }",
-            "1:10 expected `,` or the closing bracket, found `}`; `,` stands between two items; is every `{`, `[` and `(` closed?",
+            "1:10 expected `,` or the closing bracket, found `}`; separate items with `,`; is every `{`, `[` and `(` closed?",
         ),
         ("{ a = 1", "1:1 this `{` is not closed; is every `{`, `[` and `(` closed?"),
         ("[1 + (2, 3", "1:6 this `(` is not closed; is every `{`, `[` and `(` closed?"),
@@ -207,7 +207,7 @@ fn what_is_not_hcl_is_refused_with_what_would_be_right() {
         ("f(1", "1:2 this `(` is not closed; is every `{`, `[` and `(` closed?"),
         (
             "\"${ [1 }\"",
-            "1:8 expected `,` or the closing bracket, found `}`; `,` stands between two items; is every `{`, `[` and `(` closed?",
+            "1:8 expected `,` or the closing bracket, found `}`; separate items with `,`; is every `{`, `[` and `(` closed?",
         ),
         (
             "\"${1",
@@ -220,7 +220,7 @@ fn what_is_not_hcl_is_refused_with_what_would_be_right() {
         ("{ a }", "1:5 expected `=` or `:`, found `}`; an entry of a map is `key = value`"),
         (
             "{ a = 1 b = 2 }",
-            "1:9 expected `,`, a new line or `}`, found a name; `,` or a new line stands between two entries; is every `{`, `[` and `(` closed?",
+            "1:9 expected `,`, a new line or `}`, found a name; separate entries with `,` or a new line; is every `{`, `[` and `(` closed?",
         ),
         (
             "{ a =\n1 }",
@@ -234,9 +234,9 @@ fn what_is_not_hcl_is_refused_with_what_would_be_right() {
         ("/* 1", "1:1 this comment is not closed; write `*/` at its end"),
         ("<<EOT\nx\n", "1:1 this heredoc is not closed; repeat the word behind `<<` on a line of its own"),
         ("<< EOT\nx\nEOT", "1:1 an operator cannot be used here"),
-        ("1;", "1:2 `;` means nothing here; nothing stands between two attributes but the end of the line"),
-        ("\u{1b}", "1:1 `\\u{1b}` means nothing here; put it in a string in double quotes, or remove it"),
-        ("1 \u{a0}", "1:3 `\\u{a0}` means nothing here; put it in a string in double quotes, or remove it"),
+        ("1;", "1:2 unexpected `;`; separate attributes with line breaks only"),
+        ("\u{1b}", "1:1 unexpected `\\u{1b}`; put it in a string in double quotes, or remove it"),
+        ("1 \u{a0}", "1:3 unexpected `\\u{a0}`; put it in a string in double quotes, or remove it"),
         ("1.", "1:1 an index cannot be used here"),
         ("0x10", "1:2 expected nothing more, found a name; write one value: a list or a map holds several"),
     ] {
@@ -249,10 +249,7 @@ fn a_text_is_as_large_and_as_deep_as_its_limits() {
     let long = format!("\"{}\"", "x".repeat(98));
     assert!(literal(&long, 100).is_ok());
     let error = literal(&format!("{long} "), 100).unwrap_err();
-    assert_eq!(
-        error.to_string(),
-        "the text has more than 100 bytes; split it, or leave out what nobody needs"
-    );
+    assert_eq!(error.to_string(), "the text has more than 100 bytes; split it, or remove unneeded parts");
     for (open, inner, close) in [("[", "1", "]"), ("(", "1", ")"), ("{ a = ", "1", "}")] {
         let nested = |depth| [&open.repeat(depth), inner, &close.repeat(depth)].concat();
         assert!(literal(&nested(MAX_DEPTH), LIMIT).is_ok());

@@ -15,7 +15,7 @@ pub enum Reach {
 }
 
 pub(crate) const OUT_OF_REACH: &str =
-    "this address is the daemon's own machine, or a service of its cloud: no messages go there";
+    "this address is the daemon's own machine or a cloud metadata service, which is not allowed";
 
 /// Where clouds give a machine its credentials, beside the link-local addresses.
 const CLOUDS: [IpAddr; 3] = [

@@ -296,7 +296,7 @@ impl ProjectRights {
         if Self::READ.contains(self) {
             "a member of the organization"
         } else if Self::MAINTAIN.contains(self) {
-            "a team that may make workspaces in the project, or in the organization (manage-workspaces, manage-projects)"
+            "a team that may create workspaces in the project, or in the organization (manage-workspaces, manage-projects)"
         } else {
             "a team that manages the project, or all of them (manage-projects)"
         }

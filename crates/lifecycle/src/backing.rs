@@ -53,15 +53,13 @@ pub enum BackingRefused {
         done: &'static str,
     },
     /// See [`BackingUse::Run`].
-    #[error("transition not allowed: {0} works with it, and is not over")]
+    #[error("transition not allowed: {0} uses it, and has not finished")]
     InUse(RunId),
     /// It is gone, or was never there.
-    #[error("transition not allowed: its content is gone for good")]
+    #[error("transition not allowed: its content was permanently deleted")]
     Gone,
     /// It has to be soft-deleted first.
-    #[error(
-        "transition not allowed: its content is in use; delete it softly first (soft_delete_backing_data)"
-    )]
+    #[error("transition not allowed: its content is in use; soft-delete it first (soft_delete_backing_data)")]
     NotDeleted,
 }
 
@@ -109,7 +107,7 @@ impl Backing {
 
 /// A text that is no word for it.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
-#[error("{0:?} says of no file whether it is kept")]
+#[error("{0:?} is not a known backing data status")]
 pub struct UnknownBacking(String);
 
 impl FromStr for Backing {

@@ -30,7 +30,7 @@ pub const DEFAULT_TRIGGERS: [&str; 2] = ["run:needs_attention", "run:errored"];
 /// # Errors
 /// The valid events.
 pub fn check_trigger(trigger: &str) -> Result<(), String> {
-    if TRIGGERS.contains(&trigger) { Ok(()) } else { Err(format!("is none of {}", TRIGGERS.join(", "))) }
+    if TRIGGERS.contains(&trigger) { Ok(()) } else { Err(format!("is not one of {}", TRIGGERS.join(", "))) }
 }
 
 /// Checks the URL of a notification or a run task.
@@ -40,7 +40,7 @@ pub fn check_trigger(trigger: &str) -> Result<(), String> {
 pub fn check_url(url: &str) -> Result<(), &'static str> {
     match url.parse::<Url>() {
         Ok(parsed) if matches!(parsed.scheme(), "http" | "https") && parsed.has_host() => Ok(()),
-        Ok(_) | Err(_) => Err("an address that begins with https:// or http:// is needed"),
+        Ok(_) | Err(_) => Err("a URL that begins with https:// or http:// is required"),
     }
 }
 
@@ -95,7 +95,7 @@ impl Default for TaskTerms {
 /// The valid stages.
 pub fn task_stage(word: &str) -> Result<TaskStage, String> {
     let found = TaskStage::ALL.into_iter().find(|stage| stage.as_str() == word);
-    found.ok_or_else(|| format!("is none of {}", TaskStage::ALL.map(TaskStage::as_str).join(", ")))
+    found.ok_or_else(|| format!("is not one of {}", TaskStage::ALL.map(TaskStage::as_str).join(", ")))
 }
 
 /// The enforcement level of a run task.

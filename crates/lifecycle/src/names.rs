@@ -55,7 +55,7 @@ pub fn check_overrides(
         .find(|(key, value)| is_fixed(key) && own.get(*key).is_some_and(|own| own != *value))
     {
         Some((key, value)) => Err(format!(
-            "{key} is a reserved tag key: its value in the project, {value:?}, holds for all of its workspaces"
+            "{key} is a reserved tag key: its value in the project, {value:?}, applies to all of its workspaces"
         )),
         None => Ok(()),
     }

@@ -59,7 +59,7 @@ impl PlanOptions {
         let no_address = |addresses: &[String]| {
             addresses.iter().any(|address| address.trim().is_empty() || address.contains(['\0', '\n']))
         };
-        let address = "each has to be the address of a resource, as module.a.terraform_data.b";
+        let address = "each must be a resource address, such as module.a.terraform_data.b";
         let table = [
             (
                 self.refresh_only && destroy,

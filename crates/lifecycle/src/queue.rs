@@ -86,13 +86,13 @@ fn ahead(entries: &[Entry], run: RunId) -> impl Iterator<Item = &Entry> {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Error)]
 pub enum NoWay {
     /// It waits for nobody.
-    #[error("only a run that is pending can go first")]
+    #[error("only a pending run can be force-executed")]
     NotPending,
     /// What it waits for is no run.
-    #[error("no run is ahead of this one: it waits for a lock or a free slot, and starts by itself")]
+    #[error("no run is ahead of this one; it is waiting for a lock or a free slot, and starts automatically")]
     NobodyAhead,
     /// Changes are made, or were agreed to.
-    #[error("{0} is being applied, which is not stopped for another run: this one starts when that is over")]
+    #[error("{0} is being applied, and is not stopped for another run; this one starts when it has finished")]
     Applying(RunId),
 }
 

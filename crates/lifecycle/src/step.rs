@@ -150,7 +150,7 @@ impl Illegal {
         let name = self.state.name();
         match (self.event, self.state) {
             (event, state) if state.is_final() => {
-                format!("{} is not possible: the run is over ({name})", event.name())
+                format!("{} is not possible: the run has finished ({name})", event.name())
             }
             (Event::Cancel, State::Planning(_) | State::PolicyCheck(_) | State::Applying(_)) => {
                 "the run is being canceled already; force-cancel kills its processes".to_owned()
@@ -167,7 +167,7 @@ impl Illegal {
                     .to_owned()
             }
             (Event::Confirm, State::Pending | State::Planning(_) | State::Tasks(_) | State::PolicyCheck(_)) => {
-                format!("there is nothing to confirm yet: the run is in {name}; follow it until it asks")
+                format!("there is nothing to confirm yet: the run is in {name}; wait until it needs confirmation")
             }
             (Event::Discard, State::Planning(_) | State::PolicyCheck(_) | State::Applying(_)) => {
                 format!("discard is not possible in {name}: cancel the run instead")

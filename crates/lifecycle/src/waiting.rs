@@ -108,7 +108,7 @@ impl fmt::Display for WaitsFor<'_> {
                 let mib = |bytes: u64| bytes >> 20;
                 write!(
                     f,
-                    "free space: {} MiB are left, and {} MiB have to be (min_free_space)",
+                    "free space: {} MiB are left, and {} MiB are required (min_free_space)",
                     mib(free),
                     mib(least)
                 )
@@ -123,7 +123,7 @@ impl fmt::Display for WaitsFor<'_> {
                     Pool::Fetch => "a free slot to fetch its configuration",
                     Pool::PolicyCheck => "a free slot for its policy check",
                 };
-                write!(f, "{what}: {held} of {limit} are taken")
+                write!(f, "{what}: {held} of {limit} are in use")
             }
         }
     }

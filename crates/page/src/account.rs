@@ -90,7 +90,7 @@ type Oidc = CoreClient<
 
 /// What went wrong between the daemon and the provider: its log has it, and the person has words.
 fn failed(error: &(dyn std::error::Error + 'static)) -> Problem {
-    tracing::warn!(error = text::innermost(error), "nobody can be signed in with an account");
+    tracing::warn!(error = text::innermost(error), "single sign-on failed");
     let words = "The identity provider sent an unexpected response. See the daemon's log.";
     Problem::new(StatusCode::BAD_GATEWAY, words)
 }

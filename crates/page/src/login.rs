@@ -93,7 +93,7 @@ pub(crate) async fn exchange(State(site): State<Site>, Form(brought): Form<Broug
         (StatusCode::BAD_REQUEST, Json(json!({ "error": error, "error_description": why }))).into_response()
     };
     if brought.grant_type != "authorization_code" {
-        return refused("unsupported_grant_type", "only authorization_code is taken");
+        return refused("unsupported_grant_type", "only authorization_code is supported");
     }
     let consent = site.consents().take(&brought.code, Timestamp::now()).filter(|consent| {
         consent.challenge == challenge_of(&brought.code_verifier)
@@ -102,7 +102,7 @@ pub(crate) async fn exchange(State(site): State<Site>, Form(brought): Form<Broug
     let Some(Consent { client, user, .. }) = consent else {
         return refused(
             "invalid_grant",
-            "the code is used, too old, or of another login: run terraform login again",
+            "the code is used, expired, or from another login; run terraform login again",
         );
     };
     let new = NewToken { description: Some("terraform login".to_owned()), expired_at: None };

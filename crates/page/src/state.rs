@@ -92,7 +92,7 @@ pub(crate) async fn roll_back(
     let is_held = workspace.locked_by == Some(LockedBy::User(visitor.name.clone()));
     let work = async move {
         if !is_held {
-            client.lock_workspace(&workspace.id, "an earlier state is brought back").await?;
+            client.lock_workspace(&workspace.id, "rolling back the state").await?;
         }
         let rolled_back = client.roll_back_state(&workspace.id, &earlier.to).await;
         if !is_held {

@@ -37,7 +37,7 @@ pub(crate) struct New {
 
 pub(crate) async fn create(visitor: Visitor, Form(new): Form<New>) -> Result<Html<String>> {
     let description = Some(new.description.trim().to_owned()).filter(|description| !description.is_empty());
-    let description = Some(description.unwrap_or_else(|| "made on the page".to_owned()));
+    let description = Some(description.unwrap_or_else(|| "created in the web UI".to_owned()));
     let made = visitor.client.create_token(&visitor.id, NewToken { description, expired_at: None }).await?;
     of(&visitor, made.attributes.token).await
 }

@@ -152,7 +152,7 @@ impl fmt::Display for LoadError {
 
 /// The warning of a file that somebody may take for a part of a set's configuration.
 pub(crate) fn not_read(file: &str, manifest: &str) -> String {
-    format!("{file} is not read: of a set's configuration a run takes {manifest} alone")
+    format!("{file} is ignored: a run reads only {manifest} of a set's configuration")
 }
 
 #[cfg(test)]

@@ -30,7 +30,7 @@ pub enum InputError {
     #[error("the plan is not JSON: {0}")]
     NotJson(#[source] serde_json::Error),
     /// JSON, but no object.
-    #[error("the plan is JSON but no object; give it the output of terraform show -json")]
+    #[error("the plan is not a JSON object; use the output of terraform show -json")]
     NotAnObject,
 }
 

@@ -60,13 +60,15 @@ impl Part<'_> {
 
 fn sentence(report: &PolicyReport) -> &'static str {
     match report.outcome {
-        PolicyOutcome::Passed if report.counts.total_failed == 0 => "Every policy passed: the run may go on.",
-        PolicyOutcome::Passed => "Only advisory policies failed: they stop nothing, and the run may go on.",
+        PolicyOutcome::Passed if report.counts.total_failed == 0 => {
+            "Every policy passed: the run may continue."
+        }
+        PolicyOutcome::Passed => "Only advisory policies failed: the run may continue.",
         PolicyOutcome::SoftFailed => {
-            "A soft-mandatory policy failed: such a plan is applied only if somebody overrides it."
+            "A soft-mandatory policy failed: the plan can be applied only after an override."
         }
         PolicyOutcome::HardFailed => {
-            "A hard-mandatory policy failed: the run ends here, and nobody can override it."
+            "A hard-mandatory policy failed: the run ends here, and it cannot be overridden."
         }
     }
 }

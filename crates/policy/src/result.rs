@@ -42,9 +42,7 @@ impl fmt::Display for EnforcementLevel {
 
 /// A word that names no level.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error(
-    "no enforcement level is called \"{0}\"; write \"advisory\", \"soft-mandatory\" or \"hard-mandatory\""
-)]
+#[error("unknown enforcement level \"{0}\"; write \"advisory\", \"soft-mandatory\" or \"hard-mandatory\"")]
 pub struct UnknownLevel(String);
 
 impl FromStr for EnforcementLevel {

@@ -148,7 +148,7 @@ fn a_set_in_a_subfolder_has_its_own_policies_and_may_use_modules_beside_it() {
     }
     let outside = load(&dir.path().join("aws"), "").unwrap_err().to_string();
     assert!(outside.contains("is outside of the policy set"), "{outside}");
-    assert!(outside.contains("as `policies_path` where in it the set is"), "{outside}");
+    assert!(outside.contains("`policies_path` to the set's location in it"), "{outside}");
     assert!(load(dir.path(), "").unwrap_err().to_string().contains("holds no policies.hcl"));
     let link = "import \"module\" \"lib\" {\n  source = \"../lib/link\"\n}\npolicy \"a\" {}\n";
     write(dir.path(), &[("aws/sentinel.hcl", link)]);

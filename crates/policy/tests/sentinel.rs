@@ -442,7 +442,7 @@ fn http_reaches_the_hosts_that_the_set_allows_and_no_other() {
 
     assert!(error_of(with_hosts(&[], &asks).verdict).contains("http is off for this policy set"));
     let other = [format!("127.0.0.1:{}", port ^ 1), "127.0.0.1".to_owned()];
-    assert!(error_of(with_hosts(&other, &asks).verdict).contains("none of the policy set's http_hosts"));
+    assert!(error_of(with_hosts(&other, &asks).verdict).contains("not in the policy set's http_hosts"));
     assert!(error_of(with_hosts(hosts, &get("file:///etc/passwd")).verdict).contains("not http or https"));
 
     let result = with_hosts(hosts, &asks);
@@ -467,7 +467,7 @@ fn a_proxy_is_a_host_that_has_to_be_allowed_too() {
     let set = PolicySet::load("test", dir.path(), &settings).unwrap();
     let input = Arc::new(Input::new(plan().to_string(), json!({})).unwrap());
     let error = error_of(set.evaluate(&input, SECONDS).remove(0).verdict);
-    assert!(error.contains("127.0.0.1:9 is none of the policy set's http_hosts"), "{error}");
+    assert!(error.contains("127.0.0.1:9 is not in the policy set's http_hosts"), "{error}");
 }
 
 #[test]
@@ -482,6 +482,6 @@ fn an_answer_that_does_not_come_ends_with_the_policy() {
     let started = Instant::now();
     let result = set.evaluate(&input, Limits { time: Duration::from_millis(300) }).remove(0);
     let error = error_of(result.verdict);
-    assert!(error.contains("no answer in time") || error.contains("time is over"), "{error}");
+    assert!(error.contains("the request timed out") || error.contains("time limit"), "{error}");
     assert!(started.elapsed() < Duration::from_secs(3));
 }

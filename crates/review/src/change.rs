@@ -141,7 +141,7 @@ impl JsonSchema for Action {
     fn json_schema(_: &mut SchemaGenerator) -> Schema {
         let known: Vec<_> = Self::KNOWN.iter().map(|(_, name)| *name).collect();
         let description =
-            format!("What would happen: {}, or what a newer terraform calls it.", known.join(", "));
+            format!("The planned action: {}, or an action of a newer terraform.", known.join(", "));
         json_schema!({ "type": "string", "description": description })
     }
 }

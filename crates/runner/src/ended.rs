@@ -108,7 +108,7 @@ impl Ended {
             // these steps start only after `terraform apply` has succeeded
             Self::Lost(Lost { step: Some(step), .. }) if step == steps::PULL || is_after_apply(step) => None,
             Self::Lost(lost) => Some(lost.reason.clone()),
-            Self::Unknown(why) => Some(format!("it is not known how it ended: {why}")),
+            Self::Unknown(why) => Some(format!("its outcome is unknown: {why}")),
         }
     }
 }

@@ -57,7 +57,7 @@ impl Place {
         match place.owner().map_err(|error| StageError::file("read", &place.claim, &error))? {
             Some(owner) if owner == run => Ok(place),
             // a power cut took its claim, and another run the place
-            _ => Err(StageError::Impossible(format!("{} is not this run's any more", target.display()))),
+            _ => Err(StageError::Impossible(format!("{} no longer belongs to this run", target.display()))),
         }
     }
 

@@ -24,7 +24,7 @@ impl Places {
         let _taking = self.taking.lock().await;
         let left = tokio::task::spawn_blocking(move || run_dir.leave_place()).await;
         if let Ok(Err(error)) = left {
-            tracing::debug!(%error, "a run that is over can't leave its place yet");
+            tracing::debug!(%error, "can't release the working directory of a finished run yet");
         }
     }
 
@@ -56,6 +56,6 @@ impl Places {
             place.claim_for(&run_dir.work(), job.run).map_err(cannot)?;
             return Ok(place);
         }
-        Err(StageError::Impossible("there is no place left to run terraform in".to_owned()))
+        Err(StageError::Impossible("no working directory is available".to_owned()))
     }
 }

@@ -32,7 +32,7 @@ pub(crate) fn of_apply(data_dir: &Path) -> Reserve {
     match set_aside(data_dir) {
         Ok(true) => {}
         Ok(false) => {
-            tracing::warn!("the disk is nearly full: an apply goes on without a reserve for its state")
+            tracing::warn!("the disk is nearly full; an apply continues without a reserve for its state")
         }
         Err(error) => tracing::warn!(%error, "no space can be set aside for the state of an apply"),
     }

@@ -75,7 +75,7 @@ pub fn open_own(path: &Path) -> Result<Option<File>, StageError> {
         Ok(Found::File(file)) => Ok(Some(file)),
         Ok(Found::Nothing) => Ok(None),
         Ok(Found::Other(_)) => Err(StageError::Impossible(format!(
-            "{} is not a regular file: what ran here has replaced it",
+            "{} is not a regular file: the run's code has replaced it",
             path.display()
         ))),
         Err(error) => Err(StageError::file("read", path, &error)),
@@ -85,7 +85,7 @@ pub fn open_own(path: &Path) -> Result<Option<File>, StageError> {
 /// Opens a file that an earlier stage wrote, and without which the run can't go on.
 pub fn open_needed(path: &Path) -> Result<File, StageError> {
     open_own(path)?.ok_or_else(|| {
-        StageError::Impossible(format!("{} is gone: what ran here has removed it", path.display()))
+        StageError::Impossible(format!("{} is missing: the run's code has removed it", path.display()))
     })
 }
 

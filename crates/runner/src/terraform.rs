@@ -109,7 +109,7 @@ impl Programs {
         // not under the lock: a binary that hangs must not keep others waiting
         let said = ask(&binary.0, host).await;
         if let Err(why) = &said {
-            tracing::warn!(program = %binary.0.display(), "terraform does not tell its version: {why}");
+            tracing::warn!(program = %binary.0.display(), "can't get terraform's version: {why}");
         }
         self.known_versions().insert(binary, said);
     }
@@ -135,7 +135,8 @@ impl Programs {
     ) -> Option<(PathBuf, Result<String, String>)> {
         let told = |binary: Binary| {
             let version = self.told(&binary);
-            let version = version.unwrap_or_else(|| Err(format!("{} was not asked yet", binary.0.display())));
+            let version =
+                version.unwrap_or_else(|| Err(format!("{} has not been checked yet", binary.0.display())));
             (binary.0, version)
         };
         if let Some(program) = &settings.terraform {
@@ -274,7 +275,7 @@ async fn ask(program: &Path, host: &HostEnvironment) -> Result<Identity, String>
     }
     let json = output_of(program, &["version", "-json"], host).await?;
     let version: Version = serde_json::from_slice(&json)
-        .map_err(|_| format!("{} version: it says something else", program.display()))?;
+        .map_err(|_| format!("{} version: unexpected output", program.display()))?;
     let is_tofu = version.terraform_outdated.is_none()
         && output_of(program, &["version"], host).await?.starts_with(b"OpenTofu");
     Ok(Identity { version: version.terraform_version, is_tofu })
@@ -298,7 +299,7 @@ async fn output_of(program: &Path, arguments: &[&str], host: &HostEnvironment) -
     let heard = tokio::time::timeout(Duration::from_secs(10), stdout.read_to_end(&mut said)).await;
     // it has said what it had to say, or hangs
     let _ = child.kill().await;
-    heard.map_err(|_| named(&"no answer within ten seconds"))?.map_err(|error| named(&error))?;
+    heard.map_err(|_| named(&"no response within ten seconds"))?.map_err(|error| named(&error))?;
     Ok(said)
 }
 
@@ -376,7 +377,7 @@ mod tests {
         let programs = Programs::new(Toolchain::new("/nowhere".into(), []));
         let settings = EngineSettings::default();
         let known = || programs.known(&settings, &host());
-        assert!(known().unwrap_err().contains("not asked yet"));
+        assert!(known().unwrap_err().contains("not been checked yet"));
         let terraform = programs.find(&settings, &host()).await.unwrap();
         assert!(terraform.program.is_absolute());
         assert_eq!(terraform.version, known().ok());
@@ -394,7 +395,7 @@ mod tests {
         assert!(why.contains("terraform-nowhere is not in PATH"), "{why}");
         programs.find(&named("true"), &host()).await;
         let why = programs.known(&named("true"), &host()).unwrap_err();
-        assert!(why.ends_with("true version: it says something else"), "{why}");
+        assert!(why.ends_with("true version: unexpected output"), "{why}");
         assert_eq!(preamble(&missing).lines().count(), 3);
         assert_eq!((missing.program, missing.version), ("terraform-nowhere".into(), None));
     }

@@ -30,7 +30,7 @@ impl fmt::Debug for KeyId {
 
 /// A text that is not the id of a key.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("{0:?} is not the id of a key: that has sixteen hexadecimal digits")]
+#[error("{0:?} is not a key ID, which has sixteen hexadecimal digits")]
 pub struct InvalidKeyId(String);
 
 impl FromStr for KeyId {

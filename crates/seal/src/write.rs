@@ -40,12 +40,12 @@ impl<W: Write> Sealer<W> {
     fn write_piece(&mut self, last: bool) -> io::Result<()> {
         self.stream
             .encrypt_in_place(self.position, last, &self.head.0, &mut self.piece)
-            .map_err(|_| io::Error::other("the file is too long to be sealed"))?;
+            .map_err(|_| io::Error::other("the file is too long to be encrypted"))?;
         self.into.write_all(&self.piece)?;
         self.piece.clear();
         if !last {
             let next = self.position.checked_add(1);
-            self.position = next.ok_or_else(|| io::Error::other("the file is too long to be sealed"))?;
+            self.position = next.ok_or_else(|| io::Error::other("the file is too long to be encrypted"))?;
         }
         Ok(())
     }

@@ -235,7 +235,7 @@ impl Meter {
     fn out_of_memory(&self) -> Error {
         let most = text::bytes(self.limits.memory);
         Error::limit(Limit::Memory, format!("the policy holds more than {most} of values at one time"))
-            .note("keep what is to be reported, and not what it was found in")
+            .note("keep only the values to report, and not the data that contains them")
     }
 
     /// Goes one call deeper.

@@ -59,7 +59,7 @@ pub(crate) async fn run(args: &DemoArgs, output: Output) -> anyhow::Result<ExitC
         answer: if args.yes { Answer::Yes } else { Answer::Person },
     };
     show.say(&format!(
-        "A daemon listens on {address} and keeps everything in {}, for as long as this takes.",
+        "A daemon listens on {address} and stores its data in {} until the demo ends.",
         dir.path().display()
     ));
     let shown = if args.page {
@@ -90,17 +90,17 @@ impl Show {
     async fn three_runs(&self) -> anyhow::Result<Exit> {
         let runs = [
             (
-                "First run: two berths. Terraform plans them, two policies look at the plan, and you confirm it.",
+                "First run: two berths. Terraform plans them, two policies check the plan, and you confirm it.",
                 NewRun { message: Some("Build the harbour".into()), ..NewRun::default() },
             ),
             (
-                "Second run: the same again. Nothing differs, so it ends with No Changes and asks nobody.",
-                NewRun { message: Some("Is everything as it should be?".into()), ..NewRun::default() },
+                "Second run: the same configuration. It ends with No Changes, and needs no confirmation.",
+                NewRun { message: Some("Check for changes".into()), ..NewRun::default() },
             ),
             (
                 "Third run: five berths. A soft-mandatory policy stops it, until an owner overrides it (you are one).",
                 NewRun {
-                    message: Some("Five berths, whatever the rules say".into()),
+                    message: Some("Five berths, over the policy's limit".into()),
                     variables: vec![RunVariable { key: "berths".into(), value: "5".into() }],
                     ..NewRun::default()
                 },
@@ -131,9 +131,9 @@ impl Show {
         let workspace = self.context.client.workspace(WORKSPACE).await?;
         let run = NewRun { message: Some("Build the harbour".into()), ..NewRun::default() };
         self.context.client.create_run(&workspace.id, &run).await?;
-        self.say("A run is planned, and waits for you to confirm it. Open this, which signs you in once:");
+        self.say("A run is planned, and needs your confirmation. Open this single-use sign-in link:");
         self.context.output.print(&format!("{}\n", site.invite(token)?))?;
-        self.say("Ctrl-C ends the daemon, and leaves nothing behind.");
+        self.say("Ctrl-C stops the daemon, and deletes its data.");
         tokio::select! {
             _ = interrupt.recv() => {}
             () = told_to_end => {}
@@ -167,18 +167,16 @@ impl Show {
     }
 
     fn say_what_was_shown(&self) {
-        self.say("That was the whole life of a run, three times:");
+        self.say("The three runs went through these states:");
         self.context.output.note(
-            "  Pending, Planning, Policy Check, Policy Checked, Applying, Applied\n  \
-             Pending, Planning, No Changes\n  \
-             Pending, Planning, Policy Check, Policy Override, Policy Checked, Applying, Applied\n\n\
-             Each stage ran in a process of its own: had the daemon died, terraform would have gone on, and the next\n\
-             daemon would have found it. The daemon is stopped, and its directory is gone.\n\n\
-             To go on:\n  \
-             signalbox init DIRECTORY                 a config file for your own terraform configurations\n  \
-             signalbox serve --config signalbox.hcl   the daemon\n  \
-             signalbox run start WORKSPACE --follow   your first run\n  \
-             signalbox page                           a link that signs you in to the web page",
+            "  Pending, Planning, Policy Check, Policy Checked, Applying, Applied\n  Pending, Planning, No \
+             Changes\n  Pending, Planning, Policy Check, Policy Override, Policy Checked, Applying, Applied\n\nEach \
+             stage ran in its own process: if the daemon had died, terraform would have continued, and the \
+             next\ndaemon would have resumed the run. The daemon is now stopped, and its directory is \
+             deleted.\n\nNext steps:\n  signalbox init DIRECTORY                 write a config file for your \
+             terraform configurations\n  signalbox serve --config signalbox.hcl   start the daemon\n  signalbox run \
+             start WORKSPACE --follow   start your first run\n  signalbox page                           print a \
+             sign-in link for the web UI",
         );
     }
 }

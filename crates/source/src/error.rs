@@ -51,7 +51,7 @@ pub enum Error {
         advice: &'static str,
     },
     /// Something below the work directory, the archive or the report could not be written.
-    #[error("{} cannot be written: {cause}; make room and see that signalbox may write there", shown(.path))]
+    #[error("{} cannot be written: {cause}; free some space, and check that signalbox may write there", shown(.path))]
     Unwritable {
         /// What could not be written.
         path: PathBuf,
@@ -59,7 +59,7 @@ pub enum Error {
         cause: io::Error,
     },
     /// Reading or writing broke off in the middle of a file.
-    #[error("{} cannot be copied: {cause}; see that it can be read and that there is room for it", shown(.path))]
+    #[error("{} cannot be copied: {cause}; check that it is readable, and that there is enough space", shown(.path))]
     Copy {
         /// Its place in the configuration.
         path: PathBuf,
@@ -68,7 +68,7 @@ pub enum Error {
     },
     /// Something that is neither file, directory nor symbolic link.
     #[error(
-        "{} is {kind}: terraform could wait for it for ever; remove it, or leave it out with a line in .terraformignore",
+        "{} is {kind}, which could block terraform; remove it, or exclude it in .terraformignore",
         shown(.path)
     )]
     Kind {
@@ -79,8 +79,8 @@ pub enum Error {
     },
     /// A symbolic link that leads out of the configuration.
     #[error(
-        "the symbolic link {} leads to {}, which is outside of the configuration; put the thing itself in its place, or \
-         take a source that holds both",
+        "the symbolic link {} leads to {}, which is outside of the configuration; replace it with a copy, or use a \
+         source that contains both",
         shown(.path), shown(.target)
     )]
     LinkLeaves {
@@ -130,7 +130,7 @@ pub enum Error {
         limit: u64,
     },
     /// A file that is not an archive, or one that ends too early.
-    #[error("{} is not a sound tar.gz archive: {cause}; pack it with `tar -czf FILE -C DIRECTORY .` and upload it again", shown(.path))]
+    #[error("{} is not a valid tar.gz archive: {cause}; pack it with `tar -czf FILE -C DIRECTORY .` and upload it again", shown(.path))]
     Archive {
         /// The archive.
         path: PathBuf,
@@ -138,13 +138,13 @@ pub enum Error {
         cause: io::Error,
     },
     /// An entry of an archive whose name leads out of it.
-    #[error("the archive holds {}, a name that leads out of it; pack names below the configuration's own directory", shown(.path))]
+    #[error("the archive contains {}, which is outside of it; pack only paths below the configuration's directory", shown(.path))]
     EntryLeaves {
         /// The name.
         path: PathBuf,
     },
     /// The same name twice, or a file where others have a directory.
-    #[error("the archive holds {} twice, or once as a file and once as a directory; pack each name once", shown(.path))]
+    #[error("the archive contains {} twice, or as both a file and a directory; pack each name once", shown(.path))]
     Twice {
         /// The name.
         path: PathBuf,
@@ -162,7 +162,7 @@ pub enum Error {
         reason: String,
     },
     /// No `*.tf` and no `*.tf.json` where terraform is to run.
-    #[error("{} holds no terraform files (*.tf or *.tf.json); {}", shown(.root), where_else(.found, "they"))]
+    #[error("{} contains no terraform files (*.tf or *.tf.json); {}", shown(.root), where_else(.found, "they"))]
     NoFiles {
         /// Where terraform was to run.
         root: PathBuf,
@@ -213,7 +213,7 @@ pub enum Error {
     StateElsewhere(Box<Advice>),
     /// A repository that the configuration is made of can't be had.
     #[error(
-        "the submodule {} can't be taken: {reason}; correct `.gitmodules`, or leave the folder out with .terraformignore",
+        "the submodule {} can't be fetched: {reason}; correct `.gitmodules`, or exclude the directory with .terraformignore",
         shown(.path)
     )]
     Submodule {
@@ -255,9 +255,7 @@ pub enum Error {
         path: String,
     },
     /// `git` failed, and said why in the log.
-    #[error(
-        "git could not {doing} ({status}; its own words are above); check the address and the access to it"
-    )]
+    #[error("git could not {doing} ({status}; see its output above); check the URL and the credentials")]
     GitFailed {
         /// As `fetch main from https://…`.
         doing: String,
@@ -276,8 +274,8 @@ pub enum Error {
     },
     /// It cannot be told where the configuration keeps its state, and guessing could lose it.
     #[error(
-        "{}:{line}: the terraform block names a backend, but cannot be read: {reason}; correct it (`terraform validate` says \
-         more), since where the state is kept must be certain",
+        "{}:{line}: the terraform block names a backend, but cannot be read: {reason}; correct it (see `terraform \
+         validate`), because the state's location must be known",
         shown(.path)
     )]
     Backend {
@@ -308,8 +306,7 @@ impl Error {
     }
 }
 
-const LEAVE_OUT: &str =
-    "leave out what terraform does not need with .terraformignore, or name a smaller source";
+const LEAVE_OUT: &str = "exclude unneeded files with .terraformignore, or use a smaller source";
 
 fn where_else(found: &[String], what: &str) -> String {
     if found.is_empty() {

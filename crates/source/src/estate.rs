@@ -71,8 +71,8 @@ impl fmt::Display for Advice {
             Elsewhere::File { path, content } => {
                 write!(
                     f,
-                    "the workspace has no state, and {path} ({content}) holds one: a run would make everything again; bring \
-                     it in with "
+                    "the workspace has no state, and {path} ({content}) contains one: a run would create everything \
+                     again; upload it with "
                 )?;
                 push(f, path)?;
                 if let Some(name) = terraform_workspace_of(path.as_ref()) {
@@ -82,17 +82,18 @@ impl fmt::Display for Advice {
             Elsewhere::Remote { of } => {
                 write!(
                     f,
-                    "the workspace has no state, and the configuration keeps its state elsewhere ({of}): a run would make \
-                     everything again; where terraform is initialised with that, {pull}, then bring it in with "
+                    "the workspace has no state, and the configuration stores its state elsewhere ({of}): a run \
+                     would create everything again; in a directory that is initialized with that, {pull}, then \
+                     upload it with "
                 )?;
                 push(f, &file)?;
             }
             Elsewhere::Initialised { backend } => {
                 write!(
                     f,
-                    "the workspace has no state, and the directory was initialised with the backend \"{}\", which the \
-                     configuration does not name: a run would make everything again; where terraform is initialised with it, \
-                     {pull}, then bring it in with ",
+                    "the workspace has no state, and the directory was initialized with the backend \"{}\", which \
+                     the configuration does not name: a run would create everything again; in a directory that is \
+                     initialized with it, {pull}, then upload it with ",
                     escaped(backend)
                 )?;
                 push(f, &file)?;
@@ -100,17 +101,18 @@ impl fmt::Display for Advice {
             Elsewhere::Backend { backend, now: StateKept::ByDaemon } => {
                 write!(
                     f,
-                    "the backend \"{}\" has kept the state of this workspace until now, and the configuration does not name \
-                     it any more: a run would make everything again; where terraform is initialised with it, {pull}, then bring \
-                     it in with ",
+                    "the backend \"{}\" has stored the state of this workspace until now, and the configuration no \
+                     longer names it: a run would create everything again; in a directory that is initialized with \
+                     it, {pull}, then upload it with ",
                     escaped(backend)
                 )?;
                 push(f, &file)?;
             }
             Elsewhere::Backend { backend, now: StateKept::ByBackend { kind } } => write!(
                 f,
-                "the backend \"{}\" has kept the state of this workspace until now, and the configuration names \"{}\": a run \
-                 would make everything again unless the state was moved (`terraform init -migrate-state`)",
+                "the backend \"{}\" has stored the state of this workspace until now, and the configuration names \
+                 \"{}\": a run would create everything again unless the state was moved (`terraform init \
+                 -migrate-state`)",
                 escaped(backend),
                 escaped(kind)
             )?,
@@ -123,15 +125,15 @@ impl fmt::Display for Advice {
             )?,
             Elsewhere::Signalbox { backend } => write!(
                 f,
-                "signalbox has kept the state of this workspace until now, and the configuration names the backend \"{}\": a \
-                 run would make everything again unless the state was moved (`signalbox state pull {w} > {file}`, then \
-                 `terraform state push {file}` where terraform is initialised with the backend)",
+                "signalbox has stored the state of this workspace until now, and the configuration names the backend \
+                 \"{}\": a run would create everything again unless the state was moved (`signalbox state pull {w} > \
+                 {file}`, then `terraform state push {file}` in a directory that is initialized with the backend)",
                 escaped(backend)
             )?,
         }
         write!(
             f,
-            "; if nothing of that is to be used, `signalbox run start {w} --allow-new-state` goes on without it, once"
+            "; to start with an empty state instead, run `signalbox run start {w} --allow-new-state` once"
         )
     }
 }
@@ -298,10 +300,7 @@ mod tests {
         ] {
             let words = advice(elsewhere);
             assert!(words.contains(&command), "{words}");
-            assert!(
-                words.ends_with("`signalbox run start net --allow-new-state` goes on without it, once"),
-                "{words}"
-            );
+            assert!(words.ends_with("`signalbox run start net --allow-new-state` once"), "{words}");
         }
     }
 }

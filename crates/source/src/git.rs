@@ -257,10 +257,8 @@ fn wrong_url(url: &str) -> Option<&'static str> {
         () if url.is_empty() => {
             Some("is empty; write `https://host/path.git`, `git@host:path.git` or an absolute path")
         }
-        () if url.starts_with('-') => {
-            Some("begins with `-`, which git would take for an option; write an address")
-        }
-        () if url.chars().any(char::is_control) => Some("holds control characters; write them as `%XX`"),
+        () if url.starts_with('-') => Some("begins with `-`, which git would read as an option; write a URL"),
+        () if url.chars().any(char::is_control) => Some("contains control characters; write them as `%XX`"),
         () => None,
     }
 }

@@ -135,7 +135,7 @@ fn decoded(text: &str) -> Result<OsString, &'static str> {
         rest = if encoded.is_some() { &after[2..] } else { after };
     }
     if bytes.iter().any(|byte| matches!(byte, b'\n' | b'\r' | 0)) {
-        return Err("holds a user or password with a line break, which git can't take");
+        return Err("contains a user or password with a line break, which git does not accept");
     }
     Ok(OsString::from_vec(bytes))
 }

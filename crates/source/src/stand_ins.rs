@@ -24,11 +24,11 @@ impl fmt::Display for StandIn {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
             Self::LfsPointer => {
-                "is kept in Git LFS, and what was checked out is only a pointer to it; run `git lfs pull` in a working copy, or for \
-                 a git source install git-lfs, and `git lfs install` for the user signalbox runs as"
+                "is stored in Git LFS, and only its pointer was checked out; run `git lfs pull` in a working copy, \
+                 or for a git source install git-lfs and run `git lfs install` as the daemon's user"
             }
             Self::Encrypted => {
-                "is encrypted by git-crypt; run `git-crypt unlock` in a working copy, and take that directory as the source"
+                "is encrypted by git-crypt; run `git-crypt unlock` in a working copy, and use that directory as the source"
             }
         })
     }

@@ -64,24 +64,22 @@ impl Submodules<'_> {
             }
             let refused = |reason: String| Error::Submodule { path: place.clone(), reason };
             let Some(mapping) = mappings.iter().find(|mapping| mapping.path == path) else {
-                return Err(refused("`.gitmodules` has no address for it".to_owned()));
+                return Err(refused("`.gitmodules` has no URL for it".to_owned()));
             };
             if mapping.unwanted {
-                let _ = writeln!(self.log, "Submodule {} is not wanted (update = none).", shown(&place));
+                let _ = writeln!(self.log, "Submodule {} is skipped (update = none).", shown(&place));
                 continue;
             }
             self.count += 1;
             if depth > MAX_DEPTH || self.count > MAX_SUBMODULES {
                 return Err(refused(format!(
-                    "there may be {MAX_SUBMODULES} of them, {MAX_DEPTH} in each other"
+                    "the limit is {MAX_SUBMODULES} submodules, nested {MAX_DEPTH} deep"
                 )));
             }
             let url = address(&source.remote.url, &mapping.url).map_err(&refused)?;
             let inner = source.submodule(&url, &commit)?;
             if inner.remote.is_local() && !source.remote.is_local() {
-                return Err(refused(
-                    "a repository from elsewhere can't name a path of this machine".to_owned(),
-                ));
+                return Err(refused("a remote repository can't name a path on this machine".to_owned()));
             }
             let _ =
                 writeln!(self.log, "Submodule {}: {} at {commit}", shown(&place), without_credentials(&url));
@@ -152,7 +150,7 @@ fn read_mappings(listed: &str) -> Vec<Mapping> {
 fn address(parent: &str, url: &str) -> Result<String, String> {
     if !url.starts_with("./") && !url.starts_with("../") {
         return match () {
-            () if url.is_empty() => Err("`.gitmodules` has an empty address for it".to_owned()),
+            () if url.is_empty() => Err("`.gitmodules` has an empty URL for it".to_owned()),
             () if url.contains("::") => Err(format!("`{}` would run a program", escaped(url))),
             () => Ok(url.to_owned()),
         };

@@ -91,18 +91,18 @@ pub fn take(request: &TakeRequest, log: &mut dyn Write) -> Result<TakeReport, Er
     let digest = request.archive.as_deref().map(record).transpose()?;
     let state = match keeping {
         Keeping::Backend(kind) => {
-            say(log, &format!("State: kept by the backend \"{}\".", escaped(&kind)));
+            say(log, &format!("State: stored in the backend \"{}\".", escaped(&kind)));
             StateKept::ByBackend { kind }
         }
         Keeping::Daemon => {
-            say(log, "State: kept by signalbox.");
+            say(log, "State: stored by signalbox.");
             StateKept::ByDaemon
         }
         Keeping::DaemonInstead { of, file } => {
             say(
                 log,
                 &format!(
-                    "State: kept by signalbox, in place of {} ({} is added).",
+                    "State: stored by signalbox, in place of {} ({} is added).",
                     of.words(),
                     shown(Path::new(&file))
                 ),
@@ -116,7 +116,7 @@ pub fn take(request: &TakeRequest, log: &mut dyn Write) -> Result<TakeReport, Er
             StateKept::ByDaemon => "signalbox".to_owned(),
             StateKept::ByBackend { kind } => format!("the backend \"{}\"", escaped(kind)),
         };
-        say(log, &format!("Left out {}: the state of this workspace is kept by {by}.", shown(&path)));
+        say(log, &format!("Left out {}: the state of this workspace is stored by {by}.", shown(&path)));
     }
     let mut state_file = None;
     if state == StateKept::ByDaemon {
@@ -126,7 +126,7 @@ pub fn take(request: &TakeRequest, log: &mut dyn Write) -> Result<TakeReport, Er
         };
         let file = directory.join(STATE_NAME);
         if let Some(current) = &request.state {
-            let mut current = directory::open_named(current, "the daemon keeps it: look into its log")?;
+            let mut current = directory::open_named(current, "the daemon stores it; see its log")?;
             create(&file, 0o600, &mut current)?;
         }
         state_file = Some(file);

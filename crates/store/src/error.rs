@@ -267,14 +267,14 @@ pub enum RecordError {
     NotItsTurn(RunId),
     /// The plan of this run is saved, and its workspace is locked or held by another run.
     #[error(
-        "{0} can't be applied now: its workspace is locked, or another run is under way in it; apply it when that is over"
+        "{0} can't be applied now: its workspace is locked, or has another run in progress; apply it afterwards"
     )]
     WorkspaceInUse(RunId),
     /// The plan of this run is saved, and the state is not any more what it was made on.
     #[error("{0} can't be applied any more: the state has changed since it was planned; plan again")]
     StalePlan(RunId),
     /// The run is not any more in the state in which it was decided: it has to be decided anew.
-    #[error("{0} has gone on meanwhile")]
+    #[error("{0} has changed state; check it and try again")]
     GoneOn(RunId),
     /// The store failed.
     #[error(transparent)]
@@ -350,7 +350,7 @@ pub enum PushStateError {
 pub enum StateConflict {
     /// It belongs to the history of another state.
     #[error(
-        "the state's lineage is {given:?}, the workspace's is {current:?}: it is the state of something else"
+        "the state's lineage is {given:?}, but the workspace's is {current:?}: it belongs to other infrastructure"
     )]
     OtherLineage {
         /// The workspace's.

@@ -176,7 +176,7 @@ fn require_empty(data_dir: &Path) -> Result<(), Error> {
         let name = entry.map_err(unusable)?.file_name();
         if ![RESTORING, "lost+found"].iter().chain(leftovers).any(|allowed| name == *allowed) {
             return Err(Error::Refused(format!(
-                "{} holds something already ({}): move its contents away, or restore to another directory",
+                "{} is not empty ({}): move its contents away, or restore to another directory",
                 data_dir.display(),
                 name.display()
             )));
@@ -186,7 +186,9 @@ fn require_empty(data_dir: &Path) -> Result<(), Error> {
 }
 
 fn broken(reason: impl std::fmt::Display) -> Error {
-    Error::Refused(format!("this is no whole backup: {reason}. Nothing was restored; use another backup"))
+    Error::Refused(format!(
+        "this is not a complete backup: {reason}. Nothing was restored; use another backup"
+    ))
 }
 
 /// Returns the manifest and the number of blobs.

@@ -206,7 +206,7 @@ async fn serve(mut db: Option<Db>, mut requests: mpsc::Receiver<Box<dyn Write>>,
     if let Some(db) = db
         && let Err(error) = db.close().await
     {
-        tracing::warn!(%error, "the database was not closed in order; nothing is lost by that");
+        tracing::warn!(%error, "the database was not closed cleanly; no data is lost");
     }
 }
 

@@ -35,7 +35,7 @@ pub(crate) fn unpack(archive: &Path, program: &str, into: &Path) -> Result<(), E
             _ => continue,
         };
         if !entry.is_file() {
-            return Err(refused(format!("{name:?} is no file")));
+            return Err(refused(format!("{name:?} is not a file")));
         }
         found |= name == program;
         let path = into.join(&name);

@@ -42,7 +42,9 @@ pub(crate) async fn get(client: &Client, url: &Url) -> Result<Option<Vec<u8>>, E
     match answer.status() {
         // S3 says of what is not there that one may not have it
         StatusCode::NOT_FOUND | StatusCode::GONE | StatusCode::FORBIDDEN => return Ok(None),
-        status if !status.is_success() => return Err(unreachable(format!("the server says {status}"))),
+        status if !status.is_success() => {
+            return Err(unreachable(format!("the server responded with {status}")));
+        }
         _ => {}
     }
     let mut content = Vec::new();
@@ -126,8 +128,10 @@ async fn attempt_to_fill(
                 .map_err(Error::file("write", path))?;
             there = 0;
         }
-        status if status.is_server_error() => return Err(Cut::Early(format!("the server says {status}"))),
-        status => return Err(refused(format!("the server says {status}"))),
+        status if status.is_server_error() => {
+            return Err(Cut::Early(format!("the server responded with {status}")));
+        }
+        status => return Err(refused(format!("the server responded with {status}"))),
     }
     let whole = answer.content_length().map(|left| there + left);
     progress(there, whole);

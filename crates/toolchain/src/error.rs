@@ -57,7 +57,7 @@ pub enum Error {
         why: String,
     },
     /// What came is not what was published.
-    #[error("{url} is not what its publisher signed: its SHA-256 is {found} instead of {signed}")]
+    #[error("{url} does not match its signed checksum: its SHA-256 is {found} instead of {signed}")]
     BadSum {
         /// The archive.
         url: Box<Url>,

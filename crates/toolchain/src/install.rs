@@ -99,7 +99,7 @@ impl Toolchain {
         let index = download::get(&download::client(url)?, url).await?;
         let index = index.ok_or_else(|| unreadable("there is no list of releases".to_owned()))?;
         let releases = publisher.releases(&index);
-        releases.map_err(|error| unreadable(format!("it is no list of releases: {error}")))
+        releases.map_err(|error| unreadable(format!("it is not a list of releases: {error}")))
     }
 
     /// The newest release that satisfies the constraint, or of all.
@@ -117,7 +117,7 @@ impl Toolchain {
         let releases = Self::releases(publisher).await?;
         let url = publisher.index.clone();
         let newest = versions::newest(&releases, wanted).cloned();
-        let wanted = wanted.map_or_else(|| "that is no pre-release".to_owned(), Constraint::to_string);
+        let wanted = wanted.map_or_else(|| "that is not a pre-release".to_owned(), Constraint::to_string);
         newest.ok_or(Error::NoRelease { engine, wanted, url })
     }
 

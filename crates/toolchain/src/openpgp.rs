@@ -38,10 +38,10 @@ pub struct PublicKey {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum Refused {
     /// It can't be read.
-    #[error("it is damaged, or no OpenPGP")]
+    #[error("it is damaged, or not OpenPGP")]
     Damaged,
     /// It is of a kind that is not verified here.
-    #[error("it is of another kind than RSA with SHA-2")]
+    #[error("it does not use RSA with SHA-2")]
     Unsupported,
     /// The owner has taken the key back.
     #[error("the key was revoked by its owner")]

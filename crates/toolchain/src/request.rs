@@ -51,7 +51,7 @@ fn install(path: &Path) -> Result<(), String> {
     let publisher =
         Publisher::new(request.engine, mirror.as_ref(), key).map_err(|error| error.to_string())?;
     let mut places = request.places.into_iter();
-    let toolchain = Toolchain::new(places.next().ok_or("no place is named")?, places);
+    let toolchain = Toolchain::new(places.next().ok_or("no download location is set")?, places);
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
     let runtime = runtime.map_err(|error| error.to_string())?;
     let title = request.engine.title();
@@ -59,11 +59,11 @@ fn install(path: &Path) -> Result<(), String> {
     let say = |progress: Progress<'_>| {
         let words = match progress {
             Progress::Waiting => {
-                format!("{title} {version} is being installed by somebody else: waiting for that.")
+                format!("{title} {version} is being installed by another process: waiting for it.")
             }
             Progress::Downloading { host, of, .. } if !said.swap(true, Ordering::Relaxed) => {
                 let size = of.map(|bytes| format!(" ({})", text::bytes(bytes))).unwrap_or_default();
-                format!("{title} {version} is not installed here yet: getting it from {host}{size}.")
+                format!("{title} {version} is not installed yet: downloading it from {host}{size}.")
             }
             Progress::Downloading { .. } => return,
         };

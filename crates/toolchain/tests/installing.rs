@@ -163,7 +163,7 @@ async fn a_hostile_archive_leaves_nothing_anywhere() {
     let hostile: [(&str, Files); 4] = [
         ("leads out of it", &[("terraform", PROGRAM), ("../../evil", b"x")]),
         ("leads out of it", &[("terraform", PROGRAM), ("/tmp/evil", b"x")]),
-        ("is no file", &[("terraform/", b"")]),
+        ("is not a file", &[("terraform/", b"")]),
         ("there is no \"terraform\" in it", &[("elsewhere/terraform", PROGRAM)]),
     ];
     for (why, content) in hostile {

@@ -138,8 +138,8 @@ fn part(text: &str) -> Result<Part, BadConstraint> {
     let number = number.trim();
     if number == "latest" {
         return Err(BadConstraint::new(
-            "\"latest\" is another version every month",
-            "write the least that will do, as \">= 1.11\": of what is installed the newest is taken",
+            "\"latest\" changes with every release",
+            "write a minimum, such as \">= 1.11\"; the newest installed version that matches is used",
         ));
     }
     let (version, written) = version(number).ok_or_else(|| {
@@ -150,8 +150,8 @@ fn part(text: &str) -> Result<Part, BadConstraint> {
         let all =
             if written == 2 { format!("\"~> {major}.{minor}.0\"") } else { format!("\"~> {major}.0\"") };
         return Err(BadConstraint::new(
-            "not a whole version",
-            format!("write \"{major}.{minor}.{patch}\" for that one, or {all} for all that begin so"),
+            "not a complete version",
+            format!("write \"{major}.{minor}.{patch}\" for that version, or {all} for all with that prefix"),
         ));
     }
     Ok(Part { operator, version, written })
@@ -207,7 +207,7 @@ mod tests {
     #[test]
     fn what_is_no_constraint_is_told_with_what_would_be() {
         for (text, help) in [
-            ("1.11", "write \"1.11.0\" for that one, or \"~> 1.11.0\" for all that begin so"),
+            ("1.11", "write \"1.11.0\" for that version, or \"~> 1.11.0\" for all with that prefix"),
             ("1", "\"~> 1.0\""),
             ("latest", ">= 1.11"),
             ("", "write \"1.11.4\""),

@@ -43,7 +43,7 @@ impl fmt::Display for Engine {
 
 /// There is no engine of that name.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-#[error("no such engine: there are terraform and tofu")]
+#[error("unknown engine: use terraform or tofu")]
 pub struct NoSuchEngine;
 
 impl FromStr for Engine {

@@ -245,7 +245,7 @@ pub struct Misfit {
 pub fn read<T: DeserializeOwned>(document: &Value) -> Result<T, Misfit> {
     // a struct could be read from an array too, field by field, which nobody means
     if !document.is_object() {
-        return Err(Misfit { pointer: String::new(), detail: "a JSON object belongs here".to_owned() });
+        return Err(Misfit { pointer: String::new(), detail: "expected a JSON object".to_owned() });
     }
     serde_path_to_error::deserialize(document).map_err(|error| {
         let pointer = pointer(error.path());
@@ -312,7 +312,7 @@ mod tests {
         assert_eq!(at(json!({ "trigger-prefixes": ["a", 1] })), "/data/attributes/trigger-prefixes/1");
         for body in [json!([]), json!(3), json!("x"), json!(null)] {
             let misfit = read::<Body<Settings>>(&body).unwrap_err();
-            assert_eq!((misfit.pointer.as_str(), misfit.detail.as_str()), ("", "a JSON object belongs here"));
+            assert_eq!((misfit.pointer.as_str(), misfit.detail.as_str()), ("", "expected a JSON object"));
         }
         let missing = read::<Body<Settings>>(&json!({})).unwrap_err();
         assert_eq!((missing.pointer.as_str(), missing.detail.as_str()), ("", "missing field `data`"));

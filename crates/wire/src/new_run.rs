@@ -199,7 +199,7 @@ fn without_nulls(document: &Value) -> Result<Value, Misfit> {
             Some(Value::Object(members)) => members.retain(|_, member| !member.is_null()),
             Some(_) => {
                 let pointer = format!("/data/{member}");
-                return Err(Misfit { pointer, detail: "a JSON object belongs here".to_owned() });
+                return Err(Misfit { pointer, detail: "expected a JSON object".to_owned() });
             }
             None => drop(data.insert(member.to_owned(), Value::Object(Map::new()))),
         }

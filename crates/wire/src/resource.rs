@@ -213,7 +213,7 @@ impl<'de, A: Attributes> Deserialize<'de> for Resource<A> {
         }
         let Any { id, kind, attributes, relationships, links } = Any::deserialize(deserializer)?;
         if kind != A::TYPE {
-            let why = format_args!("a resource of type {kind:?} where {:?} belongs", A::TYPE);
+            let why = format_args!("a resource of type {kind:?} instead of {:?}", A::TYPE);
             return Err(D::Error::custom(why));
         }
         let attributes = serde_json::from_str(attributes.get())

@@ -193,7 +193,7 @@ impl JsonSchema for RunState {
 }
 
 fn run_status(_: &mut SchemaGenerator) -> Schema {
-    words(status::run_status, "In the words of the Terraform Enterprise API.")
+    words(status::run_status, "The status in the Terraform Enterprise API.")
 }
 
 /// A text that is one of those that states have.

@@ -185,9 +185,9 @@ pub struct ApplyRelationships {
 impl Relationships for ApplyRelationships {}
 
 fn plan_status(_: &mut SchemaGenerator) -> Schema {
-    words(status::plan_status, "How far it is.")
+    words(status::plan_status, "Its progress.")
 }
 
 fn apply_status(_: &mut SchemaGenerator) -> Schema {
-    words(status::apply_status, "How far it is.")
+    words(status::apply_status, "Its progress.")
 }

@@ -37,7 +37,7 @@ fn apply_evaluates_one_policy() {
         "import \"http\"\nmain = rule { http.get(\"https://example.com\").status_code is 200 }\n",
     );
     desk.run("apply net.sentinel").ended(3).shown("no host may be reached").shown("--http-host allows one");
-    desk.run("apply -http-host=elsewhere.example net.sentinel").ended(3).shown("is none of");
+    desk.run("apply -http-host=elsewhere.example net.sentinel").ended(3).shown("is not in");
     desk.run("apply -http-host=https://example.com/ net.sentinel").ended(9).said("not a host");
 }
 
@@ -238,7 +238,7 @@ fn what_is_not_beside_the_configuration_is_in_the_working_directory() {
     desk.write("m.sentinel", "x = 2\n");
     desk.run("apply -config=etc/c.hcl")
         .ended(9)
-        .said("`m.sentinel` is `etc/m.sentinel` beside the configuration and `m.sentinel` in the working directory")
+        .said("`m.sentinel` is `etc/m.sentinel` next to the configuration and `m.sentinel` in the working directory")
         .said("--> etc/c.hcl:5:3");
     std::fs::remove_file(desk.path("m.sentinel")).unwrap();
     std::os::unix::fs::symlink("etc/m.sentinel", desk.path("m.sentinel")).unwrap();
@@ -314,7 +314,7 @@ fn the_environment_gives_parameters_too() {
 #[test]
 fn apply_says_what_to_do_instead() {
     let desk = policies();
-    desk.run("apply .").ended(9).said(". is a folder, and no policy").said("apply -config=.");
+    desk.run("apply .").ended(9).said(". is a directory, not a policy").said("apply -config=.");
     desk.write("needs.sentinel", "param n\nmain = n is 1\n");
     desk.run("apply needs.sentinel").ended(3).shown("the parameter `n` has no value").said("-param n=…");
     desk.run("apply -param n=1 needs.sentinel").ended(0);

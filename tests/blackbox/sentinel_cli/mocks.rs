@@ -99,7 +99,7 @@ fn mocks_of_a_plan_can_be_tested_with_at_once() {
         .shown("mocks/sentinel.hcl\n")
         .said("sensitive values are masked")
         .said("texts that the plan does not mark are masked too")
-        .said("tfrun has what a plan tells");
+        .said("tfrun has only the plan's");
     assert_masked(&desk.path("mocks"));
     desk.run("apply -config=mocks/sentinel.hcl sizes.sentinel").ended(0);
     let mock = |import: &str, file: &str| {
@@ -121,7 +121,7 @@ fn mocks_of_a_plan_can_be_tested_with_at_once() {
     }
 
     std::fs::write(desk.path("mocks/mock-tfrun.sentinel"), "changed by hand").unwrap();
-    desk.run("mocks plan.json -o mocks").ended(2).said("is there already").said("--force");
+    desk.run("mocks plan.json -o mocks").ended(2).said("already exists").said("--force");
     assert_eq!(desk.read("mocks/mock-tfrun.sentinel"), "changed by hand");
     desk.run("mocks plan.json -o mocks --force").ended(0);
     desk.run("apply -config=mocks sizes.sentinel").ended(0);
@@ -162,8 +162,8 @@ async fn mocks_of_a_run_are_what_its_policies_see_and_are_for_admins() {
     world.reaches(&run, "Needs Confirmation").await;
     let desk = Desk::new(&[("sizes.sentinel", &SIZES.replace("known = rule { ", "known = rule { true or "))]);
 
-    mocks_of(&world, "operator", &run.id, &desk).ended(1).said("of which you are an admin");
-    mocks_of(&world, "stranger", &run.id, &desk).ended(1).said("of which you are an admin");
+    mocks_of(&world, "operator", &run.id, &desk).ended(1).said("admin access to its workspace");
+    mocks_of(&world, "stranger", &run.id, &desk).ended(1).said("admin access to its workspace");
     assert!(!desk.path("mocks").exists());
     mocks_of(&world, "admin", &run.id, &desk).ended(0).said("sensitive values are masked");
     assert_masked(&desk.path("mocks"));
@@ -177,5 +177,5 @@ async fn mocks_of_a_run_are_what_its_policies_see_and_are_for_admins() {
 
     let broken = world.queue("broken").await;
     world.reaches(&broken, "Plan Errored").await;
-    mocks_of(&world, "admin", &broken.id, &desk).ended(1).said("the run has to have a plan");
+    mocks_of(&world, "admin", &broken.id, &desk).ended(1).said("the run needs a plan");
 }

@@ -96,7 +96,7 @@ fn all_cases_may_take_as_long_as_is_said() {
         ("test/p/a.hcl", ""),
     ]);
     desk.run("test -timeout=1ms").ended(1).shown("there was no time left for the policy");
-    desk.run("test -timeout=5").ended(2).said("it is written as 30s, 5m or 1m30s");
+    desk.run("test -timeout=5").ended(2).said("such as 30s, 5m or 1m30s");
     desk.run("test -timeout=0s").ended(2);
     policies().run("test -timeout 1m30s other.sentinel").ended(0);
 }

@@ -271,7 +271,7 @@ impl World {
 
     /// Changes the config file, and waits until that is taken over.
     pub async fn change_config(&self, change: impl FnOnce(String) -> String) {
-        let times = || self.daemon().log().matches("taken over").count();
+        let times = || self.daemon().log().matches("reloaded the config file").count();
         let (file, before) = (self.config_file(), times());
         let changed = change(std::fs::read_to_string(&file).expect("a config file"));
         std::fs::write(file, changed).expect("a config file");

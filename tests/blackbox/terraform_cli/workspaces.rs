@@ -98,7 +98,7 @@ async fn no_destroy_hangs_in_a_workspace_with_auto_apply() {
         .makes("organizations/acme/workspaces", serde_json::json!({ "name": "auto", "auto-apply": true }))
         .await;
     for (block, status, says) in
-        [(Block::Remote, 1, "a destroy waits for a person"), (Block::Cloud, 0, "1 destroyed")]
+        [(Block::Remote, 1, "a destroy needs confirmation"), (Block::Cloud, 0, "1 destroyed")]
     {
         let desk = Desk::new(&world, "owner", block, "name = \"auto\"", terraform::SIMPLE);
         desk.terraform(&["init"]).await.exits(0);

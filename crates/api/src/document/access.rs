@@ -69,7 +69,7 @@ fn set<R: Rights, const N: usize>(
     let Some(word) = word else { return Ok(()) };
     let Some((_, given)) = scale.iter().find(|(known, _)| *known == word) else {
         let words = scale.map(|(word, _)| word).join(", ");
-        return Err(refused(place, format!("{word:.40?} is none of {words}")));
+        return Err(refused(place, format!("{word:.40?} is not one of {words}")));
     };
     let all = scale.iter().fold(*given, |all, (_, some)| all | *some);
     *rights = (*rights & !all) | *given;
@@ -157,16 +157,16 @@ pub(crate) fn changed(before: Option<Access>, settings: &TeamAccessSettings) -> 
         (Some("custom"), _) => W::READ_RUNS,
         (Some(word), _) => {
             let why =
-                || refused("access", format!("{word:.40?} is none of read, plan, write, admin, custom"));
+                || refused("access", format!("{word:.40?} is not one of read, plan, write, admin, custom"));
             let level = level(word).ok_or_else(why)?;
             return given_with(level, settings).map(|()| Access::Level(level));
         }
         (None, Some(Access::Level(_))) if *settings != TeamAccessSettings::default() => {
-            return Err(refused("access", "single rights are given with the access custom"));
+            return Err(refused("access", "individual permissions need the access level custom"));
         }
         (None, Some(Access::Level(level))) => return Ok(Access::Level(level)),
         (None, None) => {
-            return Err(refused("access", "an access is needed: read, plan, write, admin or custom"));
+            return Err(refused("access", "an access level is required: read, plan, write, admin or custom"));
         }
     };
     set(&mut rights, RUNS, runs.as_deref(), "runs")?;
@@ -221,18 +221,18 @@ pub(crate) fn project_changed(
     const CUSTOM: &str = "custom";
     let level = settings.access.as_deref().or_else(|| Some(before?.level.as_str()));
     let Some(level) = level else {
-        return Err(refused("access", "an access is needed: read, write, maintain, admin or custom"));
+        return Err(refused("access", "an access level is required: read, write, maintain, admin or custom"));
     };
     let has_single = settings.project_access.is_some() || settings.workspace_access.is_some();
     if level != CUSTOM {
         let Some((_, project, workspaces)) = PROJECT_LEVELS.iter().find(|(word, ..)| *word == level) else {
             return Err(refused(
                 "access",
-                format!("{level:.40?} is none of read, write, maintain, admin, custom"),
+                format!("{level:.40?} is not one of read, write, maintain, admin, custom"),
             ));
         };
         if has_single && settings.access.is_none() {
-            return Err(refused("access", "single rights are given with the access custom"));
+            return Err(refused("access", "individual permissions need the access level custom"));
         }
         let workspaces = Access::Level(*workspaces);
         return Ok(TeamProjectAccess { team, level: level.to_owned(), project: project.bits(), workspaces });

@@ -115,7 +115,7 @@ pub(crate) fn organization_access(
             continue;
         }
         if !ORGANIZATION_ACCESS.iter().any(|(known, _)| *known == key) {
-            return Err((key, "there is no such right"));
+            return Err((key, "there is no such permission"));
         }
         on.push(key);
     }

@@ -30,9 +30,9 @@ pub(super) async fn stream(on: OnStage, ask: Ask) -> Result<Raw<EventStream<LogE
 }
 
 pub(super) const OF_PART: [Parameter; 3] = [
-    Parameter::new("offset", "The first byte that is given."),
-    Parameter::new("last", "How many bytes are given from the end, instead of an offset."),
-    Parameter::new("limit", "The most bytes that are given: 65536 at most, which it is unless given."),
+    Parameter::new("offset", "The offset of the first byte."),
+    Parameter::new("last", "The number of bytes from the end, instead of an offset."),
+    Parameter::new("limit", "The maximum number of bytes. The default and the limit are 65536."),
 ];
 
 /// A part of the log as it is now. Nobody waits for more.

@@ -26,11 +26,11 @@ use crate::operation::{Action, NO_STATE_VALUES, Operation, Visible, get, post};
 
 const AFTER: [Parameter; 1] = [Parameter::new(
     "after",
-    "The place in the journal after which the stream begins, where Last-Event-ID is not given.",
+    "The journal position after which the stream begins, unless Last-Event-ID is set.",
 )];
 
 const OFFSET: [Parameter; 1] =
-    [Parameter::new("offset", "The first byte of the log that is given, where Last-Event-ID is not given.")];
+    [Parameter::new("offset", "The offset in the log, unless Last-Event-ID is set.")];
 
 pub(crate) fn operations() -> Vec<Operation> {
     let all = vec![
@@ -43,21 +43,21 @@ pub(crate) fn operations() -> Vec<Operation> {
             .parameters(&log::OF_PART)
             .to(log::part),
         get("/api/signalbox/v1/runs/{run}/executions/{stage}", Action::Read)
-            .says("Reads what the steps of a stage took, and how they ended.")
+            .says("Reads the duration and result of each step of a stage.")
             .to(execution::show),
         get("/api/signalbox/v1/runs/{run}/events", Action::Read)
             .says("Follows a run: run events, the last is final.")
             .includes(&RUN_INCLUDES)
             .to(run::stream),
         get("/api/signalbox/v1/events", Visible)
-            .says("Follows everything that changes: change events.")
+            .says("Follows all changes: change events.")
             .parameters(&AFTER)
             .to(changes::stream),
         get("/api/signalbox/v1/runs/{run}/review", Action::Read)
-            .says("Reads what the plan of a run would do, the gravest first, and without values.")
+            .says("Reads a run's planned changes, most destructive first, without values.")
             .to(review::show),
         get("/api/signalbox/v1/runs/{run}/review/values", Action::Read)
-            .says("Reads the values that changes of a plan are about, but for what is sensitive.")
+            .says("Reads the values of planned changes, except sensitive ones.")
             .parameters(&review::OF_VALUES)
             .to(review::values),
         get("/api/signalbox/v1/organizations/{organization}/policy-sets", OrganizationRights::SEE)

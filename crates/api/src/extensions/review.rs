@@ -17,8 +17,8 @@ pub(super) async fn show(on: OnRun, _: Ask) -> Result<Option<Plain<Review>>> {
 }
 
 pub(super) const OF_VALUES: [Parameter; 3] = [
-    Parameter::new("first", "The place of the first change in the review, from 0."),
-    Parameter::new("count", "Of how many changes: 1 unless given, and 100 at most."),
+    Parameter::new("first", "The index of the first change in the review, from 0."),
+    Parameter::new("count", "The number of changes. The default is 1, and the limit is 100."),
     Parameter::new("list", "changes, drift or outputs."),
 ];
 

@@ -65,7 +65,7 @@ impl ApiError {
 
     /// 401: no token, or one that is nobody's. For nothing else.
     pub(crate) fn unauthorized() -> Self {
-        Self::new(StatusCode::UNAUTHORIZED, "a valid token is needed: Authorization: Bearer TOKEN")
+        Self::new(StatusCode::UNAUTHORIZED, "a valid token is required: Authorization: Bearer TOKEN")
     }
 
     /// 404: it is not there, or they may not see it. Which of these is not told. `what`: as it was asked for.
@@ -75,24 +75,24 @@ impl ApiError {
 
     /// 404: the token was given for something else.
     pub(crate) fn other_purpose(purpose: &str) -> Self {
-        Self::new(StatusCode::NOT_FOUND, format!("{purpose}: for anything else use that of a team or a user"))
+        Self::new(StatusCode::NOT_FOUND, format!("{purpose}; for other requests, use a team or user token"))
     }
 
     /// 404: an address that carried its own permission, which is over.
     pub(crate) fn expired() -> Self {
-        let detail = "this address has expired: read the plan or the apply again, which gives a new one";
+        let detail = "this URL has expired; read the plan or the apply again for a new one";
         Self::new(StatusCode::NOT_FOUND, detail)
     }
 
     /// The same, of an address for an upload.
     pub(crate) fn upload_expired(what: &str) -> Self {
-        let detail = format!("this address has expired: announce the {what} again, which gives a new one");
+        let detail = format!("this URL has expired; create the {what} again for a new one");
         Self::new(StatusCode::NOT_FOUND, detail)
     }
 
     /// 404: no such endpoint.
     pub(crate) fn no_such_endpoint() -> Self {
-        Self::new(StatusCode::NOT_FOUND, "there is nothing at this address")
+        Self::new(StatusCode::NOT_FOUND, "there is no such endpoint")
     }
 
     /// 404 for what is not served.
@@ -140,14 +140,15 @@ impl ApiError {
 
     /// 408.
     pub(crate) fn too_slow(limit: std::time::Duration) -> Self {
-        let detail = format!("the body did not come within {} seconds", limit.as_secs());
+        let detail = format!("the body did not arrive within {} seconds", limit.as_secs());
         Self::new(StatusCode::REQUEST_TIMEOUT, detail)
     }
 
     /// 429: this token has asked too often. It may again within a second.
     pub(crate) fn too_often(limit: u32) -> Self {
         let detail = format!(
-            "this token may ask {limit} times in a second: wait for X-RateLimit-Reset seconds, or raise max_requests_per_second"
+            "this token is limited to {limit} requests per second; wait for X-RateLimit-Reset seconds, or raise \
+             max_requests_per_second"
         );
         Self::new(StatusCode::TOO_MANY_REQUESTS, detail)
     }
@@ -164,14 +165,15 @@ impl ApiError {
     pub(crate) fn busy() -> Self {
         Self::new(
             StatusCode::SERVICE_UNAVAILABLE,
-            "the daemon has too many large requests at once: try again in a while",
+            "the daemon is handling too many large requests; try again later",
         )
     }
 
     /// 415.
     pub(crate) fn media_type(given: &str) -> Self {
-        let detail =
-            format!("the body has the type {given:?}: application/vnd.api+json or application/json is read");
+        let detail = format!(
+            "the body has the content type {given:?}; use application/vnd.api+json or application/json"
+        );
         Self::new(StatusCode::UNSUPPORTED_MEDIA_TYPE, detail)
     }
 
@@ -195,7 +197,7 @@ impl ApiError {
 
     /// 500, for what is in the daemon's own log alone.
     pub(crate) fn internal() -> Self {
-        Self::new(StatusCode::INTERNAL_SERVER_ERROR, "the daemon failed to do this; its log says why")
+        Self::new(StatusCode::INTERNAL_SERVER_ERROR, "internal error; see the daemon's log")
     }
 
     #[cfg(test)]
@@ -225,7 +227,7 @@ impl From<store::Error> for ApiError {
             store::Error::NotFound(what) => Self::not_found(what),
             store::Error::Database { kind: Full, .. } => Self::no_space(&error),
             store::Error::Database { kind: Busy, .. } => {
-                tracing::error!(%error, "the store refuses work");
+                tracing::error!(%error, "the database is busy");
                 let detail = "another process holds the daemon's database, a backup for instance: try again";
                 Self::new(StatusCode::SERVICE_UNAVAILABLE, detail)
             }
@@ -241,8 +243,8 @@ impl From<store::Error> for ApiError {
             store::Error::Damaged { ref id, .. } => {
                 tracing::error!(%error, "a record can't be read");
                 let detail = format!(
-                    "the record of {id} can't be read, and the daemon's log says why. A release that wrote it may read it; \
-                     force-cancel gives up what can't be read of a run, and ends it"
+                    "the record of {id} can't be read; see the daemon's log. Try the release that wrote it, or \
+                     force-cancel the run to discard the unreadable data and end it"
                 );
                 Self::new(StatusCode::INTERNAL_SERVER_ERROR, detail)
             }
@@ -263,7 +265,7 @@ impl From<store::ReadStateError> for ApiError {
             }
             store::ReadStateError::Invalid(invalid) => {
                 // the cause may quote the state, which this user may not be allowed to read
-                tracing::error!(error = %invalid, "a state that is kept can't be read");
+                tracing::error!(error = %invalid, "a stored state can't be read");
                 Self::invalid_state()
             }
         }

@@ -103,7 +103,7 @@ impl Query {
     pub(crate) fn number<T: std::str::FromStr>(&self, name: &str) -> Result<Option<T>> {
         let parse = |text: &str| {
             let unreadable =
-                |_| ApiError::bad_parameter(name, format!("{text:?} is not a number that is possible here"));
+                |_| ApiError::bad_parameter(name, format!("{text:?} is not a valid number here"));
             text.parse().map_err(unreadable)
         };
         self.get(name).map(parse).transpose()

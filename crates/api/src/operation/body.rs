@@ -277,7 +277,7 @@ fn not_json(error: &serde_json::Error) -> ApiError {
 }
 
 fn empty() -> ApiError {
-    ApiError::bad_request("the body is empty: a JSON:API document belongs there")
+    ApiError::bad_request("the body is empty; send a JSON:API document")
 }
 
 fn required(bytes: &[u8]) -> Result<Value> {

@@ -74,7 +74,7 @@ impl Rules {
                 let status = response.status();
                 debug_assert!(
                     status.is_server_error() || self.statuses.contains(&status),
-                    "{} answers {status}, which its declaration does not say",
+                    "{} returned {status}, which is not in its declaration",
                     self.path,
                 );
                 response

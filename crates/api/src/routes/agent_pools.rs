@@ -23,9 +23,12 @@ const ALLOWED_PROJECT: &str = "filter[allowed_projects][name]";
 const SORT: &str = "sort";
 const FILTERS: [Parameter; 4] = [
     Parameter::new("q", "A part of the name."),
-    Parameter::new(ALLOWED, "The name of a workspace: those that it may use."),
-    Parameter::new(ALLOWED_PROJECT, "The name of a project: those that its workspaces may use."),
-    Parameter::new(SORT, "name or created-at; with - before it backwards. By name unless given."),
+    Parameter::new(ALLOWED, "Only the pools that the workspace with this name may use."),
+    Parameter::new(
+        ALLOWED_PROJECT,
+        "Only the pools that the workspaces of the project with this name may use.",
+    ),
+    Parameter::new(SORT, "name (the default) or created-at. A leading - reverses the order."),
 ];
 
 pub(super) fn operations() -> Vec<Operation> {

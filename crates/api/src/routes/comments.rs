@@ -13,8 +13,8 @@ use crate::reader::{Reader, present};
 pub(super) fn operations() -> Vec<Operation> {
     const OF_RUN: &str = "/api/v2/runs/{run}/comments";
     vec![
-        get(OF_RUN, Action::Read).says("Lists what was said of a run, the oldest first.").to(list),
-        post(OF_RUN, Action::QueueRun).says("Says something of a run.").to(create),
+        get(OF_RUN, Action::Read).says("Lists the comments on a run, oldest first.").to(list),
+        post(OF_RUN, Action::QueueRun).says("Comments on a run.").to(create),
         get("/api/v2/comments/{comment}", Action::Read).says("Reads a comment.").to(read),
     ]
 }

@@ -30,17 +30,17 @@ const BACKING: [(&str, BackingChange, &str); 4] = [
     (
         "/api/v2/configuration-versions/{configuration_version}/actions/soft_delete_backing_data",
         BackingChange::SoftDelete,
-        "Takes away the content of a configuration version that no run needs. It can be brought back.",
+        "Soft-deletes the content of a configuration version that no run needs.",
     ),
     (
         "/api/v2/configuration-versions/{configuration_version}/actions/restore_backing_data",
         BackingChange::Restore,
-        "Brings back the content of a configuration version.",
+        "Restores the soft-deleted content of a configuration version.",
     ),
     (
         "/api/v2/configuration-versions/{configuration_version}/actions/permanently_delete_backing_data",
         BackingChange::Delete,
-        "Removes the content of a configuration version for good, after it was taken away.",
+        "Permanently deletes the soft-deleted content of a configuration version.",
     ),
 ];
 
@@ -53,10 +53,10 @@ pub(super) fn operations() -> Vec<Operation> {
             .says("Lists the configuration versions of a workspace.")
             .to(list),
         post("/api/v2/workspaces/{workspace}/configuration-versions", Action::QueueRun)
-            .says("Announces a configuration. Its content is sent to the address in the answer.")
+            .says("Creates a configuration version. The response has the URL for uploading its content.")
             .to(announce),
         put("/uploads/configuration-versions/{configuration_version}/content/{secret}", SecretInPath)
-            .says("Takes the content of a configuration that was announced: a tar.gz.")
+            .says("Uploads the content of a configuration version, as a tar.gz.")
             .conflicts()
             .to(receive),
         get("/api/v2/configuration-versions/{configuration_version}", Action::Read)
@@ -67,14 +67,14 @@ pub(super) fn operations() -> Vec<Operation> {
             .says("Reads the content of a configuration version.")
             .to(download),
         get("/api/v2/configuration-versions/{configuration_version}/ingress-attributes", Action::Read)
-            .says("Reads the commit that a configuration version was taken from.")
+            .says("Reads the commit of a configuration version.")
             .to(ingress_attributes),
         get("/api/v2/runs/{run}/configuration-version", Action::Read)
-            .says("Reads the configuration version that a run runs on.")
+            .says("Reads the configuration version of a run.")
             .includes(&INCLUDES)
             .to(of_run),
         get("/api/v2/runs/{run}/configuration-version/download", Action::Read)
-            .says("Reads the content of the configuration version that a run runs on.")
+            .says("Downloads the configuration of a run.")
             .to(download_of_run),
     ];
     others.into_iter().chain(backing).collect()

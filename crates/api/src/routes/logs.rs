@@ -15,8 +15,8 @@ use crate::range::Wanted;
 use crate::{ApiState, log};
 
 const PARAMETERS: [Parameter; 2] = [
-    Parameter::new("offset", "The first byte that is given, marks counted."),
-    Parameter::new("limit", "The most bytes that are given."),
+    Parameter::new("offset", "The offset of the first byte, including the start marker."),
+    Parameter::new("limit", "The maximum number of bytes."),
 ];
 
 pub(super) fn operations() -> Vec<Operation> {

@@ -17,22 +17,24 @@ use crate::operation::{
 
 pub(super) fn operations() -> Vec<Operation> {
     vec![
-        get("/.well-known/terraform.json", Public).says("Says where the services are.").to(discovery),
+        get("/.well-known/terraform.json", Public)
+            .says("Serves Terraform's service discovery.")
+            .to(discovery),
         get("/.well-known/openid-configuration", Public)
-            .says("Says how the tokens are made that runs have for others.")
+            .says("Serves the OpenID configuration for workload identity tokens.")
             .to(identity_provider),
         get("/.well-known/jwks", Public)
-            .says("Gives the keys with which the tokens of runs are checked.")
+            .says("Lists the public keys for workload identity tokens.")
             .to(identity_keys),
-        get("/healthz", Public).says("Says that the daemon answers.").to(health),
-        get("/api/v2/ping", Public).says("Says that the API is there.").to(ping),
+        get("/healthz", Public).says("Checks that the daemon responds.").to(health),
+        get("/api/v2/ping", Public).says("Checks that the API is available.").to(ping),
         get("/api/v2/openapi.json", Public).says("Describes all operations.").to(description),
         get("/api/v2/account/details", Token)
-            .says("Reads who the token belongs to.")
+            .says("Reads the account of the token.")
             .on_the_way()
             .to(account),
         patch("/api/v2/account/update", Token)
-            .says("Takes what a client sends back unchanged. Users are changed in the config file.")
+            .says("Accepts an unchanged account. Users are changed in the config file.")
             .refuses()
             .to(change_account),
     ]
@@ -89,7 +91,7 @@ async fn change_account(on: OnAccount, ask: Ask<Body<AccountSettings>>) -> Resul
         [("username", is_same(settings.username, &name)), ("email", is_same(settings.email, &email))]
     {
         if !same {
-            return Err(refused(place, "users are kept in the config file, and changed there"));
+            return Err(refused(place, "users are defined in the config file; change them there"));
         }
     }
     Ok(account.into())

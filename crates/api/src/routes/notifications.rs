@@ -24,27 +24,20 @@ pub(super) fn operations() -> Vec<Operation> {
     const ENABLE: &str = "/api/v2/notification-configurations/{notification_configuration}/actions/enable";
     const VERIFY: &str = "/api/v2/notification-configurations/{notification_configuration}/actions/verify";
     vec![
-        get(OF_WORKSPACE, Action::Manage)
-            .says("Lists who is told of the runs of a workspace.")
-            .to(of_workspace),
-        post(OF_WORKSPACE, Action::Manage).says("Has somebody told of the runs of a workspace.").to(create),
-        get(OF_PROJECT, ProjectRights::UPDATE)
-            .says("Lists who is told of the runs of a project.")
-            .to(of_project),
+        get(OF_WORKSPACE, Action::Manage).says("Lists the notifications of a workspace.").to(of_workspace),
+        post(OF_WORKSPACE, Action::Manage).says("Creates a notification for a workspace.").to(create),
+        get(OF_PROJECT, ProjectRights::UPDATE).says("Lists the notifications of a project.").to(of_project),
         post(OF_PROJECT, ProjectRights::UPDATE)
-            .says("Has somebody told of the runs of all workspaces of a project.")
+            .says("Creates a notification for all workspaces of a project.")
             .to(create_for_project),
-        get(ONE, Action::Manage).says("Reads a notification, but for its token.").to(read),
+        get(ONE, Action::Manage).says("Reads a notification, without its token.").to(read),
         patch(ONE, Action::Manage).says("Changes a notification.").to(change),
         delete(ONE, Action::Manage).says("Removes a notification.").to(remove),
         post(ENABLE, Action::Manage)
-            .says("Has messages sent from now on, if the address takes one.")
+            .says("Enables a notification, if its URL accepts a test message.")
             .asks_others()
             .to(enable),
-        post(VERIFY, Action::Manage)
-            .says("Sends a message that says nothing of any run.")
-            .asks_others()
-            .to(verify),
+        post(VERIFY, Action::Manage).says("Sends a test message.").asks_others().to(verify),
     ]
 }
 
@@ -132,7 +125,7 @@ fn change_of(settings: NotificationSettings) -> Result<NotificationChange> {
         Patch::Set(word) => Some(match word.as_str() {
             "email" | "microsoft-teams" => {
                 let why = format!(
-                    "nothing is sent to {word}: generic sends JSON to any address, slack a text to a channel"
+                    "the destination {word} is not supported; use generic for a JSON webhook, or slack"
                 );
                 return Err(refused("destination-type", &why));
             }

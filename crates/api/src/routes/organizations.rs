@@ -21,9 +21,9 @@ use crate::operation::{
 use crate::reader::Reader;
 
 const SEARCH: [Parameter; 3] = [
-    Parameter::new("q", "A part of the name or of the address."),
+    Parameter::new("q", "A part of the name or email address."),
     Parameter::new("q[name]", "A part of the name."),
-    Parameter::new("q[email]", "A part of the address."),
+    Parameter::new("q[email]", "A part of the email address."),
 ];
 
 pub(super) fn operations() -> Vec<Operation> {
@@ -36,7 +36,7 @@ pub(super) fn operations() -> Vec<Operation> {
             .parameters(&SEARCH)
             .to(list),
         post(ALL, OrganizationRights::OWN)
-            .says("Makes an organization: for the owners in the config file.")
+            .says("Creates an organization. Only for the owners in the config file.")
             .to(create),
         get(ONE, SEE)
             .says("Reads an organization.")
@@ -50,14 +50,14 @@ pub(super) fn operations() -> Vec<Operation> {
             .refuses()
             .to(remove),
         get("/api/v2/organizations/{organization}/entitlement-set", SEE)
-            .says("Reads what the daemon does.")
+            .says("Reads the features that the daemon supports.")
             .on_the_way()
             .to(entitlement_set),
         get("/api/v2/organizations/{organization}/capacity", SEE)
-            .says("Reads how busy the organization is.")
+            .says("Reads the numbers of pending and running runs.")
             .to(capacity),
         get("/api/v2/organizations/{organization}/runs/queue", Visible)
-            .says("Lists the runs that wait or work.")
+            .says("Lists the pending and running runs.")
             .to(queue),
         get("/api/v2/organizations/{organization}/runs", Visible)
             .says("Lists the runs of all workspaces.")
@@ -175,7 +175,7 @@ fn apply(settings: OrganizationSettings, organization: &mut store::Organization)
     {
         return Err(refused(
             "collaborator-auth-policy",
-            "there is no second factor: password is the one policy",
+            "two-factor authentication is not supported; the only policy is password",
         ));
     }
     if let Patch::Set(email) = email {
@@ -195,14 +195,14 @@ fn apply(settings: OrganizationSettings, organization: &mut store::Organization)
         if matches!(minutes, Patch::Set(1..)) {
             return Err(refused(
                 name,
-                "a sign-in is for all organizations: to end it sooner, let its token expire",
+                "a session covers all organizations; to shorten it, set an expiry on its token",
             ));
         }
     }
     if user_tokens_enabled == Patch::Set(false) {
         return Err(refused(
             "user-tokens-enabled",
-            "people sign in with their tokens: take rights from their teams instead",
+            "users sign in with tokens; remove permissions from their teams instead",
         ));
     }
     Ok(())

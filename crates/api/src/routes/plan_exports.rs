@@ -27,19 +27,16 @@ pub(super) fn operations() -> Vec<Operation> {
     const ONE: &str = "/api/v2/plan-exports/{plan_export}";
     vec![
         post("/api/v2/plan-exports", Action::ReadPlanJson)
-            .says("Exports a plan: as mocks, with which Sentinel policies are tried out.")
+            .says("Exports a plan as Sentinel mocks.")
             .conflicts()
             .to(create),
-        get(ONE, Action::ReadPlanJson)
-            .says("Reads what an export of a plan is.")
-            .unaudited(NO_STATE_VALUES)
-            .to(read),
+        get(ONE, Action::ReadPlanJson).says("Reads a plan export.").unaudited(NO_STATE_VALUES).to(read),
         get("/api/v2/plan-exports/{plan_export}/download", Action::ReadPlanJson)
-            .says("Reads the export of a plan: a tar.gz, in which what is sensitive is masked.")
+            .says("Downloads a plan export, as a tar.gz with sensitive values masked.")
             .refuses()
             .to(download),
         delete(ONE, Action::ReadPlanJson)
-            .says("Does nothing, since exports are made when they are downloaded.")
+            .says("Does nothing, because exports are generated when they are downloaded.")
             .to(remove),
     ]
 }
@@ -68,15 +65,15 @@ async fn create(
     let invalid = |place: &str, why: String| Err(ApiError::invalid(vec![Fault::at(place, why)]));
     let data_type = &data.attributes.data_type;
     if data_type != SENTINEL_MOCKS {
-        let why = format!("{data_type:.64?} is no kind of export: {SENTINEL_MOCKS} is the one there is");
+        let why = format!("the export type {data_type:.64?} is not supported; use {SENTINEL_MOCKS}");
         return invalid("/data/attributes/data-type", why);
     }
     let Some(plan) = data.relationships.id("plan") else {
-        return invalid("/data/relationships/plan", "is needed: the plan to be exported".to_owned());
+        return invalid("/data/relationships/plan", "is required: the plan to export".to_owned());
     };
     let run = on.run(identity::<PlanId>(plan)?).await?;
     if plan_json::shown(&run)?.is_none() {
-        return Err(ApiError::conflict("the plan is not there yet"));
+        return Err(ApiError::conflict("the plan has not finished"));
     }
     Ok(Created(document(&run).into()))
 }
@@ -95,7 +92,7 @@ async fn download(on: OnRun<id::PlanExport>, _: Ask) -> Result<Option<Raw<Archiv
     let plan = api.store().blobs().open_verified(digest).await?;
     if plan.len() > LARGEST {
         return Err(ApiError::not_supported(format!(
-            "the plan is too large to make mocks of it here: `signalbox sentinel mocks {}` makes them on your machine",
+            "the plan is too large to export here; run `signalbox sentinel mocks {}` on your machine",
             on.run.id
         )));
     }
@@ -108,7 +105,7 @@ async fn download(on: OnRun<id::PlanExport>, _: Ask) -> Result<Option<Raw<Archiv
         packed(&files)
     });
     let failed = |error: &dyn std::error::Error| {
-        tracing::error!(%error, run = %on.run.id, "no mocks can be made of a plan");
+        tracing::error!(%error, run = %on.run.id, "cannot generate mocks from a plan");
         ApiError::internal()
     };
     let archive = made.await.map_err(|error| failed(&error))?.map_err(|error| failed(&error))?;

@@ -22,7 +22,7 @@ pub(super) fn operations() -> Vec<Operation> {
             .says("Reads the plan of a run as terraform shows it.")
             .to(json_output::<id::Run>),
         get("/api/v2/plans/{plan}/json-output-redacted", Action::Read)
-            .says("Reads a plan without what is sensitive.")
+            .says("Reads a plan without its sensitive values.")
             .to(json_output_redacted),
         get("/api/v2/plans/{plan}/json-schema", Action::Read)
             .says("Reads the schemas of the providers of a plan.")

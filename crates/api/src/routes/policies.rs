@@ -27,12 +27,14 @@ pub(super) fn operations() -> Vec<Operation> {
     const ONE: &str = "/api/v2/policies/{policy}";
     vec![
         get(ALL, SEE).says("Lists the policies.").parameters(&FILTERS).to(list),
-        post(ALL, MANAGE).says("Makes a policy, whose text is sent after that.").to(create),
-        get(ONE, SEE).says("Reads a policy, but for its text.").to(read),
+        post(ALL, MANAGE).says("Creates a policy. Its code is uploaded separately.").to(create),
+        get(ONE, SEE).says("Reads a policy, without its code.").to(read),
         patch(ONE, MANAGE).says("Changes a policy.").to(change),
         delete(ONE, MANAGE).says("Removes a policy.").to(remove),
-        put("/api/v2/policies/{policy}/upload", MANAGE).says("Takes the text of a policy.").to(upload),
-        get("/api/v2/policies/{policy}/download", MANAGE).says("Reads the text of a policy.").to(download),
+        put("/api/v2/policies/{policy}/upload", MANAGE).says("Uploads the code of a policy.").to(upload),
+        get("/api/v2/policies/{policy}/download", MANAGE)
+            .says("Downloads the code of a policy.")
+            .to(download),
     ]
 }
 
@@ -52,7 +54,9 @@ pub(super) fn kind(word: Patch<String>, known: Option<PolicyKind>) -> Result<Pol
         _ => return Err(refused("kind", &format!("{word:.40?} is neither sentinel nor opa"))),
     };
     match known {
-        Some(known) if known != named => Err(refused("kind", "the kind is fixed: make another one")),
+        Some(known) if known != named => {
+            Err(refused("kind", "the kind cannot be changed; create another policy"))
+        }
         _ => Ok(named),
     }
 }
@@ -83,7 +87,7 @@ fn apply(settings: PolicySettings, is_new: bool, name: &mut Option<String>, data
     if data.kind == PolicyKind::Opa && data.query.as_deref().unwrap_or_default().is_empty() {
         return Err(refused(
             "query",
-            "a policy of opa needs the rule that lists what is wrong: data.terraform.deny",
+            "an OPA policy needs a query for its violations, such as data.terraform.deny",
         ));
     }
     Ok(())

@@ -16,7 +16,7 @@ use crate::reader::Reader;
 const FILTERS: [Parameter; 2] = [
     Parameter::new(
         "filter[0][status]",
-        "passed, failed or errored. A policy is shown that fits the filters of any one number.",
+        "passed, failed or errored. A policy is listed if it matches all the filters with one index.",
     ),
     Parameter::new("filter[0][enforcement_level]", "advisory, mandatory, soft-mandatory or hard-mandatory."),
 ];
@@ -24,11 +24,11 @@ const FILTERS: [Parameter; 2] = [
 pub(super) fn operations() -> Vec<Operation> {
     vec![
         get("/api/v2/policy-evaluations/{policy_evaluation}/policy-set-outcomes", Action::Read)
-            .says("Lists what each policy set of an evaluation said.")
+            .says("Lists the outcome of each policy set of an evaluation.")
             .parameters(&FILTERS)
             .to(list),
         get("/api/v2/policy-set-outcomes/{policy_set_outcome}", Action::Read)
-            .says("Reads what a policy set said.")
+            .says("Reads the outcome of a policy set.")
             .to(read),
     ]
 }

@@ -38,14 +38,14 @@ pub(super) fn apply(
     if data.kind == PolicyKind::Opa {
         data.forbids_override = overridable.apply((!is_new).then_some(!data.forbids_override)) != Some(true);
     } else if overridable == Patch::Set(false) {
-        return Err(refused("overridable", "make its policies hard-mandatory: nobody overrides those"));
+        return Err(refused("overridable", "make its policies hard-mandatory, which cannot be overridden"));
     }
     data.description = description.apply(Some(std::mem::take(&mut data.description))).unwrap_or_default();
     data.global = global.apply(Some(data.global)).unwrap_or_default();
     let path = policies_path.clone().apply(Some(std::mem::take(&mut data.policies_path))).unwrap_or_default();
     let parts: Vec<&str> = path.split('/').filter(|part| !part.is_empty() && *part != ".").collect();
     if parts.contains(&"..") {
-        return Err(refused("policies-path", "this folder is not within the policy set"));
+        return Err(refused("policies-path", "this directory is not within the policy set"));
     }
     data.policies_path = parts.join("/");
     let notes = [

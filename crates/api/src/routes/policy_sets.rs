@@ -52,39 +52,39 @@ pub(super) fn operations() -> Vec<Operation> {
     const NO_PROJECTS: &str = "/api/v2/policy-sets/{policy_set}/relationships/project-exclusions";
     vec![
         get(ALL, SEE).says("Lists the policy sets.").includes(&INCLUDES).parameters(&FILTERS).to(list),
-        post(ALL, MANAGE).says("Makes a policy set.").to(create),
+        post(ALL, MANAGE).says("Creates a policy set.").to(create),
         get(ONE, SEE).says("Reads a policy set.").includes(&INCLUDES).to(read),
         patch(ONE, MANAGE).says("Changes a policy set.").to(change),
         delete(ONE, MANAGE).says("Removes a policy set.").to(remove),
-        post(POLICIES, MANAGE).says("Puts policies into a set.").to(add_policies),
-        delete(POLICIES, MANAGE).says("Takes policies out of a set.").to(remove_policies),
+        post(POLICIES, MANAGE).says("Adds policies to a set.").to(add_policies),
+        delete(POLICIES, MANAGE).says("Removes policies from a set.").to(remove_policies),
         post(WORKSPACES, MANAGE).says("Applies a policy set to workspaces.").to(apply_to),
-        delete(WORKSPACES, MANAGE).says("Takes a policy set from workspaces.").to(take_from),
+        delete(WORKSPACES, MANAGE).says("Detaches a policy set from workspaces.").to(take_from),
         post(PROJECTS, MANAGE).says("Applies a policy set to projects.").to(apply_to),
-        delete(PROJECTS, MANAGE).says("Takes a policy set from projects.").to(take_from),
-        post(NO_WORKSPACES, MANAGE).says("Has a policy set leave workspaces out.").to(leave_out),
-        delete(NO_WORKSPACES, MANAGE).says("Has a policy set take workspaces in again.").to(take_in),
-        post(NO_PROJECTS, MANAGE).says("Has a policy set leave projects out.").to(leave_out),
-        delete(NO_PROJECTS, MANAGE).says("Has a policy set take projects in again.").to(take_in),
+        delete(PROJECTS, MANAGE).says("Detaches a policy set from projects.").to(take_from),
+        post(NO_WORKSPACES, MANAGE).says("Excludes workspaces from a policy set.").to(leave_out),
+        delete(NO_WORKSPACES, MANAGE).says("Removes workspace exclusions from a policy set.").to(take_in),
+        post(NO_PROJECTS, MANAGE).says("Excludes projects from a policy set.").to(leave_out),
+        delete(NO_PROJECTS, MANAGE).says("Removes project exclusions from a policy set.").to(take_in),
         get(PARAMETERS, SEE).says("Lists the parameters of a policy set.").to(list_parameters),
-        post(PARAMETERS, MANAGE).says("Gives a policy set a parameter.").to(create_parameter),
+        post(PARAMETERS, MANAGE).says("Creates a parameter of a policy set.").to(create_parameter),
         get(PARAMETER, SEE).says("Reads a parameter of a policy set.").to(read_parameter),
         patch(PARAMETER, MANAGE)
             .says("Changes a parameter of a policy set.")
             .conflicts()
             .to(change_parameter),
-        delete(PARAMETER, MANAGE).says("Takes a parameter from a policy set.").to(remove_parameter),
+        delete(PARAMETER, MANAGE).says("Deletes a parameter of a policy set.").to(remove_parameter),
         get("/api/v2/policy-sets/{policy_set}/versions", SEE)
             .says("Lists the versions of a policy set.")
             .to(versions),
         post("/api/v2/policy-sets/{policy_set}/versions", MANAGE)
-            .says("Announces a version of a policy set, and says where its content is sent.")
+            .says("Creates a version of a policy set. The response has the URL for uploading its content.")
             .to(announce),
         get("/api/v2/policy-set-versions/{policy_set_version}", SEE)
             .says("Reads a version of a policy set.")
             .to(read_version),
         put("/uploads/policy-set-versions/{policy_set_version}/content/{secret}", SecretInPath)
-            .says("Takes the content of a version of a policy set, a tar.gz.")
+            .says("Uploads the content of a policy set version, as a tar.gz.")
             .to(receive),
     ]
 }

@@ -28,8 +28,8 @@ use crate::reader::Reader;
 
 const FILTERS: [Parameter; 3] = [
     Parameter::new("q", "A part of the name."),
-    Parameter::new("filter[names]", "Names, with commas between them."),
-    Parameter::new("sort", "name, which is the order anyway."),
+    Parameter::new("filter[names]", "Names, separated by commas."),
+    Parameter::new("sort", "name, which is also the default order."),
 ];
 
 pub(super) fn operations() -> Vec<Operation> {
@@ -45,10 +45,10 @@ pub(super) fn operations() -> Vec<Operation> {
         patch(ONE, ProjectRights::UPDATE).says("Changes a project.").to(change),
         delete(ONE, ProjectRights::DELETE).says("Deletes a project without workspaces.").refuses().to(remove),
         post("/api/v2/projects/{project}/relationships/workspaces", ProjectRights::CREATE_WORKSPACES)
-            .says("Puts workspaces into a project.")
+            .says("Moves workspaces into a project.")
             .to(take_workspaces),
         get("/api/v2/projects/{project}/effective-tag-bindings", ProjectRights::READ)
-            .says("Lists the tags of a project, which are those of its workspaces as well.")
+            .says("Lists the tags of a project, which its workspaces inherit.")
             .to(effective_tags),
         get(BINDINGS, ProjectRights::READ).says(list_them).to(list_tags),
         patch(BINDINGS, ProjectRights::UPDATE).says(add_them).to(add_tags),

@@ -90,7 +90,10 @@ impl Wanted {
         if let Some(version) = version {
             match &version.status {
                 ConfigurationStatus::Uploaded { .. } if version.is_archived() => {
-                    return invalid(CONFIGURATION_VERSION, "its content was taken away: make a new one");
+                    return invalid(
+                        CONFIGURATION_VERSION,
+                        "its content was deleted; create a new configuration version",
+                    );
                 }
                 ConfigurationStatus::Uploaded { .. } => {}
                 ConfigurationStatus::Pending => {
@@ -100,10 +103,7 @@ impl Wanted {
                     );
                 }
                 ConfigurationStatus::Errored { message } => {
-                    return invalid(
-                        CONFIGURATION_VERSION,
-                        &format!("its content could not be taken: {message}"),
-                    );
+                    return invalid(CONFIGURATION_VERSION, &format!("its content was rejected: {message}"));
                 }
             }
             if version.purpose.speculative && run.plan_only == Some(false) {

@@ -18,26 +18,26 @@ const DISCARDABLE: [&str; 3] = ["planned", "policy_checked", "policy_override"];
 
 /// What lists of runs are filtered by.
 pub(super) const PARAMETERS: [Parameter; 9] = [
-    Parameter::new("filter[status]", "Statuses, with commas between them."),
+    Parameter::new("filter[status]", "Statuses, separated by commas."),
     Parameter::new("filter[status_group]", "final, non_final or discardable."),
     Parameter::new(
         "filter[operation]",
-        "Kinds of runs, with commas between them; by default all but plan_only.",
+        "Operations, separated by commas. The default is all except plan_only.",
     ),
-    Parameter::new("filter[source]", "Where runs came from, with commas between them."),
+    Parameter::new("filter[source]", "Sources, separated by commas."),
     Parameter::new("filter[timeframe]", "The year in which runs were queued, or year for the last one."),
     Parameter::new(
         "filter[agent_pool_names]",
         "Names of agent pools, separated by commas, as they were when the runs were queued.",
     ),
-    Parameter::new("search[user]", "Who queued the run."),
-    Parameter::new("search[commit]", "The beginning of the commit that the run's configuration is of."),
+    Parameter::new("search[user]", "The user who queued the run."),
+    Parameter::new("search[commit]", "A prefix of the run's commit hash."),
     Parameter::new("search[basic]", "A part of the id, the message, the user or the commit."),
 ];
 
 /// What the list over all workspaces is filtered by as well.
 pub(super) const OF_ORGANIZATION: [Parameter; 1] =
-    [Parameter::new("filter[workspace_names]", "Names of workspaces, with commas between them.")];
+    [Parameter::new("filter[workspace_names]", "Workspace names, separated by commas.")];
 
 /// The runs of one workspace.
 pub(super) async fn of_workspace(
@@ -112,7 +112,7 @@ fn states(query: &Query) -> Result<Option<Vec<State>>> {
         Some("non_final") => Some(all_states(|state| !state.is_final())),
         Some("discardable") => Some(all_states(|state| DISCARDABLE.contains(&status::run_status(state)))),
         Some(other) => {
-            let detail = format!("{other:?} is not a group: final, non_final and discardable are");
+            let detail = format!("{other:?} is not a group; use final, non_final or discardable");
             return Err(ApiError::bad_parameter("filter[status_group]", detail));
         }
     };

@@ -31,28 +31,26 @@ pub(super) fn operations() -> Vec<Operation> {
     const ONE_IN_WORKSPACE: &str = "/api/v2/workspaces/{workspace}/tasks/{workspace_task}";
     vec![
         get(ALL, SEE).says("Lists the run tasks.").includes(&INCLUDES).parameters(&SEARCH).to(list),
-        post(ALL, MANAGE).says("Makes another system known that can be asked about runs.").to(create),
-        get(ONE, SEE).says("Reads a run task, but for its key.").includes(&INCLUDES).to(read),
+        post(ALL, MANAGE).says("Creates a run task.").to(create),
+        get(ONE, SEE).says("Reads a run task, without its HMAC key.").includes(&INCLUDES).to(read),
         patch(ONE, MANAGE).says("Changes a run task.").to(change),
-        delete(ONE, MANAGE).says("Removes a run task, wherever it is asked.").to(remove),
+        delete(ONE, MANAGE).says("Deletes a run task, and detaches it from all workspaces.").to(remove),
         get("/api/v2/tasks/{run_task}/relationships/workspace-tasks", SEE)
-            .says("Lists the workspaces in which a run task is asked.")
+            .says("Lists the workspaces that use a run task.")
             .to(list_workspaces),
-        get(IN_WORKSPACE, Action::Read)
-            .says("Lists the run tasks that are asked in a workspace.")
-            .to(list_in_workspace),
+        get(IN_WORKSPACE, Action::Read).says("Lists the run tasks of a workspace.").to(list_in_workspace),
         post(IN_WORKSPACE, Action::ManageRunTasks)
-            .says("Has a run task asked in a workspace.")
+            .says("Attaches a run task to a workspace.")
             .refuses()
             .to(attach),
         get(ONE_IN_WORKSPACE, Action::Read)
-            .says("Reads how a run task is asked in a workspace.")
+            .says("Reads a workspace's settings for a run task.")
             .to(read_in_workspace),
         patch(ONE_IN_WORKSPACE, Action::ManageRunTasks)
-            .says("Changes how a run task is asked in a workspace.")
+            .says("Changes a workspace's settings for a run task.")
             .to(change_in_workspace),
         delete(ONE_IN_WORKSPACE, Action::ManageRunTasks)
-            .says("Has a run task no longer asked in a workspace.")
+            .says("Detaches a run task from a workspace.")
             .to(detach),
     ]
 }
@@ -219,9 +217,8 @@ async fn attach(
     on: OnWorkspace,
     ask: Ask<Body<WorkspaceTaskSettings>>,
 ) -> Result<Created<One<WorkspaceTaskAttributes>>> {
-    let missing = || {
-        ApiError::invalid(vec![Fault::at("/data/relationships/task", "the run task has to be named here")])
-    };
+    let missing =
+        || ApiError::invalid(vec![Fault::at("/data/relationships/task", "the run task is required")]);
     let task = identity(ask.body.data.relationships.id("task").ok_or_else(missing)?)?;
     let terms = terms(ask.body.data.attributes, None)?;
     let made = on.reader.api.engine().attach_run_task(&on.workspace, task, terms).await?;
@@ -247,6 +244,6 @@ async fn change_in_workspace(
 
 async fn detach(on: OnWorkspaceTask, _: Ask) -> Result<NoContent> {
     on.reader.api.engine().discard::<WorkspaceTask>(on.task.id).await?;
-    tracing::info!(workspace = %on.workspace.name, by = %on.reader.user.name, "a run task is no longer asked");
+    tracing::info!(workspace = %on.workspace.name, by = %on.reader.user.name, "a run task was detached");
     Ok(NoContent)
 }

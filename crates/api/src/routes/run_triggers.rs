@@ -16,7 +16,7 @@ use crate::reader::Reader;
 
 const DIRECTION: [Parameter; 1] = [Parameter::needed(
     "filter[run-trigger][type]",
-    "inbound for those that queue runs here, outbound for those that runs here fire.",
+    "inbound for triggers that queue runs in this workspace, outbound for those that it fires.",
 )];
 const INCLUDES: [&str; 2] = ["workspace", "sourceable"];
 
@@ -30,7 +30,7 @@ pub(super) fn operations() -> Vec<Operation> {
             .parameters(&DIRECTION)
             .to(list),
         post(ALL, Action::Manage)
-            .says("Has applies of another workspace queue runs in this one.")
+            .says("Creates a run trigger: applies of another workspace queue runs in this one.")
             .refuses()
             .to(create),
         get(ONE, Action::Read).says("Reads a run trigger.").includes(&INCLUDES).to(read),
@@ -125,7 +125,7 @@ async fn list(on: OnWorkspace, ask: Ask) -> Result<Page<RunTriggerAttributes>> {
     let inbound = match ask.query.get(DIRECTION[0].name) {
         Some("inbound") => true,
         Some("outbound") => false,
-        _ => return Err(ApiError::bad_parameter(DIRECTION[0].name, "this is inbound or outbound")),
+        _ => return Err(ApiError::bad_parameter(DIRECTION[0].name, "must be inbound or outbound")),
     };
     let filter = match inbound {
         true => ObjectFilter::within(on.workspace.id),
@@ -148,7 +148,7 @@ async fn create(
     let engine = on.reader.api.engine();
     engine.not_in_file(&on.workspace)?;
     let missing = || {
-        let why = "the workspace whose applies trigger runs has to be named here";
+        let why = "the source workspace is required";
         ApiError::invalid(vec![Fault::at("/data/relationships/sourceable", why)])
     };
     let source = identity(ask.body.data.relationships.id("sourceable").ok_or_else(missing)?)?;

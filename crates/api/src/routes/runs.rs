@@ -33,7 +33,7 @@ pub(super) fn operations() -> Vec<Operation> {
             .conflicts()
             .to(|on, ask| act(on, ask, RunAction::Discard)),
         post("/api/v2/runs/{run}/actions/cancel", Action::Cancel)
-            .says("Stops a run: one interrupt, and time to end.")
+            .says("Cancels a run: Terraform is interrupted once, and given time to stop.")
             .conflicts()
             .to(|on, ask| act(on, ask, RunAction::Cancel)),
         post("/api/v2/runs/{run}/actions/force-cancel", Action::ForceCancel)
@@ -41,15 +41,15 @@ pub(super) fn operations() -> Vec<Operation> {
             .conflicts()
             .to(|on, ask| act(on, ask, RunAction::ForceCancel)),
         post("/api/v2/runs/{run}/actions/force-execute", Action::Apply)
-            .says("Has a pending run go first: those ahead of it are discarded or canceled.")
+            .says("Moves a pending run to the front. The runs ahead of it are discarded or canceled.")
             .conflicts()
             .to(force_execute),
         get("/api/v2/runs/{run}/run-events", Action::Read)
-            .says("Lists what happened to a run.")
+            .says("Lists the events of a run.")
             .includes(&EVENT_INCLUDES)
             .to(events),
         get("/api/v2/run-events/{run_event}", Action::Read)
-            .says("Reads something that happened to a run.")
+            .says("Reads a run event.")
             .includes(&EVENT_INCLUDES)
             .to(event),
     ]

@@ -18,12 +18,12 @@ pub(super) fn operations() -> Vec<Operation> {
     const ONE: &str = "/api/v2/ssh-keys/{ssh_key}";
     vec![
         get(ALL, SEE).says("Lists the names of the SSH keys.").to(list),
-        post(ALL, MANAGE).says("Keeps a private key.").to(create),
+        post(ALL, MANAGE).says("Stores a private SSH key.").to(create),
         get(ONE, SEE).says("Reads the name of an SSH key.").to(read),
-        patch(ONE, MANAGE).says("Gives an SSH key another name.").to(change),
+        patch(ONE, MANAGE).says("Renames an SSH key.").to(change),
         delete(ONE, MANAGE).says("Removes an SSH key that no workspace uses.").conflicts().to(remove),
         patch("/api/v2/workspaces/{workspace}/relationships/ssh-key", Action::Manage)
-            .says("Has the runs of a workspace get code with an SSH key, or with none.")
+            .says("Assigns an SSH key to a workspace, or unassigns it.")
             .refuses()
             .to(choose),
     ]
@@ -58,7 +58,7 @@ async fn change(on: OnSshKey, ask: Ask<Body<SshKeySettings>>) -> Result<One<SshK
     if !value.is_kept() {
         return Err(super::organizations::refused(
             "value",
-            "a key stays what it is: keep another one, and remove this",
+            "a key's value cannot be changed; create another key, and delete this one",
         ));
     }
     let name = name.apply(on.key.name.clone()).unwrap_or_default();

@@ -12,10 +12,13 @@ pub(super) fn operations() -> Vec<Operation> {
     const ALL: &str = "/api/v2/workspaces/{workspace}/relationships/remote-state-consumers";
     vec![
         get(ALL, Action::Read).says("Lists the workspaces whose runs may read the state.").to(list),
-        post(ALL, Action::Manage).says("Lets runs of more workspaces read the state.").refuses().to(add),
-        patch(ALL, Action::Manage).says("Says whose runs may read the state.").refuses().to(replace),
+        post(ALL, Action::Manage).says("Adds workspaces whose runs may read the state.").refuses().to(add),
+        patch(ALL, Action::Manage)
+            .says("Replaces the workspaces whose runs may read the state.")
+            .refuses()
+            .to(replace),
         delete(ALL, Action::Manage)
-            .says("Lets runs of fewer workspaces read the state.")
+            .says("Removes workspaces whose runs may read the state.")
             .refuses()
             .to(remove),
     ]

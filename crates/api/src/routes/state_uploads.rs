@@ -22,15 +22,15 @@ use crate::spool::{self, Limits};
 pub(super) fn operations() -> Vec<Operation> {
     vec![
         post("/api/v2/workspaces/{workspace}/state-versions", Action::WriteState)
-            .says("Makes a state the current one, or announces one that is sent afterwards.")
+            .says("Creates the current state version, or a pending one whose content is uploaded later.")
             .conflicts()
             .to(create),
         put("/uploads/state-versions/{state_version}/state/{secret}", SecretInPath)
-            .says("Takes the bytes of a state that was announced, and makes it the current one.")
+            .says("Uploads the content of a pending state version, and makes it current.")
             .conflicts()
             .to(receive),
         put("/uploads/state-versions/{state_version}/json-state/{secret}", SecretInPath)
-            .says("Takes the JSON of a state that was announced.")
+            .says("Uploads the JSON form of a pending state version.")
             .to(receive_json),
     ]
 }

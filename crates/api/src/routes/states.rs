@@ -19,7 +19,7 @@ use crate::resource_counts::if_valid;
 
 const INCLUDES: [&str; 5] = ["outputs", "run", "created_by", "run.created_by", "run.configuration_version"];
 
-const STATUS: [Parameter; 1] = [Parameter::new("filter[status]", "Only finalized ones are kept.")];
+const STATUS: [Parameter; 1] = [Parameter::new("filter[status]", "Only finalized versions are listed.")];
 
 const WORKSPACE: [Parameter; 2] = [
     Parameter::needed("filter[organization][name]", "The name of the organization."),
@@ -31,17 +31,17 @@ const BACKING: [(&str, BackingChange, &str); 3] = [
     (
         "/api/v2/state-versions/{state_version}/actions/soft_delete_backing_data",
         BackingChange::SoftDelete,
-        "Takes away an earlier state, whose record stays. It can be brought back.",
+        "Soft-deletes the content of an earlier state version.",
     ),
     (
         "/api/v2/state-versions/{state_version}/actions/restore_backing_data",
         BackingChange::Restore,
-        "Brings back a state that was taken away.",
+        "Restores the soft-deleted content of a state version.",
     ),
     (
         "/api/v2/state-versions/{state_version}/actions/permanently_delete_backing_data",
         BackingChange::Delete,
-        "Removes a state for good, after it was taken away.",
+        "Permanently deletes the soft-deleted content of a state version.",
     ),
 ];
 
@@ -64,7 +64,7 @@ pub(super) fn operations() -> Vec<Operation> {
             .unaudited(NO_STATE_VALUES)
             .to(list),
         patch("/api/v2/workspaces/{workspace}/state-versions", Action::WriteState)
-            .says("Makes a copy of an earlier state the current one.")
+            .says("Rolls back to an earlier state version, by copying it.")
             .conflicts()
             .to(roll_back),
         get("/api/v2/workspaces/{workspace}/resources", Action::ReadState)
@@ -91,7 +91,7 @@ pub(super) fn operations() -> Vec<Operation> {
             .says("Reads a state as terraform wrote it.")
             .to(download),
         get("/api/v2/state-versions/{state_version}/json-download", Action::ReadState)
-            .says("Reads a state as terraform show -json gave it, if it was brought with it.")
+            .says("Reads a state in the format of terraform show -json, if that was uploaded.")
             .to(download_json),
         get("/api/v2/state-versions/{state_version}/outputs", Action::ReadOutputs)
             .says("Lists the outputs of a state version.")
@@ -187,7 +187,10 @@ async fn page(reader: &Reader, workspace: &Workspace, ask: &Ask) -> Result<Page<
 async fn search(on: OnNamedWorkspace, ask: Ask) -> Result<Page<StateVersionAttributes>> {
     let required = |name: &str| {
         let missing = || {
-            ApiError::bad_parameter(name, "this parameter is needed: state versions are listed by workspace")
+            ApiError::bad_parameter(
+                name,
+                "this parameter is required: state versions are listed by workspace",
+            )
         };
         ask.query.get(name).ok_or_else(missing)
     };
@@ -208,7 +211,10 @@ async fn roll_back(on: OnWorkspace, ask: Ask<RollBack>) -> Result<One<StateVersi
     const TO: &str = "rollback-state-version";
     let to = ask.body.data.relationships.id(TO);
     let missing = || {
-        ApiError::invalid(vec![Fault::at(format!("/data/relationships/{TO}"), "is needed: an earlier state")])
+        ApiError::invalid(vec![Fault::at(
+            format!("/data/relationships/{TO}"),
+            "is required: an earlier state version",
+        )])
     };
     let to = identity(to.ok_or_else(missing)?)?;
     let Reader { api, user } = &on.reader;
@@ -234,7 +240,7 @@ async fn read(on: OnAnyStateVersion, ask: Ask) -> Result<One<StateVersionAttribu
 pub(crate) async fn current_state(on: &OnWorkspace) -> Result<StateVersion> {
     if let Some(StateKeeper::Backend(kind)) = &on.workspace.state_keeper {
         return Err(ApiError::not_found(format_args!(
-            "a state of workspace {} here, since the backend {kind:?} of its configuration keeps it",
+            "a state of workspace {} here, because its backend {kind:?} stores it",
             on.workspace.name
         )));
     }

@@ -34,14 +34,14 @@ pub(super) fn operations() -> Vec<Operation> {
             .parameters(&SEARCH)
             .to(list),
         delete(OF_ORGANIZATION, OrganizationRights::MANAGE_WORKSPACES)
-            .says("Takes tags from every workspace of the organization.")
+            .says("Deletes tags from every workspace of the organization.")
             .to(remove_everywhere),
         post("/api/v2/tags/{tag}/relationships/workspaces", Action::Manage)
-            .says("Gives workspaces a tag that others have.")
+            .says("Adds an existing tag to workspaces.")
             .to(spread),
         get(OF_WORKSPACE, Action::Read).says("Lists the tags of a workspace.").to(of_workspace),
-        post(OF_WORKSPACE, Action::Manage).says("Gives a workspace tags.").to(add),
-        delete(OF_WORKSPACE, Action::Manage).says("Takes tags from a workspace.").to(remove),
+        post(OF_WORKSPACE, Action::Manage).says("Adds tags to a workspace.").to(add),
+        delete(OF_WORKSPACE, Action::Manage).says("Removes tags from a workspace.").to(remove),
         get("/api/v2/workspaces/{workspace}/effective-tag-bindings", Action::Read)
             .says("Lists the tags of a workspace and those of its project.")
             .to(effective_of_workspace),

@@ -27,11 +27,11 @@ const INCLUDES: [&str; 4] = ["run", "run.workspace", "task_results", "policy_eva
 pub(super) fn operations() -> Vec<Operation> {
     vec![
         get("/api/v2/runs/{run}/task-stages", Action::Read)
-            .says("Lists the stages at which a run asks other systems.")
+            .says("Lists the task stages of a run.")
             .includes(&INCLUDES)
             .to(list),
         get("/api/v2/task-stages/{task_stage}", Action::Read)
-            .says("Reads how far a run is at a stage at which it asks other systems.")
+            .says("Reads a task stage.")
             .includes(&INCLUDES)
             .to(read::<()>),
         post("/api/v2/task-stages/{task_stage}/actions/override", Action::OverridePolicies)
@@ -45,10 +45,10 @@ pub(super) fn operations() -> Vec<Operation> {
             .says("Reads a policy evaluation.")
             .to(read_evaluation),
         get("/api/v2/task-results/{task_result}", Action::Read)
-            .says("Reads what another system answered.")
+            .says("Reads the result of a run task.")
             .to(read_result),
         patch("/api/v2/task-results/{task_result}/callback", Asked)
-            .says("Takes the answer of the system that was asked.")
+            .says("Receives the result of a run task from its service.")
             .conflicts()
             .to(answer),
     ]
@@ -171,9 +171,7 @@ async fn override_(mut on: OnTaskStage, mut ask: Ask<Comment>) -> Result<One<Tas
     let (stages, _) = on.reader.task_stage_ids(&on.run, &on.workspace, &ask.include).await?;
     if stages.get(&TaskStage::PostPlan) != Some(&on.stage) {
         found(&on, &ask.include).await?;
-        return Err(ApiError::conflict(
-            "no policies are asked at this stage, and nobody overrides a run task",
-        ));
+        return Err(ApiError::conflict("this stage has no policies, and run tasks cannot be overridden"));
     }
     let (engine, user) = (on.reader.api.engine(), &on.reader.user.name);
     on.run = engine.act(user, on.run.id, RunAction::OverridePolicies, ask.body.comment.take()).await?;
@@ -202,7 +200,7 @@ async fn answer(on: OnOwnAnswer, ask: Ask<Body<TaskCallback>>) -> Result<One<Tas
     let TaskCallback { status, message, url } = ask.body.data.attributes;
     let known = [TaskStatus::Running, TaskStatus::Passed, TaskStatus::Failed];
     let Some(status) = known.into_iter().find(|known| known.as_str() == status) else {
-        return Err(refused("status", &format!("{status:.40?} is none of running, passed, failed")));
+        return Err(refused("status", &format!("{status:.40?} is not one of running, passed, failed")));
     };
     let answer = TaskAnswer { status, message, details: url };
     let result = on.reader.api.engine().answer_task(&on.result, answer).await?;

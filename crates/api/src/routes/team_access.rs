@@ -29,24 +29,24 @@ pub(super) fn operations() -> Vec<Operation> {
     const OF_PROJECTS: &str = "/api/v2/team-projects/{team_project_access}";
     vec![
         get("/api/v2/team-workspaces", Action::Read)
-            .says("Lists what teams may do in a workspace.")
+            .says("Lists the team access of a workspace.")
             .parameters(&OF_WORKSPACE)
             .to(list),
         post("/api/v2/team-workspaces", Action::Manage)
-            .says("Gives a team access to a workspace.")
+            .says("Grants a team access to a workspace.")
             .refuses()
             .to(create),
-        get(ONE, Action::Read).says("Reads what a team may do in a workspace.").to(read),
-        patch(ONE, Action::Manage).says("Changes what a team may do in a workspace.").refuses().to(change),
-        delete(ONE, Action::Manage).says("Takes a team's access to a workspace.").refuses().to(remove),
+        get(ONE, Action::Read).says("Reads a team's access to a workspace.").to(read),
+        patch(ONE, Action::Manage).says("Changes a team's access to a workspace.").refuses().to(change),
+        delete(ONE, Action::Manage).says("Revokes a team's access to a workspace.").refuses().to(remove),
         get("/api/v2/team-projects", SEE)
-            .says("Lists what teams may do in a project.")
+            .says("Lists the team access of a project.")
             .parameters(&OF_PROJECT)
             .to(list_of_project),
-        post("/api/v2/team-projects", GIVE).says("Gives a team access to a project.").to(create_in_project),
-        get(OF_PROJECTS, SEE).says("Reads what a team may do in a project.").to(read_of_project),
-        patch(OF_PROJECTS, GIVE).says("Changes what a team may do in a project.").to(change_of_project),
-        delete(OF_PROJECTS, GIVE).says("Takes a team's access to a project.").to(remove_of_project),
+        post("/api/v2/team-projects", GIVE).says("Grants a team access to a project.").to(create_in_project),
+        get(OF_PROJECTS, SEE).says("Reads a team's access to a project.").to(read_of_project),
+        patch(OF_PROJECTS, GIVE).says("Changes a team's access to a project.").to(change_of_project),
+        delete(OF_PROJECTS, GIVE).says("Revokes a team's access to a project.").to(remove_of_project),
     ]
 }
 
@@ -54,7 +54,7 @@ pub(super) fn operations() -> Vec<Operation> {
 fn named<T: crate::jsonapi::Identity>(related: &Related, name: &str) -> Result<T> {
     let missing = || {
         let place = format!("/data/relationships/{name}");
-        ApiError::invalid(vec![Fault::at(place, format!("a {name} has to be named here"))])
+        ApiError::invalid(vec![Fault::at(place, format!("a {name} is required"))])
     };
     identity(related.id(name).ok_or_else(missing)?)
 }
@@ -99,7 +99,7 @@ async fn create(
     let filter = ObjectFilter::within(workspace.id);
     let known: Vec<Object<TeamAccess>> = on.reader.api.store().all_matching(&filter).await?;
     if known.iter().any(|one| one.data.team == team) {
-        let why = "Team has already been added: change the access that it has";
+        let why = "Team has already been added: change its existing access";
         return Err(ApiError::invalid(vec![Fault::at("/data/relationships/team", why)]));
     }
     let new = TeamAccess { team, access };
@@ -174,7 +174,7 @@ async fn create_in_project(
     let filter = ObjectFilter::within(project.id);
     let known: Vec<Object<TeamProjectAccess>> = on.reader.api.store().all_matching(&filter).await?;
     if known.iter().any(|one| one.data.team == team) {
-        let why = "Team has already been added: change the access that it has";
+        let why = "Team has already been added: change its existing access";
         return Err(ApiError::invalid(vec![Fault::at("/data/relationships/team", why)]));
     }
     let engine = on.reader.api.engine();

@@ -20,12 +20,12 @@ use crate::reader::Reader;
 
 const OF_TEAMS: [Parameter; 2] = [
     Parameter::new("q", "A part of the name."),
-    Parameter::new("filter[names]", "Names, with commas between them."),
+    Parameter::new("filter[names]", "Names, separated by commas."),
 ];
 const OF_MEMBERS: [Parameter; 3] = [
-    Parameter::new("q", "A part of the name or the address."),
+    Parameter::new("q", "A part of the name or email address."),
     Parameter::new("filter[status]", "active or invited."),
-    Parameter::new("filter[email]", "Addresses, with commas between them."),
+    Parameter::new("filter[email]", "Email addresses, separated by commas."),
 ];
 const OF_TEAM: [&str; 2] = ["users", "organization_memberships"];
 const OF_MEMBER: [&str; 2] = ["user", "teams"];
@@ -49,25 +49,25 @@ pub(super) fn operations() -> Vec<Operation> {
         post(ALL, TEAMS).says("Makes a team.").to(create),
         get(ONE, SEE).says("Reads a team.").includes(&OF_TEAM).to(read),
         patch(ONE, TEAMS).says("Changes a team.").refuses().to(change),
-        delete(ONE, TEAMS).says("Removes a team with what it may do.").conflicts().refuses().to(remove),
-        post(USERS, TEAMS).says("Puts users into a team, by their names.").refuses().to(add_users),
-        delete(USERS, TEAMS).says("Takes users out of a team.").conflicts().refuses().to(remove_users),
-        get(MEMBERS, SEE).says("Lists who is in a team.").includes(&OF_MEMBER).to(list_team_members),
-        post(MEMBERS, TEAMS).says("Puts members of the organization into a team.").refuses().to(add_members),
-        delete(MEMBERS, TEAMS).says("Takes members out of a team.").conflicts().refuses().to(remove_members),
+        delete(ONE, TEAMS).says("Deletes a team and its access.").conflicts().refuses().to(remove),
+        post(USERS, TEAMS).says("Adds users to a team, by name.").refuses().to(add_users),
+        delete(USERS, TEAMS).says("Removes users from a team.").conflicts().refuses().to(remove_users),
+        get(MEMBERS, SEE).says("Lists the members of a team.").includes(&OF_MEMBER).to(list_team_members),
+        post(MEMBERS, TEAMS).says("Adds members of the organization to a team.").refuses().to(add_members),
+        delete(MEMBERS, TEAMS).says("Removes members from a team.").conflicts().refuses().to(remove_members),
         get(MEMBERSHIPS, SEE)
-            .says("Lists who belongs to the organization.")
+            .says("Lists the members of the organization.")
             .includes(&OF_MEMBER)
             .parameters(&OF_MEMBERS)
             .to(list_members),
-        post(MEMBERSHIPS, PEOPLE).says("Invites somebody into the organization.").to(invite),
+        post(MEMBERSHIPS, PEOPLE).says("Invites a user to the organization.").to(invite),
         get("/api/v2/organization-memberships", Token)
             .says("Lists the caller's memberships.")
             .includes(&OF_MEMBER)
             .to(own_memberships),
         get(MEMBERSHIP, SEE).says("Reads a membership.").includes(&OF_MEMBER).to(read_membership),
         delete(MEMBERSHIP, PEOPLE)
-            .says("Takes somebody out of the organization and its teams.")
+            .says("Removes a user from the organization and its teams.")
             .conflicts()
             .refuses()
             .to(remove_membership),

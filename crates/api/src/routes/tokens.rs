@@ -15,7 +15,7 @@ use crate::reader::Reader;
 const SORT: &str = "sort";
 const SEARCH: [Parameter; 2] = [
     Parameter::new("q", "A part of the team's name."),
-    Parameter::new(SORT, "expired-at; with - before it backwards."),
+    Parameter::new(SORT, "expired-at. A leading - reverses the order."),
 ];
 
 const KIND: Parameter = Parameter::new("token", "Refused: there is no token for audit trails.");
@@ -29,33 +29,33 @@ pub(super) fn operations() -> Vec<Operation> {
     const OF_TEAM_ALONE: &str = "/api/v2/teams/{team}/authentication-token";
     const OF_ORGANIZATION: &str = "/api/v2/organizations/{organization}/authentication-token";
     vec![
-        get(OF_USER, Own).says("Lists one's own tokens that were made through the API.").to(of_user),
-        post(OF_USER, Own).says("Makes a token for oneself.").to(create_for_user),
-        get(ONE, Own).says("Reads a token, but for its secret.").to(read),
-        delete(ONE, Own).says("Takes a token back.").to(remove),
+        get(OF_USER, Own).says("Lists the caller's tokens that were created through the API.").to(of_user),
+        post(OF_USER, Own).says("Creates a token for the caller.").to(create_for_user),
+        get(ONE, Own).says("Reads a token, without its secret.").to(read),
+        delete(ONE, Own).says("Revokes a token.").to(remove),
         get(OF_TEAM, TEAMS).says("Lists the tokens of a team.").to(of_team),
-        post(OF_TEAM, TEAMS).says("Makes one more token for a team.").to(create_for_team),
+        post(OF_TEAM, TEAMS).says("Creates another token for a team.").to(create_for_team),
         get(OF_TEAM_ALONE, TEAMS)
-            .says("Reads the newest token of a team, but for its secret.")
+            .says("Reads the newest token of a team, without its secret.")
             .to(newest_of_team),
         post(OF_TEAM_ALONE, TEAMS)
-            .says("Makes a token for a team in place of all that it has.")
+            .says("Creates a token for a team, and revokes its others.")
             .to(replace_for_team),
-        delete(OF_TEAM_ALONE, TEAMS).says("Takes all tokens of a team back.").to(remove_of_team),
+        delete(OF_TEAM_ALONE, TEAMS).says("Revokes all tokens of a team.").to(remove_of_team),
         get("/api/v2/organizations/{organization}/team-tokens", TEAMS)
             .says("Lists the tokens of all teams.")
             .parameters(&SEARCH)
             .to(of_all_teams),
         get(OF_ORGANIZATION, OWN)
-            .says("Reads the token of the organization, but for its secret.")
+            .says("Reads the organization's token, without its secret.")
             .parameters(&[KIND])
             .to(of_organization),
         post(OF_ORGANIZATION, OWN)
-            .says("Makes a token for the organization in place of the one that it has.")
+            .says("Creates the organization's token, and revokes the previous one.")
             .parameters(&[KIND])
             .to(create_for_organization),
         delete(OF_ORGANIZATION, OWN)
-            .says("Takes the token of the organization back.")
+            .says("Revokes the organization's token.")
             .parameters(&[KIND])
             .to(remove_of_organization),
     ]

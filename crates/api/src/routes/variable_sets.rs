@@ -23,7 +23,7 @@ use crate::reader::Reader;
 
 const FILTERS: [Parameter; 2] = [
     Parameter::new("q", "A part of the name."),
-    Parameter::new("filter[global]", "true for those that every workspace has, false for the others."),
+    Parameter::new("filter[global]", "true for global sets, false for the others."),
 ];
 
 const INCLUDES: [&str; 3] = ["vars", "workspaces", "projects"];
@@ -43,7 +43,7 @@ pub(super) fn operations() -> Vec<Operation> {
             .includes(&INCLUDES)
             .parameters(&FILTERS)
             .to(list),
-        post(ALL, MANAGE).says("Makes a variable set, in the organization or in a project.").to(create),
+        post(ALL, MANAGE).says("Creates a variable set, in the organization or in a project.").to(create),
         get("/api/v2/workspaces/{workspace}/varsets", Action::ReadVariables)
             .says("Lists the variable sets that a workspace has.")
             .includes(&INCLUDES)
@@ -60,14 +60,14 @@ pub(super) fn operations() -> Vec<Operation> {
         patch(ONE, MANAGE).says("Changes a variable set.").to(change),
         delete(ONE, MANAGE).says("Removes a variable set.").to(remove),
         get(VARIABLES, READ).says("Lists the variables of a set.").to(list_variables),
-        post(VARIABLES, MANAGE).says("Makes a variable in a set.").to(create_variable),
+        post(VARIABLES, MANAGE).says("Creates a variable in a set.").to(create_variable),
         get(VARIABLE, READ).says("Reads a variable of a set.").to(read_variable),
         patch(VARIABLE, MANAGE).says("Changes a variable of a set.").conflicts().to(change_variable),
         delete(VARIABLE, MANAGE).says("Removes a variable of a set.").to(remove_variable),
-        post(WORKSPACES, MANAGE).says("Gives a variable set to workspaces.").to(give),
-        delete(WORKSPACES, MANAGE).says("Takes a variable set from workspaces.").to(take),
-        post(PROJECTS, MANAGE).says("Gives a variable set to projects.").to(give),
-        delete(PROJECTS, MANAGE).says("Takes a variable set from projects.").to(take),
+        post(WORKSPACES, MANAGE).says("Attaches a variable set to workspaces.").to(give),
+        delete(WORKSPACES, MANAGE).says("Detaches a variable set from workspaces.").to(take),
+        post(PROJECTS, MANAGE).says("Attaches a variable set to projects.").to(give),
+        delete(PROJECTS, MANAGE).says("Detaches a variable set from projects.").to(take),
     ]
 }
 
@@ -135,7 +135,7 @@ async fn list(on: OnOrganization, ask: Ask) -> Result<Page<VariableSetAttributes
         None => None,
         Some("true") => Some(true),
         Some("false") => Some(false),
-        Some(_) => return Err(ApiError::bad_parameter("filter[global]", "this is true or false")),
+        Some(_) => return Err(ApiError::bad_parameter("filter[global]", "must be true or false")),
     };
     let mut all = on.reader.api.store().all_matching::<VariableSet>(&filter).await?;
     all.retain(|set| global.is_none_or(|global| set.data.global == global));
@@ -168,7 +168,7 @@ fn apply(
     data.description = description.apply(Some(std::mem::take(&mut data.description))).unwrap_or_default();
     data.global = global.apply(Some(data.global)).unwrap_or_default();
     if data.global && parent.parse::<ProjectId>().is_ok() {
-        return Err(refused("global", "a variable set that belongs to a project reaches no other project"));
+        return Err(refused("global", "a project's variable set cannot be attached to another project"));
     }
     data.priority = priority.apply(Some(data.priority)).unwrap_or_default();
     Ok(())

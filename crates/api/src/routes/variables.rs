@@ -25,28 +25,28 @@ pub(super) fn operations() -> Vec<Operation> {
     const ALONE: &str = "/api/v2/vars/{workspace_variable}";
     vec![
         get(ALL, Action::ReadVariables).says("Lists the variables of a workspace.").to(list),
-        post(ALL, Action::WriteVariables).says("Makes a variable in a workspace.").refuses().to(create),
+        post(ALL, Action::WriteVariables).says("Creates a variable in a workspace.").refuses().to(create),
         get(ONE, Action::ReadVariables).says("Reads a variable.").to(read),
         patch(ONE, Action::WriteVariables).says("Changes a variable.").conflicts().refuses().to(change),
         delete(ONE, Action::WriteVariables).says("Removes a variable.").refuses().to(remove),
         get("/api/v2/workspaces/{workspace}/all-vars", Action::ReadVariables)
-            .says("Lists the variables of a workspace and those of its variable sets that count.")
+            .says("Lists the effective variables of a workspace, including those of its variable sets.")
             .to(list_all),
         get("/api/v2/vars", Action::ReadVariables)
-            .says("Lists the variables of a workspace, as older clients ask for them.")
+            .says("Lists the variables of a workspace, for older clients.")
             .parameters(&WORKSPACE)
             .to(list_named),
         post("/api/v2/vars", Action::WriteVariables)
-            .says("Makes a variable in the workspace that the body names, as older clients do.")
+            .says("Creates a variable in the workspace that the body names, for older clients.")
             .refuses()
             .to(create_named),
         patch(ALONE, Action::WriteVariables)
-            .says("Changes a variable, as older clients do.")
+            .says("Changes a variable, for older clients.")
             .conflicts()
             .refuses()
             .to(|OnVariableAlone(on), ask| change(on, ask)),
         delete(ALONE, Action::WriteVariables)
-            .says("Removes a variable, as older clients do.")
+            .says("Deletes a variable, for older clients.")
             .refuses()
             .to(|OnVariableAlone(on), ask| remove(on, ask)),
     ]
@@ -70,7 +70,7 @@ pub(super) fn change_of(settings: VariableSettings) -> Result<VariableChange> {
         Some("terraform") => Some(VariableCategory::Terraform),
         Some("env") => Some(VariableCategory::Env),
         Some(other) => {
-            let why = format!("{other:.40?} is not a category: terraform and env are");
+            let why = format!("{other:.40?} is not a category; use terraform or env");
             return Err(refused("category", &why));
         }
     };

@@ -11,22 +11,16 @@ use crate::operation::{Ask, InOrganization, Page};
 pub(super) const PARAMETERS: [Parameter; 10] = [
     Parameter::new("search[name]", "A part of the name."),
     Parameter::new("search[wildcard-name]", "The name, with a * at its beginning, its end or both."),
-    Parameter::new("search[tags]", "Tags that the workspace has to have, with commas between them."),
-    Parameter::new("search[exclude-tags]", "Tags that it must not have, with commas between them."),
-    Parameter::new("filter[tagged][0][key]", "A tag that it has to have; more of them with 1, 2, …"),
+    Parameter::new("search[tags]", "Required tags, separated by commas."),
+    Parameter::new("search[exclude-tags]", "Excluded tags, separated by commas."),
+    Parameter::new("filter[tagged][0][key]", "A required tag key. Use the indexes 1, 2, … for more."),
     Parameter::new("filter[tagged][0][value]", "The value of that tag."),
-    Parameter::new("filter[project][id]", "Ids of projects, with commas between them."),
-    Parameter::new(
-        "filter[current-run][status]",
-        "Statuses of the run that holds the workspace, with commas between them.",
-    ),
-    Parameter::new(
-        "filter[organization][name]",
-        "The name of the organization, which stands in the address as well.",
-    ),
+    Parameter::new("filter[project][id]", "Project IDs, separated by commas."),
+    Parameter::new("filter[current-run][status]", "Statuses of the current run, separated by commas."),
+    Parameter::new("filter[organization][name]", "The name of the organization, as in the path."),
     Parameter::new(
         "sort",
-        "name, current-run.created-at, latest-change-at or attention; with - before it backwards.",
+        "name, current-run.created-at, latest-change-at or attention. A leading - reverses the order.",
     ),
 ];
 
@@ -49,7 +43,7 @@ impl List {
             "attention" => WorkspaceOrder::Attention,
             _ => {
                 let detail = format!(
-                    "{by:?} is not an order: name, current-run.created-at, latest-change-at and attention are"
+                    "{by:?} is not an order; use name, current-run.created-at, latest-change-at or attention"
                 );
                 return Err(ApiError::bad_parameter("sort", detail));
             }

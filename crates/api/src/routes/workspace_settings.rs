@@ -122,7 +122,7 @@ pub(super) fn apply(
 fn working_directory_of(text: &str) -> Result<String> {
     let parts: Vec<&str> = text.trim().split('/').filter(|part| !part.is_empty() && *part != ".").collect();
     if text.contains('\0') || parts.contains(&"..") {
-        return Err(refused("working-directory", "this folder is not within the configuration"));
+        return Err(refused("working-directory", "this directory is not within the configuration"));
     }
     Ok(parts.join("/"))
 }

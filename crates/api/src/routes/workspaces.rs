@@ -48,7 +48,7 @@ pub(super) fn operations() -> Vec<Operation> {
             .parameters(&workspace_list::PARAMETERS)
             .to(workspace_list::list),
         post(ALL, ProjectRights::CREATE_WORKSPACES)
-            .says("Makes a workspace, for whoever may make some in its project.")
+            .says("Creates a workspace. Needs that permission in its project.")
             .to(create),
         get(NAMED, Action::Read)
             .says("Reads a workspace by its name.")
@@ -57,24 +57,24 @@ pub(super) fn operations() -> Vec<Operation> {
             .to(read::<ByName>),
         patch(NAMED, Action::Manage).says("Changes a workspace.").refuses().to(change::<ByName>),
         delete(NAMED, Action::Delete)
-            .says("Deletes a workspace, whatever it has.")
+            .says("Deletes a workspace, even if it manages resources.")
             .conflicts()
             .refuses()
             .to(remove::<ByName>),
         get(ONE, Action::Read).says("Reads a workspace.").on_the_way().includes(&INCLUDES).to(read::<ById>),
         patch(ONE, Action::Manage).says("Changes a workspace.").refuses().to(change::<ById>),
         delete(ONE, Action::Delete)
-            .says("Deletes a workspace, whatever it has.")
+            .says("Deletes a workspace, even if it manages resources.")
             .conflicts()
             .refuses()
             .to(remove::<ById>),
         post("/api/v2/organizations/{organization}/workspaces/{name}/actions/safe-delete", Action::Delete)
-            .says("Deletes a workspace in which terraform manages nothing.")
+            .says("Deletes a workspace that manages no resources.")
             .conflicts()
             .refuses()
             .to(remove_safely::<ByName>),
         post("/api/v2/workspaces/{workspace}/actions/safe-delete", Action::Delete)
-            .says("Deletes a workspace in which terraform manages nothing.")
+            .says("Deletes a workspace that manages no resources.")
             .conflicts()
             .refuses()
             .to(remove_safely::<ById>),
@@ -83,7 +83,7 @@ pub(super) fn operations() -> Vec<Operation> {
             .conflicts()
             .to(lock),
         post("/api/v2/workspaces/{workspace}/actions/unlock", Action::Lock)
-            .says("Releases one's own lock.")
+            .says("Releases the caller's lock.")
             .conflicts()
             .to(unlock),
         post("/api/v2/workspaces/{workspace}/actions/force-unlock", Action::ForceUnlock)

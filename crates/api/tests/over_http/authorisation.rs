@@ -699,7 +699,7 @@ async fn check(
         _ => rights.allows(Action::Read),
     });
     if status == StatusCode::NOT_FOUND {
-        assert_eq!(words.contains(": it takes "), sees, "{name}: {words}");
+        assert_eq!(words.contains(": it requires "), sees, "{name}: {words}");
         assert_eq!(words.contains("not found"), !sees, "{name}: {words}");
     }
     // one thing more is in nobody's way

@@ -104,8 +104,8 @@ async fn what_no_run_could_take_is_refused_in_words_that_terraform_shows() {
     for (content, why) in [
         (archive(&["../main.tf"]), "leads out of it"),
         (archive(&["main.tf", "main.tf"]), "twice"),
-        (b"hello".to_vec(), "not a sound tar.gz"),
-        (Vec::new(), "not a sound tar.gz"),
+        (b"hello".to_vec(), "not a valid tar.gz"),
+        (Vec::new(), "not a valid tar.gz"),
     ] {
         let announced = uploads.announce(json!({})).await;
         let refused = uploads.put(&announced, content).await;

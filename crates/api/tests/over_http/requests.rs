@@ -169,7 +169,7 @@ async fn who_may_read_may_do_no_more_than_that() {
     }
     // they know that it is there, so they are told by its name what it takes
     let refused = server.post("planner", &format!("{run_path}/actions/apply"), "{}").await.ok(404);
-    let words = "you are not authorized to do this in workspace network: it takes write access";
+    let words = "you are not authorized to do this in workspace network: it requires write access";
     assert_eq!(refused["errors"][0]["detail"], words);
     let json_output = format!("/api/v2/plans/{}/json-output", run.id.plan());
     server.get("operator", &json_output).await.ok(404);

@@ -199,7 +199,7 @@ async fn an_action_that_is_not_legal_now_is_409_and_changes_nothing() {
     let before = server.get("admin", &path).await.ok(200);
     for action in ["apply", "discard", "cancel", "force-cancel"] {
         let error = server.post("admin", &format!("{path}/actions/{action}"), "").await.ok(409);
-        assert!(error["errors"][0]["detail"].as_str().unwrap().contains("the run is over"), "{error}");
+        assert!(error["errors"][0]["detail"].as_str().unwrap().contains("the run has finished"), "{error}");
     }
     assert_eq!(server.get("admin", &path).await.ok(200), before);
 }

@@ -86,7 +86,7 @@ async fn bytes_that_are_not_what_was_announced_are_refused_and_it_is_announced_s
     uploads.put(at, state(1)).await.ok(200);
 
     for (attributes, sent, why) in [
-        (json!({ "lineage": "xyz", "force": true }), state(2), "the state says \"abc\""),
+        (json!({ "lineage": "xyz", "force": true }), state(2), "the state has \"abc\""),
         (json!({}), "{".to_owned(), "cut off"),
         (json!({}), String::new(), "the state is empty"),
         (json!({}), "hello".to_owned(), "not a terraform state"),

@@ -107,7 +107,7 @@ fn piece(event: &Event, position: u64) -> Result<Piece, String> {
     let bytes =
         STANDARD.decode(data).map_err(|error| format!("an event of the log is not base64: {error}"))?;
     let Some(end) = offset.checked_add(bytes.len() as u64) else {
-        return Err("an event of the log lies beyond any log".to_owned());
+        return Err("an event of the log has an invalid offset".to_owned());
     };
     if let Some(id) = &event.id
         && id.parse() != Ok(end)

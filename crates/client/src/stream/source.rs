@@ -94,7 +94,7 @@ impl Source {
                     Err(Lost::Ended) => self.client.lost("the connection was closed"),
                     Err(Lost::Failed(error)) if error.is_timeout() => self.client.unreachable(&error),
                     // how it broke off is the transport's own business
-                    Err(Lost::Failed(_)) => self.client.lost("the connection broke off"),
+                    Err(Lost::Failed(_)) => self.client.lost("the connection was interrupted"),
                     Err(Lost::Unreadable(error)) => return Err(unexpected(&self.url, error)),
                 },
             };
@@ -123,14 +123,11 @@ impl Source {
             request = request.header(LAST_EVENT_ID, id);
         }
         let answer = tokio::time::timeout(HEAD_TIMEOUT, self.client.send(request, &self.url)).await;
-        let response = answer.unwrap_or_else(|_| Err(self.client.lost("no answer in time")))?;
+        let response = answer.unwrap_or_else(|_| Err(self.client.lost("the request timed out")))?;
         let content_type = response.headers().get(CONTENT_TYPE).and_then(|value| value.to_str().ok());
         if !content_type.is_some_and(|given| given.starts_with(EVENT_STREAM)) {
             let given = content_type.unwrap_or("nothing");
-            return Err(unexpected(
-                &self.url,
-                format_args!("it sends {given} where an event stream belongs"),
-            ));
+            return Err(unexpected(&self.url, format_args!("it sent {given} instead of an event stream")));
         }
         Ok(Connection {
             body: response.bytes_stream().boxed(),

@@ -75,7 +75,7 @@ impl Evaluator<'_, '_> {
         if hint.is_none() && self.mode == Mode::Shared {
             self.context.hide(whole);
         }
-        let unknown = format!("nothing is called {}", quoted(name));
+        let unknown = format!("unknown name {}", quoted(name));
         let (message, help) = match hint {
             Some(hint) => (unknown, hint.into()),
             // It may be a secret without its quotes.

@@ -43,7 +43,7 @@ pub(crate) fn engines<'a>(
         if let Some((_, first)) = all.get(&engine) {
             let message = format!("`engine` {} is defined twice", quoted(name));
             let issue = Issue::error(Code::Duplicate, &span, message).label("again here");
-            context.report(issue.related(first, "first here").help("put all into one"));
+            context.report(issue.related(first, "first here").help("merge the blocks"));
             continue;
         }
         all.insert(engine, (config, span));
@@ -59,7 +59,7 @@ pub(super) fn choice(fields: &Fields<'_>, context: &mut Context<'_>) -> EngineCh
         terraform: fields.optional("terraform", context).map(|Program(path): Program| -> PathBuf { path }),
     };
     if let (Some(version), Some(_)) = (fields.node("terraform_version"), fields.node("terraform")) {
-        let message = "`terraform_version` beside `terraform`: a binary has the version that it has";
+        let message = "`terraform_version` cannot be used with `terraform`, which names one binary";
         let issue = Issue::error(Code::InvalidValue, &version.span, message);
         context.report(issue.help("leave `terraform` out, and the version is found or installed"));
     }
@@ -99,10 +99,13 @@ impl FromText for Mirror {
         let url = Url::parse(text).ok().filter(|url| matches!(url.scheme(), "http" | "https"));
         let url = url.ok_or_else(|| Fault::new("not an http or https URL", HELP))?;
         if !url.username().is_empty() || url.password().is_some() {
-            return Err(Fault::new("it must not hold a user or a password: it is told in logs", HELP));
+            return Err(Fault::new(
+                "it must not contain a user or a password, because it appears in logs",
+                HELP,
+            ));
         }
         if url.query().is_some() || url.fragment().is_some() {
-            return Err(Fault::new("names of files are put behind it, so nothing may follow its path", HELP));
+            return Err(Fault::new("file names are appended to it, so nothing may follow its path", HELP));
         }
         Ok(Self(url))
     }

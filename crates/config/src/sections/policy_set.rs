@@ -55,9 +55,7 @@ pub(crate) fn policy_set(
                     };
                     let message = format!("no workspace matches {shown}");
                     let issue = Issue::warning(Code::NoEffect, span, message);
-                    context.report(
-                        issue.help("its policies are not checked for any run on account of this pattern"),
-                    );
+                    context.report(issue.help("this pattern has no effect"));
                 }
             }
             if node.items().is_some_and(<[_]>::is_empty) {
@@ -70,9 +68,9 @@ pub(crate) fn policy_set(
     };
     let time_limit = fields.optional::<Duration>("time_limit", context).unwrap_or(TIME_LIMIT);
     if let (false, Some(node)) = (TIME_LIMITS.contains(&time_limit), fields.node("time_limit")) {
-        let message = "invalid `time_limit`: one policy gets 100 ms at least, and 5 minutes at most";
+        let message = "invalid `time_limit`: it must be between 100 ms and 5 minutes";
         let issue = Issue::error(Code::InvalidValue, &node.span, message);
-        context.report(issue.help("some seconds are enough for policies that end at all"));
+        context.report(issue.help("a few seconds are enough for most policies"));
     }
     let opa = fields.optional("opa", context).map(|Program(path)| path);
     let (parameters, sensitive_parameters) = parameters(&fields, context);
@@ -128,10 +126,10 @@ fn report_missing(set: &PolicySetConfig, fields: &Fields<'_>, context: &mut Cont
     let Some(node) = fields.node(attribute) else { return };
     let message = match context.quotable(node) {
         Some(_) => format!("`{attribute}`: {} is not a directory", quoted(&folder.to_string_lossy())),
-        None => format!("`{attribute}` leads to no directory"),
+        None => format!("`{attribute}` is not a directory"),
     };
-    let help = "every run that the set applies to fails its policy check until it is there; a relative path starts at \
-                the config file's directory";
+    let help = "every run that the set applies to fails its policy check until it exists; a relative path starts at the config \
+     file's directory";
     context.report(
         Issue::warning(Code::NotADirectory, &node.span, message).label("no such directory").help(help),
     );

@@ -91,12 +91,10 @@ pub(super) fn refuse_circles(triggers: &[Trigger], context: &mut Context<'_>) {
         }
         if reached.contains(trigger.source.as_str()) {
             let (source, target) = (quoted(&trigger.source), quoted(&trigger.target));
-            let message = format!(
-                "a run of {target} after each apply of {source} would lead to itself, again and again"
-            );
-            let issue = Issue::error(Code::InvalidValue, &trigger.span, message).label("part of a circle");
-            context
-                .report(issue.help("take one of the workspaces out of the `run_triggers` that lead around"));
+            let message =
+                format!("a run of {target} after each apply of {source} would trigger itself endlessly");
+            let issue = Issue::error(Code::InvalidValue, &trigger.span, message).label("part of a cycle");
+            context.report(issue.help("remove one of the workspaces in the cycle from `run_triggers`"));
             // one place is enough to see it
             return;
         }

@@ -74,7 +74,7 @@ pub(crate) fn server<'a>(
         }
         if let Some(first) = &first {
             let issue = Issue::error(Code::Duplicate, &span, "there are two `server` blocks");
-            context.report(issue.label("again here").related(first, "first here").help("put all into one"));
+            context.report(issue.label("again here").related(first, "first here").help("merge the blocks"));
         }
         read(block, &mut settings, context);
         first.get_or_insert(span);
@@ -148,14 +148,14 @@ fn read(block: &Block<'_>, settings: &mut ServerConfig, context: &mut Context<'_
         if let (true, Some(node)) = (grace < SHORTEST_GRACE, fields.node("cancel_grace")) {
             let message = "invalid `cancel_grace`: too short for terraform to stop and write its state";
             let issue = Issue::error(Code::InvalidValue, &node.span, message);
-            context.report(issue.help("write at least \"100ms\"; some minutes are usual"));
+            context.report(issue.help("write at least \"100ms\"; a few minutes are typical"));
         }
     }
     if let (true, None, Some(node)) =
         (settings.listen.ip().is_unspecified(), fields.node("public_url"), fields.node("listen"))
     {
-        let message = "clients on other machines will be given URLs that lead to themselves";
-        let issue = Issue::warning(Code::Suspicious, &node.span, message).label("stands for every address");
+        let message = "clients on other machines will receive URLs that point to their own machine";
+        let issue = Issue::warning(Code::Suspicious, &node.span, message).label("listens on every address");
         context
             .report(issue.help("add `public_url = \"http://NAME:PORT\"`, with the name that clients know"));
     }
@@ -180,8 +180,8 @@ impl FromText for Issuer {
                 Ok(Self(text.to_owned()))
             }
             _ => Err(Fault::new(
-                "it has to begin with https://",
-                "write it as the provider's `/.well-known/openid-configuration` says it",
+                "it must begin with https://",
+                "use the `issuer` from the provider's `/.well-known/openid-configuration`",
             )),
         }
     }

@@ -19,7 +19,7 @@ const FORBIDDEN: [(&str, &str); 4] = [
     ("TF_WORKSPACE", "use the workspace setting `terraform_workspace` instead"),
     ("TF_DATA_DIR", "it moves terraform's working files out of the run's own directory"),
     ("TF_IN_AUTOMATION", "the daemon sets it"),
-    ("TF_INPUT", "the daemon sets it: nobody is there to answer a question of terraform's"),
+    ("TF_INPUT", "the daemon sets it, because a run cannot answer terraform's prompts"),
 ];
 
 /// Why no run may have an environment variable of that name, if that is so.
@@ -166,7 +166,7 @@ fn report_shared<T>(
             .label("again here")
             .related(first, "first here")
             .help(format!(
-                "keep it in `sensitive_{attribute}` if nobody may see it, or else in `{attribute}`"
+                "keep it in `sensitive_{attribute}` if it is secret, and otherwise in `{attribute}`"
             ));
         context.report(issue);
     }
@@ -181,9 +181,11 @@ fn is_name(entry: &Entry, attribute: &str, of: &str, marks: &str, context: &mut 
         let message = format!("{} can't be the name of a {of}", quoted(&entry.key));
         let issue = Issue::error(Code::InvalidValue, &entry.key_span, message);
         let marks = if marks.contains('-') { ", digits, `_` and `-`" } else { ", digits and `_`" };
-        context.report(issue.help(format!(
-            "a key in `{attribute}` begins with a letter or `_`, and goes on with letters{marks}"
-        )));
+        context.report(
+            issue.help(format!(
+                "a key in `{attribute}` begins with a letter or `_`, followed by letters{marks}"
+            )),
+        );
     }
     legal
 }
@@ -193,7 +195,7 @@ fn is_environment_name(entry: &Entry, context: &mut Context<'_>) -> bool {
     if name.is_empty() || name.contains(['=', '\0']) {
         let message = format!("{} can't be the name of an environment variable", quoted(name));
         let issue = Issue::error(Code::InvalidValue, &entry.key_span, message);
-        context.report(issue.help("a name is not empty, and holds neither `=` nor a NUL"));
+        context.report(issue.help("a name must not be empty, or contain `=` or a NUL"));
         return false;
     }
     let Some(reason) = forbidden_environment(name) else { return true };
@@ -207,7 +209,8 @@ fn environment_value(entry: &Entry, attribute: &str, context: &mut Context<'_>) 
     let node = &entry.value;
     let value = String::decode(node, &format!("{attribute}.{}", entry.key), context)?;
     if value.contains('\0') {
-        let issue = Issue::error(Code::InvalidValue, &node.span, "an environment variable can't hold a NUL");
+        let issue =
+            Issue::error(Code::InvalidValue, &node.span, "an environment variable can't contain a NUL");
         context.report(issue.help("encode the value, in base64 for instance"));
         return None;
     }
@@ -240,7 +243,7 @@ pub(crate) fn warn_about_variables_set_twice(fields: &Fields<'_>, context: &mut 
         let issue = Issue::warning(Code::Duplicate, &entry.key_span, message)
             .label("again here")
             .related(first, "first here")
-            .help("remove one of them: only one can have its way");
+            .help("remove one of them");
         context.report(issue);
     }
 }

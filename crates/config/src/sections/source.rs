@@ -88,8 +88,7 @@ fn git(
     let source = repository(&fields, context);
     let path = fields.optional("path", context).map(|InnerFolder(path)| path);
     if let (Some(node), Some(first)) = (fields.node("path"), working_directory) {
-        let issue =
-            Issue::error(Code::Duplicate, &node.span, "the folder in which terraform runs is set twice");
+        let issue = Issue::error(Code::Duplicate, &node.span, "the working directory is set twice");
         let issue = issue.label("again here").related(first, "first here");
         context.report(issue.help("keep `working_directory` of the workspace, or `path` of its source"));
     }
@@ -104,7 +103,7 @@ pub(super) fn repository(fields: &Fields<'_>, context: &mut Context<'_>) -> Opti
         && node.literal
     {
         // git gets it in a way that nobody else sees, and no log has it: the file is where it can be read
-        let message = "the URL holds a password: whoever can read this file can read it";
+        let message = "the URL contains a password, which anyone who can read this file can see";
         let span = node.span.clone();
         context.hide(&span);
         let issue = Issue::warning(Code::ExposedSecret, &span, message);

@@ -89,7 +89,7 @@ pub(crate) fn warn_without_owners(blocks: &[(&str, &Block<'_>)], context: &mut C
         Some((_, block)) if lists_nobody(block) => block.header(),
         Some(_) => return,
     };
-    let message = "nobody is an owner: failed policies can't be overridden";
+    let message = "there is no owner, so failed policies can't be overridden";
     let issue = Issue::warning(Code::NoOwner, &span, message);
     context.report(issue.help("add `team \"owners\" { members = [\"name\"] }`"));
 }

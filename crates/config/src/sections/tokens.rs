@@ -31,8 +31,7 @@ impl Tokens {
         context: &mut Context<'_>,
     ) -> Option<Vec<TokenDigest>> {
         let Holder { kind, name } = holder;
-        let help =
-            || format!("`signalbox token new {name}` makes a token and prints the line that belongs here");
+        let help = || format!("`signalbox token new {name}` creates a token and prints the line to add here");
         let OneOrMore(listed) =
             fields.required_or::<OneOrMore<TokenDigest>>("token_sha256", help, context)?;
         if let Some(node) = fields.node("token_sha256")
@@ -54,8 +53,7 @@ impl Tokens {
             } else {
                 format!("the {} {other_name} and the {kind} {name} have the same token", other.kind)
             };
-            let help =
-                format!("nobody could tell who a request comes from: give each {kind} a token of their own");
+            let help = format!("requests could not be attributed; give each {kind} a separate token");
             let issue = Issue::error(Code::Duplicate, span, message).label("again here");
             context.report(issue.related(first, "first here").help(help));
         }

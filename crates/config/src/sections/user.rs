@@ -32,7 +32,7 @@ impl FromText for Email {
             Ok(Self(text.to_lowercase()))
         } else {
             Err(Fault::new(
-                "this is not an address",
+                "this is not an email address",
                 "it looks like `ada@example.com`, with nothing around it",
             ))
         }
@@ -49,7 +49,7 @@ pub(crate) fn user(
     let span = block.header();
     if name == DAEMON {
         let message = format!("no user can be called {}", quoted(name));
-        let help = "it is the name under which signalbox itself locks a workspace: give the user another one";
+        let help = "signalbox uses this name for its own workspace locks; choose another one";
         context.report(Issue::error(Code::InvalidValue, &span, message).help(help));
     }
     hide_what_is_no_digest(block, context);
@@ -61,11 +61,12 @@ pub(crate) fn user(
     let email = fields.optional::<Email>("email", context).map(|Email(address)| address);
     if let (Some(address), Some(node)) = (&email, fields.node("email")) {
         if let Some((owner, first)) = known.emails.get(address) {
-            let message = format!("the users {} and {} have the same address", quoted(owner), quoted(name));
+            let message =
+                format!("the users {} and {} have the same email address", quoted(owner), quoted(name));
             let issue = Issue::error(Code::Duplicate, &node.span, message)
                 .label("again here")
                 .related(first, "first here")
-                .help("an invitation has to be for one person: give each an address of their own, or none");
+                .help("an invitation must identify one user; give each a separate email address, or none");
             context.report(issue);
         }
         known.emails.insert(address.clone(), (name.to_owned(), node.span.clone()));

@@ -174,7 +174,8 @@ fn access(fields: &Fields<'_>, context: &mut Context<'_>) -> IndexMap<String, Ac
     for entry in entries.iter() {
         let level = AccessLevel::decode(&entry.value, &format!("access.{}", entry.key), context);
         if entry.key == OWNERS {
-            let message = format!("the team {} may do everything without being named here", quoted(OWNERS));
+            let message =
+                format!("the team {} has every permission without being listed here", quoted(OWNERS));
             let issue = Issue::warning(Code::NoEffect, &entry.key_span, message).label("without effect");
             context.report(issue.help("remove it"));
         } else if !context.names.teams.contains_key(&entry.key) {

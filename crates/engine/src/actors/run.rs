@@ -73,7 +73,7 @@ fn words(failed: JoinError) -> String {
         Ok(panic) => {
             let text = panic.downcast_ref::<&str>().map(|text| (*text).to_owned());
             text.or_else(|| panic.downcast_ref::<String>().cloned())
-                .unwrap_or_else(|| "it panicked without a word".to_owned())
+                .unwrap_or_else(|| "it panicked without a message".to_owned())
         }
         Err(canceled) => canceled.to_string(),
     }

@@ -240,14 +240,14 @@ where
         let reason = failure.unwrap_or_default();
         let mut decision = child.intensity.on_exit(policy, Instant::now(), failure.is_some(), jitter());
         if decision == Decision::GiveUp {
-            tracing::error!(?key, %reason, "{} failed again and again, it is given up", self.name);
+            tracing::error!(?key, %reason, "{} failed repeatedly, and is not restarted", self.name);
             child.given_up = Some(reason.to_owned());
             child.intensity = Intensity::default();
             decision = Decision::Restart { after: policy.first_pause };
         }
         match decision {
             Decision::Restart { after } => {
-                tracing::error!(?key, %reason, ?after, "{} failed, it is restarted", self.name);
+                tracing::error!(?key, %reason, ?after, "{} failed, and is being restarted", self.name);
                 crate::measure::restarted(self.name);
                 let restart = (key.clone(), child.generation);
                 supervisor.send_after(after, move || {
@@ -260,7 +260,7 @@ where
                 self.by_key.remove(key);
                 Ok(())
             }
-            Decision::Escalate => Err(format!("{} failed again and again: {reason}", self.name).into()),
+            Decision::Escalate => Err(format!("{} failed repeatedly: {reason}", self.name).into()),
         }
     }
 }

@@ -230,7 +230,7 @@ impl WorkspaceState {
             let why = match entry.state {
                 State::Pending => "the workspace was removed from the configuration",
                 state if abandoned && state.waits_for_person() => {
-                    "the workspace was removed from the configuration, and nobody is left who may confirm or discard the run"
+                    "the workspace was removed from the configuration, so no user can confirm or discard the run"
                 }
                 _ => continue,
             };

@@ -209,7 +209,7 @@ impl WorkspacesState {
             let context = self.context.clone();
             tokio::spawn(async move {
                 if let Err(error) = sweep(context).await {
-                    tracing::error!(%error, "what is not kept any more can't be removed; trying again in an hour");
+                    tracing::error!(%error, "can't remove expired data; trying again in an hour");
                 }
             });
         }
@@ -236,7 +236,7 @@ impl WorkspacesState {
         match sync(&self.context).await {
             Ok(()) => self.sync_due = false,
             // what is there works on; the reconciler tries again
-            Err(error) => tracing::error!(%error, "the configuration can't be taken over yet; trying again"),
+            Err(error) => tracing::error!(%error, "the configuration can't be reloaded yet; trying again"),
         }
     }
 

@@ -104,7 +104,7 @@ impl Driver {
                     let (failures, lasts) = past.failed(Instant::now().into_std());
                     let pause = match verdict(&trouble, failures, lasts, forced) {
                         Verdict::GiveUp if self.mode == Mode::Ordinary => {
-                            tracing::error!(error = %trouble, "the run can't go on, and ends");
+                            tracing::error!(error = %trouble, "the run can't continue, and is being ended");
                             self.mode = Mode::LastResort { reason: trouble.to_string() };
                             past = Past::default();
                             continue;
@@ -114,7 +114,7 @@ impl Driver {
                         // there is no end without a record of it
                         Verdict::GiveUp => pause_after(failures),
                     };
-                    tracing::error!(error = %trouble, ?pause, "can't go on with the run; trying again");
+                    tracing::error!(error = %trouble, ?pause, "can't continue the run; trying again");
                     // whoever wakes it may have caused the failure, and must not make it spin
                     sleep(LEAST_PAUSE).await;
                     tokio::select! {
@@ -179,7 +179,7 @@ impl Driver {
                 }
             }
             Mode::LastResort { reason } => {
-                Some(Err(format!("signalbox could not go on with this run: {reason}")))
+                Some(Err(format!("signalbox could not continue this run: {reason}")))
             }
         };
         let Some(answer) = answer else {
@@ -245,7 +245,8 @@ impl Driver {
             Err(error) if last_resort => {
                 if wish == Execution::ForceCanceling {
                     let destroyed = self.context.executor.destroy(&directory).await;
-                    let _ = destroyed.inspect_err(|error| tracing::error!(%error, "it can't be ended"));
+                    let _ =
+                        destroyed.inspect_err(|error| tracing::error!(%error, "can't kill the execution"));
                 }
                 Ended::Unknown(error.to_string())
             }
@@ -273,7 +274,7 @@ impl Driver {
             Ok(Delivery::Accepted) => {}
             Ok(Delivery::NotRunning) => return Ok(()),
             Err(error) if forced && killed_at.elapsed() >= ANSWER_PATIENCE => {
-                tracing::warn!(%error, "the executor does not take the kill, and is killed itself");
+                tracing::warn!(%error, "the executor did not accept the kill request, and is being killed");
                 return executor.destroy(directory).await;
             }
             Err(error) => return Err(error),
@@ -290,7 +291,7 @@ impl Driver {
             over = executor.wait(directory) => drop(over?),
             () = self.wake.notified() => {}
             () = gives_up => {
-                tracing::warn!("the executor has not ended although it was told to, and is killed itself");
+                tracing::warn!("the executor did not exit after the kill request, and is being killed");
                 executor.destroy(directory).await?;
             }
         }
@@ -355,7 +356,7 @@ impl Driver {
             match &self.mode {
                 // an apply that was never started has no end of its own that could decide
                 Mode::LastResort { reason } if stage != Stage::Apply || ended.never_ran() => {
-                    Ok(stage::failed(stage, format!("signalbox could not go on with this run: {reason}")))
+                    Ok(stage::failed(stage, format!("signalbox could not continue this run: {reason}")))
                 }
                 _ => stage::conclude(context, run, job, ended).await,
             }
@@ -389,7 +390,7 @@ impl Driver {
             }
             // it stays where it is
             Err(error) => {
-                tracing::error!(%error, "the log of the stage can't be kept");
+                tracing::error!(%error, "the log of the stage can't be stored");
                 None
             }
             Ok(log) => log,
@@ -418,7 +419,7 @@ impl Driver {
             Ok(settled) => Ok(settled?),
             Err(_) if forced => Ok(executor.destroy(directory).await?),
             Err(_) => {
-                Err(StageError::NotNow("its result is there, and its executor has not ended".to_owned())
+                Err(StageError::NotNow("its result exists, but its executor has not exited".to_owned())
                     .into())
             }
         }

@@ -91,10 +91,10 @@ impl Actor for FollowUp {
         }
         // what can't be done now is done at the next look
         if let Err(error) = state.read_journal().await {
-            tracing::error!(%error, "what follows from runs can't be done; trying again");
+            tracing::error!(%error, "can't process run triggers and notifications; trying again");
         }
         if let Err(error) = state.send_due(&myself).await {
-            tracing::error!(%error, "messages can't be read; trying again");
+            tracing::error!(%error, "can't read pending notifications; trying again");
         }
         Ok(())
     }
@@ -136,7 +136,7 @@ impl FollowUpState {
                     Err(error) if error.can_pass() && !self.has_waited(entry) => return Err(error),
                     // one run that nobody can read must not keep others from what follows from them
                     Err(error) => {
-                        tracing::error!(run = %entry.run, %error, "what follows from this run is left out");
+                        tracing::error!(run = %entry.run, %error, "skipping the triggers and notifications of this run");
                     }
                 }
             }
@@ -180,7 +180,7 @@ impl FollowUpState {
             tokio::spawn(async move {
                 let id = delivery.id.clone();
                 if let Err(error) = deliver(&context, delivery).await {
-                    tracing::error!(%error, "what came of a message can't be written down; it is sent again");
+                    tracing::error!(%error, "can't record a notification's delivery; it will be sent again");
                 }
                 let _ = myself.send_message(FollowUpMessage::Sent(id));
             });
@@ -211,7 +211,7 @@ async fn deliver(context: &Context, delivery: Delivery) -> Result<(), store::Err
     let pause = FIRST_PAUSE * (1 << attempts.min(16));
     if !answer.successful {
         let (why, code) = (&answer.body, answer.code);
-        tracing::warn!(notification = %notification.id, ?code, %why, is_over, "a message was not taken");
+        tracing::warn!(notification = %notification.id, ?code, %why, is_over, "a notification was not accepted");
     }
     let due_at = (!is_over).then(|| context.now().checked_add(pause).unwrap_or(jiff::Timestamp::MAX));
     let due_at = due_at.map(|at| answer.retry_at().map_or(at, |asked| asked.max(at)));

@@ -49,7 +49,7 @@ impl LogWatch {
     /// Has to be called within a runtime.
     pub(crate) fn new() -> Self {
         Self::with_events(POLL).unwrap_or_else(|error| {
-            tracing::warn!(%error, "inotify can't be used: whoever follows a log sees it grow once a second");
+            tracing::warn!(%error, "inotify is unavailable; followed logs are polled once a second");
             Self::without_events(POLL)
         })
     }
@@ -97,9 +97,9 @@ async fn read_events(ready: AsyncFd<OwnedFd>, events: Arc<Events>) {
         match ready.readable().await {
             Ok(mut guard) => match events.read() {
                 Ok(()) => guard.clear_ready(),
-                Err(error) => return tracing::warn!(%error, "events of logs can't be read any more"),
+                Err(error) => return tracing::warn!(%error, "can't read log change events"),
             },
-            Err(error) => return tracing::warn!(%error, "events of logs can't be waited for any more"),
+            Err(error) => return tracing::warn!(%error, "can't wait for log change events"),
         }
         tokio::time::sleep(REST).await;
     }
@@ -129,8 +129,7 @@ impl Events {
                     let directory = directory.display();
                     tracing::warn!(
                         %directory, %error,
-                        "logs can't be watched: whoever follows one sees it grow once a second \
-                         (is fs.inotify.max_user_watches too low?)"
+                        "logs can't be watched, and are polled once a second; check fs.inotify.max_user_watches"
                     );
                 });
                 None

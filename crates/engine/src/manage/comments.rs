@@ -20,7 +20,7 @@ impl Engine {
         const BODY: &str = "/data/attributes/body";
         check_text(BODY, &body)?;
         if body.trim().is_empty() {
-            return Err(Refusal::Invalid { pointer: BODY, detail: "a comment says something".to_owned() });
+            return Err(Refusal::Invalid { pointer: BODY, detail: "a comment must not be empty".to_owned() });
         }
         let comment = Comment { by: who.to_owned(), body };
         self.keep(Object::new(workspace.organization, run.id, None, comment, self.now())).await

@@ -47,11 +47,11 @@ use crate::{Engine, Refusal};
 pub fn check_name(name: &str, most: usize) -> Result<(), Refusal> {
     let is_fit = |char: char| char.is_ascii_alphanumeric() || char == '-' || char == '_';
     let detail = if name.is_empty() {
-        "a name is needed".to_owned()
+        "a name is required".to_owned()
     } else if !name.chars().all(is_fit) {
         format!("{name:?} is not a name: it may have letters, digits, - and _")
     } else if name.len() > most {
-        format!("the name has {} characters, and may have {most}", name.len())
+        format!("the name has {} characters, and the limit is {most}", name.len())
     } else {
         return Ok(());
     };

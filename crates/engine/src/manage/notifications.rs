@@ -66,7 +66,7 @@ impl Engine {
         change: NotificationChange,
     ) -> Result<Object<Notification>, Refusal> {
         let destination = change.destination.ok_or_else(|| {
-            invalid("/data/attributes/destination-type", "a destination is needed: generic or slack")
+            invalid("/data/attributes/destination-type", "a destination is required: generic or slack")
         })?;
         let url = change.url.clone().unwrap_or_default();
         let name = name(change.name.as_deref().unwrap_or_default())?;
@@ -99,7 +99,7 @@ impl Engine {
         if change.destination.is_some_and(|destination| destination != data.destination) {
             return Err(invalid(
                 "/data/attributes/destination-type",
-                "it is fixed: make another notification",
+                "it cannot be changed; create another notification",
             ));
         }
         let name = name(change.name.as_deref().unwrap_or(notification.name()))?;
@@ -149,10 +149,10 @@ impl Engine {
         self.context.store.delivered(delivery).await?;
         let what = match code {
             _ if successful => return Ok(()),
-            Some(code) => format!("it answered with the status {code}"),
-            None => format!("it did not answer: {words}"),
+            Some(code) => format!("it responded with the status {code}"),
+            None => format!("it did not respond: {words}"),
         };
-        Err(Refusal::Undeliverable(format!("the address does not take messages: {what}")))
+        Err(Refusal::Undeliverable(format!("the URL did not accept the test message: {what}")))
     }
 }
 

@@ -103,7 +103,7 @@ impl Engine {
         self.refuse_file_managed(id)?;
         let refused = |detail: String| Refusal::Invalid { pointer: "", detail };
         if id == project.organization.default_project() {
-            let why = "the default project can't be deleted: it takes the workspaces that name no other";
+            let why = "the default project can't be deleted; it holds the workspaces that have no other";
             return Err(refused(why.to_owned()));
         }
         self.context.store.remove_project(id).await.map_err(|error| match error {

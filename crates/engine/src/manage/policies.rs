@@ -17,7 +17,7 @@ impl Engine {
     /// Of the store.
     pub async fn set_policy_code(&self, policy: &Object<Policy>, code: Vec<u8>) -> Result<(), Refusal> {
         if std::str::from_utf8(&code).is_err() {
-            return Err(Refusal::Invalid { pointer: "", detail: "a policy is a text in UTF-8".to_owned() });
+            return Err(Refusal::Invalid { pointer: "", detail: "a policy must be UTF-8 text".to_owned() });
         }
         let digest = self.context.store.blobs().put_bytes(code).await?.digest;
         let change = move |object: &mut Object<Policy>| {
@@ -48,7 +48,7 @@ impl Engine {
                 if policy.data.kind != set.data.kind {
                     let (is, wanted) = (policy.data.kind.as_str(), set.data.kind.as_str());
                     let detail = format!(
-                        "the policy {} is one of {is}, and the set takes those of {wanted}",
+                        "the policy {} is of the kind {is}, and the set needs the kind {wanted}",
                         policy.name()
                     );
                     return Err(Refusal::Invalid { pointer: "/data", detail });
@@ -100,7 +100,7 @@ impl Engine {
             if *object.data.content.get_or_insert(digest) == digest {
                 Ok(())
             } else {
-                Err(Refusal::Conflict("this version has come already: announce another".to_owned()))
+                Err(Refusal::Conflict("this version was already uploaded; create another".to_owned()))
             }
         };
         self.alter(version.id, fill).await?;
@@ -124,6 +124,6 @@ pub fn enforcement_level(kind: PolicyKind, word: &str) -> Result<&'static str, S
         ("advisory", _) => Ok("advisory"),
         ("soft-mandatory", _) | ("mandatory", PolicyKind::Opa) => Ok("soft-mandatory"),
         ("hard-mandatory", _) => Ok("hard-mandatory"),
-        _ => Err(format!("{word:.40?} is none of advisory, soft-mandatory, hard-mandatory")),
+        _ => Err(format!("{word:.40?} is not one of advisory, soft-mandatory, hard-mandatory")),
     }
 }

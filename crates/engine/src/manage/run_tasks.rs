@@ -146,7 +146,7 @@ impl Engine {
         if answer.successful {
             return Ok(());
         }
-        let detail = format!("nobody takes questions there: {}", run_tasks::refusal(&answer));
+        let detail = format!("the URL did not accept the test request: {}", run_tasks::refusal(&answer));
         Err(Refusal::Invalid { pointer: "/data/attributes/url", detail })
     }
 
@@ -204,7 +204,7 @@ impl Engine {
         let change = move |object: &mut Object<TaskResult>| {
             let result = &mut object.data;
             if result.status.is_final() {
-                let why = format!("this was answered already: {}", result.status.as_str());
+                let why = format!("this task already has a result: {}", result.status.as_str());
                 return Err(Refusal::Conflict(why));
             }
             result.status = answer.status;

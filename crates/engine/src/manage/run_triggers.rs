@@ -31,7 +31,7 @@ impl Engine {
             return Err(Refusal::not_found(source.id.described()));
         }
         if self.triggers(workspace.id, source.id).await? {
-            let why = "would trigger itself in the end, again and again";
+            let why = "would trigger itself endlessly";
             return Err(invalid(format!(
                 "with runs of {} the workspace {} {why}",
                 source.name, workspace.name
@@ -40,7 +40,7 @@ impl Engine {
         let known: Vec<Object<RunTrigger>> =
             self.context.store.all_matching(&ObjectFilter::within(workspace.id)).await?;
         if known.len() >= MOST {
-            return Err(invalid(format!("the workspace has {MOST} run triggers, and may have no more")));
+            return Err(invalid(format!("the workspace has reached the limit of {MOST} run triggers")));
         }
         let (name, data) = (Some(source.id.to_string()), RunTrigger { source: source.id });
         let new = Object::new(workspace.organization, workspace.id, name, data, self.now());

@@ -25,13 +25,13 @@ fn mistaken(value: &str) -> Option<&'static str> {
     let value = value.trim();
     let is_public = ["ssh-", "ecdsa-sha2-", "sk-", "-----BEGIN PUBLIC", "---- BEGIN SSH2 PUBLIC"];
     if value.is_empty() {
-        Some("a private key is needed, as ssh-keygen writes it")
+        Some("a private key in the format of ssh-keygen is required")
     } else if is_public.iter().any(|beginning| value.starts_with(beginning)) {
-        Some("this is a public key: the private one is needed, which is in the file without .pub")
+        Some("this is a public key; use the private key, which is in the file without .pub")
     } else if !value.contains('\n') && (value.starts_with(['/', '~']) || value.starts_with("./")) {
-        Some("this is the path of a file: its content is needed")
+        Some("this is a file path; use the file's content")
     } else if value.contains("ENCRYPTED") {
-        Some("this key has a passphrase, which no run could give: make one without (ssh-keygen -N \"\")")
+        Some("this key has a passphrase, which runs cannot enter; create one without (ssh-keygen -N \"\")")
     } else {
         None
     }
@@ -79,7 +79,7 @@ impl Engine {
             return self.discard::<SshKey>(key.id).await;
         }
         let names = text::listed(&users, "and");
-        Err(Refusal::Conflict(format!("the key is used by {names}: take it from them first")))
+        Err(Refusal::Conflict(format!("the key is used by {names}; unassign it first")))
     }
 }
 

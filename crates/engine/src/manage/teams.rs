@@ -43,7 +43,7 @@ impl Engine {
         let place = format!("organization {}", directory.organization_name(organization));
         Err(Refusal::Forbidden {
             place,
-            takes: "all the rights of the team: nobody gives what they don't have".to_owned(),
+            takes: "every permission of the team: users can grant only permissions that they hold".to_owned(),
         })
     }
 
@@ -95,7 +95,7 @@ impl Engine {
         self.team_not_in_file(team)?;
         let is_owners = team.name == config::OWNERS;
         if is_owners && name != team.name {
-            let detail = "the owners keep their name".to_owned();
+            let detail = "the owners team can't be renamed".to_owned();
             return Err(Refusal::Invalid { pointer: "/data/attributes/name", detail });
         }
         check_team_name(&name)?;
@@ -117,9 +117,7 @@ impl Engine {
     pub async fn delete_team(&self, who: &str, team: &KnownTeam) -> Result<(), Refusal> {
         self.team_not_in_file(team)?;
         if team.name == config::OWNERS {
-            return Err(Refusal::Conflict(
-                "an organization has owners: their team can't be deleted".to_owned(),
-            ));
+            return Err(Refusal::Conflict("the owners team can't be deleted".to_owned()));
         }
         self.has_all(who, team.organization, team.rights)?;
         self.discard::<Team>(team.id).await
@@ -144,7 +142,7 @@ impl Engine {
                 directory.members_of(team).into_iter().filter(|member| !handles.contains(member)).count();
             if team.name == config::OWNERS && left == 0 {
                 return Err(Refusal::Conflict(
-                    "somebody has to own the organization: add another owner first".to_owned(),
+                    "the organization needs an owner; add another one first".to_owned(),
                 ));
             }
         } else {
@@ -176,10 +174,10 @@ impl Engine {
             Err(Refusal::Invalid { pointer: "/data/attributes/email", detail: detail.to_owned() })
         };
         if directory.members(organization).contains(&name) {
-            return invalid("Email has already been taken: they belong to the organization");
+            return invalid("Email has already been taken: the user belongs to the organization");
         }
         if name == handle && !handle.contains('@') {
-            return invalid("this is neither an address nor the name of a user");
+            return invalid("this is neither an email address nor a user name");
         }
         let new = Object::new(organization, organization, Some(handle), Membership {}, self.now());
         self.keep(new).await.map(drop)
@@ -198,7 +196,8 @@ impl Engine {
         let directory = self.directory();
         if organization == OrganizationId::OF_FILE && self.config().users.contains_key(handle) {
             let file = self.config().file.display().to_string();
-            let detail = format!("the user {handle} is in the config file: take them out of it, at {file}");
+            let detail =
+                format!("the user {handle} is defined in the config file; remove them there, at {file}");
             return Err(Refusal::Invalid { pointer: "", detail });
         }
         for team in directory.teams_in(organization) {
@@ -219,7 +218,9 @@ impl Engine {
         if own.contains(given) {
             return Ok(());
         }
-        let takes = "all the rights that the team would get: nobody gives what they don't have".to_owned();
+        let takes =
+            "every permission that the team would get: users can grant only permissions that they hold"
+                .to_owned();
         Err(Refusal::Forbidden { place: place.to_owned(), takes })
     }
 }

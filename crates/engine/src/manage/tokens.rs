@@ -46,7 +46,7 @@ impl Engine {
     ) -> Result<(Object<Token>, String), Refusal> {
         let now = self.now();
         if request.expires_at.is_some_and(|at| at <= now) {
-            let detail = "this moment is over: the token would let nobody in".to_owned();
+            let detail = "this time is in the past, so the token would never be valid".to_owned();
             return Err(Refusal::Invalid { pointer: "/data/attributes/expired-at", detail });
         }
         let (organization, parent) = match whose {
@@ -63,7 +63,7 @@ impl Engine {
             }
             Who::User(_) => (OrganizationId::OF_FILE, Token::USERS.to_owned()),
             Who::Run(_) | Who::Task(..) => {
-                return Err(Refusal::not_found("an account that tokens can be made for".to_owned()));
+                return Err(Refusal::not_found("an account that can have tokens".to_owned()));
             }
         };
         let secret = new_token().map_err(Refusal::Conflict)?;
@@ -79,7 +79,7 @@ impl Engine {
         for old in before {
             self.discard::<Token>(old.id).await?;
         }
-        tracing::info!(of = %made.data.who, by, "a token was made");
+        tracing::info!(of = %made.data.who, by, "a token was created");
         Ok((made, secret))
     }
 

@@ -92,10 +92,10 @@ fn check(variable: &Variable, value: &str) -> Result<(), Refusal> {
             .map_err(|why| invalid("/data/attributes/value", format!("the value of {key} {why}"))),
         VariableCategory::Terraform => Ok(()),
         VariableCategory::Env if key.contains(['=', '\0']) => {
-            Err(invalid(KEY, "the name of an environment variable holds neither = nor a NUL"))
+            Err(invalid(KEY, "the name of an environment variable must not contain = or a NUL"))
         }
         VariableCategory::Env if value.contains('\0') => {
-            Err(invalid("/data/attributes/value", "an environment variable can't hold a NUL"))
+            Err(invalid("/data/attributes/value", "an environment variable can't contain a NUL"))
         }
         VariableCategory::Env => match config::forbidden_environment(key) {
             Some(why) => Err(invalid(KEY, format!("{key} can't be set for a run: {why}"))),
@@ -214,9 +214,7 @@ impl Engine {
         let changed = self.changed(Some(&before), change).await?;
         let change = move |object: &mut Object<Variable>| {
             if object.data != before {
-                return Err(Refusal::Conflict(
-                    "somebody else changed the variable meanwhile: try again".to_owned(),
-                ));
+                return Err(Refusal::Conflict("another request changed the variable; try again".to_owned()));
             }
             (object.name, object.data) = (Some(changed.object_name()), changed);
             Ok(())
@@ -232,7 +230,7 @@ impl Engine {
         };
         let was_sensitive = before.is_some_and(Variable::is_sensitive);
         if was_sensitive && change.sensitive == Some(false) {
-            let why = "a sensitive variable stays sensitive: delete it and make it anew";
+            let why = "a sensitive variable stays sensitive; delete it and create it again";
             return Err(invalid("/data/attributes/sensitive", why));
         }
         let is_sensitive = was_sensitive || change.sensitive.unwrap_or_default();

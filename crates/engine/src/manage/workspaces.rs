@@ -34,7 +34,8 @@ fn refuse_apply(workspace: &Workspace, run: &Run) -> Result<(), Refusal> {
     if run.state.stage() != Stage::Apply {
         return Ok(());
     }
-    let why = format!("run {} of workspace {} is being applied: wait for its end", run.id, workspace.name);
+    let why =
+        format!("run {} of workspace {} is being applied; wait for it to finish", run.id, workspace.name);
     Err(Refusal::Conflict(why))
 }
 
@@ -153,7 +154,7 @@ impl Engine {
             None => file.to_string(),
         };
         let detail = format!(
-            "the workspace {} is kept in the config file: change it there, at {place}",
+            "the workspace {} is defined in the config file: change it there, at {place}",
             workspace.name
         );
         Err(Refusal::Invalid { pointer: "", detail })
@@ -179,12 +180,12 @@ impl Engine {
     async fn refuse_unless_empty(&self, workspace: &Workspace) -> Result<(), Refusal> {
         let store = &self.context.store;
         if workspace.lock.is_some() || !store.queue(workspace.id).await?.is_empty() {
-            return Err(Refusal::Conflict("the workspace is locked, or a run of it is not over".to_owned()));
+            return Err(Refusal::Conflict("the workspace is locked, or has an unfinished run".to_owned()));
         }
         if let Some(StateKeeper::Backend(kind)) = &workspace.state_keeper {
             return Err(Refusal::Conflict(format!(
-                "it is not safe to delete the workspace: the backend {kind:?} of its configuration keeps its state, so \
-                 that nobody here knows whether it still manages resources"
+                "it is not safe to delete the workspace: its backend {kind:?} stores its state, so Signalbox cannot \
+                 tell whether it still manages resources"
             )));
         }
         let Some(state) = store.current_state(workspace.id).await? else { return Ok(()) };
@@ -258,7 +259,8 @@ impl Engine {
             }
             Ok(())
         };
-        let late = || Refusal::Conflict("its runs were canceled, and are not over yet: try again".to_owned());
+        let late =
+            || Refusal::Conflict("its runs were canceled, and have not finished yet; try again".to_owned());
         tokio::time::timeout(PATIENCE, over).await.map_err(|_| late())?
     }
 

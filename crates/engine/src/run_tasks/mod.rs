@@ -182,7 +182,7 @@ async fn ask(
     let now = context.now();
     let why = (!answer.successful).then(|| refusal(&answer));
     if let Some(why) = &why {
-        tracing::warn!(task = %result.data.task_name, %why, "a run task did not take the question");
+        tracing::warn!(task = %result.data.task_name, %why, "a run task did not accept the request");
     }
     let change = move |object: &mut Object<TaskResult>| {
         let result = &mut object.data;
@@ -207,7 +207,7 @@ async fn give_up(context: &Context, result: &Object<TaskResult>) -> Result<(), s
     let now = context.now();
     let change = |object: &mut Object<TaskResult>| {
         if !object.data.status.is_final() {
-            let words = format!("it said nothing for {} minutes", look::PATIENCE.as_mins());
+            let words = format!("it sent no result for {} minutes", look::PATIENCE.as_mins());
             (object.data.status, object.data.message) = (TaskStatus::Errored, words);
         }
         Ok::<_, store::Error>(())

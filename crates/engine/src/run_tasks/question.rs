@@ -20,7 +20,7 @@ pub(crate) fn trial() -> Value {
         "is_speculative": false,
         "organization_name": "test-org",
         "run_id": "run-test",
-        "run_message": "Whether there is anybody at this address",
+        "run_message": "Verification of the run task",
         "task_result_id": "taskrs-test",
         "task_result_enforcement_level": "test",
         "workspace_name": "test-workspace",
@@ -92,7 +92,7 @@ pub(crate) async fn send(context: &Context, url: &str, key: &str, question: &Val
 /// Why a question was not taken, in words.
 pub(crate) fn refusal(answer: &Answer) -> String {
     match answer.code {
-        Some(code) => format!("it answered with the status {code}, and 200 was waited for"),
+        Some(code) => format!("it responded with the status {code} instead of 200"),
         None => format!("it can't be reached: {}", answer.body),
     }
 }

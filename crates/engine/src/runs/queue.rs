@@ -121,7 +121,7 @@ impl Context {
             other => Refusal::Failed(other),
         })?;
         if let Err(error) = run_tasks::settle(self, &run, workspace).await {
-            tracing::warn!(%error, "whom a run asks can't be settled yet; it is when it comes to that");
+            tracing::warn!(%error, "can't record the run's tasks yet; they are recorded when the first one is due");
         }
         tracing::info!(run = %run.id, workspace = %workspace.name, by = asked.by, "queued");
         Ok(run)
@@ -154,7 +154,7 @@ impl Context {
     ) -> Result<(), Refusal> {
         if self.execution_mode(workspace, settings) == ExecutionMode::Local {
             let detail = format!(
-                "workspace {} has the execution mode local: its runs are carried out where people call terraform",
+                "workspace {} has the execution mode local, so terraform runs on the user's machine",
                 workspace.name
             );
             return Err(Refusal::Invalid { pointer: "/data/relationships/workspace", detail });
@@ -166,8 +166,8 @@ impl Context {
         }
         if request.destroy && !request.plan_only && settings.auto_apply && request.relies_on_auto_apply {
             let detail = format!(
-                "a destroy waits for a person, and with backend \"remote\" terraform asks nobody in a workspace with auto-apply: use \
-                 a cloud block, or signalbox run start {} --destroy",
+                "a destroy needs confirmation, but with backend \"remote\" terraform does not prompt in a workspace \
+                 with auto-apply; use a cloud block, or signalbox run start {} --destroy",
                 workspace.name
             );
             return Err(Refusal::Invalid { pointer: "/data/attributes/is-destroy", detail });
@@ -189,9 +189,9 @@ impl Context {
         let Some(before) = before.filter(|_| is_new) else { return Ok(()) };
         let name = &workspace.name;
         Err(Refusal::Conflict(format!(
-            "the workspace {before} was made of this source, and is in the config file no more: {name} has no state, and would make \
-             everything a second time. If it is the same workspace, write `renamed_from = \"{before}\"` into the block of {name}; if \
-             not, start the run with --allow-new-state"
+            "the workspace {before} used this source, and is no longer in the config file: {name} has no state, and \
+             would create everything a second time. If it is the same workspace, add `renamed_from = \"{before}\"` \
+             to the block of {name}; if not, start the run with --allow-new-state"
         )))
     }
 

@@ -46,7 +46,7 @@ pub(crate) fn check_text(pointer: &'static str, text: &str) -> Result<(), Refusa
     match text.len() {
         0..=MAX_TEXT => Ok(()),
         length => {
-            let detail = format!("it has {length} bytes: at most {MAX_TEXT} are kept");
+            let detail = format!("it has {length} bytes, and the limit is {MAX_TEXT}");
             Err(Refusal::Invalid { pointer, detail })
         }
     }
@@ -86,17 +86,17 @@ impl RunRequest {
             return invalid("/data/attributes/auto-apply", "a plan-only run is never applied");
         }
         if self.terraform_version.is_some() && !self.plan_only {
-            let why = "what is applied is planned by the terraform of the workspace: another version is for plan-only runs";
+            let why = "a run that can be applied uses the workspace's terraform version; only plan-only runs can choose another";
             return invalid("/data/attributes/terraform-version", why);
         }
         if self.save_plan && self.plan_only {
             return invalid(
                 "/data/attributes/save-plan",
-                "a plan-only run is never applied: its plan is not saved for that",
+                "a plan-only run is never applied, so its plan can't be saved",
             );
         }
         if self.save_plan && self.auto_apply == Some(true) {
-            return invalid("/data/attributes/auto-apply", "a saved plan is applied when somebody says so");
+            return invalid("/data/attributes/auto-apply", "a saved plan is applied only after confirmation");
         }
         if self.plan_only && self.allow_empty_apply {
             return invalid("/data/attributes/allow-empty-apply", "a plan-only run is never applied");

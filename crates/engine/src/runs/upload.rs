@@ -35,8 +35,8 @@ impl Engine {
             return Err(Refusal::Invalid {
                 pointer: "/data/attributes/speculative",
                 detail: format!(
-                    "workspace {} applies the configuration of its source and no other: `terraform plan` works with an uploaded \
-                     one; to apply, bring the change there and start a run",
+                    "workspace {} applies only the configuration of its source. `terraform plan` works with an \
+                     upload; to apply, change the source and start a run",
                     found.name
                 ),
             });
@@ -65,7 +65,7 @@ impl Engine {
     ) -> Result<(), Refusal> {
         let store = &self.context.store;
         if let ConfigurationStatus::Errored { message } = &version.status {
-            return Err(Refusal::Conflict(format!("{message}: announce the configuration again")));
+            return Err(Refusal::Conflict(format!("{message}; create a new configuration version")));
         }
         let missing = || Refusal::not_found(version.id.described());
         let user = version.created_by.as_deref().ok_or_else(missing)?;
@@ -129,7 +129,7 @@ impl Engine {
         };
         let examined = tokio::task::spawn_blocking(examine).await;
         examined.map_err(|error| {
-            Refusal::Failed(store::Error::file("the configuration that was sent", &io::Error::other(error)))
+            Refusal::Failed(store::Error::file("the uploaded configuration", &io::Error::other(error)))
         })
     }
 }

@@ -106,8 +106,8 @@ pub(super) async fn give_up(
         return Ok(conclusion(context, run, ended, Some(words)).await);
     }
     let words = format!(
-        "what the apply left could not be taken back ({why}): it stays in {}; bring the state with signalbox state push, \
-         then unlock the workspace",
+        "the apply's state could not be stored ({why}), and remains in {}; upload it with signalbox state push, then \
+         unlock the workspace",
         run_dir.work().display()
     );
     Ok(conclusion(context, run, ended, Some(words)).await)
@@ -150,7 +150,7 @@ async fn conclusion(context: &Context, run: &Run, ended: &Ended, trouble: Option
 async fn take_out_of_service(context: &Context, run: &Run, run_dir: &RunDir) -> Result<(), StageError> {
     run_dir.keep_work().map_err(|error| StageError::file("write to", run_dir.root(), &error))?;
     let reason = format!(
-        "the state that {} left is not where it belongs, or does not know all that it made: see its error",
+        "the state of {} was not stored, or lacks resources that it created; see the run's error",
         run.id
     );
     let lock = Lock { by: Lock::DAEMON.to_owned(), reason, at: context.now() };

@@ -163,11 +163,8 @@ fn spec(context: &Context, run: &Run, identity: Vec<Issued>, work: Work) -> JobS
 }
 
 pub(crate) fn settings_of(context: &Context, run: &Run) -> Result<Settings, StageError> {
-    settings::of_run(context.store.blobs(), &RunDir::new(&context.data_dir, run.id))?.ok_or_else(|| {
-        StageError::Impossible(
-            "the settings that the run was queued with are gone: queue it again".to_owned(),
-        )
-    })
+    settings::of_run(context.store.blobs(), &RunDir::new(&context.data_dir, run.id))?
+        .ok_or_else(|| StageError::Impossible("the run's settings are missing; queue it again".to_owned()))
 }
 
 /// Also creates the run's API token.

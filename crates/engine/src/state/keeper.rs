@@ -133,7 +133,7 @@ async fn keep(context: &Context, run: &Run, path: &Path, place: Place<'_>) -> Re
         Ok(Found::Nothing) => return Ok(Kept::Nothing),
         Ok(Found::Other(_)) => {
             return Ok(Kept::Trouble(format!(
-                "{} is not a regular file, and was not taken",
+                "{} is not a regular file, and was not stored",
                 stays.display()
             )));
         }
@@ -160,13 +160,13 @@ async fn keep(context: &Context, run: &Run, path: &Path, place: Place<'_>) -> Re
     };
     if let Place::Elsewhere(place) = place {
         return Ok(Kept::Trouble(format!(
-            "terraform could not write the state {place} and left it as {name}: it is kept as blob {}, and as {}; \
-             bring it there with terraform state push, then unlock the workspace",
+            "terraform could not write the state {place} and left it as {name}; it is saved as blob {}, and as {}. \
+             Upload it with terraform state push, then unlock the workspace",
             blob.digest,
             stays.display()
         )));
     }
-    let kept_as = format!("its bytes are kept as blob {}", blob.digest);
+    let kept_as = format!("its content is saved as blob {}", blob.digest);
     let meta = match meta {
         Ok(meta) => meta,
         Err(error) => return Ok(Kept::Trouble(format!("{name} can't be read ({error}); {kept_as}"))),
@@ -180,8 +180,8 @@ async fn keep(context: &Context, run: &Run, path: &Path, place: Place<'_>) -> Re
         return Ok(match of(known) {
             Kept::Unchanged if current.is_some_and(|current| current.digest != blob.digest) => {
                 Kept::Trouble(format!(
-                    "{name} is not the state that terraform was given, nor one that follows it, but one of before: what was \
-                     done since is in the current state alone; look what was changed, then unlock the workspace"
+                    "{name} is older than the state that terraform was given, so later changes are only in the \
+                     current state; check the resources, then unlock the workspace"
                 ))
             }
             found => found,
@@ -201,7 +201,7 @@ async fn keep(context: &Context, run: &Run, path: &Path, place: Place<'_>) -> Re
     match context.store.add_state_version(new).await {
         Ok(version) => Ok(of(version)),
         Err(AddStateError::Conflict(conflict)) => {
-            Ok(Kept::Trouble(format!("{name} was not taken as a new state version: {conflict}; {kept_as}")))
+            Ok(Kept::Trouble(format!("{name} was not stored as a new state version: {conflict}; {kept_as}")))
         }
         Err(AddStateError::Store(error)) if error.can_pass() => Err(error.into()),
         Err(AddStateError::Store(error)) => Ok(Kept::Trouble(format!(

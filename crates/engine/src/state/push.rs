@@ -51,8 +51,8 @@ impl Engine {
         };
         match keeper {
             Some(StateKeeper::Backend(kind)) => Err(Refusal::Conflict(format!(
-                "the state of this workspace is kept by the backend {kind:?} that its configuration names: bring it there, with \
-                 terraform state push where terraform is initialised with it"
+                "the state of this workspace is stored in its backend {kind:?}; use terraform state push in a \
+                 directory that is initialized with it"
             ))),
             Some(StateKeeper::Daemon) | None => Ok(()),
         }
@@ -137,7 +137,7 @@ impl Engine {
         let user = &upload.created_by;
         self.workspace_for(user, upload.workspace, Action::WriteState).await?;
         if let Some(announced) = upload.md5.as_ref().filter(|announced| *announced != md5) {
-            let detail = format!("the bytes have MD5 {md5}, and {announced} was announced");
+            let detail = format!("the content has MD5 {md5}, but {announced} was declared");
             return Err(Refusal::Invalid { pointer: "", detail });
         }
         let at = At { state: "", lineage: "" };
@@ -211,7 +211,7 @@ impl Engine {
     ) -> Result<(StateMeta, PutBlob), Refusal> {
         let invalid = |pointer, detail: String| Refusal::Invalid { pointer, detail };
         let read = tokio::task::spawn_blocking(move || {
-            let meta = check_state(&state, Path::new("the state that was sent"));
+            let meta = check_state(&state, Path::new("the uploaded state"));
             (meta, state)
         });
         let (meta, state) = read.await.map_err(|error| failed(&std::io::Error::other(error)))?;
@@ -220,10 +220,7 @@ impl Engine {
             ReadStateError::Store(error) => Refusal::Failed(error),
         })?;
         if let Some(lineage) = lineage.filter(|lineage| !lineage.is_empty() && *lineage != meta.lineage) {
-            return Err(invalid(
-                at.lineage,
-                format!("is {lineage:?}, and the state says {:?}", meta.lineage),
-            ));
+            return Err(invalid(at.lineage, format!("is {lineage:?}, but the state has {:?}", meta.lineage)));
         }
         let (meta, state) = match serial.of(&meta) {
             serial if serial == meta.serial => (meta, state),
@@ -275,7 +272,7 @@ struct At {
 }
 
 fn failed(error: &std::io::Error) -> Refusal {
-    Refusal::Failed(store::Error::file("the state that was sent", error))
+    Refusal::Failed(store::Error::file("the uploaded state", error))
 }
 
 fn refused(error: PushStateError) -> Refusal {

@@ -34,7 +34,7 @@ pub(crate) async fn clean_up(unclean: &Unclean, run_dir: RunDir, run: RunId, log
         }
         Err(error) => {
             if unclean.runs().insert(run, logs).is_none() {
-                tracing::warn!(%run, %error, "can't remove all that the run left behind; trying again now and then");
+                tracing::warn!(%run, %error, "can't remove all files of the run; retrying periodically");
             }
         }
     }

@@ -41,14 +41,14 @@ pub async fn end_what_was_under_way(
     for run in store.non_final_runs().await? {
         if run.state.stage() == Stage::Apply {
             let reason = format!(
-                "{cause}, when {} was applying: look whether the state knows what it made, bring the \
-                 right one with signalbox state push, then unlock the workspace",
+                "{cause}, when {} was applying: check that the state has the resources that it created, upload the \
+                 correct one with signalbox state push, then unlock the workspace",
                 run.id
             );
             let lock = Lock { by: Lock::DAEMON.to_owned(), reason, at: now };
             store.lock_out(run.workspace, lock).await?;
         }
-        let words = format!("{cause}: what became of this run since then is not known");
+        let words = format!("{cause}: the outcome of this run is unknown");
         let event = RunEvent {
             run: run.id,
             event: Event::Cancel,

@@ -46,7 +46,7 @@ pub(crate) async fn sweep(context: Arc<Context>) -> Result<Option<Removed>, Erro
         let days = ahead.as_hours() / 24;
         tracing::error!(
             days,
-            "the clock was set ahead: nothing is removed for its age until it is right, or the daemon starts anew"
+            "the clock jumped ahead; retention is paused until it is corrected, or the daemon restarts"
         );
         return Ok(None);
     }
@@ -84,7 +84,7 @@ pub(crate) async fn sweep(context: Arc<Context>) -> Result<Option<Removed>, Erro
             states = removed.states,
             files = removed.blobs.files,
             freed = %text::bytes(removed.blobs.bytes),
-            "what is not kept any more was removed"
+            "removed expired data"
         );
     }
     Ok(Some(removed))
@@ -127,7 +127,7 @@ async fn remove_directories(context: &Context, runs: Vec<RunId>) {
             match std::fs::remove_dir_all(run_dir.root()) {
                 Err(error) if error.kind() != std::io::ErrorKind::NotFound => {
                     // one without a record is found again
-                    tracing::warn!(%run, %error, "the directory of a run that is not kept any more can't be removed");
+                    tracing::warn!(%run, %error, "can't remove the directory of an expired run");
                 }
                 _ => {}
             }

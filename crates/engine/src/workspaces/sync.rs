@@ -106,8 +106,8 @@ async fn store(context: &Context, config: &Arc<Config>) -> Result<(), SyncError>
     for workspace in synced.foreign {
         tracing::error!(
             %workspace,
-            "the config file names a workspace that was made through the API, which stays as it is: give one of them \
-             another name"
+            "the config file names a workspace that was created through the API, which is left unchanged; rename one \
+             of them"
         );
     }
     Ok(())

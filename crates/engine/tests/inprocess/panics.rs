@@ -37,7 +37,7 @@ fn a_plan_or_a_policy_check_whose_actor_always_panics_is_killed_and_its_run_ends
         life.until("it runs", |executor| executor.is_running(run, stage));
         world.executor().at(stage, Point::Attach, Action::Panic(TOO_OFTEN));
         let errored = life.reaches_in_time(run, State::PlanErrored(stage));
-        let why = "signalbox could not go on with this run: a fault at Attach";
+        let why = "signalbox could not continue this run: a fault at Attach";
         assert_eq!(errored.error.as_deref(), Some(why));
         assert_eq!(world.executor().stops(run, stage), (0, 1));
         world.assert_over(&life, run);
@@ -81,7 +81,7 @@ fn a_run_that_is_given_up_launches_nothing_more() {
         let life = world.live();
         let run = life.queue("guarded", &auto());
         let errored = life.reaches_in_time(run, state);
-        let why = "signalbox could not go on with this run: a fault at Launch";
+        let why = "signalbox could not continue this run: a fault at Launch";
         assert_eq!(errored.error.as_deref(), Some(why), "{stage}");
         assert!(!world.executor().started(run).contains(&stage));
         world.assert_over(&life, run);

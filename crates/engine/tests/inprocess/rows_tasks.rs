@@ -136,7 +136,7 @@ fn tasks_failed_when_nobody_answers_within_ten_minutes_and_a_cancel_waits_for_no
     };
     life.wait("time", life.store().change(result.id, before, long_ago)).unwrap();
     let ended = life.reaches_in_time(run, State::PlanErrored(Stage::Pending));
-    let why = "the run task silent did not answer: it said nothing for 10 minutes";
+    let why = "the run task silent did not answer: it sent no result for 10 minutes";
     assert_eq!(ended.error.as_deref(), Some(why));
     assert_eq!(world.executor().started(run), [FETCH]);
 }

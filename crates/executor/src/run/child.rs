@@ -53,7 +53,7 @@ pub(crate) fn start(spec: &Spec, claim: &Claim, log: &Log, step: &Step) -> Resul
     let program = program::resolve(spec, step).map_err(cannot)?;
     if spec.repeatable {
         clear(spec, step)
-            .map_err(|error| cannot(format!("what was made before cannot be removed: {error}")))?;
+            .map_err(|error| cannot(format!("its earlier output cannot be removed: {error}")))?;
     }
     let output = match &step.stdout {
         Stdout::Log => None,

@@ -161,7 +161,7 @@ fn keyed(line: &[u8], key: &str) -> Result<Request, String> {
     let keyed: Keyed = serde_json::from_slice(line).map_err(|error| error.to_string())?;
     match keyed.request {
         Request::Interrupt { .. } | Request::Kill if keyed.key != key => {
-            Err("it does not show the key of this execution".to_owned())
+            Err("it lacks the key of this execution".to_owned())
         }
         request => Ok(request),
     }

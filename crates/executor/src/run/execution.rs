@@ -213,7 +213,7 @@ impl Execution {
             }
             if !mentioned {
                 mentioned = true;
-                self.log.say(&format!("{} waits for its turn: another one is at work", step.name));
+                self.log.say(&format!("{} is waiting for another one to finish", step.name));
             }
             self.heed_until(Instant::now() + TURN_PAUSE);
         }
@@ -230,7 +230,7 @@ impl Execution {
                 Ok(None) => {}
                 // cannot happen to a child that nobody else reaps
                 Err(error) => {
-                    complain(format_args!("cannot learn the end of process {pid}: {error}"));
+                    complain(format_args!("cannot get the exit status of process {pid}: {error}"));
                     let unknown = ResourceUsage { utime: Duration::ZERO, stime: Duration::ZERO, maxrss: 0 };
                     return (ExitStatus::from_raw(255 << 8), unknown, timed_out);
                 }

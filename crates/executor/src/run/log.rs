@@ -50,7 +50,7 @@ impl Log {
     pub(crate) fn give_back(&self) {
         let given_back = self.file.metadata().and_then(|metadata| self.file.set_len(metadata.len()));
         if let Err(error) = given_back {
-            complain(format_args!("cannot give back the space that was set aside for the log: {error}"));
+            complain(format_args!("cannot release the space that was reserved for the log: {error}"));
         }
     }
 

@@ -36,14 +36,14 @@ impl Space {
         let reserve = self.reserve.as_ref().filter(|_| self.look_at <= now)?;
         self.look_at = now + LOOK;
         let left = space_left(directory)
-            .inspect_err(|error| complain(format_args!("cannot tell what space is left: {error}")));
+            .inspect_err(|error| complain(format_args!("cannot read the free disk space: {error}")));
         if left.ok()? >= reserve.when_below {
             return None;
         }
         let size = fs::metadata(&reserve.path).ok()?.len();
         match fs::remove_file(&reserve.path) {
             Ok(()) => Some(format!(
-                "the disk is nearly full: {} that were kept in reserve are free now, so that the state can be written",
+                "the disk is nearly full; released a reserve of {}, so that the state can be written",
                 text::bytes(size)
             )),
             Err(error) => {

@@ -228,7 +228,7 @@ async fn a_program_that_is_no_executor_is_told_apart() {
     let bench = Bench::new();
     let spec = bench.spec([shell("a", "true")]);
     for (program, words) in
-        [("/bin/true", "without the words of an executor"), ("/no/such/program", "No such file")]
+        [("/bin/true", "without an executor's greeting"), ("/no/such/program", "No such file")]
     {
         let executor = executor::LocalExecutor::new(program, vec![]).unwrap();
         let error = executor.launch(&bench.directory(), &spec).await.unwrap_err().to_string();

@@ -55,7 +55,7 @@ impl SetFolder {
             })
             .map_err(|e| {
                 Mistake::of_file("", format!("cannot read the policy set {}: {e}", path.display()))
-                    .help("give the path of a folder with a policies.hcl or a sentinel.hcl")
+                    .help("give the path of a directory with a policies.hcl or a sentinel.hcl")
             })?;
         let policies = policies.trim_matches('/').to_owned();
         let (mut files, mistakes) = walk::files(&root, &folder_of_set(&root, &policies)?, &policies);
@@ -172,7 +172,7 @@ fn folder_of_set(root: &Path, policies: &str) -> Result<PathBuf, LoadError> {
     }
     let refused = |why: String| {
         Mistake::of_file("", format!("the folder {policies} of the policy set {} {why}", root.display()))
-            .help("`policies_path` is where, in the folder that `path` names, the set is")
+            .help("`policies_path` is the set's location within the directory that `path` names")
             .into()
     };
     if policies.split('/').any(|part| part.is_empty() || part.starts_with('.')) {
@@ -232,7 +232,7 @@ mod tests {
             [
                 ("file.rego", "is a symlink that leaves the policy set"),
                 ("folder", "is a symlink that leaves the policy set"),
-                ("gone.rego", "is a symlink that leads nowhere"),
+                ("gone.rego", "is a broken symlink"),
             ]
         );
     }

@@ -83,9 +83,7 @@ impl Walk<'_> {
             Ok(_) => {
                 self.mistakes.push(Mistake::of_file(inside, "is a symlink to something that is not a file"))
             }
-            Err(e) => {
-                self.mistakes.push(Mistake::of_file(inside, format!("is a symlink that leads nowhere: {e}")))
-            }
+            Err(e) => self.mistakes.push(Mistake::of_file(inside, format!("is a broken symlink: {e}"))),
         }
     }
 
@@ -96,8 +94,9 @@ impl Walk<'_> {
             return;
         }
         if folder.starts_with(&target) || self.linked.contains(&target) {
-            let message = "is a symlink to a folder that it lies in itself";
-            self.mistakes.push(Mistake::of_file(inside, message).help("link to what the set needs of it"));
+            let message = "is a symlink to a directory that contains it";
+            self.mistakes
+                .push(Mistake::of_file(inside, message).help("link only to the files that the set needs"));
             return;
         }
         self.linked.push(target.clone());

@@ -72,7 +72,7 @@ pub(super) fn read(name: &str, text: &str) -> (Manifest, Vec<Mistake>) {
     }
     if reader.untold > 0 {
         let all = reader.mistakes.len() + reader.untold;
-        let message = format!("the file has {all} mistakes, of which {} are told", reader.mistakes.len());
+        let message = format!("the file has {all} errors, of which {} are shown", reader.mistakes.len());
         reader.mistakes.push(Mistake::of_file(name, message).help("mend those first"));
     }
     (manifest, reader.mistakes)
@@ -117,7 +117,7 @@ impl Reader<'_> {
             self.mistake(
                 Some(attribute.name.span.clone()),
                 format!("unknown argument {}", attribute.name.as_str()),
-                "a policy set has policy blocks and, if need be, a rego_version",
+                "a policy set has policy blocks and an optional rego_version",
             );
         }
         for block in &body.blocks {
@@ -163,7 +163,7 @@ impl Reader<'_> {
                 self.mistake(
                     span,
                     format!("unknown version of Rego \"{other}\""),
-                    "write \"v0\" or \"v1\", or leave it out to have each file read as what it is",
+                    "write \"v0\" or \"v1\", or leave it out to detect the version of each file",
                 );
                 None
             }
@@ -233,8 +233,8 @@ impl Reader<'_> {
             Err(_) => {
                 self.mistake(
                     span,
-                    format!("no enforcement level is called \"{word}\""),
-                    "write \"advisory\", \"soft-mandatory\" (as which \"mandatory\" counts) or \"hard-mandatory\"",
+                    format!("unknown enforcement level \"{word}\""),
+                    "write \"advisory\", \"soft-mandatory\" (or \"mandatory\") or \"hard-mandatory\"",
                 );
                 None
             }
@@ -389,7 +389,7 @@ policy "g" {
             let (_, mistakes) = read(FILE, &text);
             assert_eq!(mistakes.len(), MAX_MISTAKES + 1);
             let last = &mistakes[MAX_MISTAKES];
-            assert_eq!(last.message, format!("the file has {all} mistakes, of which 50 are told"));
+            assert_eq!(last.message, format!("the file has {all} errors, of which 50 are told"));
             assert_eq!(last.place, None);
         }
     }

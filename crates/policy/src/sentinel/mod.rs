@@ -106,7 +106,7 @@ fn without_what_is_not_used(config: &mut Config, manifest: &str) -> Vec<String> 
         format!("{manifest}: import \"{name}\" has no effect; policies see the data of the run instead")
     }));
     if config.test.take().is_some() {
-        warnings.push(format!("{manifest}: the test block is for tests and means nothing to a run"));
+        warnings.push(format!("{manifest}: the test block is for tests and has no effect on a run"));
     }
     if config.sentinel.take().is_some() {
         warnings.push(format!("{manifest}: the settings of the sentinel block have no effect"));

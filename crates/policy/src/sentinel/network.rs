@@ -58,7 +58,7 @@ impl Host for PolicyHost<'_> {
             for attempt in 0.. {
                 let time = Duration::from_secs(request.timeout).min(self.left());
                 if time.is_zero() {
-                    return Err("the policy's time is over".to_owned());
+                    return Err("the policy reached its time limit".to_owned());
                 }
                 let last = attempt >= request.retries;
                 match send(&client, request, url.clone(), time).await {
@@ -101,7 +101,7 @@ fn allowed(url: &str, hosts: &[String]) -> Result<Url, String> {
         [] => {
             format!("http is off for this policy set; allow it in the configuration: http_hosts = [{host:?}]")
         }
-        _ => format!("{host} is none of the policy set's http_hosts"),
+        _ => format!("{host} is not in the policy set's http_hosts"),
     })
 }
 
@@ -155,7 +155,7 @@ enum Failure {
 impl From<reqwest::Error> for Failure {
     fn from(error: reqwest::Error) -> Self {
         match error.is_timeout() {
-            true => Self::Timeout("there was no answer in time".to_owned()),
+            true => Self::Timeout("the request timed out".to_owned()),
             false => Self::Final(text::innermost(&error)),
         }
     }
@@ -195,7 +195,7 @@ async fn body(mut answer: reqwest::Response, most: usize) -> Result<Vec<u8>, Fai
     let mut body = Vec::new();
     while let Some(chunk) = answer.chunk().await? {
         if body.len() + chunk.len() > most {
-            return Err(Failure::Final(format!("the answer is longer than {most} bytes")));
+            return Err(Failure::Final(format!("the response is longer than {most} bytes")));
         }
         body.extend_from_slice(&chunk);
     }
@@ -302,7 +302,7 @@ mod tests {
         let hosts = ["127.0.0.1:9".to_owned()];
         let host = PolicyHost::new(&hosts, Duration::ZERO);
         let why = host.http(&request("http://127.0.0.1:9/".into(), 3)).unwrap_err();
-        assert_eq!(why.to_string(), "the policy's time is over");
+        assert_eq!(why.to_string(), "the policy reached its time limit");
     }
 
     #[test]

@@ -59,7 +59,7 @@ pub(super) fn mistake(error: &Error, folder: &SetFolder) -> Mistake {
     let mistake = mistake_of_file(&folder.name_in_set(super::MANIFEST), error);
     match error.kind() {
         ErrorKind::Outside => mistake.help(
-            "give as `path` the folder that holds all that the set uses, and as `policies_path` where in it the set is",
+            "set `path` to the directory that holds everything the set uses, and `policies_path` to the set's location in it",
         ),
         _ => mistake,
     }

@@ -66,7 +66,7 @@ impl Mask {
         let beginnings =
             AhoCorasick::builder().match_kind(MatchKind::Standard).build(secrets.iter().map(Secret::first));
         let beginnings = beginnings
-            .inspect_err(|error| tracing::error!(%error, "sensitive values can't be looked for in logs"))
+            .inspect_err(|error| tracing::error!(%error, "can't search logs for sensitive values"))
             .ok()?;
         Some(Self { beginnings, secrets, longest })
     }

@@ -125,8 +125,8 @@ pub(super) fn warning_about_state(terraform: &Terraform, written_by: &str) -> Op
     }
     let Version { major, minor, .. } = newer;
     Some(format!(
-        "Warning: the state was written by version {newer}, and this is {version}, which may not know all that is in it.\n\
-         terraform_version = \"~> {major}.{minor}.0\" in the workspace's block has the newer one used.\n\n"
+        "Warning: the state was written by version {newer}, and this is {version}, which may not understand all of \
+         it.\nSet terraform_version = \"~> {major}.{minor}.0\" in the workspace's block to use the newer one.\n\n"
     ))
 }
 

@@ -83,7 +83,7 @@ mod tests {
         assert_eq!(literal("[18446744073709551615, 0.1]").unwrap().to_string(), "[18446744073709551615,0.1]");
         assert_eq!(
             literal("[1,\n  12345678901234567890123, 0.1234567890123456789012345]"),
-            Err("can't be used, line 2, column 3: this number has more digits than can be kept; put it in quotes: \
+            Err("can't be used, line 2, column 3: this number has too many digits; put it in quotes: \
                  terraform turns the string into a number"
                 .to_owned())
         );

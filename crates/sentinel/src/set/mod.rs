@@ -355,7 +355,7 @@ pub fn find_config(files: &dyn Files, folder: &str) -> Result<Option<Config>, Er
 /// reference runs them.
 fn json_that_is_not_read(names: &[String], read: &str) -> Option<String> {
     let is_beside = read != "sentinel.json" && names.iter().any(|name| name == "sentinel.json");
-    is_beside.then(|| format!("sentinel.json is not read beside {read}; what it says has no effect"))
+    is_beside.then(|| format!("sentinel.json is ignored, because {read} exists"))
 }
 
 /// The path of a folder and the names in it, in order.

@@ -302,7 +302,7 @@ fn sha256_sum(text: &str) -> Option<String> {
 /// what somebody relies on.
 fn local_checksum(source: &str, query: &str) -> Result<String, Error> {
     query.strip_prefix("checksum=").and_then(sha256_sum).ok_or_else(|| {
-        Error::new(ErrorKind::File, format!("the source `{source}` asks for what is not understood"))
+        Error::new(ErrorKind::File, format!("the source `{source}` has unsupported options"))
             .note("behind the `?` of a file there is its sum: `?checksum=sha256:…`")
     })
 }

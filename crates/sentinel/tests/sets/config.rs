@@ -229,7 +229,7 @@ fn a_mark_at_the_start_of_a_file_is_no_part_of_it() {
 /// The reference reads the one and says nothing of the other.
 #[test]
 fn json_beside_hcl_is_warned_about_since_it_is_not_read() {
-    let warning = |hcl| format!("sentinel.json is not read beside {hcl}; what it says has no effect");
+    let warning = |hcl| format!("sentinel.json is ignored, because {hcl} exists");
     for hcl in ["sentinel.hcl", "other.hcl"] {
         let files = MemFiles::new(&[(hcl, "policy \"a\" {}"), ("sentinel.json", "broken")]);
         let config = load_config(&files, "").unwrap();
@@ -253,7 +253,7 @@ fn mistakes_are_refused_with_a_hint() {
     assert!(refused("policy {}").contains("has one label"));
     assert!(refused("policy \"a\" { source = 5 }").contains("`source` must be a string"));
     assert!(refused("module \"m\" {}").contains("needs `source`"));
-    assert!(refused("x = 1").contains("cannot stand at the top"));
+    assert!(refused("x = 1").contains("is not allowed at the top"));
     let error = Config::parse("s.hcl", "policy \"a\" {\n  source = \n}").unwrap_err();
     assert_eq!(error.kind(), ErrorKind::Config);
     assert_eq!(error.place().unwrap().position.line, 2);

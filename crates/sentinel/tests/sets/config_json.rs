@@ -66,7 +66,9 @@ fn json_of_two_forms_is_refused() {
         let error = Config::parse("case.json", text).unwrap_err();
         assert_eq!(
             error.message(),
-            format!("{what} is of the form of 0.16 and later, and other parts of the file of the one before")
+            format!(
+                "{what} uses the syntax of 0.16 and later, and other parts of the file use the earlier syntax"
+            )
         );
     }
 }

@@ -103,7 +103,7 @@ fn a_number_is_exact_or_refused() {
         ["9223372036854775809", "18446744073709551615", "12345678901234567890123", "0.12345678901234567891"]
     {
         let error = Config::parse("s.hcl", &format!("param \"p\" {{\n  value = [{text}]\n}}")).unwrap_err();
-        assert_eq!(error.to_string(), "s.hcl:2:12: this number has more digits than can be kept", "{text}");
+        assert_eq!(error.to_string(), "s.hcl:2:12: this number has too many digits", "{text}");
     }
 }
 

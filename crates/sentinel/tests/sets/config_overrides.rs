@@ -24,7 +24,7 @@ fn override_files_change_what_is_defined() {
 #[test]
 fn an_override_file_is_as_strict_as_the_file_it_changes() {
     for (text, message) in [
-        ("x = 1", "`x` cannot stand at the top of the file"),
+        ("x = 1", "`x` is not allowed at the top of the file"),
         ("test {}\ntest {}", "there are two `test` blocks"),
         ("policy \"a\" {\n x {}\n}", "a `policy` block has no `x`"),
         ("policy \"a\" {}\npolicy \"a\" {}", "the policy `a` is defined twice"),

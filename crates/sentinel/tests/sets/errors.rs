@@ -31,7 +31,7 @@ error: expected an expression, found `}`
 fn a_line_that_ends_too_early_is_explained() {
     let error = syntax("x = [1,\n2\n]");
     assert_eq!(error.to_string(), "p.sentinel:2:2: expected `,` or `]`, found the end of the line");
-    assert!(error.notes()[0].contains("a line that goes on"));
+    assert!(error.notes()[0].contains("a continued line"));
 }
 
 #[test]

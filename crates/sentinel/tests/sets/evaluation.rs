@@ -302,11 +302,11 @@ fn a_local_source_has_the_sum_that_it_names() {
     for query in ["?", "?ref=v1", "?checksum=md5:d41d8cd98f00b204e9800998ecf8427e", "?checksum=sha256:00"] {
         assert_eq!(
             message(query),
-            format!("sentinel.hcl:2:3: the source `a.sentinel{query}` asks for what is not understood")
+            format!("sentinel.hcl:2:3: the source `a.sentinel{query}` has unsupported options")
         );
     }
     let both = message(&format!("?checksum=sha256:{right}&ref=v1"));
-    assert!(both.contains("asks for what is not understood"), "{both}");
+    assert!(both.contains("has unsupported options"), "{both}");
 }
 
 #[test]

@@ -61,9 +61,7 @@ pub(crate) async fn back_up(file: &Path, config: &Path, output: Output) -> Resul
             super::time::exact(manifest.taken_at)
         ))?;
         if keys.writes_with().is_none() {
-            output.note(
-                "states and configurations are in it unencrypted: keep it where nobody else can read it",
-            );
+            output.note("states and configurations are in it unencrypted; restrict access to it");
         }
         output.note("the config file and its keys are not in it: keep copies of them elsewhere");
     }
@@ -155,15 +153,15 @@ pub(crate) async fn restore(file: &Path, config: &Path, output: Output) -> Resul
     let heading = |text: &str| output.notes.with(paint::WAITS, text);
     if !ended.is_empty() {
         output.note(&format!(
-            "{} {} under way then, and will not go on: {}",
+            "{} {} in progress then, and will not continue: {}",
             heading("note:"),
             if ended.len() == 1 { "1 run was".to_owned() } else { format!("{} runs were", ended.len()) },
             ended.iter().map(ToString::to_string).collect::<Vec<_>>().join(", ")
         ));
     }
     output.note(&format!(
-        "{} applies since then are not known here. In each workspace the next plan waits for a person, also where plans are applied \
-         by themselves: look whether it would make something that exists",
+        "{} later applies are unknown here. In each workspace the next plan needs confirmation, even with \
+         auto-apply; check that it would not create resources that exist",
         heading("note:")
     ));
     Ok(report(&problems, summary, output))

@@ -31,7 +31,7 @@ pub(crate) fn daemon(global: &Global) -> Result<(String, String), Failure> {
     let token = global.token().or_else(|| kept.token(&address).map(str::to_owned)).ok_or_else(|| {
         Failure::usage(
             format!("no token for {address}"),
-            "log in with `signalbox login`, or set SIGNALBOX_TOKEN; whoever runs the daemon creates tokens with \
+            "log in with `signalbox login`, or set SIGNALBOX_TOKEN; the daemon's operator creates tokens with \
              `signalbox token new USER`",
         )
     })?;

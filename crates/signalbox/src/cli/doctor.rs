@@ -136,7 +136,7 @@ fn look_at_secrets(config: &Config, findings: &mut Findings) {
         let shown = path.display();
         findings.warn(
             "secrets",
-            format!("{shown} can be read by everybody on this machine"),
+            format!("{shown} can be read by every user on this machine"),
             format!("chmod o-r {shown}"),
         );
     }
@@ -171,11 +171,11 @@ fn look_at_surroundings(config: &Config, findings: &mut Findings) {
         findings.good("sources", "all directories and programs in the config file exist");
     }
     for what in missing {
-        findings.warn("sources", what, "its runs fail until that is mended");
+        findings.warn("sources", what, "its runs fail until that is fixed");
     }
     let sets = check_policy_sets(config);
     for broken in sets.broken {
-        findings.bad("policies", broken, "every run that it applies to fails until that is mended");
+        findings.bad("policies", broken, "every run that it applies to fails until that is fixed");
     }
 }
 
@@ -187,7 +187,7 @@ async fn look_at_engines(config: &Config, findings: &mut Findings) {
             Some((program, Ok(version))) => {
                 findings.good("terraform", format!("{settings}: {version} ({})", program.display()));
             }
-            Some((_, Err(why))) => findings.bad("terraform", why, "call it by hand: what does it say?"),
+            Some((_, Err(why))) => findings.bad("terraform", why, "run it by hand to see the error"),
             None if settings.terraform.is_some() => findings.bad(
                 "terraform",
                 format!("{settings} was not found"),
@@ -201,7 +201,7 @@ async fn look_at_engines(config: &Config, findings: &mut Findings) {
                     true => findings.warn(
                         "terraform",
                         found,
-                        format!("the first run that needs it gets it; or {command}"),
+                        format!("the first run that needs it installs it; or {command}"),
                     ),
                     false => findings.bad("terraform", found, command),
                 }

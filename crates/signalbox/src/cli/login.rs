@@ -60,7 +60,7 @@ fn asked(address: &str, output: Output) -> Result<String, Failure> {
     if token.is_empty() {
         return Err(Failure::usage(
             "no token was given",
-            "paste it, or pipe it in; whoever runs the daemon creates one with `signalbox token new USER`",
+            "paste it, or pipe it in; the daemon's operator creates one with `signalbox token new USER`",
         ));
     }
     Ok(token.to_owned())

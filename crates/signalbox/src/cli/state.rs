@@ -142,8 +142,8 @@ fn no_state(workspace: &Workspace) -> Failure {
         }
         None | Some("signalbox") => format!("{name} has no state"),
         Some(backend) => format!(
-            "the state of {name} is kept by the backend \"{}\" that its configuration names: read it there, with \
-             terraform state pull where terraform is initialised with it",
+            "the state of {name} is stored in its backend \"{}\"; use terraform state pull in a directory that is \
+             initialized with it",
             terminal::line(backend)
         ),
     })
@@ -255,7 +255,7 @@ async fn roll_back(name: &str, to: &str, context: &Context) -> Result<(), Failur
         Err(_) => to.to_owned(),
     };
     let back = client.roll_back_state(&workspace.id, &id);
-    let now = locked(&workspace, "an earlier state is brought back", back, context).await?;
+    let now = locked(&workspace, "rolling back the state", back, context).await?;
     told(&workspace, &now, context).await
 }
 

@@ -21,7 +21,7 @@ pub(crate) async fn move_data(config: &Path, output: Output) -> Result<Exit, Fai
     let storage = storage_settings::of(&config.server);
     if storage.is_local() {
         let fix = "add database_url or a bucket block to the server block";
-        return Err(Failure::usage("the config file names no place to move to", fix));
+        return Err(Failure::usage("the config file names no destination", fix));
     }
     let moved = store::move_storage(&storage).await.map_err(failed)?;
     if output.json {
@@ -29,7 +29,7 @@ pub(crate) async fn move_data(config: &Path, output: Output) -> Result<Exit, Fai
         return Ok(Exit::Success);
     }
     if moved == Moved::default() {
-        output.print("Nothing to move: the data is where the config file says.\n")?;
+        output.print("Nothing to move: the data is already in the configured locations.\n")?;
     }
     let count = |number: u64, what| text::count(usize::try_from(number).unwrap_or(usize::MAX), what);
     if let Some(files) = moved.files {

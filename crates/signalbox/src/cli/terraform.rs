@@ -109,7 +109,7 @@ pub(crate) async fn run(command: TerraformCommand, output: Output) -> Result<Exi
             if !toolchain.uninstall(place.engine, &version).await.map_err(failure)? {
                 return Err(Failure::refused(
                     format!("{} {version} is not installed", place.engine),
-                    "`signalbox terraform list` shows what is",
+                    "`signalbox terraform list` shows the installed versions",
                 ));
             }
             output.note(&format!("{} {version} is removed.", place.engine.title()));
@@ -123,7 +123,7 @@ fn list(installed: &[Installed], output: Output) -> Result<(), Failure> {
         return output.document(&installed.iter().map(document).collect::<Vec<_>>(), false);
     }
     if installed.is_empty() {
-        output.note("Nothing is installed: `signalbox terraform install` brings the newest terraform.");
+        output.note("Nothing is installed: `signalbox terraform install` installs the newest terraform.");
     }
     let widest = installed.iter().map(|one| one.version.to_string().len()).max().unwrap_or_default();
     let line = |one: &Installed| {
@@ -172,7 +172,7 @@ impl PublisherArgs {
         let mirror = match given(self.mirror.as_deref(), "SIGNALBOX_TERRAFORM_MIRROR") {
             Some(text) => Some(Url::parse(&text).map_err(|error| {
                 Failure::usage(
-                    format!("the mirror {text:?} is no URL: {error}"),
+                    format!("the mirror {text:?} is not a URL: {error}"),
                     "write it as https://HOST/PATH",
                 )
             })?),
@@ -207,7 +207,7 @@ async fn install(
     let version = Toolchain::newest_release(publisher, wanted).await.map_err(failure)?;
     let bar = bar(output);
     let progress = |progress: Progress<'_>| match progress {
-        Progress::Waiting => bar.set_message("somebody else installs the same: waiting"),
+        Progress::Waiting => bar.set_message("another process is installing this version; waiting"),
         Progress::Downloading { archive, host, bytes, of } => {
             bar.set_length(of.unwrap_or(bytes));
             bar.set_position(bytes);
@@ -236,7 +236,7 @@ fn failure(error: toolchain::Error) -> Failure {
     match error {
         toolchain::Error::Unreachable { .. } => Failure::refused(
             error.to_string(),
-            "--mirror names another place with the same files; HTTPS_PROXY a way there",
+            "use --mirror for another download location, or set HTTPS_PROXY",
         ),
         error => Failure::Local(error.to_string()),
     }
@@ -258,7 +258,7 @@ pub(crate) async fn provide(output: Output) -> Result<(), Failure> {
     })?;
     let publisher = PublisherArgs::default().publisher(Engine::Terraform, None)?;
     output.note(&format!(
-        "There is no terraform on this machine yet: getting the newest from {}, for you alone.",
+        "Terraform is not installed on this machine: downloading the newest version from {}, for your user only.",
         publisher.host()
     ));
     let Installed { version, program, .. } = install(&toolchain, &publisher, None, output).await?;

@@ -88,18 +88,18 @@ fn instead_of(group: &str, verb: &str) -> Option<&'static str> {
         ("", "pull") | ("state", "show" | "get") => "signalbox state pull WORKSPACE",
         ("", "push") | ("state", "upload" | "import") => "signalbox state push WORKSPACE FILE",
         ("state", "mv" | "rm" | "replace-provider") => {
-            "terraform itself does that, in a directory whose `cloud` block names this daemon"
+            "use terraform for that, in a directory whose `cloud` block names this daemon"
         }
         ("", "import") => "write an `import` block into the configuration: the next run imports it",
         ("", "fmt" | "console" | "graph" | "get-modules" | "providers" | "test" | "modules") => {
-            "terraform itself does that, in your own checkout"
+            "use terraform for that, in your own checkout"
         }
         ("", "server" | "daemon" | "agent" | "up") => "signalbox serve",
         ("", "validate" | "check") | ("config", "validate" | "test" | "lint") => "signalbox config check",
         ("config", "init" | "new" | "create") => "signalbox init",
         ("token", "create" | "add" | "generate") => "signalbox token new USER",
         ("token", "revoke" | "delete" | "remove" | "rm") => {
-            "take `token_sha256` out of the user's block in the config file"
+            "remove `token_sha256` from the user's block in the config file"
         }
         _ => return None,
     })

@@ -47,7 +47,7 @@ pub(crate) async fn run() -> anyhow::Result<u8> {
             _ = hangup.recv() => pass_on(daemon, Signal::HUP),
             () = asked_to_stop(&mut terminate, &mut interrupt) => {
                 if daemon.is_none() {
-                    tracing::warn!("asked to stop again: the runs that were under way are killed");
+                    tracing::warn!("received a second stop signal; killing the runs in progress");
                     return Ok(status);
                 }
                 is_stopping = true;
@@ -64,14 +64,16 @@ pub(crate) async fn run() -> anyhow::Result<u8> {
             continue;
         }
         if may_start_again(status, is_stopping) {
-            tracing::error!(status, "the daemon failed, and is started again");
+            tracing::error!(status, "the daemon failed, and is being restarted");
             tokio::time::sleep(PAUSE).await;
             daemon = Some(start()?);
         } else if left == Children::Gone {
             return Ok(status);
         } else {
             is_stopping = true;
-            tracing::info!("the daemon has stopped; the container ends when the runs under way have ended");
+            tracing::info!(
+                "the daemon has stopped; the container exits when the runs in progress have finished"
+            );
         }
     }
 }

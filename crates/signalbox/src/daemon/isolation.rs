@@ -7,8 +7,8 @@ use rustix::process::{DumpableBehavior, set_dumpable_behavior};
 /// The kernel can't do what `isolation = "required"` asks for.
 #[derive(Debug, thiserror::Error)]
 #[error(
-    "isolation is required, and this kernel {0}; write isolation = \"on\" to go without what it lacks, or use a kernel from 6.12 \
-     on, with Landlock switched on"
+    "isolation is required, but this kernel {0}; set isolation = \"on\" to accept that, or use Linux 6.12 or later \
+     with Landlock enabled"
 )]
 pub(crate) struct Unavailable(&'static str);
 
@@ -18,19 +18,20 @@ pub(crate) struct Unavailable(&'static str);
 /// [`Unavailable`].
 pub(crate) fn check(mode: IsolationMode) -> Result<(), Unavailable> {
     // no core dumps with secrets, and nobody else reads /proc/PID of it
-    let _ = set_dumpable_behavior(DumpableBehavior::NotDumpable)
-        .inspect_err(|error| tracing::warn!(%error, "the daemon's memory can be read by others of its user"));
+    let _ = set_dumpable_behavior(DumpableBehavior::NotDumpable).inspect_err(
+        |error| tracing::warn!(%error, "other processes of the daemon's user can read its memory"),
+    );
     let lacks = match Isolation::of_this_kernel() {
         Isolation::Full => None,
-        Isolation::WithoutSignals => Some("does not keep a run from signalling processes of the same user"),
+        Isolation::WithoutSignals => Some("does not prevent a run from signaling processes of the same user"),
         Isolation::None => {
-            Some("does not keep a run from reading the daemon's data and the files of other runs")
+            Some("does not prevent a run from reading the daemon's data and the files of other runs")
         }
     };
     match (mode, lacks) {
         (IsolationMode::Off, _) => {
             tracing::warn!(
-                "isolation is switched off: the code of a run can read the daemon's data and signal its processes"
+                "isolation is off: the code of a run can read the daemon's data and signal its processes"
             );
             Ok(())
         }

@@ -41,22 +41,11 @@ pub(crate) fn install() -> Result<PrometheusHandle, String> {
     let builder = buckets(PrometheusBuilder::new(), "signalbox_store_write_seconds", &WRITES);
     let builder = builder.and_then(|builder| buckets(builder, "signalbox_stage_seconds", &STAGES));
     let handle = builder.and_then(PrometheusBuilder::install_recorder).map_err(|error| error.to_string())?;
-    describe_counter!(
-        "signalbox_runs_ended_total",
-        "Runs that came to an end, by the name of their last state."
-    );
-    describe_histogram!(
-        "signalbox_stage_seconds",
-        Unit::Seconds,
-        "How long stages took, the fetching before plans too."
-    );
-    describe_counter!("signalbox_log_bytes_total", Unit::Bytes, "Logs of stages that are over.");
-    describe_counter!("signalbox_actor_restarts_total", "Actors that failed and were started again.");
-    describe_histogram!(
-        "signalbox_store_write_seconds",
-        Unit::Seconds,
-        "How long a write took, until the disk had it."
-    );
+    describe_counter!("signalbox_runs_ended_total", "Finished runs, by final state.");
+    describe_histogram!("signalbox_stage_seconds", Unit::Seconds, "Duration of stages, including fetches.");
+    describe_counter!("signalbox_log_bytes_total", Unit::Bytes, "Log size of finished stages.");
+    describe_counter!("signalbox_actor_restarts_total", "Actors that failed and were restarted.");
+    describe_histogram!("signalbox_store_write_seconds", Unit::Seconds, "Latency of durable writes.");
     describe_counter!("signalbox_vcs_fetches_total", "Fetches of watched repositories, by result.");
     describe_counter!(
         "signalbox_vcs_reports_total",
@@ -67,12 +56,12 @@ pub(crate) fn install() -> Result<PrometheusHandle, String> {
         "Webhook deliveries, by whether their signature was accepted."
     );
     describe_gauge!("signalbox_drift_workspaces", "Workspaces by the result of their last drift check.");
-    describe_gauge!("signalbox_runs", "Runs that are not over, by the name of their state.");
-    describe_gauge!("signalbox_executions", "Executions that go on, and those that wait for a slot.");
+    describe_gauge!("signalbox_runs", "Unfinished runs, by state.");
+    describe_gauge!("signalbox_executions", "Executions that are running, and those that wait for a slot.");
     describe_gauge!("signalbox_agents", "Agents by status.");
     describe_gauge!("signalbox_agent_jobs_queued", "Plans and applies that wait for an agent.");
     describe_gauge!("signalbox_workspaces", "Workspaces that are configured.");
-    describe_gauge!("signalbox_free_bytes", Unit::Bytes, "Free space where the data lies.");
+    describe_gauge!("signalbox_free_bytes", Unit::Bytes, "Free space in the data directory.");
     describe_gauge!("signalbox_cluster_leader", "1 on the leader of a cluster, and 0 on a follower.");
     describe_gauge!("signalbox_cluster_can_lead", "0 on a follower that would not take over.");
     describe_gauge!("signalbox_info", "Always 1; its label is the release.");
@@ -91,7 +80,7 @@ pub(crate) async fn serve(
     let router = Router::new().route("/metrics", get(scrape)).with_state((handle, engine));
     tokio::spawn(async move {
         if let Err(error) = axum::serve(listener, router).await {
-            tracing::error!(%error, "metrics are not served any more");
+            tracing::error!(%error, "metrics are no longer served");
         }
     });
     Ok(address)

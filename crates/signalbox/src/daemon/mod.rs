@@ -60,7 +60,7 @@ pub(crate) enum StartError {
     Store(#[from] store::Error),
     /// The address can't be listened on.
     #[error(
-        "can't listen on {address}: {source}; change `listen` in the server block, or stop what listens there"
+        "can't listen on {address}: {source}; change `listen` in the server block, or stop the process that uses it"
     )]
     Listen {
         /// Of the configuration.
@@ -81,7 +81,7 @@ pub(crate) enum StartError {
     #[error(transparent)]
     AddressKey(#[from] api::AddressKeyError),
     /// The address that clients have.
-    #[error("the page can't be served: {0}")]
+    #[error("the web UI can't be served: {0}")]
     Page(#[from] client::ClientError),
     /// The actors.
     #[error("the engine can't be started: {0}")]
@@ -97,9 +97,9 @@ fn say_what_lies_in_clear(store: &Store) {
         ),
         Some(key) if store.lies_in_clear() => tracing::warn!(
             %key,
-            "what is kept from now on is encrypted; what was there lies in clear until `signalbox encryption rotate` has run"
+            "new data is encrypted; existing data stays unencrypted until you run `signalbox encryption rotate`"
         ),
-        Some(key) => tracing::info!(%key, "what is kept is encrypted"),
+        Some(key) => tracing::info!(%key, "stored data is encrypted"),
     }
 }
 
@@ -216,7 +216,7 @@ impl Daemon {
             }
         };
         if tokio::time::timeout(patience, all).await.is_err() {
-            tracing::warn!("not everything has stopped within {patience:?}; leaving all the same");
+            tracing::warn!("the shutdown did not finish within {patience:?}; exiting anyway");
         }
         self.engine.close().await;
     }

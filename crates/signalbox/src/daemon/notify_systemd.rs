@@ -8,7 +8,7 @@ use sd_notify::NotifyState;
 /// Nobody may listen, which is fine.
 fn tell(state: &[NotifyState<'_>]) {
     if let Err(error) = sd_notify::notify(state) {
-        tracing::debug!(%error, "systemd can't be told");
+        tracing::debug!(%error, "can't notify systemd");
     }
 }
 
@@ -21,7 +21,7 @@ pub(super) fn ready() {
 pub(super) fn reloading() {
     match NotifyState::monotonic_usec_now() {
         Ok(now) => tell(&[NotifyState::Reloading, now]),
-        Err(error) => tracing::debug!(%error, "systemd can't be told"),
+        Err(error) => tracing::debug!(%error, "can't notify systemd"),
     }
 }
 
@@ -44,7 +44,7 @@ pub(super) async fn watchdog(engine: Engine) {
         match engine.store().busy_workspaces().await {
             Ok(_) => tell(&[NotifyState::Watchdog]),
             Err(error) => {
-                tracing::error!(%error, "the records can't be read, so systemd is not told that all is well")
+                tracing::error!(%error, "the records can't be read, so the systemd watchdog is not reset")
             }
         }
         tokio::time::sleep(pause).await;

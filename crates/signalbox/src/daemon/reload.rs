@@ -114,7 +114,7 @@ impl Reloader {
                 tracing::error!(
                     %file,
                     mistakes = mistakes.len(),
-                    "config file has mistakes, nothing was changed: see `signalbox config check`"
+                    "the config file has errors, and was not reloaded: see `signalbox config check`"
                 );
                 return Ok(());
             }
@@ -149,9 +149,7 @@ impl Reloader {
             return self.engine.audit_rejected_reload().await;
         }
         for setting in before.changes_that_need_restart(&config) {
-            tracing::warn!(
-                "server.{setting} has changed in the config file: restart the daemon to take it over"
-            );
+            tracing::warn!("server.{setting} has changed in the config file: restart the daemon to apply it");
         }
         self.api.rejected_reload().send_replace(None);
         if let Some(lease) = self.engine.store().lease() {
@@ -160,7 +158,7 @@ impl Reloader {
         if is_same {
             tracing::info!(%file, "config file read again, nothing has changed");
         } else {
-            tracing::info!(%file, "config file taken over");
+            tracing::info!(%file, "reloaded the config file");
         }
         notify_systemd::ready();
         Ok(())

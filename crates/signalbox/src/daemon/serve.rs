@@ -42,7 +42,7 @@ pub(crate) async fn run(file: &Path, colour: bool) -> anyhow::Result<ExitCode> {
     // before anything that is measured
     let measured = match metrics_listen.map(|_| metrics::install()).transpose() {
         Ok(measured) => measured,
-        Err(error) => return Ok(cannot_start(&format_args!("nothing can be measured: {error}"))),
+        Err(error) => return Ok(cannot_start(&format_args!("can't set up metrics: {error}"))),
     };
     let process = Process {
         file,
@@ -157,7 +157,7 @@ impl Process<'_> {
         notify_systemd::stopping();
         match failure {
             None => {
-                tracing::info!("stopping; runs that are under way go on, and the next start finds them");
+                tracing::info!("stopping; runs in progress continue, and the next start resumes them");
                 daemon.stop().await;
                 ExitCode::SUCCESS
             }
@@ -182,6 +182,6 @@ fn send_traces(engine: &Engine) {
     #[cfg(not(feature = "otlp"))]
     {
         let _ = engine;
-        tracing::warn!("this build sends no traces: it was made without the feature `otlp`");
+        tracing::warn!("this build sends no traces, because it lacks the feature `otlp`");
     }
 }

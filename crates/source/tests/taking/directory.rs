@@ -69,7 +69,7 @@ fn repositories_and_what_terraform_leaves_behind_are_left_out() {
         ["main.tf", "modules", "modules/x", "modules/x/main.tf", "modules/x/terraform.tfstate"]
     );
     assert!(
-        log.contains("Left out terraform.tfstate: the state of this workspace is kept by signalbox."),
+        log.contains("Left out terraform.tfstate: the state of this workspace is stored by signalbox."),
         "{log}"
     );
     assert!(!log.contains("modules/x"), "{log}");
@@ -85,11 +85,9 @@ fn the_words_about_a_state_in_the_source_name_the_backend_that_keeps_it() {
     let request = source::TakeRequest { state: Some(current), ..place.directory() };
     let (report, log) = taken(&request);
     assert_eq!(report.state, StateKept::ByBackend { kind: "s3".into() });
-    assert!(
-        log.contains(
-            "Left out terraform.tfstate: the state of this workspace is kept by the backend \"s3\"."
-        )
-    );
+    assert!(log.contains(
+        "Left out terraform.tfstate: the state of this workspace is stored in its backend \"s3\"."
+    ));
     assert_eq!(names(&place), ["backend.tf", "main.tf"]);
 }
 

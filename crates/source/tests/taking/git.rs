@@ -184,7 +184,7 @@ fn what_the_repository_does_not_have_is_told_with_what_it_has() {
     let error = refused(&local(&place, "main", ""));
     assert!(matches!(&error, Error::NoFiles { .. }), "{error}");
     let error = refused(&local(&place, "main", "modules"));
-    assert!(error.to_string().starts_with("modules holds no terraform files"), "{error}");
+    assert!(error.to_string().starts_with("modules contains no terraform files"), "{error}");
     assert_eq!(beside(&place), Vec::<PathBuf>::new());
 
     let empty = Place::new();
@@ -338,7 +338,7 @@ fn a_file_of_which_only_the_pointer_is_there_refuses_the_configuration() {
     commit(&place, "A pointer");
     let words = refused(&local(&place, "main", "network")).to_string();
     assert!(
-        words.contains("network/lambda.zip is kept in Git LFS") && words.contains("git lfs install"),
+        words.contains("network/lambda.zip is stored in Git LFS") && words.contains("git lfs install"),
         "{words}"
     );
     place.write(".terraformignore", "*.zip\n");

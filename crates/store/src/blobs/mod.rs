@@ -406,7 +406,7 @@ impl BlobStore {
         match fs::hard_link(file, path) {
             Err(error) if error.kind() == io::ErrorKind::AlreadyExists => {
                 if !self.holds(path, digest)? {
-                    tracing::warn!(path = %path.display(), "a damaged blob is replaced by its true content");
+                    tracing::warn!(path = %path.display(), "replaced a damaged blob with its correct content");
                     let other = unfinished_name(&self.dir);
                     fs::hard_link(file, &other)?;
                     fs::rename(&other, path)?;

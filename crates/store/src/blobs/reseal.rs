@@ -53,7 +53,7 @@ pub(crate) fn reseal(
         Err(Error::DataDirInUse { .. }) if in_use.has(way) => None,
         Err(Error::DataDirInUse { .. }) => {
             return Err(Error::Refused(
-                "the daemon that runs there does not write with this key yet: restart it first".to_owned(),
+                "the running daemon does not write with this key yet: restart it first".to_owned(),
             ));
         }
         Err(error) => return Err(error),

@@ -64,5 +64,5 @@ fn access(record: &Record<'_>) -> Result<Access, Error> {
 pub(super) fn level(record: &Record<'_>, column: &str) -> Result<AccessLevel, Error> {
     let name = record.get::<&str>(column)?;
     let level = AccessLevel::ALL.into_iter().find(|known| known.as_str() == name);
-    level.ok_or_else(|| record.damaged(column, "it is none of read, plan, write and admin"))
+    level.ok_or_else(|| record.damaged(column, "it is not one of read, plan, write and admin"))
 }

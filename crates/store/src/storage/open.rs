@@ -144,7 +144,7 @@ async fn open_checked(
         let mut db = sqlite::writer(&database).await?;
         sqlite::migrate(&mut db, &database).await?;
         if let Err(error) = sqlite::lengthen_log(&mut db, &database).await {
-            tracing::warn!(%error, "the database's log could not be made longer: writes take longer until it is");
+            tracing::warn!(%error, "cannot preallocate the database's log; writes are slower until it has grown");
             db = sqlite::writer(&database).await?;
         }
         let readers = Readers::Sqlite(sqlite::reader_pool(&database));

@@ -92,7 +92,7 @@ impl Store {
         self.write(move |tx| {
             Box::pin(async move {
                 if !sql::runs::queue(tx.sql(), id).await?.is_empty() {
-                    return Err(Error::Refused("a run of the workspace is not over".to_owned()));
+                    return Err(Error::Refused("the workspace has an unfinished run".to_owned()));
                 }
                 sql::workspaces::set_removed(tx.sql(), id, Some(now), now).await?;
                 sql::workspaces::set_lock(tx.sql(), id, None, now).await?;

@@ -103,7 +103,7 @@ pub(super) async fn populated(data_dir: &Path, keys: &Keyring) -> Store {
         json: Some(blob("state JSON").await),
     };
     store.add_state_version(state).await.unwrap();
-    let reason = format!("its bytes are kept as blob {}", blob("unreadable state").await);
+    let reason = format!("its content is saved as blob {}", blob("unreadable state").await);
     store.lock_out(net.id, Lock { by: Lock::DAEMON.into(), reason, at: at(0) }).await.unwrap();
     let upload = StateUpload {
         id: StateVersionId::generate(),

@@ -124,7 +124,7 @@ impl Scope for OnPolicySetUpload {
 
     fn variables() -> Vec<Variable> {
         let secret =
-            path_variable("secret", "A part of the address, which is given out with the policy set version.");
+            path_variable("secret", "The signature in the URL that is returned with the policy set version.");
         vec![id_variable::<PolicySetVersionId>(), secret]
     }
 

@@ -145,7 +145,7 @@ impl Scope for OnLogAddress {
 
     fn variables() -> Vec<Variable> {
         let secret =
-            path_variable("secret", "A part of the address, which is given out with the plan or the apply.");
+            path_variable("secret", "The signature in the URL that is returned with the plan or the apply.");
         vec![id_variable::<RunId>(), stage_variable(), secret]
     }
 

@@ -138,7 +138,7 @@ impl<K: StatePart> Scope for OnStateUpload<K> {
 
     fn variables() -> Vec<Variable> {
         let secret =
-            path_variable("secret", "A part of the address, which is given out with the state version.");
+            path_variable("secret", "The signature in the URL that is returned with the state version.");
         vec![id_variable::<StateVersionId>(), secret]
     }
 
@@ -167,7 +167,7 @@ impl Scope for OnConfigurationUpload {
     fn variables() -> Vec<Variable> {
         let secret = path_variable(
             "secret",
-            "A part of the address, which is given out with the configuration version.",
+            "The signature in the URL that is returned with the configuration version.",
         );
         vec![id_variable::<ConfigurationVersionId>(), secret]
     }

@@ -241,7 +241,7 @@ fn exchange(call: &Call<'_, '_>, client: &Map, target: Value, method: Option<&st
     if !accepted {
         return Err(call
             .error(format!("got the status {} from {}", response.status, show::excerpt_of(&request.url)))
-            .note("name the status in `accept_status_codes` to look at the answer yourself"));
+            .note("list the status in `accept_status_codes` to handle the response yourself"));
     }
     call.eval.meter.room(response.body.len())?;
     let mut headers: BTreeMap<String, String> = BTreeMap::new();

@@ -159,8 +159,7 @@ impl<'s> Parser<'s> {
         )
         .label(format!("expected {expected}"));
         if matches!(self.token.tok, Tok::Semicolon { written: false }) {
-            error =
-                error.note("a line that goes on must end with an operator, a comma or an opening bracket");
+            error = error.note("a continued line must end with an operator, a comma or an opening bracket");
         }
         error.at(self.source, self.token.span)
     }

@@ -20,7 +20,7 @@ pub(super) fn parse(source: &Source) -> Result<Config, Error> {
 /// The blocks of a file, each of which is there once.
 pub(super) fn readers<'b>(source: &'b Source, root: &'b Block) -> Result<Vec<Reader<'b>>, Error> {
     if let Some((name, _, span)) = root.attributes.first() {
-        return Err(Error::config(format!("`{name}` cannot stand at the top of the file"))
+        return Err(Error::config(format!("`{name}` is not allowed at the top of the file"))
             .note("the file consists of blocks: policy, import, module, mock, param, global, test, sentinel")
             .at(source, *span));
     }

@@ -139,7 +139,7 @@ fn legacy(root: &Node<'_>) -> Result<Config, Error> {
     let source = root.source;
     // in one form it is what stands in for an import or the value of a parameter, in the other it is around it
     let mixed = |node: &Node<'_>, what: &str| {
-        node.error(format!("{what} is of the form of 0.16 and later, and other parts of the file of the one before"))
+        node.error(format!("{what} uses the syntax of 0.16 and later, and other parts of the file use the earlier syntax"))
             .note("write all as later: \"param\": {\"p\": {\"value\": 1}}, \"test\": {\"rules\": {\"main\": true}}, \"import\": {\"module\": {\"m\": {\"source\": \"…\"}}}")
     };
     let values = |members: Vec<(String, Node<'_>)>| -> Vec<_> {

@@ -86,7 +86,7 @@ impl<'a> Driver<'a> {
                 Happened::Run(update) => self.run_update((*update)?, view)?,
                 Happened::RunsOver => {
                     if !self.run.as_ref().is_some_and(Run::is_final) {
-                        let message = format!("the daemon says nothing more about {}", self.id);
+                        let message = format!("the daemon sent no more events for {}", self.id);
                         return Err(Failure::Local(message));
                     }
                 }
@@ -103,7 +103,7 @@ impl<'a> Driver<'a> {
 
     /// What is said to who leaves a run that is not over.
     fn left(&self) -> String {
-        let mut text = format!("\n{}: not followed any more; ", self.id);
+        let mut text = format!("\n{}: stopped following; ", self.id);
         match &self.run {
             Some(run) if run.waits_for_person() => {
                 text.push_str("it waits for a decision:");
@@ -111,7 +111,7 @@ impl<'a> Driver<'a> {
                     text.push_str(&format!("\n  {}  ({})", terminal::line(&step.command), step.does));
                 }
             }
-            _ => text.push_str(&format!("the run goes on. Stop it with: signalbox run cancel {}", self.id)),
+            _ => text.push_str(&format!("the run continues. Stop it with: signalbox run cancel {}", self.id)),
         }
         text
     }
@@ -194,7 +194,7 @@ impl<'a> Driver<'a> {
             Some(comment) => format!(": {} “{comment}”", event.description),
             None => format!(": {}", event.description),
         });
-        let text = format!("somebody else has decided{}", what.unwrap_or_default());
+        let text = format!("another user has decided{}", what.unwrap_or_default());
         view.note(&format!("\n{}", terminal::line(&text)));
     }
 
@@ -244,7 +244,7 @@ impl<'a> Driver<'a> {
                 self.is_connected(view);
                 view.update(&run)?;
                 if run.is_canceling() && !std::mem::replace(&mut self.told_cancel, true) {
-                    view.note("cancel requested: terraform finishes what it has begun, and stops");
+                    view.note("cancel requested: terraform finishes its current operations, and stops");
                 }
                 self.run = Some(run);
             }

@@ -36,7 +36,7 @@ struct Step {
 pub(crate) fn run(args: &InitArgs, output: Output) -> Result<(), Failure> {
     let base = fs::canonicalize(&args.directory).map_err(|error| {
         Failure::usage(
-            format!("can't look into {}: {error}", terminal::line(&args.directory.display().to_string())),
+            format!("can't read {}: {error}", terminal::line(&args.directory.display().to_string())),
             "name the directory with your terraform configurations",
         )
     })?;
@@ -148,7 +148,7 @@ fn chosen<'r>(
         (Some(InitSource::Git), Some(repository)) => Ok(Some(repository)),
         (Some(InitSource::Git), None) => Err(Failure::refused(
             "the directory belongs to no git repository with a remote called origin",
-            "--source directory takes it as it lies here",
+            "--source directory uses the files in this directory",
         )),
         (None, Some(repository)) if output.can_ask && !args.yes => {
             output.note(&format!(
@@ -156,7 +156,7 @@ fn chosen<'r>(
                 text::count(modules.len(), "root module")
             ));
             output.ask(&format!(
-                "Should runs take them from this directory as it lies here, or from {}, branch {}? [directory/git] ",
+                "Should runs use the files in this directory, or {}, branch {}? [directory/git] ",
                 terminal::line(&repository.url),
                 terminal::line(&repository.branch)
             ));
@@ -165,7 +165,9 @@ fn chosen<'r>(
             match answer.trim() {
                 "git" | "g" => Ok(Some(repository)),
                 "" | "directory" | "d" => Ok(None),
-                _ => Err(Failure::refused("nothing was written", "answer directory or git, or say --source")),
+                _ => {
+                    Err(Failure::refused("nothing was written", "answer directory or git, or pass --source"))
+                }
             }
         }
         (None, Some(_)) => Ok(None),
@@ -224,7 +226,8 @@ fn data_dir(name: &str) -> Result<PathBuf, Failure> {
     let set = |name| std::env::var_os(name).filter(|value| !value.is_empty()).map(PathBuf::from);
     let data = set("XDG_DATA_HOME").filter(|path| path.is_absolute());
     let data = data.or_else(|| set("HOME").map(|home| home.join(".local").join("share")));
-    let none = || Failure::usage("there is no place for the daemon's data", "set HOME, or say --data-dir");
+    let none =
+        || Failure::usage("there is no location for the daemon's data", "set HOME, or pass --data-dir");
     Ok(data.ok_or_else(none)?.join("signalbox").join(name))
 }
 
@@ -241,7 +244,7 @@ fn write(path: &Path, text: &str) -> Result<(), Failure> {
     let checked = Config::check(draft.path(), &SystemHost);
     if checked.config.is_none() {
         return Err(Failure::Local(format!(
-            "what would be written is no config file, which is a mistake of signalbox:\n{}",
+            "the generated config file is invalid, which is a bug in signalbox:\n{}",
             checked.findings.render(false)
         )));
     }

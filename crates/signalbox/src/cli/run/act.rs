@@ -100,7 +100,7 @@ pub(super) async fn force_cancel(args: &ActionArgs, context: &Context) -> Result
     let id = &args.run.run;
     let mut run = context.client.run(id).await?;
     if !run.permissions.can_force_cancel {
-        let message = "killing a run takes admin access to its workspace".to_owned();
+        let message = "force-canceling a run requires admin access to its workspace".to_owned();
         return Err(Failure::Local(message));
     }
     if run.is_final() {

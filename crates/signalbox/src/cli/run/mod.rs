@@ -27,7 +27,8 @@ pub(crate) async fn run(command: RunCommand, context: &Context) -> Result<Exit, 
             if !context.output.can_ask && !yes && !meant.starts_with("run-") {
                 return Err(Failure::refused(
                     format!(
-                        "{meant} means {} now, and nobody can be asked whether that is the plan that you have read",
+                        "{meant} now refers to {}, and there is no terminal to confirm that this is the plan that \
+                         you reviewed",
                         action.run.run
                     ),
                     format!("name the run: signalbox run confirm {}; or add --yes", action.run.run),

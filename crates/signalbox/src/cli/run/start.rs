@@ -12,7 +12,7 @@ fn remarks(auto_apply: Option<bool>, workspace: &Workspace, run: &Run) -> Vec<St
     let mut remarks = Vec::new();
     if auto_apply == Some(true) && !run.permissions.can_apply {
         remarks.push(format!(
-            "applying in {} takes write access, which you don't have: its plan will wait for somebody who does",
+            "applying in {} requires write access, which you don't have; another user must confirm the plan",
             workspace.name
         ));
     }

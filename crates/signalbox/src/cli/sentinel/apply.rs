@@ -115,7 +115,7 @@ fn require_one(folder: &str, path: &str) -> Result<(), Error> {
     match (DeskFiles.read(&beside), DeskFiles.read(&here)) {
         (Ok(one), Ok(other)) if one != other => Err(Error::new(
             ErrorKind::Config,
-            format!("`{path}` is `{beside}` beside the configuration and `{here}` in the working directory"),
+            format!("`{path}` is `{beside}` next to the configuration and `{here}` in the working directory"),
         )
         .note("remove or rename one of them, or write the path in another way")),
         _ => Ok(()),
@@ -205,7 +205,7 @@ fn one(
         Some(known) => sources.compile(folder, &known.source)?,
         None if Path::new(policy).is_dir() => {
             return Err(Failure::usage(
-                format!("{policy} is a folder, and no policy"),
+                format!("{policy} is a directory, not a policy"),
                 format!(
                     "all policies of its configuration are evaluated by: signalbox sentinel apply -config={policy}"
                 ),
@@ -296,7 +296,7 @@ fn all(
     if let Some((name, _)) = args.param.iter().find(|(name, _)| !set.may_have_param(name)) {
         return Err(Failure::usage(
             format!("no policy has a parameter `{name}`"),
-            "the name of a parameter is what stands behind `param` at the top of a policy",
+            "a parameter's name follows `param` at the top of a policy",
         ));
     }
     warn_of_params(set.surplus_params().chain(set.unused_params()), output, warnings);

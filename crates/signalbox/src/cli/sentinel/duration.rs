@@ -8,7 +8,7 @@ const UNITS: [(&str, f64); 8] =
 
 /// Reads a duration that is longer than nothing.
 pub(super) fn parse(text: &str) -> Result<Duration, String> {
-    let wrong = || "it is written as 30s, 5m or 1m30s, and is longer than nothing".to_owned();
+    let wrong = || "write a positive duration, such as 30s, 5m or 1m30s".to_owned();
     let (mut rest, mut sum) = (text, 0.0);
     while !rest.is_empty() {
         let digits = rest.find(|c: char| !c.is_ascii_digit() && c != '.').ok_or_else(wrong)?;

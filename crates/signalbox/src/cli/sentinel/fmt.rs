@@ -181,7 +181,7 @@ fn or_put_back(file: &fs::File, old: &str, write: impl FnOnce() -> io::Result<()
         Ok(()) => error,
         Err(again) => io::Error::new(
             error.kind(),
-            format!("{error}; and its old text can't be put back, so that part of it may be lost: {again}"),
+            format!("{error}; its original text can't be restored, so part of it may be lost: {again}"),
         ),
     })
 }

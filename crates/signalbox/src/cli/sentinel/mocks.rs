@@ -24,7 +24,7 @@ pub(crate) fn of_plan(args: &MocksArgs, output: Output) -> Result<Exit, Failure>
     let no_plan = |why: String| {
         Failure::usage(
             format!("{source} is not a plan: {why}"),
-            "it is the id of a run, or a file made by: terraform plan -out=plan && terraform show -json plan > plan.json",
+            "give a run ID, or a file from: terraform plan -out=plan && terraform show -json plan > plan.json",
         )
     };
     let text =
@@ -39,7 +39,8 @@ pub(crate) fn of_plan(args: &MocksArgs, output: Output) -> Result<Exit, Failure>
     require_plan(&plan).map_err(|why| no_plan(why.to_string()))?;
     let run = run_of_plan(&plan);
     write(args, &Documents { plan, schemas: None, run: Some(run) }, None, output)?;
-    output.note("tfrun has what a plan tells of its run, its variables and when it was made; refresh is true, the workspace is named \"workspace\", and the rest is null or false");
+    output.note("tfrun has only the plan's variables and timestamp; refresh is true, the workspace is named \"workspace\", and \
+     the rest is null or false");
     Ok(Exit::Success)
 }
 
@@ -50,8 +51,8 @@ pub(crate) async fn of_run(args: &MocksArgs, context: &Context) -> Result<Exit, 
         Err(ClientError::NotFound(problems)) => {
             return Err(Failure::refused(
                 problems.to_string(),
-                "the run has to have a plan, and to belong to a workspace of which you are an admin; mocks can be \
-                 made of a plan in a file, too",
+                "the run needs a plan, and you need admin access to its workspace; mocks can also be generated from \
+                 a plan file",
             ));
         }
         Ok(None) => {
@@ -66,7 +67,7 @@ pub(crate) async fn of_run(args: &MocksArgs, context: &Context) -> Result<Exit, 
     let run = context.client.tfrun(id).await?;
     let parsed = |what: &str, json: &[u8]| {
         read_document(json).map_err(|error| {
-            Failure::Local(format!("the daemon gave for {what} of {id} what cannot be read: {error}"))
+            Failure::Local(format!("the daemon returned invalid data for {what} of {id}: {error}"))
         })
     };
     let documents =
@@ -82,7 +83,7 @@ fn write(args: &MocksArgs, documents: &Documents, run: Option<&str>, output: Out
         && let Some((name, _)) = files.iter().find(|(name, _)| folder.join(name).exists())
     {
         return Err(Failure::usage(
-            format!("{} is there already", folder.join(name).display()),
+            format!("{} already exists", folder.join(name).display()),
             "choose another folder, or replace it with --force",
         ));
     }

@@ -72,7 +72,7 @@ fn summary(report: &TestReport) -> String {
     let count = |status| cases().filter(|case| case.status == status).count();
     let (passed, failed, errored) = (count(Status::Pass), count(Status::Fail), count(Status::Error));
     let mut words = match cases().count() {
-        0 => "no test cases: they are looked for in test/POLICY/*.hcl beside POLICY.sentinel".to_owned(),
+        0 => "no test cases found in test/POLICY/*.hcl next to POLICY.sentinel".to_owned(),
         _ => format!("{passed} passed, {failed} failed"),
     };
     if errored > 0 {
