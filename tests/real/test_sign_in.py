@@ -164,7 +164,10 @@ def test_claims_as_other_providers_send_them(daemon, provider):
         assert (Browser().open(f"{daemon.url}/app/account"), has_access(daemon)) == (status, access), token
     entries = [json.loads(line) for line in daemon.cli("audit").stdout.splitlines()]
     teams = [entry for entry in entries if entry["action"] == "oidc.teams"]
-    assert [(len(entry["attributes"]), len(entry["resources"])) for entry in teams] == [
+    assert [
+        (len(entry["attributes"]), sum(one["name"] == "platform" for one in entry["resources"]))
+        for entry in teams
+    ] == [
         (1, 1),
         (1, 0),
         (1, 1),
