@@ -186,7 +186,7 @@ async fn no_route_changes_what_the_file_defines() {
     }
 
     let place = json_of(&world, "variable-set show shared")["defined_at"].as_str().unwrap().to_owned();
-    fails(&world, "owner", "variable set a b --variable-set shared", 1, &place);
+    fails(&world, "owner", "variable set a b --variable-set shared", 2, &place);
     assert!(
         json_of(&world, "notification list --workspace net")["notifications"][0]["defined_at"].is_string()
     );

@@ -32,10 +32,11 @@ pub(super) fn operations() -> Vec<Operation> {
             .to(create_for_project),
         get(ONE, Action::Manage).says("Reads a notification, without its token.").to(read),
         patch(ONE, Action::Manage).says("Changes a notification.").to(change),
-        delete(ONE, Action::Manage).says("Removes a notification.").to(remove),
+        delete(ONE, Action::Manage).says("Removes a notification.").refuses().to(remove),
         post(ENABLE, Action::Manage)
             .says("Enables a notification, if its URL accepts a test message.")
             .asks_others()
+            .refuses()
             .to(enable),
         post(VERIFY, Action::Manage).says("Sends a test message.").asks_others().to(verify),
     ]

@@ -34,7 +34,10 @@ pub(super) fn operations() -> Vec<Operation> {
         post(ALL, MANAGE).says("Creates a run task.").to(create),
         get(ONE, SEE).says("Reads a run task, without its HMAC key.").includes(&INCLUDES).to(read),
         patch(ONE, MANAGE).says("Changes a run task.").to(change),
-        delete(ONE, MANAGE).says("Deletes a run task, and detaches it from all workspaces.").to(remove),
+        delete(ONE, MANAGE)
+            .says("Deletes a run task, and detaches it from all workspaces.")
+            .refuses()
+            .to(remove),
         get("/api/v2/tasks/{run_task}/relationships/workspace-tasks", SEE)
             .says("Lists the workspaces that use a run task.")
             .to(list_workspaces),
@@ -51,6 +54,7 @@ pub(super) fn operations() -> Vec<Operation> {
             .to(change_in_workspace),
         delete(ONE_IN_WORKSPACE, Action::ManageRunTasks)
             .says("Detaches a run task from a workspace.")
+            .refuses()
             .to(detach),
     ]
 }
