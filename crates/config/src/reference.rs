@@ -236,7 +236,7 @@ fn writing_a_documented_default_changes_nothing() {
         let loaded = Config::parse(&text, &crate_path("signalbox.hcl"), &SystemHost);
         Snapshot::of(&loaded.unwrap_or_else(|errors| panic!("{text}{errors}")).config)
     };
-    let mut verified = 0;
+    let (mut verified, mut wrong) = (0, Vec::new());
     for section in SECTIONS {
         for attribute in section.schema.attributes {
             let Some(value) = attribute.doc[1].strip_prefix('`').and_then(|rest| rest.strip_suffix('`'))
@@ -244,11 +244,11 @@ fn writing_a_documented_default_changes_nothing() {
                 continue;
             };
             assert!(section.sample.contains('@'), "{} needs a sample", section.title);
-            let changes = load(section, "").changes(&load(section, &format!("{} = {value}", attribute.name)));
-            assert_eq!(changes, [], "{}", attribute.name);
+            wrong.extend(load(section, "").changes(&load(section, &format!("{} = {value}", attribute.name))));
             verified += 1;
         }
     }
+    assert_eq!(wrong, []);
     assert!(verified > 50);
 }
 

@@ -86,7 +86,7 @@ pub(crate) const SERVER: Schema = Schema {
         entry("max_concurrent_runs", "4").doc("1–1,000", "`4`", "Plans and applies"),
         entry("engine", "\"terraform\"").doc(
             "`\"terraform\"`, `\"tofu\"`",
-            "`\"terraform\"`",
+            "Terraform, unless `terraform` names OpenTofu",
             "[Default engine](../guides/terraform-versions.md)",
         ),
         entry("terraform_version", "\"~> 1.11\"").doc("version or constraint", "none", "Default version"),
