@@ -172,7 +172,7 @@ async fn a_text_that_nobody_would_read_is_refused_with_its_place() {
         let refused = cli(&world, "operator", arguments).await;
         let said = text(&refused.stderr);
         assert_eq!(code(&refused), Some(2), "{said}");
-        assert!(said.contains("at most 4096") && said.contains(place), "{said}");
+        assert!(said.contains("4096") && said.contains(place), "{said}");
     }
     let run = world.queue("net").await;
     world.reaches(&run, "Needs Confirmation").await;

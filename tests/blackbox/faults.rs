@@ -166,7 +166,7 @@ fn meddling(command: &str, what: &str) -> String {
 #[tokio::test]
 async fn a_plan_whose_files_are_gone_or_no_files_ends_errored_and_its_workspace_goes_on() {
     let table = [
-        ("variables", "show", "rm terraform/variables.tfvars.json", "variables.tfvars.json is gone"),
+        ("variables", "show", "rm terraform/variables.tfvars.json", "variables.tfvars.json is missing"),
         ("json", "show", "rm plan.json; mkfifo plan.json", "plan.json is not a regular file"),
         (
             "plan",

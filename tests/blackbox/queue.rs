@@ -131,7 +131,7 @@ async fn a_queued_run_says_what_it_waits_for() {
     gate.reached().await;
     assert_eq!(world.run(&busy).await.waits_for(), None, "it works, and waits for nothing");
     operator.unlock_workspace(&net.id).await.unwrap();
-    waits(&first, "a free execution slot: 1 of 1 are taken").await;
+    waits(&first, "a free execution slot: 1 of 1 are in use").await;
     gate.open();
     world.reaches(&first, "Needs Confirmation").await;
     waits(&second, &format!("confirmation of {}", first.id)).await;
@@ -170,7 +170,7 @@ async fn a_slow_download_lends_its_slot_to_an_apply_and_plans_afterwards() {
     apply.reached().await;
     download.open();
     wait_for("the plan waits for its slot", async || {
-        world.log(&slow, Stage::Plan).await.contains("waits for its turn").then_some(())
+        world.log(&slow, Stage::Plan).await.contains("is waiting for another one to finish").then_some(())
     })
     .await;
     apply.open();

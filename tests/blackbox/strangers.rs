@@ -51,7 +51,7 @@ async fn a_confirmed_apply_and_a_plan_go_on_beside_any_number_of_silent_git_serv
     // the fifth waits for a slot of its own kind, and says so
     let waiting = world.run(&strangers[5]).await;
     assert_eq!(waiting.state_name(), "Pending");
-    assert_eq!(waiting.waits_for(), Some("a free slot to fetch its configuration: 4 of 4 are taken"));
+    assert_eq!(waiting.waits_for(), Some("a free slot to fetch its configuration: 4 of 4 are in use"));
     for stranger in &strangers {
         world.cancel(stranger).await;
         world.reaches(stranger, "Canceled").await;

@@ -119,7 +119,7 @@ fn what_is_not_hcl_is_refused_with_what_would_be_right() {
         ("a { b = 1 c = 2 }", "1:11 a block on one line holds one attribute at most; give each attribute a line of its own".into()),
         ("a { b = 1\n}", "1:10 a block on one line holds one attribute at most; give each attribute a line of its own".into()),
         ("a { b {} }", "1:5 a block on one line holds one attribute at most; give each attribute a line of its own".into()),
-        ("a {\n  b = [1\n}\n", format!("3:1 expected `,` or the closing bracket, found `}}`; `,` stands between two items; {BRACKETS}")),
+        ("a {\n  b = [1\n}\n", format!("3:1 expected `,` or the closing bracket, found `}}`; separate items with `,`; {BRACKETS}")),
         ("a {\n  b = 1\n", format!("1:3 this `{{` is not closed; {BRACKETS}")),
         ("a {", format!("1:3 this `{{` is not closed; {BRACKETS}")),
         ("a { b = 1", format!("1:3 this `{{` is not closed; {BRACKETS}")),

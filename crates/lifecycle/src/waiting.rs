@@ -165,7 +165,7 @@ mod tests {
         let pending = State::Pending;
         let by_run = |words: &str| Some(words.replace("{}", &id(1).to_string()));
         let locked = "the workspace to be unlocked: locked by ada since 1970-01-01 00:00:00 UTC: maintenance";
-        let full = "a free execution slot: 2 of 2 are taken";
+        let full = "a free execution slot: 2 of 2 are in use";
         let table = [
             (&[State::NeedsConfirmation, pending][..], None, by_run("confirmation of {}")),
             (&[State::PolicyChecked, pending], None, by_run("confirmation of {}")),
@@ -197,13 +197,13 @@ mod tests {
         let line = |pool| SlotFacts { pool, waits: true, ..FULL };
         let checking = State::PolicyCheck(Execution::Running);
         let table = [
-            (PLANNING, Pool::Terraform, "a free execution slot: 2 of 2 are taken"),
+            (PLANNING, Pool::Terraform, "a free execution slot: 2 of 2 are in use"),
             (
                 State::Planning(Work::Queued),
                 Pool::Fetch,
-                "a free slot to fetch its configuration: 2 of 2 are taken",
+                "a free slot to fetch its configuration: 2 of 2 are in use",
             ),
-            (checking, Pool::PolicyCheck, "a free slot for its policy check: 2 of 2 are taken"),
+            (checking, Pool::PolicyCheck, "a free slot for its policy check: 2 of 2 are in use"),
         ];
         for (state, pool, expected) in table {
             assert_eq!(words(&[state], None, line(pool)).as_deref(), Some(expected));

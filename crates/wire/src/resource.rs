@@ -315,7 +315,7 @@ mod tests {
         let workspace = json!({ "type": "workspaces", "id": "ws-1", "attributes": {} });
         let refused = serde_json::from_value::<RunEvent>(workspace).unwrap_err();
         assert!(
-            refused.to_string().starts_with("a resource of type \"workspaces\" where \"run-events\" belongs")
+            refused.to_string().starts_with("a resource of type \"workspaces\" instead of \"run-events\"")
         );
         let broken = json!({ "type": "run-events", "id": "re-1", "attributes": { "action": 1 } });
         let refused = serde_json::from_value::<RunEvent>(broken).unwrap_err();

@@ -54,7 +54,7 @@ async fn main() -> anyhow::Result<()> {
                 corpus(&mut rows)?;
             }
             "config" => config_file::measure(&mut rows)?,
-            other => anyhow::bail!("nothing is called {other}; there are {}", PARTS.join(", ")),
+            other => anyhow::bail!("unknown part {other}; the parts are {}", PARTS.join(", ")),
         }
     }
     let width = rows.iter().map(|(what, _)| what.chars().count()).max().unwrap_or_default();

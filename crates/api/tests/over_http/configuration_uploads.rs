@@ -102,7 +102,7 @@ async fn unless_told_otherwise_a_run_is_queued_when_the_content_has_come() {
 async fn what_no_run_could_take_is_refused_in_words_that_terraform_shows() {
     let uploads = Uploads::new().await;
     for (content, why) in [
-        (archive(&["../main.tf"]), "leads out of it"),
+        (archive(&["../main.tf"]), "is outside of it"),
         (archive(&["main.tf", "main.tf"]), "twice"),
         (b"hello".to_vec(), "not a valid tar.gz"),
         (Vec::new(), "not a valid tar.gz"),

@@ -31,7 +31,9 @@ async fn each_operation_is_served_or_refused_as_listed() {
                     let asked =
                         request(method.parse().unwrap(), "owner", &operation.1.replace('*', "acme"), None);
                     let words = server.send(asked).await.ok(404)["errors"][0]["detail"].to_string();
-                    let is_plain = words.contains("no such endpoint") || words.contains("not found");
+                    let is_plain = ["no such endpoint", "not support this method", "not found"]
+                        .iter()
+                        .any(|plain| words.contains(plain));
                     assert_eq!(is_plain, verdict == "Out of scope", "{method} {path}: {words}");
                 }
                 all.insert(operation);

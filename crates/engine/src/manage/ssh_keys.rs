@@ -90,7 +90,7 @@ mod tests {
     #[test]
     fn what_was_not_meant_as_a_private_key_is_refused() {
         for (value, why) in [
-            ("", "is needed"),
+            ("", "is required"),
             ("ssh-ed25519 AAAA me@home", "public key"),
             ("~/.ssh/id_ed25519", "path"),
             ("-----BEGIN RSA PRIVATE KEY-----\nProc-Type: 4,ENCRYPTED\n", "passphrase"),

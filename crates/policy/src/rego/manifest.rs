@@ -389,7 +389,7 @@ policy "g" {
             let (_, mistakes) = read(FILE, &text);
             assert_eq!(mistakes.len(), MAX_MISTAKES + 1);
             let last = &mistakes[MAX_MISTAKES];
-            assert_eq!(last.message, format!("the file has {all} errors, of which 50 are told"));
+            assert_eq!(last.message, format!("the file has {all} errors, of which 50 are shown"));
             assert_eq!(last.place, None);
         }
     }

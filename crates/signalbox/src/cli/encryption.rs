@@ -70,7 +70,7 @@ pub(crate) async fn rotate(file: &Path, output: Output) -> Result<Exit, Failure>
         output.document(&document, false)?;
         return Ok(exit);
     }
-    let now = key.map_or_else(|| "in clear".to_owned(), |key| format!("encrypted with key {key}"));
+    let now = key.map_or_else(|| "unencrypted".to_owned(), |key| format!("encrypted with key {key}"));
     let end = match exit {
         Exit::Success => "no other key is needed".to_owned(),
         _ => format!("{} could not be read: keep the other keys", text::count(done.failed.len(), "file")),

@@ -86,7 +86,7 @@ fn the_words_about_a_state_in_the_source_name_the_backend_that_keeps_it() {
     let (report, log) = taken(&request);
     assert_eq!(report.state, StateKept::ByBackend { kind: "s3".into() });
     assert!(log.contains(
-        "Left out terraform.tfstate: the state of this workspace is stored in its backend \"s3\"."
+        "Left out terraform.tfstate: the state of this workspace is stored by the backend \"s3\"."
     ));
     assert_eq!(names(&place), ["backend.tf", "main.tf"]);
 }

@@ -320,7 +320,7 @@ fn a_submodule_that_can_not_be_had_refuses_the_configuration() {
     place.write(".gitmodules", "");
     commit(&place, "No address");
     let words = refusal(&place);
-    assert!(words.contains("the submodule sub can't be taken: `.gitmodules` has no address"), "{words}");
+    assert!(words.contains("the submodule sub can't be fetched: `.gitmodules` has no URL"), "{words}");
     // nobody wants it, or what is in it
     place.write(".terraformignore", "sub/\n");
     commit(&place, "Not wanted");
