@@ -300,7 +300,7 @@ def test_hooks_variable_sets_and_the_audit_log_continue_across_a_failover(cluste
     run = cluster.run("app").expect("Needs Confirmation")
     cluster.fail_over()
     log = run.confirm().expect("Applied").log()
-    assert "hook got (sensitive value)" in log
+    assert "hook got ***" in log
     assert SECRET not in log
     actions = [json.loads(line)["action"] for line in cluster.cli("audit").stdout.splitlines()]
     assert [action for action in actions if action.startswith("config.")] == ["config.load"] * 2
