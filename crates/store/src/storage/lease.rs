@@ -11,7 +11,7 @@ use tokio::time::{Instant, sleep_until, timeout};
 
 use super::election::{LeaseRow, RENEW_EVERY, VALID_FOR};
 use crate::db::postgres::Pool;
-use crate::db::{Db, query};
+use crate::db::{Db, Statement, query};
 use crate::{Digest, Error, NotOwner};
 
 /// A lease that renews itself until it is released or lost. Clones share it.
@@ -29,20 +29,20 @@ struct Inner {
 impl Lease {
     /// Takes the lease, unless it has changed since `seen` was read.
     pub(super) async fn take(
-        pool: &Pool,
         seen: &LeaseRow,
         address: &str,
         config: Digest,
+        pool: Pool,
     ) -> Result<Option<Self>, Error> {
         let (holder, sent) = (super::new_id(), Instant::now());
         let take =
             query("UPDATE cluster SET holder = $1, address = $2, renewals = $3 + 1 WHERE renewals = $3");
         let take = take.bind(&holder).bind(address).bind(seen.renewals);
-        if take.execute(&mut Db::Postgres(pool.acquire().await?)).await? == 0 {
+        if execute(&pool, &take).await? == 0 {
             return Ok(None);
         }
         let lease = Self(Arc::new(Inner {
-            pool: pool.clone(),
+            pool,
             holder,
             config: watch::Sender::new(config),
             valid_until: watch::Sender::new(Some(sent + VALID_FOR)),
@@ -76,7 +76,7 @@ impl Lease {
         let config = self.0.config.borrow().to_string();
         let renew = renew.bind(&self.0.holder).bind(config).bind(Timestamp::now().as_millisecond());
         let sent = Instant::now();
-        let is_held = renew.execute(&mut Db::Postgres(self.0.pool.acquire().await?)).await? == 1;
+        let is_held = execute(&self.0.pool, &renew).await? == 1;
         self.0.valid_until.send_modify(|until| {
             *until = until.filter(|_| is_held).map(|until| until.max(sent + VALID_FOR));
         });
@@ -114,11 +114,14 @@ impl Lease {
             "UPDATE cluster SET holder = NULL, address = NULL, renewals = renewals + 1 WHERE holder = $1",
         );
         let release = release.bind(&self.0.holder);
-        let released = async { release.execute(&mut Db::Postgres(self.0.pool.acquire().await?)).await };
-        if !matches!(timeout(VALID_FOR, released).await, Ok(Ok(_))) {
+        if !matches!(timeout(VALID_FOR, execute(&self.0.pool, &release)).await, Ok(Ok(_))) {
             tracing::warn!("cannot release the leader's lease; a follower takes over when it expires");
         }
     }
+}
+
+async fn execute(pool: &Pool, statement: &Statement) -> Result<u64, Error> {
+    statement.execute(&mut Db::Postgres(pool.acquire().await?)).await
 }
 
 fn is_valid(until: Option<Instant>) -> bool {

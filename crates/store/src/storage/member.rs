@@ -107,7 +107,7 @@ impl Member {
         };
         let won = match (standing, obstacle) {
             (Standing::Free, None) => {
-                Lease::take(&self.server.writer, &row, &self.address, config.digest).await?
+                Lease::take(&row, &self.address, config.digest, self.server.writer.clone()).await?
             }
             _ => None,
         };
