@@ -60,7 +60,8 @@ pub fn write_sealed(cipher: &impl Cipher, path: &Path, content: &impl Serialize)
     replace(path, &cipher.seal(serde_json::to_vec_pretty(content)?)?)
 }
 
-fn replace(path: &Path, bytes: &[u8]) -> io::Result<()> {
+/// Writes these bytes unchanged, as [`write_private`] does. Creates missing directories.
+pub fn replace(path: &Path, bytes: &[u8]) -> io::Result<()> {
     if let Some(parent) = path.parent() {
         std::fs::DirBuilder::new().recursive(true).mode(0o700).create(parent)?;
     }

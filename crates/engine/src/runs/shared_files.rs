@@ -4,17 +4,15 @@
 //! restores the small files when it starts, and transfers when they are needed. A single daemon copies nothing.
 
 use std::collections::HashMap;
-use std::io::{self, Write as _};
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
-use files::Replacement;
 use futures::future::try_join_all;
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 use lifecycle::id::RunId;
 use lifecycle::queue::Fetch;
 use lifecycle::{Stage, StageError};
 use runner::protocol::Grant;
-use runner::run_files::{blocking, create_directory, read_json, read_sealed, write_private};
+use runner::run_files::{blocking, read_json, read_sealed, replace, write_private};
 use runner::transfer::{FileId, Snapshot};
 use runner::{RunDir, identity};
 use store::{Digest, Run, RunFile};
@@ -124,7 +122,6 @@ async fn restore(context: &Context, run: &Run, files: &HashMap<PathBuf, Digest>)
     let blobs = context.store.blobs();
     for path in sealed(&run_dir) {
         let Some(digest) = files.get(&path) else { continue };
-        path.parent().map(create_directory).transpose()?;
         let bytes = blobs.seal(blobs.read(*digest).await?);
         bytes
             .and_then(|bytes| replace(&path, &bytes))
@@ -150,10 +147,4 @@ async fn restore(context: &Context, run: &Run, files: &HashMap<PathBuf, Digest>)
         }
     }
     Ok(())
-}
-
-fn replace(path: &Path, bytes: &[u8]) -> io::Result<()> {
-    let mut file = Replacement::begin(path)?;
-    file.file().write_all(bytes)?;
-    file.commit()
 }
