@@ -5,7 +5,7 @@ use std::sync::mpsc;
 use serde_json::{Value, json};
 
 use crate::follow_up::receiver;
-use crate::support::{PATIENCE, Setup, World, http, terraform};
+use crate::support::{PATIENCE, Setup, World, http, terraform, wait_for};
 use crate::terraform_cli::{Block, Desk};
 
 const KEY: &str = "between-us";
@@ -74,7 +74,6 @@ async fn another_system_reads_the_plan_and_the_terraform_command_tells_what_it_s
         assert_eq!(as_asked(&question, "GET", &json!(members), Value::Null).await.0, 404);
         assert_eq!(answer(&question, "running", "counting").await, 200);
         assert_eq!(answer(&question, "failed", "it costs 40 a month").await, 200);
-        assert_eq!(answer(&question, "passed", "or does it?").await, 409, "its last word counts");
         received
     };
     let (done, received) = tokio::join!(desk.terraform(&["apply", "-auto-approve"]), asked);
@@ -90,6 +89,22 @@ async fn another_system_reads_the_plan_and_the_terraform_command_tells_what_it_s
     let (done, ()) = tokio::join!(desk.terraform(&["apply", "-auto-approve"]), agrees);
     let words = done.exits(0);
     assert!(words.contains("it costs 3 a month") && words.contains("Apply complete!"), "{words}");
+}
+
+#[tokio::test]
+async fn a_result_is_final_and_the_token_ends_with_the_run() {
+    let world = Setup::new().workspace("net", terraform::SIMPLE).start();
+    let received = task(&world, "costs", &["post_plan"]).await;
+    let run = world.queue("net").await;
+    let (question, _) =
+        tokio::task::spawn_blocking(move || received.recv_timeout(PATIENCE).unwrap()).await.unwrap();
+    assert_eq!(answer(&question, "passed", "it costs 3 a month").await, 200);
+    assert_eq!(answer(&question, "failed", "it costs 40 a month").await, 409);
+
+    let run = world.reaches(&run, "Needs Confirmation").await;
+    world.cancel(&run).await;
+    wait_for("the token is revoked", async || (answer(&question, "failed", "").await == 401).then_some(()))
+        .await;
 }
 
 #[tokio::test]
