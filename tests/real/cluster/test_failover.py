@@ -64,6 +64,21 @@ def test_runs_in_every_state_survive_the_loss_of_the_leaders_disk(cluster, minio
     assert "all intact" in leader.admin("doctor", "--deep").stdout
 
 
+def test_a_follower_saves_the_last_commit_of_a_burst(cluster):
+    """It can only refuse a database that was rolled back by the commits that it has saved."""
+    cluster.workspace("app", SIMPLE)
+    cluster.start(agents=0)
+    binding = cluster.follower().data_dir / "storage.json"
+
+    def is_saved():
+        saved = json.loads(binding.read_text())["database"]["commits"]
+        return saved == int(cluster.sql("SELECT commits FROM installation"))
+
+    for command in ("lock", "unlock") * 2:
+        cluster.cli("workspace", command, "app")
+        wait_for("the follower has saved the commit", is_saved)
+
+
 def test_a_fetched_commit_is_planned_and_applied_by_later_leaders(cluster, tmp_path):
     execute("git", "init", "--quiet", "--bare", "--initial-branch=main", tmp_path / "infra.git")
     clone = Clone(tmp_path / "clone", str(tmp_path / "infra.git"))

@@ -7,7 +7,7 @@ use super::binding::{Binding, Local};
 use super::election::LeaseRow;
 use super::open::Server;
 use crate::bucket::Bucket;
-use crate::db::{Db, migrations, query};
+use crate::db::{Db, migrations};
 use crate::{Error, Resealed};
 
 /// The places outside the data directory that hold data already.
@@ -31,7 +31,7 @@ impl Storage {
         let server = if binding.database.is_some() { Server::of(self, &binding).await? } else { None };
         let Some(server) = server else { return Ok(Inspected { records: None, bucket }) };
         let mut db = server.readers.snapshot().await?;
-        let migration: i64 = query("SELECT max(version) FROM _sqlx_migrations").one(&mut db).await?;
+        let migration = migrations::applied(&mut db).await?;
         if migration > migrations::newest_migration() {
             return Err(Error::NewerRelease { path: "database_url".into(), migration });
         }

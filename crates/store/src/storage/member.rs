@@ -8,10 +8,10 @@ use super::Storage;
 use super::binding::{Binding, DatabaseBinding, retire_sqlite};
 use super::election::{ConfigStamp, LeaseRow, Standing, VALID_FOR, Watch};
 use super::lease::Lease;
-use super::open::{Candidacy, Server, claim};
+use super::open::{Candidate, Server, claim};
 use super::ownership::{self, Installation};
 use crate::data_dir::DataDir;
-use crate::db::{Db, migrations, query};
+use crate::db::{Db, migrations};
 use crate::{DatabaseFailure, Error, NotOwner, blocking, sql};
 
 /// How often the number of commits is saved. It lets this daemon refuse a database that was rolled back.
@@ -23,7 +23,8 @@ pub struct Member {
     address: String,
     data_dir: DataDir,
     binding: Binding,
-    saved_at: Option<Instant>,
+    /// What the data directory has of `binding`, and since when.
+    saved: Option<(Binding, Instant)>,
     server: Server,
     watch: Watch,
 }
@@ -37,9 +38,6 @@ pub struct Leadership {
     /// Set if this daemon has just taken the lease.
     pub won: Option<Lease>,
 }
-
-/// A member that holds the lease, for [`Store::open_as_leader`](crate::Store::open_as_leader).
-pub struct Candidate(pub(crate) Candidacy);
 
 impl Member {
     /// Joins the cluster in the database, or makes the installation a cluster. `has_files` says whether the data directory has
@@ -63,7 +61,7 @@ impl Member {
         }
         let (storage, address) = (storage.clone(), address.to_owned());
         let mut member =
-            Self { storage, address, data_dir, binding, saved_at: None, server, watch: Watch::default() };
+            Self { storage, address, data_dir, binding, saved: None, server, watch: Watch::default() };
         member.check_installation(&mut member.server.readers.reader().await?).await?;
         member.storage.check().await?;
         // Another leader may have rotated the encryption key.
@@ -97,8 +95,7 @@ impl Member {
                 self.address
             )));
         }
-        let schema: i64 = query("SELECT max(version) FROM _sqlx_migrations").one(&mut db).await?;
-        let obstacle = if schema > migrations::newest_migration() {
+        let obstacle = if migrations::applied(&mut db).await? > migrations::newest_migration() {
             Some("the database has the schema of a newer release; upgrade this daemon")
         } else {
             row.supersedes(config).then_some(
@@ -122,12 +119,12 @@ impl Member {
         }
         let Some(Installation { owner, commits, bucket, .. }) = stored else { return Ok(()) };
         let seen = Binding { database: Some(DatabaseBinding { id: owner, commits }), bucket, pending: None };
-        if self.saved_at.is_none_or(|at| seen != self.binding && at.elapsed() >= SAVE_EVERY) {
+        if self.saved.as_ref().is_none_or(|(saved, at)| seen != *saved && at.elapsed() >= SAVE_EVERY) {
             seen.save(self.data_dir.path()).await?;
-            if self.saved_at.is_none() {
+            if self.saved.is_none() {
                 retire_sqlite(self.data_dir.path())?;
             }
-            self.saved_at = Some(Instant::now());
+            self.saved = Some((seen.clone(), Instant::now()));
         }
         self.binding = seen;
         Ok(())
@@ -137,7 +134,7 @@ impl Member {
     pub async fn promote(self, lease: Lease) -> Candidate {
         self.server.readers.close().await;
         let Self { storage, data_dir, binding, .. } = self;
-        Candidate(Candidacy { storage, data_dir, binding, lease })
+        Candidate { storage, data_dir, binding, lease }
     }
 }
 

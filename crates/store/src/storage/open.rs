@@ -28,8 +28,8 @@ pub(crate) struct Opened {
     pub(crate) lease: Option<Lease>,
 }
 
-/// A data directory whose daemon has just taken the lease.
-pub(crate) struct Candidacy {
+/// A daemon that has just taken the lease, for [`Store::open_as_leader`](crate::Store::open_as_leader).
+pub struct Candidate {
     pub(super) storage: Storage,
     pub(super) data_dir: DataDir,
     pub(super) binding: Binding,
@@ -101,8 +101,8 @@ const END_WRITERS: &str = "SELECT pg_terminate_backend(pid) FROM pg_locks WHERE 
     AND mode IN ('RowExclusiveLock', 'RowShareLock') AND pid <> pg_backend_pid() \
     AND database = (SELECT oid FROM pg_database WHERE datname = current_database())";
 
-pub(crate) async fn open_as_leader(candidacy: Candidacy) -> Result<Opened, Error> {
-    let Candidacy { storage, data_dir, binding, lease } = candidacy;
+pub(crate) async fn open_as_leader(candidate: Candidate) -> Result<Opened, Error> {
+    let Candidate { storage, data_dir, binding, lease } = candidate;
     let server = Server::of(&storage, &binding).await?;
     // After the epoch was read: if another daemon leads from here on, it changes the epoch, and one of the claims fails.
     lease.renew().await?;

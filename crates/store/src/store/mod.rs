@@ -121,7 +121,7 @@ impl Store {
     /// # Errors
     /// As [`open_storage`](Self::open_storage).
     pub async fn open_as_leader(candidate: Candidate) -> Result<Self, Error> {
-        Box::pin(storage::open_as_leader(candidate.0)).await.map(Self::new)
+        Box::pin(storage::open_as_leader(candidate)).await.map(Self::new)
     }
 
     /// Opens a PostgreSQL database that belongs to another data directory, or that has lost changes. Its previous daemon can
