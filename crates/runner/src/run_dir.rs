@@ -58,6 +58,11 @@ impl RunDir {
         self.root.join("stages.json")
     }
 
+    /// The files that are encrypted if the daemon has a key.
+    pub fn sealed(&self) -> [PathBuf; 4] {
+        [self.settings(), self.stage_settings(), self.job(Stage::Plan), self.job(Stage::Apply)]
+    }
+
     /// What terraform runs in: a link to the run's place, below `<data_dir>/work`, until the run is over; then the directory
     /// itself, as long as it holds a state that is nowhere else.
     pub fn work(&self) -> PathBuf {
@@ -387,12 +392,7 @@ pub fn sealed_files(data_dir: &Path) -> io::Result<Vec<PathBuf>> {
     for run in runs {
         let name = run?.file_name();
         if let Some(id) = name.to_str().and_then(|name| name.parse().ok()) {
-            let run = RunDir::new(data_dir, id);
-            files.extend(
-                [run.settings(), run.stage_settings(), run.job(Stage::Plan), run.job(Stage::Apply)]
-                    .into_iter()
-                    .filter(|file| file.exists()),
-            );
+            files.extend(RunDir::new(data_dir, id).sealed().into_iter().filter(|file| file.exists()));
         }
     }
     Ok(files)

@@ -22,11 +22,6 @@ use crate::context::Context;
 /// How many runs a new leader restores at once.
 const AT_ONCE: usize = 16;
 
-/// The files that are encrypted in the run's directory. Their blobs hold the content, so that key rotation covers them.
-fn sealed(run_dir: &RunDir) -> [PathBuf; 3] {
-    [run_dir.settings(), run_dir.job(Stage::Plan), run_dir.job(Stage::Apply)]
-}
-
 /// Copies those of the files that exist.
 pub(crate) async fn share(
     context: &Context,
@@ -43,7 +38,8 @@ pub(crate) async fn share(
 
 async fn put(context: &Context, run_dir: &RunDir, path: PathBuf) -> Result<RunFile, store::Error> {
     let blobs = context.store.blobs();
-    let blob = if sealed(run_dir).contains(&path) {
+    // The blob of an encrypted file holds its content, so that key rotation covers it.
+    let blob = if run_dir.sealed().contains(&path) {
         let bytes = tokio::fs::read(&path).await.map_err(|error| store::Error::file(&path, &error))?;
         blobs.put_bytes(blobs.unseal(bytes, &path)?).await?
     } else {
@@ -120,7 +116,7 @@ async fn restore(context: &Context, run: &Run, files: &HashMap<PathBuf, Digest>)
         files::remove_tree(&execution).map_err(|error| StageError::file("remove", &execution, &error))?;
     }
     let blobs = context.store.blobs();
-    for path in sealed(&run_dir) {
+    for path in run_dir.sealed() {
         let Some(digest) = files.get(&path) else { continue };
         let bytes = blobs.seal(blobs.read(*digest).await?);
         bytes
