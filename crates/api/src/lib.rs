@@ -11,7 +11,8 @@
 //! jsonapi     the dialect: errors, queries, users: the same for every operation
 //! budget      memory that requests may have together
 //! spool       large contents on their way in and out
-//! serve       connections and their limits
+//! accept      TCP connections, within the open file limit
+//! serve       HTTP connections and their limits
 //! ```
 //!
 //! Invariants:
@@ -29,6 +30,7 @@
 //! handler is 500 and ends nothing else; a stream that breaks is gone on with by `Last-Event-ID`.
 
 mod absent;
+mod accept;
 mod applies_read;
 mod budget;
 mod changes;
@@ -60,12 +62,13 @@ mod until_written;
 use axum::Router;
 use tower_http::normalize_path::NormalizePath;
 
+pub use crate::accept::accept_each;
 pub use crate::jsonapi::AddressKeyError;
 use crate::jsonapi::ApiError;
 pub use crate::operation::{
     Audit, BodyInfo, Content, Operation, Parameter, Right, SchemaOf, Success, Variable,
 };
-pub use crate::serve::{accept_each, serve};
+pub use crate::serve::serve;
 pub use crate::state::ApiState;
 pub use crate::tls::{Tls, TlsError};
 

@@ -5,7 +5,7 @@
 
 use std::collections::HashMap;
 use std::io;
-use std::net::{IpAddr, Ipv6Addr, SocketAddr};
+use std::net::{IpAddr, Ipv6Addr};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
@@ -17,7 +17,6 @@ use hyper::server::conn::http1;
 use hyper_util::rt::{TokioIo, TokioTimer};
 use hyper_util::server::graceful::{GracefulShutdown, Watcher};
 use hyper_util::service::TowerToHyperService;
-use rustix::net::sockopt;
 use store::Lease;
 use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _};
 use tokio::net::{TcpListener, TcpStream};
@@ -27,16 +26,15 @@ use tokio_util::sync::CancellationToken;
 use tower_http::timeout::RequestBodyTimeoutLayer;
 
 use crate::ApiState;
+use crate::accept::{accept, connection_limit, slot};
 use crate::jsonapi::ApiError;
 use crate::tls::Tls;
 use crate::{rates, unread};
 
 /// How long requests that are under way may take after the shutdown has begun.
 const DRAIN: Duration = Duration::from_secs(10);
-/// Pause after an accept that failed, for want of descriptors mostly; and patience with who is turned away.
+/// How long a client that is turned away has to read why.
 const BREATH: Duration = Duration::from_millis(500);
-/// When a connection whose other end is silent is asked whether it is still there, and how often.
-const KEEP_ALIVE: (Duration, Duration, u32) = (Duration::from_secs(60), Duration::from_secs(15), 4);
 
 /// How long clients may be silent.
 #[derive(Debug, Clone, Copy)]
@@ -66,7 +64,7 @@ const BUFFER: usize = 64 * 1024;
 /// Serves a router, which has [`crate::router`] in it, until the state's shutdown is cancelled: then streams end, other requests
 /// get ten seconds, and this returns. With `tls` it speaks HTTPS, and nothing else.
 pub async fn serve(listener: TcpListener, tls: Option<Tls>, state: ApiState, router: Router) {
-    let most = most_connections(rustix::process::getrlimit(rustix::process::Resource::Nofile).current);
+    let most = connection_limit();
     let shutdown = state.shutdown().clone();
     let most = Most { of_all: most, of_one: state.engine().config().server.max_connections_per_address };
     let lease = state.store().lease().cloned();
@@ -163,40 +161,6 @@ async fn answer_in_clear(mut stream: TcpStream, status: &str, words: &str, patie
     let _ = tokio::time::timeout(patience, told).await;
 }
 
-/// Accepts connections until the future is dropped, and passes each to `handle`. Keeps as few open as [`serve`] does.
-pub async fn accept_each<F>(
-    listener: &TcpListener,
-    handle: impl Fn(TcpStream) -> F,
-) -> std::convert::Infallible
-where
-    F: Future<Output = ()> + Send + 'static,
-{
-    let most = most_connections(rustix::process::getrlimit(rustix::process::Resource::Nofile).current);
-    let slots = Arc::new(Semaphore::new(most));
-    loop {
-        let slot = slot(&slots, most).await;
-        let (stream, _) = accept(listener).await;
-        if let Err(error) = prepare(&stream) {
-            tracing::debug!(%error, "cannot set the options of a connection");
-        }
-        let handled = handle(stream);
-        tokio::spawn(async move {
-            let _held = slot;
-            handled.await;
-        });
-    }
-}
-
-/// How many connections leave the daemon enough descriptors, if it may have `descriptors` (`None`: any number).
-///
-/// A connection may have a file open, the log that it follows. The daemon's own: database, blobs, the sockets of
-/// running executors.
-fn most_connections(descriptors: Option<u64>) -> usize {
-    const OWN: u64 = 256;
-    let most = descriptors.map_or(u64::MAX, |descriptors| descriptors.saturating_sub(OWN) / 2);
-    usize::try_from(most.clamp(32, 4096)).unwrap_or(4096)
-}
-
 async fn serve_within(
     listener: TcpListener,
     tls: Option<Tls>,
@@ -231,7 +195,7 @@ async fn serve_within(
             let (shutdown, tls) = (shutdown.clone(), tls.clone());
             tokio::spawn(async move {
                 let _held: (Option<OwnedSemaphorePermit>, Counted) = (slot, counted);
-                let first = tokio::time::timeout(silence.before_first, prepared(&stream));
+                let first = tokio::time::timeout(silence.before_first, first_byte(&stream));
                 // clients open connections in advance: one that has asked for nothing has nothing to end
                 let first = tokio::select! {
                     biased;
@@ -266,37 +230,8 @@ async fn serve_within(
     }
 }
 
-/// Waits until there may be one more. `None` only if there is no limit any more, which does not happen.
-async fn slot(slots: &Arc<Semaphore>, most: usize) -> Option<OwnedSemaphorePermit> {
-    if let Ok(slot) = slots.clone().try_acquire_owned() {
-        return Some(slot);
-    }
-    tracing::warn!(
-        connections = most,
-        "the open file limit allows no more connections, so new ones wait; raise LimitNOFILE"
-    );
-    slots.clone().acquire_owned().await.ok()
-}
-
-async fn accept(listener: &TcpListener) -> (TcpStream, SocketAddr) {
-    loop {
-        match listener.accept().await {
-            Ok(accepted) => return accepted,
-            // the other end has gone already
-            Err(error) if error.kind() == io::ErrorKind::ConnectionAborted => {}
-            Err(error) => {
-                tracing::warn!(%error, "cannot accept a connection");
-                tokio::time::sleep(BREATH).await;
-            }
-        }
-    }
-}
-
-/// Prepares a connection and waits for its first byte: none when it has ended.
-async fn prepared(stream: &TcpStream) -> io::Result<Option<u8>> {
-    if let Err(error) = prepare(stream) {
-        tracing::debug!(%error, "cannot set the options of a connection");
-    }
+/// Waits for the first byte of a connection: none when it has ended.
+async fn first_byte(stream: &TcpStream) -> io::Result<Option<u8>> {
     // not `readable`, which may say so of a connection that has just been made
     let mut first = [0];
     Ok((stream.peek(&mut first).await? > 0).then_some(first[0]))
@@ -316,19 +251,10 @@ where
     }
 }
 
-fn prepare(stream: &TcpStream) -> io::Result<()> {
-    // small events are to leave at once
-    stream.set_nodelay(true)?;
-    let (idle, interval, count) = KEEP_ALIVE;
-    sockopt::set_socket_keepalive(stream, true)?;
-    sockopt::set_tcp_keepidle(stream, idle)?;
-    sockopt::set_tcp_keepintvl(stream, interval)?;
-    sockopt::set_tcp_keepcnt(stream, count)?;
-    Ok(())
-}
-
 #[cfg(test)]
 mod tests {
+    use std::net::SocketAddr;
+
     use super::*;
     use axum::body::Bytes;
     use axum::routing::{get, post};
@@ -493,13 +419,5 @@ mod tests {
         served.shutdown.cancel();
         tokio::time::timeout(DRAIN / 2, served.task).await.expect("it is not waited for").unwrap();
         assert_eq!(read(&mut silent).await, "");
-    }
-
-    #[test]
-    fn connections_leave_descriptors_to_the_daemon() {
-        assert_eq!(most_connections(Some(1024)), 384);
-        assert_eq!(most_connections(Some(100)), 32);
-        assert_eq!(most_connections(Some(1 << 20)), 4096);
-        assert_eq!(most_connections(None), 4096);
     }
 }

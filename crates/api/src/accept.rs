@@ -1,0 +1,106 @@
+//! Accepts TCP connections, as many as the open file limit allows.
+
+use std::io;
+use std::net::SocketAddr;
+use std::sync::Arc;
+use std::time::Duration;
+
+use rustix::net::sockopt;
+use tokio::net::{TcpListener, TcpStream};
+use tokio::sync::{OwnedSemaphorePermit, Semaphore};
+
+/// The pause after a failed accept, which usually means that no file descriptor is free.
+const RETRY_AFTER: Duration = Duration::from_millis(500);
+/// When a connection whose other end is silent is asked whether it is still there, and how often.
+const KEEP_ALIVE: (Duration, Duration, u32) = (Duration::from_secs(60), Duration::from_secs(15), 4);
+
+/// Accepts connections until the future is dropped, and passes each to `handle`. Keeps as few open as [`serve`](crate::serve) does.
+pub async fn accept_each<F>(
+    listener: &TcpListener,
+    handle: impl Fn(TcpStream) -> F,
+) -> std::convert::Infallible
+where
+    F: Future<Output = ()> + Send + 'static,
+{
+    let most = connection_limit();
+    let slots = Arc::new(Semaphore::new(most));
+    loop {
+        let slot = slot(&slots, most).await;
+        let (stream, _) = accept(listener).await;
+        let handled = handle(stream);
+        tokio::spawn(async move {
+            let _held = slot;
+            handled.await;
+        });
+    }
+}
+
+/// How many connections this process may have open.
+pub(crate) fn connection_limit() -> usize {
+    most_connections(rustix::process::getrlimit(rustix::process::Resource::Nofile).current)
+}
+
+/// How many connections leave the daemon enough descriptors, if it may have `descriptors` (`None`: any number).
+///
+/// A connection may have a file open, the log that it follows. The daemon's own: database, blobs, the sockets of
+/// running executors.
+fn most_connections(descriptors: Option<u64>) -> usize {
+    const OWN: u64 = 256;
+    let most = descriptors.map_or(u64::MAX, |descriptors| descriptors.saturating_sub(OWN) / 2);
+    usize::try_from(most.clamp(32, 4096)).unwrap_or(4096)
+}
+
+/// Waits until there may be one more. `None` only if there is no limit any more, which does not happen.
+pub(crate) async fn slot(slots: &Arc<Semaphore>, most: usize) -> Option<OwnedSemaphorePermit> {
+    if let Ok(slot) = slots.clone().try_acquire_owned() {
+        return Some(slot);
+    }
+    tracing::warn!(
+        connections = most,
+        "the open file limit allows no more connections, so new ones wait; raise LimitNOFILE"
+    );
+    slots.clone().acquire_owned().await.ok()
+}
+
+pub(crate) async fn accept(listener: &TcpListener) -> (TcpStream, SocketAddr) {
+    loop {
+        match listener.accept().await {
+            Ok((stream, address)) => {
+                if let Err(error) = prepare(&stream) {
+                    tracing::debug!(%error, "cannot set the options of a connection");
+                }
+                return (stream, address);
+            }
+            // the other end has gone already
+            Err(error) if error.kind() == io::ErrorKind::ConnectionAborted => {}
+            Err(error) => {
+                tracing::warn!(%error, "cannot accept a connection");
+                tokio::time::sleep(RETRY_AFTER).await;
+            }
+        }
+    }
+}
+
+fn prepare(stream: &TcpStream) -> io::Result<()> {
+    // small events are to leave at once
+    stream.set_nodelay(true)?;
+    let (idle, interval, count) = KEEP_ALIVE;
+    sockopt::set_socket_keepalive(stream, true)?;
+    sockopt::set_tcp_keepidle(stream, idle)?;
+    sockopt::set_tcp_keepintvl(stream, interval)?;
+    sockopt::set_tcp_keepcnt(stream, count)?;
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn connections_leave_descriptors_to_the_daemon() {
+        assert_eq!(most_connections(Some(1024)), 384);
+        assert_eq!(most_connections(Some(100)), 32);
+        assert_eq!(most_connections(Some(1 << 20)), 4096);
+        assert_eq!(most_connections(None), 4096);
+    }
+}
