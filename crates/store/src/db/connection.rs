@@ -76,6 +76,12 @@ impl Db {
         }
     }
 
+    /// The newest migration that the database has.
+    pub(crate) async fn schema_version(&mut self) -> Result<i64, Error> {
+        let text = SqlStr::from_static("SELECT max(version) FROM _sqlx_migrations");
+        self.fetch_first(text, &[]).await?.map_or(Ok(0), |row| Ok(row.try_get(0)?))
+    }
+
     /// The names of the tables.
     pub(crate) async fn tables(&mut self) -> Result<Vec<String>, Error> {
         let text = match self.is_postgres() {

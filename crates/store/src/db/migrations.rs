@@ -6,7 +6,6 @@ use std::path::Path;
 use sqlx::migrate::{MigrateError, Migration, MigrationType, Migrator};
 use sqlx::{AssertSqlSafe, SqlSafeStr as _};
 
-use super::{Db, query};
 use crate::Error;
 
 /// A version, a name and SQL.
@@ -39,11 +38,6 @@ pub(super) const SQLITE: [Step; 20] = [
 /// The newest that this release knows.
 pub(crate) fn newest_migration() -> i64 {
     SQLITE.last().map_or(0, |(version, ..)| *version)
-}
-
-/// The newest that the database has.
-pub(crate) async fn applied(db: &mut Db) -> Result<i64, Error> {
-    query("SELECT max(version) FROM _sqlx_migrations").one(db).await
 }
 
 /// The first creates the schema that SQLite has at the same version.

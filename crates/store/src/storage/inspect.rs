@@ -31,7 +31,7 @@ impl Storage {
         let server = if binding.database.is_some() { Server::of(self, &binding).await? } else { None };
         let Some(server) = server else { return Ok(Inspected { records: None, bucket }) };
         let mut db = server.readers.snapshot().await?;
-        let migration = migrations::applied(&mut db).await?;
+        let migration = db.schema_version().await?;
         if migration > migrations::newest_migration() {
             return Err(Error::NewerRelease { path: "database_url".into(), migration });
         }

@@ -95,7 +95,7 @@ impl Member {
                 self.address
             )));
         }
-        let obstacle = if migrations::applied(&mut db).await? > migrations::newest_migration() {
+        let obstacle = if db.schema_version().await? > migrations::newest_migration() {
             Some("the database has the schema of a newer release; upgrade this daemon")
         } else {
             row.supersedes(config).then_some(
