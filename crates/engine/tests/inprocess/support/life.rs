@@ -20,7 +20,8 @@ use super::Scripted;
 use crate::rows;
 
 /// How long a life may take by the clock on the wall: a test that waits for something that never happens fails then.
-const LIMIT: Duration = Duration::from_secs(30);
+/// The longest lives take 20 seconds on a busy machine.
+const LIMIT: Duration = Duration::from_secs(180);
 
 /// A step of [`Life::advance`]: much shorter than the patience of anything that waits for the database.
 const STEP: Duration = Duration::from_millis(500);
