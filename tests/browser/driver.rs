@@ -4,15 +4,19 @@ use std::io::{BufRead as _, BufReader, Write as _};
 use std::net::{Ipv4Addr, TcpStream};
 use std::process::{Child, Command, Stdio};
 
-use thirtyfour::extensions::query::ElementQueryable as _;
-use thirtyfour::prelude::*;
+use fantoccini::elements::Element;
+use fantoccini::key::Key;
+use fantoccini::wd::{Capabilities, WindowHandle};
+use fantoccini::{Client, ClientBuilder, Locator};
+use hyper_util::client::legacy::connect::HttpConnector;
+use serde_json::{Value, json};
 
-use crate::support::{PATIENCE, World, token, wait_for};
+use crate::support::{PATIENCE, World, http, token, wait_for};
 
 /// A window of its own, with a profile of its own.
 pub struct Browser {
-    driver: WebDriver,
-    first_window: thirtyfour::WindowHandle,
+    driver: Client,
+    first_window: WindowHandle,
     address: String,
     process: Child,
     port: u16,
@@ -20,8 +24,6 @@ pub struct Browser {
 
 impl Drop for Browser {
     fn drop(&mut self) {
-        // or else it is asked to end its session by somebody who waits for an answer in vain
-        let _ = self.driver.clone().leak();
         // it ends with its browser; killed, it would leave that behind
         let mut driver = TcpStream::connect((Ipv4Addr::LOCALHOST, self.port)).expect("the driver is there");
         driver.write_all(b"GET /shutdown HTTP/1.1\r\nhost: localhost\r\n\r\n").expect("it is told to end");
@@ -73,7 +75,6 @@ impl Browser {
     /// Opens a window that shows nothing yet.
     pub async fn open(world: &World, looks: Looks) -> Self {
         let (process, port) = start_chromedriver();
-        let mut wanted = DesiredCapabilities::chrome();
         let size = format!("--window-size={},{}", looks.width, looks.height);
         let arguments = [
             "--headless=new",
@@ -86,16 +87,17 @@ impl Browser {
             "--disable-sync",
             &size,
         ];
-        for argument in arguments {
-            wanted.add_arg(argument).unwrap();
-        }
+        let mut options = json!({ "args": arguments });
         if !looks.script {
-            let off = serde_json::json!({ "profile.managed_default_content_settings.javascript": 2 });
-            wanted.add_experimental_option("prefs", off).unwrap();
+            options["prefs"] = json!({ "profile.managed_default_content_settings.javascript": 2 });
         }
-        // what it sends to its driver is encrypted with nothing
-        let _ = crate::support::http();
-        let driver = WebDriver::new(format!("http://127.0.0.1:{port}"), wanted).await.expect("a browser");
+        let driver = ClientBuilder::new(HttpConnector::new())
+            .capabilities(Capabilities::from_iter([("goog:chromeOptions".to_owned(), options)]))
+            .connect(&format!("http://127.0.0.1:{port}"))
+            .await
+            .expect("a browser");
+        // Drop ends the session.
+        driver.persist().await.expect("a session");
         let first_window = driver.window().await.expect("a window");
         Self { driver, first_window, address: world.daemon().address.clone(), process, port }
     }
@@ -111,12 +113,19 @@ impl Browser {
     }
 
     pub async fn goes_to(&self, path: &str) {
-        self.driver.goto(format!("{}{path}", self.address)).await.expect("the page loads");
+        self.driver.goto(&format!("{}{path}", self.address)).await.expect("the page loads");
     }
 
-    async fn element(&self, css: &str) -> WebElement {
-        let found = self.driver.query(By::Css(css)).wait(PATIENCE, std::time::Duration::from_millis(20));
-        found.and_displayed().first().await.unwrap_or_else(|error| panic!("{css}: {error}"))
+    async fn element(&self, css: &str) -> Element {
+        wait_for(&format!("{css} is displayed"), async || {
+            for element in self.driver.find_all(Locator::Css(css)).await.ok()? {
+                if element.is_displayed().await.ok()? {
+                    return Some(element);
+                }
+            }
+            None
+        })
+        .await
     }
 
     pub async fn clicks(&self, css: &str) {
@@ -136,12 +145,12 @@ impl Browser {
 
     /// The current value of a field.
     pub async fn value(&self, css: &str) -> String {
-        self.element(css).await.value().await.expect("it is a field").unwrap_or_default()
+        self.element(css).await.prop("value").await.expect("it is a field").unwrap_or_default()
     }
 
     /// Opens a page in a new window, and switches to it.
     pub async fn opens_window(&self, path: &str) {
-        let window = self.driver.new_window().await.expect("a window opens");
+        let window = self.driver.new_window(false).await.expect("a window opens").handle;
         self.driver.switch_to_window(window).await.expect("the window exists");
         self.goes_to(path).await;
     }
@@ -152,14 +161,14 @@ impl Browser {
 
     /// Presses a key wherever the focus is.
     pub async fn presses(&self, key: Key) {
-        self.driver.active_element().await.unwrap().send_keys(key + "").await.expect("it takes keys");
+        self.driver.active_element().await.unwrap().send_keys(&key).await.expect("it takes keys");
     }
 
     /// Waits until this is to be read there.
     pub async fn shows(&self, css: &str, text: &str) {
         let started = std::time::Instant::now();
         loop {
-            let found = self.driver.find(By::Css(css)).await;
+            let found = self.driver.find(Locator::Css(css)).await;
             let read = match found {
                 Ok(element) => element.text().await.unwrap_or_default(),
                 Err(_) => String::new(),
@@ -174,20 +183,28 @@ impl Browser {
 
     /// How many there are.
     pub async fn count(&self, css: &str) -> usize {
-        self.driver.find_all(By::Css(css)).await.expect("a selector").len()
+        self.driver.find_all(Locator::Css(css)).await.expect("a selector").len()
     }
 
     /// What a script gives back.
-    pub async fn asks(&self, script: &str) -> serde_json::Value {
-        self.driver.execute(script, Vec::new()).await.expect("it runs").json().clone()
+    pub async fn asks(&self, script: &str) -> Value {
+        self.driver.execute(script, Vec::new()).await.expect("it runs")
     }
 
     /// Has the page be as dark as the machine of who looks.
     pub async fn is_dark(&self, dark: bool) {
         let scheme = if dark { "dark" } else { "light" };
-        let features =
-            serde_json::json!({ "features": [{ "name": "prefers-color-scheme", "value": scheme }] });
-        self.driver.cdp().send_raw("Emulation.setEmulatedMedia", features).await.expect("it is emulated");
+        let features = json!({ "features": [{ "name": "prefers-color-scheme", "value": scheme }] });
+        self.devtools("Emulation.setEmulatedMedia", features).await;
+    }
+
+    /// Sends a command of the Chrome DevTools Protocol.
+    async fn devtools(&self, command: &str, parameters: Value) {
+        let session = self.driver.session_id().await.unwrap().expect("a session");
+        let url = format!("http://127.0.0.1:{}/session/{session}/goog/cdp/execute", self.port);
+        let body = json!({ "cmd": command, "params": parameters }).to_string();
+        let response = http().build().unwrap().post(url).body(body).send().await.unwrap();
+        assert!(response.status().is_success(), "{command}: {}", response.text().await.unwrap());
     }
 
     /// A picture of the whole page.
@@ -195,13 +212,12 @@ impl Browser {
         let height = self.asks("return document.documentElement.scrollHeight").await.as_u64().unwrap();
         let size = |height: u64| {
             let is_phone = looks.width < 600;
-            serde_json::json!({ "width": looks.width, "height": height, "deviceScaleFactor": 1, "mobile": is_phone })
+            json!({ "width": looks.width, "height": height, "deviceScaleFactor": 1, "mobile": is_phone })
         };
-        let cdp = self.driver.cdp();
         let set = "Emulation.setDeviceMetricsOverride";
-        cdp.send_raw(set, size(height.min(3000))).await.expect("it is emulated");
-        let picture = self.driver.screenshot_as_png().await.expect("a picture");
-        cdp.send_raw(set, size(looks.height.into())).await.expect("it is emulated");
+        self.devtools(set, size(height.min(3000))).await;
+        let picture = self.driver.screenshot().await.expect("a picture");
+        self.devtools(set, size(looks.height.into())).await;
         picture
     }
 
@@ -211,7 +227,8 @@ impl Browser {
         let run = "const done = arguments[0]; axe.run().then((found) => done(found.violations \
             .filter((one) => ['serious', 'critical'].includes(one.impact)) \
             .map((one) => `${one.id}: ${one.nodes.map((node) => node.html).join(' ')}`)))";
-        self.driver.execute_async(run, Vec::new()).await.expect("it runs").convert().expect("texts")
+        serde_json::from_value(self.driver.execute_async(run, Vec::new()).await.expect("it runs"))
+            .expect("texts")
     }
 
     pub async fn path(&self) -> String {

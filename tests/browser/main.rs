@@ -1,4 +1,4 @@
-//! The page in a real browser. Built with the feature `browser`; `just test-browser` installs what it needs.
+//! The page in a real browser. `just test-browser` installs what it needs.
 #![allow(unreachable_pub, reason = "modules of one test binary")]
 #![allow(clippy::expect_used, clippy::unwrap_used, clippy::print_stderr, reason = "tests")]
 
@@ -13,7 +13,7 @@ use std::path::PathBuf;
 use std::process::{Child, ChildStdout, Command, Stdio};
 
 use client::{NewRun, Stage};
-use thirtyfour::Key;
+use fantoccini::key::Key;
 
 use self::driver::{Browser, DESKTOP, Looks, PHONE};
 use crate::support::{Setup, World, auto_apply, terraform, wait_for};
