@@ -16,10 +16,11 @@ pub use terminal::Terminal;
 pub use world::{Setup, Workspace, World, auto_apply, token};
 
 /// Where HTTP clients that are no [`client::Client`] begin: without this they find nothing to encrypt with.
+/// They trust no certificate, because loading the system's would take longer than their requests.
 pub fn http() -> reqwest::ClientBuilder {
     // fails when another test was first, which is as good
     let _ = rustls::crypto::ring::default_provider().install_default();
-    reqwest::Client::builder()
+    reqwest::Client::builder().tls_certs_only([])
 }
 
 /// When a wait counts as a hang. Only a failing test waits this long. The largest plan takes 10 s on an idle machine, and
