@@ -2,7 +2,7 @@
 verify:
     .ci/run
 
-# Additional checks before a release: dependencies, reduced-feature builds, the API listing, upgrades and packages.
+# Additional checks before a release: dependencies, rustdoc, OTLP, reduced-feature builds, the API listing, upgrades and packages.
 release-check:
     .ci/release-check
 
@@ -11,7 +11,7 @@ fmt-check:
     .ci/ruff format --check
 
 lint:
-    cargo clippy --workspace --all-targets -- -D warnings
+    cargo clippy --workspace --all-targets --test browser --features signalbox/otlp -- -D warnings
     .ci/ruff check
 
 doc:
