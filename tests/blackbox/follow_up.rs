@@ -46,6 +46,11 @@ pub fn receiver(statuses: &'static [u16]) -> (String, mpsc::Receiver<(Value, Str
     (address, received)
 }
 
+/// Waits for the next request that a [`receiver`] gets, without blocking the test's other futures.
+pub async fn next_request(received: mpsc::Receiver<(Value, String)>) -> (Value, String) {
+    tokio::task::spawn_blocking(move || received.recv_timeout(PATIENCE).unwrap()).await.unwrap()
+}
+
 async fn runs(world: &World, workspace: &str) -> Vec<client::Run> {
     let filter = RunFilter::default();
     let id = world.workspace(workspace).await.resource.id;

@@ -4,7 +4,7 @@ use std::sync::mpsc;
 
 use serde_json::{Value, json};
 
-use crate::follow_up::receiver;
+use crate::follow_up::{next_request, receiver};
 use crate::support::{PATIENCE, Setup, World, http, terraform, wait_for};
 use crate::terraform_cli::{Block, Desk};
 
@@ -82,8 +82,7 @@ async fn another_system_reads_the_plan_and_the_terraform_command_tells_what_it_s
     assert!(world.state("net").await.is_none(), "nothing was applied");
 
     let agrees = async {
-        let (question, _) =
-            tokio::task::spawn_blocking(move || received.recv_timeout(PATIENCE).unwrap()).await.unwrap();
+        let (question, _) = next_request(received).await;
         assert_eq!(answer(&question, "passed", "it costs 3 a month").await, 200);
     };
     let (done, ()) = tokio::join!(desk.terraform(&["apply", "-auto-approve"]), agrees);
@@ -96,8 +95,7 @@ async fn a_result_is_final_and_the_token_ends_with_the_run() {
     let world = Setup::new().workspace("net", terraform::SIMPLE).start();
     let received = task(&world, "costs", &["post_plan"]).await;
     let run = world.queue("net").await;
-    let (question, _) =
-        tokio::task::spawn_blocking(move || received.recv_timeout(PATIENCE).unwrap()).await.unwrap();
+    let (question, _) = next_request(received).await;
     assert_eq!(answer(&question, "passed", "it costs 3 a month").await, 200);
     assert_eq!(answer(&question, "failed", "it costs 40 a month").await, 409);
 
@@ -120,8 +118,7 @@ async fn an_address_where_nobody_takes_questions_is_refused_with_what_it_said() 
 
 /// Answers the next question with no, and gives it.
 async fn objects(received: mpsc::Receiver<(Value, String)>) -> Value {
-    let (question, _) =
-        tokio::task::spawn_blocking(move || received.recv_timeout(PATIENCE).unwrap()).await.unwrap();
+    let (question, _) = next_request(received).await;
     assert_eq!(answer(&question, "failed", "it costs too much").await, 200);
     question
 }
@@ -161,8 +158,7 @@ async fn a_pre_plan_task_reads_the_files_that_are_planned_and_no_other_run() {
     world.cancel(&earlier).await;
     let received = task(&world, "scanner", &["pre_plan"]).await;
     let run = world.queue("net").await;
-    let (mut question, _) =
-        tokio::task::spawn_blocking(move || received.recv_timeout(PATIENCE).unwrap()).await.unwrap();
+    let (mut question, _) = next_request(received).await;
 
     let download =
         http().build().unwrap().get(question["configuration_version_download_url"].as_str().unwrap());
@@ -211,7 +207,6 @@ async fn a_task_that_is_written_back_as_it_was_read_is_still_signed() {
         200
     );
     world.queue("net").await;
-    let (_, signature) =
-        tokio::task::spawn_blocking(move || received.recv_timeout(PATIENCE).unwrap()).await.unwrap();
+    let (_, signature) = next_request(received).await;
     assert_eq!(signature.len(), 128);
 }

@@ -1,15 +1,13 @@
 //! Projects, tags, variable sets, notifications and run tasks of the config file.
 
-use std::sync::mpsc::Receiver;
-
 use client::Stage;
 use rustix::process::Signal;
 use serde_json::{Value, json};
 
 use super::{fails, json_of, ok};
-use crate::follow_up::receiver;
+use crate::follow_up::{next_request, receiver};
 use crate::page::Visitor;
-use crate::support::{PATIENCE, Setup, World, command, terraform, wait_for};
+use crate::support::{Setup, World, command, terraform, wait_for};
 
 const OBJECTS: &str = r#"
 variable_set "shared" {
@@ -65,10 +63,6 @@ fn binding(key: &str, value: &str) -> Value {
     json!({ "data": [{ "type": "tag-bindings", "attributes": { "key": key, "value": value } }] })
 }
 
-async fn next(received: Receiver<(Value, String)>) -> (Value, String) {
-    tokio::task::spawn_blocking(move || received.recv_timeout(PATIENCE).unwrap()).await.unwrap()
-}
-
 /// Writes a config file, and returns the errors that its reload is rejected with.
 async fn rejected(world: &World, text: &str) -> String {
     let rejection = async || world.client("owner").config_status().await.unwrap().rejected_reload;
@@ -122,11 +116,11 @@ resource "terraform_data" "thing" {
     let run = world.auto_applies("net", "Applied").await;
     let log = world.log(&run, Stage::Apply).await;
     assert!(log.contains("got 2 ******* in shop") && !log.contains("hunter2"), "{log}");
-    let (message, signature) = next(messages).await;
+    let (message, signature) = next_request(messages).await;
     assert_eq!((&message["run_id"], signature.len()), (&json!(run.id), 128));
 
     let run = world.queue_as("operator", "gated", crate::support::auto_apply()).await;
-    let (question, signature) = next(questions).await;
+    let (question, signature) = next_request(questions).await;
     assert_eq!((&question["stage"], signature.len()), (&json!("post_plan"), 128));
     assert_eq!(crate::run_tasks::answer(&question, "failed", "no").await, 200);
     world.reaches(&run, "Plan Errored").await;
