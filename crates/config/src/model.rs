@@ -238,11 +238,11 @@ pub struct WorkspaceConfig {
     /// What is kept of it.
     pub retention: Retention,
     /// How it follows its git source.
-    pub vcs: Option<VcsConfig>,
+    pub vcs: Option<Box<VcsConfig>>,
     /// Its scheduled runs.
     pub schedules: Vec<ScheduleConfig>,
     /// When it is checked for drift.
-    pub drift_detection: Option<DriftConfig>,
+    pub drift_detection: Option<Box<DriftConfig>>,
     /// Its project, which is defined; `None` leaves that to the API.
     pub project: Option<String>,
     /// Its tag bindings.

@@ -1,10 +1,8 @@
 //! The audit log's entries for the config file (docs/security/audit-log.md).
 
-use std::collections::BTreeMap;
-
 use config::Config;
-use config::diff::{Action, BlockChange, Snapshot};
-use store::{AuditEvent, Digest, Store};
+use config::diff::{Action, BlockChange, Packed};
+use store::{AuditEvent, Store};
 
 use crate::Engine;
 
@@ -25,12 +23,11 @@ impl Engine {
     /// # Errors
     /// Of the store. The configuration must then stay as it is.
     pub async fn audit_reload(&self, new: &Config) -> Result<(), store::Error> {
-        let snapshot = Snapshot::of(new);
-        let changes = Snapshot::of(&self.config()).changes(&snapshot);
+        let changes = Packed::of(&self.config()).changes(&Packed::of(new));
         if changes.is_empty() {
             return Ok(());
         }
-        record(&self.context.store, "config.reload", new, changes, &baseline(&snapshot)).await
+        record(&self.context.store, "config.reload", new, changes, Packed::of_checksums(new)).await
     }
 
     /// Records that the reload which was just recorded did not take effect.
@@ -39,16 +36,16 @@ impl Engine {
     /// Of the store.
     pub async fn audit_rejected_reload(&self) -> Result<(), store::Error> {
         let running = self.config();
-        record(&self.context.store, "config.reject", &running, Vec::new(), &baseline(&Snapshot::of(&running)))
+        record(&self.context.store, "config.reject", &running, Vec::new(), Packed::of_checksums(&running))
             .await
     }
 }
 
 /// Records the start, and what changed in the config file while no daemon was running.
 pub(crate) async fn record_start(store: &Store, config: &Config) -> Result<(), store::Error> {
-    let new = baseline(&Snapshot::of(config));
-    let old = store.config_audit_baseline().await?.and_then(|text| serde_json::from_str(&text).ok());
-    let mut changes = old.map(|old| Snapshot(old).changes(&new)).unwrap_or_default();
+    let new = Packed::of_checksums(config);
+    let old = store.config_audit_baseline().await?;
+    let mut changes = old.map(|old| Packed(old).changes(&new)).unwrap_or_default();
     if store.lease().is_some() {
         changes.retain_mut(|block| {
             block
@@ -57,7 +54,7 @@ pub(crate) async fn record_start(store: &Store, config: &Config) -> Result<(), s
             block.action != Action::Change || !block.settings.is_empty()
         });
     }
-    record(store, "config.load", config, changes, &new).await
+    record(store, "config.load", config, changes, new).await
 }
 
 async fn record(
@@ -65,7 +62,7 @@ async fn record(
     action: &str,
     config: &Config,
     changes: Vec<BlockChange>,
-    baseline: &Snapshot,
+    baseline: Packed,
 ) -> Result<(), store::Error> {
     let whole = event(action, config.file.display().to_string(), Vec::new());
     let blocks = changes.into_iter().map(|BlockChange { address, action, settings }| {
@@ -77,26 +74,10 @@ async fn record(
         event(action, address, settings.into_iter().map(|setting| setting.name).collect())
     });
     let events = std::iter::once(whole).chain(blocks).collect();
-    store.record_config_audit(events, serde_json::json!(baseline.0).to_string()).await
+    store.record_config_audit(events, baseline.0).await
 }
 
 fn event(action: &str, target: String, attributes: Vec<String>) -> AuditEvent {
     let actor = "system:config-file".to_owned();
     AuditEvent { actor, action: action.to_owned(), target, attributes, ..AuditEvent::default() }
-}
-
-/// Reduces each value to a checksum. A hidden value leaves only its name, because the checksum of a weak password can be
-/// guessed. Token digests are the exception: they are as safe to store as those of API tokens.
-fn baseline(snapshot: &Snapshot) -> Snapshot {
-    let block = |BlockChange { address, settings, .. }| {
-        let settings = settings.into_iter().map(|setting| {
-            let tokens = snapshot.0.get(&address).filter(|_| setting.name == "token_sha256");
-            let value = setting.after.as_ref().or_else(|| tokens?.get(&setting.name));
-            let checksum = value.map(|value| text::hex(&Digest::of(value.as_bytes()).first_half()[..8]));
-            (setting.name, checksum.unwrap_or_default())
-        });
-        let settings = settings.collect();
-        (address, settings)
-    };
-    Snapshot(Snapshot(BTreeMap::new()).changes(snapshot).into_iter().map(block).collect())
 }

@@ -1,10 +1,12 @@
 //! Compares two configurations, without revealing secrets or the values of variables.
 
+mod packed;
 mod settings;
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::model::Config;
+pub use packed::Packed;
 use settings::DIGEST_PREFIX;
 
 /// The settings of the `server` block that are read only at startup.
@@ -74,7 +76,9 @@ pub struct SettingChange {
 impl Snapshot {
     /// Flattens a configuration.
     pub fn of(config: &Config) -> Self {
-        Self(settings::of_config(config))
+        let mut blocks = BTreeMap::new();
+        settings::each_block(config, &mut |address, settings| drop(blocks.insert(address, settings)));
+        Self(blocks)
     }
 
     /// What differs in `new`, sorted by address.

@@ -172,7 +172,8 @@ impl Block {
     }
 }
 
-pub(super) fn of_config(config: &Config) -> BTreeMap<String, BTreeMap<String, String>> {
+/// Calls `visit` with the address and the settings of each block.
+pub(super) fn each_block(config: &Config, visit: &mut dyn FnMut(String, BTreeMap<String, String>)) {
     let Config {
         file: _,
         included_files: _,
@@ -191,11 +192,11 @@ pub(super) fn of_config(config: &Config) -> BTreeMap<String, BTreeMap<String, St
         run_tasks,
         workspaces,
     } = config;
-    let mut blocks = BTreeMap::from([("server".to_owned(), of_server(server))]);
+    visit("server".to_owned(), of_server(server));
     let mut add = |address: String, fill: &dyn Fn(&mut Block)| {
         let mut block = Block::default();
         fill(&mut block);
-        blocks.insert(address, block.0);
+        visit(address, block.0);
     };
     add("organization".to_owned(), &|block| block.show("name", organization));
     for (engine, EngineConfig { install, mirror, key }) in engines {
@@ -241,7 +242,6 @@ pub(super) fn of_config(config: &Config) -> BTreeMap<String, BTreeMap<String, St
     for (name, one) in workspaces {
         add(format!("workspace.{name}"), &|block| workspace(one, &server.retention, block));
     }
-    blocks
 }
 
 pub(super) fn of_server(server: &ServerConfig) -> BTreeMap<String, String> {
@@ -542,7 +542,7 @@ fn workspace(workspace: &WorkspaceConfig, default_retention: &Retention, block: 
         block.text(&format!("schedule.{name}.cron"), Some(schedule));
         block.show(&format!("schedule.{name}.run"), run);
     }
-    if let Some(DriftConfig { schedule, ignore }) = drift_detection {
+    if let Some(DriftConfig { schedule, ignore }) = drift_detection.as_deref() {
         block.text("drift_detection.cron", Some(schedule));
         block.show("drift_detection.ignore", ignore);
     }

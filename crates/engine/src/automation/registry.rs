@@ -73,7 +73,7 @@ impl Builder<'_> {
             if workspace.drift_detection.is_some() || !workspace.schedules.is_empty() {
                 let timetable = Timetable {
                     schedules: workspace.schedules.clone(),
-                    drift: workspace.drift_detection.clone(),
+                    drift: workspace.drift_detection.as_deref().cloned(),
                 };
                 self.registry.timetables.insert(id, timetable);
             }
