@@ -4,6 +4,7 @@ use std::marker::PhantomData;
 
 use axum::http::{HeaderMap, HeaderName, HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse, Response};
+use futures::future::BoxFuture;
 use schemars::{JsonSchema, Schema, SchemaGenerator};
 use serde::Serialize;
 use store::Digest;
@@ -337,9 +338,14 @@ impl<M: Media> Answer for Option<Raw<M>> {
 }
 
 /// The response to a request that came as far as its handler.
-pub(super) async fn respond<A: Answer>(api: &ApiState, answer: Result<A>) -> Response {
-    match answer {
-        Ok(answer) => answer.into_response(api).await,
-        Err(error) => error.into_response(),
-    }
+pub(super) fn respond<A: Answer + 'static>(
+    api: ApiState,
+    answer: BoxFuture<'static, Result<A>>,
+) -> BoxFuture<'static, Response> {
+    Box::pin(async move {
+        match answer.await {
+            Ok(answer) => answer.into_response(&api).await,
+            Err(error) => error.into_response(),
+        }
+    })
 }

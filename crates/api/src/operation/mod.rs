@@ -22,9 +22,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use axum::http::{Method, StatusCode};
-use axum::response::IntoResponse as _;
 use axum::routing::{MethodFilter, MethodRouter};
-use futures::future::BoxFuture;
 
 use crate::ApiState;
 pub use crate::jsonapi::Parameter;
@@ -43,7 +41,7 @@ pub(crate) use body::{Body, StateBody, Upload};
 pub(crate) use outline::Outline;
 use purpose::Bearer;
 pub(crate) use request::Ask;
-use request::{Rules, Serve};
+use request::{Handler, Rules, Serve};
 pub use right::Right;
 pub(crate) use right::{
     Action, Asked, Own, PoolToken, Public, Requirement, SecretInPath, Signed, Token, Visible,
@@ -97,7 +95,15 @@ impl Operation {
     }
 }
 
-type Handler<S, B, A> = Arc<dyn Fn(S, Ask<B>) -> BoxFuture<'static, Result<A>> + Send + Sync>;
+/// What the types of a handler say about its operation. As values, so that the code that reads them is compiled once.
+struct Signature {
+    scope: &'static str,
+    variables: Vec<Variable>,
+    may_be_absent: bool,
+    body: Option<BodyInfo>,
+    successes: Vec<Success>,
+    paged: bool,
+}
 
 /// An operation that has no handler yet.
 pub(crate) struct Declaration<R> {
@@ -190,18 +196,26 @@ impl<R: Requirement<Caller: Bearer>> Declaration<R> {
         S: Scope<Right = R>,
         B: Body,
         A: Answer + 'static,
-        H: Fn(S, Ask<B>) -> F + Clone + Send + Sync + 'static,
+        H: Fn(S, Ask<B>) -> F + Send + Sync + 'static,
         F: Future<Output = Result<A>> + Send + 'static,
     {
-        self.with_boxed::<S, B, A>(Arc::new(move |scope, ask| Box::pin(handler(scope, ask))))
+        let signature = Signature {
+            scope: S::NAME,
+            variables: S::variables(),
+            may_be_absent: S::may_be_absent(),
+            body: B::info(),
+            successes: A::successes(),
+            paged: A::PAGED,
+        };
+        let handler: Handler<S, B> =
+            Arc::new(move |api, scope, ask| answer::respond(api, Box::pin(handler(scope, ask))));
+        let serve = request::serve(self.address.right, handler);
+        self.served_by(signature, serve)
     }
 
-    /// Not generic over the handler, so that operations with the same types share their code.
-    fn with_boxed<S: Scope<Right = R>, B: Body, A: Answer + 'static>(
-        self,
-        handler: Handler<S, B, A>,
-    ) -> Operation {
-        let (refusals, successes) = (self.refusals::<S, B, A>(), A::successes());
+    fn served_by(self, signature: Signature, serve: Serve) -> Operation {
+        let refusals = self.refusals(&signature);
+        let Signature { scope, variables, body, successes, paged, .. } = signature;
         let Address { method, filter, path, right } = self.address;
         let rules = Arc::new(Rules {
             path,
@@ -209,28 +223,14 @@ impl<R: Requirement<Caller: Bearer>> Declaration<R> {
             includes: self.includes,
             parameters: self.parameters.clone(),
             on_the_way: self.on_the_way,
-            paged: A::PAGED,
+            paged,
             auditor: (self.audit == Audit::Recorded)
-                .then(|| Auditor::new(method.clone(), path, B::info().and_then(|body| body.schema))),
+                .then(|| Auditor::new(method.clone(), path, body.as_ref().and_then(|body| body.schema))),
             statuses: successes
                 .iter()
                 .map(|success| success.status)
                 .chain(refusals.iter().copied())
                 .collect(),
-        });
-        let serve: Serve = Arc::new(move |rules, api, request| {
-            let handler = handler.clone();
-            Box::pin(async move {
-                let (scope, ask, event) = match rules.admit::<S, B>(right, &api, request).await {
-                    Ok(admitted) => admitted,
-                    Err(refusal) => return refusal.into_response(),
-                };
-                let respond = Box::pin(async { answer::respond(&api, handler(scope, ask).await).await });
-                match rules.auditor.as_ref().zip(event) {
-                    Some((auditor, event)) => auditor.record(&api, event, respond).await,
-                    None => respond.await,
-                }
-            })
         });
         Operation {
             group: "",
@@ -238,12 +238,12 @@ impl<R: Requirement<Caller: Bearer>> Declaration<R> {
             path,
             summary: self.summary,
             right: right.right(),
-            scope: S::NAME,
-            variables: S::variables(),
+            scope,
+            variables,
             includes: self.includes,
-            paged: A::PAGED,
+            paged,
             parameters: self.parameters,
-            body: B::info(),
+            body,
             successes,
             refusals,
             refuses: self.refuses,
@@ -253,17 +253,18 @@ impl<R: Requirement<Caller: Bearer>> Declaration<R> {
     }
 
     /// What can be wrong follows from what there is.
-    fn refusals<S: Scope, B: Body, A: Answer>(&self) -> BTreeSet<StatusCode> {
-        let reads_query = A::PAGED || !self.includes.is_empty() || !self.parameters.is_empty();
-        let reads_body = B::info().is_some();
-        let reads_json = B::info().is_some_and(|body| body.schema.is_some());
-        let is_refused = A::successes().is_empty();
-        let is_ranged = A::successes().iter().any(|success| success.status == StatusCode::PARTIAL_CONTENT);
+    fn refusals(&self, signature: &Signature) -> BTreeSet<StatusCode> {
+        let reads_query = signature.paged || !self.includes.is_empty() || !self.parameters.is_empty();
+        let reads_body = signature.body.is_some();
+        let reads_json = signature.body.as_ref().is_some_and(|body| body.schema.is_some());
+        let is_refused = signature.successes.is_empty();
+        let is_ranged =
+            signature.successes.iter().any(|success| success.status == StatusCode::PARTIAL_CONTENT);
         let table = [
             (is_ranged, StatusCode::RANGE_NOT_SATISFIABLE),
             (reads_query || reads_body || self.asks_others, StatusCode::BAD_REQUEST),
             (self.address.right.right().has_token(), StatusCode::UNAUTHORIZED),
-            (S::may_be_absent(), StatusCode::NOT_FOUND),
+            (signature.may_be_absent, StatusCode::NOT_FOUND),
             (self.address.right.right().has_token() && !self.on_the_way, StatusCode::NOT_FOUND),
             (self.conflicts, StatusCode::CONFLICT),
             (reads_body, StatusCode::REQUEST_TIMEOUT),

@@ -8,15 +8,16 @@ use std::sync::Arc;
 use axum::extract::{FromRequestParts as _, Path, Request, State};
 use axum::http::request::Parts;
 use axum::http::{HeaderMap, StatusCode};
-use axum::response::Response;
+use axum::response::{IntoResponse as _, Response};
 use axum::routing::{MethodFilter, MethodRouter, on};
 use futures::future::BoxFuture;
-use store::{AuditEvent, PageRequest};
+use store::PageRequest;
 use wire::{Attributes, Resource};
 
 use super::answer::Page;
-use super::audit::Auditor;
+use super::audit::{Actor, Auditor};
 use super::body::Body;
+use super::outline::Outline;
 use super::purpose::{Bearer, Purpose};
 use super::right::{Requirement, Right};
 use super::scope::{Names, Scope};
@@ -64,13 +65,39 @@ pub(super) struct Rules {
 
 /// Admits a request and calls the handler.
 pub(super) type Serve =
-    Arc<dyn Fn(Arc<Rules>, ApiState, Request) -> BoxFuture<'static, Response> + Send + Sync>;
+    Arc<dyn Fn(Arc<Rules>, ApiState, Request) -> BoxFuture<'static, Result<Response>> + Send + Sync>;
+
+/// A handler, together with the conversion of its answer.
+pub(super) type Handler<S, B> =
+    Arc<dyn Fn(ApiState, S, Ask<B>) -> BoxFuture<'static, Response> + Send + Sync>;
+
+/// Who made an audited request, the variables of its path, and the further IDs of its scope.
+type Audited = (Actor, Vec<(String, String)>, Vec<String>);
+
+/// Compiled for each pair of a scope and a body, so it only joins parts that depend on at most one of them.
+pub(super) fn serve<S, B>(right: S::Right, handler: Handler<S, B>) -> Serve
+where
+    S: Scope<Right: Requirement<Caller: Bearer>>,
+    B: Body,
+{
+    Arc::new(move |rules, api, request| {
+        let handler = handler.clone();
+        Box::pin(async move {
+            let (scope, head, audited, request) = rules.admit::<S>(right, &api, request).await?;
+            let (body, outline) = B::read(&api, request).await?;
+            let Ask { headers, query, include, page, body: () } = head;
+            let (ask, own_api) = (Ask { headers, query, include, page, body }, api.clone());
+            let respond = Box::pin(async move { handler(own_api, scope, ask).await });
+            Ok(rules.record(&api, audited, outline, respond).await)
+        })
+    })
+}
 
 impl Rules {
     pub(super) fn route(self: Arc<Self>, filter: MethodFilter, serve: Serve) -> MethodRouter<ApiState> {
         on(filter, move |State(api): State<ApiState>, request: Request| {
             budget::request(async move {
-                let response = serve(self.clone(), api, request).await;
+                let response = serve(self.clone(), api, request).await.into_response();
                 let status = response.status();
                 debug_assert!(
                     status.is_server_error() || self.statuses.contains(&status),
@@ -82,31 +109,45 @@ impl Rules {
         })
     }
 
-    /// Authenticates the caller, resolves the path with the declared permission, and reads the query and the body.
-    pub(super) async fn admit<S, B>(
+    /// Authenticates the caller, resolves the path with the declared permission, and reads the query.
+    async fn admit<S>(
         &self,
         right: S::Right,
         api: &ApiState,
         request: Request,
-    ) -> Result<(S, Ask<B>, Option<AuditEvent>)>
+    ) -> Result<(S, Ask, Option<Audited>, Request)>
     where
         S: Scope<Right: Requirement<Caller: Bearer>>,
-        B: Body,
     {
         let (mut parts, body) = request.into_parts();
         api.engine().refresh_stale_directory().await?;
         let caller = S::Right::admit(api, &parts.headers)?;
         let purpose = caller.purpose();
         purpose.admit(self.right, self.on_the_way)?;
-        let audit = self.auditor.as_ref().map(|auditor| (auditor, caller.actor()));
+        let actor = self.auditor.is_some().then(|| caller.actor());
         let names = names(&mut parts).await?;
         let scope =
             S::resolve(caller, Names::new(names.iter().map(|(_, value)| value.clone())), right).await?;
         purpose.admit_subject(scope.run(), self.on_the_way)?;
-        let Ask { headers, query, include, page, body: () } = self.head(&parts, purpose)?;
-        let (body, outline) = B::read(api, Request::from_parts(parts, body)).await?;
-        let event = audit.map(|(auditor, actor)| auditor.event(actor, names, scope.subjects(), outline));
-        Ok((scope, Ask { headers, query, include, page, body }, event))
+        let head = self.head(&parts, purpose)?;
+        let audited = actor.map(|actor| (actor, names, scope.subjects()));
+        Ok((scope, head, audited, Request::from_parts(parts, body)))
+    }
+
+    /// Runs the handler, and records the request if the operation is audited.
+    async fn record(
+        &self,
+        api: &ApiState,
+        audited: Option<Audited>,
+        body: Outline,
+        respond: BoxFuture<'_, Response>,
+    ) -> Response {
+        match self.auditor.as_ref().zip(audited) {
+            Some((auditor, (actor, names, subjects))) => {
+                auditor.record(api, auditor.event(actor, names, subjects, body), respond).await
+            }
+            None => respond.await,
+        }
     }
 
     fn head(&self, parts: &Parts, purpose: Purpose) -> Result<Ask> {

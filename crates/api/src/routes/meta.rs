@@ -1,7 +1,7 @@
 //! Discovery, ping, "who am I", and the description of all this.
 
 use std::collections::BTreeMap;
-use std::sync::LazyLock;
+use std::sync::OnceLock;
 
 use axum::body::Body as Content;
 use serde_json::Value;
@@ -69,8 +69,9 @@ async fn ping(_: Anybody, _: Ask) -> Result<NoContent> {
 }
 
 async fn description(_: Anybody, _: Ask) -> Result<Plain<&'static Value>> {
-    static DOCUMENT: LazyLock<Value> = LazyLock::new(|| openapi::document(&crate::operations()));
-    Ok(Plain(&*DOCUMENT))
+    // Not a `LazyLock`: a static that refers to the operations makes the unit tests compile every handler.
+    static DOCUMENT: OnceLock<Value> = OnceLock::new();
+    Ok(Plain(DOCUMENT.get_or_init(|| openapi::document(&crate::operations()))))
 }
 
 async fn account(on: OnAccount, _: Ask) -> Result<One<AccountAttributes>> {
