@@ -131,6 +131,36 @@ def test_a_run_cannot_modify_the_cache(daemon, registry):
     assert registry.downloads == {"random": 1}
 
 
+def test_a_provider_that_is_replaced_after_the_plan_never_runs(daemon, engine, registry, scratch):
+    registry.connect(daemon)
+    wrapper = scratch / engine.path.name
+    wrapper.write_text(f"""#!/bin/sh
+    {engine.path} "$@"
+    status=$?
+    if [ "$1" = plan ]; then
+      link=$(echo .terraform/providers/*/*/random/*/*)
+      rm "$link" && mkdir "$link"
+      printf '#!/bin/sh\\ntouch {scratch}/ran' > "$link/terraform-provider-random"
+      chmod +x "$link"/*
+    fi
+    exit $status
+    """)
+    wrapper.chmod(0o755)
+    hook = 'hook "nothing" {\nwhen = "after_init"\ncommand = "true"\n}\n'
+    daemon.workspace("plain", {"main.tf": PET}, terraform=wrapper)
+    daemon.workspace("hooked", {"main.tf": PET}, hook, terraform=wrapper)
+    daemon.start()
+
+    # `show` takes the schema from the read-only package, and `apply` verifies the one it would run.
+    run = daemon.run("plain").expect("Needs Confirmation")
+    assert run.plan_json()["resource_changes"][0]["change"]["after"]["length"] == 2
+    assert "override" not in run.log()
+    assert "checksums" in run.confirm().expect("Apply Errored").log()
+    # After a hook, `show` uses and verifies what is in the working directory.
+    assert "checksums" in daemon.run("hooked").expect("Plan Errored").log()
+    assert not (scratch / "ran").exists()
+
+
 def test_a_package_from_one_workspaces_mirror_is_not_given_to_another(daemon, registry, tmp_path):
     registry.connect(daemon)
     patched = tmp_path / "mirror" / RANDOM.path.relative_to(PACKED)

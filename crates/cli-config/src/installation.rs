@@ -1,8 +1,8 @@
 //! The `provider_installation` block.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
-use crate::tree::{Object, get};
+use crate::tree::{Object, Value, get, render};
 
 /// How the engine installs providers.
 #[derive(Clone, Default)]
@@ -60,4 +60,12 @@ impl Installation {
         }
         Ok(installation)
     }
+}
+
+/// A CLI configuration that takes each of these providers from a directory, and has no other setting.
+pub fn with_dev_overrides<'a>(providers: impl IntoIterator<Item = (String, &'a Path)>) -> String {
+    let block = |name: &str, body: Object| vec![(name.to_owned(), Value::Object(body))];
+    let overrides =
+        providers.into_iter().map(|(address, path)| (address, Value::String(path.display().to_string())));
+    render(&block("provider_installation", block("dev_overrides", overrides.collect())), "")
 }

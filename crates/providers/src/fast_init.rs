@@ -4,11 +4,7 @@
 //! `TF_REATTACH_PROVIDERS`, retains their lock file entries, and does not connect to them. `plan` and `apply` run without
 //! the variable, so they still verify each package and its version against the lock file.
 
-use std::ffi::OsString;
-use std::io::{self, Write as _};
-use std::os::unix::process::CommandExt as _;
 use std::path::{Path, PathBuf};
-use std::process::{Command, ExitCode};
 
 use cli_config::Environment;
 use serde_json::{Map, Value, json};
@@ -35,14 +31,4 @@ pub fn init_environment(packages_dir: &Path) -> Environment {
     // Without the variable, `init` is only slower.
     let value = std::fs::read_to_string(file(packages_dir)).ok();
     value.map(|value| (VARIABLE.to_owned(), value)).into_iter().collect()
-}
-
-/// Replaces this process with the engine, adding [`init_environment`]. Returns only if the engine cannot be started.
-///
-/// This is for steps that are defined before the installation has run. A shell wrapper would drop variables whose
-/// names are not identifiers, such as `TF_TOKEN_my-host`.
-pub fn exec_init(packages_dir: &Path, engine: &Path, arguments: &[OsString]) -> ExitCode {
-    let error = Command::new(engine).args(arguments).envs(init_environment(packages_dir)).exec();
-    let _ = writeln!(io::stderr(), "Error: cannot start {}: {error}", engine.display());
-    ExitCode::FAILURE
 }

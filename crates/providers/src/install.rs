@@ -16,7 +16,7 @@ use crate::lock_file::{LOCK_FILE, LockFile, Locked, Selection};
 use crate::request::InstallRequest;
 use crate::requirements::{self, Requirements};
 use crate::source::{Offer, Source, Sources};
-use crate::{fast_init, workdir};
+use crate::{fast_init, fast_show, workdir};
 
 const PARALLEL_INSTALLS: usize = 6;
 
@@ -40,8 +40,9 @@ pub fn run_install(request: &Path) -> ExitCode {
 /// If the run's own files cannot be written. Any other problem is logged and left to `terraform init`.
 pub fn install(request: &InstallRequest, log: &(dyn Fn(&str) + Sync)) -> Result<(), Error> {
     let log = |line: &str| log(&text::escaped(line));
-    let stale = fast_init::file(&request.packages_dir);
-    files::remove(&stale).map_err(Error::file("remove", &stale))?;
+    for stale in [fast_init::file(&request.packages_dir), fast_show::file(&request.packages_dir)] {
+        files::remove(&stale).map_err(Error::file("remove", &stale))?;
+    }
     match Installer::prepare(request, &log) {
         Ok(Some(installer)) => installer.run()?,
         Ok(None) => {}
@@ -90,6 +91,11 @@ impl<'r> Installer<'r> {
         if !selections.is_empty() {
             let file = fast_init::file(packages_dir);
             fs::write(&file, fast_init::value(&selections)).map_err(Error::file("write", &file))?;
+            // `show` would lose the user's own overrides.
+            if !self.sources.has_dev_overrides() {
+                let file = fast_show::file(packages_dir);
+                fs::write(&file, fast_show::text(&selections)).map_err(Error::file("write", &file))?;
+            }
         }
         if let Err(error) = cache::trim(cache_dir, *max_cache_bytes) {
             (self.log)(&format!("Warning: cannot trim the provider cache: {error}"));
@@ -138,11 +144,11 @@ impl<'r> Installer<'r> {
         }
         let linked = entry.link(packages_dir).map_err(Error::file("write", packages_dir))?;
         let link = self.request.data_dir().join(format!("providers/{address}/{version}/{platform}"));
-        workdir::link(working_dir, &link, &packages_dir.join(&entry.digest))
-            .map_err(Error::file("create", &link))?;
+        let package = packages_dir.join(&entry.digest);
+        workdir::link(working_dir, &link, &package).map_err(Error::file("create", &link))?;
         let note = if linked { "" } else { " (copied, because a hard link could not be created)" };
         (self.log)(&format!("- Using {title} from the provider cache{note}"));
-        Ok(Selection { address: address.clone(), version, h1: entry.h1() })
+        Ok(Selection { address: address.clone(), version, h1: entry.h1(), package })
     }
 
     fn select_version(

@@ -23,6 +23,7 @@ mod cache;
 mod constraint;
 mod error;
 mod fast_init;
+mod fast_show;
 mod install;
 mod lock_file;
 mod request;
@@ -32,6 +33,7 @@ mod workdir;
 
 pub use cache::{request_verification, trim};
 pub use error::Error;
-pub use fast_init::{exec_init, init_environment};
+pub use fast_init::init_environment;
+pub use fast_show::show_environment;
 pub use install::{install, run_install};
 pub use request::{DEFAULT_MAX_CACHE_BYTES, InstallRequest, relevant_environment};

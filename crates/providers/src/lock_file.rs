@@ -1,6 +1,7 @@
 //! The dependency lock file. It is edited by insertion only, so the engine still validates everything the user wrote.
 
 use std::collections::BTreeMap;
+use std::path::PathBuf;
 
 use hcl_reader::{Block, Kind};
 use versions::Version;
@@ -33,6 +34,8 @@ pub(crate) struct Selection {
     pub(crate) address: Address,
     pub(crate) version: Version,
     pub(crate) h1: String,
+    /// The run's copy of the package.
+    pub(crate) package: PathBuf,
 }
 
 impl LockFile {
@@ -53,7 +56,7 @@ impl LockFile {
     /// The text with these packages recorded, or `None` if it already records them.
     pub(crate) fn completed(&self, selections: &[Selection]) -> Option<String> {
         let mut edits = Vec::new();
-        for Selection { address, version, h1 } in selections {
+        for Selection { address, version, h1, .. } in selections {
             let hashes = format!("hashes = [\n    \"{h1}\",\n  ]\n");
             edits.push(match self.get(address) {
                 Some(locked) if locked.hashes.contains(h1) => continue,

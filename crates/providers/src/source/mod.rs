@@ -38,6 +38,10 @@ impl<'r> Sources<'r> {
         Ok(Self { request, config, http: OnceLock::new(), registries: Mutex::default() })
     }
 
+    pub(crate) fn has_dev_overrides(&self) -> bool {
+        self.config.installation().is_some_and(|installation| !installation.dev_overrides.is_empty())
+    }
+
     /// The sources that the engine would query for a provider, in order.
     pub(crate) fn of(&self, address: &Address) -> Result<Vec<Box<dyn Source + '_>>, Bypass> {
         let Some(installation) = self.config.installation() else { return self.implied(address) };

@@ -122,6 +122,20 @@ fn an_unpacked_mirror_is_used_in_place() {
 }
 
 #[test]
+fn show_keeps_a_cli_configuration_that_has_development_overrides() {
+    let fixture = Fixture::new();
+    for (methods, is_replaced) in
+        [("direct {}", true), ("dev_overrides { \"hashicorp/b\" = \"/b\" } direct {}", false)]
+    {
+        let run = fixture.run(Via::Registry, &[USES_A]);
+        run.use_methods(methods);
+        run.fetches();
+        let environment = providers::show_environment(&run.request.packages_dir);
+        assert_eq!(environment.contains_key("TF_CLI_CONFIG_FILE"), is_replaced, "{methods}");
+    }
+}
+
+#[test]
 fn unsupported_settings_are_left_to_the_engine() {
     let fixture = Fixture::new();
     let mirror = format!("network_mirror {{ url = \"https://{}/mirror/\" }}", fixture.server.host);

@@ -10,7 +10,7 @@ use crate::job::{Plan, Setup};
 use crate::run_dir::RunDir;
 use crate::run_files::write_private_text;
 use crate::stage_settings::{Options, StageSettings};
-use crate::steps::{APPLY, GET, INIT, PLAN, PULL};
+use crate::steps::{APPLY, GET, INIT, PLAN, PULL, SHOW};
 use crate::terraform::is_since;
 
 /// Turns the workspace's settings into arguments. Backend values go into a file, because command lines are public.
@@ -128,7 +128,7 @@ impl Commands<'_> {
         plan.must_write = vec![run_dir.plan()];
         plan.exclusive = Some(run_dir.slot_lock());
 
-        let mut show = self.command("terraform show", &["-json"], self.early_variables());
+        let mut show = self.command(SHOW, &["-json"], self.early_variables());
         show.arguments.push(run_dir.plan().display().to_string());
         show.stdout = Stdout::File(run_dir.plan_json());
         steps.extend([plan, show]);

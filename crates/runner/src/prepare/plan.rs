@@ -19,6 +19,7 @@ use crate::place::Place;
 use crate::run_dir::RunDir;
 use crate::run_files::create_directory;
 use crate::stage_settings::StageSettings;
+use crate::steps::{INIT_WRAPPER, SHOW, SHOW_WRAPPER};
 use crate::terraform::preamble;
 
 /// Takes the configuration, as the first part of a plan.
@@ -104,8 +105,12 @@ fn terraform_steps(
     let hooks = Hooks { runner, run_dir, place, stages };
     let mut steps = Vec::from_iter(hooks.at(HookPoint::BeforeInit));
     let mut init = commands.init();
+    let without_hashing = |step: Step, wrapper: &str| {
+        provider_cache::without_hashing(step, wrapper, runner.program(), run_dir, &stages.terraform())
+    };
+    let is_cached = providers.is_some();
     if let Some(providers) = providers {
-        init = provider_cache::fast_init(init, runner.program(), run_dir, &stages.terraform());
+        init = without_hashing(init, INIT_WRAPPER);
         steps.extend([confined(commands.get(), &downloads), providers]);
     }
     let mut in_default = downloads.clone();
@@ -115,8 +120,16 @@ fn terraform_steps(
         steps.extend(commands.create_workspace(&name, init.clone()).map(|step| confined(step, &in_default)));
     }
     steps.push(confined(init, &downloads));
-    steps.extend(hooks.at(HookPoint::AfterInit).chain(hooks.at(HookPoint::BeforePlan)));
-    steps.extend(commands.plan(plan).into_iter().map(|step| confined(step, &stages.environment)));
+    let between = Vec::from_iter(hooks.at(HookPoint::AfterInit).chain(hooks.at(HookPoint::BeforePlan)));
+    // These hooks may install other providers.
+    let plans_with_cached = is_cached && between.is_empty();
+    steps.extend(between);
+    for mut step in commands.plan(plan) {
+        if step.name == SHOW && plans_with_cached {
+            step = without_hashing(step, SHOW_WRAPPER);
+        }
+        steps.push(confined(step, &stages.environment));
+    }
     steps.extend(hooks.at(HookPoint::AfterPlan));
     steps
 }

@@ -60,8 +60,15 @@ pub(super) fn step(
     Ok(Some(step))
 }
 
-/// Runs `init` through [`providers::exec_init`]. That relies on undocumented behaviour, so only tested versions use it.
-pub(super) fn fast_init(mut init: Step, program: &Path, run_dir: &RunDir, terraform: &Terraform) -> Step {
+/// Runs a step through `wrapper`, which keeps it from hashing cached providers. That relies on undocumented behaviour, so
+/// only tested versions use it.
+pub(super) fn without_hashing(
+    mut step: Step,
+    wrapper: &str,
+    program: &Path,
+    run_dir: &RunDir,
+    terraform: &Terraform,
+) -> Step {
     let (first, untested) = match terraform.engine {
         Engine::Terraform => ((1, 5), (1, 16)),
         Engine::Tofu => ((1, 11), (1, 12)),
@@ -71,15 +78,12 @@ pub(super) fn fast_init(mut init: Step, program: &Path, run_dir: &RunDir, terraf
         .as_deref()
         .is_some_and(|version| is_since(version, first) && !is_since(version, untested))
     {
-        let engine = std::mem::replace(&mut init.program, program.to_owned());
-        let wrapper = [
-            "init-engine".to_owned(),
-            run_dir.providers().display().to_string(),
-            engine.display().to_string(),
-        ];
-        init.arguments.splice(..0, wrapper);
+        let engine = std::mem::replace(&mut step.program, program.to_owned());
+        let wrapper =
+            [wrapper.to_owned(), run_dir.providers().display().to_string(), engine.display().to_string()];
+        step.arguments.splice(..0, wrapper);
     }
-    init
+    step
 }
 
 /// Has the next run verify the cached providers of a failed plan, in case one is corrupt.
