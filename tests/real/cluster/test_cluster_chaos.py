@@ -1,4 +1,4 @@
-"""Random faults of two daemons, two agents, PostgreSQL and S3, while runs are being queued."""
+"""Random faults of PostgreSQL, S3, and two daemons and two agents in network namespaces."""
 
 import itertools
 import random
@@ -7,12 +7,14 @@ import signal
 import threading
 import time
 from collections import Counter
-from contextlib import contextmanager, suppress
+from contextlib import closing, contextmanager, suppress
 from http.client import HTTPException
 
 import pytest
 
+from harness.cluster import Cluster
 from harness.ledger import FAULTS, MODULE, SEED, expected_ledger
+from harness.network import Network, owns_network, repeat_in_own_network
 from harness.util import wait_for
 
 WORKSPACES = ["one", "two", "three"]
@@ -88,10 +90,25 @@ def faults_of(cluster, postgres, minio):
             ),
             (machine.link.partition, machine.link.heal),
         ]
-    return faults
+    hosts = [one.network_host for one in cluster.nodes + cluster.machines]
+    return faults + [(host.partition, host.heal) for host in hosts]
 
 
-def test_random_faults_of_a_cluster_lose_and_repeat_nothing(cluster, postgres, minio, scratch):
+def test_random_faults_of_a_cluster_lose_and_repeat_nothing(request, tmp_path, scratch):
+    if not owns_network():
+        repeat_in_own_network(request, tmp_path)
+        return
+    with closing(Network()) as network:
+        postgres, minio = map(request.getfixturevalue, ("postgres", "minio"))
+        with closing(Cluster(tmp_path / "cluster", postgres, minio, network)) as cluster:
+            try:
+                inject_faults_and_check(cluster, postgres, minio, scratch)
+            except BaseException:
+                print(cluster.log()[-40_000:])
+                raise
+
+
+def inject_faults_and_check(cluster, postgres, minio, scratch):
     choose, rounds = random.Random(SEED), itertools.count()
     acknowledged = {name: [] for name in WORKSPACES}
     for name in WORKSPACES:
@@ -120,6 +137,14 @@ def test_random_faults_of_a_cluster_lose_and_repeat_nothing(cluster, postgres, m
         restart_exited()
         with suppress(OSError, HTTPException):
             return not any(unfinished(cluster, name) for name in WORKSPACES)
+
+    # This shows that a partition has an effect.
+    cut_off = cluster.leader()
+    cut_off.network_host.partition()
+    cluster.leader(other_than=cut_off)
+    cut_off.network_host.heal()
+    cut_off.exit_status()
+    cut_off.serve()
 
     for name in WORKSPACES:
         queue(name)

@@ -16,11 +16,11 @@ class Machine(Account):
     Each starts with an empty disk, as another machine would.
     """
 
-    def __init__(self, directory, daemon):
+    def __init__(self, directory, daemon, network_host=None):
         super().__init__(directory / "home")
         self.data_dir = directory / "data"
         self.env |= {"SIGNALBOX_ADDRESS": daemon.url, "SIGNALBOX_AGENT_TOKEN": TOKEN}
-        self.process = None
+        self.network_host, self.process = network_host, None
         digest = hashlib.sha256(TOKEN.encode()).hexdigest()
         pool = f'agent_pool "private" {{ token_sha256 = "{digest}" }}\n'
         if pool not in daemon.extra_config:
@@ -35,7 +35,8 @@ class Machine(Account):
 
     def start(self, name, *options):
         """Starts an agent on the disk as it is."""
-        command = ["signalbox", "agent", "--name", name, "--data-dir", self.data_dir, *options]
+        prefix = self.network_host.prefix if self.network_host else []
+        command = [*prefix, "signalbox", "agent", "--name", name, "--data-dir", self.data_dir, *options]
         self.process = subprocess.Popen(command, env=self.env, stdin=subprocess.DEVNULL)
 
     def close(self):

@@ -24,10 +24,9 @@ class Node(Daemon):
 
     READY = "has joined the cluster"
 
-    def __init__(self, directory, database_url, database_port):
-        super().__init__(directory)
-        self.port = int(self.host.split(":")[1])
-        self.link, self.database_link = Proxy(self.port), Proxy(database_port)
+    def __init__(self, directory, database_url, database_port, network_host):
+        super().__init__(directory, network_host)
+        self.link, self.database_link = Proxy(self.endpoint), Proxy(database_port)
         self.address = f"127.0.0.1:{self.link.port}"
         self.env |= {
             "LISTEN": self.host,
@@ -38,7 +37,8 @@ class Node(Daemon):
 
     def admin(self, *arguments, **options):
         """Runs a command on the installed config file."""
-        return execute("signalbox", *arguments, "--config", self.config, env=self.env, **options)
+        command = ["signalbox", *arguments, "--config", self.config]
+        return execute(*self.prefix, *command, env=self.env, **options)
 
     def start(self):
         self.serve()
@@ -64,12 +64,16 @@ class Node(Daemon):
 class Cluster(Daemon):
     """Is configured like a daemon. Its requests go to each node in turn."""
 
-    def __init__(self, directory, postgres, minio):
+    def __init__(self, directory, postgres, minio, network=None):
+        """With a `network.Network`, each daemon and agent has its own host."""
         super().__init__(directory)
+        self._new_host = network.host if network else lambda: None
         self._stack = ExitStack()
         self.postgres, self.database_url = postgres, postgres.database()
         self.nodes = [
-            self._stack.enter_context(closing(Node(directory / name, self.database_url, postgres.port)))
+            self._stack.enter_context(
+                closing(Node(directory / name, self.database_url, postgres.port, self._new_host()))
+            )
             for name in ("first", "second")
         ]
         self.url = f"http://127.0.0.1:{self._balancer().port}"
@@ -78,10 +82,10 @@ class Cluster(Daemon):
         self.machines = [self._machine(directory / name) for name in ("agent-1", "agent-2")]
 
     def _balancer(self):
-        return self._stack.enter_context(closing(Proxy(*(node.port for node in self.nodes))))
+        return self._stack.enter_context(closing(Proxy(*(node.endpoint for node in self.nodes))))
 
     def _machine(self, directory):
-        machine = self._stack.enter_context(closing(Machine(directory, self)))
+        machine = self._stack.enter_context(closing(Machine(directory, self, self._new_host())))
         machine.link = self._balancer()
         machine.env["SIGNALBOX_ADDRESS"] = f"http://127.0.0.1:{machine.link.port}"
         return machine

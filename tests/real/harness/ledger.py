@@ -2,7 +2,7 @@
 
 import os
 
-FAULTS = int(os.environ.get("SIGNALBOX_CHAOS_FAULTS") or 24)
+FAULTS = int(os.environ.get("SIGNALBOX_CHAOS_FAULTS") or 26)
 SEED = int(os.environ.get("SIGNALBOX_CHAOS_SEED") or 1)
 
 MODULE = """

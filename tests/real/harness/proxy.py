@@ -13,10 +13,10 @@ class Proxy(socketserver.ThreadingTCPServer):
     daemon_threads = True
     request_queue_size = 128
 
-    def __init__(self, *target_ports):
-        """Each connection goes to the next target that accepts it."""
+    def __init__(self, *targets):
+        """Each connection goes to the next target that accepts it: a local port, or an IP and a port."""
         self.port = unused_port()
-        self.target_ports = target_ports
+        self.targets = [("127.0.0.1", target) if isinstance(target, int) else target for target in targets]
         self._turns = itertools.count()
         self._is_connected = threading.Event()
         self.heal()
@@ -51,10 +51,10 @@ class Proxy(socketserver.ThreadingTCPServer):
 
     def _connect(self):
         self._is_connected.wait()
-        first = next(self._turns) % len(self.target_ports)
-        for port in self.target_ports[first:] + self.target_ports[:first]:
+        first = next(self._turns) % len(self.targets)
+        for target in self.targets[first:] + self.targets[:first]:
             with contextlib.suppress(ConnectionRefusedError):
-                return socket.create_connection(("127.0.0.1", port))
+                return socket.create_connection(target)
         raise ConnectionRefusedError
 
     def _receive(self, connection):
