@@ -83,6 +83,10 @@ pub struct Step {
     /// Replaces [`Spec::environment`] for this step.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub environment: Option<BTreeMap<String, String>>,
+    /// A JSON object of further variables, read when the step's turn comes, so that an earlier step can write it. It adds
+    /// none if it does not exist. No confined step may be able to write it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub extra_environment: Option<PathBuf>,
     /// The step is skipped if this file exists when its turn comes. Its result is then
     /// [`StepEnd::NotStarted`](crate::StepEnd::NotStarted), and the execution continues.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -248,6 +252,7 @@ impl fmt::Debug for Step {
             .field("arguments", &self.arguments)
             .field("working_dir", &self.working_dir)
             .field("environment", &self.environment.as_ref().map(BTreeMap::keys))
+            .field("extra_environment", &self.extra_environment)
             .field("skip_if_exists", &self.skip_if_exists)
             .field("confinement", &self.confinement)
             .finish_non_exhaustive()
@@ -263,6 +268,7 @@ impl Step {
             arguments: Vec::new(),
             working_dir: None,
             environment: None,
+            extra_environment: None,
             skip_if_exists: None,
             optional: false,
             confinement: None,

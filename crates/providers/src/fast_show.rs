@@ -4,22 +4,22 @@
 //! the engine does not hash those. The overrides name the run's read-only packages, whatever the plan did to `.terraform`.
 
 use std::path::{Path, PathBuf};
+use std::{fs, io};
 
-use cli_config::Environment;
+use serde_json::json;
 
 use crate::lock_file::Selection;
 
-/// The CLI configuration. It exists only if there are providers to skip.
-pub(crate) fn file(packages_dir: &Path) -> PathBuf {
-    packages_dir.join("show.tfrc")
+/// A JSON object of the variables for `show` of a plan that was just made, and for no other subcommand. It exists only if
+/// there are providers to skip.
+pub fn show_environment_file(packages_dir: &Path) -> PathBuf {
+    packages_dir.join("show-environment.json")
 }
 
-pub(crate) fn text(selections: &[Selection]) -> String {
-    cli_config::with_dev_overrides(selections.iter().map(|one| (one.address.to_string(), &*one.package)))
-}
-
-/// The variables to add to the environment of `show` for a plan that was just made, and of no other subcommand.
-pub fn show_environment(packages_dir: &Path) -> Environment {
-    let file = Some(file(packages_dir)).filter(|file| file.exists());
-    file.map(|file| ("TF_CLI_CONFIG_FILE".to_owned(), file.display().to_string())).into_iter().collect()
+pub(crate) fn write(packages_dir: &Path, selections: &[Selection]) -> io::Result<()> {
+    let config = packages_dir.join("show.tfrc");
+    let overrides = selections.iter().map(|one| (one.address.to_string(), &*one.package));
+    fs::write(&config, cli_config::with_dev_overrides(overrides))?;
+    let environment = json!({ "TF_CLI_CONFIG_FILE": config.display().to_string() });
+    fs::write(show_environment_file(packages_dir), environment.to_string())
 }

@@ -40,7 +40,10 @@ pub fn run_install(request: &Path) -> ExitCode {
 /// If the run's own files cannot be written. Any other problem is logged and left to `terraform init`.
 pub fn install(request: &InstallRequest, log: &(dyn Fn(&str) + Sync)) -> Result<(), Error> {
     let log = |line: &str| log(&text::escaped(line));
-    for stale in [fast_init::file(&request.packages_dir), fast_show::file(&request.packages_dir)] {
+    for stale in [
+        fast_init::init_environment_file(&request.packages_dir),
+        fast_show::show_environment_file(&request.packages_dir),
+    ] {
         files::remove(&stale).map_err(Error::file("remove", &stale))?;
     }
     match Installer::prepare(request, &log) {
@@ -89,12 +92,10 @@ impl<'r> Installer<'r> {
                 .map_err(Error::file("write", Path::new(LOCK_FILE)))?;
         }
         if !selections.is_empty() {
-            let file = fast_init::file(packages_dir);
-            fs::write(&file, fast_init::value(&selections)).map_err(Error::file("write", &file))?;
+            fast_init::write(packages_dir, &selections).map_err(Error::file("write", packages_dir))?;
             // `show` would lose the user's own overrides.
             if !self.sources.has_dev_overrides() {
-                let file = fast_show::file(packages_dir);
-                fs::write(&file, fast_show::text(&selections)).map_err(Error::file("write", &file))?;
+                fast_show::write(packages_dir, &selections).map_err(Error::file("write", packages_dir))?;
             }
         }
         if let Err(error) = cache::trim(cache_dir, *max_cache_bytes) {

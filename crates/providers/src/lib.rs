@@ -33,7 +33,7 @@ mod workdir;
 
 pub use cache::{request_verification, trim};
 pub use error::Error;
-pub use fast_init::init_environment;
-pub use fast_show::show_environment;
+pub use fast_init::init_environment_file;
+pub use fast_show::show_environment_file;
 pub use install::{install, run_install};
 pub use request::{DEFAULT_MAX_CACHE_BYTES, InstallRequest, relevant_environment};

@@ -8,14 +8,10 @@ pub const INSTALL: &str = "install-engine";
 pub const TAKE: &str = "take-configuration";
 /// Creates the plan.
 pub const PLAN: &str = "terraform plan";
-/// Starts `init` with [`providers::init_environment`].
-pub const INIT_WRAPPER: &str = "init-engine";
-/// Starts `show` with [`providers::show_environment`].
-pub const SHOW_WRAPPER: &str = "show-engine";
-pub(crate) const SHOW: &str = "terraform show";
 pub(crate) const PROVIDERS: &str = "install-providers";
 pub(crate) const GET: &str = "terraform get";
 pub(crate) const INIT: &str = "terraform init";
+pub(crate) const SHOW: &str = "terraform show";
 pub(crate) const APPLY: &str = "terraform apply";
 pub(crate) const PULL: &str = "terraform state pull";
 

@@ -469,6 +469,22 @@ async fn a_step_environment_replaces_the_shared_one() {
 }
 
 #[tokio::test]
+async fn extra_variables_are_read_at_the_steps_turn() {
+    let bench = Bench::new();
+    let with_extra = |name, script| Step { extra_environment: Some("extra".into()), ..shell(name, script) };
+    let steps = [
+        with_extra("absent", r#"test -z "$NAME" && echo '{"NAME": "value"}' >extra"#),
+        shell("other", r#"test -z "$NAME""#),
+        with_extra("present", r#"test "$NAME" = value && echo damaged >extra"#),
+        with_extra("damaged", "true"),
+    ];
+    let result = bench.run(&bench.spec(steps)).await;
+    let Outcome::Failed { step, why } = result.outcome else { panic!("{result:?}") };
+    assert_eq!(step, "damaged");
+    assert!(why.contains("cannot read extra"), "{why}");
+}
+
+#[tokio::test]
 async fn a_step_is_skipped_if_its_marker_exists_at_its_turn() {
     let bench = Bench::new();
     let unless_done =

@@ -230,7 +230,11 @@ impl Run {
     }
 
     pub(crate) fn fast_init(&self) -> Result<String, String> {
-        self.terraform_with("init", providers::init_environment(&self.request.packages_dir))
+        let json = fs::read(providers::init_environment_file(&self.request.packages_dir));
+        self.terraform_with(
+            "init",
+            json.map(|json| serde_json::from_slice(&json).unwrap()).unwrap_or_default(),
+        )
     }
 
     fn terraform_with(&self, subcommand: &str, extra: Environment) -> Result<String, String> {

@@ -130,8 +130,8 @@ fn show_keeps_a_cli_configuration_that_has_development_overrides() {
         let run = fixture.run(Via::Registry, &[USES_A]);
         run.use_methods(methods);
         run.fetches();
-        let environment = providers::show_environment(&run.request.packages_dir);
-        assert_eq!(environment.contains_key("TF_CLI_CONFIG_FILE"), is_replaced, "{methods}");
+        let file = providers::show_environment_file(&run.request.packages_dir);
+        assert_eq!(file.exists(), is_replaced, "{methods}");
     }
 }
 

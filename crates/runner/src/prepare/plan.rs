@@ -19,7 +19,7 @@ use crate::place::Place;
 use crate::run_dir::RunDir;
 use crate::run_files::create_directory;
 use crate::stage_settings::StageSettings;
-use crate::steps::{INIT_WRAPPER, SHOW, SHOW_WRAPPER};
+use crate::steps::SHOW;
 use crate::terraform::preamble;
 
 /// Takes the configuration, as the first part of a plan.
@@ -105,12 +105,11 @@ fn terraform_steps(
     let hooks = Hooks { runner, run_dir, place, stages };
     let mut steps = Vec::from_iter(hooks.at(HookPoint::BeforeInit));
     let mut init = commands.init();
-    let without_hashing = |step: Step, wrapper: &str| {
-        provider_cache::without_hashing(step, wrapper, runner.program(), run_dir, &stages.terraform())
-    };
+    let without_hashing =
+        |step: Step, file: PathBuf| provider_cache::without_hashing(step, file, &stages.terraform());
     let is_cached = providers.is_some();
     if let Some(providers) = providers {
-        init = without_hashing(init, INIT_WRAPPER);
+        init = without_hashing(init, providers::init_environment_file(&run_dir.providers()));
         steps.extend([confined(commands.get(), &downloads), providers]);
     }
     let mut in_default = downloads.clone();
@@ -126,7 +125,7 @@ fn terraform_steps(
     steps.extend(between);
     for mut step in commands.plan(plan) {
         if step.name == SHOW && plans_with_cached {
-            step = without_hashing(step, SHOW_WRAPPER);
+            step = without_hashing(step, providers::show_environment_file(&run_dir.providers()));
         }
         steps.push(confined(step, &stages.environment));
     }

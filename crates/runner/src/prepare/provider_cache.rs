@@ -1,6 +1,6 @@
 //! The step that links a run's providers from the shared cache before `terraform init`.
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 use cli_config::ReadScope;
 use executor::Step;
@@ -60,15 +60,9 @@ pub(super) fn step(
     Ok(Some(step))
 }
 
-/// Runs a step through `wrapper`, which keeps it from hashing cached providers. That relies on undocumented behaviour, so
-/// only tested versions use it.
-pub(super) fn without_hashing(
-    mut step: Step,
-    wrapper: &str,
-    program: &Path,
-    run_dir: &RunDir,
-    terraform: &Terraform,
-) -> Step {
+/// Gives a step the variables in `file`, which keep it from hashing cached providers. That relies on undocumented behaviour,
+/// so only tested versions get them.
+pub(super) fn without_hashing(mut step: Step, file: PathBuf, terraform: &Terraform) -> Step {
     let (first, untested) = match terraform.engine {
         Engine::Terraform => ((1, 5), (1, 16)),
         Engine::Tofu => ((1, 11), (1, 12)),
@@ -78,10 +72,7 @@ pub(super) fn without_hashing(
         .as_deref()
         .is_some_and(|version| is_since(version, first) && !is_since(version, untested))
     {
-        let engine = std::mem::replace(&mut step.program, program.to_owned());
-        let wrapper =
-            [wrapper.to_owned(), run_dir.providers().display().to_string(), engine.display().to_string()];
-        step.arguments.splice(..0, wrapper);
+        step.extra_environment = Some(file);
     }
     step
 }

@@ -12,7 +12,6 @@ use crate::job::{Apply, JobSpec, Restore};
 use crate::machine::Runner;
 use crate::owner::Owner;
 use crate::stage_settings::StageSettings;
-use crate::steps::INIT_WRAPPER;
 
 /// A working directory with the approved plan beside it.
 pub(super) struct Prepared {
@@ -58,13 +57,8 @@ pub(super) async fn prepare(
     let providers = provider_cache::step(runner, &run_dir, &stages, scope)?;
     let mut init = Commands { run_dir: &run_dir, stages: &stages }.init();
     if providers.is_some() {
-        init = provider_cache::without_hashing(
-            init,
-            INIT_WRAPPER,
-            runner.program(),
-            &run_dir,
-            &stages.terraform(),
-        );
+        let file = providers::init_environment_file(&run_dir.providers());
+        init = provider_cache::without_hashing(init, file, &stages.terraform());
     }
     let downloads = environment::for_downloads(runner.host(), stages.environment.clone());
     init.confinement = confinement::of_terraform(runner, &run_dir, &place, &downloads, false);
