@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use crate::diff::{NEED_RESTART, Snapshot};
+use crate::diff::NEED_RESTART;
 use crate::schema::{self, Schema};
 use crate::{Config, SystemHost};
 
@@ -234,7 +234,7 @@ fn writing_a_documented_default_changes_nothing() {
     let load = |section: &Section, line: &str| {
         let text = format!("organization = \"acme\"\n{}\n", section.sample.replace('@', line));
         let loaded = Config::parse(&text, &crate_path("signalbox.hcl"), &SystemHost);
-        Snapshot::of(&loaded.unwrap_or_else(|errors| panic!("{text}{errors}")).config)
+        loaded.unwrap_or_else(|errors| panic!("{text}{errors}")).config
     };
     let (mut verified, mut wrong) = (0, Vec::new());
     for section in SECTIONS {

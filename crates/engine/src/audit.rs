@@ -1,7 +1,7 @@
 //! The audit log's entries for the config file (docs/security/audit-log.md).
 
 use config::Config;
-use config::diff::{Action, BlockChange, Packed};
+use config::diff::{Action, BlockChange, Checksums};
 use store::{AuditEvent, Store};
 
 use crate::Engine;
@@ -23,11 +23,11 @@ impl Engine {
     /// # Errors
     /// Of the store. The configuration must then stay as it is.
     pub async fn audit_reload(&self, new: &Config) -> Result<(), store::Error> {
-        let changes = Packed::of(&self.config()).changes(&Packed::of(new));
+        let changes = self.config().changes(new);
         if changes.is_empty() {
             return Ok(());
         }
-        record(&self.context.store, "config.reload", new, changes, Packed::of_checksums(new)).await
+        record(&self.context.store, "config.reload", new, changes, Checksums::of(new)).await
     }
 
     /// Records that the reload which was just recorded did not take effect.
@@ -36,16 +36,18 @@ impl Engine {
     /// Of the store.
     pub async fn audit_rejected_reload(&self) -> Result<(), store::Error> {
         let running = self.config();
-        record(&self.context.store, "config.reject", &running, Vec::new(), Packed::of_checksums(&running))
-            .await
+        record(&self.context.store, "config.reject", &running, Vec::new(), Checksums::of(&running)).await
     }
 }
 
 /// Records the start, and what changed in the config file while no daemon was running.
 pub(crate) async fn record_start(store: &Store, config: &Config) -> Result<(), store::Error> {
-    let new = Packed::of_checksums(config);
+    let new = Checksums::of(config);
     let old = store.config_audit_baseline().await?;
-    let mut changes = old.map(|old| Packed(old).changes(&new)).unwrap_or_default();
+    let mut changes = old.map_or(Ok(Vec::new()), |old| Checksums(old).changes(&new)).unwrap_or_else(|error| {
+        tracing::warn!(%error, "the stored config checksums are damaged, so the audit log omits changes since the last start");
+        Vec::new()
+    });
     if store.lease().is_some() {
         changes.retain_mut(|block| {
             block
@@ -62,7 +64,7 @@ async fn record(
     action: &str,
     config: &Config,
     changes: Vec<BlockChange>,
-    baseline: Packed,
+    baseline: Checksums,
 ) -> Result<(), store::Error> {
     let whole = event(action, config.file.display().to_string(), Vec::new());
     let blocks = changes.into_iter().map(|BlockChange { address, action, settings }| {

@@ -34,12 +34,12 @@ pub(super) async fn diff(on: OnDaemon, ask: Ask<ConfigDiffRequest>) -> Result<Pl
 }
 
 fn compare(running: &Config, candidate: Option<Snapshot>) -> ConfigDiff {
-    let own_files = || Config::load(&running.file, &SystemHost).map(|loaded| Snapshot::of(&loaded.config));
-    match candidate.map_or_else(own_files, Ok) {
-        Ok(new) => ConfigDiff {
-            errors: Vec::new(),
-            changes: Snapshot::of(running).changes(&new).into_iter().map(block).collect(),
-        },
+    let changes = match candidate {
+        Some(new) => Ok(running.changes_to(new)),
+        None => Config::load(&running.file, &SystemHost).map(|loaded| running.changes(&loaded.config)),
+    };
+    match changes {
+        Ok(changes) => ConfigDiff { errors: Vec::new(), changes: changes.into_iter().map(block).collect() },
         Err(findings) => {
             let errors = findings.iter().filter(|finding| finding.severity == Severity::Error);
             ConfigDiff { errors: errors.map(ToString::to_string).collect(), changes: Vec::new() }

@@ -1,12 +1,12 @@
 //! Compares two configurations, without revealing secrets or the values of variables.
 
-mod packed;
+mod checksums;
 mod settings;
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::model::Config;
-pub use packed::Packed;
+pub use checksums::Checksums;
 use settings::DIGEST_PREFIX;
 
 /// The settings of the `server` block that are read only at startup.
@@ -76,13 +76,21 @@ pub struct SettingChange {
 impl Snapshot {
     /// Flattens a configuration.
     pub fn of(config: &Config) -> Self {
+        Self::select(config, &mut |_, _| true)
+    }
+
+    /// A whole snapshot of many workspaces is large, so comparisons keep only the blocks that differ.
+    fn select(config: &Config, keep: &mut dyn FnMut(&str, &Settings) -> bool) -> Self {
         let mut blocks = BTreeMap::new();
-        settings::each_block(config, &mut |address, settings| drop(blocks.insert(address, settings)));
+        settings::each_block(config, &mut |address, settings| {
+            if keep(&address, &settings) {
+                blocks.insert(address, settings);
+            }
+        });
         Self(blocks)
     }
 
-    /// What differs in `new`, sorted by address.
-    pub fn changes(&self, new: &Self) -> Vec<BlockChange> {
+    fn changes(&self, new: &Self) -> Vec<BlockChange> {
         let empty = Settings::new();
         let change = |(address, action, before, after): Difference<'_, Settings>| BlockChange {
             address: address.to_owned(),
@@ -96,12 +104,34 @@ impl Snapshot {
 }
 
 impl Config {
+    /// What differs in `new`, sorted by address.
+    pub fn changes(&self, new: &Self) -> Vec<BlockChange> {
+        let json = |settings: &Settings| serde_json::json!(settings).to_string();
+        let mut unmatched = BTreeMap::new();
+        settings::each_block(self, &mut |address, settings| drop(unmatched.insert(address, json(&settings))));
+        let after = Snapshot::select(new, &mut |address, settings| {
+            !remove_equal(&mut unmatched, address, &json(settings))
+        });
+        Snapshot::select(self, &mut |address, _| unmatched.contains_key(address)).changes(&after)
+    }
+
+    /// Likewise, for a configuration that another process evaluated.
+    pub fn changes_to(&self, mut new: Snapshot) -> Vec<BlockChange> {
+        Snapshot::select(self, &mut |address, settings| !remove_equal(&mut new.0, address, settings))
+            .changes(&new)
+    }
+
     /// The settings of `server` that differ in `new` and take effect only after a restart.
     pub fn changes_that_need_restart(&self, new: &Self) -> Vec<String> {
         let changes =
             setting_changes("server", &settings::of_server(&self.server), &settings::of_server(&new.server));
         changes.into_iter().filter(|change| change.needs_restart).map(|change| change.name).collect()
     }
+}
+
+/// Removes the block at `address` if it equals `block`, and returns whether it did.
+fn remove_equal<T: PartialEq>(blocks: &mut BTreeMap<String, T>, address: &str, block: &T) -> bool {
+    blocks.get(address) == Some(block) && blocks.remove(address).is_some()
 }
 
 /// A key with its old and new value.

@@ -1,14 +1,14 @@
 //! What differs between two configurations.
 
-use config::diff::{Action, Packed, Snapshot};
+use config::diff::{Action, Checksums, Snapshot};
 
 use crate::valid;
 
 fn changes(old: &str, new: &str) -> Vec<String> {
     let mut lines = Vec::new();
     let (old, new) = (valid(old), valid(new));
-    let changes = Snapshot::of(&old).changes(&Snapshot::of(&new));
-    assert_eq!(Packed::of(&old).changes(&Packed::of(&new)), changes);
+    let changes = old.changes(&new);
+    assert_eq!(old.changes_to(Snapshot::of(&new)), changes);
     for block in changes {
         if block.action != Action::Change {
             lines.push(format!("{:?} {}", block.action, block.address));
@@ -96,22 +96,22 @@ fn small_changes_are_not_lost() {
 
 #[test]
 fn stored_checksums_keep_their_format_and_omit_hidden_values() {
-    let packed = |auto_apply: bool, password: &str| {
-        Packed::of_checksums(&valid(&format!(
+    let checksums = |auto_apply: bool, password: &str| {
+        Checksums::of(&valid(&format!(
             "workspace \"a\" {{\nauto_apply = {auto_apply}\nsensitive_variables = {{ v = \"{password}\" }}\n}}"
         )))
     };
-    let stored: serde_json::Value = serde_json::from_str(&packed(true, "hunter2-old").0).unwrap();
+    let stored: serde_json::Value = serde_json::from_str(&checksums(true, "hunter2-old").0).unwrap();
     // The first eight bytes of the SHA-256 of `true`.
     let expected = serde_json::json!({"auto_apply": "b5bea41b6c623f7c", "sensitive_variables.v": ""});
     assert_eq!(stored["workspace.a"], expected);
 
     // Stored text may have another order and spacing.
-    let stored = Packed(serde_json::to_string_pretty(&stored).unwrap());
-    assert_eq!(stored.changes(&packed(true, "hunter2-new")), []);
-    let changes = stored.changes(&packed(false, "hunter2-old"));
+    let stored = Checksums(serde_json::to_string_pretty(&stored).unwrap());
+    assert_eq!(stored.changes(&checksums(true, "hunter2-new")).unwrap(), []);
+    let changes = stored.changes(&checksums(false, "hunter2-old")).unwrap();
     let settings =
         changes.iter().flat_map(|block| block.settings.iter().map(|one| (&*block.address, &*one.name)));
     assert_eq!(Vec::from_iter(settings), [("workspace.a", "auto_apply")]);
-    assert_eq!(Packed("{".to_owned()).changes(&stored), []);
+    assert!(Checksums("{".to_owned()).changes(&stored).is_err());
 }

@@ -71,7 +71,7 @@ project "shop" {
 #[test]
 fn a_diff_names_changed_secrets_without_their_values_and_their_files_are_hidden() {
     let (old, new) = (valid(SECRETS), valid(&SECRETS.replace("hunter2", "hunter3")));
-    let changes = Snapshot::of(&old).changes(&Snapshot::of(&new));
+    let changes = old.changes(&new);
     let names: Vec<_> =
         changes.iter().flat_map(|block| &block.settings).map(|one| one.name.as_str()).collect();
     assert_eq!(

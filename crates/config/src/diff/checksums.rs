@@ -1,0 +1,57 @@
+//! The form in which the audit log stores a configuration, to compare it with the one at the next start.
+
+use std::collections::BTreeMap;
+
+use serde_json::value::RawValue;
+use sha2::{Digest as _, Sha256};
+
+use super::settings::{self, DIGEST_PREFIX};
+use super::{BlockChange, Settings, Snapshot};
+use crate::model::Config;
+
+/// A [`Snapshot`] with a checksum in place of each value, as a JSON object of objects of strings.
+pub struct Checksums(pub String);
+
+impl Checksums {
+    /// The result is safe to store. A hidden value leaves only its name, because the checksum of a weak password can be
+    /// guessed. Token digests are the exception: they are as safe to store as those of API tokens.
+    pub fn of(config: &Config) -> Self {
+        let mut json = String::from("{");
+        settings::each_block(config, &mut |address, mut settings| {
+            for (name, value) in &mut settings {
+                *value = if value.starts_with(DIGEST_PREFIX) && name != "token_sha256" {
+                    String::new()
+                } else {
+                    text::hex(&Sha256::digest(&*value)[..8])
+                };
+            }
+            let comma = if json.len() > 1 { "," } else { "" };
+            json += &format!("{comma}{}:{}", serde_json::json!(address), serde_json::json!(settings));
+        });
+        Self(json + "}")
+    }
+
+    /// What differs in `new`, sorted by address.
+    ///
+    /// # Errors
+    /// If either text is damaged.
+    pub fn changes(&self, new: &Self) -> serde_json::Result<Vec<BlockChange>> {
+        if self.0 == new.0 {
+            return Ok(Vec::new());
+        }
+        let (old, new): (Blocks<'_>, Blocks<'_>) =
+            (serde_json::from_str(&self.0)?, serde_json::from_str(&new.0)?);
+        Ok(unpack_differing(&old, &new)?.changes(&unpack_differing(&new, &old)?))
+    }
+}
+
+type Blocks<'a> = BTreeMap<String, &'a RawValue>;
+
+fn unpack_differing(blocks: &Blocks<'_>, others: &Blocks<'_>) -> serde_json::Result<Snapshot> {
+    blocks
+        .iter()
+        .filter(|(address, block)| others.get(*address).is_none_or(|other| other.get() != block.get()))
+        .map(|(address, block)| Ok((address.clone(), serde_json::from_str::<Settings>(block.get())?)))
+        .collect::<Result<_, _>>()
+        .map(Snapshot)
+}
