@@ -10,9 +10,10 @@ use std::time::SystemTime;
 
 use files::Hashed;
 
+use super::put::PublishError;
 use super::sink::Unfinished;
 use super::sweep::{GRACE, Swept};
-use super::{BlobStore, Blobs, PublishError, checksum, digest_of, unfinished_name};
+use super::{BlobStore, Blobs, checksum, digest_of, unfinished_name};
 use crate::bucket::{Bucket, Object};
 use crate::data_dir::{BLOBS, private_dir};
 use crate::{Digest, Error};
