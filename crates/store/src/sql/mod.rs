@@ -29,6 +29,8 @@ pub(crate) mod tags;
 mod team_access;
 mod tokens;
 pub(crate) mod tracked;
+mod visibility;
+pub(crate) mod workspace_lists;
 pub(crate) mod workspaces;
 
 use std::collections::HashMap;

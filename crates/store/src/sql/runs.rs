@@ -5,7 +5,7 @@ use lifecycle::{Facts, PolicyOutcome, State, queue};
 
 use super::pattern::literal;
 use super::read::{Record, exists, json, time};
-use super::workspaces::push_visible;
+use super::visibility::push_visible;
 use super::{all, push_in, readable};
 use crate::Error;
 use crate::db::{Db, Row, Statement, query};

@@ -310,7 +310,7 @@ impl Records {
         descending: bool,
         page: PageRequest,
     ) -> Result<Page<Workspace>, Error> {
-        sql::workspaces::page(&mut self.snapshot().await?, filter, order, descending, page).await
+        sql::workspace_lists::page(&mut self.snapshot().await?, filter, order, descending, page).await
     }
 
     /// How many workspaces a reader sees, by the state of the run that they show; `None` for those that never had one.
@@ -318,7 +318,7 @@ impl Records {
     /// # Errors
     /// [`Error`] of the database.
     pub async fn count_workspaces(&self, visible: &Visibility) -> Result<Vec<(Option<State>, u64)>, Error> {
-        sql::workspaces::count_by_state(&mut self.snapshot().await?, visible).await
+        sql::workspace_lists::count_by_state(&mut self.snapshot().await?, visible).await
     }
 
     /// The workspaces with these ids.

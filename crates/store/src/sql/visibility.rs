@@ -1,0 +1,61 @@
+//! SQL conditions that limit a query to the workspaces that a user may read.
+
+use jiff::{SignedDuration, Timestamp};
+
+use super::push_in;
+use super::read::time;
+use crate::db::Statement;
+use crate::record::Visibility;
+
+/// How long the access to a removed workspace stands after the end of its last run.
+const LOOK_BACK: SignedDuration = SignedDuration::from_hours(24);
+
+/// Whether the access to a workspace stands: see [`Workspace::access`](crate::Workspace::access). `w` is what the statement calls it.
+pub(super) fn push_access_stands(sql: &mut Statement, w: &str, now: Timestamp) {
+    sql.push(format_args!(
+        "({w}.removed_at IS NULL OR EXISTS (SELECT 1 FROM runs u WHERE u.workspace = {w}.id AND u.final = 0) \
+         OR EXISTS (SELECT 1 FROM runs u WHERE u.workspace = {w}.id AND u.final = 1 \
+         AND u.state_changed_at >= {w}.removed_at AND u.state_changed_at >= ",
+    ));
+    sql.push_bind(time(now - LOOK_BACK)).push("))");
+}
+
+/// A condition on the id of a workspace, which that column has: the reader sees it. Nothing if they see all.
+pub(super) fn push_visible(sql: &mut Statement, visible: &Visibility, before: &str, column: &str) {
+    if *visible == Visibility::All {
+        return;
+    }
+    sql.push(before);
+    match visible {
+        Visibility::All => {}
+        Visibility::Teams(teams) => {
+            sql.push(column).push(
+                " IN (SELECT v.id FROM workspace_access a JOIN workspaces v ON v.id = a.workspace WHERE a.team",
+            );
+            push_in(sql, teams);
+            push_access_stands(sql.push(" AND "), "v", Timestamp::now());
+            sql.push(")");
+        }
+        Visibility::Any(any) => {
+            // what nobody gave is seen by nobody
+            sql.push("(1 = 0");
+            for one in any {
+                if *one == Visibility::All {
+                    sql.push(" OR 1 = 1");
+                }
+                push_visible(sql, one, " OR ", column);
+            }
+            sql.push(")");
+        }
+        Visibility::Organization(organization) => {
+            sql.push(column).push(" IN (SELECT v.id FROM workspaces v WHERE v.organization = ");
+            sql.push_bind(organization.to_string()).push(")");
+        }
+        Visibility::Projects(projects) => {
+            sql.push(column).push(" IN (SELECT v.id FROM workspaces v WHERE v.project");
+            push_in(sql, projects);
+            sql.push(")");
+        }
+        Visibility::Workspaces(workspaces) => push_in(sql.push(column), workspaces),
+    }
+}
