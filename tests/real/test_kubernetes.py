@@ -7,7 +7,7 @@ from contextlib import closing
 import pytest
 
 from harness.kubernetes import CORE, JOBS, MANIFESTS, NAMESPACE, Cluster, Node
-from harness.util import TIMEOUT_SECONDS, execute, hcl_attributes, unused_port, wait_for
+from harness.util import TIMEOUT_SECONDS, execute, unused_port, wait_for
 
 TEMPLATE = (MANIFESTS / "pod-template.yaml").read_text()
 # The second resource records each apply, and then waits for the test.
@@ -43,9 +43,8 @@ def configure(daemon, cluster, scratch):
 
     def configure(template=TEMPLATE, **settings):
         (daemon.directory / "pod.yaml").write_text(template)
-        defaults = {"namespace": NAMESPACE, "pod_template": "pod.yaml", "address": daemon.url}
-        settings = defaults | {"kubeconfig": cluster.kubeconfig} | settings
-        daemon.extra_config = f'agent_pool "cluster" {{\nkubernetes {{\n{hcl_attributes(settings)}}}\n}}\n'
+        defaults = {"pod_template": "pod.yaml", "address": daemon.url}
+        daemon.extra_config = cluster.pool("cluster", **defaults | settings)
         for name in ("app", "other"):
             daemon.workspace(name, {"main.tf": GATED}, agent_pool="cluster", variables={"scratch": scratch})
         return daemon

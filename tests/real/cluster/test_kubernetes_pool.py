@@ -5,7 +5,7 @@ from contextlib import closing
 
 from harness import kubernetes
 from harness.samples import gated
-from harness.util import hcl_attributes, wait_for
+from harness.util import wait_for
 
 
 def test_jobs_continue_under_the_next_leader(cluster, tmp_path_factory, scratch):
@@ -15,13 +15,8 @@ def test_jobs_continue_under_the_next_leader(cluster, tmp_path_factory, scratch)
         closing(kubernetes.Node(tmp_path_factory.mktemp("node"), control_plane)) as node,
     ):
         control_plane.start()
-        settings = {
-            "namespace": kubernetes.NAMESPACE,
-            "pod_template": kubernetes.MANIFESTS / "pod-template.yaml",
-            "address": cluster.url,
-            "kubeconfig": control_plane.kubeconfig,
-        }
-        cluster.extra_config = f'agent_pool "private" {{\nkubernetes {{\n{hcl_attributes(settings)}}}\n}}\n'
+        template = kubernetes.MANIFESTS / "pod-template.yaml"
+        cluster.extra_config = control_plane.pool("private", pod_template=template, address=cluster.url)
         cluster.start(agents=0)
 
         run = cluster.run("app", "--auto-apply")

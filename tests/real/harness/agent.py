@@ -4,6 +4,7 @@ import hashlib
 import shutil
 import subprocess
 
+from .network import Loopback
 from .tools import Account
 from .util import TIMEOUT_SECONDS
 
@@ -16,7 +17,7 @@ class Machine(Account):
     Each starts with an empty disk, as another machine would.
     """
 
-    def __init__(self, directory, daemon, network_host=None):
+    def __init__(self, directory, daemon, network_host=Loopback):
         super().__init__(directory / "home")
         self.data_dir = directory / "data"
         self.env |= {"SIGNALBOX_ADDRESS": daemon.url, "SIGNALBOX_AGENT_TOKEN": TOKEN}
@@ -35,9 +36,10 @@ class Machine(Account):
 
     def start(self, name, *options):
         """Starts an agent on the disk as it is."""
-        prefix = self.network_host.prefix if self.network_host else []
-        command = [*prefix, "signalbox", "agent", "--name", name, "--data-dir", self.data_dir, *options]
-        self.process = subprocess.Popen(command, env=self.env, stdin=subprocess.DEVNULL)
+        command = ["signalbox", "agent", "--name", name, "--data-dir", self.data_dir, *options]
+        self.process = subprocess.Popen(
+            [*self.network_host.prefix, *command], env=self.env, stdin=subprocess.DEVNULL
+        )
 
     def close(self):
         if self.process:

@@ -5,6 +5,7 @@ from contextlib import ExitStack, closing
 
 from .agent import Machine
 from .daemon import Daemon
+from .network import Loopback
 from .proxy import Proxy
 from .util import execute, wait_for
 
@@ -38,7 +39,7 @@ class Node(Daemon):
     def admin(self, *arguments, **options):
         """Runs a command on the installed config file."""
         command = ["signalbox", *arguments, "--config", self.config]
-        return execute(*self.prefix, *command, env=self.env, **options)
+        return execute(*self.network_host.prefix, *command, env=self.env, **options)
 
     def start(self):
         self.serve()
@@ -67,7 +68,7 @@ class Cluster(Daemon):
     def __init__(self, directory, postgres, minio, network=None):
         """With a `network.Network`, each daemon and agent has its own host."""
         super().__init__(directory)
-        self._new_host = network.host if network else lambda: None
+        self._new_host = network.host if network else lambda: Loopback
         self._stack = ExitStack()
         self.postgres, self.database_url = postgres, postgres.database()
         self.nodes = [

@@ -6,6 +6,7 @@ import signal
 import subprocess
 import urllib.request
 
+from .network import Loopback
 from .tools import Account
 from .util import TIMEOUT_SECONDS, execute, hcl_attributes, unused_port, wait_for, write_files
 
@@ -17,15 +18,15 @@ class Daemon(Account):
 
     READY = "is ready"
 
-    def __init__(self, directory, network_host=None):
+    def __init__(self, directory, network_host=Loopback):
         """`network_host` is a `network.Host` to run on."""
         super().__init__(directory / "home")
         self.directory = directory
         self.data_dir = directory / "data"
         self.config = directory / "signalbox.hcl"
         self.log_file = directory / "daemon.log"
-        self.network_host, self.prefix = network_host, network_host.prefix if network_host else []
-        self.endpoint = (network_host.ip if network_host else "127.0.0.1", unused_port())
+        self.network_host = network_host
+        self.endpoint = (network_host.ip, unused_port())
         self.host = "{}:{}".format(*self.endpoint)
         self.url = f"http://{self.host}"
         self.token = "token-of-the-test-owner"
@@ -71,7 +72,7 @@ class Daemon(Account):
     def launch(self, **options):
         """Starts the daemon on the existing config file. `options` go to Popen."""
         with self.log_file.open("a") as log:
-            command = [*self.prefix, "signalbox", "serve", "--config", self.config]
+            command = [*self.network_host.prefix, "signalbox", "serve", "--config", self.config]
             self._process = subprocess.Popen(
                 command, env=self.env, stdin=subprocess.DEVNULL, stdout=log, stderr=log, **options
             )

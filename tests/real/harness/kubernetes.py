@@ -12,7 +12,7 @@ from pathlib import Path
 import trustme
 
 from .tools import TOOLS, Account
-from .util import TIMEOUT_SECONDS, execute, unused_port, wait_for
+from .util import TIMEOUT_SECONDS, execute, hcl_attributes, unused_port, wait_for
 
 MANIFESTS = Path(__file__).parent.parent / "manifests"
 NAMESPACE = "signalbox-runs"
@@ -60,6 +60,11 @@ class Cluster:
         token = self.kubectl("-n", "signalbox", "create", "token", "signalbox").strip()
         self.kubeconfig = self.write_kubeconfig("daemon", token)
         wait_for("the default service account", lambda: self.items(f"{CORE}/serviceaccounts"))
+
+    def pool(self, name, **settings):
+        """The `agent_pool` block of a pool that runs its Jobs here."""
+        settings = {"namespace": NAMESPACE, "kubeconfig": self.kubeconfig} | settings
+        return f'agent_pool "{name}" {{\nkubernetes {{\n{hcl_attributes(settings)}}}\n}}\n'
 
     def start_api_server(self):
         self.spawn(

@@ -52,6 +52,12 @@ class Network:
             host.close()
 
 
+class Loopback:
+    """The host of the test itself."""
+
+    ip, prefix = "127.0.0.1", ()
+
+
 class Host:
     def __init__(self, number):
         self.ip, self._port = f"127.1.0.{number}", f"port{number}"
