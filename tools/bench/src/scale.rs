@@ -108,19 +108,23 @@ async fn seed(data_dir: &Path) -> anyhow::Result<()> {
     let Some(one) = store.workspace_named(OrganizationId::OF_FILE, &name(0)).await? else {
         anyhow::bail!("the first workspace is not there");
     };
-    let mut written = futures::stream::iter(0..RUNS_OF_ONE)
+    let mut written = futures::stream::iter(1..RUNS_OF_ONE)
         .map(|_| finished_run(&store, one.id, true))
         .buffer_unordered(TOGETHER);
     while let Some(written) = written.next().await {
         written?;
     }
     drop(written);
+    // Otherwise the daemon works through the whole journal for notifications while it is measured.
+    let last = finished_run(&store, one.id, true).await?;
+    let end = store.journal(last).await?.pop().context("a finished run has no journal")?;
+    store.follow_up(end.seq, Vec::new()).await?;
     store.close().await;
     Ok(())
 }
 
 /// A run whose plan had no changes.
-async fn finished_run(store: &Store, workspace: WorkspaceId, plan_only: bool) -> anyhow::Result<()> {
+async fn finished_run(store: &Store, workspace: WorkspaceId, plan_only: bool) -> anyhow::Result<RunId> {
     let new = store::NewRun {
         id: RunId::generate(),
         workspace,
@@ -145,5 +149,5 @@ async fn finished_run(store: &Store, workspace: WorkspaceId, plan_only: bool) ->
         };
         store.record(happened).await?;
     }
-    Ok(())
+    Ok(run)
 }
