@@ -4,7 +4,7 @@ kind: Namespace
 metadata:
   name: signalbox
 ---
-# Whoever can create a Job can mount any Secret of its namespace, so runs have their own.
+# Any account that can create a Job can mount any Secret of its namespace, so runs have their own.
 apiVersion: v1
 kind: Namespace
 metadata:

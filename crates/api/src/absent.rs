@@ -16,7 +16,7 @@ const FEATURES: &[(&[&str], &str)] = &[
         &["oauth-clients", "oauth-tokens", "vcs"],
         "a VCS connection belongs to a whole organization and has one token: set it with oauth-token-string",
     ),
-    (&["vcs-events"], "there are no VCS events: `signalbox vcs explain` shows what was decided"),
+    (&["vcs-events"], "there are no VCS events: `signalbox vcs explain` shows why runs did or did not start"),
     (
         &["github-app", "github-app-installations", "github-app-oauth-tokens"],
         "a GitHub App is configured in a `vcs` block of the config file",

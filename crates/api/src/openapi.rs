@@ -75,7 +75,7 @@ fn id(operation: &Operation) -> String {
 /// What a caller needs, in a sentence.
 fn who(operation: &Operation) -> String {
     match operation.right {
-        Right::Public => "For anybody.".to_owned(),
+        Right::Public => "Needs no authentication.".to_owned(),
         Right::SecretInPath => "For anyone with the URL, which is valid for a day.".to_owned(),
         Right::Signature => {
             "For a forge that signs the body with the connection's webhook secret.".to_owned()

@@ -140,7 +140,7 @@ const HANDSHAKE: u8 = 0x16;
 
 const TOO_MANY: &str =
     "this address has too many connections: close some, or raise max_connections_per_address\n";
-const ENCRYPTED: &str = "this daemon speaks HTTPS: write https:// instead of http://\n";
+const ENCRYPTED: &str = "this daemon requires HTTPS: use https:// instead of http://\n";
 
 /// Says why there is no more to be had, and waits a little for the other end to hear of it.
 async fn answer_in_clear(mut stream: TcpStream, status: &str, words: &str, patience: Duration) {

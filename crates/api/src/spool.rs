@@ -151,7 +151,7 @@ async fn receive_all<W: Write + Send + 'static>(body: Body, limit: u64, mut into
     loop {
         let piece = match body.next().await {
             Some(Ok(piece)) => Some(piece),
-            Some(Err(_)) => return Err(ApiError::bad_request("the body could not be read to its end")),
+            Some(Err(_)) => return Err(ApiError::bad_request("the request body is incomplete")),
             None => None,
         };
         if let Some(piece) = &piece {

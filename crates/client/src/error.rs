@@ -42,7 +42,7 @@ impl Problems {
 impl fmt::Display for Problems {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         if self.0.is_empty() {
-            return f.write_str("the daemon gives no reason");
+            return f.write_str("the daemon gave no reason");
         }
         for (index, Problem { detail, place }) in self.0.iter().enumerate() {
             f.write_str(if index == 0 { "" } else { "; " })?;

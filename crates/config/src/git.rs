@@ -132,7 +132,7 @@ impl FromText for InnerFolder {
             return fault("it must not lead outside");
         }
         if parts.first() == Some(&".git") {
-            return fault("`.git` is not part of what is checked out");
+            return fault("`.git` is not part of the checkout");
         }
         let path = parts.join("/");
         if path.starts_with('-') {

@@ -54,7 +54,7 @@ pub(crate) fn mismatch(path: &Path, sha256: &str) -> Option<String> {
             "{} is not the file that was expected: its SHA-256 is {found}, not {sha256}",
             path.display()
         )),
-        Err(error) => Some(format!("{} cannot be compared with what was expected: {error}", path.display())),
+        Err(error) => Some(format!("{} cannot be verified: {error}", path.display())),
     }
 }
 

@@ -104,7 +104,7 @@ impl ErrorKind {
             Self::Character(';') => BETWEEN_ATTRIBUTES,
             Self::Character(_) => "put it in a string in double quotes, or remove it",
             Self::OpenQuote => "close the quote, write `\\n` for a line break, or use a heredoc: <<EOT",
-            Self::OpenHeredoc => "repeat the word behind `<<` on a line of its own",
+            Self::OpenHeredoc => "repeat the marker after `<<` on a line of its own",
             Self::OpenComment => "write `*/` at its end",
             Self::OpenBracket(_) => "is every `{`, `[` and `(` closed?",
             Self::Escape => "write `\\n`, `\\r`, `\\t`, `\\\"`, `\\\\`, `\\uXXXX` or `\\UXXXXXXXX`",

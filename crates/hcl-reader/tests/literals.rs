@@ -232,7 +232,7 @@ fn what_is_not_hcl_is_refused_with_what_would_be_right() {
             "1:4 expected a value, found `,`; a value is a string in double quotes, a number, true, false, null, a list or a map",
         ),
         ("/* 1", "1:1 this comment is not closed; write `*/` at its end"),
-        ("<<EOT\nx\n", "1:1 this heredoc is not closed; repeat the word behind `<<` on a line of its own"),
+        ("<<EOT\nx\n", "1:1 this heredoc is not closed; repeat the marker after `<<` on a line of its own"),
         ("<< EOT\nx\nEOT", "1:1 an operator cannot be used here"),
         ("1;", "1:2 unexpected `;`; separate attributes with line breaks only"),
         ("\u{1b}", "1:1 unexpected `\\u{1b}`; put it in a string in double quotes, or remove it"),

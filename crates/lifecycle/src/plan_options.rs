@@ -69,7 +69,7 @@ impl PlanOptions {
             (
                 self.refresh_only && !self.refresh,
                 "/data/attributes/refresh",
-                "a refresh-only run can't have refresh switched off",
+                "a refresh-only run can't disable refresh",
             ),
             (
                 self.refresh_only && replaces,

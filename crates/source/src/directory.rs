@@ -19,9 +19,8 @@ use crate::ignore::{self, IgnoreRules};
 use crate::selection::{Selection, Verdict};
 use crate::tree::Tree;
 
-const FOR_THE_SOURCE: &str = "let `source` name a directory that the user signalbox runs as can read";
-const FOR_AN_ENTRY: &str =
-    "make it readable for the user signalbox runs as, or leave it out with .terraformignore";
+const FOR_THE_SOURCE: &str = "set `source` to a directory that the daemon's user can read";
+const FOR_AN_ENTRY: &str = "give the daemon's user read access, or exclude it with .terraformignore";
 
 /// Opens the directory, which itself may be named through a symbolic link.
 pub(crate) fn open(path: &Path) -> Result<OwnedFd, Error> {

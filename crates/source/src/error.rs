@@ -124,7 +124,7 @@ pub enum Error {
         path: PathBuf,
     },
     /// An archive whose stream is too long, whatever its entries say.
-    #[error("the archive unpacks to more than {}; pack the configuration alone, with no more than the limit", text::bytes(*.limit))]
+    #[error("the archive unpacks to more than {}; remove unneeded files from the archive", text::bytes(*.limit))]
     Stream {
         /// Bytes.
         limit: u64,

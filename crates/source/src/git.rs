@@ -272,9 +272,7 @@ pub fn wrong_reference(reference: &str) -> Option<&'static str> {
         || reference.ends_with(['/', '.'])
         || reference.contains(forbidden)
         || ["..", "@{", "//", "/."].iter().any(|part| reference.contains(part));
-    wrong.then_some(
-        "is not a name of one; write a branch, a tag, a full ref such as `refs/heads/main`, or a commit",
-    )
+    wrong.then_some("is not valid; write a branch, a tag, a full ref such as `refs/heads/main`, or a commit")
 }
 
 /// A full or abbreviated name of a commit; a branch may look like one, too.

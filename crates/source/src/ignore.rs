@@ -34,7 +34,7 @@ pub(crate) fn read(file: impl Read) -> Result<IgnoreRules, Error> {
     let unreadable = |cause| Error::Unreadable {
         path: FILE_NAME.into(),
         cause,
-        advice: "write one pattern a line, in UTF-8, and no more than 1 MiB of them",
+        advice: "write one pattern per line, in UTF-8, up to 1 MiB in total",
     };
     let bytes = files::text::read_stream(file, MAX_SIZE).map_err(unreadable)?;
     let text =
@@ -47,7 +47,7 @@ pub(crate) fn must_be_a_file(target: &Path) -> Error {
     Error::LinkNotFollowed {
         path: PathBuf::from(FILE_NAME),
         target: target.to_owned(),
-        advice: "put the file itself in its place",
+        advice: "replace the link with a regular file",
     }
 }
 

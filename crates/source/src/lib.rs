@@ -64,7 +64,7 @@ pub use variables::Declaration;
 pub use words::without_credentials;
 
 /// What the line in the log begins with that says why a configuration was not taken.
-pub const REFUSAL: &str = "The configuration was not taken: ";
+pub const REFUSAL: &str = "Cannot fetch the configuration: ";
 
 /// The step `take-configuration` of an executor: does what the request file says and tells the reader of the log.
 ///

@@ -347,7 +347,7 @@ fn is_directory(taken: &Taken, root: &Path) -> Result<(), Error> {
                 return Err(Error::LinkNotFollowed {
                     path: part.to_owned(),
                     target: target.clone(),
-                    advice: "let the working directory name the directory itself",
+                    advice: "set the working directory to the link's target",
                 });
             }
             Some(Entry::File { .. }) | None => {
@@ -417,7 +417,7 @@ fn keep_apart(request: &TakeRequest) -> Result<(), Error> {
         let Some(path) = path else { continue };
         let place = path.parent().and_then(|parent| fs::canonicalize(parent).ok());
         if place.is_some_and(|place| place.starts_with(&work)) || path.starts_with(&request.work) {
-            return overlap(what, path, "keep it beside the work directory");
+            return overlap(what, path, "move it out of the work directory");
         }
     }
     Ok(())

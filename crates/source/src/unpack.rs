@@ -36,7 +36,7 @@ pub fn examine(packed: impl Read, limits: Limits) -> Result<(), Error> {
     let selection = Selection { installed_modules: true, ..Selection::default() };
     let mut tree = Tree::examined(limits);
     let mut taking = Taking { limits, selection: &selection, tree: &mut tree, left: &mut Vec::new() };
-    archive(Path::new("what was uploaded"), packed, &mut taking)?;
+    archive(Path::new("the upload"), packed, &mut taking)?;
     tree.check_links()
 }
 
@@ -48,7 +48,7 @@ pub fn unpack(packed: impl Read, into: &Path, limits: Limits) -> Result<(), Erro
     let selection = Selection { installed_modules: true, ..Selection::default() };
     let mut tree = Tree::new(into.to_owned(), limits);
     let mut taking = Taking { limits, selection: &selection, tree: &mut tree, left: &mut Vec::new() };
-    archive(Path::new("what was uploaded"), packed, &mut taking)?;
+    archive(Path::new("the upload"), packed, &mut taking)?;
     tree.finish().map(drop)
 }
 

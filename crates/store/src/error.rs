@@ -110,7 +110,7 @@ pub enum Error {
 pub enum NotOwner {
     /// It has another owner.
     #[error(
-        "the database belongs to another data directory. If that directory's daemon is gone for good, run `signalbox storage \
+        "the database belongs to another data directory. If that directory's daemon is permanently lost, run `signalbox storage \
          adopt`; otherwise use another database"
     )]
     Other,

@@ -66,7 +66,7 @@ pub enum InvalidState {
     #[error("the state is empty: terraform was stopped while it wrote it, or never wrote it")]
     Empty,
     /// It ends too early.
-    #[error("the state is cut off at line {line}, column {column}: it was not written to its end")]
+    #[error("the state is cut off at line {line}, column {column}: the file is incomplete")]
     Truncated {
         /// From 1 on.
         line: usize,

@@ -264,7 +264,8 @@ async fn key(client: &Client, publisher: &Publisher) -> Result<PublicKey, Error>
     };
     let refused = |why: String| Error::BadKey { from: url.to_string(), why };
     let text = download::get(client, url).await?;
-    let text = text.ok_or_else(|| refused("it is not there; name a file with it as `key`".to_owned()))?;
+    let text =
+        text.ok_or_else(|| refused("it was not found; set `key` to the publisher's public key".to_owned()))?;
     let key = PublicKey::read(&text).map_err(|why| refused(why.to_string()))?;
     match key.fingerprint() {
         found if found == *fingerprint => Ok(key),

@@ -36,7 +36,7 @@ fn apply_evaluates_one_policy() {
         "net.sentinel",
         "import \"http\"\nmain = rule { http.get(\"https://example.com\").status_code is 200 }\n",
     );
-    desk.run("apply net.sentinel").ended(3).shown("no host may be reached").shown("--http-host allows one");
+    desk.run("apply net.sentinel").ended(3).shown("are not allowed").shown("allow the host with --http-host");
     desk.run("apply -http-host=elsewhere.example net.sentinel").ended(3).shown("is not in");
     desk.run("apply -http-host=https://example.com/ net.sentinel").ended(9).said("not a host");
 }
@@ -77,7 +77,7 @@ async fn values_that_parameters_need_are_asked_for_on_a_terminal() {
         assert!(!terminal.screen().contains("parameter word"), "it has a value");
     }
     // nobody is there to answer
-    desk.run("apply few.sentinel").ended(3).said("a value can be given by: -param limit=");
+    desk.run("apply few.sentinel").ended(3).said("set a value with: -param limit=");
 }
 
 #[test]
@@ -98,7 +98,7 @@ fn a_policy_reaches_the_hosts_that_are_named() {
     desk.run(&format!("apply -http-host={address} net.sentinel")).ended(0);
     desk.run(&format!("test -http-host={address}")).ended(0);
     answering.join().unwrap();
-    desk.run("test").ended(1).shown("no host may be reached");
+    desk.run("test").ended(1).shown("are not allowed");
     desk.write("remote.sentinel", "import \"m\"\nmain = m.x\n");
     desk.write("test/remote/a.hcl", "module \"m\" {\n  source = \"http://example.com/m.sentinel\"\n}\n");
     desk.run("test remote.sentinel").ended(1).shown("is not fetched over https").shown("checksum=sha256");

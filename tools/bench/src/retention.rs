@@ -88,7 +88,7 @@ pub(crate) async fn measure(rows: &mut Rows) -> anyhow::Result<()> {
     ));
     rows.push(("  the longest that others waited for it".into(), milliseconds(longest)));
     rows.push((format!("  {} files swept in", swept.files), milliseconds(sweeping)));
-    rows.push(("  what is left takes".into(), text::bytes(used(&data)?)));
+    rows.push(("  remaining data".into(), text::bytes(used(&data)?)));
     store.close().await;
     Ok(())
 }

@@ -106,7 +106,7 @@ async fn seed(data_dir: &Path) -> anyhow::Result<()> {
     }
     drop(written);
     let Some(one) = store.workspace_named(OrganizationId::OF_FILE, &name(0)).await? else {
-        anyhow::bail!("the first workspace is not there");
+        anyhow::bail!("the first workspace is missing");
     };
     let mut written = futures::stream::iter(1..RUNS_OF_ONE)
         .map(|_| finished_run(&store, one.id, true))

@@ -55,7 +55,7 @@ fn print_table(repositories: &[Repository]) {
     row("total", total, repositories.iter().map(|repository| repository.time).sum());
     let skipped = |why| repositories.iter().map(|repository| repository.skipped(why)).sum::<usize>();
     println!(
-        "\nskipped: {} without their policy, {} that need the network, {} with a refused source, {} that need a file that is not there",
+        "\nskipped: {} without their policy, {} that need the network, {} with a refused source, {} that need a missing file",
         skipped(Skipped::NoPolicy),
         skipped(Skipped::Network),
         skipped(Skipped::RefusedSource),

@@ -64,7 +64,7 @@ pub(crate) fn said(comment: &Object<Comment>, run: RunId) -> Moment {
     let Comment { by, body } = &comment.data;
     let attributes = RunEventAttributes {
         action: RunEventAttributes::COMMENTED.into(),
-        description: format!("{by} said"),
+        description: format!("{by} commented"),
         created_at: comment.created_at,
     };
     let said = CommentAttributes {

@@ -40,7 +40,7 @@ pub(super) fn operations() -> Vec<Operation> {
     let (list_them, add_them) = ("Lists the tag bindings of a project.", "Adds tag bindings to a project.");
     vec![
         get(ALL, OrganizationRights::SEE).says("Lists the projects.").parameters(&FILTERS).to(list),
-        post(ALL, OrganizationRights::MANAGE_PROJECTS).says("Makes a project.").to(create),
+        post(ALL, OrganizationRights::MANAGE_PROJECTS).says("Creates a project.").to(create),
         get(ONE, ProjectRights::READ).says("Reads a project.").includes(&["effective_tag_bindings"]).to(read),
         patch(ONE, ProjectRights::UPDATE).says("Changes a project.").to(change),
         delete(ONE, ProjectRights::DELETE).says("Deletes a project without workspaces.").refuses().to(remove),

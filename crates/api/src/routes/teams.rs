@@ -46,7 +46,7 @@ pub(super) fn operations() -> Vec<Operation> {
             .includes(&OF_TEAM)
             .parameters(&OF_TEAMS)
             .to(list),
-        post(ALL, TEAMS).says("Makes a team.").to(create),
+        post(ALL, TEAMS).says("Creates a team.").to(create),
         get(ONE, SEE).says("Reads a team.").includes(&OF_TEAM).to(read),
         patch(ONE, TEAMS).says("Changes a team.").refuses().to(change),
         delete(ONE, TEAMS).says("Deletes a team and its access.").conflicts().refuses().to(remove),

@@ -87,7 +87,7 @@ pub(super) fn operations() -> Vec<Operation> {
             .conflicts()
             .to(unlock),
         post("/api/v2/workspaces/{workspace}/actions/force-unlock", Action::ForceUnlock)
-            .says("Releases anybody's lock.")
+            .says("Releases any user's lock.")
             .conflicts()
             .to(force_unlock),
     ]

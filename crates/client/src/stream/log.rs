@@ -112,7 +112,7 @@ fn piece(event: &Event, position: u64) -> Result<Piece, String> {
     if let Some(id) = &event.id
         && id.parse() != Ok(end)
     {
-        return Err(format!("an event of the log says that it ends at {id}, and ends at {end}"));
+        return Err(format!("a log event declares the end offset {id}, but ends at {end}"));
     }
     if offset > position {
         return Ok(Piece::Gap { from: offset });

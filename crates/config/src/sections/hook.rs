@@ -39,7 +39,7 @@ impl FromText for HookPoint {
     fn from_text(text: &str, _: &Path) -> Result<Self, Fault> {
         let help = || format!("write {}", listed(Self::ALL.map(Self::as_str), "or"));
         let found = Self::ALL.into_iter().find(|point| point.as_str() == text);
-        found.ok_or_else(|| Fault::new("not a point of a run", help()))
+        found.ok_or_else(|| Fault::new("not a hook point", help()))
     }
 }
 

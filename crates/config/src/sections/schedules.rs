@@ -63,7 +63,7 @@ impl FromText for ScheduledRun {
             "refresh-only" => Ok(Self::RefreshOnly),
             "destroy" => Ok(Self::Destroy),
             _ => Err(Fault::new(
-                "not a kind of run",
+                "not a run type",
                 "write \"plan-and-apply\", \"plan-only\", \"refresh-only\" or \"destroy\"",
             )),
         }

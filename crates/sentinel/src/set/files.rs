@@ -24,7 +24,7 @@ pub trait Files: Send + Sync {
     /// Fetches a remote source. The crate asks only for `https` and checks the sum itself. The default
     /// refuses.
     fn fetch(&self, url: &str) -> Result<Vec<u8>, HostError> {
-        Err(format!("remote sources are not available here, so not {url}").into())
+        Err(format!("cannot fetch {url}: remote sources are not available here").into())
     }
 
     /// Fetches a remote source that names no sum: an `https` URL, or a file in a repository (`git::URL//PATH?ref=REF`). The

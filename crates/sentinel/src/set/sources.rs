@@ -147,7 +147,7 @@ impl<'f> Sources<'f> {
                 ImportConfig::Plugin { source: Some(program), .. } => environment.set_missing(
                     name,
                     Error::config(format!("the import `{name}` is the program {program}, which is not run"))
-                        .note("programs are not run, because policies come from many hands; use a module")
+                        .note("plugins are not run, because policy code is untrusted; use a module")
                         .at_place(at(program)),
                 ),
             }
@@ -183,7 +183,7 @@ impl<'f> Sources<'f> {
         let document = |path: &str, what: &str, check: fn(&Data) -> Result<(), WrongDocument>, made: &str| {
             let refused = |why| {
                 Error::new(ErrorKind::File, format!("`{path}` is not a {what}: {why}"))
-                    .note(format!("it is made by: {made}"))
+                    .note(format!("create it with: {made}"))
             };
             self.json(folder, path)
                 .and_then(|data| check(&data).map(|()| data).map_err(refused))
@@ -303,7 +303,7 @@ fn sha256_sum(text: &str) -> Option<String> {
 fn local_checksum(source: &str, query: &str) -> Result<String, Error> {
     query.strip_prefix("checksum=").and_then(sha256_sum).ok_or_else(|| {
         Error::new(ErrorKind::File, format!("the source `{source}` has unsupported options"))
-            .note("behind the `?` of a file there is its sum: `?checksum=sha256:…`")
+            .note("a file source accepts only a checksum: `?checksum=sha256:…`")
     })
 }
 
@@ -311,7 +311,7 @@ fn local_checksum(source: &str, query: &str) -> Result<String, Error> {
 fn checksum(source: &str) -> Result<(&str, String), Error> {
     let refused = |why: &str| {
         Error::new(ErrorKind::Remote, format!("the remote source {source} {why}"))
-            .note("remote sources are https URLs with their sum: `?checksum=sha256:…`")
+            .note("a remote source must be an https URL with a checksum: `?checksum=sha256:…`")
     };
     if !source.starts_with("https://") {
         return Err(refused("is not fetched over https"));

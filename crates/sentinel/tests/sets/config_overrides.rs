@@ -88,10 +88,7 @@ fn an_override_of_a_block_with_another_header_is_refused() {
         ("policy \"x\" {}", "sentinel {}"),
     ] {
         let error = overridden(first, change).unwrap_err();
-        assert_eq!(
-            error.to_string(),
-            "override.hcl:1:1: an override file can only change what is defined already"
-        );
+        assert_eq!(error.to_string(), "override.hcl:1:1: an override file can only change existing blocks");
     }
     assert!(overridden("sentinel {}", "sentinel {}").is_ok());
     assert!(overridden("policy \"x\" {}", "test { rules = { main = true } }").is_ok());

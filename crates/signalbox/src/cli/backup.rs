@@ -145,7 +145,7 @@ pub(crate) async fn restore(file: &Path, config: &Path, output: Output) -> Resul
         return Ok(report(&problems, summary, output));
     }
     output.print(&format!(
-        "{}: restored to {} (made by release {})\n",
+        "{}: restored to {} (created by release {})\n",
         data_dir.display(),
         super::time::exact(manifest.taken_at),
         terminal::line(&manifest.release)

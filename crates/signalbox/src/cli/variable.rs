@@ -120,7 +120,7 @@ fn of_hcl(text: &str) -> Result<Vec<RunVariable>, Mistake> {
     let invalid = |error: hcl_reader::Error| at(error.span.start, error.to_string());
     let document = hcl_reader::parse(text, MAX_BYTES).map_err(|broken| invalid(broken.error))?;
     if let Some(block) = document.body.blocks.first() {
-        return Err(at(block.kind.span.start, "a file of variables has no blocks".to_owned()));
+        return Err(at(block.kind.span.start, "a variable file cannot contain blocks".to_owned()));
     }
     // terraform allows a repeated key inside a map, and uses the last
     if let Some(twice) = document.duplicates.iter().find(|twice| twice.of == DuplicateOf::Attribute) {
@@ -231,7 +231,7 @@ mod tests {
         let table: [(&str, &[u8], &str); 13] = [
             ("a.tfvars", b"size = \n", ":1:"),
             ("a.tfvars", b"a = 1\nsize = var.x\n", ":2:8"),
-            ("a.tfvars", b"a = 1\nvariable \"x\" {}\n", ":2:1: a file of variables has no blocks"),
+            ("a.tfvars", b"a = 1\nvariable \"x\" {}\n", ":2:1: a variable file cannot contain blocks"),
             ("a.tfvars", b"a = 1\na = 2\n", ":2:1: duplicate key"),
             ("a.tfvars", b"# sizes\ra = 1\r", "carriage return"),
             ("a.tfvars", b"\xff\xfea\0", "UTF-16"),

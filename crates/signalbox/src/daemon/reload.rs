@@ -46,7 +46,7 @@ impl Reloader {
     pub(super) async fn follow(self, mut hangup: Signal, mut last: ConfigFiles) {
         let (changed, mut changes) = mpsc::channel(1);
         let _watcher = watch(&self.file, changed).inspect_err(|error| {
-            tracing::warn!(file = %self.file.display(), %error, "the config file can't be watched; SIGHUP still reads it again");
+            tracing::warn!(file = %self.file.display(), %error, "the config file can't be watched; send SIGHUP to reload it");
         });
         let mut is_unrecorded = false;
         loop {
@@ -156,7 +156,7 @@ impl Reloader {
             lease.publish_config(files.stamp().digest).await;
         }
         if is_same {
-            tracing::info!(%file, "config file read again, nothing has changed");
+            tracing::info!(%file, "the config file is unchanged");
         } else {
             tracing::info!(%file, "reloaded the config file");
         }

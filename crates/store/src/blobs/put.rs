@@ -48,7 +48,7 @@ impl BlobStore {
     /// [`Error::Blob`]: nothing was kept.
     pub async fn put_blob(&self, blob: Blob) -> Result<PutBlob, Error> {
         let blobs = self.clone();
-        blocking(move || blobs.put(blob.reader(), Path::new("what was sent"))).await
+        blocking(move || blobs.put(blob.reader(), Path::new("the upload"))).await
     }
 
     /// Keeps a file without writing it again: the blob is a second name of it (or a copy, where the file system

@@ -166,7 +166,7 @@ impl Interpreter<'_> {
                 ErrorKind::Semantic,
                 "only a static import can be gone into at its import",
             )
-            .note("import it whole and select what is needed"));
+            .note("import the whole module, and select its members"));
         };
         for member in &import.members {
             match data.get(member) {

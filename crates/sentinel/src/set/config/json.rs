@@ -140,7 +140,7 @@ fn legacy(root: &Node<'_>) -> Result<Config, Error> {
     // in one form it is what stands in for an import or the value of a parameter, in the other it is around it
     let mixed = |node: &Node<'_>, what: &str| {
         node.error(format!("{what} uses the syntax of 0.16 and later, and other parts of the file use the earlier syntax"))
-            .note("write all as later: \"param\": {\"p\": {\"value\": 1}}, \"test\": {\"rules\": {\"main\": true}}, \"import\": {\"module\": {\"m\": {\"source\": \"…\"}}}")
+            .note("use the newer syntax throughout: \"param\": {\"p\": {\"value\": 1}}, \"test\": {\"rules\": {\"main\": true}}, \"import\": {\"module\": {\"m\": {\"source\": \"…\"}}}")
     };
     let values = |members: Vec<(String, Node<'_>)>| -> Vec<_> {
         members.into_iter().map(|(name, node)| (name, node.data)).collect()
@@ -160,7 +160,7 @@ fn legacy(root: &Node<'_>) -> Result<Config, Error> {
                     // an import may have such a member, and there is no other way to write it
                     if mock.has_only("data") {
                         config.warnings.push(format!(
-                            "the file is of the form of before 0.16, in which `data` of the mock `{name}` is a member of the import"
+                            "the file uses the syntax from before 0.16, in which `data` of the mock `{name}` is a member of the import"
                         ));
                     }
                     let mock = match &mock.data {

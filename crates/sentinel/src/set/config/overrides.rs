@@ -14,7 +14,7 @@ pub(super) fn merge(config: &mut Config, source: &Source, root: &Block) -> Resul
     for reader in readers(source, root)? {
         let block = reader.block;
         let unknown = || {
-            reader.error("an override file can only change what is defined already").note(format!(
+            reader.error("an override file can only change existing blocks").note(format!(
                 "there is no block `{}` in the other files",
                 std::iter::once(block.kind.clone())
                     .chain(block.labels.iter().map(|label| format!("\"{label}\"")))

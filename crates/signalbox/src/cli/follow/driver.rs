@@ -106,7 +106,7 @@ impl<'a> Driver<'a> {
         let mut text = format!("\n{}: stopped following; ", self.id);
         match &self.run {
             Some(run) if run.waits_for_person() => {
-                text.push_str("it waits for a decision:");
+                text.push_str("waiting for a decision:");
                 for step in next_steps(run) {
                     text.push_str(&format!("\n  {}  ({})", terminal::line(&step.command), step.does));
                 }

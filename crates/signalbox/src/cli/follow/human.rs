@@ -144,7 +144,7 @@ impl View for Human {
         let mut lines = Vec::new();
         match run.waits_for_others() {
             Some(whom) => lines.push(format!("{}: {whom}", self.id)),
-            None => lines.push(format!("{}: it waits for a decision:", self.id)),
+            None => lines.push(format!("{}: waiting for a decision:", self.id)),
         }
         let steps = next_steps(run).into_iter().filter(|step| !step.command.starts_with("signalbox logs"));
         lines.extend(steps.map(|step| format!("  {}  ({})", terminal::line(&step.command), step.does)));

@@ -126,7 +126,7 @@ pub(super) async fn force_cancel(args: &ActionArgs, context: &Context) -> Result
         run = context.client.run(id).await?;
     }
     if run.is_final() {
-        return done(args, "ended by itself", context).await;
+        return done(args, "stopped without being killed", context).await;
     }
     match act(args, RunAction::ForceCancel, context).await {
         Ok(()) => {
@@ -140,7 +140,7 @@ pub(super) async fn force_cancel(args: &ActionArgs, context: &Context) -> Result
         }
         // it ended in this very moment
         Err(Failure::Client(ClientError::Conflict(_))) if context.client.run(id).await?.is_final() => {
-            done(args, "ended by itself", context).await
+            done(args, "stopped without being killed", context).await
         }
         Err(failure) => Err(failure),
     }

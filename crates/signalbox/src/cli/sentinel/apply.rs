@@ -207,7 +207,7 @@ fn one(
             return Err(Failure::usage(
                 format!("{policy} is a directory, not a policy"),
                 format!(
-                    "all policies of its configuration are evaluated by: signalbox sentinel apply -config={policy}"
+                    "to evaluate all policies of a configuration, run: signalbox sentinel apply -config={policy}"
                 ),
             ));
         }
@@ -269,7 +269,7 @@ fn one(
     } else {
         output.print(&results(&[(policy.to_owned(), &evaluation)], args.trace, output))?;
         for (name, _) in unit.params().filter(|(name, needed)| *needed && !params.contains_key(*name)) {
-            output.note(&format!("a value can be given by: -param {}=…", terminal::line(name)));
+            output.note(&format!("set a value with: -param {}=…", terminal::line(name)));
         }
     }
     Ok(ended)

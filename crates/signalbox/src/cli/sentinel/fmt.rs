@@ -62,7 +62,7 @@ struct Done {
 
 fn one(file: &str, args: &FmtArgs, output: Output) -> Result<Done, Failure> {
     let can_not = |what: &str, error: &io::Error| {
-        Failure::usage(format!("can't {what} {file}: {error}"), "it has to be a file of a policy, in UTF-8")
+        Failure::usage(format!("can't {what} {file}: {error}"), "name a policy file in UTF-8")
     };
     let text = if file == STDIN { stdin() } else { fs::read_to_string(file) };
     let text = text.map_err(|error| can_not("read", &error))?;

@@ -122,7 +122,7 @@ impl Host for DeskHost {
     fn http(&self, request: &HttpRequest) -> Result<HttpResponse, HostError> {
         if self.hosts.is_empty() {
             return Err(format!(
-                "no host may be reached, and so not {}; --http-host allows one",
+                "requests to {} are not allowed; allow the host with --http-host",
                 request.url
             )
             .into());
