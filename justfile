@@ -39,7 +39,7 @@ sentinel-core:
     cargo clippy -p sentinel --no-default-features -- -D warnings
     cargo test -p sentinel-user --no-default-features
 
-# What `sentinel` offers to others, against the list in `crates/sentinel/tests/snapshots`.
+# What `sentinel` offers to others, against the list in `crates/sentinel/tests/integration/snapshots`.
 sentinel-api:
     cargo test -p sentinel --test '*' -- --ignored
 

@@ -1,7 +1,7 @@
 //! What it costs to load a configuration: `cargo run --release -p config --example load -- 10000`.
 #![expect(clippy::print_stdout, reason = "printing is what this is for")]
 
-#[path = "../tests/common/many.rs"]
+#[path = "../tests/integration/common/many.rs"]
 mod many;
 
 use std::time::Instant;

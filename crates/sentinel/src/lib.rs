@@ -93,7 +93,7 @@
 //!
 //! # Where the documents leave a question open
 //!
-//! The answers, with their reasons, stand beside the tests in `tests/language`. The rule is: a question
+//! The answers, with their reasons, stand beside the tests in `tests/integration/language`. The rule is: a question
 //! that makes no sense, and that they do not answer, is an error, because every other answer could let a
 //! policy pass by accident.
 

@@ -1,0 +1,117 @@
+//! What differs between two configurations.
+
+use config::diff::{Action, Checksums, Snapshot};
+
+use super::valid;
+
+fn changes(old: &str, new: &str) -> Vec<String> {
+    let mut lines = Vec::new();
+    let (old, new) = (valid(old), valid(new));
+    let changes = old.changes(&new);
+    assert_eq!(old.changes_to(Snapshot::of(&new)), changes);
+    for block in changes {
+        if block.action != Action::Change {
+            lines.push(format!("{:?} {}", block.action, block.address));
+        }
+        for setting in block.settings {
+            let [before, after] = [setting.before, setting.after].map(|value| value.unwrap_or("-".into()));
+            let restart = if setting.needs_restart { " restart" } else { "" };
+            lines.push(format!(
+                "{:?} {} {} {before} {after}{restart}",
+                setting.action, block.address, setting.name
+            ));
+        }
+    }
+    lines
+}
+
+#[test]
+fn blocks_and_settings_are_added_changed_and_removed() {
+    let old = "workspace \"a\" { access = { platform = \"read\" } }\nworkspace \"b\" {}";
+    let new = "workspace \"a\" { auto_apply = true }\nworkspace \"c\" {}\nserver {\nlisten = \"127.0.0.1:1\"\ncancel_grace = \"90s\"\n}";
+    assert_eq!(
+        changes(old, new),
+        [
+            "Change server cancel_grace \"2m\" \"1m 30s\"",
+            "Change server listen \"127.0.0.1:8080\" \"127.0.0.1:1\" restart",
+            "Remove workspace.a access.platform \"read\" -",
+            "Change workspace.a auto_apply false true",
+            "Remove workspace.b",
+            "Add workspace.c",
+            "Add workspace.c auto_apply - false",
+        ]
+    );
+    assert_eq!(valid(old).changes_that_need_restart(&valid(new)), ["listen"]);
+}
+
+#[test]
+fn a_refactoring_changes_nothing() {
+    let written = "workspace \"w-b\" { variables = { m = { x = 1, y = 2 } } }\nworkspace \"w-a\" { variables = { m = { y = 2, x = 1 } } }";
+    let generated = "workspace_defaults { variables = { m = { x = 1, y = 2 } } }\nworkspace \"w\" { for_each = toset([\"a\", \"b\"]) }";
+    assert_eq!(changes(written, generated), [""; 0]);
+}
+
+#[test]
+fn a_changed_secret_is_reported_without_its_values() {
+    let text = r#"
+locals { secret = "SECRET" }
+vcs "github" { token = local.secret }
+workspace "w" {
+  for_each                 = { a = local.secret }
+  description              = each.value
+  variables                = { plain = each.value }
+  sensitive_variables      = { v = each.value }
+  sensitive_environment    = { E = each.value }
+  sensitive_backend_config = { b = each.value }
+  source "git" { url = "https://me:${each.value}@git.example.com/a.git" }
+}"#;
+    let [old, new] = ["hunter2", "hunter3"].map(|secret| text.replace("SECRET", secret));
+    let settings = [
+        "description",
+        "sensitive_backend_config.b",
+        "sensitive_environment.E",
+        "sensitive_variables.v",
+        "source.url",
+        "variables.plain",
+    ];
+    let mut expected = vec!["Change vcs.github token - -".to_owned()];
+    expected.extend(settings.map(|name| format!("Change workspace.w-a {name} - -")));
+    assert_eq!(changes(&old, &new), expected);
+    assert!(!format!("{:?}", Snapshot::of(&valid(&old)).0).contains("hunter"));
+}
+
+#[test]
+fn small_changes_are_not_lost() {
+    for (old, new) in [
+        ("", "variables = { a = null }"),
+        ("variables = { a = \"\" }", "variables = { a = [] }"),
+        ("variables = { a = 1 }", "variables = { a = \"1\" }"),
+        ("drift_detection {}", "drift_detection { time_zone = \"Europe/Berlin\" }"),
+        ("", "keep_runs_for = \"forever\""),
+    ] {
+        let [old, new] = [old, new].map(|body| format!("workspace \"w\" {{\n{body}\n}}"));
+        assert_ne!(changes(&old, &new), [""; 0], "{new}");
+    }
+}
+
+#[test]
+fn stored_checksums_keep_their_format_and_omit_hidden_values() {
+    let checksums = |auto_apply: bool, password: &str| {
+        Checksums::of(&valid(&format!(
+            "workspace \"a\" {{\nauto_apply = {auto_apply}\nsensitive_variables = {{ v = \"{password}\" }}\n}}"
+        )))
+    };
+    let stored: serde_json::Value = serde_json::from_str(&checksums(true, "hunter2-old").0).unwrap();
+    // The first eight bytes of the SHA-256 of `true`.
+    let expected = serde_json::json!({"auto_apply": "b5bea41b6c623f7c", "sensitive_variables.v": ""});
+    assert_eq!(stored["workspace.a"], expected);
+
+    // Stored text may have another order and spacing.
+    let stored = Checksums(serde_json::to_string_pretty(&stored).unwrap());
+    assert_eq!(stored.changes(&checksums(true, "hunter2-new")).unwrap(), []);
+    let changes = stored.changes(&checksums(false, "hunter2-old")).unwrap();
+    let settings =
+        changes.iter().flat_map(|block| block.settings.iter().map(|one| (&*block.address, &*one.name)));
+    assert_eq!(Vec::from_iter(settings), [("workspace.a", "auto_apply")]);
+    assert!(Checksums("{".to_owned()).changes(&stored).is_err());
+}

@@ -1,0 +1,98 @@
+//! Secrets that pass through `locals`, `for_each` and defaults.
+
+use std::path::PathBuf;
+
+use config::Code;
+
+use super::{valid, with_head};
+
+/// Ways to pass on the value of `local.secret`.
+const ROUTES: [&str; 12] = [
+    "local.secret",
+    "\"a${local.secret}\"",
+    "\"%{ for x in [local.secret] }${x}%{ endfor }\"",
+    "true ? local.secret : \"\"",
+    "join(\"\", [local.secret])",
+    "join(local.secret, [\"a\", \"b\"])",
+    "keys({ (local.secret) = 1 })[0]",
+    "[for k, v in { for x in [local.secret] : x => 1 } : k][0]",
+    "[for k, v in toset([local.secret]) : k][0]",
+    "lookup(merge({ a = local.secret }), \"a\", \"\")",
+    "lookup({}, \"a\", local.secret)",
+    "flatten(concat(setproduct([local.secret], [1])[*][0]))[0]",
+];
+
+#[test]
+fn text_from_the_environment_never_becomes_a_name() {
+    for route in ROUTES {
+        for body in [
+            "for_each = toset([local.x])",
+            "for_each = { (local.x) = 1 }",
+            "for_each = { a = local.x }\nname = each.value",
+        ] {
+            let text = format!(
+                "locals {{\nsecret = env(\"DB_PASSWORD\")\nx = {route}\n}}\nworkspace \"w\" {{\n{body}\n}}"
+            );
+            let found = with_head(&text).unwrap_err();
+            assert_eq!(
+                found.iter().map(|finding| finding.code).collect::<Vec<_>>(),
+                [Code::ExposedSecret],
+                "{text}"
+            );
+            assert!(!found.render(false).contains("hunter2"), "{text}");
+        }
+    }
+}
+
+#[test]
+fn a_file_is_secret_if_it_reaches_a_sensitive_attribute() {
+    for route in ROUTES {
+        let files = |attribute: &str| {
+            let locals = format!("locals {{\nsecret = file(\"secret\")\nx = {route}\n}}");
+            let workspace = format!(
+                "workspace \"w\" {{\nfor_each = {{ a = {{ b = local.x }} }}\n{attribute} = each.value\n}}"
+            );
+            valid(&format!("{locals}\n{workspace}")).secret_files
+        };
+        assert_eq!(files("sensitive_variables"), [PathBuf::from("/etc/signalbox/secret")].into(), "{route}");
+        assert!(files("variables").is_empty(), "{route}");
+    }
+    let config = valid("locals { a = file(\"secret\") }\nvcs \"github\" { token = local.a }");
+    assert_eq!(config.secret_files.len(), 1);
+}
+
+#[test]
+fn no_diagnostic_shows_a_secret() {
+    let from_env = "locals { secret = env(\"DB_PASSWORD\") }\n";
+    for text in [
+        "locals { a = [\"hunter2\", 1 + 1] }".to_owned(),
+        "locals { a = [\"${\"x\"}hunter2\", nothing] }".to_owned(),
+        "locals { a = hunter2 }".to_owned(),
+        "locals { a = hunter2.x }".to_owned(),
+        "locals { a = toset(\"hunter2\") }".to_owned(),
+        "locals { a = \"hunter2\" }\nlocals { a = \"hunter2\" }".to_owned(),
+        "locals \"x\" { a = \"hunter2\" }".to_owned(),
+        "local { a = \"hunter2\" }".to_owned(),
+        "locals = { a = \"hunter2\" }".to_owned(),
+        "local = { a = \"hunter2\" }".to_owned(),
+        "workspace \"w\" { for_each = { \"a b\" = \"hunter2\" } }".to_owned(),
+        "workspace \"w\" { for_each = [{ password = \"hunter2\" }] }".to_owned(),
+        "workspace \"w\" { sensitive_variables = merge({ a = \"hunter2\" }, 1) }".to_owned(),
+        "workspace_defaults \"x\" { sensitive_variables = { a = \"hunter2\" } }".to_owned(),
+        "vcs \"github\" { token = join(\"\", \"hunter2\") }".to_owned(),
+        "locals { a = { b = [\"hunter2\"] } }\nworkspace \"w\" { sensitive_environment = local.a }"
+            .to_owned(),
+        format!("{from_env}team \"t\" {{ members = [local.secret] }}"),
+        format!("{from_env}workspace \"w\" {{ run_triggers = [local.secret] }}"),
+        format!("{from_env}workspace \"w\" {{ agent_pool = local.secret }}"),
+        format!(
+            "{from_env}locals {{ m = {{ (local.secret) = \"read\" }} }}\nworkspace \"w\" {{ access = local.m }}"
+        ),
+        format!("{from_env}workspace \"w\" {{\nvcs {{ paths = [\"[${{local.secret}}\"] }}\n}}"),
+        format!("{from_env}policy_set \"p\" {{ workspaces = [local.secret] }}"),
+    ] {
+        let found = with_head(&text).unwrap_err();
+        let shown = format!("{} {found:?}", found.render(false));
+        assert!(!shown.contains("hunter2"), "{text}\n{shown}");
+    }
+}

@@ -1,0 +1,9 @@
+//! The crate's integration tests, in one binary to save build time.
+
+mod arbitrary;
+mod automation;
+mod common;
+mod diagnostics;
+mod language;
+mod mistakes;
+mod scale;

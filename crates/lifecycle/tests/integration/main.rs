@@ -1,0 +1,4 @@
+//! The crate's integration tests, in one binary to save build time.
+
+mod must_never_happen;
+mod table;

@@ -1,0 +1,10 @@
+//! The standard imports, as a specification.
+
+#![allow(clippy::unwrap_used, clippy::expect_used, reason = "these are tests, with their helpers")]
+
+mod collection;
+mod decimal;
+mod http;
+mod small;
+mod time;
+mod version;
