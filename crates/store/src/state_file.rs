@@ -1,4 +1,4 @@
-//! What a terraform state file says, without a look at its resources.
+//! Reads Terraform state files, and decides whether one may follow another.
 
 use std::cmp::Ordering;
 use std::collections::BTreeMap;

@@ -116,7 +116,7 @@ impl AddressKey {
     pub(crate) fn secret(&self, subject: Subject, now: Timestamp) -> String {
         let expires = (now.as_second().div_euclid(ROUND) + 1) * ROUND + GOOD_FOR;
         let mac = self.mac(subject, expires).finalize().into_bytes();
-        mac.iter().fold(format!("{expires}-"), |secret, byte| secret + &format!("{byte:02x}"))
+        format!("{expires}-{}", text::hex(&mac))
     }
 
     /// What a secret is worth at this time, found out in a time that does not depend on where it differs.

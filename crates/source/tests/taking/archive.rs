@@ -280,7 +280,7 @@ fn the_record_can_be_read_by_tar_and_has_the_digest_of_the_report() {
     let digest = report.digest.unwrap();
     let bytes = fs::read(request.archive.as_ref().unwrap()).unwrap();
     assert_eq!(digest.size, bytes.len() as u64);
-    let sha256: String = Sha256::digest(&bytes).iter().map(|byte| format!("{byte:02x}")).collect();
+    let sha256 = text::hex(&Sha256::digest(&bytes));
     assert_eq!(digest.sha256, sha256);
 
     let unpacked = place.path("unpacked");
