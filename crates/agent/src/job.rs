@@ -250,7 +250,7 @@ impl Job {
         }
         self.shared.runner.leave_place(self.ticket.run).await;
         let (shared, ticket) = (self.shared.clone(), self.ticket);
-        let removed = tokio::task::spawn_blocking(move || {
+        let removed = tasks::spawn_blocking(move || {
             run_dir.clean_up(&BTreeSet::new())?;
             if !keep_work {
                 files::remove_tree(run_dir.root())?;

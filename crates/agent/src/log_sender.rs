@@ -47,8 +47,7 @@ impl LogSender {
         loop {
             let (log, offset) = (log.clone(), self.sent);
             let read = move || log.read(offset, log.len(complete)?.saturating_sub(offset).min(CHUNK));
-            let chunk = match tokio::task::spawn_blocking(read).await.map_err(std::io::Error::other).flatten()
-            {
+            let chunk = match tasks::spawn_blocking(read).await.map_err(std::io::Error::other).flatten() {
                 Ok(chunk) if chunk.is_empty() => return Ok(()),
                 Ok(chunk) => chunk,
                 Err(error) => {

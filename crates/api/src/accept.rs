@@ -28,7 +28,7 @@ where
         let slot = slot(&slots, most).await;
         let (stream, _) = accept(listener).await;
         let handled = handle(stream);
-        tokio::spawn(async move {
+        tasks::spawn(async move {
             let _held = slot;
             handled.await;
         });

@@ -184,7 +184,7 @@ async fn serve_within(
             let Some(counted) = addresses.count(address.ip(), most.of_one) else {
                 tracing::debug!(%address, "an address has reached its connection limit");
                 if let Ok(place) = told.clone().try_acquire_owned() {
-                    tokio::spawn(async move {
+                    tasks::spawn(async move {
                         let _held = (slot, place);
                         answer_in_clear(stream, "503 Service Unavailable", TOO_MANY, BREATH).await;
                     });
@@ -193,7 +193,7 @@ async fn serve_within(
             };
             let (service, http, watcher) = (service.clone(), http.clone(), graceful.watcher());
             let (shutdown, tls) = (shutdown.clone(), tls.clone());
-            tokio::spawn(async move {
+            tasks::spawn(async move {
                 let _held: (Option<OwnedSemaphorePermit>, Counted) = (slot, counted);
                 let first = tokio::time::timeout(silence.before_first, first_byte(&stream));
                 // clients open connections in advance: one that has asked for nothing has nothing to end

@@ -39,7 +39,7 @@ pub(crate) fn blob(blob: Blob, Range { start, end }: Range<u64>) -> Body {
             let mut piece = vec![0; size];
             from.read_exact_at(&mut piece, offset).map(|()| piece)
         };
-        let piece = tokio::task::spawn_blocking(read).await.map_err(io::Error::other)??;
+        let piece = tasks::spawn_blocking(read).await.map_err(io::Error::other)??;
         let next = offset + piece.len() as u64;
         Ok(Some((Bytes::from(piece), (blob, next))))
     });
@@ -47,27 +47,18 @@ pub(crate) fn blob(blob: Blob, Range { start, end }: Range<u64>) -> Body {
 }
 
 /// What this writes. A little stays in memory; more goes into a file, from which it is read when somebody does.
-pub(crate) async fn written<E>(
+pub(crate) async fn written<E: Into<io::Error>>(
     blobs: &Blobs,
-    write: impl FnOnce(&mut dyn Write) -> Result<(), E> + Send + 'static,
-) -> Result<Spooled>
-where
-    E: Into<io::Error> + Send + 'static,
-{
-    spooled(blobs, Box::new(move |into| write(into).map_err(Into::into))).await
-}
-
-type Writes = Box<dyn FnOnce(&mut dyn Write) -> io::Result<()> + Send>;
-
-/// Not generic, so that the blocking task is compiled once and not for each kind of document.
-async fn spooled(blobs: &Blobs, write: Writes) -> Result<Spooled> {
-    let scratch = blobs.scratch();
+    write: impl FnOnce(&mut Buffered<'_>) -> Result<(), E> + Send + 'static,
+) -> Result<Spooled> {
+    let mut scratch = blobs.scratch();
     let work = move || {
-        let mut into = BufWriter::with_capacity(16 * 1024, scratch);
-        write(&mut into)?;
-        Ok(into.into_inner().map_err(io::IntoInnerError::into_error)?.finish())
+        let mut into = Buffered::with_capacity(SMALL, &mut scratch);
+        write(&mut into).map_err(Into::into)?;
+        into.into_inner().map_err(io::IntoInnerError::into_error)?;
+        Ok(scratch.finish())
     };
-    let done: io::Result<_> = tokio::task::spawn_blocking(work).await.map_err(io::Error::other)?;
+    let done: io::Result<_> = tasks::spawn_blocking(work).await.map_err(io::Error::other)?;
     let done = done??;
     Ok(match done.into_memory() {
         Ok(bytes) => Spooled { length: bytes.len() as u64, body: bytes.into() },
@@ -78,16 +69,34 @@ async fn spooled(blobs: &Blobs, write: Writes) -> Result<Spooled> {
     })
 }
 
-/// A document as JSON.
-pub(crate) async fn json<D: Serialize + Send + 'static>(blobs: &Blobs, document: D) -> Result<Spooled> {
-    let mut small = io::Cursor::new(vec![0; SMALL].into_boxed_slice());
-    if serde_json::to_writer(&mut small, &document).is_ok() {
-        let length = small.position();
-        let mut bytes = Bytes::from(small.into_inner());
-        bytes.truncate(usize::try_from(length).map_err(io::Error::other)?);
-        return Ok(Spooled { body: bytes.into(), length });
+/// The only writer that documents are serialized to, because each further type would compile every serializer again.
+type Buffered<'w> = BufWriter<&'w mut dyn Write>;
+
+/// A document of any type.
+pub(crate) trait Json: Send {
+    fn write(&self, into: &mut Buffered<'_>) -> serde_json::Result<()>;
+}
+
+impl<D: Serialize + Send> Json for D {
+    fn write(&self, into: &mut Buffered<'_>) -> serde_json::Result<()> {
+        serde_json::to_writer(into, self)
     }
-    written(blobs, move |into| serde_json::to_writer(into, &document)).await
+}
+
+/// A document as JSON.
+pub(crate) async fn json(blobs: &Blobs, document: Box<dyn Json>) -> Result<Spooled> {
+    match small_json(&*document) {
+        Some(bytes) => Ok(Spooled { length: bytes.len() as u64, body: bytes.into() }),
+        None => written(blobs, move |into| document.write(into)).await,
+    }
+}
+
+/// `None` unless the document fits into the buffer.
+fn small_json(document: &dyn Json) -> Option<Vec<u8>> {
+    let mut no_space: &mut [u8] = &mut [];
+    let mut into = Buffered::with_capacity(SMALL, &mut no_space);
+    document.write(&mut into).ok()?;
+    into.into_parts().1.ok()
 }
 
 /// Limits of a body.
@@ -129,7 +138,7 @@ pub(crate) async fn archive(engine: &Engine, headers: &HeaderMap, body: Body) ->
     let limits = Limits { size: server.max_configuration_size, time: server.upload_time_limit };
     let scratch = receive(headers, body, limits, engine.store().blobs().scratch()).await;
     let scratch = scratch.map_err(|error| error.limited_by("max_configuration_size"))?;
-    Ok(tokio::task::spawn_blocking(|| scratch.finish()).await.map_err(io::Error::other)??)
+    Ok(tasks::spawn_blocking(|| scratch.finish()).await.map_err(io::Error::other)??)
 }
 
 /// How long the rest of a body is read that is not wanted.
@@ -138,10 +147,10 @@ const DRAIN_TIME: Duration = Duration::from_secs(10);
 /// Reads what still comes and throws it away. A connection that is closed over unread bytes is reset, and then who sends
 /// them may never see the answer that says why.
 fn drain(mut body: BodyDataStream) {
-    tokio::spawn(tokio::time::timeout(
-        DRAIN_TIME,
-        async move { while let Some(Ok(_)) = body.next().await {} },
-    ));
+    tasks::spawn(async move {
+        let _ =
+            tokio::time::timeout(DRAIN_TIME, async { while let Some(Ok(_)) = body.next().await {} }).await;
+    });
 }
 
 async fn receive_all<W: Write + Send + 'static>(body: Body, limit: u64, mut into: W) -> Result<W> {
@@ -165,10 +174,24 @@ async fn receive_all<W: Write + Send + 'static>(body: Body, limit: u64, mut into
         if pending.len() as u64 >= PIECE || piece.is_none() {
             let bytes = std::mem::take(&mut pending);
             let write = move || into.write_all(&bytes).map(|()| into);
-            into = tokio::task::spawn_blocking(write).await.map_err(io::Error::other)??;
+            into = tasks::spawn_blocking(write).await.map_err(io::Error::other)??;
         }
         if piece.is_none() {
             return Ok(into);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_document_at_the_buffer_size_is_never_truncated() {
+        for length in (SMALL - 4..SMALL + 4).chain([0, 3 * SMALL]) {
+            let document = "x".repeat(length);
+            let expected = serde_json::to_vec(&document).unwrap();
+            assert_eq!(small_json(&document), (expected.len() <= SMALL).then_some(expected), "{length}");
         }
     }
 }

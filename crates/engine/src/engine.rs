@@ -81,7 +81,7 @@ impl Engine {
     /// What the steps of a stage took and how they ended; `None` before that, and after a release that kept it otherwise.
     pub async fn execution(&self, run: RunId, stage: Stage) -> Option<ExecutionResult> {
         let directory = RunDir::new(&self.context.data_dir, run).execution(stage);
-        let read = tokio::task::spawn_blocking(move || executor::result_in(&directory));
+        let read = tasks::spawn_blocking(move || executor::result_in(&directory));
         read.await.ok()?.inspect_err(|error| tracing::warn!(%error, %run, "a result can't be read")).ok()?
     }
 
@@ -184,7 +184,7 @@ impl Engine {
 /// Asks every terraform of the configuration for its version, so that no run and no reader waits for the answer.
 pub(crate) fn ask_for_versions(context: &Arc<Context>) {
     let context = context.clone();
-    tokio::spawn(async move {
+    tasks::spawn(async move {
         let config = context.config();
         let own = config.workspaces.values().map(|workspace| config.engine_of(workspace));
         let all: HashSet<_> = own.chain([config.default_engine()]).collect();

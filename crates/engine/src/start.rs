@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use futures::future::BoxFuture;
 use ractor::Actor as _;
 use runner::reserve;
 use tokio::task::JoinHandle;
@@ -40,7 +41,12 @@ impl Engine {
     ///
     /// # Errors
     /// [`StartError`].
-    pub async fn start(parts: Parts) -> Result<(Self, JoinHandle<()>), StartError> {
+    pub fn start(parts: Parts) -> BoxFuture<'static, Result<(Self, JoinHandle<()>), StartError>> {
+        // An async function is compiled in each crate that awaits it, and this one reaches nearly the whole engine.
+        Box::pin(Self::start_actors(parts))
+    }
+
+    async fn start_actors(parts: Parts) -> Result<(Self, JoinHandle<()>), StartError> {
         crate::audit::record_start(&parts.store, &parts.config).await?;
         let granted = Granted::read(&parts.store).await?;
         let context = Arc::new(Context::new(parts, granted));
@@ -53,7 +59,7 @@ impl Engine {
         crate::identity::load_signer(&context).await?;
         let data_dir = context.data_dir.clone();
         // now, so that no apply waits for it; it tries again by itself
-        tokio::task::spawn_blocking(move || reserve::set_aside(&data_dir));
+        tasks::spawn_blocking(move || reserve::set_aside(&data_dir));
         #[expect(
             clippy::disallowed_methods,
             reason = "the root has no supervisor: its end is the end of the daemon"

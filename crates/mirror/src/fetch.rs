@@ -34,9 +34,7 @@ impl Mirror {
             }
         }
         let path = self.path().to_owned();
-        tokio::task::spawn_blocking(move || files::remove_tree(&path))
-            .await
-            .map_err(std::io::Error::from)??;
+        tasks::spawn_blocking(move || files::remove_tree(&path)).await.map_err(std::io::Error::from)??;
         self.is_damaged.store(false, Ordering::SeqCst);
         self.try_fetch(access, with_default_branch).await
     }

@@ -338,7 +338,7 @@ impl RunDir {
     /// [`clean_up`](Self::clean_up) on a thread that may block: a working directory can hold hundreds of megabytes of
     /// providers.
     pub async fn clean_up_in_background(self, logs: BTreeSet<Stage>) -> io::Result<()> {
-        tokio::task::spawn_blocking(move || self.clean_up(&logs)).await.map_err(io::Error::other)?
+        tasks::spawn_blocking(move || self.clean_up(&logs)).await.map_err(io::Error::other)?
     }
 
     /// Like [`clean_up`](Self::clean_up), and also removes claims, results and logs, unless a state is retained.
@@ -406,7 +406,7 @@ fn remove(path: &Path) -> io::Result<()> {
 /// Opens a file of a run, on a thread that may block. What runs there may have put anything in its place.
 pub async fn open_file(path: &Path) -> io::Result<files::Found> {
     let path = path.to_owned();
-    tokio::task::spawn_blocking(move || files::open(&path)).await.map_err(io::Error::other)?
+    tasks::spawn_blocking(move || files::open(&path)).await.map_err(io::Error::other)?
 }
 
 #[cfg(test)]

@@ -29,7 +29,7 @@ pub trait Cipher {
 pub async fn blocking<T: Send + 'static>(
     work: impl FnOnce() -> Result<T, StageError> + Send + 'static,
 ) -> Result<T, StageError> {
-    tokio::task::spawn_blocking(work).await.map_err(|error| StageError::broken_off(&error))?
+    tasks::spawn_blocking(work).await.map_err(|error| StageError::broken_off(&error))?
 }
 
 /// Creates a directory and its parents, for this user alone.

@@ -75,38 +75,62 @@ impl Tx {
     }
 }
 
-/// A write of any result type.
-trait Write: Send {
-    /// Does it. False: it was refused, and has to be undone.
-    fn run<'t>(&'t mut self, tx: &'t mut Tx) -> Job<'t, bool>;
+/// A write's result or error. Its type is erased, so that the writer is compiled once and not for each write.
+pub(crate) type Erased = Box<dyn Any + Send>;
 
-    /// Says how it ended: as it did, or because of this failure not at all.
-    fn answer(self: Box<Self>, failure: Option<&Error>);
+/// Why a write did not happen.
+pub(crate) enum Failure {
+    /// The write's own error.
+    Refused(Erased),
+    Store(Error),
 }
 
-struct Request<T, E, F> {
-    work: Option<F>,
-    result: Option<Result<T, E>>,
-    reply: oneshot::Sender<Result<T, E>>,
+impl From<Error> for Failure {
+    fn from(error: Error) -> Self {
+        Self::Store(error)
+    }
 }
 
-impl<T, E, F> Write for Request<T, E, F>
-where
-    T: Send,
-    E: From<Error> + Send,
-    F: for<'t> FnOnce(&'t mut Tx) -> Job<'t, Result<T, E>> + Send,
-{
-    fn run<'t>(&'t mut self, tx: &'t mut Tx) -> Job<'t, bool> {
-        Box::pin(async move {
-            let result = match self.work.take() {
-                Some(work) => work(tx).await,
-                None => Err(Error::Closed.into()),
-            };
-            self.result.insert(result).is_ok()
-        })
+pub(crate) type Outcome = Result<Erased, Failure>;
+pub(crate) type Work = Box<dyn for<'t> FnOnce(&'t mut Tx) -> Job<'t, Outcome> + Send>;
+
+pub(crate) fn erase<T: Send + 'static, E: Send + 'static>(job: Job<'_, Result<T, E>>) -> Job<'_, Outcome> {
+    Box::pin(async move {
+        match job.await {
+            Ok(done) => Ok(Box::new(done) as Erased),
+            Err(error) => Err(Failure::Refused(Box::new(error))),
+        }
+    })
+}
+
+/// The inverse of [`erase`].
+#[expect(clippy::expect_used, reason = "`Store::write` calls both with the same types")]
+pub(crate) async fn restore<T: 'static, E: From<Error> + 'static>(job: Job<'_, Outcome>) -> Result<T, E> {
+    match job.await {
+        Ok(done) => Ok(*done.downcast().expect("a write returns its own result type")),
+        Err(Failure::Refused(error)) => Err(*error.downcast().expect("a write returns its own error type")),
+        Err(Failure::Store(error)) => Err(error.into()),
+    }
+}
+
+struct Request {
+    work: Option<Work>,
+    result: Option<Outcome>,
+    reply: oneshot::Sender<Outcome>,
+}
+
+impl Request {
+    /// Returns false if the write was refused, and has to be undone.
+    async fn run(&mut self, tx: &mut Tx) -> bool {
+        let result = match self.work.take() {
+            Some(work) => work(tx).await,
+            None => Err(Error::Closed.into()),
+        };
+        self.result.insert(result).is_ok()
     }
 
-    fn answer(self: Box<Self>, failure: Option<&Error>) {
+    /// Reports the write's result, or the failure of its transaction.
+    fn answer(self, failure: Option<&Error>) {
         let result = match (failure, self.result) {
             // what was refused was refused, whatever became of the others
             (_, Some(Err(refused))) => Err(refused),
@@ -122,7 +146,7 @@ where
 /// The door to the writer. The writer ends when the last clone is gone.
 #[derive(Clone)]
 pub(crate) struct Writer {
-    queue: mpsc::Sender<Box<dyn Write>>,
+    queue: mpsc::Sender<Request>,
     close: Arc<watch::Sender<bool>>,
 }
 
@@ -138,7 +162,7 @@ impl Writer {
         let (queue, requests) = mpsc::channel(QUEUE);
         let (close, closing) = watch::channel(false);
         let shared = Arc::new(Shared { primary, changes, revisions, _data_dir: data_dir, closing });
-        tokio::spawn(async move {
+        tasks::spawn(async move {
             tokio::select! {
                 () = serve(db, requests, &shared) => {}
                 never = shared.primary.watch() => match never {},
@@ -148,15 +172,10 @@ impl Writer {
         Self { queue, close: Arc::new(close) }
     }
 
-    pub(crate) async fn write<T, E, F>(&self, work: F) -> Result<T, E>
-    where
-        T: Send + 'static,
-        E: From<Error> + Send + 'static,
-        F: for<'t> FnOnce(&'t mut Tx) -> Job<'t, Result<T, E>> + Send + 'static,
-    {
+    pub(crate) async fn write(&self, work: Work) -> Outcome {
         let (reply, answer) = oneshot::channel();
         let request = Request { work: Some(work), result: None, reply };
-        self.queue.send(Box::new(request)).await.map_err(|_| Error::Closed)?;
+        self.queue.send(request).await.map_err(|_| Error::Closed)?;
         answer.await.map_err(|_| Error::Closed)?
     }
 
@@ -178,7 +197,7 @@ struct Shared {
     closing: watch::Receiver<bool>,
 }
 
-async fn serve(mut db: Option<Db>, mut requests: mpsc::Receiver<Box<dyn Write>>, shared: &Arc<Shared>) {
+async fn serve(mut db: Option<Db>, mut requests: mpsc::Receiver<Request>, shared: &Arc<Shared>) {
     let mut closing = shared.closing.clone();
     let mut batch = Vec::with_capacity(BATCH);
     loop {
@@ -218,7 +237,7 @@ fn reason(panic: Box<dyn Any + Send>) -> String {
 }
 
 /// Carries out a batch and answers it. Returns the connection, if it can be used again.
-async fn carry_out(db: Option<Db>, mut batch: Vec<Box<dyn Write>>, shared: Arc<Shared>) -> Option<Db> {
+async fn carry_out(db: Option<Db>, mut batch: Vec<Request>, shared: Arc<Shared>) -> Option<Db> {
     let (db, failure) = match Box::pin(transact(db, &mut batch, &shared)).await {
         Ok((db, committed)) => {
             // without a reader there is nobody to tell
@@ -238,7 +257,7 @@ async fn carry_out(db: Option<Db>, mut batch: Vec<Box<dyn Write>>, shared: Arc<S
 /// its connection is dropped, and with it the transaction.
 async fn transact(
     db: Option<Db>,
-    batch: &mut [Box<dyn Write>],
+    batch: &mut [Request],
     shared: &Shared,
 ) -> Result<(Option<Db>, Vec<Change>), Error> {
     let mut tx =

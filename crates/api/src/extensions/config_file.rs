@@ -29,7 +29,7 @@ pub(super) async fn status(on: OnDaemon, _: Ask) -> Result<Plain<ConfigStatus>> 
 pub(super) async fn diff(on: OnDaemon, ask: Ask<ConfigDiffRequest>) -> Result<Plain<ConfigDiff>> {
     let running = on.reader.api.engine().config();
     let candidate = ask.body.candidate.map(Snapshot);
-    let diff = tokio::task::spawn_blocking(move || compare(&running, candidate));
+    let diff = tasks::spawn_blocking(move || compare(&running, candidate));
     Ok(Plain(diff.await.map_err(io::Error::other)?))
 }
 
@@ -74,7 +74,7 @@ impl Body for ConfigDiffRequest {
         let (head, body) = request.into_parts();
         let bytes = spool::receive(&head.headers, body, CANDIDATE, Vec::new()).await?;
         let _share = api.budget().take(3 * bytes.len() as u64).await?;
-        let parsed = tokio::task::spawn_blocking(move || serde_json::from_slice(&bytes));
+        let parsed = tasks::spawn_blocking(move || serde_json::from_slice(&bytes));
         parsed
             .await
             .map_err(io::Error::other)?

@@ -79,7 +79,7 @@ where
     let (sender, receiver) = mpsc::channel(WAITING);
     let shutdown = api.shutdown().clone();
     let work = work(Outlet(sender.clone()));
-    tokio::spawn(async move {
+    tasks::spawn(async move {
         tokio::select! {
             () = shutdown.cancelled() => {}
             () = sender.closed() => {}

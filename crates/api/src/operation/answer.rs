@@ -13,7 +13,7 @@ use wire::{Attributes, Document, Included, Many, Meta, PageLinks, Pagination, Pr
 use crate::ApiState;
 use crate::jsonapi::{MEDIA_TYPE, Result};
 use crate::range::Wanted;
-use crate::spool::{self, Spooled};
+use crate::spool::{self, Json, Spooled};
 
 /// What makes a schema, and puts those that it refers to into the generator.
 pub type SchemaOf = fn(&mut SchemaGenerator) -> Schema;
@@ -42,7 +42,27 @@ pub(crate) trait Answer: Sized + Send {
     /// The ways in which it succeeds; none for what is always refused.
     fn successes() -> Vec<Success>;
 
-    fn into_response(self, api: &ApiState) -> impl Future<Output = Response> + Send;
+    fn into_reply(self) -> Reply;
+}
+
+/// An [`Answer`] of any type.
+pub(crate) enum Reply {
+    Ready(Response),
+    Json { status: StatusCode, media_type: HeaderValue, document: Box<dyn Json> },
+}
+
+impl Reply {
+    fn json(media_type: HeaderValue, document: Box<dyn Json>) -> Self {
+        Self::Json { status: StatusCode::OK, media_type, document }
+    }
+
+    fn with_status(mut self, new: StatusCode) -> Self {
+        match &mut self {
+            Self::Ready(response) => *response.status_mut() = new,
+            Self::Json { status, .. } => *status = new,
+        }
+        self
+    }
 }
 
 fn success(status: StatusCode) -> Vec<Success> {
@@ -57,17 +77,6 @@ fn document<D: JsonSchema>() -> Vec<Success> {
     content("application/vnd.api+json", Some(SchemaGenerator::subschema_for::<Document<D>>))
 }
 
-async fn answered<D: Serialize + Send + 'static>(
-    api: &ApiState,
-    media_type: HeaderValue,
-    document: D,
-) -> Response {
-    match spool::json(api.store().blobs(), document).await {
-        Ok(spooled) => of(media_type, spooled).into_response(),
-        Err(error) => error.into_response(),
-    }
-}
-
 /// A body, with headers that say what it is and how long.
 fn of(media_type: HeaderValue, Spooled { body, length }: Spooled) -> impl IntoResponse {
     ([(header::CONTENT_TYPE, media_type), (header::CONTENT_LENGTH, length.into())], body)
@@ -79,8 +88,8 @@ impl<A: Attributes> Answer for Document<Resource<A>> {
         document::<Resource<A>>()
     }
 
-    async fn into_response(self, api: &ApiState) -> Response {
-        answered(api, MEDIA_TYPE, self).await
+    fn into_reply(self) -> Reply {
+        Reply::json(MEDIA_TYPE, Box::new(self))
     }
 }
 
@@ -90,8 +99,8 @@ impl<A: Attributes> Answer for Document<Vec<Resource<A>>> {
         document::<Vec<Resource<A>>>()
     }
 
-    async fn into_response(self, api: &ApiState) -> Response {
-        answered(api, MEDIA_TYPE, self).await
+    fn into_reply(self) -> Reply {
+        Reply::json(MEDIA_TYPE, Box::new(self))
     }
 }
 
@@ -119,8 +128,8 @@ impl<A: Attributes> Answer for Page<A> {
         document::<Vec<Resource<A>>>()
     }
 
-    async fn into_response(self, api: &ApiState) -> Response {
-        answered(api, MEDIA_TYPE, self.0).await
+    fn into_reply(self) -> Reply {
+        Reply::json(MEDIA_TYPE, Box::new(self.0))
     }
 }
 
@@ -133,8 +142,8 @@ impl<T: Answer + Send> Answer for Created<T> {
         T::successes().into_iter().map(created).collect()
     }
 
-    async fn into_response(self, api: &ApiState) -> Response {
-        (StatusCode::CREATED, self.0.into_response(api).await).into_response()
+    fn into_reply(self) -> Reply {
+        self.0.into_reply().with_status(StatusCode::CREATED)
     }
 }
 
@@ -146,8 +155,8 @@ impl Answer for Accepted {
         success(StatusCode::ACCEPTED)
     }
 
-    async fn into_response(self, _: &ApiState) -> Response {
-        StatusCode::ACCEPTED.into_response()
+    fn into_reply(self) -> Reply {
+        Reply::Ready(StatusCode::ACCEPTED.into_response())
     }
 }
 
@@ -159,8 +168,8 @@ impl Answer for Nothing {
         success(StatusCode::OK)
     }
 
-    async fn into_response(self, _: &ApiState) -> Response {
-        StatusCode::OK.into_response()
+    fn into_reply(self) -> Reply {
+        Reply::Ready(StatusCode::OK.into_response())
     }
 }
 
@@ -172,8 +181,8 @@ impl Answer for NoContent {
         success(StatusCode::NO_CONTENT)
     }
 
-    async fn into_response(self, _: &ApiState) -> Response {
-        StatusCode::NO_CONTENT.into_response()
+    fn into_reply(self) -> Reply {
+        Reply::Ready(StatusCode::NO_CONTENT.into_response())
     }
 }
 
@@ -185,8 +194,8 @@ impl<T: Serialize + JsonSchema + Send + 'static> Answer for Plain<T> {
         content("application/json", Some(SchemaGenerator::subschema_for::<T>))
     }
 
-    async fn into_response(self, api: &ApiState) -> Response {
-        answered(api, HeaderValue::from_static("application/json"), self.0).await
+    fn into_reply(self) -> Reply {
+        Reply::json(HeaderValue::from_static("application/json"), Box::new(self.0))
     }
 }
 
@@ -199,10 +208,10 @@ where
         Plain::<T>::successes().into_iter().chain(NoContent::successes()).collect()
     }
 
-    async fn into_response(self, api: &ApiState) -> Response {
+    fn into_reply(self) -> Reply {
         match self {
-            Some(plain) => plain.into_response(api).await,
-            None => NoContent.into_response(api).await,
+            Some(plain) => plain.into_reply(),
+            None => NoContent.into_reply(),
         }
     }
 }
@@ -318,8 +327,8 @@ impl<M: Media> Answer for Raw<M> {
         whole().chain(part.filter(|_| M::RANGED)).collect()
     }
 
-    async fn into_response(self, _: &ApiState) -> Response {
-        self.response
+    fn into_reply(self) -> Reply {
+        Reply::Ready(self.response)
     }
 }
 
@@ -329,23 +338,27 @@ impl<M: Media> Answer for Option<Raw<M>> {
         Raw::<M>::successes().into_iter().chain(NoContent::successes()).collect()
     }
 
-    async fn into_response(self, api: &ApiState) -> Response {
+    fn into_reply(self) -> Reply {
         match self {
-            Some(raw) => raw.response,
-            None => NoContent.into_response(api).await,
+            Some(raw) => Reply::Ready(raw.response),
+            None => NoContent.into_reply(),
         }
     }
 }
 
+/// A running handler.
+pub(super) type Replying = BoxFuture<'static, Result<Reply>>;
+
+pub(super) fn erase<A: Answer + 'static>(answer: BoxFuture<'static, Result<A>>) -> Replying {
+    Box::pin(async move { Ok(answer.await?.into_reply()) })
+}
+
 /// The response to a request that came as far as its handler.
-pub(super) fn respond<A: Answer + 'static>(
-    api: ApiState,
-    answer: BoxFuture<'static, Result<A>>,
-) -> BoxFuture<'static, Response> {
-    Box::pin(async move {
-        match answer.await {
-            Ok(answer) => answer.into_response(&api).await,
-            Err(error) => error.into_response(),
+pub(super) async fn respond(api: &ApiState, reply: Replying) -> Result<Response> {
+    Ok(match reply.await? {
+        Reply::Ready(response) => response,
+        Reply::Json { status, media_type, document } => {
+            (status, of(media_type, spool::json(api.store().blobs(), document).await?)).into_response()
         }
     })
 }

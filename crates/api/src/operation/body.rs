@@ -16,6 +16,7 @@ use wire::{CreateRun, NewStateVersion};
 use super::answer::SchemaOf;
 use super::outline::Outline;
 use crate::ApiState;
+use crate::budget::Share;
 use crate::json_values::{Counted, Values, too_many};
 use crate::jsonapi::{ApiError, Result};
 use crate::spool::{self, Limits};
@@ -90,24 +91,34 @@ impl<B: JsonBody> Body for B {
     }
 
     async fn read(api: &ApiState, request: Request) -> Result<(Self, Outline)> {
-        let (head, body) = request.into_parts();
-        let announced = head.headers.get(header::CONTENT_LENGTH);
-        let announced = announced.and_then(|length| length.to_str().ok()?.parse::<u64>().ok());
-        // before the first byte is read, so that nobody has half a body in memory and waits for more
-        let share = match announced {
-            Some(length) if length <= SMALL => None,
-            length => Some(api.budget().take(WEIGHT * length.unwrap_or(LIMIT).min(LIMIT)).await?),
-        };
-        let limits = Limits { size: LIMIT, time: TIME };
-        let bytes = spool::receive(&head.headers, body, limits, Vec::new()).await?;
-        if !bytes.is_empty() {
-            check_media_type(&head.headers)?;
-        }
-        let outline = json(&bytes)?.as_ref().map(Outline::of).unwrap_or_default();
-        let parsed = B::parse(&bytes)?;
-        drop(share);
-        Ok((parsed, outline))
+        let Received { bytes, outline, _share } = receive_json(api, request).await?;
+        Ok((B::parse(&bytes)?, outline))
     }
+}
+
+/// A JSON body, with the memory budget for parsing it.
+struct Received {
+    bytes: Vec<u8>,
+    outline: Outline,
+    _share: Option<Share>,
+}
+
+async fn receive_json(api: &ApiState, request: Request) -> Result<Received> {
+    let (head, body) = request.into_parts();
+    let announced = head.headers.get(header::CONTENT_LENGTH);
+    let announced = announced.and_then(|length| length.to_str().ok()?.parse::<u64>().ok());
+    // before the first byte is read, so that nobody has half a body in memory and waits for more
+    let share = match announced {
+        Some(length) if length <= SMALL => None,
+        length => Some(api.budget().take(WEIGHT * length.unwrap_or(LIMIT).min(LIMIT)).await?),
+    };
+    let limits = Limits { size: LIMIT, time: TIME };
+    let bytes = spool::receive(&head.headers, body, limits, Vec::new()).await?;
+    if !bytes.is_empty() {
+        check_media_type(&head.headers)?;
+    }
+    let outline = json(&bytes)?.as_ref().map(Outline::of).unwrap_or_default();
+    Ok(Received { bytes, outline, _share: share })
 }
 
 impl JsonBody for CreateRun {
@@ -127,12 +138,15 @@ impl<A: DeserializeOwned + Serialize + Default + JsonSchema + Send + 'static> Js
     }
 
     fn parse(bytes: &[u8]) -> Result<Self> {
-        let mut document = required(bytes)?;
-        if let Some(data) = document.get_mut("data").and_then(Value::as_object_mut) {
-            data.retain(|_, member| !member.is_null());
-        }
-        Ok(wire::read(&document)?)
+        Ok(wire::read(&without_null_members(required(bytes)?))?)
     }
+}
+
+fn without_null_members(mut document: Value) -> Value {
+    if let Some(data) = document.get_mut("data").and_then(Value::as_object_mut) {
+        data.retain(|_, member| !member.is_null());
+    }
+    document
 }
 
 /// Where everything has a default, the whole body may be left out.
@@ -178,11 +192,11 @@ impl Body for StateBody {
         let scratch = api.store().blobs().scratch();
         let scratch = spool::receive(&head.headers, body, limits, scratch).await?;
         check_media_type(&head.headers)?;
-        let blob = tokio::task::spawn_blocking(|| scratch.finish()).await.map_err(io::Error::other)??;
+        let blob = tasks::spawn_blocking(|| scratch.finish()).await.map_err(io::Error::other)??;
         // the text as it is read, and the same text as it is kept
         let share = api.budget().take(2 * blob.len()).await?;
         let (value, state) =
-            tokio::task::spawn_blocking(move || state_apart(&blob)).await.map_err(io::Error::other)??;
+            tasks::spawn_blocking(move || state_apart(&blob)).await.map_err(io::Error::other)??;
         share.keep(state.as_ref().map_or(0, |state| state.len() as u64));
         let body: wire::Body<NewStateVersion> = wire::read(&value)?;
         Ok((Self(NewStateVersion { state, ..body.data.attributes }), Outline::of(&value)))

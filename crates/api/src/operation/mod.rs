@@ -207,8 +207,7 @@ impl<R: Requirement<Caller: Bearer>> Declaration<R> {
             successes: A::successes(),
             paged: A::PAGED,
         };
-        let handler: Handler<S, B> =
-            Arc::new(move |api, scope, ask| answer::respond(api, Box::pin(handler(scope, ask))));
+        let handler: Handler<S, B> = Arc::new(move |scope, ask| answer::erase(Box::pin(handler(scope, ask))));
         let serve = request::serve(self.address.right, handler);
         self.served_by(signature, serve)
     }

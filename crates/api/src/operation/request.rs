@@ -5,8 +5,8 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use axum::extract::{FromRequestParts as _, Path, Request, State};
-use axum::http::request::Parts;
+use axum::RequestExt as _;
+use axum::extract::{Path, Request, State};
 use axum::http::{HeaderMap, StatusCode};
 use axum::response::{IntoResponse as _, Response};
 use axum::routing::{MethodFilter, MethodRouter, on};
@@ -14,7 +14,7 @@ use futures::future::BoxFuture;
 use store::PageRequest;
 use wire::{Attributes, Resource};
 
-use super::answer::Page;
+use super::answer::{self, Page, Replying};
 use super::audit::{Actor, Auditor};
 use super::body::Body;
 use super::outline::Outline;
@@ -50,6 +50,13 @@ impl<B> Ask<B> {
     }
 }
 
+impl Ask {
+    fn with_body<B>(self, body: B) -> Ask<B> {
+        let Self { headers, query, include, page, body: () } = self;
+        Ask { headers, query, include, page, body }
+    }
+}
+
 /// What an operation's declaration says about its requests.
 pub(super) struct Rules {
     pub(super) path: &'static str,
@@ -68,11 +75,16 @@ pub(super) type Serve =
     Arc<dyn Fn(Arc<Rules>, ApiState, Request) -> BoxFuture<'static, Result<Response>> + Send + Sync>;
 
 /// A handler, together with the conversion of its answer.
-pub(super) type Handler<S, B> =
-    Arc<dyn Fn(ApiState, S, Ask<B>) -> BoxFuture<'static, Response> + Send + Sync>;
+pub(super) type Handler<S, B> = Arc<dyn Fn(S, Ask<B>) -> Replying + Send + Sync>;
 
 /// Who made an audited request, the variables of its path, and the further IDs of its scope.
 type Audited = (Actor, Vec<(String, String)>, Vec<String>);
+
+/// A request whose body is still unread.
+struct Admitted {
+    head: Ask,
+    audited: Option<Audited>,
+}
 
 /// Compiled for each pair of a scope and a body, so it only joins parts that depend on at most one of them.
 pub(super) fn serve<S, B>(right: S::Right, handler: Handler<S, B>) -> Serve
@@ -80,15 +92,13 @@ where
     S: Scope<Right: Requirement<Caller: Bearer>>,
     B: Body,
 {
-    Arc::new(move |rules, api, request| {
+    Arc::new(move |rules, api, mut request| {
         let handler = handler.clone();
         Box::pin(async move {
-            let (scope, head, audited, request) = rules.admit::<S>(right, &api, request).await?;
+            let (scope, admitted) = rules.admit::<S>(right, &api, &mut request).await?;
             let (body, outline) = B::read(&api, request).await?;
-            let Ask { headers, query, include, page, body: () } = head;
-            let (ask, own_api) = (Ask { headers, query, include, page, body }, api.clone());
-            let respond = Box::pin(async move { handler(own_api, scope, ask).await });
-            Ok(rules.record(&api, audited, outline, respond).await)
+            let reply = handler(scope, admitted.head.with_body(body));
+            Ok(rules.record(&api, admitted.audited, outline, reply).await)
         })
     })
 }
@@ -110,28 +120,21 @@ impl Rules {
     }
 
     /// Authenticates the caller, resolves the path with the declared permission, and reads the query.
-    async fn admit<S>(
-        &self,
-        right: S::Right,
-        api: &ApiState,
-        request: Request,
-    ) -> Result<(S, Ask, Option<Audited>, Request)>
+    async fn admit<S>(&self, right: S::Right, api: &ApiState, request: &mut Request) -> Result<(S, Admitted)>
     where
         S: Scope<Right: Requirement<Caller: Bearer>>,
     {
-        let (mut parts, body) = request.into_parts();
         api.engine().refresh_stale_directory().await?;
-        let caller = S::Right::admit(api, &parts.headers)?;
+        let caller = S::Right::admit(api, request.headers())?;
         let purpose = caller.purpose();
         purpose.admit(self.right, self.on_the_way)?;
         let actor = self.auditor.is_some().then(|| caller.actor());
-        let names = names(&mut parts).await?;
-        let scope =
-            S::resolve(caller, Names::new(names.iter().map(|(_, value)| value.clone())), right).await?;
+        let names = names(request).await?;
+        let scope = S::resolve(caller, values(&names), right).await?;
         purpose.admit_subject(scope.run(), self.on_the_way)?;
-        let head = self.head(&parts, purpose)?;
+        let head = self.head(request, purpose)?;
         let audited = actor.map(|actor| (actor, names, scope.subjects()));
-        Ok((scope, head, audited, Request::from_parts(parts, body)))
+        Ok((scope, Admitted { head, audited }))
     }
 
     /// Runs the handler, and records the request if the operation is audited.
@@ -140,8 +143,9 @@ impl Rules {
         api: &ApiState,
         audited: Option<Audited>,
         body: Outline,
-        respond: BoxFuture<'_, Response>,
+        reply: Replying,
     ) -> Response {
+        let respond = Box::pin(async { answer::respond(api, reply).await.into_response() });
         match self.auditor.as_ref().zip(audited) {
             Some((auditor, (actor, names, subjects))) => {
                 auditor.record(api, auditor.event(actor, names, subjects, body), respond).await
@@ -150,19 +154,23 @@ impl Rules {
         }
     }
 
-    fn head(&self, parts: &Parts, purpose: Purpose) -> Result<Ask> {
-        let query = Query::of(&parts.uri, self.parameters.clone());
-        let include = query.include(self.includes, is_terraform(&parts.headers))?;
+    fn head(&self, request: &Request, purpose: Purpose) -> Result<Ask> {
+        let query = Query::of(request.uri(), self.parameters.clone());
+        let include = query.include(self.includes, is_terraform(request.headers()))?;
         let include = include.only(|name| purpose.includes(name, self.on_the_way));
         let page = if self.paged { query.page()? } else { PageRequest::first(1) };
-        Ok(Ask { headers: parts.headers.clone(), query, include, page, body: () })
+        Ok(Ask { headers: request.headers().clone(), query, include, page, body: () })
     }
 }
 
 /// The variables of the path, with their decoded values.
-async fn names(parts: &mut Parts) -> Result<Vec<(String, String)>> {
-    let names = Path::<Vec<(String, String)>>::from_request_parts(parts, &()).await;
+async fn names(request: &mut Request) -> Result<Vec<(String, String)>> {
+    let names = request.extract_parts::<Path<Vec<(String, String)>>>().await;
     // what is not text names nothing
     let Path(names) = names.map_err(|_| ApiError::no_such_endpoint())?;
     Ok(names)
+}
+
+fn values(names: &[(String, String)]) -> Names {
+    Names::new(names.iter().map(|(_, value)| value.clone()))
 }

@@ -37,7 +37,7 @@ impl Actor for Run {
         let wake = Arc::new(Notify::new());
         let driving = tokio::spawn(Driver::new(context, run, mode, wake.clone()).drive());
         let driver = driving.abort_handle();
-        tokio::spawn(async move {
+        tasks::spawn(async move {
             let ended = driving.await;
             // an actor that has stopped meanwhile does not care
             let _ = myself.send_message(RunMessage::Ended(ended));

@@ -80,8 +80,8 @@ impl Actor for Workspaces {
         let occupied = occupied(&context).await?;
         context.slots.send_replace(occupied);
         let listeners = [
-            tokio::spawn(listen(changes, myself.clone())).abort_handle(),
-            tokio::spawn(watch_configuration(configuration, myself.clone())).abort_handle(),
+            tasks::spawn(listen(changes, myself.clone())).abort_handle(),
+            tasks::spawn(watch_configuration(configuration, myself.clone())).abort_handle(),
         ];
         let of_workspaces = context.clone();
         let children = Children::new("workspace actor", POLICY, move |workspace: &WorkspaceId, _| {
@@ -107,7 +107,7 @@ impl Actor for Workspaces {
         state: &mut WorkspacesState,
     ) -> Result<(), ActorProcessingErr> {
         state.reconcile(&myself).await?;
-        tokio::spawn(clean_up_after_final_runs(state.context.clone()));
+        tasks::spawn(clean_up_after_final_runs(state.context.clone()));
         Ok(())
     }
 
@@ -147,7 +147,7 @@ impl Actor for Workspaces {
             }
             WorkspacesMessage::Restart(restart) => {
                 // the actors of its runs went with it, and one of them may have had to clean up
-                tokio::spawn(clean_up_after_final_runs(state.context.clone()));
+                tasks::spawn(clean_up_after_final_runs(state.context.clone()));
                 state.children.restart(&myself, restart).await
             }
         }
@@ -198,7 +198,7 @@ impl WorkspacesState {
         if self.cleaned_up_at.elapsed() >= CLEAN_UP_EVERY {
             self.cleaned_up_at = Instant::now();
             if !self.context.unclean.is_empty() {
-                tokio::spawn(clean_up_again(self.context.clone()));
+                tasks::spawn(clean_up_again(self.context.clone()));
             }
         }
         if self.context.sweeps
@@ -207,7 +207,7 @@ impl WorkspacesState {
         {
             self.swept_at = Some(Instant::now());
             let context = self.context.clone();
-            tokio::spawn(async move {
+            tasks::spawn(async move {
                 if let Err(error) = sweep(context).await {
                     tracing::error!(%error, "can't remove expired data; trying again in an hour");
                 }

@@ -101,7 +101,7 @@ async fn unpack_into(
             false => StageError::Impossible(error.to_string()),
         })
     };
-    tokio::task::spawn_blocking(work).await.map_err(|error| StageError::broken_off(&error))?
+    tasks::spawn_blocking(work).await.map_err(|error| StageError::broken_off(&error))?
 }
 
 /// The policies that the set links to, with a manifest that names them. Says whether there are any.

@@ -23,7 +23,7 @@ pub(crate) async fn clean_up_again(context: Arc<Context>) {
 /// already, left files with secrets behind.
 pub(crate) async fn clean_up_after_final_runs(context: Arc<Context>) {
     let data_dir = context.data_dir.clone();
-    let Ok(unclean) = tokio::task::spawn_blocking(move || unclean(&data_dir)).await else { return };
+    let Ok(unclean) = tasks::spawn_blocking(move || unclean(&data_dir)).await else { return };
     for run_dir in unclean {
         let id = run_dir.run();
         let logs = match context.store.run(id).await {
@@ -50,7 +50,7 @@ pub async fn discard_run_files(data_dir: &Path, executor: &dyn Executor) -> io::
                 executor.destroy(&execution).await.map_err(io::Error::other)?;
             }
         }
-        tokio::task::spawn_blocking(move || run_dir.discard()).await??;
+        tasks::spawn_blocking(move || run_dir.discard()).await??;
     }
     Ok(())
 }

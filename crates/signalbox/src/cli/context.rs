@@ -1,4 +1,5 @@
 use client::Client;
+use futures::FutureExt as _;
 
 use super::args::{DEFAULT_ADDRESS, Global};
 use super::credentials::Credentials;
@@ -42,5 +43,6 @@ pub(crate) fn daemon(global: &Global) -> Result<(String, String), Failure> {
 pub(crate) fn run_async<T>(work: impl Future<Output = Result<T, Failure>>) -> Result<T, Failure> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
     let runtime = runtime.map_err(|error| Failure::Local(format!("can't start: {error}")))?;
-    runtime.block_on(work)
+    // Boxed, so that the scheduler is not compiled for each command.
+    runtime.block_on(work.boxed_local())
 }

@@ -142,10 +142,10 @@ impl Process<'_> {
         );
         let reloader =
             reload::Reloader { file: self.file.to_owned(), engine: engine.clone(), api: daemon.api.clone() };
-        let reloading = tokio::spawn(reloader.follow(self.hangup, read));
+        let reloading = tasks::spawn(reloader.follow(self.hangup, read));
         send_traces(&engine);
         notify_systemd::ready();
-        let watched = tokio::spawn(notify_systemd::watchdog(engine));
+        let watched = tasks::spawn(notify_systemd::watchdog(engine));
         warn_about_surroundings().await;
         let failure = tokio::select! {
             _ = self.interrupt.recv() => None,
@@ -178,7 +178,7 @@ fn send_traces(engine: &Engine) {
         return;
     }
     #[cfg(feature = "otlp")]
-    tokio::spawn(super::traces::send(engine.store().clone()));
+    tasks::spawn(super::traces::send(engine.store().clone()));
     #[cfg(not(feature = "otlp"))]
     {
         let _ = engine;

@@ -19,5 +19,5 @@ pub(crate) async fn set(db: &mut Db, of: Of, backing: Backing) -> Result<(), Err
     };
     let update = format!("UPDATE {} SET backing = $1 WHERE id = $2", holder.table());
     Statement::new(update).bind(backing.as_str()).bind(&id).execute(db).await?;
-    blob_refs::refresh(db, holder, id).await
+    blob_refs::refresh(db, holder, id.to_string()).await
 }

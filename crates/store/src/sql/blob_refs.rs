@@ -16,8 +16,8 @@ use crate::{Digest, Error};
 const ROWS_PER_INSERT: usize = 400;
 
 /// Replaces the references of a record with those that it has now.
-pub(crate) async fn refresh(db: &mut Db, holder: Holder, id: impl ToString) -> Result<(), Error> {
-    let (table, column, id) = (holder.table(), holder.column(), id.to_string());
+pub(crate) async fn refresh(db: &mut Db, holder: Holder, id: String) -> Result<(), Error> {
+    let (table, column) = (holder.table(), holder.column());
     let select = format!("SELECT * FROM {table} WHERE id = $1");
     let row = Statement::new(select).bind(&id).fetch_optional(db).await?;
     let digests = Vec::from_iter(row.map(|row| holder.digests(&row)).unwrap_or_default());

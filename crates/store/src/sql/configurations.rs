@@ -183,5 +183,5 @@ pub(crate) async fn finish(
     .bind(commit.and_then(|commit| commit.pinned.as_ref()).map(json).transpose()?)
     .execute(db)
     .await?;
-    blob_refs::refresh(db, Holder::ConfigurationVersion, id).await
+    blob_refs::refresh(db, Holder::ConfigurationVersion, id.to_string()).await
 }

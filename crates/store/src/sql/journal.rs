@@ -91,7 +91,11 @@ pub(crate) async fn insert(
     .bind(why)
     .execute(db)
     .await?;
-    if digests.is_empty() { Ok(()) } else { blob_refs::refresh(db, Holder::JournalEntry, id).await }
+    if digests.is_empty() {
+        Ok(())
+    } else {
+        blob_refs::refresh(db, Holder::JournalEntry, id.to_string()).await
+    }
 }
 
 #[cfg(test)]

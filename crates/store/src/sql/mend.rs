@@ -88,7 +88,7 @@ pub(crate) async fn mend(db: &mut Db, run: RunId, now: Timestamp) -> Result<(), 
     let mut mended = sql::runs::by_id(db, run).await?;
     mended.version += 1;
     sql::runs::update(db, &mended).await?;
-    blob_refs::refresh(db, Holder::Run, run).await
+    blob_refs::refresh(db, Holder::Run, run.to_string()).await
 }
 
 /// The state that the journal knows last. If that can't be read either, the one in which nothing is begun and nothing that may

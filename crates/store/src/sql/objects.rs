@@ -1,3 +1,4 @@
+use jiff::Timestamp;
 use lifecycle::id::{AgentPoolId, Id, Kind, OrganizationId, TeamId};
 
 use super::blob_refs::{self, Holder};
@@ -31,64 +32,98 @@ async fn require(db: &mut Db, organization: OrganizationId, id: &str) -> Result<
     query(select).bind(id).fetch_optional(db).await?.map(drop).ok_or_else(|| Error::not_found(id))
 }
 
-/// The columns that an update can change. Fails if a record that they refer to does not exist.
-async fn checked_columns<D: ObjectData>(db: &mut Db, object: &Object<D>) -> Result<Columns, Error> {
-    if D::KIND != Organization::KIND {
-        require(db, object.organization, &object.parent).await?;
-    }
+/// An object as it is written. It is not generic, so the statements are compiled once for all kinds.
+struct Encoded<'a> {
+    table: &'static str,
+    is_shared: bool,
+    id: String,
+    organization: OrganizationId,
+    /// `None` for an organization.
+    parent: Option<&'a str>,
+    created_at: Timestamp,
+    /// Its kind and name, for errors.
+    title: String,
+    /// The columns that an update can change.
+    columns: Columns,
+}
+
+fn encode<D: ObjectData>(object: &Object<D>) -> Result<Encoded<'_>, Error> {
     let mut columns = (D::TABLE.write)(&object.parent, &object.data)?;
-    for (_, value) in &columns {
-        if let Value::Record(id) = value {
-            require(db, object.organization, id).await?;
-        }
-    }
     columns.push(("parent", Value::text(&object.parent)));
     columns.push(("updated_at", Value::text(time(object.updated_at))));
     if D::TABLE.is_shared() {
         columns.extend([("kind", Value::text(D::KIND)), ("name", Value::Text(object.name.clone()))]);
     }
-    Ok(columns)
+    Ok(Encoded {
+        table: D::TABLE.name,
+        is_shared: D::TABLE.is_shared(),
+        id: object.id.to_string(),
+        organization: object.organization,
+        parent: (D::KIND != Organization::KIND).then_some(&object.parent),
+        created_at: object.created_at,
+        title: format!("{} {}", D::Kind::NAME, object.name()),
+        columns,
+    })
 }
 
-fn push_value(sql: &mut Statement, value: Value) {
+fn push_value(sql: &mut Statement, value: &Value) {
     match value {
-        Value::Text(text) => sql.push_bind(text),
-        Value::Integer(number) => sql.push_bind(number),
+        Value::Text(text) => sql.push_bind(text.clone()),
+        Value::Integer(number) => sql.push_bind(*number),
         Value::Record(id) => sql.push("(SELECT r.id FROM objects r WHERE r.id = ").push_bind(id).push(")"),
     };
 }
 
-/// Runs the statement that writes the object.
-async fn write<D: ObjectData>(db: &mut Db, statement: Statement, object: &Object<D>) -> Result<(), Error> {
-    let written = statement.execute(db).await;
-    written.map_err(|error| exists(error, format_args!("{} {}", D::Kind::NAME, object.name())))?;
-    if D::TABLE.is_shared() {
+fn insert_statement(new: &Encoded<'_>) -> Statement {
+    let names: Vec<_> = new.columns.iter().map(|(name, _)| *name).collect();
+    let (table, names) = (new.table, names.join(", "));
+    let mut insert =
+        Statement::new(format!("INSERT INTO {table} (id, organization, created_at, {names}) VALUES ("));
+    insert.push_bind(&new.id).push(", ").push_bind(new.organization.to_string());
+    insert.push(", ").push_bind(time(new.created_at));
+    for (_, value) in &new.columns {
+        push_value(insert.push(", "), value);
+    }
+    insert.push(")");
+    insert
+}
+
+fn update_statement(object: &Encoded<'_>) -> Statement {
+    let mut update = Statement::new(format!("UPDATE {} SET ", object.table));
+    for (index, (name, value)) in object.columns.iter().enumerate() {
+        push_value(update.push(if index == 0 { "" } else { ", " }).push(name).push(" = "), value);
+    }
+    update.push(" WHERE id = ").push_bind(&object.id);
+    update
+}
+
+/// Fails if a record that the object refers to does not exist.
+async fn write(
+    db: &mut Db,
+    object: Encoded<'_>,
+    statement: fn(&Encoded<'_>) -> Statement,
+) -> Result<(), Error> {
+    if let Some(parent) = object.parent {
+        require(db, object.organization, parent).await?;
+    }
+    for (_, value) in &object.columns {
+        if let Value::Record(id) = value {
+            require(db, object.organization, id).await?;
+        }
+    }
+    statement(&object).execute(db).await.map_err(|error| exists(error, &object.title))?;
+    if object.is_shared {
         blob_refs::refresh(db, Holder::Object, object.id).await?;
     }
     Ok(())
 }
 
 pub(crate) async fn insert<D: ObjectData>(db: &mut Db, new: &Object<D>) -> Result<(), Error> {
-    let (names, values): (Vec<_>, Vec<_>) = checked_columns(db, new).await?.into_iter().unzip();
-    let (table, names) = (D::TABLE.name, names.join(", "));
-    let mut insert =
-        Statement::new(format!("INSERT INTO {table} (id, organization, created_at, {names}) VALUES ("));
-    insert.push_bind(new.id.to_string()).push(", ").push_bind(new.organization.to_string());
-    insert.push(", ").push_bind(time(new.created_at));
-    for value in values {
-        push_value(insert.push(", "), value);
-    }
-    insert.push(")");
-    write(db, insert, new).await
+    write(db, encode(new)?, insert_statement).await
 }
 
 pub(crate) async fn update<D: ObjectData>(db: &mut Db, object: &Object<D>) -> Result<(), Error> {
-    let mut update = Statement::new(format!("UPDATE {} SET ", D::TABLE.name));
-    for (index, (name, value)) in checked_columns(db, object).await?.into_iter().enumerate() {
-        push_value(update.push(if index == 0 { "" } else { ", " }).push(name).push(" = "), value);
-    }
-    update.push(" WHERE id = ").push_bind(object.id.to_string());
-    write(db, update, object).await
+    write(db, encode(object)?, update_statement).await
 }
 
 /// Selects from all objects `o` of a kind. Further conditions start with `AND`.

@@ -20,5 +20,5 @@ pub(crate) async fn rewrite(db: &mut Db, run: &Run) -> Result<(), Error> {
         .bind(run.plan.as_ref().map(json).transpose()?)
         .execute(db)
         .await?;
-    blob_refs::refresh(db, Holder::Run, run.id).await
+    blob_refs::refresh(db, Holder::Run, run.id.to_string()).await
 }

@@ -52,7 +52,7 @@ pub(crate) async fn set_backend(
         .bind(&location.description)
         .execute(db)
         .await?;
-    blob_refs::refresh(db, Holder::Workspace, id).await
+    blob_refs::refresh(db, Holder::Workspace, id.to_string()).await
 }
 
 pub(crate) async fn set_terraform_workspace(db: &mut Db, id: WorkspaceId, name: &str) -> Result<(), Error> {
@@ -68,11 +68,11 @@ pub(crate) async fn set_outputs(db: &mut Db, id: WorkspaceId, outputs: RecordedO
         .bind(outputs.state.map(|state| state.to_string()))
         .execute(db)
         .await?;
-    blob_refs::refresh(db, Holder::Workspace, id).await
+    blob_refs::refresh(db, Holder::Workspace, id.to_string()).await
 }
 
 pub(crate) async fn set_secrets(db: &mut Db, id: WorkspaceId, blob: Option<Digest>) -> Result<(), Error> {
     let update = query("UPDATE workspaces SET state_secrets = $2 WHERE id = $1");
     update.bind(id.to_string()).bind(blob.map(|blob| blob.to_string())).execute(db).await?;
-    blob_refs::refresh(db, Holder::Workspace, id).await
+    blob_refs::refresh(db, Holder::Workspace, id.to_string()).await
 }

@@ -45,7 +45,7 @@ pub(crate) async fn insert(db: &mut Db, new: &StateUpload) -> Result<(), Error> 
     .execute(db)
     .await
     .map_err(|error| exists(error, new.id))?;
-    blob_refs::refresh(db, Holder::StateUpload, new.id).await
+    blob_refs::refresh(db, Holder::StateUpload, new.id.to_string()).await
 }
 
 pub(crate) async fn set_json(db: &mut Db, id: StateVersionId, json: Digest) -> Result<(), Error> {
@@ -56,8 +56,8 @@ pub(crate) async fn set_json(db: &mut Db, id: StateVersionId, json: Digest) -> R
     ] {
         query(update).bind(id.to_string()).bind(json.to_string()).execute(db).await?;
     }
-    blob_refs::refresh(db, Holder::StateUpload, id).await?;
-    blob_refs::refresh(db, Holder::StateVersion, id).await
+    blob_refs::refresh(db, Holder::StateUpload, id.to_string()).await?;
+    blob_refs::refresh(db, Holder::StateVersion, id.to_string()).await
 }
 
 pub(crate) async fn remove(db: &mut Db, id: StateVersionId) -> Result<(), Error> {

@@ -112,5 +112,5 @@ pub(crate) async fn insert(db: &mut Db, new: &NewStateVersion) -> Result<(), Err
     .execute(db)
     .await
     .map_err(|error| exists(error, new.id))?;
-    blob_refs::refresh(db, Holder::StateVersion, new.id).await
+    blob_refs::refresh(db, Holder::StateVersion, new.id.to_string()).await
 }

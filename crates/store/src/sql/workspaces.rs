@@ -152,7 +152,7 @@ pub(crate) async fn insert(
     .await
     .map_err(|error| exists(error, format_args!("workspace {name}")))?;
     if own {
-        blob_refs::refresh(db, Holder::Workspace, id).await?;
+        blob_refs::refresh(db, Holder::Workspace, id.to_string()).await?;
     }
     for (kind, tags) in [(TagKind::Binding, tags), (TagKind::Name, &super::tags::without_values(tag_names))] {
         super::tags::change(db, kind, &id.to_string(), tags, Relink::Add).await?;
@@ -176,7 +176,7 @@ pub(crate) async fn update(
         .execute(db)
         .await
         .map_err(|error| exists(error, format_args!("workspace {}", workspace.name)))?;
-    blob_refs::refresh(db, Holder::Workspace, workspace.id).await
+    blob_refs::refresh(db, Holder::Workspace, workspace.id.to_string()).await
 }
 
 /// Puts these workspaces into the project.
@@ -317,7 +317,7 @@ pub(crate) async fn set_lock(
     .bind(id.to_string())
     .execute(db)
     .await?;
-    blob_refs::refresh(db, Holder::Workspace, id).await
+    blob_refs::refresh(db, Holder::Workspace, id.to_string()).await
 }
 
 /// Removes a workspace that never had a run or a state; false: it had.

@@ -47,7 +47,7 @@ impl Lease {
             config: watch::Sender::new(config),
             valid_until: watch::Sender::new(Some(sent + VALID_FOR)),
         }));
-        tokio::spawn(lease.clone().keep());
+        tasks::spawn(lease.clone().keep());
         Ok(Some(lease))
     }
 

@@ -32,7 +32,7 @@ use crate::change::Change;
 use crate::db::{Db, Readers};
 use crate::revision::{Extent, Revision, Revisions};
 use crate::storage::{self, Adoption, Candidate, Lease, Opened, Primary, Storage};
-use crate::writer::{Job, Tx, Writer};
+use crate::writer::{self, Job, Outcome, Tx, Work, Writer};
 use crate::{Error, NotOwner};
 
 pub use config_file::{FileWorkspaces, Synced};
@@ -177,16 +177,20 @@ impl Store {
 
     /// Carries out one write. It goes to its end even if the caller stops waiting for it, so that a
     /// client that hangs up can't undo or hide what it asked for. It also stores the caller's pending audit event.
-    async fn write<T, E, F>(&self, work: F) -> Result<T, E>
+    fn write<T, E, F>(&self, work: F) -> impl Future<Output = Result<T, E>>
     where
         T: Send + 'static,
         E: From<Error> + Send + 'static,
         F: for<'t> FnOnce(&'t mut Tx) -> Job<'t, Result<T, E>> + Send + 'static,
     {
+        writer::restore(Box::pin(self.write_erased(Box::new(|tx| writer::erase::<T, E>(work(tx))))))
+    }
+
+    async fn write_erased(&self, work: Work) -> Outcome {
         let started = std::time::Instant::now();
         let audit = Pending::current();
         let in_write = audit.clone();
-        let done = self.writer.write(move |tx| {
+        let done = self.writer.write(Box::new(move |tx| {
             Box::pin(async move {
                 let event = match in_write {
                     Some(audit) => Some(audit.begin(tx).await?),
@@ -198,8 +202,8 @@ impl Store {
                 }
                 Ok(done)
             })
-        });
-        let done: Result<T, E> = done.await;
+        }));
+        let done = done.await;
         if let (Ok(_), Some(audit)) = (&done, audit) {
             audit.committed();
         }

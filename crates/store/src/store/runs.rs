@@ -126,7 +126,7 @@ pub(super) async fn record(
     sql::runs::update(tx.sql(), &run).await?;
     // most events change only the state
     if happened.update != RunUpdate::default() {
-        sql::blob_refs::refresh(tx.sql(), sql::blob_refs::Holder::Run, run.id).await?;
+        sql::blob_refs::refresh(tx.sql(), sql::blob_refs::Holder::Run, run.id.to_string()).await?;
     }
     if matches!(run.state, State::Applied | State::NoChanges) {
         sql::workspaces::was_looked_at(tx.sql(), run.workspace).await?;
