@@ -3,12 +3,23 @@
 use std::collections::BTreeMap;
 
 use lifecycle::AccessLevel;
-use lifecycle::id::{OrganizationId, WorkspaceId};
+use lifecycle::id::WorkspaceId;
 
-use crate::record::{Origin, Workspace};
+use crate::record::Origin;
 
 /// What each team may do in a workspace.
 pub(crate) type TeamAccess = BTreeMap<String, AccessLevel>;
+
+/// What a sync compares of a stored workspace of the config file's organization.
+#[derive(Debug, Clone)]
+pub(crate) struct Stored {
+    pub(crate) id: WorkspaceId,
+    pub(crate) name: String,
+    pub(crate) origin: Origin,
+    pub(crate) is_removed: bool,
+    /// Includes the expired access of a removed workspace, which would apply again if it returned.
+    pub(crate) access: TeamAccess,
+}
 
 /// One change.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -26,21 +37,18 @@ pub(crate) enum Step {
 }
 
 /// The steps that make the workspaces of the config file what the file says. Those of another origin are left alone.
-pub(crate) fn steps(there: &[Workspace], configured: &BTreeMap<String, TeamAccess>) -> Vec<Step> {
+pub(crate) fn steps(there: &[Stored], configured: &BTreeMap<String, TeamAccess>) -> Vec<Step> {
     let mut steps = Vec::new();
-    let mut seen: BTreeMap<&str, &Workspace> = BTreeMap::new();
-    // the file speaks of its own organization; what was deleted through the API has freed its name
-    let of_file = |workspace: &&Workspace| {
-        workspace.organization == OrganizationId::OF_FILE
-            && (workspace.origin == Origin::ConfigFile || workspace.removed_at.is_none())
-    };
+    let mut seen: BTreeMap<&str, &Stored> = BTreeMap::new();
+    // A workspace that was deleted through the API has freed its name.
+    let of_file = |workspace: &&Stored| workspace.origin == Origin::ConfigFile || !workspace.is_removed;
     for workspace in there.iter().filter(of_file) {
         let own = workspace.origin == Origin::ConfigFile;
         // one that is there has the name, and not one that left it
-        if workspace.removed_at.is_none() || !seen.contains_key(workspace.name.as_str()) {
+        if !workspace.is_removed || !seen.contains_key(workspace.name.as_str()) {
             seen.insert(&workspace.name, workspace);
         }
-        if own && workspace.removed_at.is_none() && !configured.contains_key(&workspace.name) {
+        if own && !workspace.is_removed && !configured.contains_key(&workspace.name) {
             steps.push(Step::Remove { id: workspace.id, name: workspace.name.clone() });
         }
     }
@@ -51,7 +59,7 @@ pub(crate) fn steps(there: &[Workspace], configured: &BTreeMap<String, TeamAcces
                 steps.push(Step::Foreign { name: name.clone() });
             }
             Some(workspace) => {
-                if workspace.removed_at.is_some() {
+                if workspace.is_removed {
                     steps.push(Step::Return { id: workspace.id });
                 }
                 if workspace.access != *access {
@@ -65,26 +73,11 @@ pub(crate) fn steps(there: &[Workspace], configured: &BTreeMap<String, TeamAcces
 
 #[cfg(test)]
 mod tests {
-    use jiff::Timestamp;
-
     use super::*;
 
-    fn workspace(name: &str, origin: Origin, removed: bool) -> Workspace {
-        Workspace {
-            id: WorkspaceId::from_entropy([name.as_bytes()[0]; 16]),
-            organization: OrganizationId::OF_FILE,
-            project: OrganizationId::OF_FILE.default_project(),
-            name: name.to_owned(),
-            origin,
-            lock: None,
-            access: TeamAccess::new(),
-            current_state_version: None,
-            state_keeper: None,
-            created_at: Timestamp::UNIX_EPOCH,
-            updated_at: Timestamp::UNIX_EPOCH,
-            removed_at: removed.then_some(Timestamp::UNIX_EPOCH),
-            restored_at: None,
-        }
+    fn workspace(name: &str, origin: Origin, is_removed: bool) -> Stored {
+        let id = WorkspaceId::from_entropy([name.as_bytes()[0]; 16]);
+        Stored { id, name: name.to_owned(), origin, is_removed, access: TeamAccess::new() }
     }
 
     #[test]

@@ -12,6 +12,9 @@ use super::{all as all_of, push_in};
 use crate::Error;
 use crate::db::{Db, Row, Statement, query};
 use crate::record::{Lock, NewWorkspace, Origin, Relink, Settings, StateKeeper, TagKind, Workspace};
+use crate::sync::{Stored, TeamAccess};
+
+const SELECT_ACCESS: &str = "SELECT workspace AS id, team, level FROM workspace_access";
 
 /// A statement that begins with all of a workspace `w`, but for what teams may do in it.
 fn select(now: Timestamp) -> Statement {
@@ -59,24 +62,49 @@ async fn fetch(db: &mut Db, select: Statement) -> Result<Vec<Workspace>, Error> 
         found.push(read(&row)?);
     }
     drop(rows);
-    let mut select = Statement::new("SELECT workspace AS id, team, level FROM workspace_access");
+    let mut select = Statement::new(SELECT_ACCESS);
     // for many it is all of them
     if found.len() <= 100 {
         select.push(" WHERE workspace");
         push_in(&mut select, found.iter().map(|(workspace, _)| workspace.id));
     }
-    let mut access: HashMap<WorkspaceId, BTreeMap<String, AccessLevel>> = HashMap::new();
+    let mut access = fetch_access(db, select).await?;
+    let own = |(workspace, stands): (Workspace, bool)| {
+        let access = if stands { access.remove(&workspace.id).unwrap_or_default() } else { BTreeMap::new() };
+        Workspace { access, ..workspace }
+    };
+    Ok(found.into_iter().map(own).collect())
+}
+
+async fn fetch_access(db: &mut Db, select: Statement) -> Result<HashMap<WorkspaceId, TeamAccess>, Error> {
+    let mut access: HashMap<WorkspaceId, TeamAccess> = HashMap::new();
     let mut rows = select.fetch(db);
     while let Some(row) = rows.try_next().await? {
         let record = Record::new(&row)?;
         let level = super::team_access::level(&record, "level")?;
         access.entry(record.parse("id")?).or_default().insert(record.get("team")?, level);
     }
-    let own = |(workspace, stands): (Workspace, bool)| {
-        let access = if stands { access.remove(&workspace.id).unwrap_or_default() } else { BTreeMap::new() };
-        Workspace { access, ..workspace }
-    };
-    Ok(found.into_iter().map(own).collect())
+    Ok(access)
+}
+
+/// Every start waits for this, so it reads as few columns as possible.
+pub(crate) async fn for_sync(db: &mut Db) -> Result<Vec<Stored>, Error> {
+    let mut access = fetch_access(db, query(SELECT_ACCESS)).await?;
+    let select = "SELECT id, name, origin, removed_at FROM workspaces WHERE organization = $1 ORDER BY name";
+    let mut rows = query(select).bind(OrganizationId::OF_FILE.to_string()).fetch(db);
+    let mut found = Vec::new();
+    while let Some(row) = rows.try_next().await? {
+        let record = Record::new(&row)?;
+        let id = record.parse("id")?;
+        found.push(Stored {
+            id,
+            name: record.get("name")?,
+            origin: record.parse("origin")?,
+            is_removed: record.parse_some::<Timestamp>("removed_at")?.is_some(),
+            access: access.remove(&id).unwrap_or_default(),
+        });
+    }
+    Ok(found)
 }
 
 pub(crate) async fn all(db: &mut Db) -> Result<Vec<Workspace>, Error> {

@@ -8,7 +8,7 @@ use lifecycle::id::{OrganizationId, WorkspaceId};
 use super::{Change, Records, Store};
 use crate::db::Db;
 use crate::record::{Declared, FileInventory, NewWorkspace, Origin, Workspace};
-use crate::sync::{self, Step, TeamAccess};
+use crate::sync::{self, Step, Stored, TeamAccess};
 use crate::writer::Tx;
 use crate::{Error, SyncError, sql};
 
@@ -43,7 +43,7 @@ impl Store {
         access: BTreeMap<String, TeamAccess>,
         now: Timestamp,
     ) -> Result<Synced, Error> {
-        if sync::steps(&self.workspaces().await?, &access).is_empty() {
+        if sync::steps(&self.stored_for_sync().await?, &access).is_empty() {
             return Ok(Synced::default());
         }
         self.write(move |tx| Box::pin(async move { take_steps(tx, &access, now).await })).await
@@ -61,7 +61,7 @@ impl Store {
         declare: impl Fn(&HashMap<&str, WorkspaceId>) -> Declared + Send + Sync + 'static,
     ) -> Result<Synced, SyncError> {
         // most starts change nothing, and need not wait for the writer
-        let all = self.workspaces().await?;
+        let all = self.stored_for_sync().await?;
         if sync::steps(&all, &workspaces.access).is_empty() && !has_old_name(&all, &workspaces.renames) {
             let fingerprint = declare(&ids(&all)).inventory().fingerprint;
             if fingerprint == self.file_inventory().await?.fingerprint {
@@ -78,8 +78,8 @@ impl Store {
                     }
                 }
                 let synced = Synced { renamed, ..take_steps(tx, &workspaces.access, now).await? };
+                let declared = declare(&ids(&sql::workspaces::for_sync(tx.sql()).await?));
                 let all = sql::workspaces::all(tx.sql()).await?;
-                let declared = declare(&ids(&all));
                 for id in Box::pin(sql::declared::store(tx.sql(), &declared, &all, now)).await? {
                     tx.changed(Change::Workspace { id });
                 }
@@ -91,6 +91,10 @@ impl Store {
 }
 
 impl Records {
+    async fn stored_for_sync(&self) -> Result<Vec<Stored>, Error> {
+        sql::workspaces::for_sync(&mut self.reader().await?).await
+    }
+
     /// What the config file declared last.
     ///
     /// # Errors
@@ -104,13 +108,14 @@ fn is_of_file(workspace: &Workspace) -> bool {
     workspace.origin == Origin::ConfigFile
 }
 
-fn has_old_name(all: &[Workspace], renames: &[(String, String)]) -> bool {
+fn has_old_name(all: &[Stored], renames: &[(String, String)]) -> bool {
     let old: HashSet<_> = renames.iter().map(|(before, _)| before).collect();
-    all.iter().any(|workspace| is_of_file(workspace) && old.contains(&workspace.name))
+    all.iter().any(|workspace| workspace.origin == Origin::ConfigFile && old.contains(&workspace.name))
 }
 
-fn ids(all: &[Workspace]) -> HashMap<&str, WorkspaceId> {
-    let present = all.iter().filter(|workspace| is_of_file(workspace) && workspace.removed_at.is_none());
+fn ids(all: &[Stored]) -> HashMap<&str, WorkspaceId> {
+    let present =
+        all.iter().filter(|workspace| workspace.origin == Origin::ConfigFile && !workspace.is_removed);
     present.map(|workspace| (workspace.name.as_str(), workspace.id)).collect()
 }
 
@@ -135,7 +140,7 @@ async fn take_steps(
     now: Timestamp,
 ) -> Result<Synced, Error> {
     let mut synced = Synced::default();
-    for step in sync::steps(&sql::workspaces::all(tx.sql()).await?, access) {
+    for step in sync::steps(&sql::workspaces::for_sync(tx.sql()).await?, access) {
         let id = match step {
             Step::Insert { name, access } => {
                 let new = NewWorkspace { access, ..NewWorkspace::named(name, now) };

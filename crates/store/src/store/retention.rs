@@ -87,7 +87,7 @@ impl Store {
                 self.write::<(), Error, _>(move |tx| {
                     Box::pin(async move {
                         for id in ids {
-                            sql::blob_refs::refresh(tx.sql(), holder, id.to_string()).await?;
+                            sql::blob_refs::refresh(tx.sql(), holder, id).await?;
                         }
                         Ok(())
                     })

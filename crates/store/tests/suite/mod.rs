@@ -41,6 +41,7 @@ macro_rules! conformance_of {
         crate::suite::conformance! { $open, $attribute;
             workspaces:
                 a_name_keeps_its_id_and_a_workspace_that_comes_back_is_the_old_one
+                a_workspace_that_returns_without_access_does_not_regain_its_old_access
                 the_config_file_touches_only_its_own_workspaces
                 a_removed_workspace_takes_no_new_runs_and_its_runs_go_on
                 a_removed_workspace_keeps_its_access_while_a_run_is_under_way_and_a_day_longer

@@ -60,6 +60,13 @@ pub(crate) async fn a_name_keeps_its_id_and_a_workspace_that_comes_back_is_the_o
     assert_eq!(told.len(), 4);
 }
 
+pub(crate) async fn a_workspace_that_returns_without_access_does_not_regain_its_old_access(store: Store) {
+    configure(&store, &["network"], &[("operators".to_owned(), AccessLevel::Write)].into(), at(0)).await;
+    configure(&store, &[], &BTreeMap::new(), at(1)).await;
+    configure(&store, &["network"], &BTreeMap::new(), at(2)).await;
+    assert_eq!(named(&store, "network").await.access, BTreeMap::new());
+}
+
 pub(crate) async fn the_config_file_touches_only_its_own_workspaces(store: Store) {
     let settings = Settings { auto_apply: true, ..Settings::default() };
     let made = NewWorkspace { settings: settings.clone(), ..NewWorkspace::named("made", at(0)) };
