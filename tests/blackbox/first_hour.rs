@@ -149,11 +149,17 @@ async fn follow_guide(account: &Account, guide: &'static str) -> std::collection
         let mut shell = command(account.home.path());
         let output =
             shell.current_dir(account.infra()).env("PATH", &path).env("USER", "ada").env_remove("RUST_LOG");
-        // who follows the page sits at a terminal, and is asked
-        let line = line.replace("run confirm network", "run confirm network --yes");
         let mut through = Command::new("sh");
         through.env_clear().envs(output.get_envs().filter_map(|(name, value)| Some((name, value?))));
-        let output = through.current_dir(account.infra()).arg("-ec").arg(&line).output().unwrap();
+        through.current_dir(account.infra()).arg("-ec").arg(&line);
+        if line.starts_with("signalbox run confirm") {
+            let mut terminal = Terminal::start(through);
+            terminal.shows("Apply this plan", 1).await;
+            terminal.types("yes\n");
+            assert!(terminal.ends().await.success(), "{}", terminal.screen());
+            continue;
+        }
+        let output = through.output().unwrap();
         let text = String::from_utf8_lossy(&output.stdout).into_owned();
         assert!(output.status.success(), "{line}: {text}{}", String::from_utf8_lossy(&output.stderr));
         said.insert(line, text);
