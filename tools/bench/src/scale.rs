@@ -20,6 +20,8 @@ const WORKSPACES: usize = 10_000;
 const RUNS_EACH: usize = 10;
 /// How many workspaces are written at once: they share transactions.
 const TOGETHER: usize = 256;
+/// Each transition reads its workspace's whole queue, so that must stay short.
+const TOGETHER_IN_ONE: usize = 16;
 const REQUESTS: usize = 200;
 /// Runs of one workspace, which plans each change that somebody proposes.
 const RUNS_OF_ONE: usize = 100_000;
@@ -33,7 +35,7 @@ pub(crate) async fn measure(rows: &mut Rows) -> anyhow::Result<()> {
         .map(|n| Workspace { name: name(n), source: &source, terraform: &terraform })
         .collect();
     let daemon = Daemon::start(dir, 2, &workspaces).await?;
-    let of = format!("{WORKSPACES} workspaces and {} finished runs", WORKSPACES * RUNS_EACH);
+    let of = format!("{WORKSPACES} workspaces and {} finished runs", WORKSPACES * RUNS_EACH + RUNS_OF_ONE);
     rows.push((format!("start with {of} (target 500 ms)"), milliseconds(daemon.ready_after)));
     let pending = pending_run(&daemon).await?;
     let requests = [
@@ -110,7 +112,7 @@ async fn seed(data_dir: &Path) -> anyhow::Result<()> {
     };
     let mut written = futures::stream::iter(1..RUNS_OF_ONE)
         .map(|_| finished_run(&store, one.id, true))
-        .buffer_unordered(TOGETHER);
+        .buffer_unordered(TOGETHER_IN_ONE);
     while let Some(written) = written.next().await {
         written?;
     }
