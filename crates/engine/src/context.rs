@@ -7,6 +7,7 @@ use std::sync::{Arc, Weak};
 
 use config::Config;
 use executor::Executor;
+use futures::future::BoxFuture;
 use hooks::Reach;
 use jiff::{SignedDuration, Timestamp};
 use lifecycle::id::RunId;
@@ -204,22 +205,20 @@ impl Context {
     }
 
     /// Brings the directory in line with what the store says: before whoever changed that gets an answer.
-    pub(crate) async fn read_directory(&self) -> Result<(), store::Error> {
-        let _alone = self.reading_directory.lock().await;
-        let granted = Granted::read(&self.store).await;
-        let granted =
-            Arc::new(granted.inspect_err(|_| self.is_directory_stale.store(true, Ordering::Release))?);
-        self.directory.send_modify(|now| *now = Arc::new(Directory::new(now.config.clone(), granted)));
-        self.is_directory_stale.store(false, Ordering::Release);
-        Ok(())
+    pub(crate) fn read_directory(&self) -> BoxFuture<'_, Result<(), store::Error>> {
+        Box::pin(async move {
+            let _alone = self.reading_directory.lock().await;
+            let granted = Granted::read(&self.store).await;
+            let granted =
+                Arc::new(granted.inspect_err(|_| self.is_directory_stale.store(true, Ordering::Release))?);
+            self.directory.send_modify(|now| *now = Arc::new(Directory::new(now.config.clone(), granted)));
+            self.is_directory_stale.store(false, Ordering::Release);
+            Ok(())
+        })
     }
 
     pub(crate) async fn refresh_stale_directory(&self) -> Result<(), store::Error> {
-        if self.is_directory_stale.load(Ordering::Acquire) {
-            Box::pin(self.read_directory()).await
-        } else {
-            Ok(())
-        }
+        if self.is_directory_stale.load(Ordering::Acquire) { self.read_directory().await } else { Ok(()) }
     }
 
     /// How large a configuration may be.

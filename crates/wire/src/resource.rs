@@ -229,17 +229,26 @@ impl<A: Attributes> JsonSchema for Resource<A> {
     }
 
     fn json_schema(generator: &mut SchemaGenerator) -> Schema {
-        let mut properties = serde_json::Map::new();
-        properties.insert("id".into(), generator.subschema_for::<String>().into());
-        properties.insert("type".into(), json_schema!({ "const": A::TYPE }).into());
-        properties.insert("attributes".into(), generator.subschema_for::<A>().into());
-        if !A::Relationships::NONE {
-            properties.insert("relationships".into(), generator.subschema_for::<A::Relationships>().into());
-        }
-        properties.insert("links".into(), generator.subschema_for::<Links>().into());
-        let required: Vec<_> = properties.keys().filter(|member| *member != "links").cloned().collect();
-        json_schema!({ "type": "object", "properties": properties, "required": required })
+        let attributes = generator.subschema_for::<A>();
+        let relationships = (!A::Relationships::NONE).then(|| generator.subschema_for::<A::Relationships>());
+        resource_schema(generator, A::TYPE, attributes, relationships)
     }
+}
+
+fn resource_schema(
+    generator: &mut SchemaGenerator,
+    kind: &str,
+    attributes: Schema,
+    relationships: Option<Schema>,
+) -> Schema {
+    let mut properties = serde_json::Map::new();
+    properties.insert("id".into(), generator.subschema_for::<String>().into());
+    properties.insert("type".into(), json_schema!({ "const": kind }).into());
+    properties.insert("attributes".into(), attributes.into());
+    properties.extend(relationships.map(|schema| ("relationships".into(), schema.into())));
+    properties.insert("links".into(), generator.subschema_for::<Links>().into());
+    let required: Vec<_> = properties.keys().filter(|member| *member != "links").cloned().collect();
+    json_schema!({ "type": "object", "properties": properties, "required": required })
 }
 
 #[cfg(test)]

@@ -7,6 +7,7 @@ use axum::response::{IntoResponse, Response};
 use futures::future::BoxFuture;
 use schemars::{JsonSchema, Schema, SchemaGenerator};
 use serde::Serialize;
+use serde_json::Value;
 use store::Digest;
 use wire::{Attributes, Document, Included, Many, Meta, PageLinks, Pagination, Primary, Resource};
 
@@ -74,7 +75,19 @@ fn content(media_type: &'static str, schema: Option<SchemaOf>) -> Vec<Success> {
 }
 
 fn document<D: JsonSchema>() -> Vec<Success> {
-    content("application/vnd.api+json", Some(SchemaGenerator::subschema_for::<Document<D>>))
+    content(
+        "application/vnd.api+json",
+        Some(|generator| document_schema(generator.subschema_for::<D>(), generator)),
+    )
+}
+
+/// The schema of a [`Document`] with this data, without compiling its derived schema for each type.
+fn document_schema(mut data: Schema, generator: &mut SchemaGenerator) -> Schema {
+    let mut document = generator.subschema_for::<Document<Value>>();
+    if let Some(Value::Object(any)) = document.pointer_mut("/properties/data") {
+        any.append(data.ensure_object());
+    }
+    document
 }
 
 /// A body, with headers that say what it is and how long.
@@ -361,4 +374,22 @@ pub(super) async fn respond(api: &ApiState, reply: Replying) -> Result<Response>
             (status, of(media_type, spool::json(api.store().blobs(), document).await?)).into_response()
         }
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use wire::RunAttributes;
+
+    use super::*;
+
+    #[test]
+    fn a_document_has_its_derived_schema() {
+        fn check<D: JsonSchema>() {
+            let generator = &mut SchemaGenerator::default();
+            let schema = document_schema(generator.subschema_for::<D>(), generator);
+            assert_eq!(schema, generator.subschema_for::<Document<D>>());
+        }
+        check::<Resource<RunAttributes>>();
+        check::<Vec<Resource<RunAttributes>>>();
+    }
 }

@@ -70,9 +70,10 @@ pub(super) struct Rules {
     pub(super) statuses: BTreeSet<StatusCode>,
 }
 
-/// Admits a request and calls the handler.
-pub(super) type Serve =
-    Arc<dyn Fn(Arc<Rules>, ApiState, Request) -> BoxFuture<'static, Result<Response>> + Send + Sync>;
+/// Admits a request and reads its body. It borrows its arguments, so that each instance has less to drop.
+pub(super) type Serve = Arc<
+    dyn for<'r> Fn(&'r Rules, &'r ApiState, &'r mut Request) -> BoxFuture<'r, Result<Call>> + Send + Sync,
+>;
 
 /// A handler, together with the conversion of its answer.
 pub(super) type Handler<S, B> = Arc<dyn Fn(S, Ask<B>) -> Replying + Send + Sync>;
@@ -80,10 +81,11 @@ pub(super) type Handler<S, B> = Arc<dyn Fn(S, Ask<B>) -> Replying + Send + Sync>
 /// Who made an audited request, the variables of its path, and the further IDs of its scope.
 type Audited = (Actor, Vec<(String, String)>, Vec<String>);
 
-/// A request whose body is still unread.
-struct Admitted {
-    head: Ask,
-    audited: Option<Audited>,
+/// An admitted request, whose handler has not been polled yet.
+pub(super) struct Call {
+    audited: Option<Box<Audited>>,
+    outline: Outline,
+    reply: Replying,
 }
 
 /// Compiled for each pair of a scope and a body, so it only joins parts that depend on at most one of them.
@@ -92,22 +94,21 @@ where
     S: Scope<Right: Requirement<Caller: Bearer>>,
     B: Body,
 {
-    Arc::new(move |rules, api, mut request| {
+    Arc::new(move |rules, api, request| {
         let handler = handler.clone();
         Box::pin(async move {
-            let (scope, admitted) = rules.admit::<S>(right, &api, &mut request).await?;
-            let (body, outline) = B::read(&api, request).await?;
-            let reply = handler(scope, admitted.head.with_body(body));
-            Ok(rules.record(&api, admitted.audited, outline, reply).await)
+            let (scope, head, audited) = rules.admit::<S>(right, api, request).await?;
+            let (body, outline) = B::read(api, std::mem::take(request)).await?;
+            Ok(Call { audited, outline, reply: handler(scope, head.with_body(body)) })
         })
     })
 }
 
 impl Rules {
     pub(super) fn route(self: Arc<Self>, filter: MethodFilter, serve: Serve) -> MethodRouter<ApiState> {
-        on(filter, move |State(api): State<ApiState>, request: Request| {
+        on(filter, move |State(api): State<ApiState>, mut request: Request| {
             budget::request(async move {
-                let response = serve(self.clone(), api, request).await.into_response();
+                let response = self.respond(&serve, &api, &mut request).await.into_response();
                 let status = response.status();
                 debug_assert!(
                     status.is_server_error() || self.statuses.contains(&status),
@@ -120,11 +121,15 @@ impl Rules {
     }
 
     /// Authenticates the caller, resolves the path with the declared permission, and reads the query.
-    async fn admit<S>(&self, right: S::Right, api: &ApiState, request: &mut Request) -> Result<(S, Admitted)>
+    async fn admit<S>(
+        &self,
+        right: S::Right,
+        api: &ApiState,
+        request: &mut Request,
+    ) -> Result<(S, Box<Ask>, Option<Box<Audited>>)>
     where
         S: Scope<Right: Requirement<Caller: Bearer>>,
     {
-        api.engine().refresh_stale_directory().await?;
         let caller = S::Right::admit(api, request.headers())?;
         let purpose = caller.purpose();
         purpose.admit(self.right, self.on_the_way)?;
@@ -133,25 +138,19 @@ impl Rules {
         let scope = S::resolve(caller, values(&names), right).await?;
         purpose.admit_subject(scope.run(), self.on_the_way)?;
         let head = self.head(request, purpose)?;
-        let audited = actor.map(|actor| (actor, names, scope.subjects()));
-        Ok((scope, Admitted { head, audited }))
+        let audited = actor.map(|actor| Box::new((actor, names, scope.subjects())));
+        Ok((scope, Box::new(head), audited))
     }
 
     /// Runs the handler, and records the request if the operation is audited.
-    async fn record(
-        &self,
-        api: &ApiState,
-        audited: Option<Audited>,
-        body: Outline,
-        reply: Replying,
-    ) -> Response {
-        let respond = Box::pin(async { answer::respond(api, reply).await.into_response() });
-        match self.auditor.as_ref().zip(audited) {
-            Some((auditor, (actor, names, subjects))) => {
-                auditor.record(api, auditor.event(actor, names, subjects, body), respond).await
-            }
-            None => respond.await,
-        }
+    async fn respond(&self, serve: &Serve, api: &ApiState, request: &mut Request) -> Result<Response> {
+        api.engine().refresh_stale_directory().await?;
+        let Call { audited, outline, reply } = serve(self, api, request).await?;
+        let respond = answer::respond(api, reply);
+        let Some((auditor, audited)) = self.auditor.as_ref().zip(audited) else { return respond.await };
+        let (actor, names, subjects) = *audited;
+        let event = auditor.event(actor, names, subjects, outline);
+        Ok(auditor.record(api, event, Box::pin(async { respond.await.into_response() })).await)
     }
 
     fn head(&self, request: &Request, purpose: Purpose) -> Result<Ask> {

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use config::{Config, DriftConfig, PolicySource};
+use futures::future::BoxFuture;
 use lifecycle::id::OAuthClientId;
 use mirror::Mirror;
 use schedule::Schedule;
@@ -18,27 +19,30 @@ use crate::context::Context;
 
 impl Context {
     /// What is watched now.
-    pub(super) async fn registry(&self) -> Result<Arc<Registry>, store::Error> {
-        let mut built_from = self.watched.built_from.lock().await;
-        let config = self.config();
-        let is_stale = self.watched.stale.swap(false, Ordering::SeqCst);
-        if is_stale || built_from.as_ref().is_none_or(|before| !Arc::ptr_eq(before, &config)) {
-            *built_from = None;
-            let before = self.watched.latest();
-            let mut builder = Builder { context: self, before: &before, registry: Registry::default() };
-            builder.add_config(&config).await?;
-            builder.add_api().await?;
-            self.watched.current.send_replace(Arc::new(builder.registry));
-            for repository in self.watched.latest().repositories.values() {
-                let is_same =
-                    |old: &Repository| old.remote == repository.remote && old.watches == repository.watches;
-                if !before.repositories.get(&repository.key).is_some_and(is_same) {
-                    repository.live.fetches.request();
+    pub(super) fn registry(&self) -> BoxFuture<'_, Result<Arc<Registry>, store::Error>> {
+        Box::pin(async move {
+            let mut built_from = self.watched.built_from.lock().await;
+            let config = self.config();
+            let is_stale = self.watched.stale.swap(false, Ordering::SeqCst);
+            if is_stale || built_from.as_ref().is_none_or(|before| !Arc::ptr_eq(before, &config)) {
+                *built_from = None;
+                let before = self.watched.latest();
+                let mut builder = Builder { context: self, before: &before, registry: Registry::default() };
+                builder.add_config(&config).await?;
+                builder.add_api().await?;
+                self.watched.current.send_replace(Arc::new(builder.registry));
+                for repository in self.watched.latest().repositories.values() {
+                    let is_same = |old: &Repository| {
+                        old.remote == repository.remote && old.watches == repository.watches
+                    };
+                    if !before.repositories.get(&repository.key).is_some_and(is_same) {
+                        repository.live.fetches.request();
+                    }
                 }
+                *built_from = Some(config);
             }
-            *built_from = Some(config);
-        }
-        Ok(self.watched.latest())
+            Ok(self.watched.latest())
+        })
     }
 }
 

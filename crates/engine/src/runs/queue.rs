@@ -1,5 +1,6 @@
 //! Queueing a run, for a person or for another run.
 
+use futures::future::BoxFuture;
 use lifecycle::access::{Action, DAEMON};
 use lifecycle::consent::{AutoApplySettings, Requester};
 use lifecycle::id::{ConfigurationVersionId, RunId};
@@ -61,70 +62,72 @@ impl Context {
     }
 
     /// Queues a run with these settings. The caller has checked permissions.
-    pub(crate) async fn queue_with(
-        &self,
-        workspace: &Workspace,
+    pub(crate) fn queue_with<'a>(
+        &'a self,
+        workspace: &'a Workspace,
         mut settings: Settings,
-        asked: Asked<'_>,
-        request: &RunRequest,
-    ) -> Result<Run, Refusal> {
-        self.can_run(workspace, &settings, request)?;
-        request.validate()?;
-        self.is_no_other_name(workspace, &settings, request).await?;
-        if request.options.force_unlock.is_some() {
-            self.check_force_unlock(workspace).await?;
-        }
-        if !request.options.exclude_addrs.is_empty()
-            && self.runner.programs().expected(&settings.engine, self.runner.host()).await.engine
-                != Engine::Tofu
-        {
-            let detail =
-                "only OpenTofu can exclude resources; use targets, or set `engine = \"tofu\"`".to_owned();
-            return Err(Refusal::Invalid { pointer: EXCLUDE, detail });
-        }
-        if request.terraform_version.is_some() {
-            settings.engine.terraform_version.clone_from(&request.terraform_version);
-            settings.engine.engine = self.runner.programs().engine(&settings.engine, self.runner.host());
-            settings.engine.terraform = None;
-        }
-        let configuration_version = match (request.configuration_version, &settings.source) {
-            (None, None) => Some(self.current_configuration(workspace).await?),
-            (named, _) => named,
-        };
-        let tasks = if request.source == DRIFT_CHECK {
-            TaskStages::NONE
-        } else {
-            run_tasks::stages(self, workspace).await?
-        };
-        let pool = match self.execution_mode(workspace, &settings).agent_pool() {
-            Some(pool) => Some(Box::new(self.pool_for(workspace, pool).await?)),
-            None => self.cluster_pool()?.map(Box::new),
-        };
-        let new = NewRun {
-            id: asked.id,
-            workspace: workspace.id,
-            facts: facts(request, &asked, &settings, tasks, pool.is_some()),
-            options: RunOptions {
-                agent_pool: pool,
-                ..run_variables::move_to_snapshot(request.options.clone(), &mut settings)
-            },
-            source: request.source.clone(),
-            created_by: asked.by.to_owned(),
-            created_at: self.now(),
-            configuration_version,
-        };
-        let run = self.create_run(new, settings, asked.progress).await.map_err(|error| match error {
-            store::Error::WorkspaceRemoved(_) => {
-                Refusal::not_found(format_args!("workspace {}", workspace.name))
+        asked: Asked<'a>,
+        request: &'a RunRequest,
+    ) -> BoxFuture<'a, Result<Run, Refusal>> {
+        Box::pin(async move {
+            self.can_run(workspace, &settings, request)?;
+            request.validate()?;
+            self.is_no_other_name(workspace, &settings, request).await?;
+            if request.options.force_unlock.is_some() {
+                self.check_force_unlock(workspace).await?;
             }
-            store::Error::Refused(reason) => Refusal::Conflict(reason),
-            other => Refusal::Failed(other),
-        })?;
-        if let Err(error) = run_tasks::settle(self, &run, workspace).await {
-            tracing::warn!(%error, "can't record the run's tasks yet; they are recorded when the first one is due");
-        }
-        tracing::info!(run = %run.id, workspace = %workspace.name, by = asked.by, "queued");
-        Ok(run)
+            if !request.options.exclude_addrs.is_empty()
+                && self.runner.programs().expected(&settings.engine, self.runner.host()).await.engine
+                    != Engine::Tofu
+            {
+                let detail =
+                    "only OpenTofu can exclude resources; use targets, or set `engine = \"tofu\"`".to_owned();
+                return Err(Refusal::Invalid { pointer: EXCLUDE, detail });
+            }
+            if request.terraform_version.is_some() {
+                settings.engine.terraform_version.clone_from(&request.terraform_version);
+                settings.engine.engine = self.runner.programs().engine(&settings.engine, self.runner.host());
+                settings.engine.terraform = None;
+            }
+            let configuration_version = match (request.configuration_version, &settings.source) {
+                (None, None) => Some(self.current_configuration(workspace).await?),
+                (named, _) => named,
+            };
+            let tasks = if request.source == DRIFT_CHECK {
+                TaskStages::NONE
+            } else {
+                run_tasks::stages(self, workspace).await?
+            };
+            let pool = match self.execution_mode(workspace, &settings).agent_pool() {
+                Some(pool) => Some(Box::new(self.pool_for(workspace, pool).await?)),
+                None => self.cluster_pool()?.map(Box::new),
+            };
+            let new = NewRun {
+                id: asked.id,
+                workspace: workspace.id,
+                facts: facts(request, &asked, &settings, tasks, pool.is_some()),
+                options: RunOptions {
+                    agent_pool: pool,
+                    ..run_variables::move_to_snapshot(request.options.clone(), &mut settings)
+                },
+                source: request.source.clone(),
+                created_by: asked.by.to_owned(),
+                created_at: self.now(),
+                configuration_version,
+            };
+            let run = self.create_run(new, settings, asked.progress).await.map_err(|error| match error {
+                store::Error::WorkspaceRemoved(_) => {
+                    Refusal::not_found(format_args!("workspace {}", workspace.name))
+                }
+                store::Error::Refused(reason) => Refusal::Conflict(reason),
+                other => Refusal::Failed(other),
+            })?;
+            if let Err(error) = run_tasks::settle(self, &run, workspace).await {
+                tracing::warn!(%error, "can't record the run's tasks yet; they are recorded when the first one is due");
+            }
+            tracing::info!(run = %run.id, workspace = %workspace.name, by = asked.by, "queued");
+            Ok(run)
+        })
     }
 
     /// Refuses to release a backend lock that one of the workspace's own runs may be holding. A later run has a new lock ID.

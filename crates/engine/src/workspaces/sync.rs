@@ -4,6 +4,7 @@ use std::collections::HashMap;
 use std::sync::{Arc, Weak};
 
 use config::Config;
+use futures::future::BoxFuture;
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 use store::{Conflict, Digest, FileWorkspaces};
 
@@ -43,7 +44,7 @@ pub(crate) async fn sync(context: &Context) -> Result<(), SyncError> {
     let mut synced = context.synced.lock().await;
     let config = context.config();
     if !Weak::ptr_eq(&synced, &Arc::downgrade(&config)) {
-        Box::pin(store(context, &config)).await?;
+        store(context, &config).await?;
         Box::pin(refresh(context)).await;
         *synced = Arc::downgrade(&config);
     }
@@ -57,7 +58,7 @@ pub(crate) async fn reload(
     publish: impl FnOnce(),
 ) -> Result<(), Vec<String>> {
     let mut synced = context.synced.lock().await;
-    match Box::pin(store(context, config)).await {
+    match store(context, config).await {
         Ok(()) => *synced = Arc::downgrade(config),
         Err(SyncError::Conflicts(conflicts)) => return Err(conflicts),
         // A revoked token must not wait for the database. The supervisor retries, and no run is queued until then.
@@ -76,41 +77,43 @@ async fn refresh(context: &Context) {
     }
 }
 
-async fn store(context: &Context, config: &Arc<Config>) -> Result<(), SyncError> {
-    let (blobs, now) = (store_secrets(context, config).await?, context.now());
-    // also needed after a conflict, to locate it
-    let managed = Arc::new(tokio::sync::watch::Sender::new(Arc::<FileManaged>::default()));
-    let declare = {
-        let (config, managed) = (config.clone(), managed.clone());
-        move |workspaces: &HashMap<&str, _>| {
-            let (declared, found) = declare::declare(&config, workspaces, &blobs, now);
-            managed.send_replace(Arc::new(found));
-            declared
+fn store<'a>(context: &'a Context, config: &'a Arc<Config>) -> BoxFuture<'a, Result<(), SyncError>> {
+    Box::pin(async move {
+        let (blobs, now) = (store_secrets(context, config).await?, context.now());
+        // also needed after a conflict, to locate it
+        let managed = Arc::new(tokio::sync::watch::Sender::new(Arc::<FileManaged>::default()));
+        let declare = {
+            let (config, managed) = (config.clone(), managed.clone());
+            move |workspaces: &HashMap<&str, _>| {
+                let (declared, found) = declare::declare(&config, workspaces, &blobs, now);
+                managed.send_replace(Arc::new(found));
+                declared
+            }
+        };
+        let synced = context.store.sync_config_file(workspaces(config), now, declare).await;
+        let managed = managed.borrow().clone();
+        let synced = synced.map_err(|error| match error {
+            store::SyncError::Store(error) => SyncError::Store(error),
+            store::SyncError::Conflicts(all) => {
+                SyncError::Conflicts(all.into_iter().map(|one| located(one, &managed)).collect())
+            }
+        })?;
+        context.file_managed.send_replace(managed);
+        for (before, workspace) in synced.renamed {
+            tracing::info!(%workspace, %before, "renamed");
         }
-    };
-    let synced = context.store.sync_config_file(workspaces(config), now, declare).await;
-    let managed = managed.borrow().clone();
-    let synced = synced.map_err(|error| match error {
-        store::SyncError::Store(error) => SyncError::Store(error),
-        store::SyncError::Conflicts(all) => {
-            SyncError::Conflicts(all.into_iter().map(|one| located(one, &managed)).collect())
+        for workspace in synced.removed {
+            tracing::info!(%workspace, "removed from the configuration");
         }
-    })?;
-    context.file_managed.send_replace(managed);
-    for (before, workspace) in synced.renamed {
-        tracing::info!(%workspace, %before, "renamed");
-    }
-    for workspace in synced.removed {
-        tracing::info!(%workspace, "removed from the configuration");
-    }
-    for workspace in synced.foreign {
-        tracing::error!(
-            %workspace,
-            "the config file names a workspace that was created through the API, which is left unchanged; rename one \
-             of them"
-        );
-    }
-    Ok(())
+        for workspace in synced.foreign {
+            tracing::error!(
+                %workspace,
+                "the config file names a workspace that was created through the API, which is left unchanged; rename one \
+                 of them"
+            );
+        }
+        Ok(())
+    })
 }
 
 fn located(Conflict { id, message }: Conflict, managed: &FileManaged) -> String {

@@ -1,5 +1,6 @@
 //! Connections to either database.
 
+use futures::future::BoxFuture;
 use futures::stream::BoxStream;
 use futures::{StreamExt as _, TryStreamExt as _};
 use sqlx::pool::PoolConnection;
@@ -130,19 +131,23 @@ pub(crate) enum Readers {
 
 impl Readers {
     /// For single statements.
-    pub(crate) async fn reader(&self) -> Result<Db, Error> {
-        match self {
-            Self::Sqlite(pool) => Ok(Db::SqliteReader(pool.acquire().await?)),
-            Self::Postgres(pool) => Ok(Db::Postgres(Box::pin(pool.acquire()).await?)),
-        }
+    pub(crate) fn reader(&self) -> BoxFuture<'_, Result<Db, Error>> {
+        Box::pin(async move {
+            match self {
+                Self::Sqlite(pool) => Ok(Db::SqliteReader(pool.acquire().await?)),
+                Self::Postgres(pool) => Ok(Db::Postgres(pool.acquire().await?)),
+            }
+        })
     }
 
     /// For statements that have to see the same moment.
-    pub(crate) async fn snapshot(&self) -> Result<Db, Error> {
-        match self {
-            Self::Sqlite(pool) => Ok(Db::SqliteSnapshot(pool.begin().await?)),
-            Self::Postgres(pool) => Ok(Db::Postgres(Box::pin(pool.snapshot()).await?)),
-        }
+    pub(crate) fn snapshot(&self) -> BoxFuture<'_, Result<Db, Error>> {
+        Box::pin(async move {
+            match self {
+                Self::Sqlite(pool) => Ok(Db::SqliteSnapshot(pool.begin().await?)),
+                Self::Postgres(pool) => Ok(Db::Postgres(pool.snapshot().await?)),
+            }
+        })
     }
 
     pub(crate) async fn close(&self) {
