@@ -1,7 +1,10 @@
 # shellcheck shell=bash
 # Sourced by run and release-check. `step NAME COMMAND...` times a command and stops the script if it fails.
 
-export CARGO_INCREMENTAL=0
+# Panics still report their line, and backtraces their function names.
+export CARGO_INCREMENTAL=0 CARGO_PROFILE_DEV_DEBUG=false
+# Huge pages make rustc about 5% faster.
+export MALLOC_CONF=thp:always,metadata_thp:always
 
 timings=()
 step() {
@@ -14,6 +17,20 @@ step() {
   echo "<== $line"
   return "$status"
 }
+
+# `alongside FUNCTION COMMAND...` runs both at once, and fails if either does. The function's output comes last.
+alongside() {
+  local log pid status=0
+  log=$(mktemp) || return
+  "$1" >"$log" 2>&1 &
+  pid=$!
+  "${@:2}" || status=$?
+  wait "$pid" || status=$?
+  cat "$log"
+  rm "$log"
+  return "$status"
+}
+
 trap 'printf "%s\n" "" "${timings[@]}"; printf "%5d s  total\n" "$SECONDS"' EXIT
 
 # A minimal toolchain lacks these components.
