@@ -93,7 +93,7 @@ mod tests {
     fn only_the_expected_content_matches() {
         let directory = tempfile::tempdir().unwrap();
         let path = directory.path().join("plan");
-        assert!(mismatch(&path, ABC).unwrap().contains("cannot be compared"));
+        assert!(mismatch(&path, ABC).unwrap().contains("cannot be verified"));
         std::fs::write(&path, "abc").unwrap();
         assert_eq!(mismatch(&path, ABC), None);
         std::fs::write(&path, "abd").unwrap();

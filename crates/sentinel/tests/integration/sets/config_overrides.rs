@@ -44,7 +44,7 @@ fn an_override_file_is_as_strict_as_the_file_it_changes() {
 #[test]
 fn override_files_cannot_define_anything() {
     let files = MemFiles::new(&[("sentinel.hcl", "policy \"a\" {}"), ("override.hcl", "policy \"b\" {}")]);
-    assert!(load_config(&files, "").unwrap_err().message().contains("can only change what is defined"));
+    assert!(load_config(&files, "").unwrap_err().message().contains("can only change existing blocks"));
 }
 
 pub(crate) fn overridden(first: &str, change: &str) -> Result<Config, sentinel::Error> {
