@@ -35,6 +35,8 @@ pub async fn wait_for<T>(what: &str, mut condition: impl AsyncFnMut() -> Option<
             return value;
         }
         assert!(started.elapsed() < PATIENCE, "waited {PATIENCE:?} in vain until {what}");
-        tokio::time::sleep(Duration::from_millis(10)).await;
+        // A poll costs the debug daemon milliseconds, so frequent polls would slow the work that they wait for.
+        let pause = (started.elapsed() / 4).clamp(Duration::from_millis(10), Duration::from_millis(100));
+        tokio::time::sleep(pause).await;
     }
 }

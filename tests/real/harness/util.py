@@ -19,10 +19,13 @@ def unused_port():
 
 def wait_for(description, condition):
     """Polls until `condition` returns a true value, and returns that value."""
-    deadline = time.monotonic() + TIMEOUT_SECONDS
+    began = time.monotonic()
+    # Polls slow the work that they wait for, so tests back off. Benchmarks need the precision.
+    longest_pause = 0.25 if "PYTEST_CURRENT_TEST" in os.environ else 0.05
     while not (value := condition()):
-        assert time.monotonic() < deadline, f"timed out waiting for {description}"
-        time.sleep(0.05)
+        waited = time.monotonic() - began
+        assert waited < TIMEOUT_SECONDS, f"timed out waiting for {description}"
+        time.sleep(min(max(waited / 10, 0.05), longest_pause))
     return value
 
 

@@ -123,7 +123,9 @@ async fn each_answer_that_is_no_success_has_its_error_and_its_words() {
         ("409 Conflict", |error| matches!(error, ClientError::Conflict(_))),
         ("413 Payload Too Large", |error| matches!(error, ClientError::Invalid(_))),
         ("422 Unprocessable Entity", |error| matches!(error, ClientError::Invalid(_))),
-        ("429 Too Many Requests", |error| matches!(error, ClientError::Server { status: 429, .. })),
+        ("429 Too Many Requests\r\nx-ratelimit-reset: 0.01", |error| {
+            matches!(error, ClientError::Server { status: 429, .. })
+        }),
         ("500 Internal Server Error", |error| matches!(error, ClientError::Server { status: 500, .. })),
     ];
     for (status, is_right) in table {

@@ -182,13 +182,17 @@ fn of_one_group() {
 fn no_member_makes_more_than_its_limits_allow_of_large_arguments() {
     let program = std::env::current_exe().unwrap();
     let groups: BTreeSet<String> = members().iter().map(|member| group_of(member).to_owned()).collect();
-    for group in groups {
+    let check = |group: &String| {
         let output = Command::new(&program)
             .args(["language::resources::of_one_group", "--exact", "--ignored", "--nocapture"])
-            .env(GROUP, &group)
+            .env(GROUP, group)
             .output()
             .unwrap();
         let said = String::from_utf8_lossy(&output.stderr).into_owned();
         assert!(output.status.success(), "{group}: {} {said}", output.status);
-    }
+    };
+    std::thread::scope(|scope| {
+        scope.spawn(|| groups.iter().step_by(2).for_each(check));
+        groups.iter().skip(1).step_by(2).for_each(check);
+    });
 }
