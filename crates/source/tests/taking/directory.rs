@@ -220,7 +220,7 @@ fn a_file_that_cannot_be_read_is_named() {
     });
     assert!(!taken);
     assert!(log.contains("d/secret cannot be read: Permission denied"), "{log}");
-    assert!(log.contains("or leave it out with .terraformignore"), "{log}");
+    assert!(log.contains("or exclude it with .terraformignore"), "{log}");
     assert!(!place.path("report.json").exists());
 }
 
