@@ -219,10 +219,10 @@ enum Way {
 }
 
 impl Way {
-    /// The column, as a condition on it names it. The cast keeps SQLite from an index on it, since it would sort all that it
-    /// finds there. PostgreSQL ignores it.
+    /// The column, as a condition on it names it. The `+` keeps SQLite from an index on it, since it would sort all that it
+    /// finds there.
     fn column(self, column: &str) -> String {
-        if self == Self::Walk { format!("CAST({column} AS TEXT)") } else { column.to_owned() }
+        if self == Self::Walk { format!("+{column}") } else { column.to_owned() }
     }
 
     /// How a condition on the column begins.
@@ -235,9 +235,9 @@ impl Way {
 const FEW: i64 = 1_000;
 
 impl Way {
-    /// The better one for so many.
-    fn to(found: i64) -> Self {
-        if found > FEW { Self::Walk } else { Self::LookUp }
+    /// The better one for so many. PostgreSQL needs no hint.
+    fn to(found: i64, db: &Db) -> Self {
+        if found > FEW && !db.is_postgres() { Self::Walk } else { Self::LookUp }
     }
 }
 
@@ -245,7 +245,7 @@ pub(crate) async fn page(db: &mut Db, filter: &RunFilter, page: PageRequest) -> 
     let mut count = Statement::new("SELECT count(*) FROM runs r ");
     push_conditions(&mut count, filter, Way::LookUp);
     let total: i64 = count.one(db).await?;
-    let items = newest(db, filter, Way::to(total), page.limit(), page.offset()).await?;
+    let items = newest(db, filter, total, page.limit(), page.offset()).await?;
     Ok(Page { items, total: total.unsigned_abs() })
 }
 
@@ -255,7 +255,7 @@ pub(crate) async fn slice(db: &mut Db, filter: &RunFilter, page: PageRequest) ->
     push_conditions(&mut count, filter, Way::LookUp);
     count.push(" LIMIT ").push_bind(FEW + 1).push(") found");
     let found: i64 = count.one(db).await?;
-    let mut items = newest(db, filter, Way::to(found), page.limit() + 1, page.offset()).await?;
+    let mut items = newest(db, filter, found, page.limit() + 1, page.offset()).await?;
     let more = items.len() > page.size.max(1) as usize;
     items.truncate(page.size.max(1) as usize);
     Ok(Slice { items, more })
@@ -264,12 +264,12 @@ pub(crate) async fn slice(db: &mut Db, filter: &RunFilter, page: PageRequest) ->
 async fn newest(
     db: &mut Db,
     filter: &RunFilter,
-    way: Way,
+    found: i64,
     limit: i64,
     offset: i64,
 ) -> Result<Vec<Run>, Error> {
     let mut select = Statement::new("SELECT r.* FROM runs r ");
-    push_conditions(&mut select, filter, way);
+    push_conditions(&mut select, filter, Way::to(found, db));
     select.push(" ORDER BY r.seq DESC LIMIT ").push_bind(limit).push(" OFFSET ").push_bind(offset);
     Ok(readable(&select.fetch_all(db).await?, read))
 }
