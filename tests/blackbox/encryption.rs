@@ -35,7 +35,7 @@ fn files(dir: &Path) -> Vec<PathBuf> {
 fn in_clear(world: &World, text: &str) -> Vec<PathBuf> {
     let holds = |file: &PathBuf| {
         let bytes = std::fs::read(file).unwrap_or_default();
-        bytes.windows(text.len()).any(|window| window == text.as_bytes())
+        memchr::memmem::find(&bytes, text.as_bytes()).is_some()
     };
     files(&world.data_dir()).into_iter().filter(holds).collect()
 }

@@ -143,7 +143,7 @@ fn planted() -> impl Iterator<Item = &'static str> {
 }
 
 fn holds(bytes: &[u8], secret: &str) -> bool {
-    bytes.windows(secret.len()).any(|window| window == secret.as_bytes())
+    memchr::memmem::find(bytes, secret.as_bytes()).is_some()
 }
 
 /// The planted secrets in the files of the data directory, with the first name of the path of each.

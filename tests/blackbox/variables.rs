@@ -78,7 +78,7 @@ async fn a_sensitive_value_lies_in_no_database_and_outlives_a_restart() {
     world.kill_daemon();
     for file in ["signalbox.db", "signalbox.db-wal"] {
         let bytes = std::fs::read(world.data_dir().join(file)).unwrap_or_default();
-        assert!(!bytes.windows(7).any(|window| window == b"hunter2"), "{file}");
+        assert!(memchr::memmem::find(&bytes, b"hunter2").is_none(), "{file}");
     }
     world.start_daemon();
     let desk = Desk::new(&world, "owner", Block::Cloud, "name = \"made\"", MAIN);
