@@ -64,7 +64,7 @@ impl Reloader {
             if asked || self.is_due(&mut last) || is_unrecorded && self.emptied_include(&last).is_none() {
                 let loaded;
                 (loaded, last) = load_settled(&self.file).await;
-                let recorded = self.reload(loaded, &last).await;
+                let recorded = Box::pin(self.reload(loaded, &last)).await;
                 is_unrecorded = recorded.is_err();
                 if let Err(error) = recorded {
                     let error = format!("cannot write the audit log, so the reload will be retried: {error}");

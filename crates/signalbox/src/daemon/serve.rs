@@ -85,7 +85,7 @@ impl Process<'_> {
 
     /// Follows the leader of a cluster, and leads when it is gone.
     async fn join(mut self, config: Config, cluster: config::ClusterConfig, read: ConfigFiles) -> ExitCode {
-        let mut follower = match Follower::join(config, cluster, read).await {
+        let mut follower = match Box::pin(Follower::join(config, cluster, read)).await {
             Ok(follower) => follower,
             Err(error) => return cannot_start(&error),
         };
