@@ -1,5 +1,7 @@
 //! A server whose every byte a test decides, and that says what it was asked.
 
+#![expect(clippy::unwrap_used, reason = "a failed helper fails its test")]
+
 use std::sync::{Arc, Mutex};
 
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
