@@ -115,8 +115,11 @@ impl SourceFile {
         let end = self.text.ceil_char_boundary(span.end).max(start);
         let line = self.line_starts.partition_point(|&line_start| line_start <= start);
         let line_start = self.line_starts.get(line - 1).copied().unwrap_or(0);
-        let column = self.characters_before(start) - self.characters_before(line_start) + 1;
-        Location { line, column, span: start..end }
+        let before = match &self.text.as_bytes()[line_start..start] {
+            short if short.len() < BLOCK => characters(short),
+            _ => self.characters_before(start) - self.characters_before(line_start),
+        };
+        Location { line, column: before + 1, span: start..end }
     }
 
     /// Nothing of the span may be shown.

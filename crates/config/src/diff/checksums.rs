@@ -17,16 +17,18 @@ impl Checksums {
     /// guessed. Token digests are the exception: they are as safe to store as those of API tokens.
     pub fn of(config: &Config) -> Self {
         let mut json = String::from("{");
-        settings::each_block(config, &mut |address, mut settings| {
-            for (name, value) in &mut settings {
-                *value = if value.starts_with(DIGEST_PREFIX) && name != "token_sha256" {
-                    String::new()
-                } else {
-                    text::hex(&Sha256::digest(&*value)[..8])
-                };
+        settings::each_block(config, &mut |address, settings| {
+            push_key(&mut json, &address);
+            json.push('{');
+            for (name, value) in settings {
+                push_key(&mut json, &name);
+                json.push('"');
+                if !value.starts_with(DIGEST_PREFIX) || name == "token_sha256" {
+                    json += &text::hex(&Sha256::digest(value)[..8]);
+                }
+                json.push('"');
             }
-            let comma = if json.len() > 1 { "," } else { "" };
-            json += &format!("{comma}{}:{}", serde_json::json!(address), serde_json::json!(settings));
+            json.push('}');
         });
         Self(json + "}")
     }
@@ -43,6 +45,15 @@ impl Checksums {
             (serde_json::from_str(&self.0)?, serde_json::from_str(&new.0)?);
         Ok(unpack_differing(&old, &new)?.changes(&unpack_differing(&new, &old)?))
     }
+}
+
+/// Begins the next member of an open JSON object.
+fn push_key(json: &mut String, key: &str) {
+    if !json.ends_with('{') {
+        json.push(',');
+    }
+    *json += &serde_json::Value::from(key).to_string();
+    json.push(':');
 }
 
 type Blocks<'a> = BTreeMap<String, &'a RawValue>;

@@ -13,7 +13,8 @@ use super::paint;
 /// shown and are no mistakes.
 pub(crate) fn run(file: &Path, output: Output) -> Result<Exit, Failure> {
     let Checked { findings, config } = Config::check(file, &SystemHost);
-    let of_sets = config.as_ref().map(check_policy_sets).unwrap_or_default();
+    let of_sets =
+        config.as_ref().map(|config| check_policy_sets(config.policy_sets.values())).unwrap_or_default();
     let missing = config.as_ref().map(check_surroundings).unwrap_or_default();
     let mistakes = findings.count(Severity::Error) + of_sets.broken.len();
     let warnings = findings.count(Severity::Warning) + of_sets.warnings.len() + missing.len();
@@ -119,10 +120,12 @@ pub(crate) struct PolicySetFindings {
 }
 
 /// Loads the policy sets of a configuration. Fetches what they name of remote sources, so it may take seconds.
-pub(crate) fn check_policy_sets(config: &Config) -> PolicySetFindings {
+pub(crate) fn check_policy_sets<'a>(
+    sets: impl Iterator<Item = &'a config::PolicySetConfig>,
+) -> PolicySetFindings {
     let mut findings = PolicySetFindings::default();
     // A set in git is loaded by each policy check, from the commit of that moment.
-    for (set, path) in config.policy_sets.values().filter_map(|set| Some((set, set.directory()?))) {
+    for (set, path) in sets.filter_map(|set| Some((set, set.directory()?))) {
         let of =
             |what: &dyn std::fmt::Display| format!("policy set {:?} in {}: {what}", set.name, path.display());
         match policy::PolicySet::load(set.name.as_str(), path, &engine::set_settings(set)) {

@@ -173,7 +173,7 @@ fn look_at_surroundings(config: &Config, findings: &mut Findings) {
     for what in missing {
         findings.warn("sources", what, "its runs fail until that is fixed");
     }
-    let sets = check_policy_sets(config);
+    let sets = check_policy_sets(config.policy_sets.values());
     for broken in sets.broken {
         findings.bad("policies", broken, "every run that it applies to fails until that is fixed");
     }

@@ -228,9 +228,9 @@ pub(super) fn report(findings: &Diagnostics) {
 ///
 /// In a thread of its own: a set may name remote sources, and nothing waits for the server that has them.
 pub(super) fn warn_about_policy_sets(config: &Config) {
-    let config = config.clone();
+    let sets = config.policy_sets.clone();
     std::thread::spawn(move || {
-        let findings = check_policy_sets(&config);
+        let findings = check_policy_sets(sets.values());
         for finding in findings.broken.iter().chain(&findings.warnings) {
             tracing::warn!("{finding}");
         }
