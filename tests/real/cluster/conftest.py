@@ -10,8 +10,9 @@ from harness.servers import Minio, Postgres
 
 @pytest.fixture(scope="session")
 def servers(tmp_path_factory):
+    # Only processes crash here, so commits survive without fsync. With it, recovery takes minutes.
     with (
-        closing(Postgres(tmp_path_factory.mktemp("postgres"))) as postgres,
+        closing(Postgres(tmp_path_factory.mktemp("postgres"), fsync="off")) as postgres,
         closing(Minio(tmp_path_factory.mktemp("minio"))) as minio,
     ):
         yield postgres, minio

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use futures::stream::{self, BoxStream};
 use futures::{StreamExt as _, TryStreamExt as _};
@@ -12,6 +12,7 @@ use sqlx::{
     Column as _, ConnectOptions as _, Connection as _, Executor as _, Postgres, Row as _, SqlStr,
     TypeInfo as _,
 };
+use tokio::sync::watch;
 use tokio::time::timeout;
 
 use super::migrations::{self, POSTGRES, migrator};
@@ -40,7 +41,18 @@ const WRITER: &str = "SET idle_in_transaction_session_timeout = '20s'; \
 const READER: &str = "SET default_transaction_read_only = on; SET jit = off";
 
 #[derive(Clone)]
-pub(crate) struct Pool(PgPool);
+pub(crate) struct Pool {
+    connections: PgPool,
+    last_loss: LastLoss,
+}
+
+/// When a connection to the server was last lost or abandoned.
+type LastLoss = watch::Sender<Option<Instant>>;
+
+/// Whatever ended one connection, such as a restart, has probably ended the idle ones too.
+fn needs_test(idle_for: Duration, since_loss: Option<Duration>) -> bool {
+    idle_for >= TEST_AFTER || since_loss.is_some_and(|since| since < TEST_AFTER)
+}
 
 /// The pools for the writer and for readers.
 pub(crate) async fn connect(url: &str) -> Result<(Pool, Pool), Error> {
@@ -66,29 +78,34 @@ pub(crate) async fn connect(url: &str) -> Result<(Pool, Pool), Error> {
     if encoding != "UTF8" {
         return Err(unusable(&format_args!("the database has the encoding {encoding}; create it with UTF8")));
     }
-    Ok((Pool::new(options.clone(), 2, WRITER), Pool::new(options, READERS, READER)))
+    let last_loss = LastLoss::default();
+    Ok((
+        Pool::new(options.clone(), 2, WRITER, last_loss.clone()),
+        Pool::new(options, READERS, READER, last_loss),
+    ))
 }
 
 impl Pool {
-    fn new(options: PgConnectOptions, size: u32, setup: &'static str) -> Self {
+    fn new(options: PgConnectOptions, size: u32, setup: &'static str, last_loss: LastLoss) -> Self {
+        let losses = last_loss.subscribe();
         let pool = PgPoolOptions::new()
             .max_connections(size)
             .acquire_timeout(CONNECT_LIMIT)
             .test_before_acquire(false)
-            .before_acquire(|db, known| {
-                Box::pin(async move {
-                    if known.idle_for < TEST_AFTER { Ok(true) } else { db.ping().await.map(|()| true) }
-                })
+            .before_acquire(move |db, known| {
+                let test = needs_test(known.idle_for, losses.borrow().map(|at| at.elapsed()));
+                Box::pin(async move { if test { db.ping().await.map(|()| true) } else { Ok(true) } })
             })
             .after_connect(move |db, _| Box::pin(async move { db.execute(setup).await.map(drop) }));
-        Self(pool.connect_lazy_with(options))
+        Self { connections: pool.connect_lazy_with(options), last_loss }
     }
 
     pub(crate) async fn acquire(&self) -> Result<Connection, Error> {
         Ok(Connection {
-            db: Some(self.0.acquire().await.map_err(convert)?),
+            db: Some(self.connections.acquire().await.map_err(convert)?),
             in_transaction: false,
             is_busy: false,
+            last_loss: self.last_loss.clone(),
         })
     }
 
@@ -100,7 +117,7 @@ impl Pool {
     }
 
     pub(crate) async fn migrate(&self) -> Result<(), Error> {
-        let mut db = self.0.acquire().await.map_err(convert)?;
+        let mut db = self.connections.acquire().await.map_err(convert)?;
         // A failed migration keeps its advisory lock.
         db.close_on_drop();
         let migrated = migrator(&POSTGRES).run_direct(None, &mut *db, false).await;
@@ -109,7 +126,7 @@ impl Pool {
 
     pub(crate) async fn close(&self) {
         // An unreachable server must not delay a shutdown.
-        let _ = timeout(CONNECT_LIMIT, self.0.close()).await;
+        let _ = timeout(CONNECT_LIMIT, self.connections.close()).await;
     }
 }
 
@@ -119,10 +136,14 @@ pub(crate) struct Connection {
     in_transaction: bool,
     /// A statement was sent, and its answer was not read to the end.
     is_busy: bool,
+    last_loss: LastLoss,
 }
 
 impl Drop for Connection {
     fn drop(&mut self) {
+        if self.db.is_none() || self.is_busy {
+            self.last_loss.send_replace(Some(Instant::now()));
+        }
         let Some(mut db) = self.db.take() else { return };
         match tokio::runtime::Handle::try_current() {
             Ok(_) if !self.is_busy && !self.in_transaction => {}
@@ -285,7 +306,16 @@ fn kind_of(code: &str) -> DatabaseFailure {
 mod tests {
     use proptest::prelude::*;
 
-    use super::{escape, unescape};
+    use super::{TEST_AFTER, escape, needs_test, unescape};
+
+    #[test]
+    fn a_recently_used_connection_is_tested_only_after_a_recent_loss() {
+        let recent = TEST_AFTER / 2;
+        assert!(needs_test(TEST_AFTER, None));
+        assert!(needs_test(recent, Some(recent)));
+        assert!(!needs_test(recent, None));
+        assert!(!needs_test(recent, Some(TEST_AFTER)));
+    }
 
     proptest! {
         #[test]
