@@ -3,8 +3,8 @@
 
 # Panics still report their line, and backtraces their function names.
 export CARGO_INCREMENTAL=0 CARGO_PROFILE_DEV_DEBUG=false
-# Huge pages make rustc about 5% faster.
-export MALLOC_CONF=thp:always,metadata_thp:always
+# Tests start the debug binary thousands of times; see crates/signalbox/build.rs.
+export SIGNALBOX_DEBUG_NO_PIE=1
 
 timings=()
 step() {

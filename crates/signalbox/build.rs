@@ -8,4 +8,10 @@ fn main() {
     if is_linux && std::env::var_os("CARGO_FEATURE_DAEMON").is_some() {
         println!("cargo::rustc-cfg=daemon");
     }
+    // A position-independent debug binary spends most of its startup on relocations. Release builds always keep ASLR.
+    println!("cargo::rerun-if-env-changed=SIGNALBOX_DEBUG_NO_PIE");
+    let is_debug = std::env::var("PROFILE").is_ok_and(|profile| profile == "debug");
+    if is_linux && is_debug && std::env::var_os("SIGNALBOX_DEBUG_NO_PIE").is_some() {
+        println!("cargo::rustc-link-arg-bins=-no-pie");
+    }
 }
