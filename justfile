@@ -2,7 +2,8 @@
 verify:
     .ci/run
 
-# Additional checks before a release: dependencies, rustdoc, OTLP, reduced-feature builds, the API listing, upgrades and packages.
+# Additional checks before a release: dependencies, rustdoc, OTLP, reduced-feature builds, the API listing, upgrades, packages
+# and slow tests.
 release-check:
     .ci/release-check
 

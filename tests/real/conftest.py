@@ -51,6 +51,8 @@ def scratch():
 @pytest.fixture(scope="session")
 def moto_server(tmp_path_factory):
     with closing(Moto(tmp_path_factory.mktemp("moto") / "log")) as server:
+        # The AWS provider spends about half of its startup on garbage collection.
+        server.env["GOGC"] = "800"
         yield server
 
 

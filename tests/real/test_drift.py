@@ -2,6 +2,8 @@
 
 import json
 
+import pytest
+
 from harness.util import wait_for, write_files
 
 MAIN = """
@@ -14,6 +16,7 @@ resource "aws_ssm_parameter" "level" {
 """
 
 
+@pytest.mark.slow
 def test_a_change_behind_terraforms_back_is_reported_once_and_clears_after_repair(daemon, moto, receiver):
     url, received = receiver
     files = {"main.tf": MAIN, "provider.tf": moto.provider()}

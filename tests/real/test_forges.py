@@ -268,6 +268,7 @@ def test_a_workspace_of_the_api_follows_its_vcs_repo(daemon, github):
     assert daemon.api(f"workspaces/{prod['id']}")["data"]["attributes"]["vcs-repo"] is None
 
 
+@pytest.mark.slow
 def test_10000_duplicated_and_shuffled_deliveries_with_kills_start_exactly_the_right_runs(daemon, github):
     start(daemon, github, NAMES, auto_apply=True)
     generator = random.Random(23)

@@ -8,6 +8,8 @@ import time
 from contextlib import closing, suppress
 from urllib.error import HTTPError
 
+import pytest
+
 from harness.agent import Machine
 from harness.ledger import FAULTS, MODULE, SEED, expected_ledger
 from harness.proxy import Proxy
@@ -16,6 +18,7 @@ from harness.util import wait_for
 WORKSPACES = {"local-1": None, "local-2": None, "agent-1": "private", "agent-2": "private"}
 
 
+@pytest.mark.slow
 def test_random_faults_lose_and_repeat_nothing(remote, postgres, minio, scratch, tmp_path):
     choose = random.Random(SEED)
     runs = {name: {} for name in WORKSPACES}
