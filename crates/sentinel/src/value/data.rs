@@ -62,6 +62,9 @@ pub struct DataMap(ThinArc<Counted, (Key, Data)>);
 /// What a list or a map of data takes beside its elements.
 const SHARED: usize = 24;
 
+/// Up to this many entries, a scan is faster than a binary search, because it skips most keys by their length.
+const MAX_SCANNED: usize = 16;
+
 impl DataMap {
     /// A map of these entries; of two entries with one key the later one counts.
     pub fn new(mut entries: Vec<(Key, Data)>) -> Self {
@@ -100,6 +103,12 @@ impl DataMap {
     }
 
     pub(crate) fn position_of(&self, name: &[u8]) -> Option<usize> {
+        if self.len() <= MAX_SCANNED {
+            return self
+                .entries()
+                .iter()
+                .position(|(key, _)| matches!(key, Key::Str(s) if s.as_bytes() == name));
+        }
         self.entries()
             .binary_search_by(|entry| match &entry.0 {
                 Key::Str(s) => s.as_bytes().cmp(name),
@@ -332,5 +341,21 @@ impl<'de> Deserialize<'de> for Data {
             }
         }
         deserializer.deserialize_any(DataVisitor)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn names_are_found_in_small_and_large_maps() {
+        for size in 0..=2 * MAX_SCANNED as i64 {
+            let named = (0..size).map(|at| (Key::from(at.to_string().as_str()), Data::Int(at)));
+            let map = Data::map(named.chain([(Key::Int(size), Data::Null)]));
+            for at in 0..=size {
+                assert_eq!(map.get(&at.to_string()), (at < size).then_some(&Data::Int(at)));
+            }
+        }
     }
 }
