@@ -2,8 +2,7 @@
 verify:
     .ci/run
 
-# Additional checks before a release: dependencies, rustdoc, OTLP, reduced-feature builds, the API listing, upgrades, packages
-# and slow tests.
+# Additional checks before a release: dependencies, rustdoc, OTLP, reduced-feature builds, the API listing, upgrades, packages and slow tests.
 release-check:
     .ci/release-check
 
