@@ -191,19 +191,36 @@ resource "terraform_data" "talkative" {
     let browser = Browser::of(&world, "operator", DESKTOP).await;
     browser.goes_to(&format!("{}/logs/apply", of_run(&run))).await;
     browser.shows("#log", "Apply complete!").await;
+    // Asks for the earlier lines again while the first response is still arriving.
+    let impatient = "const text = Response.prototype.text; Response.prototype.text = function () { \
+        if (this.url.includes('/part?')) { \
+            Response.prototype.text = text; document.querySelector('#log .older').click(); } \
+        return text.call(this); }";
+    browser.asks(impatient).await;
     // up and up, until the end has gone
     let up = "const log = document.getElementById('log'); log.scrollTop = 100; log.scrollTop = 0; \
         return !!log.querySelector('.newer')";
     wait_for("its end is a link", async || browser.asks(up).await.as_bool().filter(|is| *is)).await;
-    assert!(
-        browser.asks("return document.getElementById('log').childElementCount").await.as_u64()
-            <= Some(10_000)
-    );
-    let last =
-        browser.asks("return document.querySelector('#log .newer').previousElementSibling.textContent").await;
-    let last = last.as_str().unwrap().rsplit(' ').next().unwrap().parse::<u32>().unwrap();
-    browser.asks("document.querySelector('#log .newer').click()").await;
-    browser.shows("#log p", &format!("line {}", last + 1)).await;
+    // One script, because a pending response would move the link.
+    let read = "const lines = [...document.querySelectorAll('#log p')] \
+        .flatMap((line) => line.textContent.match(/(?<=: line )\\d+/) ?? []).map(Number); \
+        const count = document.getElementById('log').childElementCount; \
+        return [count, lines, document.querySelector('#log .newer').getAttribute('href')]";
+    let (count, lines, later): (u32, Vec<u32>, String) =
+        serde_json::from_value(browser.asks(read).await).unwrap();
+    assert!(count <= 10_000, "{count}");
+    assert_eq!(lines.windows(2).find(|pair| pair[0] + 1 != pair[1]), None);
+
+    // That page loads the earlier lines by itself, and keeps the linked line in view.
+    browser.goes_to(&later).await;
+    let linked = "const log = document.getElementById('log'); \
+        const line = document.getElementById(`b${log.dataset.start}`); \
+        const top = line.getBoundingClientRect().top - log.getBoundingClientRect().top; \
+        return line.previousElementSibling.matches('p') && [line.textContent, top / log.clientHeight]";
+    let (text, position): (String, f64) =
+        wait_for("the earlier lines", async || serde_json::from_value(browser.asks(linked).await).ok()).await;
+    assert!(text.ends_with(&format!("line {}", lines.last().unwrap() + 1)), "{text}");
+    assert!((0.0..1.0).contains(&position), "{position}");
 }
 
 #[tokio::test]

@@ -164,14 +164,16 @@ const follow = () => {
       if (older.dataset.busy) return;
       older.dataset.busy = "yes";
       const first = older.nextElementSibling, start = first ? first.id.slice(1) : log.dataset.start;
-      const answer = await fetch(`${log.dataset.older}?before=${start}`).catch(() => null);
+      const lines = await fetch(`${log.dataset.older}?before=${start}`).then((answer) => answer.ok && answer.text()).catch(() => null);
       delete older.dataset.busy;
-      if (!answer?.ok) return;
-      const height = log.scrollHeight;
-      older.insertAdjacentHTML("afterend", await answer.text());
-      log.scrollTop += log.scrollHeight - height;
-      cutEnd();
+      // Following the end may have removed the line that these precede.
+      if (!lines || (first && !first.isConnected)) return;
+      // Measured, because the browser's scroll anchoring may already have kept the position.
+      const top = () => first?.getBoundingClientRect().top ?? 0, before = top();
+      older.insertAdjacentHTML("afterend", lines);
       if (older.nextElementSibling?.id === "b0") older.remove();
+      log.scrollTop += top() - before;
+      cutEnd();
     };
     older.addEventListener("click", fetchOlder);
     const fetchAtTop = () => older.isConnected && log.scrollTop < 40 && !sticks && fetchOlder();
