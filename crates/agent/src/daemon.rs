@@ -1,6 +1,6 @@
 //! Requests to the daemon. Each can be repeated.
 
-use std::io::Write;
+use std::io::{self, Seek as _, Write};
 use std::path::Path;
 use std::time::Duration;
 
@@ -8,11 +8,16 @@ use reqwest::header::{AUTHORIZATION, CONTENT_LENGTH, HeaderMap, HeaderValue};
 use reqwest::{Method, RequestBuilder, Response, StatusCode};
 use runner::protocol::{self, Grant, News, Poll, Receipt, Report, Ticket};
 use serde::de::DeserializeOwned;
+use tokio::time::timeout;
 use url::Url;
 
 use crate::error::Error;
+use crate::stall;
 
-/// Longer than the daemon delays a poll.
+/// Added to a poll's longest wait. An answered poll, an unanswered one and its retry have to fit in one lease.
+const POLL_MARGIN: Duration = Duration::from_secs(7);
+/// Shorter than every time limit, so that a retry does not reuse another connection to a daemon that hangs.
+const IDLE_CONNECTION_LIMIT: Duration = Duration::from_secs(5);
 const MESSAGE_TIME_LIMIT: Duration = Duration::from_secs(45);
 const FILE_TIME_LIMIT: Duration = Duration::from_secs(3600);
 
@@ -99,6 +104,9 @@ impl Daemon {
             let builder = builder
                 .default_headers(headers.clone())
                 .redirect(reqwest::redirect::Policy::none())
+                // With HTTP/2, a retry would share the stalled connection.
+                .http1_only()
+                .pool_idle_timeout(IDLE_CONNECTION_LIMIT)
                 .connect_timeout(Duration::from_secs(10));
             if is_loopback { builder.no_proxy() } else { builder }
         });
@@ -115,12 +123,13 @@ impl Daemon {
     }
 
     pub(crate) async fn poll(&self, poll: &Poll) -> Result<News, Failure> {
-        json(self.request(Method::POST, "poll").json(poll)).await
+        json(self.request(Method::POST, "poll").json(poll).timeout(poll.longest_wait() + POLL_MARGIN)).await
     }
 
     pub(crate) async fn start(&self, ticket: Ticket) -> Result<Grant, Failure> {
         // the daemon may have a working directory to pack
-        json(self.about(ticket, Method::POST, "start").timeout(FILE_TIME_LIMIT)).await
+        let request = || self.about(ticket, Method::POST, "start").timeout(FILE_TIME_LIMIT);
+        stall::retry(|limit| stall::watch(limit, || (), json(request()))).await
     }
 
     pub(crate) async fn download(
@@ -129,9 +138,11 @@ impl Daemon {
         digest: &str,
         into: &mut impl Write,
     ) -> Result<(), Failure> {
-        let request = self.about(ticket, Method::GET, "file").query(&[("sha256", digest)]);
-        let mut response = send(request.timeout(FILE_TIME_LIMIT)).await?;
-        while let Some(chunk) = response.chunk().await? {
+        let request =
+            || self.about(ticket, Method::GET, "file").query(&[("sha256", digest)]).timeout(FILE_TIME_LIMIT);
+        let mut response = stall::retry(|limit| stall::watch(limit, || (), send(request()))).await?;
+        let stalled = |_| Failure::Transient("a download from the daemon made no progress".to_owned());
+        while let Some(chunk) = timeout(stall::LIMIT, response.chunk()).await.map_err(stalled)?? {
             into.write_all(&chunk)
                 .map_err(|error| Failure::Transient(format!("cannot write a download: {error}")))?;
         }
@@ -139,12 +150,27 @@ impl Daemon {
     }
 
     pub(crate) async fn upload(&self, ticket: Ticket, path: &Path) -> Result<(), Failure> {
+        stall::retry(|limit| async move { self.try_upload(ticket, path, limit).await.transpose() })
+            .await
+            .map(drop)
+    }
+
+    /// Returns `None` if the upload stalls for `limit`.
+    async fn try_upload(
+        &self,
+        ticket: Ticket,
+        path: &Path,
+        limit: Duration,
+    ) -> Result<Option<Response>, Failure> {
         let unreadable =
-            |error: std::io::Error| Failure::Transient(format!("cannot read {}: {error}", path.display()));
+            |error: io::Error| Failure::Transient(format!("cannot read {}: {error}", path.display()));
         let file = tokio::fs::File::open(path).await.map_err(unreadable)?;
         let length = file.metadata().await.map_err(unreadable)?.len();
+        // A clone shares the offset, which shows how much has been sent.
+        let clone = file.try_clone().await.map_err(unreadable)?.into_std().await;
         let request = self.about(ticket, Method::PUT, "file").header(CONTENT_LENGTH, length).body(file);
-        send(request.timeout(FILE_TIME_LIMIT)).await.map(drop)
+        let offset = || (&clone).stream_position().ok();
+        stall::watch(limit, offset, send(request.timeout(FILE_TIME_LIMIT))).await.transpose()
     }
 
     /// Returns how many bytes of the log the daemon has.

@@ -10,6 +10,7 @@ mod job;
 mod log_sender;
 mod owner;
 mod single;
+mod stall;
 mod supervisor;
 
 pub use error::Error;

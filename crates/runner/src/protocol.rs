@@ -4,6 +4,7 @@
 
 use std::fmt;
 use std::str::FromStr;
+use std::time::Duration;
 
 use lifecycle::id::RunId;
 use lifecycle::job::Availability;
@@ -90,6 +91,14 @@ pub struct Poll {
     pub jobs: Vec<(Ticket, Order)>,
     /// Whether the daemon may delay its reply until there is news.
     pub wait: bool,
+}
+
+impl Poll {
+    /// How long the daemon may delay its reply. An agent with jobs has to renew their leases.
+    #[must_use]
+    pub const fn longest_wait(&self) -> Duration {
+        Duration::from_secs(if self.jobs.is_empty() { 20 } else { 8 })
+    }
 }
 
 /// The reply to a [`Poll`].

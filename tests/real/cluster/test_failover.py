@@ -7,6 +7,7 @@ import signal
 import urllib.request
 from concurrent.futures import ThreadPoolExecutor
 
+import pytest
 import trustme
 
 from harness.daemon import Daemon, Run
@@ -115,6 +116,44 @@ def test_an_apply_finishes_while_every_daemon_is_down(cluster, scratch):
     log = run.expect("Applied").log()
     assert log.index("Plan: 1 to add") < log.index("(local-exec): last line") < log.index("Apply complete!")
     assert cluster.outputs("slow") == {"done": True}
+
+
+def test_a_plan_keeps_its_lease_when_the_leader_hangs(cluster, scratch):
+    command = f"cd {scratch}; echo plan >>started; until [ -e go ]; do sleep 0.05; done"
+    hook = f'hook "wait" {{\nwhen = "before_plan"\ncommand = "{command}"\n}}\n'
+    cluster.workspace("app", SIMPLE, blocks=hook)
+    cluster.start(agents=0)
+    leader, follower, machine = cluster.leader(), cluster.follower(), cluster.machines[0]
+    machine.link.targets = [leader.endpoint]
+    machine.start("agent")
+    run = Run(follower, cluster.run("app", "--auto-apply").id)
+    run.wait_until("it plans", (scratch / "started").exists)
+
+    leader.pause()
+    # A failed health check redirects new connections, and leaves the others open.
+    machine.link.targets = [follower.endpoint]
+    cluster.leader(other_than=leader)
+    lease = cluster.sql("SELECT lease_until FROM jobs")
+    wait_for("a renewal or an expiry", lambda: cluster.sql("SELECT lease_until FROM jobs") != lease)
+    assert cluster.sql("SELECT state FROM jobs") == "started"
+    (scratch / "go").touch()
+    run.expect("Applied")
+    assert (scratch / "started").read_text() == "plan\n"
+
+
+@pytest.mark.slow
+def test_an_agent_repeats_transfers_that_get_no_reply(cluster, scratch):
+    (scratch / "go").touch()
+    cluster.workspace("app", gated(scratch))
+    cluster.start()
+    run = cluster.run("app").expect("Needs Confirmation")
+    link, path = cluster.machines[0].link, b"/api/signalbox/v1/agent"
+    link.swallow(b"POST %s/start" % path, b"GET %s/file" % path, b"PUT %s/file" % path)
+    run.confirm()
+    wait_for("the upload", lambda: not link.to_swallow)
+    run.expect("Applied")
+    assert (scratch / "started").read_text() == "apply\n"
+    assert cluster.outputs("app") == {"done": True}
 
 
 def test_a_revoked_token_is_refused_by_the_other_daemon_and_by_a_replaced_leader(cluster):

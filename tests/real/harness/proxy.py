@@ -33,7 +33,12 @@ class Proxy(socketserver.ThreadingTCPServer):
         """Passes on `message` and its answer, then closes each connection that a client uses."""
         self._last_message = message
 
+    def swallow(self, *messages):
+        """Drops the next of each message in turn, and all that follows on its connection."""
+        self.to_swallow = list(messages)
+
     def disarm(self):
+        self.to_swallow = []
         self._trigger = self._last_message = None
         self._is_down = False
 
@@ -76,6 +81,11 @@ class Proxy(socketserver.ThreadingTCPServer):
 
     def _ask(self, client, server, answers):
         while (data := self._receive(client)) and not self._is_down:
+            if self.to_swallow and self.to_swallow[0] in data:
+                del self.to_swallow[0]
+                while self._receive(client):
+                    pass
+                return
             if self._first_held and self._first_held in data:
                 self.partition()
                 self._is_connected.wait()

@@ -1,7 +1,5 @@
 //! An agent's poll: records it, renews its leases, and waits for a job or an order.
 
-use std::time::Duration;
-
 use jiff::SignedDuration;
 use lifecycle::Stage;
 use lifecycle::job::{Availability, JobEvent, JobState};
@@ -15,9 +13,6 @@ use super::status::is_online;
 use crate::Engine;
 use crate::context::Context;
 
-/// The longest delays of a reply. An agent with jobs has to renew their leases.
-const IDLE_WAIT: Duration = Duration::from_secs(20);
-const BUSY_WAIT: Duration = Duration::from_secs(8);
 /// How old an agent's last recorded contact may be before it is written again.
 const RECORD_EVERY: SignedDuration = SignedDuration::from_secs(50);
 
@@ -60,7 +55,7 @@ impl Engine {
         let has_slot = matches!(caller.credential, Credential::Pool(_))
             && poll.availability == Availability::Available
             && poll.jobs.len() < poll.slots as usize;
-        let deadline = tokio::time::sleep(if poll.jobs.is_empty() { IDLE_WAIT } else { BUSY_WAIT });
+        let deadline = tokio::time::sleep(poll.longest_wait());
         tokio::pin!(deadline);
         loop {
             if let Credential::Pool(token) = caller.credential
