@@ -3,6 +3,7 @@
 mod daemon;
 mod gate;
 pub mod processes;
+mod setup;
 mod tampering;
 mod terminal;
 pub mod terraform;
@@ -12,8 +13,9 @@ use std::time::{Duration, Instant};
 
 pub use daemon::{Daemon, binary, command};
 pub use gate::Gate;
+pub use setup::{Setup, Workspace};
 pub use terminal::Terminal;
-pub use world::{Setup, Workspace, World, auto_apply, token};
+pub use world::{World, auto_apply, token};
 
 /// Where HTTP clients that are no [`client::Client`] begin: without this they find nothing to encrypt with.
 /// They trust no certificate, because loading the system's would take longer than their requests.
