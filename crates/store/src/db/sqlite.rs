@@ -34,6 +34,15 @@ pub(crate) async fn writer(database: &Path) -> Result<SqliteConnection, Error> {
     Ok(options.connect().await?)
 }
 
+/// Keeps a transaction's savepoint journal, and up to 8 MiB of its changed pages, in memory until it ends. Otherwise a
+/// batch of deletions writes the same pages to disk several times.
+///
+/// Not for migrations or `VACUUM`, whose temporary data can be as large as the database.
+pub(crate) async fn buffered(mut db: SqliteConnection) -> Result<SqliteConnection, Error> {
+    db.execute("PRAGMA temp_store = MEMORY; PRAGMA cache_spill = 2000").await?;
+    Ok(db)
+}
+
 /// Bytes of the log (`signalbox.db-wal`) that SQLite writes before it moves them to the database and begins the log
 /// anew: 1,000 pages of 4 KiB with their headers.
 const LOG_SIZE: u64 = 1000 * (4096 + 24) + 32;
@@ -144,4 +153,24 @@ pub(crate) async fn erase_plaintext(database: &Path) -> Result<(), Error> {
     db.execute("DELETE FROM runs_with_plaintext").await?;
     lengthen_log(&mut db, database).await?;
     Ok(db.close().await?)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn changed_pages_are_buffered_up_to_a_limit() {
+        let directory = tempfile::tempdir().unwrap();
+        let path = directory.path().join("test.db");
+        std::fs::write(&path, "").unwrap();
+        let log_size = || std::fs::metadata(crate::wal::path(&path)).unwrap().len();
+        let mut db = buffered(writer(&path).await.unwrap()).await.unwrap();
+        db.execute("BEGIN; CREATE TABLE t (bytes BLOB)").await.unwrap();
+        let insert = "INSERT INTO t VALUES (zeroblob(6000000))";
+        db.execute(insert).await.unwrap();
+        assert_eq!(log_size(), 0);
+        db.execute(insert).await.unwrap();
+        assert!(log_size() > 3_000_000);
+    }
 }

@@ -148,7 +148,7 @@ async fn open_checked(
             db = sqlite::writer(&database).await?;
         }
         let readers = Readers::Sqlite(sqlite::reader_pool(&database));
-        (Primary::Sqlite(database), Some(Db::Sqlite(db)), readers)
+        (Primary::Sqlite(database), Some(Db::Sqlite(sqlite::buffered(db).await?)), readers)
     };
     Ok(Opened {
         data_dir: data_dir.into(),

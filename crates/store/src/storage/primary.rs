@@ -22,7 +22,7 @@ impl Primary {
             Self::Sqlite(path) => {
                 let mut db = match last {
                     Some(db) => db,
-                    None => Db::Sqlite(sqlite::writer(path).await?),
+                    None => Db::Sqlite(sqlite::buffered(sqlite::writer(path).await?).await?),
                 };
                 db.begin().await?;
                 Ok(db)
