@@ -213,3 +213,45 @@ async fn send(request: RequestBuilder) -> Result<Response, Failure> {
         )),
     })
 }
+
+#[cfg(test)]
+mod tests {
+    use std::io::{BufRead as _, BufReader};
+    use std::net::TcpListener;
+
+    use lifecycle::Stage;
+    use lifecycle::id::RunId;
+
+    use super::*;
+
+    /// Pauses the clock when the body starts to arrive, so that the next time limit expires at once.
+    struct PauseClock;
+
+    impl Write for PauseClock {
+        fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+            tokio::time::pause();
+            Ok(bytes.len())
+        }
+
+        fn flush(&mut self) -> io::Result<()> {
+            Ok(())
+        }
+    }
+
+    #[tokio::test]
+    async fn a_download_that_stalls_in_its_body_is_a_transient_failure() {
+        let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+        let daemon = Daemon::new(&format!("http://{}", listener.local_addr().unwrap()), "t", "k").unwrap();
+        let server = std::thread::spawn(move || {
+            let (mut connection, _) = listener.accept().unwrap();
+            BufReader::new(&connection).lines().map(Result::unwrap).find(String::is_empty).unwrap();
+            connection.write_all(b"HTTP/1.1 200 OK\r\ncontent-length: 2\r\n\r\nx").unwrap();
+            // It stays open until the thread is joined.
+            connection
+        });
+        let ticket = Ticket { run: RunId::generate(), stage: Stage::Plan, epoch: 1 };
+        let failure = daemon.download(ticket, "digest", &mut PauseClock).await.unwrap_err();
+        assert!(matches!(&failure, Failure::Transient(why) if why.contains("no progress")), "{failure:?}");
+        server.join().unwrap();
+    }
+}
