@@ -17,7 +17,7 @@ lint:
 doc:
     RUSTDOCFLAGS="-D warnings" cargo doc --no-deps --workspace
 
-# The book in docs/ as HTML: target/book. `cargo install mdbook --locked` brings what it needs.
+# The book in docs/ as HTML: target/book. Needs `cargo install mdbook --locked`.
 docs:
     mdbook build docs
 
@@ -25,7 +25,7 @@ docs:
 deny:
     cargo deny check bans licenses sources
 
-# Known vulnerabilities. Fetches its database from GitHub, which not every machine reaches: no part of `verify`.
+# Known vulnerabilities. Needs access to GitHub, so it is not part of `verify`.
 advisories:
     cargo deny check advisories
 
@@ -34,12 +34,12 @@ without-rego:
     cargo clippy -p policy -p signalbox --no-default-features --features signalbox/daemon --all-targets -- -D warnings
     cargo test -p policy --no-default-features --lib
 
-# The core of `sentinel`, which others may use by itself.
+# Checks `sentinel` without its optional features.
 sentinel-core:
     cargo clippy -p sentinel --no-default-features -- -D warnings
     cargo test -p sentinel-user --no-default-features
 
-# What `sentinel` offers to others, against the list in `crates/sentinel/tests/integration/snapshots`.
+# Compares the public API of `sentinel` with the list in `crates/sentinel/tests/integration/snapshots`.
 sentinel-api:
     cargo test -p sentinel --test '*' -- --ignored
 
@@ -50,8 +50,8 @@ test:
 test-as-ordinary-user *TESTS:
     .ci/as-ordinary-user {{TESTS}}
 
-# The page in a real browser. Installs chromium, its driver and axe-core, where they are missing. Pictures of all pages
-# are left in target/pictures.
+# Installs Chromium, its driver and axe-core if they are missing.
+# Tests the web UI in a browser, and saves screenshots in target/pictures.
 test-browser *TESTS:
     .ci/test-browser {{TESTS}}
 
@@ -69,11 +69,11 @@ test-cluster *TESTS:
 cluster:
     .ci/real-python local_cluster.py
 
-# Has HashiCorp's Python client and terrasnek drive a daemon, and says what failed.
+# Tests a daemon with HashiCorp's Python client and terrasnek.
 clients:
     .ci/clients
 
-# One command from nothing to a run.
+# Builds Signalbox and runs the demo without prompts.
 demo:
     cargo run --profile quick -- demo --yes
 
@@ -82,7 +82,7 @@ dist:
     .ci/dist
 
 # Overhead, latency, throughput, memory and policies, in one table measured in one run. SENTINEL_CORPUS names a corpus.
-# PARTS choose: overhead confirm throughput memory scale logs load retention policies.
+# PARTS choose: overhead confirm throughput memory scale logs load retention policies config.
 # With micromamba: `providers` compares an AWS run with terraform by hand, `vcs` times webhooks, `agents` measures agents,
 # and `cluster` compares PostgreSQL and S3 with SQLite, and times failovers.
 bench *PARTS:
@@ -92,7 +92,7 @@ bench *PARTS:
 chaos KILLS="100" SEED="":
     {{ if SEED == "" { "" } else { "SIGNALBOX_CHAOS_SEED=" + SEED } }} SIGNALBOX_CHAOS_KILLS={{KILLS}} cargo test -p signalbox --test blackbox -- chaos --nocapture
 
-# Keeps data of this release, for tests of later ones: once, when it is released.
+# Saves this release's data for upgrade tests. Run it once per release.
 keep-data:
     cargo test -p signalbox --test blackbox -- --ignored keep_the_data_of_this_release
 
@@ -100,6 +100,6 @@ keep-data:
 sentinel-corpus DIR *OPTIONS:
     cargo run --release -p sentinel-corpus -- {{DIR}} {{OPTIONS}}
 
-# Takes over changed golden files after they were read.
+# Updates the snapshot files. Review the changes afterwards.
 snapshots:
     INSTA_UPDATE=always cargo test --workspace
