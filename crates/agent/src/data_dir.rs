@@ -33,7 +33,7 @@ impl DataDir {
         Ok(Self { key: read_or_create_key(&path.join("agent.key"))?, path, _lock: lock })
     }
 
-    /// The jobs whose results the daemon has not confirmed.
+    /// The jobs that have not been cleaned up.
     pub(crate) fn tickets(&self) -> io::Result<BTreeSet<Ticket>> {
         let mut tickets = BTreeSet::new();
         for entry in fs::read_dir(self.path.join("jobs"))? {
@@ -42,9 +42,28 @@ impl DataDir {
         Ok(tickets)
     }
 
-    /// Survives a power cut.
+    /// Survives a power cut. An existing claim is unchanged.
     pub(crate) fn add(&self, ticket: Ticket) -> io::Result<()> {
-        File::create(self.file_of(ticket))?.sync_all()?;
+        File::options().create(true).append(true).open(self.file_of(ticket))?.sync_all()?;
+        files::sync_directory(&self.path.join("jobs"))
+    }
+
+    /// Records that only the job's cleanup remains. The mark is the file's length, which needs no free space.
+    pub(crate) fn mark_finished(&self, ticket: Ticket) -> io::Result<()> {
+        File::create(self.file_of(ticket))?.set_len(1)
+    }
+
+    pub(crate) fn is_finished(&self, ticket: Ticket) -> bool {
+        self.file_of(ticket).metadata().is_ok_and(|file| file.len() > 0)
+    }
+
+    /// Durably removes the run's earlier claims, which a failed cleanup leaves behind. Resuming one after a restart would
+    /// delete this job's execution, which would then start again.
+    pub(crate) fn remove_earlier(&self, ticket: Ticket) -> io::Result<()> {
+        for earlier in self.tickets()?.range(..ticket).filter(|earlier| earlier.run == ticket.run) {
+            self.remove(*earlier)?;
+        }
+        // An earlier cleanup may also have removed its claim without syncing.
         files::sync_directory(&self.path.join("jobs"))
     }
 

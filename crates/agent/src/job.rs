@@ -1,6 +1,5 @@
-//! Takes one claim to its end. Every part can be repeated, so a restarted agent simply begins again.
+//! Takes one claim to its end. A restarted agent begins again, unless only the cleanup remains.
 
-use std::collections::BTreeSet;
 use std::fs::OpenOptions;
 use std::io::Write as _;
 use std::path::PathBuf;
@@ -45,6 +44,12 @@ pub(crate) async fn run(
     ticket: Ticket,
     orders: watch::Receiver<Order>,
 ) -> Result<(), Failure> {
+    let unremovable = |error| Failure::Transient(format!("cannot remove the run's earlier claims: {error}"));
+    persist(|| async { shared.data_dir.remove_earlier(ticket).map_err(unremovable) }).await?;
+    if shared.data_dir.is_finished(ticket) {
+        clean_up(shared, ticket).await;
+        return Ok(());
+    }
     let grant = match persist(|| shared.daemon.start(ticket)).await {
         Ok(grant) => Some(grant),
         Err(Failure::Withdrawn) => None,
@@ -79,12 +84,19 @@ pub(crate) async fn run(
         Ok(ended) => job.pack(ended).await,
         Err(why) => (JobResult::Refused(why), true),
     };
+    // Before the report: the daemon stores only the first result, and also acknowledges a complete one after a restart.
+    if may_hold_state
+        && !is_complete
+        && let Err(error) = job.run_dir.keep_work()
+    {
+        tracing::error!(%error, "cannot mark the working directory as kept");
+    }
     let is_stored = match job.report(result, &mut log).await {
         Ok(()) => is_complete,
         Err(Failure::Withdrawn) => false,
         Err(failure) => return Err(failure),
     };
-    job.clean_up(may_hold_state && !is_stored).await;
+    job.finish(may_hold_state && !is_stored).await;
     Ok(())
 }
 
@@ -239,27 +251,30 @@ impl Job {
         }
     }
 
-    /// Deletes the job's files, and then its claim. With `keep_work`, the working directory and the log stay.
-    async fn clean_up(&self, keep_work: bool) {
-        let run_dir = self.run_dir.clone();
-        if keep_work {
-            tracing::error!(directory = %run_dir.work().display(), "the daemon did not store this apply's state; recover it from this directory");
-            if let Err(error) = run_dir.keep_work() {
+    /// With `keep_work`, the working directory and the log stay.
+    async fn finish(self, keep_work: bool) {
+        if keep_work || self.run_dir.is_work_kept() {
+            tracing::error!(directory = %self.run_dir.work().display(), "the daemon did not store this apply's state; recover it from this directory");
+            if let Err(error) = self.run_dir.keep_work() {
                 return tracing::error!(%error, "cannot mark the working directory as kept");
             }
         }
-        self.shared.runner.leave_place(self.ticket.run).await;
-        let (shared, ticket) = (self.shared.clone(), self.ticket);
-        let removed = tasks::spawn_blocking(move || {
-            run_dir.clean_up(&BTreeSet::new())?;
-            if !keep_work {
-                files::remove_tree(run_dir.root())?;
-            }
-            shared.data_dir.remove(ticket)
-        });
-        if let Err(error) = removed.await.map_err(std::io::Error::other).flatten() {
-            tracing::warn!(%error, "cannot delete the job's files; the next start tries again");
+        if let Err(error) = self.shared.data_dir.mark_finished(self.ticket) {
+            tracing::warn!(%error, "cannot mark the claim as finished");
         }
+        clean_up(self.shared, self.ticket).await;
+    }
+}
+
+/// Deletes the job's files except for a retained state, and then its claim.
+async fn clean_up(shared: Arc<Shared>, ticket: Ticket) {
+    shared.runner.leave_place(ticket.run).await;
+    let removed = tasks::spawn_blocking(move || {
+        shared.runner.run_dir(ticket.run).discard()?;
+        shared.data_dir.remove(ticket)
+    });
+    if let Err(error) = removed.await.map_err(std::io::Error::other).flatten() {
+        tracing::warn!(%error, "cannot delete the job's files; the next start tries again");
     }
 }
 

@@ -285,6 +285,11 @@ impl RunDir {
         place::make_claim_durable(&self.data_dir, &self.work())
     }
 
+    /// Whether [`keep_work`](Self::keep_work) has marked the working directory.
+    pub fn is_work_kept(&self) -> bool {
+        self.state_not_kept().exists()
+    }
+
     /// Whether nothing in it has come since then.
     pub fn is_older_than(&self, time: SystemTime) -> bool {
         let changed = std::fs::metadata(&self.root).and_then(|metadata| metadata.modified());
@@ -347,12 +352,12 @@ impl RunDir {
     /// When something cannot be removed.
     pub fn discard(&self) -> io::Result<()> {
         self.clean_up(&BTreeSet::new())?;
-        if self.state_not_kept().exists() { Ok(()) } else { remove(&self.root) }
+        if self.is_work_kept() { Ok(()) } else { remove(&self.root) }
     }
 
     fn leftovers(&self) -> io::Result<Vec<PathBuf>> {
         let mut keep = Stage::EXECUTED.map(|stage| self.execution(stage)).to_vec();
-        if self.state_not_kept().exists() {
+        if self.is_work_kept() {
             // An agent deletes its copy once these have arrived, even if they cannot be unpacked.
             keep.extend([self.state_not_kept(), self.moved(), self.transfers()]);
             if !self.work().is_symlink() {

@@ -181,3 +181,65 @@ async fn an_agent_keeps_the_state_of_an_apply_that_a_restored_daemon_does_not_kn
     wait_for("the directory is kept", async || (kept.is_dir() && !kept.is_symlink()).then_some(())).await;
     assert!(std::fs::read_to_string(kept.join("terraform.tfstate")).unwrap().contains("\"second\""));
 }
+
+#[tokio::test]
+async fn an_interrupted_cleanup_is_finished_without_reporting_a_lost_state() {
+    let (world, gate) = gated();
+    let agent = Agent::start(&world, "before").await;
+    let run = world.queue_as("operator", "net", auto_apply()).await;
+    gate.reached().await;
+    // Hard links preserve these files, as if the agent had been killed before deleting them.
+    let leftovers = [format!("jobs/{}.apply.1", run.id), format!("runs/{}/apply/claim.json", run.id)]
+        .map(|path| (agent.data_dir.join(&path), world.path().join(path.replace('/', "-"))));
+    for (path, link) in &leftovers {
+        std::fs::hard_link(path, link).unwrap();
+    }
+    gate.open();
+    world.reaches(&run, "Applied").await;
+    agent.is_clean().await;
+    drop(agent);
+    for (path, link) in &leftovers {
+        std::fs::create_dir_all(path.parent().unwrap()).unwrap();
+        std::fs::rename(link, path).unwrap();
+    }
+    let agent = Agent::start(&world, "after").await;
+    agent.has_no_claims().await;
+    assert!(!agent.log().contains("did not store"));
+    agent.is_clean().await;
+}
+
+#[tokio::test]
+async fn a_state_that_was_marked_as_retained_before_a_restart_is_not_deleted() {
+    let (world, gate) = gated();
+    let agent = Agent::start(&world, "before").await;
+    let run = world.queue_as("operator", "net", auto_apply()).await;
+    gate.reached().await;
+    let run_dir = agent.data_dir.join("runs").join(&run.id);
+    drop(agent);
+    std::fs::write(run_dir.join("state-not-kept"), "").unwrap();
+    gate.open();
+    let agent = Agent::start(&world, "after").await;
+    agent.has_no_claims().await;
+    assert!(std::fs::read_to_string(run_dir.join("work/terraform.tfstate")).unwrap().contains("\"second\""));
+}
+
+#[tokio::test]
+async fn the_failed_cleanup_of_a_plan_is_not_repeated_during_its_apply() {
+    let (world, gate) = gated();
+    let agent = Agent::start(&world, "before").await;
+    let run = world.queue("net").await;
+    world.reaches(&run, "Needs Confirmation").await;
+    agent.is_clean().await;
+    // A failed cleanup leaves its claim behind.
+    let claim = agent.data_dir.join(format!("jobs/{}.plan.1", run.id));
+    std::fs::write(&claim, "").unwrap();
+    world.confirm(&run).await;
+    gate.reached().await;
+    drop(agent);
+    let agent = Agent::start(&world, "after").await;
+    wait_for("the plan's claim is removed", async || (!claim.exists()).then_some(())).await;
+    gate.open();
+    world.reaches(&run, "Applied").await;
+    assert_eq!((gate.arrivals(), world.resources("net").await), (1, BOTH.map(str::to_owned).into()));
+    agent.is_clean().await;
+}

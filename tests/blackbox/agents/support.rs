@@ -141,6 +141,11 @@ impl Agent {
         wait_for("the agent exits", async || self.child.try_wait().unwrap()).await
     }
 
+    pub async fn has_no_claims(&self) {
+        let claims = || std::fs::read_dir(self.data_dir.join("jobs")).unwrap().count();
+        wait_for("the agent has no claims", async || (claims() == 0).then_some(())).await;
+    }
+
     /// Waits until it has no job, and nothing of any run.
     pub async fn is_clean(&self) {
         let is_empty =
