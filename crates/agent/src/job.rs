@@ -2,11 +2,9 @@
 
 use std::fs::OpenOptions;
 use std::io::Write as _;
-use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
-use executor::{Executor as _, Observation};
 use lifecycle::{Stage, StageError};
 use runner::protocol::{Grant, Order, Receipt, Report, Ticket};
 use runner::run_files::{blocking, open_own};
@@ -16,23 +14,18 @@ use tokio::sync::watch;
 use tokio::time::{Instant, sleep};
 
 use crate::daemon::{Failure, pause_after, persist};
+use crate::execution::execute;
 use crate::log_sender::LogSender;
-use crate::owner::{ForJob, Shared};
+use crate::owner::Shared;
 
 const LOG_INTERVAL: Duration = Duration::from_millis(200);
 /// How long transient errors of this machine are retried.
 const PATIENCE: Duration = Duration::from_secs(600);
-/// How long a killed execution may take to end before its executor is killed too.
-const KILL_PATIENCE: Duration = Duration::from_secs(10);
-/// For an apply whose grant is no longer available.
-const DEFAULT_CANCEL_GRACE: Duration = Duration::from_secs(300);
 
 struct Job {
     shared: Arc<Shared>,
     ticket: Ticket,
     run_dir: RunDir,
-    /// Of the execution.
-    directory: PathBuf,
     /// `None` if the daemon does not let the job start. It may have started before the agent restarted.
     grant: Option<Grant>,
 }
@@ -61,7 +54,7 @@ pub(crate) async fn run(
         Secrets::new(texts.collect(), grant.run_variables.clone(), run_dir.clone())
     });
     let mut log = LogSender::new(ticket, run_dir.log(ticket.stage), secrets);
-    let job = Job { directory: run_dir.execution(ticket.stage), shared, ticket, run_dir, grant };
+    let job = Job { shared, ticket, run_dir, grant };
     let send_log = async {
         loop {
             sleep(LOG_INTERVAL).await;
@@ -71,7 +64,7 @@ pub(crate) async fn run(
         }
     };
     let ended = tokio::select! {
-        ended = job.execute(orders) => ended,
+        ended = execute(&job.shared, ticket, job.grant.as_ref(), orders) => ended,
         never = send_log => never,
     };
     if job.shared.eviction_grace.get().is_some()
@@ -101,91 +94,6 @@ pub(crate) async fn run(
 }
 
 impl Job {
-    /// Returns when nothing of the execution is alive. The error says why it never started.
-    async fn execute(&self, mut orders: watch::Receiver<Order>) -> Result<Ended, String> {
-        let (mut failures, mut failing_since) = (0, None);
-        loop {
-            let error = match self.turn(&mut orders).await {
-                Ok(Some(ended)) => return Ok(ended),
-                Ok(None) => {
-                    (failures, failing_since) = (0, None);
-                    continue;
-                }
-                Err(error) => error,
-            };
-            let is_overdue = failing_since.get_or_insert_with(Instant::now).elapsed() >= PATIENCE;
-            if is_overdue || matches!(error, StageError::Impossible(_)) {
-                // only a revoked execution certainly never ran
-                match self.shared.executor.revoke(&self.directory).await {
-                    Ok(true) => return Err(error.to_string()),
-                    Err(_) if self.ticket.stage == Stage::Plan || is_overdue => {
-                        return Ok(Ended::Unknown(error.to_string()));
-                    }
-                    Ok(false) if is_overdue => return Ok(Ended::Unknown(error.to_string())),
-                    _ => {}
-                }
-            }
-            tracing::warn!(%error, "cannot continue the job; retrying");
-            sleep(pause_after(failures)).await;
-            failures += 1;
-        }
-    }
-
-    async fn turn(&self, orders: &mut watch::Receiver<Order>) -> Result<Option<Ended>, StageError> {
-        let (executor, directory) = (&self.shared.executor, &self.directory);
-        let order = match (&self.grant, self.ticket.stage) {
-            (None, Stage::Plan) => Order::Kill,
-            _ => *orders.borrow_and_update(),
-        };
-        let ended = match (executor.attach(directory).await.map_err(failed)?, &self.grant) {
-            (Observation::NotStarted, Some(grant)) if order == Order::Run => {
-                let owner = ForJob { shared: &self.shared, ticket: self.ticket };
-                let spec = tokio::select! {
-                    spec = self.shared.runner.prepare(&grant.spec, &owner) => spec?,
-                    Ok(()) = orders.changed() => return Ok(None),
-                };
-                executor.launch(directory, &spec).await.map_err(failed)?;
-                tracing::info!("started");
-                return Ok(None);
-            }
-            (Observation::NotStarted, _) => {
-                return executor.revoke(directory).await.map(|_| None).map_err(failed);
-            }
-            (Observation::Running(_), _) => {
-                return self.steer(order, orders).await.map(|()| None).map_err(failed);
-            }
-            (Observation::Finished(result), _) => Ended::Finished(result),
-            (Observation::Lost(lost), _) => Ended::Lost(lost),
-        };
-        executor.settle(directory).await.map_err(failed)?;
-        Ok(Some(ended))
-    }
-
-    /// Delivers the order, and waits for the end of the execution or for another order.
-    async fn steer(&self, order: Order, orders: &mut watch::Receiver<Order>) -> Result<(), executor::Error> {
-        let (executor, directory) = (&self.shared.executor, &self.directory);
-        match order {
-            Order::Run => {}
-            Order::Interrupt => {
-                let grace =
-                    self.grant.as_ref().map_or(DEFAULT_CANCEL_GRACE, |grant| grant.spec.limits.cancel_grace);
-                let grace = self.shared.eviction_grace.get().map_or(grace, |limit| grace.min(*limit));
-                executor.interrupt(directory, grace).await?;
-            }
-            Order::Kill => {
-                let killed = async { executor.kill(directory).await.and(executor.wait(directory).await) };
-                return match tokio::time::timeout(KILL_PATIENCE, killed).await {
-                    Ok(Ok(_)) => Ok(()),
-                    _ => executor.destroy(directory).await,
-                };
-            }
-        }
-        tokio::select! {
-            over = executor.wait(directory) => over.map(drop),
-            Ok(()) = orders.changed() => Ok(()),
-        }
-    }
-
     /// The result, and whether it includes everything that the execution left.
     async fn pack(&self, ended: Ended) -> (JobResult, bool) {
         let (stage, since) = (self.ticket.stage, Instant::now());
@@ -275,13 +183,5 @@ async fn clean_up(shared: Arc<Shared>, ticket: Ticket) {
     });
     if let Err(error) = removed.await.map_err(std::io::Error::other).flatten() {
         tracing::warn!(%error, "cannot delete the job's files; the next start tries again");
-    }
-}
-
-fn failed(error: executor::Error) -> StageError {
-    if error.can_pass() {
-        StageError::NotNow(error.to_string())
-    } else {
-        StageError::Impossible(error.to_string())
     }
 }

@@ -6,6 +6,7 @@
 mod daemon;
 mod data_dir;
 mod error;
+mod execution;
 mod job;
 mod log_sender;
 mod owner;

@@ -2,10 +2,10 @@
 
 use std::io;
 use std::path::{Path, PathBuf};
-use std::sync::OnceLock;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
-use executor::LocalExecutor;
+use executor::Executor;
 use lifecycle::StageError;
 use lifecycle::id::RunId;
 use runner::protocol::Ticket;
@@ -21,7 +21,7 @@ pub(crate) struct Shared {
     pub(crate) daemon: Daemon,
     pub(crate) data_dir: DataDir,
     pub(crate) runner: Runner,
-    pub(crate) executor: LocalExecutor,
+    pub(crate) executor: Arc<dyn Executor>,
     pub(crate) token: String,
     /// Set when a single-job agent is told to stop: how long the execution has to end.
     pub(crate) eviction_grace: OnceLock<Duration>,

@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
-use executor::{Executor as _, LocalExecutor};
+use executor::LocalExecutor;
 use lifecycle::job::Availability;
 use runner::protocol::{News, Order, Poll, Ticket};
 use runner::{HostEnvironment, MachineSettings, Runner};
@@ -133,7 +133,7 @@ pub(crate) fn open(options: Options) -> Result<(Shared, Poll, BTreeSet<Ticket>),
     let shared = Shared {
         daemon: Daemon::new(&address, &token, &data_dir.key)?,
         runner: Runner::new(data_dir.path.clone(), program, host, machine),
-        executor: LocalExecutor::default(),
+        executor: Arc::new(LocalExecutor::default()),
         data_dir,
         token,
         eviction_grace: OnceLock::new(),

@@ -15,7 +15,7 @@ use crate::directory::{Directory, read_versioned, replace};
 use crate::error::Error;
 use crate::handshake::Handshake;
 use crate::observation::{BoxFuture, Delivery, Executor, Launched, Observation};
-use crate::observe::{Seen, observe};
+use crate::observe::{Seen, is_locked, observe};
 use crate::procfs::Identity;
 use crate::record::Claim;
 use crate::revoke::revoke;
@@ -185,6 +185,13 @@ impl Executor for LocalExecutor {
                 Seen::Running(running, _) => Observation::Running(running),
                 Seen::AtRest(observation) => observation,
             })
+        })
+    }
+
+    fn is_alive<'a>(&'a self, directory: &'a Path) -> BoxFuture<'a, Result<bool, Error>> {
+        Box::pin(async move {
+            let directory = Directory::new(directory)?;
+            blocking(move || is_locked(&directory)).await
         })
     }
 

@@ -82,6 +82,9 @@ pub trait Executor: Send + Sync {
     /// Says what is behind `directory` now. If that is [`Observation::Lost`], what was left running has been killed.
     fn attach<'a>(&'a self, directory: &'a Path) -> BoxFuture<'a, Result<Observation, Error>>;
 
+    /// Whether an executor holds `directory`. It reads no record, so it also works when [`attach`](Self::attach) fails.
+    fn is_alive<'a>(&'a self, directory: &'a Path) -> BoxFuture<'a, Result<bool, Error>>;
+
     /// Asks for a graceful end: no further step starts, the running step's process gets one SIGINT (ever, however
     /// often this is called), and after `grace` everything is killed. A repeated call may shorten the grace period,
     /// and never prolongs it.

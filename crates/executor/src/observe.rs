@@ -1,6 +1,6 @@
 //! Looks at an execution directory from outside. Blocking; decides nothing that it has not proven.
 
-use std::fs::{self, File};
+use std::fs;
 use std::io;
 use std::time::Duration;
 
@@ -85,9 +85,9 @@ fn running(directory: &Directory, claim: &Claim) -> Running {
     }
 }
 
-fn is_locked(directory: &Directory) -> Result<bool, Error> {
+pub(crate) fn is_locked(directory: &Directory) -> Result<bool, Error> {
     let path = directory.lock();
-    let lock = match File::open(&path) {
+    let lock = match files::open(&path).and_then(files::Found::file) {
         Ok(lock) => lock,
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(false),
         Err(error) => return Err(Error::io("open", path)(error)),

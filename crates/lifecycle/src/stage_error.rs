@@ -20,6 +20,11 @@ impl StageError {
         if files::can_pass(error) { Self::NotNow(words) } else { Self::Impossible(words) }
     }
 
+    /// Whether repeating the attempt may help.
+    pub const fn is_transient(&self) -> bool {
+        matches!(self, Self::NotNow(_))
+    }
+
     /// A task on another thread that did not finish.
     pub fn broken_off(error: &impl Display) -> Self {
         Self::NotNow(error.to_string())

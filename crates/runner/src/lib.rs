@@ -31,6 +31,7 @@ mod secrets;
 mod stage_settings;
 mod state_files;
 pub mod steps;
+pub mod supervisor;
 mod terraform;
 pub mod transfer;
 pub mod variables;

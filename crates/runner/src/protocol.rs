@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use lifecycle::id::RunId;
 use lifecycle::job::Availability;
-use lifecycle::{RunVariable, Stage};
+use lifecycle::{Execution, RunVariable, Stage};
 use serde::{Deserialize, Serialize};
 
 use crate::job::JobSpec;
@@ -70,6 +70,16 @@ pub enum Order {
     Interrupt,
     /// Kill its processes.
     Kill,
+}
+
+impl From<Order> for Execution {
+    fn from(order: Order) -> Self {
+        match order {
+            Order::Run => Self::Running,
+            Order::Interrupt => Self::Canceling,
+            Order::Kill => Self::ForceCanceling,
+        }
+    }
 }
 
 /// Registers an agent, renews its leases, and asks for work.

@@ -8,18 +8,19 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-use executor::{Delivery, Observation, Running};
 use lifecycle::id::RunId;
 use lifecycle::{Due, Event, Execution, Stage, TaskStage, WorkspaceRights, due};
 use runner::Ended;
+use runner::supervisor::{Request, RetryState, Supervisor, Turn};
 use store::{RecordError, Run, RunUpdate};
 use tokio::sync::Notify;
 use tokio::time::{Instant, sleep};
 
 use crate::agents::turn::{self, Progress};
 use crate::context::Context;
+use crate::drive::error::DriverError;
+use crate::drive::local_stage::{LocalStage, run_changed};
 use crate::drive::slot_loan::SlotLoan;
-use crate::drive::trouble::{Past, Trouble, Verdict, pause_after, verdict};
 use crate::logs::log;
 use crate::stage::{self, Conclusion, Job};
 use crate::{fault, run_tasks};
@@ -47,10 +48,9 @@ pub(crate) struct Driver {
     mode: Mode,
     /// Somebody asks to look again.
     wake: Arc<Notify>,
-    /// What the run's execution was wished for when it was looked at last.
-    wish: Option<Execution>,
-    /// Since when an execution that runs on is told to end at once.
-    killed_at: Option<Instant>,
+    /// The action that the last turn requested of the execution.
+    requested: Execution,
+    supervisor: Supervisor,
     loan: SlotLoan,
 }
 
@@ -67,54 +67,46 @@ enum Next {
 /// The least time between two turns of which the first failed.
 const LEAST_PAUSE: Duration = Duration::from_millis(250);
 
-/// How long an executor may leave a kill without an answer.
-const ANSWER_PATIENCE: Duration = Duration::from_secs(10);
-
-/// How long an execution may take to end that was told to end at once: the kernel has to take its processes apart.
-const KILL_PATIENCE: Duration = Duration::from_secs(30);
-
-/// How long an executor may take to end after its result is there: a disk that is full keeps it for two minutes.
-const SETTLE_PATIENCE: Duration = Duration::from_secs(180);
-
 /// How often the answers of other systems are looked for.
 const TASKS_PAUSE: Duration = Duration::from_secs(1);
 
-/// How long an executor is given that is about to claim its execution.
-const CLAIM_PAUSE: Duration = Duration::from_millis(50);
-
 impl Driver {
     pub(crate) fn new(context: Arc<Context>, run: RunId, mode: Mode, wake: Arc<Notify>) -> Self {
-        Self { context, run, mode, wake, wish: None, killed_at: None, loan: SlotLoan::default() }
+        let supervisor = Supervisor::new(context.executor.clone());
+        Self {
+            context,
+            run,
+            mode,
+            wake,
+            requested: Execution::Running,
+            supervisor,
+            loan: SlotLoan::default(),
+        }
     }
 
     /// Drives the run until it is over and cleaned up after.
     #[tracing::instrument(name = "run", parent = None, skip_all, fields(run = %self.run))]
     pub(crate) async fn drive(mut self) {
-        let mut past = Past::default();
+        let mut retries = RetryState::default();
         loop {
             match Box::pin(self.turn()).await {
                 Ok(Next::Again) => {}
                 Ok(Next::Wait) => {
-                    past = Past::default();
+                    retries = RetryState::default();
                     self.wake.notified().await;
                 }
                 Ok(Next::Over) => return,
-                Err(trouble) => {
-                    let forced = self.wish == Some(Execution::ForceCanceling);
-                    let (failures, lasts) = past.failed(Instant::now().into_std());
-                    let pause = match verdict(&trouble, failures, lasts, forced) {
-                        Verdict::GiveUp if self.mode == Mode::Ordinary => {
-                            tracing::error!(error = %trouble, "the run can't continue, and is being ended");
-                            self.mode = Mode::LastResort { reason: trouble.to_string() };
-                            past = Past::default();
-                            continue;
-                        }
-                        // a full disk, a busy database: the run waits until it is better, and its terraform runs on
-                        Verdict::Again(pause) => pause,
-                        // there is no end without a record of it
-                        Verdict::GiveUp => pause_after(failures),
-                    };
-                    tracing::error!(error = %trouble, ?pause, "can't continue the run; trying again");
+                Err(error) => {
+                    let retry = retries.failed(Instant::now(), error.is_transient(), self.requested);
+                    if retry.give_up && self.mode == Mode::Ordinary {
+                        tracing::error!(%error, "the run can't continue, and is being ended");
+                        self.mode = Mode::LastResort { reason: error.to_string() };
+                        retries = RetryState::default();
+                        continue;
+                    }
+                    // Even after giving up, because the run's end has to be recorded.
+                    let pause = retry.pause;
+                    tracing::error!(%error, ?pause, "can't continue the run; trying again");
                     // whoever wakes it may have caused the failure, and must not make it spin
                     sleep(LEAST_PAUSE).await;
                     tokio::select! {
@@ -126,7 +118,7 @@ impl Driver {
         }
     }
 
-    async fn turn(&mut self) -> Result<Next, Trouble> {
+    async fn turn(&mut self) -> Result<Next, DriverError> {
         fault::point(&self.context.data_dir, "run-actor");
         self.context.refresh_stale_directory().await?;
         let run = self.context.store.run(self.run).await?;
@@ -148,7 +140,7 @@ impl Driver {
                 let applied = self.record(&run, Event::AutoApply, None, RunUpdate::default()).await;
                 match applied {
                     // who queued it has lost the right since a moment ago: a person decides
-                    Err(Trouble::Record(RecordError::Illegal(_))) => Ok(Next::Again),
+                    Err(DriverError::Record(RecordError::Illegal(_))) => Ok(Next::Again),
                     applied => applied,
                 }
             }
@@ -169,7 +161,7 @@ impl Driver {
 
     /// Asks other systems what is to be asked now, and goes on when all of them have answered.
     #[tracing::instrument(name = "tasks", skip_all, fields(stage = stage.as_str()))]
-    async fn ask_others(&self, run: &Run, stage: TaskStage) -> Result<Next, Trouble> {
+    async fn ask_others(&self, run: &Run, stage: TaskStage) -> Result<Next, DriverError> {
         let answer = match &self.mode {
             Mode::Ordinary => {
                 match self.unless_changed(run, run_tasks::turn(&self.context, run, stage)).await? {
@@ -202,124 +194,32 @@ impl Driver {
 
     /// Sees that the stage's execution is as the run's state wants it, and concludes it when it is over.
     #[tracing::instrument(name = "stage", skip_all, fields(%stage))]
-    async fn execute(&mut self, run: &Run, stage: Stage, wish: Execution) -> Result<Next, Trouble> {
+    async fn execute(&mut self, run: &Run, stage: Stage, wish: Execution) -> Result<Next, DriverError> {
         let job = Job::of(run, stage);
         let run_dir = RunDir::new(&self.context.data_dir, run.id);
         let directory = job.directory(&run_dir);
         let last_resort = self.mode != Mode::Ordinary;
-        let wish = if last_resort && stage != Stage::Apply { Execution::ForceCanceling } else { wish };
-        self.wish = Some(wish);
+        let grace = self.context.config().server.cancel_grace;
+        let request = Request { stage, action: wish, grace, has_given_up: last_resort };
+        self.requested = request.effective_action();
         // a damaged record may have lost its facts
         if matches!(job, Job::Stage(Stage::Plan | Stage::Apply))
             && (run.facts.on_agent
                 || last_resort && self.context.store.job(run.id, stage).await.is_ok_and(|job| job.is_some()))
         {
-            return self.delegate(run, stage, wish).await;
+            return self.delegate(run, stage, self.requested).await;
         }
-        let ended = match self.context.executor.attach(&directory).await {
-            Ok(Observation::NotStarted) if wish == Execution::Running && !last_resort => {
-                // it is woken when it has one
-                let has = |pool| self.context.slots.borrow().has(run.id, pool);
-                return if job.needs(run).is_none_or(has) {
-                    self.launch(run, job, &directory).await
-                } else {
-                    Ok(Next::Wait)
-                };
-            }
-            // a launch whose caller died may still be under way: from here on it can't start anything
-            Ok(Observation::NotStarted) => match self.revoke(&directory).await {
-                Ok(_) => return Ok(Next::Again),
-                Err(error) if last_resort => Ended::Unknown(error.to_string()),
-                Err(error) => return Err(error.into()),
-            },
-            Ok(Observation::Running(running)) => {
-                if job == Job::Stage(Stage::Plan) {
-                    let downloading = running.step.as_deref().is_some_and(runner::steps::is_download);
-                    self.loan.update(&self.context.slots, run.id, &run_dir.slot_lock(), downloading);
-                }
-                self.steer(&directory, &running, wish).await?;
-                return Ok(Next::Again);
-            }
-            Ok(Observation::Finished(result)) => Ended::Finished(result),
-            Ok(Observation::Lost(lost)) => Ended::Lost(lost),
-            Err(error) if last_resort => {
-                if wish == Execution::ForceCanceling {
-                    let destroyed = self.context.executor.destroy(&directory).await;
-                    let _ =
-                        destroyed.inspect_err(|error| tracing::error!(%error, "can't kill the execution"));
-                }
-                Ended::Unknown(error.to_string())
-            }
-            Err(error) => return Err(error.into()),
-        };
-        self.killed_at = None;
-        self.conclude(run, stage, job, Some(&directory), &ended).await
-    }
-
-    /// Tells a running execution what is wanted of it, and waits until there is something new. One that does not end
-    /// although it must is ended without its help.
-    async fn steer(
-        &mut self,
-        directory: &Path,
-        running: &Running,
-        wish: Execution,
-    ) -> Result<(), executor::Error> {
-        let executor = self.context.executor.clone();
-        let forced = wish == Execution::ForceCanceling;
-        if !forced {
-            self.killed_at = None;
-        }
-        let killed_at = *self.killed_at.get_or_insert_with(Instant::now);
-        match self.deliver(directory, running, wish).await {
-            Ok(Delivery::Accepted) => {}
-            Ok(Delivery::NotRunning) => return Ok(()),
-            Err(error) if forced && killed_at.elapsed() >= ANSWER_PATIENCE => {
-                tracing::warn!(%error, "the executor did not accept the kill request, and is being killed");
-                return executor.destroy(directory).await;
-            }
-            Err(error) => return Err(error),
-        }
-        let give_up_at = forced.then(|| killed_at + KILL_PATIENCE);
-        let gives_up = async {
-            match give_up_at {
-                Some(at) => tokio::time::sleep_until(at).await,
-                None => std::future::pending().await,
-            }
-        };
-        tokio::select! {
-            biased;
-            over = executor.wait(directory) => drop(over?),
-            () = self.wake.notified() => {}
-            () = gives_up => {
-                tracing::warn!("the executor did not exit after the kill request, and is being killed");
-                executor.destroy(directory).await?;
-            }
-        }
-        Ok(())
-    }
-
-    async fn launch(&self, run: &Run, job: Job, directory: &Path) -> Result<Next, Trouble> {
-        let workspace = self.context.store.workspace(run.workspace).await?;
-        match stage::prepare(&self.context, run, &workspace, job).await {
-            Ok(spec) => {
-                fault::point(&self.context.data_dir, "run-actor-launch");
-                let launch = self.context.executor.launch(directory, &spec);
-                // a launch may take long, and a cancel does not wait for it
-                if self.unless_changed(run, launch).await?.transpose()?.is_some() {
-                    tracing::info!("launched");
-                }
-                Ok(Next::Again)
-            }
-            Err(StageError::Impossible(why)) => {
-                // a launch whose caller died may still be under way
-                if self.revoke(directory).await? { self.refuse(run, why).await } else { Ok(Next::Again) }
-            }
-            Err(error @ StageError::NotNow(_)) => Err(error.into()),
+        let mut caller =
+            LocalStage { context: &self.context, run, job, wake: &self.wake, loan: &mut self.loan };
+        match self.supervisor.turn(&directory, request, &mut caller).await? {
+            Turn::Again => Ok(Next::Again),
+            Turn::Refused(why) => self.refuse(run, why).await,
+            Turn::Ended(ended) => self.conclude(run, stage, job, Some((&directory, request)), &ended).await,
         }
     }
 
     /// Ends a stage that cannot be executed.
-    async fn refuse(&self, run: &Run, why: String) -> Result<Next, Trouble> {
+    async fn refuse(&self, run: &Run, why: String) -> Result<Next, DriverError> {
         let stage = run.state.stage();
         let so_far = log::keep(&self.context, run, stage).await.unwrap_or_default();
         let log = log::with_error(&self.context, stage, so_far, &why).await;
@@ -328,7 +228,7 @@ impl Driver {
     }
 
     /// Has an agent execute the stage, and concludes it when it is over.
-    async fn delegate(&self, run: &Run, stage: Stage, wish: Execution) -> Result<Next, Trouble> {
+    async fn delegate(&self, run: &Run, stage: Stage, wish: Execution) -> Result<Next, DriverError> {
         match turn::turn(&self.context, run, stage, wish, self.mode == Mode::Ordinary).await? {
             Progress::Changed => Ok(Next::Again),
             Progress::Waiting => Ok(Next::Wait),
@@ -341,15 +241,15 @@ impl Driver {
         }
     }
 
-    /// `directory`: of the execution, if it is on this machine.
+    /// `local`: the execution's directory and request, if it is on this machine.
     async fn conclude(
         &self,
         run: &Run,
         stage: Stage,
         job: Job,
-        directory: Option<&Path>,
+        local: Option<(&Path, Request)>,
         ended: &Ended,
-    ) -> Result<Next, Trouble> {
+    ) -> Result<Next, DriverError> {
         let context = &self.context;
         fault::point(&context.data_dir, "run-actor-conclude");
         let conclude = async {
@@ -362,7 +262,10 @@ impl Driver {
             }
         };
         // side by side, since all wait for the disk; when the end is recorded, no process of the execution is alive
-        let settle = self.unless_changed(run, self.settle(directory));
+        let settle = self.unless_changed(run, async {
+            let Some((directory, request)) = local else { return Ok(()) };
+            self.supervisor.wait_for_exit(directory, request).await
+        });
         let keep_log = async {
             match job {
                 // it goes on in the plan, unless there is none
@@ -374,8 +277,7 @@ impl Driver {
         match settled? {
             // somebody may not want to wait any longer
             None => return Ok(Next::Again),
-            Some(Err(trouble)) if self.mode == Mode::Ordinary => return Err(trouble),
-            Some(_) => {}
+            Some(exited) => exited?,
         }
         // a stage that could have written state is over only when that is kept
         let Conclusion { event, why, update } = conclusion?;
@@ -408,23 +310,6 @@ impl Driver {
         self.record(run, event, why, RunUpdate { log, ..update }).await
     }
 
-    /// Waits until the executor of an execution that is over is gone. It has nothing to do any more but to have its result
-    /// made durable.
-    async fn settle(&self, directory: Option<&Path>) -> Result<(), Trouble> {
-        let Some(directory) = directory else { return Ok(()) };
-        let executor = &self.context.executor;
-        let forced = self.wish == Some(Execution::ForceCanceling);
-        let patience = if forced { KILL_PATIENCE } else { SETTLE_PATIENCE };
-        match tokio::time::timeout(patience, executor.settle(directory)).await {
-            Ok(settled) => Ok(settled?),
-            Err(_) if forced => Ok(executor.destroy(directory).await?),
-            Err(_) => {
-                Err(StageError::NotNow("its result exists, but its executor has not exited".to_owned())
-                    .into())
-            }
-        }
-    }
-
     /// Records an event that happened by itself. A run that has moved meanwhile is simply looked at again.
     async fn record(
         &self,
@@ -432,7 +317,7 @@ impl Driver {
         event: Event,
         why: Option<String>,
         update: RunUpdate,
-    ) -> Result<Next, Trouble> {
+    ) -> Result<Next, DriverError> {
         let by = store::Actor::System;
         let recorded = match self.mode {
             Mode::Ordinary => self.context.record(run, event, by, why, update).await,
@@ -448,49 +333,15 @@ impl Driver {
         }
     }
 
-    /// Tells a running execution what is wanted of it. Telling it again changes nothing.
-    async fn deliver(
-        &self,
-        directory: &Path,
-        running: &Running,
-        wish: Execution,
-    ) -> Result<Delivery, executor::Error> {
-        let executor = &self.context.executor;
-        match wish {
-            Execution::Running => Ok(Delivery::Accepted),
-            Execution::Canceling if running.interrupted => Ok(Delivery::Accepted),
-            Execution::Canceling => {
-                executor.interrupt(directory, self.context.config().server.cancel_grace).await
-            }
-            Execution::ForceCanceling => executor.kill(directory).await,
-        }
-    }
-
-    /// Sees that an execution which was not started can't be any more; false: it was, or is about to be.
-    async fn revoke(&self, directory: &Path) -> Result<bool, executor::Error> {
-        let revoked = self.context.executor.revoke(directory).await?;
-        if !revoked {
-            sleep(CLAIM_PAUSE).await;
-        }
-        Ok(revoked)
-    }
-
     /// Does the work, unless the run's record changes before it is done: then it is dropped.
     async fn unless_changed<T>(
         &self,
         run: &Run,
         work: impl Future<Output = T>,
     ) -> Result<Option<T>, store::Error> {
-        tokio::pin!(work);
-        loop {
-            tokio::select! {
-                done = &mut work => return Ok(Some(done)),
-                () = self.wake.notified() => {
-                    if self.context.store.run(run.id).await?.version != run.version {
-                        return Ok(None);
-                    }
-                }
-            }
+        tokio::select! {
+            done = work => Ok(Some(done)),
+            changed = run_changed(&self.context, &self.wake, run) => changed.map(|()| None),
         }
     }
 }

@@ -21,7 +21,7 @@ use store::{
 };
 
 use crate::context::Context;
-use crate::drive::trouble::Trouble;
+use crate::drive::error::DriverError;
 use crate::new_token::new_token;
 use lifecycle::StageError;
 use look::{Due, TRIES};
@@ -54,7 +54,7 @@ pub(crate) async fn stages(context: &Context, workspace: &Workspace) -> Result<T
 }
 
 /// Settles whom a new run asks at its stages, so that clients know from the start.
-pub(crate) async fn settle(context: &Context, run: &Run, workspace: &Workspace) -> Result<(), Trouble> {
+pub(crate) async fn settle(context: &Context, run: &Run, workspace: &Workspace) -> Result<(), DriverError> {
     for stage in TaskStage::ALL.into_iter().filter(|stage| run.facts.tasks.has(*stage)) {
         settle_stage(context, run, workspace, stage).await?;
     }
@@ -67,7 +67,7 @@ async fn settle_stage(
     run: &Run,
     workspace: &Workspace,
     stage: TaskStage,
-) -> Result<(), Trouble> {
+) -> Result<(), DriverError> {
     let name = stage.as_str().to_owned();
     let filter = ObjectFilter { names: Some(vec![name.clone()]), ..ObjectFilter::within(run.id) };
     if !context.store.all_matching::<AskedStage>(&filter).await?.is_empty() {
@@ -134,7 +134,7 @@ pub(crate) async fn turn(
     context: &Context,
     run: &Run,
     stage: TaskStage,
-) -> Result<Option<Result<(), String>>, Trouble> {
+) -> Result<Option<Result<(), String>>, DriverError> {
     let workspace = context.store.workspace(run.workspace).await?;
     settle_stage(context, run, &workspace, stage).await?;
     let results = results(context, run, stage).await?;

@@ -40,6 +40,10 @@ impl Endless {
 }
 
 impl Executor for Endless {
+    fn is_alive<'a>(&'a self, _: &'a Path) -> BoxFuture<'a, Result<bool, executor::Error>> {
+        Box::pin(async { Ok(true) })
+    }
+
     fn launch<'a>(&'a self, directory: &'a Path, _: &'a Spec) -> BoxFuture<'a, Result<Launched, Error>> {
         let fresh = self.0.send_if_modified(|all| all.insert(directory.to_owned()));
         Box::pin(async move { Ok(if fresh { Launched::Now } else { Launched::Before }) })

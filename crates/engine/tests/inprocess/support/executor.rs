@@ -383,6 +383,10 @@ impl Executor for Scripted {
         })
     }
 
+    fn is_alive<'a>(&'a self, directory: &'a Path) -> BoxFuture<'a, Result<bool, Error>> {
+        Box::pin(async move { Ok(self.inner().execution(directory).is_running()) })
+    }
+
     fn interrupt<'a>(
         &'a self,
         directory: &'a Path,

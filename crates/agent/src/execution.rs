@@ -1,0 +1,95 @@
+//! Connects the supervisor to an agent's job.
+
+use std::time::Duration;
+
+use executor::{Running, Spec};
+use lifecycle::{Stage, StageError};
+use runner::Ended;
+use runner::protocol::{Grant, Order, Ticket};
+use runner::supervisor::{Caller, Request, RetryState, Supervisor, Turn};
+use tokio::sync::watch;
+use tokio::time::{Instant, timeout};
+
+use crate::owner::{ForJob, Shared};
+
+/// For an apply whose grant is no longer available.
+const DEFAULT_CANCEL_GRACE: Duration = Duration::from_secs(300);
+
+struct AgentStage<'a> {
+    shared: &'a Shared,
+    ticket: Ticket,
+    grant: Option<&'a Grant>,
+    orders: watch::Receiver<Order>,
+}
+
+/// Returns when nothing of the execution is alive. The error says why it never started.
+///
+/// `grant` is `None` if the daemon has withdrawn the job, which may have started before the agent restarted.
+pub(crate) async fn execute(
+    shared: &Shared,
+    ticket: Ticket,
+    grant: Option<&Grant>,
+    orders: watch::Receiver<Order>,
+) -> Result<Ended, String> {
+    let directory = shared.runner.run_dir(ticket.run).execution(ticket.stage);
+    let mut stage = AgentStage { shared, ticket, grant, orders };
+    let (mut supervisor, mut retries) = (Supervisor::new(shared.executor.clone()), RetryState::default());
+    let mut gave_up: Option<String> = None;
+    loop {
+        let request = stage.request(gave_up.is_some());
+        let error = match supervisor.turn(&directory, request, &mut stage).await {
+            Ok(Turn::Again) => continue,
+            Ok(Turn::Refused(why)) => return Err(why),
+            Ok(Turn::Ended(ended)) => tokio::select! {
+                exited = supervisor.wait_for_exit(&directory, request) => match exited {
+                    Ok(()) => return gave_up.filter(|_| ended.never_ran()).map_or(Ok(ended), Err),
+                    Err(error) => error,
+                },
+                () = stage.request_changed() => continue,
+            },
+            Err(error) => error,
+        };
+        let retry = retries.failed(Instant::now(), error.is_transient(), request.effective_action());
+        tracing::warn!(%error, "cannot continue the job; retrying");
+        if retry.give_up {
+            gave_up.get_or_insert_with(|| error.to_string());
+        }
+        let _ = timeout(retry.pause, stage.woken()).await;
+    }
+}
+
+impl AgentStage<'_> {
+    fn request(&mut self, has_given_up: bool) -> Request {
+        let order = *self.orders.borrow_and_update();
+        let order =
+            if self.grant.is_none() && self.ticket.stage == Stage::Plan { Order::Kill } else { order };
+        let grace = self.grant.map_or(DEFAULT_CANCEL_GRACE, |grant| grant.spec.limits.cancel_grace);
+        let grace = self.shared.eviction_grace.get().map_or(grace, |limit| grace.min(*limit));
+        Request { stage: self.ticket.stage, action: order.into(), grace, has_given_up }
+    }
+}
+
+impl Caller for AgentStage<'_> {
+    async fn prepare(&mut self) -> Result<Option<Spec>, StageError> {
+        let Self { shared, ticket, grant, .. } = *self;
+        let grant =
+            grant.ok_or_else(|| StageError::Impossible("the daemon has withdrawn the job".to_owned()))?;
+        let owner = ForJob { shared, ticket };
+        tokio::select! {
+            spec = shared.runner.prepare(&grant.spec, &owner) => spec.map(Some),
+            () = self.request_changed() => Ok(None),
+        }
+    }
+
+    async fn woken(&mut self) {
+        self.request_changed().await;
+    }
+
+    async fn request_changed(&mut self) {
+        if self.orders.changed().await.is_err() {
+            std::future::pending::<()>().await;
+        }
+    }
+
+    fn observe(&mut self, _: &Running) {}
+}
