@@ -7,6 +7,7 @@ use std::sync::Arc;
 use engine::PublicSettings;
 use jiff::{SignedDuration, Timestamp};
 use lifecycle::access::Action;
+use lifecycle::consent::Withheld;
 use lifecycle::id::{ConfigurationVersionId, RunEventId, RunId, StateVersionId, WorkspaceId};
 use lifecycle::waiting::{LockFacts, WaitsFor, waits_for};
 use lifecycle::{Stage, TaskStages};
@@ -355,9 +356,11 @@ impl Reader {
             now: Timestamp::now(),
             policies: self.user.policies(workspace),
             position: if waits { queue.position(run.id) } else { 0 },
-            waits_for: self.api.engine().job_note(run).or_else(|| {
-                waits.then(|| self.waits_for(run, workspace, queue)).flatten().map(|what| what.to_string())
-            }),
+            waits_for: self
+                .api
+                .engine()
+                .job_note(run)
+                .or_else(|| self.waits_for(run, workspace, queue).map(|what| what.to_string())),
             events: None,
             plain_variables: &[],
         }
@@ -369,6 +372,13 @@ impl Reader {
         workspace: &'w Workspace,
         queue: &OrgQueue,
     ) -> Option<WaitsFor<'w>> {
+        if run.state.waits_for_person() {
+            let hazard = run.basis().and_then(|basis| basis.hazard).map(Withheld::Hazard);
+            return hazard.or(workspace.restored_at.map(|_| Withheld::Restored)).map(WaitsFor::Review);
+        }
+        if !run::waits(run.state) {
+            return None;
+        }
         if let Some((stage, pool)) = run.entry().awaits_agent().zip(run.options.agent_pool.as_ref()) {
             return Some(WaitsFor::Agent { pool: &pool.name, stage });
         }

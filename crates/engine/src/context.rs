@@ -49,6 +49,8 @@ pub struct Parts {
     pub sweeps: bool,
     /// Since when others can reach the daemon.
     pub hears_since: jiff::Timestamp,
+    /// The current time.
+    pub clock: fn() -> Timestamp,
 }
 
 /// What every actor shares. Nothing in it is truth: that is in the store.
@@ -73,6 +75,8 @@ pub(crate) struct Context {
     pub(crate) hidden: Vec<PathBuf>,
     /// Where clients reach the daemon, without a slash at its end.
     address: String,
+    machine: String,
+    clock: fn() -> Timestamp,
     pub(crate) run_tokens: RunTokens,
     /// What tokens of runs for others are signed with, once it is known.
     pub(crate) signer: tokio::sync::OnceCell<Signer>,
@@ -118,7 +122,8 @@ fn is_on_loopback(address: &Url) -> bool {
 
 impl Context {
     pub(crate) fn new(parts: Parts, granted: Granted) -> Self {
-        let Parts { store, executor, config, program, hidden, host, public_url, sweeps, hears_since } = parts;
+        let Parts { store, executor, config, program, hidden, host, public_url, sweeps, hears_since, clock } =
+            parts;
         let address = public_url.as_str().trim_end_matches('/').to_owned();
         let slots = watch::Sender::new(Slots::new(slot_limits(&config)));
         let reach = if is_on_loopback(&public_url) { Reach::ThisMachineToo } else { Reach::OtherMachines };
@@ -138,13 +143,15 @@ impl Context {
             agents: Board::default(),
             hidden,
             address,
+            machine: format!("daemon {}", rustix::system::uname().nodename().to_string_lossy()),
+            clock,
             run_tokens: RunTokens::default(),
             signer: tokio::sync::OnceCell::new(),
             hooks: hooks::Sender::new(reach),
             reach,
             watched: Watched::default(),
             hears_since,
-            began: (Timestamp::now(), std::time::Instant::now()),
+            began: (clock(), std::time::Instant::now()),
             log_watch: LogWatch::new(),
             unclean: Unclean::default(),
             sweeps,
@@ -189,6 +196,11 @@ impl Context {
 
     pub(crate) fn local(&self) -> Local<'_> {
         Local { store: &self.store, keys: self.cipher(), directory: self.directory() }
+    }
+
+    /// Names this machine in messages.
+    pub(crate) fn machine(&self) -> &str {
+        &self.machine
     }
 
     pub(crate) fn address(&self) -> &str {
@@ -240,8 +252,7 @@ impl Context {
         clean_up(&self.unclean, run_dir, run, logs).await;
     }
 
-    #[expect(clippy::unused_self, reason = "the clock belongs to the context, wherever it comes from")]
     pub(crate) fn now(&self) -> Timestamp {
-        Timestamp::now()
+        (self.clock)()
     }
 }

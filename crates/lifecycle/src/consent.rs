@@ -4,6 +4,8 @@
 
 use serde::{Deserialize, Serialize};
 
+use crate::baseline::Hazard;
+
 /// The authority for applying a plan that no user has confirmed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Default, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
@@ -69,6 +71,8 @@ pub struct Circumstances {
     pub destroys: bool,
     /// Whether no plan has been reviewed since a backup was restored.
     pub restored: bool,
+    /// How the plan differs from the workspace's baseline, if it does.
+    pub hazard: Option<Hazard>,
     /// For a run of a push in a workspace that auto-applies only reviewed plans: whether its plan matches the pull request's.
     pub matches_review: Option<bool>,
 }
@@ -89,6 +93,8 @@ pub enum Withheld {
     NotAccepted,
     #[error("the plan does not match the plan of a merged pull request")]
     NotReviewed,
+    #[error(transparent)]
+    Hazard(Hazard),
 }
 
 impl Consent {
@@ -115,6 +121,7 @@ impl Consent {
             (Self::None, _) => Err(Withheld::Off),
             _ if !now.creator_may_apply => Err(Withheld::NoPermission),
             _ if now.restored => Err(Withheld::Restored),
+            _ if let Some(hazard) = now.hazard => Err(Withheld::Hazard(hazard)),
             (Self::Creator, _) => Ok(()),
             _ if matches!(now.matches_review, Some(false)) => Err(Withheld::NotReviewed),
             (Self::WorkspaceSetting, _) if !now.settings.user_runs && now.matches_review.is_none() => {
@@ -174,6 +181,7 @@ mod tests {
                         configuration,
                         destroys,
                         restored,
+                        hazard: None,
                         matches_review: None,
                     };
                     let expected = creator_may_apply
@@ -200,6 +208,7 @@ mod tests {
                 configuration: ConfigurationOrigin::Chosen,
                 destroys,
                 restored,
+                hazard: None,
                 matches_review: Some(matches),
             })
         };

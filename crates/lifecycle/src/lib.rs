@@ -19,6 +19,7 @@
 //!   restarted daemon asks the same function as a running one and goes on where the last one died.
 //! * [`queue`] says which runs of a workspace may start, [`slots`] which executions may run at once, and
 //!   [`waiting`] what a run that may not waits for.
+//! * [`gate`] says whether an apply may start, given its plan and the workspace's [`baseline`].
 //! * [`access`] says who may do what.
 //! * [`PlanOptions`] is what a run asks of `terraform plan`: the one place where a mode of runs is named.
 //! * [`wire`] maps states to the status strings of the Terraform Enterprise API.
@@ -29,11 +30,13 @@
 
 pub mod access;
 mod backing;
+pub mod baseline;
 pub mod cli_args;
 pub mod command_options;
 pub mod consent;
 mod event;
 mod facts;
+pub mod gate;
 pub mod history;
 pub mod hook;
 pub mod id;

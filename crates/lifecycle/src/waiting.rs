@@ -5,6 +5,7 @@ use std::fmt;
 
 use jiff::Timestamp;
 
+use crate::consent::Withheld;
 use crate::id::RunId;
 use crate::queue::{Entry, holder, startable};
 use crate::slots::{Pool, SlotFacts};
@@ -46,6 +47,8 @@ pub enum WaitsFor<'a> {
     Space(LowSpace),
     /// It is its turn, and as many executions as there may be are running.
     Slot(SlotFacts),
+    /// Its plan needs a confirmation, whatever the settings say.
+    Review(Withheld),
     /// No agent has started its plan or its apply.
     Agent {
         /// The name of the pool.
@@ -113,6 +116,7 @@ impl fmt::Display for WaitsFor<'_> {
                     mib(least)
                 )
             }
+            Self::Review(reason) => write!(f, "confirmation, because {reason}"),
             Self::Agent { pool, stage: Stage::Apply } => {
                 write!(f, "an agent in pool {pool} with the platform and data directory that the plan used")
             }

@@ -15,6 +15,8 @@ pub struct Summary {
     pub counts: Counts,
     /// It destroys all that there is, whatever it was asked for.
     pub destroys_all: bool,
+    /// The state that it started from has managed resources.
+    pub had_resources: bool,
 }
 
 #[derive(Deserialize)]
@@ -24,6 +26,33 @@ struct Plan {
     errored: bool,
     #[serde(default)]
     resource_changes: Vec<Resource>,
+    #[serde(default)]
+    resource_drift: Vec<IgnoredAny>,
+    prior_state: Option<Node>,
+}
+
+/// Any level of `prior_state`, down to a module.
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct Node {
+    #[serde(alias = "root_module")]
+    values: Option<Box<Node>>,
+    child_modules: Vec<Node>,
+    resources: Vec<PriorResource>,
+}
+
+#[derive(Deserialize)]
+struct PriorResource {
+    #[serde(default)]
+    mode: String,
+}
+
+impl Node {
+    fn managed_resources(&self) -> usize {
+        let children = self.values.as_deref().into_iter().chain(&self.child_modules);
+        let own = self.resources.iter().filter(|resource| resource.mode == "managed").count();
+        own + children.map(Self::managed_resources).sum::<usize>()
+    }
 }
 
 #[derive(Deserialize)]
@@ -46,7 +75,8 @@ impl Summary {
     /// # Errors
     /// [`Error`] when that is no plan.
     pub fn of(json: &[u8]) -> Result<Self, Error> {
-        let Plan { terraform_version, errored, resource_changes } = serde_json::from_slice(json)?;
+        let Plan { terraform_version, errored, resource_changes, resource_drift, prior_state } =
+            serde_json::from_slice(json)?;
         let mut counts = Counts::default();
         for Resource { change, .. } in &resource_changes {
             counts.count(&change.actions, change.importing.is_some());
@@ -55,6 +85,9 @@ impl Summary {
         let mut managed = resource_changes.iter().filter(|resource| resource.mode != "data");
         let destroys_all =
             counts.destructions > 0 && managed.all(|resource| resource.change.actions == ["delete"]);
-        Ok(Self { terraform_version, errored, counts, destroys_all })
+        // The prior state includes what the plan imports, and lacks what the refresh found deleted.
+        let prior = prior_state.map_or(0, |state| state.managed_resources());
+        let had_resources = prior as u64 > counts.imports || !resource_drift.is_empty();
+        Ok(Self { terraform_version, errored, counts, destroys_all, had_resources })
     }
 }

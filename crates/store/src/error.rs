@@ -270,9 +270,9 @@ pub enum RecordError {
         "{0} can't be applied now: its workspace is locked, or has another run in progress; apply it afterwards"
     )]
     WorkspaceInUse(RunId),
-    /// The plan of this run is saved, and the state is not any more what it was made on.
-    #[error("{0} can't be applied any more: the state has changed since it was planned; plan again")]
-    StalePlan(RunId),
+    /// The plan did not pass the gate.
+    #[error("{0} can't be applied: {1}")]
+    Denied(RunId, lifecycle::gate::Denied),
     /// The run is not any more in the state in which it was decided: it has to be decided anew.
     #[error("{0} has changed state; check it and try again")]
     GoneOn(RunId),
@@ -285,7 +285,7 @@ impl RecordError {
     /// See [`Error::can_pass`]. What is illegal now, or has to wait, is no failure.
     pub const fn can_pass(&self) -> bool {
         match self {
-            Self::Illegal(_) | Self::StalePlan(_) => false,
+            Self::Illegal(_) | Self::Denied(..) => false,
             Self::NotItsTurn(_) | Self::WorkspaceInUse(_) | Self::GoneOn(_) => true,
             Self::Store(error) => error.can_pass(),
         }
@@ -348,6 +348,11 @@ pub enum PushStateError {
 /// A state that does not continue the current one.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum StateConflict {
+    /// An apply wrote it, and another state has become current since that apply was planned.
+    #[error(
+        "the workspace's state has changed since the apply was planned, so each may have resources that the other lacks"
+    )]
+    Diverged,
     /// It belongs to the history of another state.
     #[error(
         "the state's lineage is {given:?}, but the workspace's is {current:?}: it belongs to other infrastructure"

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use jiff::Timestamp;
+use lifecycle::gate::Permit;
 use lifecycle::{Event, Execution, Illegal, Rule, State, TaskStage, Transition, Work, step};
 
 use crate::record::{Cancel, NewRun, Run, RunEvent, RunUpdate, Verdict};
@@ -38,12 +39,20 @@ pub(crate) fn queued(new: NewRun) -> Run {
 /// The record after the event, and the row of the table that allowed it.
 ///
 /// # Errors
-/// [`Illegal`] when the event may not happen now; nothing is changed then.
-pub(crate) fn after(mut run: Run, happened: &RunEvent) -> Result<(Run, Rule), Illegal> {
+/// [`Illegal`] when the event may not happen now, or launches an apply without its `permit`; nothing is changed then.
+pub(crate) fn after(
+    mut run: Run,
+    happened: &RunEvent,
+    permit: Option<Permit>,
+) -> Result<(Run, Rule), Illegal> {
     let RunEvent { event, creator, by, at, update, .. } = happened;
     let Transition { to, rule, .. } = step(run.state, run.facts.held_by(*creator), as_of(*event, &run, *at))?;
     let from = run.state;
-    let RunUpdate { force_cancel_from, plan, configuration_version, error, policy, log } = update.clone();
+    if launches_apply(from, *event) && permit.is_none_or(|permit| permit.run() != run.id) {
+        return Err(Illegal { state: from, event: *event });
+    }
+    let RunUpdate { force_cancel_from, plan, configuration_version, error, policy, log, apply: _ } =
+        update.clone();
     if let (Some(force_available_at), Some(by)) = (force_cancel_from, by.user()) {
         run.cancel = Some(Cancel { by: by.to_owned(), at: *at, force_available_at, forced_at: None });
     }
@@ -68,13 +77,15 @@ pub(crate) fn after(mut run: Run, happened: &RunEvent) -> Result<(Run, Rule), Il
     Ok((run, rule))
 }
 
+/// Whether this is the one transition after which an apply can execute.
+pub(crate) const fn launches_apply(from: State, event: Event) -> bool {
+    matches!((from, event), (State::Applying(Work::Queued), Event::Launch))
+}
+
 /// What a transition says about the run's configuration. `run` is the record after it.
 pub(crate) fn verdict(run: &Run, rule: Rule) -> Option<Verdict> {
-    let (facts, plan) = (run.facts, &run.options.plan);
-    let covers_all = !facts.destroy
-        && !plan.refresh_only
-        && plan.target_addrs.is_empty()
-        && run.options.exclude_addrs.is_empty();
+    let facts = run.facts;
+    let covers_all = !facts.destroy && !run.is_partial();
     match run.state {
         _ if facts.plan_only => None,
         State::Discarded(_) | State::Canceled(_) => Some(Verdict::Rejected),
@@ -102,7 +113,7 @@ fn as_of(event: Event, run: &Run, at: Timestamp) -> Event {
 }
 
 /// A person said yes to the plan.
-fn is_confirmation(to: State, rule: Rule) -> bool {
+pub(crate) fn is_confirmation(to: State, rule: Rule) -> bool {
     let is_on_its_way = matches!(to, State::Applying(Work::Queued) | State::Tasks(TaskStage::PreApply));
     is_on_its_way && matches!(rule, Rule::T9 | Rule::T17 | Rule::SavedPlanConfirmed)
 }

@@ -52,6 +52,7 @@ pub(crate) fn plan() -> PlanSummary {
         destroys_all: false,
         plain_variables: None,
         reviewed: None,
+        basis: None,
         terraform_version: "1.11.4".into(),
     }
 }

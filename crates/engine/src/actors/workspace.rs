@@ -2,8 +2,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use lifecycle::access::Action;
+use lifecycle::gate::Denied;
 use lifecycle::id::{RunId, WorkspaceId};
-use lifecycle::{Event, State, Work, queue, slots};
+use lifecycle::{Event, Stage, State, Work, queue, slots};
 use ractor::{Actor, ActorProcessingErr, ActorRef, SupervisionEvent};
 use store::{RecordError, RunUpdate};
 
@@ -135,7 +136,7 @@ impl WorkspaceState {
         };
         let demands = slots::demands(&entries, &startable);
         self.supervisor.send_message(WorkspacesMessage::Demand { workspace: self.workspace, demands })?;
-        self.discard_stale(&entries).await?;
+        self.discard_stale(&entries, workspace.lock.is_some()).await?;
         if workspace.removed_at.is_some() {
             self.cancel_stranded(&workspace, &entries).await;
         }
@@ -176,7 +177,7 @@ impl WorkspaceState {
                 // an agent launches it, once its driver has offered it
                 _ if run.entry().awaits_agent().is_some() => return Ok(true),
                 State::Planning(Work::Queued) | State::Applying(Work::Queued) => Event::Launch,
-                state => return Ok(state.execution().is_some()),
+                state => return Ok(state.execution().is_some() || state == State::Canceled(Stage::Apply)),
             };
             let by = store::Actor::System;
             run = match self.context.record(&run, event, by, None, RunUpdate::default()).await {
@@ -189,20 +190,18 @@ impl WorkspaceState {
         }
     }
 
-    /// Ends saved plans that can't be applied any more, since the state has changed under them.
-    async fn discard_stale(&self, entries: &[queue::Entry]) -> Result<(), ActorProcessingErr> {
-        let saved: Vec<RunId> = entries
-            .iter()
-            .filter(|entry| entry.state == State::PlannedAndSaved)
-            .map(|entry| entry.run)
-            .collect();
-        if saved.is_empty() {
-            return Ok(());
-        }
-        let current = self.context.store.current_state(self.workspace).await?.map(|state| state.id);
-        for run in saved {
-            let run = self.context.store.run(run).await?;
-            if run.plan.as_ref().and_then(|plan| plan.state) == current {
+    /// Discards plans that the state has outdated. For a plan that holds the workspace, only a late result can do that, and it
+    /// also locks the workspace.
+    async fn discard_stale(
+        &self,
+        entries: &[queue::Entry],
+        is_locked: bool,
+    ) -> Result<(), ActorProcessingErr> {
+        let may_be_stale =
+            |state: State| state == State::PlannedAndSaved || is_locked && state.waits_for_person();
+        for entry in entries.iter().filter(|entry| may_be_stale(entry.state)) {
+            let run = self.context.store.run(entry.run).await?;
+            if self.context.store.apply_denied(&run).await? != Some(Denied::Outdated) {
                 continue;
             }
             let why = Some("the state has changed since the plan was made".to_owned());

@@ -4,7 +4,7 @@ use std::fs::{File, OpenOptions};
 use std::io::{self, Write as _};
 
 use lifecycle::job::{JobEvent, JobState};
-use lifecycle::{Event, Stage, StageError, WorkspaceRights};
+use lifecycle::{Event, Stage, StageError};
 use runner::protocol::{Grant, Ticket};
 use runner::run_files::{blocking, create_directory, open_own, read_sealed, write_sealed};
 use runner::transfer::{FileId, JobResult};
@@ -15,6 +15,7 @@ use super::caller::{AgentCaller, AgentError};
 use super::result;
 use crate::context::Context;
 use crate::logs::secrets;
+use crate::runs::consent::Decision;
 use crate::runs::shared_files;
 use crate::stage::job::{self, Target};
 use crate::{Engine, fault};
@@ -67,7 +68,7 @@ impl Engine {
         let launch = RunEvent {
             run: run.id,
             event: Event::Launch,
-            creator: WorkspaceRights::NONE,
+            creator: Decision::of(context, &run, run.plan.as_ref()).await?.rights(),
             by: store::Actor::System,
             why: Some(format!("on agent {name}")),
             at: context.now(),

@@ -43,6 +43,7 @@ impl Decision {
             configuration: origin(context, run, &workspace).await?,
             destroys: facts.destroy || plan.is_some_and(|plan| plan.destroys_all),
             restored: workspace.restored_at.is_some(),
+            hazard: plan.and_then(|plan| plan.basis.as_ref()?.hazard),
         };
         Ok(Self { allowed: facts.consent.check(circumstances), matched })
     }

@@ -1,5 +1,6 @@
 //! What the end of an apply means for its run and its workspace.
 
+use lifecycle::baseline::ApplyEffect;
 use lifecycle::job::JobState;
 use lifecycle::{ApplyOutcome, Event, Stage, StageError};
 use runner::run_files::read_json;
@@ -30,7 +31,7 @@ pub(super) async fn conclude(context: &Context, run: &Run, ended: &Ended) -> Res
     let keeper = keeper(report.as_ref());
     let kept = keeper::take_back(context, run, &keeper, ended.salvaged()).await?;
     if ended.never_ran() {
-        return Ok(conclusion(context, run, ended, None).await);
+        return Ok(conclusion(context, run, ended, None, None).await);
     }
     let end = match ended.failure() {
         None => End::Succeeded,
@@ -48,23 +49,27 @@ pub(super) async fn conclude(context: &Context, run: &Run, ended: &Ended) -> Res
     let mut warning = (end == End::Killed && matches!(keeper, Keeper::Backend(_))).then_some(
         "terraform did not release the backend's state lock; if the next run reports it, use `signalbox state force-unlock`",
     );
-    let trouble = if kept.is_trouble() {
-        kept.trouble()
+    let after = if kept.is_trouble() {
+        After::Unreadable
     } else {
-        let after = verify::state_after(context, run, &keeper, &kept, pulled).await?;
-        if end == End::Succeeded && matches!(after, After::Unreadable) {
-            warning =
-                Some("the apply succeeded, but its state could not be read back; run a plan to verify it");
-        }
-        verify::apply(context, run, end, after).await?.map(|problem| {
-            let push = if matches!(keeper, Keeper::Backend(_)) { "terraform" } else { "signalbox" };
+        verify::state_after(context, run, &keeper, &kept, pulled).await?
+    };
+    if end == End::Succeeded && !kept.is_trouble() && matches!(after, After::Unreadable) {
+        warning = Some("the apply succeeded, but its state could not be read back; run a plan to verify it");
+    }
+    let state = verify::identity_after(context, run, &keeper, &after).await?;
+    let findings = verify::apply(context, run, end, after).await?;
+    let trouble = kept.trouble().or_else(|| {
+    findings.discrepancy.map(|problem| {
+let push = if matches!(keeper, Keeper::Backend(_)) { "terraform" } else { "signalbox" };
             format!(
                 "{problem}: check which resources exist, import or remove them or repair the state with {push} state push, \
                  then unlock the workspace. Otherwise the next run may create duplicates. The working directory is saved in {}",
                 run_dir.work().display()
             )
-        })
-    };
+        }) });
+    let is_complete = end != End::Killed && trouble.is_none();
+    let effect = ApplyEffect { state, created_resources: findings.created_resources, is_complete };
     if trouble.is_some() {
         take_out_of_service(context, run, &run_dir).await?;
     }
@@ -73,10 +78,11 @@ pub(super) async fn conclude(context: &Context, run: &Run, ended: &Ended) -> Res
         .map(|hook| format!("the apply succeeded, but {hook} did not; see the log"));
     let notes = trouble
         .into_iter()
+        .chain(findings.in_progress.filter(|_| !is_complete))
         .chain(warning.map(str::to_owned))
         .chain(hook)
         .reduce(|first, second| first + "\n" + &second);
-    Ok(conclusion(context, run, ended, notes).await)
+    Ok(conclusion(context, run, ended, notes, Some(effect)).await)
 }
 
 /// The conclusion when what the apply left can't be taken back: it stays where it is, and nothing is planned on a state
@@ -103,14 +109,14 @@ pub(super) async fn give_up(
              push`, then unlock the workspace"
                 .to_owned()
         };
-        return Ok(conclusion(context, run, ended, Some(words)).await);
+        return Ok(conclusion(context, run, ended, Some(words), Some(ApplyEffect::default())).await);
     }
     let words = format!(
         "the apply's state could not be stored ({why}), and remains in {}; upload it with signalbox state push, then \
          unlock the workspace",
         run_dir.work().display()
     );
-    Ok(conclusion(context, run, ended, Some(words)).await)
+    Ok(conclusion(context, run, ended, Some(words), Some(ApplyEffect::default())).await)
 }
 
 /// Stores the state of an apply whose run ended without it. The workspace is locked again, if a user has unlocked it meanwhile.
@@ -119,30 +125,40 @@ pub(crate) async fn conclude_late(context: &Context, run: &Run, ended: &Ended) -
         return Ok(());
     }
     let run_dir = RunDir::new(&context.data_dir, run.id);
-    let reason = format!(
-        "the result of {} arrived after the run was force-canceled; check the current state and the files in {}, then unlock the workspace",
-        run.id,
-        run_dir.work().display()
-    );
-    context
-        .store
-        .lock_out(run.workspace, Lock { by: Lock::DAEMON.to_owned(), reason, at: context.now() })
-        .await?;
+    run_dir.keep_work().map_err(|error| StageError::file("write to", run_dir.root(), &error))?;
+    let lock = |detail: &str| Lock {
+        by: Lock::DAEMON.to_owned(),
+        reason: format!(
+            "the result of {} arrived after the run had ended{detail}; check the current state and the files in {} on {}, then unlock the workspace",
+            run.id,
+            run_dir.work().display(),
+            context.machine()
+        ),
+        at: context.now(),
+    };
+    context.store.record_late_apply(run.id, lock("")).await?;
     let report = read_json::<TakeReport>(&run_dir.take_report())?;
     match keeper::take_back(context, run, &keeper(report.as_ref()), ended.salvaged()).await?.trouble() {
         Some(trouble) => {
-            tracing::error!(run = %run.id, "a late state was not stored as a state version: {trouble}")
+            tracing::error!(run = %run.id, "a late state was not stored as a state version: {trouble}");
+            context.store.record_late_apply(run.id, lock(&format!(", and {trouble}"))).await?;
         }
         None => tracing::warn!(run = %run.id, "stored the late result of an apply"),
     }
     Ok(())
 }
 
-async fn conclusion(context: &Context, run: &Run, ended: &Ended, trouble: Option<String>) -> Conclusion {
+async fn conclusion(
+    context: &Context,
+    run: &Run,
+    ended: &Ended,
+    trouble: Option<String>,
+    apply: Option<ApplyEffect>,
+) -> Conclusion {
     let outcome = if ended.failure().is_none() { ApplyOutcome::Succeeded } else { ApplyOutcome::Failed };
     let words: Vec<String> = explained(ended, context, run).await.into_iter().chain(trouble).collect();
     let why = (!words.is_empty()).then(|| words.join("\n"));
-    let update = RunUpdate { error: why.clone(), ..RunUpdate::default() };
+    let update = RunUpdate { error: why.clone(), apply, ..RunUpdate::default() };
     Conclusion { event: Event::ApplyEnded(outcome), why, update }
 }
 

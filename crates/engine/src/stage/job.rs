@@ -103,6 +103,7 @@ pub(crate) async fn apply(
 ) -> Result<JobSpec, StageError> {
     let plan =
         run.plan.as_ref().ok_or_else(|| StageError::Impossible("there is no plan to apply".to_owned()))?;
+    check_still_valid(context, run).await?;
     let environment = verify::PlanContext::of(context, run)?.environment;
     let identity = identity::issue(context, run, workspace, Phase::Apply, &environment).await?;
     let run_dir = RunDir::new(&context.data_dir, run.id);
@@ -129,6 +130,12 @@ pub(crate) async fn apply(
         restore,
     };
     Ok(spec(context, run, identity, Work::Apply(apply)))
+}
+
+/// Repeats the gate's checks of the workspace, because time can pass between recording a launch and executing it.
+pub(crate) async fn check_still_valid(context: &Context, run: &Run) -> Result<(), StageError> {
+    let denied = context.store.apply_denied(run).await?;
+    denied.map_or(Ok(()), |denied| Err(StageError::Impossible(format!("the plan was not applied: {denied}"))))
 }
 
 fn note(agent: &str) -> String {

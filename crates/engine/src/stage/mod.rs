@@ -4,6 +4,7 @@
 //! [`lifecycle::step`](fn@lifecycle::step). Both may be repeated: a daemon can die anywhere in between.
 
 mod apply;
+mod basis;
 mod conclusion;
 mod configuration;
 mod diagnostic;

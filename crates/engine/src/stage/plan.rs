@@ -12,7 +12,7 @@ use store::{Run, RunUpdate};
 use super::conclusion::{Conclusion, explained, reason};
 use super::configuration::keep_configuration;
 use super::plan_files::{make_durable, read_plan};
-use super::verify;
+use super::{basis, verify};
 use crate::automation::reviewed;
 use crate::context::Context;
 use crate::logs::secrets;
@@ -70,17 +70,22 @@ pub(super) async fn conclude(context: &Context, run: &Run, ended: &Ended) -> Res
     if let Some(why) = &why {
         context.runner.suspect_providers(&run_dir, why);
     }
+    let mut target = None;
     if outcome != PlanOutcome::Failed {
         match verify::plan(context, run, workspace, outcome).await {
             Err(StageError::Impossible(refusal)) => (outcome, why) = (PlanOutcome::Failed, Some(refusal)),
-            verified => verified?,
+            verified => target = verified?,
         }
     }
+    let had_resources = plan.as_ref().is_some_and(|plan| plan.file.had_resources);
     let mut plan = plan.map(|plan| plan.summary(outcome));
     if let Some(plan) = plan.as_mut().filter(|_| outcome != PlanOutcome::Failed)
         && let Some(json) = plan.plan_json
     {
         plan.reviewed = reviewed::compare(context, run, json).await?.map(Box::new);
+        if !run.facts.plan_only {
+            plan.basis = Some(Box::new(basis::of_plan(context, run, plan, target, had_resources).await?));
+        }
     }
     if !run.entry().beside {
         secrets::remember(context, run, plan.as_ref()).await?;

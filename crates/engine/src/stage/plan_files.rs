@@ -47,6 +47,7 @@ impl Plan {
             generated_configuration: self.generated_configuration,
             plain_variables: self.plain_variables,
             reviewed: None,
+            basis: None,
             destroys_all: self.file.destroys_all,
             terraform_version: self.file.terraform_version.clone(),
         }

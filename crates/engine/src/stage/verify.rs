@@ -3,11 +3,12 @@
 use std::collections::BTreeMap;
 use std::io::Read as _;
 
+use lifecycle::baseline::StateIdentity;
 use lifecycle::{PlanOutcome, Stage};
 use runner::run_files::blocking;
 use runner::{Place, StageSettings, TERRAFORM_WORKSPACE};
 use source::TakeReport;
-use store::{ReadStateError, Run, StateResource, Workspace};
+use store::{ReadStateError, Run, StateMeta, StateResource, Workspace};
 
 use crate::context::Context;
 use crate::logs::secrets;
@@ -41,15 +42,15 @@ impl PlanContext {
     }
 }
 
-/// Checks that a successful plan used the workspace's own state and path, and records what it establishes.
+/// Checks that a successful plan used the workspace's own state and path, records what it establishes, and returns that state.
 pub(super) async fn plan(
     context: &Context,
     run: &Run,
     workspace: &Workspace,
     outcome: PlanOutcome,
-) -> Result<(), StageError> {
+) -> Result<Option<Target>, StageError> {
     let run_dir = RunDir::new(&context.data_dir, run.id);
-    let Some(report) = read_json::<TakeReport>(&run_dir.take_report())? else { return Ok(()) };
+    let Some(report) = read_json::<TakeReport>(&run_dir.take_report())? else { return Ok(None) };
     let stages = PlanContext::of(context, run)?;
     if run.facts.save_plan && !stages.relocated {
         refuse_temporary_path(run, &run_dir).await?;
@@ -62,14 +63,14 @@ pub(super) async fn plan(
         && terraform_workspace::is_from_source(run)
         && !stages.environment.contains_key(TERRAFORM_WORKSPACE)
         && !matches!(workspace.state_keeper, Some(store::StateKeeper::Backend(_)));
-    target.bind(&context.store, run, workspace, is_settled || is_implied).await?;
+    target.clone().bind(&context.store, run, workspace, is_settled || is_implied).await?;
     if is_settled || workspace.state_keeper.is_none() && !run.entry().beside {
         keeper::remember(context, workspace, &report.state).await?;
     }
     if is_settled {
         outputs::record(&context.store, workspace.id, &report.state, &run_dir.plan_json()).await?;
     }
-    Ok(())
+    Ok(Some(target))
 }
 
 /// The state that the run was initialized with.
@@ -129,22 +130,54 @@ pub(super) async fn state_after(
     })
 }
 
-/// Why the state after an apply cannot be trusted, if so.
+pub(super) fn identity(meta: Option<StateMeta>, has_resources: bool) -> StateIdentity {
+    let (lineage, serial) = meta.map(|meta| (meta.lineage, meta.serial)).unzip();
+    StateIdentity { lineage, serial, has_resources }
+}
+
+/// The identity of the state after an apply, if that could be read.
+pub(super) async fn identity_after(
+    context: &Context,
+    run: &Run,
+    keeper: &Keeper,
+    after: &After,
+) -> Result<Option<StateIdentity>, StageError> {
+    let After::Resources(resources) = after else { return Ok(None) };
+    let meta = if *keeper == Keeper::Daemon {
+        context.store.current_state(run.workspace).await?.map(|state| state.meta)
+    } else {
+        let path = context.runner.run_dir(run.id).pulled_state();
+        blocking(move || Ok(open_own(&path)?.and_then(|file| StateMeta::read(file, &path).ok()))).await?
+    };
+    Ok(Some(identity(meta, resources.iter().any(|resource| resource.mode == "managed"))))
+}
+
+/// The result of comparing an apply's plan, log and state. Its messages are masked.
+#[derive(Default)]
+pub(super) struct Findings {
+    /// Why the state cannot be trusted.
+    pub(super) discrepancy: Option<String>,
+    /// Lists the addresses whose change began and was not reported as finished.
+    pub(super) in_progress: Option<String>,
+    pub(super) created_resources: bool,
+}
+
 pub(super) async fn apply(
     context: &Context,
     run: &Run,
     end: End,
     after: After,
-) -> Result<Option<String>, StageError> {
-    let Some(plan) = run.plan.as_ref() else { return Ok(None) };
+) -> Result<Findings, StageError> {
+    let Some(plan) = run.plan.as_ref() else { return Ok(Findings::default()) };
     if matches!(after, After::NeverWritten)
         && end == End::Succeeded
         && plan.has_changes
         && plan.additions == 0
     {
-        return Ok(Some("terraform reported changes and left no state".to_owned()));
+        let discrepancy = Some("terraform reported changes and left no state".to_owned());
+        return Ok(Findings { discrepancy, ..Findings::default() });
     }
-    let Some(json) = plan.plan_json else { return Ok(None) };
+    let Some(json) = plan.plan_json else { return Ok(Findings::default()) };
     let json = context.store.blobs().open(json).await?;
     let log = RunDir::new(&context.data_dir, run.id).log(Stage::Apply);
     let mask = secrets::of_run(context, run).await?.and_then(|secrets| secrets.mask());
@@ -155,14 +188,23 @@ pub(super) async fn apply(
             .ok()
             .flatten()
             .map(|log| apply_log::read(log, |address| planned.contains(address)));
-        Ok(check::discrepancy(&planned, &log.unwrap_or_default(), end, &after).map(|message| {
-            // the key in an address can be a secret
+        let log = log.unwrap_or_default();
+        // the key in an address can be a secret
+        let masked = |message: String| {
             let mut bytes = message.into_bytes();
-            if let Some(mask) = mask {
+            if let Some(mask) = &mask {
                 mask.apply(&mut bytes);
             }
             String::from_utf8_lossy(&bytes).into_owned()
-        }))
+        };
+        Ok(Findings {
+            discrepancy: check::discrepancy(&planned, &log.progress, end, &after).map(masked),
+            in_progress: log.describe_unfinished().map(masked),
+            created_resources: log
+                .progress
+                .values()
+                .any(|progress| matches!(progress, apply_log::Progress::Created { .. })),
+        })
     })
     .await
 }

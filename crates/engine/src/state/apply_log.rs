@@ -1,6 +1,6 @@
 //! What the log of an apply reports about each resource. It can raise a doubt, but never decides the run's outcome.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io::{BufRead as _, BufReader, Read};
 
 /// A provisioner can write a log of any length.
@@ -21,17 +21,42 @@ pub(crate) enum Progress {
     },
 }
 
+/// What the log reports, by address.
+#[derive(Debug, Default)]
+pub(crate) struct ApplyLog {
+    pub(crate) progress: BTreeMap<String, Progress>,
+    /// The addresses whose last change has no reported end.
+    unfinished: BTreeSet<String>,
+}
+
+impl ApplyLog {
+    pub(crate) fn describe_unfinished(&self) -> Option<String> {
+        // Ten times Terraform's default parallelism.
+        const MAX_LISTED: usize = 100;
+        let listed = Vec::from_iter(self.unfinished.iter().take(MAX_LISTED).map(String::as_str)).join(", ");
+        let more = if self.unfinished.len() > MAX_LISTED { ", and others in the log" } else { "" };
+        (!listed.is_empty()).then(|| format!("in progress when the log ended: {listed}{more}"))
+    }
+}
+
 /// Reads the progress of the planned addresses. Other lines, such as those of a terraform in a provisioner, are ignored.
-pub(crate) fn read(log: impl Read, is_planned: impl Fn(&str) -> bool) -> BTreeMap<String, Progress> {
+pub(crate) fn read(log: impl Read, is_planned: impl Fn(&str) -> bool) -> ApplyLog {
+    const ENDS: [&str; 4] =
+        [": Creation complete", ": Modifications complete", ": Destruction complete", ": Import complete"];
     let mut log = BufReader::new(log.take(MAX_BYTES));
-    let (mut found, mut line) = (BTreeMap::new(), Vec::new());
+    let (mut found, mut line) = (ApplyLog::default(), Vec::new());
     while log.by_ref().take(MAX_LINE).read_until(b'\n', &mut line).is_ok_and(|length| length > 0) {
         let plain = text::without_colours(&String::from_utf8_lossy(&line));
         if let Some((address, progress)) =
             parse(plain.trim()).filter(|(address, _)| is_planned(address) || is_masked(address))
-            && (progress != Progress::Started || !found.contains_key(address))
         {
-            found.insert(address.to_owned(), progress);
+            found.unfinished.insert(address.to_owned());
+            if progress != Progress::Started || !found.progress.contains_key(address) {
+                found.progress.insert(address.to_owned(), progress);
+            }
+        }
+        if let Some((address, _)) = ENDS.iter().find_map(|end| plain.trim().split_once(end)) {
+            found.unfinished.remove(address);
         }
         line.clear();
     }
@@ -83,6 +108,8 @@ mod tests {
             "t.w: Destroying... [id=1]",
             "t.masked: Creation complete after 0s [id=******]",
         ];
-        assert_eq!(read(log.join("\n").as_bytes(), |address| expected.contains_key(address)), expected);
+        let found = read(log.join("\n").as_bytes(), |address| expected.contains_key(address));
+        assert_eq!(found.progress, expected);
+        assert_eq!(Vec::from_iter(found.unfinished), ["module.a[\"b: c\"].t.x", "t.w", "t.z"]);
     }
 }

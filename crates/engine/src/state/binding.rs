@@ -12,6 +12,7 @@ use runner::Mask;
 use runner::run_files::read_json;
 
 /// The state that a run was initialized with.
+#[derive(Clone)]
 pub(crate) enum Target {
     /// The one that the daemon stores, in this Terraform workspace.
     Daemon(String),

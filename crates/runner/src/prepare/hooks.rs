@@ -8,6 +8,7 @@ use crate::machine::Runner;
 use crate::place::Place;
 use crate::run_dir::RunDir;
 use crate::stage_settings::StageSettings;
+use crate::state_files::{REGULAR_STATE, WORKSPACE_STATES};
 use crate::steps;
 
 const SHELL: &str = "/bin/sh";
@@ -46,6 +47,10 @@ impl Hooks<'_> {
         if let Some(confinement) = &mut confinement {
             confinement.writable.retain(|path| !fixed.contains(path));
             confinement.visible.extend_from_slice(&fixed);
+        }
+        if hook.when < HookPoint::AfterPlan {
+            // The state here is a copy, and only an apply stores it.
+            fixed.extend([REGULAR_STATE, WORKSPACE_STATES].map(|name| stages.root.join(name)));
         }
         let mut step = Step {
             working_dir: Some(stages.root.clone()),

@@ -157,6 +157,7 @@ impl Daemon {
             hidden,
             host,
             public_url: public_url.clone(),
+            clock: jiff::Timestamp::now,
             sweeps: true,
             hears_since: jiff::Timestamp::now(),
         })

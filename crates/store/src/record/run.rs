@@ -1,6 +1,7 @@
 use std::collections::BTreeMap;
 
 use jiff::Timestamp;
+use lifecycle::baseline::{ApplyEffect, Basis};
 use lifecycle::id::{AgentPoolId, ConfigurationVersionId, RunId, StateVersionId, WorkspaceId};
 use lifecycle::{
     Event, Facts, PlanOptions, PolicyOutcome, RunVariable, Stage, State, WorkspaceRights, queue,
@@ -80,6 +81,27 @@ impl Run {
     /// Whether it is a drift check.
     pub fn is_drift_check(&self) -> bool {
         self.source == DRIFT_CHECK
+    }
+
+    /// What its plan was based on.
+    pub fn basis(&self) -> Option<&Basis> {
+        self.plan.as_ref()?.basis.as_deref()
+    }
+
+    /// The state version that its plan started from. If an earlier release may not have recorded that, `current` is assumed.
+    pub(crate) fn planned_on(&self, current: Option<StateVersionId>) -> Option<StateVersionId> {
+        let recorded = self.plan.as_ref().and_then(|plan| plan.state);
+        if self.basis().is_some() || self.facts.save_plan || self.facts.on_agent {
+            recorded
+        } else {
+            recorded.or(current)
+        }
+    }
+
+    /// Whether its plan may leave out changes that the configuration calls for.
+    pub(crate) fn is_partial(&self) -> bool {
+        let RunOptions { plan, exclude_addrs, .. } = &self.options;
+        plan.refresh_only || !plan.target_addrs.is_empty() || !exclude_addrs.is_empty()
     }
 
     /// What kind of run it is.
@@ -241,6 +263,9 @@ pub struct PlanSummary {
     /// The state that it was made on; `None` if there was none, or a backend keeps it.
     #[serde(default)]
     pub state: Option<StateVersionId>,
+    /// What else it was based on; `None` for a plan of an earlier release.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub basis: Option<Box<Basis>>,
     /// Whether terraform wrote configuration for what is imported.
     #[serde(default)]
     pub generated_configuration: bool,
@@ -338,6 +363,8 @@ pub struct RunUpdate {
     pub policy: Option<PolicyCheckRecord>,
     /// One more of [`Run::logs`].
     pub log: Option<(Stage, Digest)>,
+    /// What the apply left, unless it never started. It updates the workspace's baseline.
+    pub apply: Option<ApplyEffect>,
 }
 
 /// A run that is not over, as far as the queue of the organization cares.

@@ -3,6 +3,7 @@
 pub(crate) mod agents;
 pub(crate) mod audit;
 pub(crate) mod backing;
+pub(crate) mod baselines;
 pub(crate) mod blob_refs;
 pub(crate) mod configurations;
 pub(crate) mod copy;

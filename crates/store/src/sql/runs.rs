@@ -79,6 +79,17 @@ pub(crate) async fn queue(db: &mut Db, workspace: WorkspaceId) -> Result<Vec<que
     all(&rows, read_entry)
 }
 
+/// The workspace's unfinished runs in any other state, including damaged ones.
+pub(crate) async fn unfinished_except(
+    db: &mut Db,
+    workspace: WorkspaceId,
+    state: State,
+) -> Result<Vec<RunId>, Error> {
+    let select = query("SELECT id FROM runs WHERE workspace = $1 AND final = 0 AND state <> $2 ORDER BY seq");
+    let rows = select.bind(workspace.to_string()).bind(state.as_str()).fetch_all(db).await?;
+    all(&rows, |row| Record::new(row)?.parse("id"))
+}
+
 pub(crate) async fn non_final(db: &mut Db) -> Result<Vec<Run>, Error> {
     Ok(readable(&query("SELECT * FROM runs WHERE final = 0 ORDER BY seq").fetch_all(db).await?, read))
 }

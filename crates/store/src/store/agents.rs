@@ -76,13 +76,15 @@ impl Store {
                 };
                 let workspace = sql::mend::workspace_of(tx.sql(), run).await?;
                 if let Some(launch) = update.launch {
-                    let current = sql::runs::by_id(tx.sql(), run).await?;
+                    let mut current = sql::runs::by_id(tx.sql(), run).await?;
                     if current.entry().awaits_agent() == Some(stage) {
-                        runs::record(tx, None, launch).await.map_err(|error| match error {
+                        current = runs::record(tx, None, launch).await.map_err(|error| match error {
                             RecordError::Store(error) => error,
                             other => Error::Refused(other.to_string()),
                         })?;
-                    } else if current.state.execution() != Some((stage, Execution::Running)) {
+                    }
+                    // The gate may have canceled the run instead.
+                    if current.state.execution() != Some((stage, Execution::Running)) {
                         return Ok(None);
                     }
                 }

@@ -6,6 +6,7 @@ mod backing;
 mod config_file;
 mod configurations;
 mod follow_up;
+mod gate;
 mod objects;
 mod plaintext;
 mod retention;

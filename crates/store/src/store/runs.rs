@@ -1,10 +1,11 @@
 use std::collections::{HashMap, HashSet};
 
 use jiff::Timestamp;
+use lifecycle::gate::Approval;
 use lifecycle::id::{RunEventId, RunId, WorkspaceId};
 use lifecycle::{Rule, State, queue};
 
-use super::{Change, Records, Store};
+use super::{Change, Records, Store, gate};
 use crate::record::{
     Actor, JournalEntry, NewRun, Page, PageRequest, Run, RunEvent, RunFilter, RunUpdate, Slice, TrackedWrite,
     Waiting,
@@ -56,8 +57,8 @@ impl Store {
     /// Records what happened to a run: [`lifecycle::step`](fn@lifecycle::step) says what it makes of the state, inside of
     /// the write, so that no decision is older than what it decides about. Record, timestamps and journal change together.
     ///
-    /// A start (T1) is also held against the queue and the workspace's lock, and so is the apply of a saved plan, which has to
-    /// follow the state that it was made on.
+    /// A start (T1) is also checked against the queue and the workspace's lock. A confirmation and the launch of an apply have to
+    /// pass [`lifecycle::gate`]. A denied launch cancels the run instead.
     ///
     /// # Errors
     /// [`RecordError`]: nothing was changed.
@@ -95,14 +96,21 @@ impl Store {
 pub(super) async fn record(
     tx: &mut Tx,
     decided_in: Option<State>,
-    happened: RunEvent,
+    mut happened: RunEvent,
 ) -> Result<Run, RecordError> {
     let run = sql::runs::by_id(tx.sql(), happened.run).await?;
     let from = run.state;
     if decided_in.is_some_and(|state| state != from) {
         return Err(RecordError::GoneOn(run.id));
     }
-    let (run, rule) = transition::after(run, &happened)?;
+    let mut permit = None;
+    if transition::launches_apply(from, happened.event) {
+        match gate::check(tx.sql(), &run, gate::approval(&run, happened.creator)).await? {
+            Ok(granted) => permit = Some(granted),
+            Err(denied) => happened = gate::cancel(happened, &denied),
+        }
+    }
+    let (run, rule) = transition::after(run, &happened, permit)?;
     if rule == Rule::T1 {
         let entries = sql::runs::queue(tx.sql(), run.workspace).await?;
         let locked = sql::workspaces::by_id(tx.sql(), run.workspace).await?.lock.is_some();
@@ -116,21 +124,19 @@ pub(super) async fn record(
         if !queue::lets_saved_plan_in(&entries, locked) {
             return Err(RecordError::WorkspaceInUse(run.id));
         }
-        if sql::states::current(tx.sql(), run.workspace).await?.map(|state| state.id)
-            != run.plan.as_ref().and_then(|plan| plan.state)
-        {
-            return Err(RecordError::StalePlan(run.id));
-        }
         sql::runs::enters_queue(tx.sql(), run.id).await?;
+    }
+    if transition::is_confirmation(run.state, rule) {
+        gate::check(tx.sql(), &run, Approval::Confirmed)
+            .await?
+            .map_err(|denied| RecordError::Denied(run.id, denied))?;
     }
     sql::runs::update(tx.sql(), &run).await?;
     // most events change only the state
     if happened.update != RunUpdate::default() {
         sql::blob_refs::refresh(tx.sql(), sql::blob_refs::Holder::Run, run.id.to_string()).await?;
     }
-    if matches!(run.state, State::Applied | State::NoChanges) {
-        sql::workspaces::was_looked_at(tx.sql(), run.workspace).await?;
-    }
+    gate::update_baseline(tx.sql(), &run, rule, &happened).await?;
     // the others change nothing about which run its workspace shows
     if matches!(rule, Rule::T1 | Rule::SavedPlanConfirmed) || run.state.is_final() {
         sql::workspaces::set_current_run(tx.sql(), run.workspace).await?;

@@ -15,7 +15,7 @@ use crate::{AddStateError, Digest, Error, LockError, PushStateError, StateConfli
 impl Store {
     /// Makes a state the workspace's current one, if it continues the current one. The state that is
     /// current already (same serial, same content) is returned as it is, so that taking a state back
-    /// twice does no harm.
+    /// twice does no harm. A run's state succeeds only the one that it was planned on, or its own checkpoint.
     ///
     /// # Errors
     /// [`AddStateError::Conflict`] for an older serial, another lineage, or another content with the same
@@ -25,13 +25,27 @@ impl Store {
         self.write(move |tx| {
             Box::pin(async move {
                 sql::workspaces::by_id(tx.sql(), new.workspace).await?;
-                if let Some(run) = new.run
-                    && sql::runs::by_id(tx.sql(), run).await?.workspace != new.workspace
-                {
-                    return Err(Error::Refused(format!("{run} belongs to another workspace")).into());
+                let mut rule: Rule = applied_succession;
+                if let Some(run) = new.run {
+                    let run = sql::runs::by_id(tx.sql(), run).await?;
+                    if run.workspace != new.workspace {
+                        return Err(Error::Refused(format!("{} belongs to another workspace", run.id)).into());
+                    }
+                    match sql::states::current(tx.sql(), new.workspace).await? {
+                        Some(current) if current.run == Some(run.id) && run.plan.is_some() => {
+                            rule = checkpoint_succession
+                        }
+                        Some(current)
+                            if current.digest != new.digest
+                                && run.planned_on(Some(current.id)) != Some(current.id) =>
+                        {
+                            return Err(StateConflict::Diverged.into());
+                        }
+                        _ => {}
+                    }
                 }
                 tx.stays_within(new.workspace);
-                add(tx, &new, applied_succession).await
+                add(tx, &new, rule).await
             })
         })
         .await
@@ -206,6 +220,17 @@ impl Records {
 }
 
 type Rule = fn((&StateMeta, Digest), (&StateMeta, Digest)) -> Result<Succession, StateConflict>;
+
+/// Terraform does not raise the serial of a state that it fails to write, so the final state may share a checkpoint's.
+fn checkpoint_succession(
+    current: (&StateMeta, Digest),
+    given: (&StateMeta, Digest),
+) -> Result<Succession, StateConflict> {
+    match succession(current, given) {
+        Err(StateConflict::OtherContent { .. }) => Ok(Succession::Next),
+        other => other,
+    }
+}
 
 async fn add<E: From<Error> + From<StateConflict>>(
     tx: &mut Tx,

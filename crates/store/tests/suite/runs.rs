@@ -200,6 +200,7 @@ pub(crate) async fn what_is_learnt_on_the_way_is_kept(store: Store) {
         destroys_all: false,
         plain_variables: None,
         reviewed: None,
+        basis: None,
         terraform_version: "1.11.4".into(),
     };
     let planned = Event::PlanEnded { outcome: PlanOutcome::Changes, policies: true };

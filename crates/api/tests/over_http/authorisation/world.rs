@@ -83,6 +83,7 @@ impl World {
             destroys_all: false,
             plain_variables: None,
             reviewed: None,
+            basis: None,
             terraform_version: "1.11.4".into(),
         };
         let set = json!({ "name": "rules", "engine": "rego", "policies": [] });

@@ -245,6 +245,7 @@ impl Seeding {
             destroys_all: false,
             plain_variables: None,
             reviewed: None,
+            basis: None,
             terraform_version: "1.11.4".into(),
         };
         let update = RunUpdate { plan: Some(plan), ..RunUpdate::default() };
@@ -284,6 +285,7 @@ impl Seeding {
                 toolchain: None,
             },
             public_url: Url::parse(public_url).unwrap(),
+            clock: jiff::Timestamp::now,
             sweeps: false,
             hears_since: jiff::Timestamp::UNIX_EPOCH,
         };

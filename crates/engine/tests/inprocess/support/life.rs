@@ -94,6 +94,7 @@ impl Life {
                     toolchain: None,
                 },
                 public_url: "http://127.0.0.1:8080".parse().unwrap(),
+                clock: jiff::Timestamp::now,
                 sweeps: false,
                 hears_since: jiff::Timestamp::UNIX_EPOCH,
             };

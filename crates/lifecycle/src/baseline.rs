@@ -1,0 +1,228 @@
+//! What a plan was based on, and what its workspace is known to manage. A difference between them needs a confirmation.
+//!
+//! These types are stored as JSON, so later releases must be able to read them.
+
+use serde::{Deserialize, Serialize};
+
+use crate::id::RunId;
+
+/// What identifies a state, in any backend. An unreadable part is `None`.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct StateIdentity {
+    /// Terraform's lineage.
+    pub lineage: Option<String>,
+    /// Terraform's serial.
+    pub serial: Option<u64>,
+    /// Whether it has any managed resource.
+    pub has_resources: bool,
+}
+
+/// Fingerprints of what a workspace points at. An unknown one is `None`, and matches any other.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Fingerprints {
+    /// The source and the working directory.
+    pub source: Option<String>,
+    /// The names of the variable files.
+    pub var_files: Option<String>,
+    /// The backend and the Terraform workspace.
+    pub location: Option<String>,
+}
+
+/// What a plan was based on.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Basis {
+    /// Its configuration and state location.
+    pub fingerprints: Fingerprints,
+    /// The state that it read.
+    pub state: StateIdentity,
+    /// The run's creator both allowed a new state and confirmed the run in advance.
+    pub accepts_new_state: bool,
+    /// The result of [`Baseline::hazard`] when the plan ended, for display.
+    pub hazard: Option<Hazard>,
+}
+
+/// Why a plan may create duplicates or destroy the wrong resources. No such plan is auto-applied.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
+#[serde(rename_all = "snake_case")]
+#[expect(missing_docs, reason = "the messages describe the variants")]
+pub enum Hazard {
+    #[error("the apply of {0} was incomplete, so resources may exist that the state lacks")]
+    IncompleteApply(RunId),
+    #[error("the workspace's source, working directory or variable files have changed")]
+    SourceChanged,
+    #[error("the workspace's backend or Terraform workspace has changed")]
+    LocationChanged,
+    #[error("the plan started from an empty state, although the workspace had resources")]
+    EmptyState,
+    #[error("the plan started from an unrelated state, with another lineage than the last apply's")]
+    UnrelatedState,
+    #[error("the plan started from an older state than the last apply wrote")]
+    OlderState,
+}
+
+/// What an executed apply left.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct ApplyEffect {
+    /// The resulting state, if it could be read.
+    pub state: Option<StateIdentity>,
+    /// Whether the log reports a new resource.
+    pub created_resources: bool,
+    /// Whether Terraform exited by itself, and its state was stored.
+    pub is_complete: bool,
+}
+
+/// What earlier runs established about a workspace.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Baseline {
+    /// Those of the last accepted plan.
+    pub fingerprints: Fingerprints,
+    /// The last known state.
+    pub state: StateIdentity,
+    /// The last incomplete apply, until a later plan is accepted.
+    pub incomplete_apply: Option<RunId>,
+    /// The runs that had started when the result of the last apply arrived. Their plans cannot reflect it.
+    pub outdated_runs: Vec<RunId>,
+}
+
+fn differ(known: &Option<String>, found: &Option<String>) -> bool {
+    known.is_some() && found.is_some() && known != found
+}
+
+impl Baseline {
+    /// Why this plan needs a confirmation, if it does. Plans of earlier releases have no basis.
+    pub fn hazard(&self, basis: Option<&Basis>) -> Option<Hazard> {
+        if let Some(run) = self.incomplete_apply {
+            return Some(Hazard::IncompleteApply(run));
+        }
+        let basis = basis?;
+        let (known, found) = (&self.fingerprints, &basis.fingerprints);
+        if differ(&known.source, &found.source) || differ(&known.var_files, &found.var_files) {
+            Some(Hazard::SourceChanged)
+        } else if basis.accepts_new_state {
+            None
+        } else if differ(&known.location, &found.location) {
+            Some(Hazard::LocationChanged)
+        } else {
+            self.state_hazard(&basis.state)
+        }
+    }
+
+    fn state_hazard(&self, found: &StateIdentity) -> Option<Hazard> {
+        let known = &self.state;
+        let is_same =
+            known.lineage.is_some() && (&known.lineage, known.serial) == (&found.lineage, found.serial);
+        if is_same || !known.has_resources {
+            None
+        } else if !found.has_resources {
+            Some(Hazard::EmptyState)
+        } else if differ(&known.lineage, &found.lineage) {
+            Some(Hazard::UnrelatedState)
+        } else {
+            (found.serial? < known.serial?).then_some(Hazard::OlderState)
+        }
+    }
+
+    /// Records a plan of the whole configuration that was applied, or that had no changes.
+    pub fn accept(&mut self, basis: Option<&Basis>) {
+        self.incomplete_apply = None;
+        let Some(basis) = basis else { return };
+        self.fingerprints = basis.fingerprints.clone().or(&self.fingerprints);
+        // Only an apply shows that the resources are gone.
+        if basis.state.has_resources {
+            self.state = basis.state.clone();
+        }
+    }
+
+    /// Fills in what is unknown from a plan that has or creates resources, so that a later change is noticed.
+    pub fn initialize(&mut self, basis: &Basis) {
+        self.fingerprints = self.fingerprints.clone().or(&basis.fingerprints);
+        if !self.state.has_resources && basis.state.has_resources {
+            self.state = basis.state.clone();
+        }
+    }
+
+    /// Records an executed apply. `started_runs` are the workspace's other runs that have left Pending.
+    pub fn record_apply(&mut self, run: RunId, effect: &ApplyEffect, started_runs: Vec<RunId>) {
+        self.outdated_runs = started_runs;
+        match &effect.state {
+            Some(state) => self.state = state.clone(),
+            None => self.state.has_resources |= effect.created_resources,
+        }
+        if !effect.is_complete {
+            self.incomplete_apply = Some(run);
+        }
+    }
+}
+
+impl Fingerprints {
+    fn or(self, other: &Self) -> Self {
+        let other = other.clone();
+        Self {
+            source: self.source.or(other.source),
+            var_files: self.var_files.or(other.var_files),
+            location: self.location.or(other.location),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn basis(source: &str, location: &str, lineage: Option<&str>, serial: u64, has_resources: bool) -> Basis {
+        Basis {
+            fingerprints: Fingerprints {
+                source: Some(source.into()),
+                var_files: None,
+                location: Some(location.into()),
+            },
+            state: StateIdentity {
+                lineage: lineage.map(Into::into),
+                serial: lineage.map(|_| serial),
+                has_resources,
+            },
+            ..Basis::default()
+        }
+    }
+
+    #[test]
+    fn each_difference_is_a_hazard() {
+        let mut baseline = Baseline::default();
+        baseline.accept(Some(&basis("app", "s3", Some("a"), 5, true)));
+        for (plan, expected) in [
+            (basis("app", "s3", Some("a"), 5, true), None),
+            (basis("app", "s3", Some("a"), 9, true), None),
+            (basis("app", "s3", None, 0, true), None),
+            (basis("db", "s3", Some("a"), 5, true), Some(Hazard::SourceChanged)),
+            (basis("app", "gcs", Some("a"), 5, true), Some(Hazard::LocationChanged)),
+            (basis("app", "s3", None, 0, false), Some(Hazard::EmptyState)),
+            (basis("app", "s3", Some("a"), 6, false), Some(Hazard::EmptyState)),
+            (basis("app", "s3", Some("b"), 5, true), Some(Hazard::UnrelatedState)),
+            (basis("app", "s3", Some("a"), 4, true), Some(Hazard::OlderState)),
+        ] {
+            assert_eq!(baseline.hazard(Some(&plan)), expected, "{plan:?}");
+            assert_eq!(Baseline::default().hazard(Some(&plan)), None);
+            let accepted = Basis { accepts_new_state: true, ..plan };
+            assert_eq!(
+                baseline.hazard(Some(&accepted)),
+                expected.filter(|hazard| *hazard == Hazard::SourceChanged)
+            );
+        }
+    }
+
+    #[test]
+    fn only_an_apply_empties_the_baseline() {
+        let (mut baseline, empty) = (Baseline::default(), basis("app", "s3", None, 0, false));
+        baseline.accept(Some(&basis("app", "s3", Some("a"), 5, true)));
+        baseline.accept(Some(&empty));
+        assert_eq!(baseline.hazard(Some(&empty)), Some(Hazard::EmptyState));
+        let destroyed =
+            ApplyEffect { state: Some(empty.state.clone()), created_resources: false, is_complete: true };
+        baseline.record_apply(RunId::from_entropy([1; 16]), &destroyed, Vec::new());
+        assert_eq!(baseline.hazard(Some(&empty)), None);
+    }
+}

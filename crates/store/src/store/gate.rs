@@ -1,0 +1,133 @@
+//! Supplies [`lifecycle::gate`] with stored facts, and maintains the baseline that it reads.
+
+use lifecycle::baseline::{ApplyEffect, Baseline};
+use lifecycle::gate::{self, Approval, Denied, Permit};
+use lifecycle::id::{RunId, WorkspaceId};
+use lifecycle::{Event, Rule, State, WorkspaceRights};
+
+use super::{Change, Records, Store};
+use crate::db::Db;
+use crate::record::{Actor, Lock, Run, RunEvent, RunUpdate};
+use crate::{Error, sql};
+
+impl Records {
+    /// What earlier runs established about the workspace.
+    ///
+    /// # Errors
+    /// [`Error::NotFound`]; [`Error`] of the database.
+    pub async fn baseline(&self, workspace: WorkspaceId) -> Result<Baseline, Error> {
+        sql::baselines::of(&mut self.reader().await?, workspace).await
+    }
+
+    /// Why the run's plan could not be applied now, even with a confirmation.
+    ///
+    /// # Errors
+    /// [`Error`] of the database.
+    pub async fn apply_denied(&self, run: &Run) -> Result<Option<Denied>, Error> {
+        Ok(check(&mut self.snapshot().await?, run, Approval::Confirmed).await?.err())
+    }
+}
+
+impl Store {
+    /// Records that an apply's result arrived after its run had ended. This outdates every existing plan of the workspace, and
+    /// locks it unless a user has.
+    ///
+    /// # Errors
+    /// [`Error::NotFound`]; [`Error`] of the database.
+    pub async fn record_late_apply(&self, run: RunId, lock: Lock) -> Result<(), Error> {
+        self.write(move |tx| {
+            Box::pin(async move {
+                let id = sql::mend::workspace_of(tx.sql(), run).await?;
+                let mut baseline = sql::baselines::of(tx.sql(), id).await?;
+                baseline.record_apply(run, &ApplyEffect::default(), started_runs(tx.sql(), id, run).await?);
+                sql::baselines::set(tx.sql(), id, &baseline).await?;
+                if sql::workspaces::by_id(tx.sql(), id).await?.lock.is_none_or(|held| held.by == Lock::DAEMON)
+                {
+                    sql::workspaces::set_lock(tx.sql(), id, Some(&lock), lock.at).await?;
+                }
+                tx.changed(Change::Workspace { id });
+                Ok(())
+            })
+        })
+        .await
+    }
+}
+
+/// `creator`: see [`RunEvent::creator`].
+pub(super) fn approval(run: &Run, creator: WorkspaceRights) -> Approval {
+    if run.confirmed_by.is_some() || run.timestamps.contains_key("confirmed-at") {
+        Approval::Confirmed
+    } else if run.facts.held_by(creator).can_be_auto_applied() {
+        Approval::Automatic
+    } else {
+        Approval::Withdrawn
+    }
+}
+
+pub(super) async fn check(
+    db: &mut Db,
+    run: &Run,
+    approval: Approval,
+) -> Result<Result<Permit, Denied>, Error> {
+    let workspace = sql::workspaces::by_id(db, run.workspace).await?;
+    let state = workspace.current_state_version;
+    Ok(gate::check(
+        gate::Plan { run: run.id, state: run.planned_on(state), basis: run.basis(), approval },
+        gate::Workspace {
+            state,
+            baseline: &sql::baselines::of(db, run.workspace).await?,
+            lock: workspace.lock.as_ref().map(|lock| lock.reason.as_str()),
+            is_restored: workspace.restored_at.is_some(),
+        },
+    ))
+}
+
+/// The event that replaces a denied launch. Waiting instead would hold the workspace, and block the repair of its state.
+pub(super) fn cancel(launch: RunEvent, denied: &Denied) -> RunEvent {
+    let why = Some(format!("the plan was not applied: {denied}"));
+    let update = RunUpdate { error: why.clone(), ..RunUpdate::default() };
+    RunEvent { event: Event::Cancel, by: Actor::System, why, update, ..launch }
+}
+
+/// Updates the baseline at the end of a plan or an apply. `run` is the record after the event.
+pub(super) async fn update_baseline(
+    db: &mut Db,
+    run: &Run,
+    rule: Rule,
+    happened: &RunEvent,
+) -> Result<(), Error> {
+    if !matches!(happened.event, Event::PlanEnded { .. } | Event::ApplyEnded(_)) {
+        return Ok(());
+    }
+    let before = sql::baselines::of(db, run.workspace).await?;
+    let (mut baseline, effect) = (before.clone(), happened.update.apply.as_ref());
+    if let Some(basis) = run.basis().filter(|basis| effect.is_some() || basis.state.has_resources) {
+        baseline.initialize(basis);
+    }
+    if is_accepted(run, rule) && !baseline.outdated_runs.contains(&run.id) {
+        baseline.accept(run.basis());
+        sql::workspaces::was_looked_at(db, run.workspace).await?;
+    }
+    if let Some(effect) = effect {
+        baseline.record_apply(run.id, effect, started_runs(db, run.workspace, run.id).await?);
+    }
+    if baseline != before {
+        sql::baselines::set(db, run.workspace, &baseline).await?;
+    }
+    Ok(())
+}
+
+/// Whether the transition shows that the state and the whole configuration agree.
+fn is_accepted(run: &Run, rule: Rule) -> bool {
+    let facts = run.facts;
+    // A destroy plan has no changes exactly if the state is empty. A user's own variables can also hide changes.
+    let has_no_changes =
+        rule == Rule::T5 && !facts.destroy && !facts.plan_only && facts.queued_with_apply_right;
+    !run.is_partial() && (rule == Rule::T18 || has_no_changes)
+}
+
+async fn started_runs(db: &mut Db, workspace: WorkspaceId, except: RunId) -> Result<Vec<RunId>, Error> {
+    let mut runs = sql::runs::unfinished_except(db, workspace, State::Pending).await?;
+    runs.retain(|run| *run != except);
+    Ok(runs)
+}
