@@ -14,6 +14,11 @@ groups:
         labels: { severity: warn }
         annotations:
           summary: "A run of {{ $labels.workspace }} has been pending for an hour. `signalbox run list {{ $labels.workspace }}` shows why."
+      - alert: SignalboxRunStalled
+        expr: signalbox_run_stalled > 0
+        labels: { severity: page }
+        annotations:
+          summary: "{{ $labels.run }} of {{ $labels.workspace }} waits for {{ $labels.machine }}: {{ $labels.cause }}"
       - alert: SignalboxDiskNearlyFull
         expr: signalbox_free_bytes < 1073741824
         for: 5m

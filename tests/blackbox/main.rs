@@ -5,6 +5,7 @@
 #![allow(clippy::expect_used, clippy::unwrap_used, clippy::print_stderr, reason = "tests")]
 
 mod agents;
+mod apply_gate;
 mod backends;
 mod backups;
 mod bad_input;

@@ -5,11 +5,21 @@ use std::time::Duration;
 
 use rustix::process::Signal;
 
-use crate::support::{Daemon, Setup, auto_apply, terraform, wait_for};
+use crate::support::{Daemon, Setup, World, auto_apply, terraform, wait_for};
 
 /// The value of a metric with these labels.
 fn value(text: &str, name: &str) -> Option<f64> {
     text.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix(' ')?.parse().ok())
+}
+
+pub async fn metrics_url(world: &World) -> String {
+    wait_for("the address is told", async || {
+        let log = world.daemon().log();
+        let line = log.lines().find(|line| line.contains("metrics are served"))?.to_owned();
+        let event: serde_json::Value = serde_json::from_str(&line).ok()?;
+        event["fields"]["address"].as_str().map(|address| format!("http://{address}/metrics"))
+    })
+    .await
 }
 
 #[tokio::test]
@@ -18,13 +28,7 @@ async fn what_the_daemon_does_is_measured_and_read_at_an_address_of_its_own() {
     let gate = setup.gate("apply");
     let world =
         setup.workspace("net", terraform::SIMPLE).workspace("held", &terraform::gated_apply(&gate)).start();
-    let served = wait_for("the address is told", async || {
-        let log = world.daemon().log();
-        let line = log.lines().find(|line| line.contains("metrics are served"))?.to_owned();
-        let event: serde_json::Value = serde_json::from_str(&line).ok()?;
-        event["fields"]["address"].as_str().map(|address| format!("http://{address}/metrics"))
-    })
-    .await;
+    let served = metrics_url(&world).await;
     let read = async || {
         crate::support::http().build().unwrap().get(&served).send().await.unwrap().text().await.unwrap()
     };

@@ -9,6 +9,9 @@ use std::path::{Path, PathBuf};
 use files::Replacement;
 use runner::protocol::Ticket;
 
+/// Enough to set aside the reserve for an apply's state.
+const MIN_FREE_BYTES: u64 = 64 << 20;
+
 /// A data directory that this process has locked.
 pub(crate) struct DataDir {
     /// Without symbolic links.
@@ -25,12 +28,27 @@ impl DataDir {
         }
         DirBuilder::new().recursive(true).mode(0o700).create(path.join("jobs"))?;
         let path = path.canonicalize()?;
-        let lock = File::create(path.join("agent.lock"))?;
+        // An agent on a read-only disk still delivers the results that it has.
+        let lock = path.join("agent.lock");
+        let lock = File::create(&lock).or_else(|error| File::open(&lock).map_err(|_| error))?;
         lock.try_lock().map_err(|error| match error {
             TryLockError::WouldBlock => io::Error::other("another agent uses it"),
             TryLockError::Error(error) => error,
         })?;
         Ok(Self { key: read_or_create_key(&path.join("agent.key"))?, path, _lock: lock })
+    }
+
+    /// Why the disk cannot take another job, if so.
+    pub(crate) fn problem(&self) -> Option<String> {
+        let (probe, path) = (self.path.join("write-test"), self.path.display());
+        let written = fs::write(&probe, "test").and_then(|()| fs::remove_file(&probe));
+        match written.and_then(|()| executor::space_left(&self.path)) {
+            Ok(free) if free >= MIN_FREE_BYTES => None,
+            Ok(_) => {
+                Some(format!("its disk is full: {path} has less than {} free", text::bytes(MIN_FREE_BYTES)))
+            }
+            Err(error) => Some(format!("cannot write to {path}: {error}")),
+        }
     }
 
     /// The jobs that have not been cleaned up.
@@ -83,11 +101,16 @@ fn read_or_create_key(path: &Path) -> io::Result<String> {
         Err(error) if error.kind() == io::ErrorKind::NotFound => {}
         Err(error) => return Err(error),
     }
-    let mut bytes = [0; 32];
-    getrandom::fill(&mut bytes).map_err(|error| io::Error::other(error.to_string()))?;
-    let key = text::hex(&bytes);
+    let key = random_id()?;
     let mut file = Replacement::begin(path)?;
     file.file().write_all(key.as_bytes())?;
     file.commit_durably()?;
     Ok(key)
+}
+
+/// 64 hexadecimal digits.
+pub(crate) fn random_id() -> io::Result<String> {
+    let mut bytes = [0; 32];
+    getrandom::fill(&mut bytes).map_err(|error| io::Error::other(error.to_string()))?;
+    Ok(text::hex(&bytes))
 }

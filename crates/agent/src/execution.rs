@@ -10,14 +10,19 @@ use runner::supervisor::{Caller, Request, RetryState, Supervisor, Turn};
 use tokio::sync::watch;
 use tokio::time::{Instant, timeout};
 
+use crate::daemon::persist;
 use crate::owner::{ForJob, Shared};
+use crate::status::Activity;
 
 /// For an apply whose grant is no longer available.
 const DEFAULT_CANCEL_GRACE: Duration = Duration::from_secs(300);
 
+const VANISHED: &str = "the records of its execution have disappeared from the agent's disk";
+
 struct AgentStage<'a> {
     shared: &'a Shared,
     ticket: Ticket,
+    execution: &'a str,
     grant: Option<&'a Grant>,
     orders: watch::Receiver<Order>,
 }
@@ -28,18 +33,23 @@ struct AgentStage<'a> {
 pub(crate) async fn execute(
     shared: &Shared,
     ticket: Ticket,
+    execution: &str,
     grant: Option<&Grant>,
     orders: watch::Receiver<Order>,
 ) -> Result<Ended, String> {
     let directory = shared.runner.run_dir(ticket.run).execution(ticket.stage);
-    let mut stage = AgentStage { shared, ticket, grant, orders };
+    let mut stage = AgentStage { shared, ticket, execution, grant, orders };
     let (mut supervisor, mut retries) = (Supervisor::new(shared.executor.clone()), RetryState::default());
     let mut gave_up: Option<String> = None;
     loop {
         let request = stage.request(gave_up.is_some());
         let error = match supervisor.turn(&directory, request, &mut stage).await {
             Ok(Turn::Again) => continue,
+            Ok(Turn::Refused(why)) if shared.status.is_running(ticket) => return Ok(Ended::Unknown(why)),
             Ok(Turn::Refused(why)) => return Err(why),
+            Ok(Turn::Ended(ended)) if ended.never_ran() && shared.status.is_running(ticket) => {
+                return Ok(Ended::Unknown(VANISHED.to_owned()));
+            }
             Ok(Turn::Ended(ended)) => tokio::select! {
                 exited = supervisor.wait_for_exit(&directory, request) => match exited {
                     Ok(()) => return gave_up.filter(|_| ended.never_ran()).map_or(Ok(ended), Err),
@@ -51,6 +61,7 @@ pub(crate) async fn execute(
         };
         let retry = retries.failed(Instant::now(), error.is_transient(), request.effective_action());
         tracing::warn!(%error, "cannot continue the job; retrying");
+        shared.status.failed(ticket, Activity::Execution, &error);
         if retry.give_up {
             gave_up.get_or_insert_with(|| error.to_string());
         }
@@ -71,14 +82,32 @@ impl AgentStage<'_> {
 
 impl Caller for AgentStage<'_> {
     async fn prepare(&mut self) -> Result<Option<Spec>, StageError> {
-        let Self { shared, ticket, grant, .. } = *self;
+        let Self { shared, ticket, execution, grant, .. } = *self;
         let grant =
             grant.ok_or_else(|| StageError::Impossible("the daemon has withdrawn the job".to_owned()))?;
-        let owner = ForJob { shared, ticket };
-        tokio::select! {
-            spec = shared.runner.prepare(&grant.spec, &owner) => spec.map(Some),
-            () = self.request_changed() => Ok(None),
+        if shared.status.is_running(ticket) {
+            return Err(StageError::Impossible(VANISHED.to_owned()));
         }
+        let prepare = async {
+            let data_dir = &shared.data_dir;
+            data_dir
+                .remove_earlier(ticket)
+                .map_err(|error| StageError::file("remove earlier claims from", &data_dir.path, &error))?;
+            let spec = shared.runner.prepare(&grant.spec, &ForJob { shared, ticket }).await?;
+            // Last, because an agent that dies between this and the launch cannot prove that nothing ran.
+            let launch = || async {
+                shared.status.track(ticket, Activity::Request, shared.daemon.launch(ticket, execution).await)
+            };
+            persist(launch).await.map_err(|failure| {
+        tracing::warn!("the daemon refused the launch: the run was canceled, or another process with this agent's key has the job");
+        StageError::Impossible(failure.to_string())
+    })?;
+            Ok(Some(spec))
+        };
+        tokio::select! {
+            spec = Box::pin(prepare) => spec,
+        () = self.request_changed() => Ok(None),
+                }
     }
 
     async fn woken(&mut self) {
@@ -91,5 +120,7 @@ impl Caller for AgentStage<'_> {
         }
     }
 
-    fn observe(&mut self, _: &Running) {}
+    fn observe(&mut self, _: &Running) {
+        self.shared.status.set_running(self.ticket);
+    }
 }

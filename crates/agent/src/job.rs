@@ -1,34 +1,27 @@
 //! Takes one claim to its end. A restarted agent begins again, unless only the cleanup remains.
 
 use std::fs::OpenOptions;
-use std::io::Write as _;
+use std::io::{self, Write as _};
 use std::sync::Arc;
 use std::time::Duration;
 
-use lifecycle::{Stage, StageError};
-use runner::protocol::{Grant, Order, Receipt, Report, Ticket};
-use runner::run_files::{blocking, open_own};
-use runner::transfer::{Executed, JobResult};
-use runner::{Ended, Log, RunDir, Secrets};
+use lifecycle::Stage;
+use runner::protocol::{Order, Ticket};
+use runner::run_files::open_own;
+use runner::{Log, RunDir, Secrets};
 use tokio::sync::watch;
-use tokio::time::{Instant, sleep};
+use tokio::time::sleep;
 
+use crate::checkpoint;
 use crate::daemon::{Failure, pause_after, persist};
+use crate::data_dir::random_id;
+use crate::delivery::{Cleanup, Delivery};
 use crate::execution::execute;
 use crate::log_sender::LogSender;
 use crate::owner::Shared;
+use crate::status::Activity;
 
 const LOG_INTERVAL: Duration = Duration::from_millis(200);
-/// How long transient errors of this machine are retried.
-const PATIENCE: Duration = Duration::from_secs(600);
-
-struct Job {
-    shared: Arc<Shared>,
-    ticket: Ticket,
-    run_dir: RunDir,
-    /// `None` if the daemon does not let the job start. It may have started before the agent restarted.
-    grant: Option<Grant>,
-}
 
 /// On an error the claim stays on disk, for the next start of the agent.
 #[tracing::instrument(name = "job", skip_all, fields(run = %ticket.run, stage = %ticket.stage))]
@@ -37,13 +30,41 @@ pub(crate) async fn run(
     ticket: Ticket,
     orders: watch::Receiver<Order>,
 ) -> Result<(), Failure> {
-    let unremovable = |error| Failure::Transient(format!("cannot remove the run's earlier claims: {error}"));
-    persist(|| async { shared.data_dir.remove_earlier(ticket).map_err(unremovable) }).await?;
-    if shared.data_dir.is_finished(ticket) {
-        clean_up(shared, ticket).await;
-        return Ok(());
+    let cleanup = if shared.data_dir.is_finished(ticket) {
+        Cleanup::Delete
+    } else {
+        Box::pin(complete(&shared, ticket, orders)).await?
+    };
+    shared.status.clear(ticket);
+    let run_dir = shared.runner.run_dir(ticket.run);
+    if cleanup == Cleanup::Retain || run_dir.is_work_kept() {
+        tracing::error!(directory = %run_dir.work().display(), "the daemon did not store this apply's state; recover it from this directory");
     }
-    let grant = match persist(|| shared.daemon.start(ticket)).await {
+    // Until this succeeds, the job occupies its workspace's working directory.
+    for failures in 0_u32.. {
+        let Err(error) = clean_up(shared.clone(), ticket, cleanup).await else { break };
+        if !files::can_pass(&error) || *shared.stopping.borrow() {
+            tracing::warn!(%error, "cannot delete the job's files; the next start tries again");
+            break;
+        }
+        if failures.is_multiple_of(20) {
+            tracing::warn!(%error, "cannot delete the job's files; retrying");
+        }
+        sleep(pause_after(failures)).await;
+    }
+    Ok(())
+}
+
+/// Executes the job, or finds its execution, and delivers the result.
+async fn complete(
+    shared: &Shared,
+    ticket: Ticket,
+    orders: watch::Receiver<Order>,
+) -> Result<Cleanup, Failure> {
+    let execution = random_id().map_err(|error| Failure::Rejected(error.to_string()))?;
+    let start =
+        || async { shared.status.track(ticket, Activity::Request, shared.daemon.start(ticket).await) };
+    let grant = match persist(start).await {
         Ok(grant) => Some(grant),
         Err(Failure::Withdrawn) => None,
         Err(failure) => return Err(failure),
@@ -54,134 +75,57 @@ pub(crate) async fn run(
         Secrets::new(texts.collect(), grant.run_variables.clone(), run_dir.clone())
     });
     let mut log = LogSender::new(ticket, run_dir.log(ticket.stage), secrets);
-    let job = Job { shared, ticket, run_dir, grant };
     let send_log = async {
         loop {
             sleep(LOG_INTERVAL).await;
-            if log.send(&job.shared.daemon, false).await.is_err() {
+            if log.send(&*shared.daemon, false).await.is_err() {
                 sleep(pause_after(3)).await;
             }
         }
     };
     let ended = tokio::select! {
-        ended = execute(&job.shared, ticket, job.grant.as_ref(), orders) => ended,
+        ended = execute(shared, ticket, &execution, grant.as_ref(), orders.clone()) => ended,
         never = send_log => never,
+        never = checkpoint::send_periodically(shared, ticket) => match never {},
     };
-    if job.shared.eviction_grace.get().is_some()
-        && ended.as_ref().is_ok_and(|ended| ended.failure().is_some())
-    {
-        job.note_eviction();
+    shared.status.clear(ticket);
+    if ended.as_ref().is_ok_and(|ended| ended.failure().is_some()) {
+        if ticket.stage == Stage::Plan {
+            shared.runner.suspect_providers(&run_dir, &last_plan_error(&run_dir).unwrap_or_default());
+        }
+        if shared.eviction_grace.get().is_some() {
+            note_eviction(&run_dir, ticket.stage);
+        }
     }
-    let may_hold_state = ticket.stage == Stage::Apply && ended.as_ref().is_ok_and(|ended| !ended.never_ran());
-    let (result, is_complete) = match ended {
-        Ok(ended) => job.pack(ended).await,
-        Err(why) => (JobResult::Refused(why), true),
-    };
-    // Before the report: the daemon stores only the first result, and also acknowledges a complete one after a restart.
-    if may_hold_state
-        && !is_complete
-        && let Err(error) = job.run_dir.keep_work()
-    {
-        tracing::error!(%error, "cannot mark the working directory as kept");
-    }
-    let is_stored = match job.report(result, &mut log).await {
-        Ok(()) => is_complete,
-        Err(Failure::Withdrawn) => false,
-        Err(failure) => return Err(failure),
-    };
-    job.finish(may_hold_state && !is_stored).await;
-    Ok(())
+    let with_snapshot = grant.is_some_and(|grant| grant.snapshot);
+    Delivery { shared, ticket, execution: &execution, orders, log, with_snapshot }.deliver(ended).await
 }
 
-impl Job {
-    /// The result, and whether it includes everything that the execution left.
-    async fn pack(&self, ended: Ended) -> (JobResult, bool) {
-        let (stage, since) = (self.ticket.stage, Instant::now());
-        let is_known = !matches!(ended, Ended::Unknown(_));
-        if stage == Stage::Plan && ended.failure().is_some() {
-            self.shared.runner.suspect_providers(&self.run_dir, &self.last_error().unwrap_or_default());
-        }
-        let with_snapshot = self.grant.as_ref().is_some_and(|grant| grant.snapshot);
-        let why = loop {
-            let (run_dir, ended) = (self.run_dir.clone(), ended.clone());
-            match blocking(move || Executed::pack(&run_dir, stage, ended, with_snapshot)).await {
-                Ok(executed) => return (JobResult::Executed(Box::new(executed)), is_known),
-                Err(StageError::NotNow(error)) if since.elapsed() < PATIENCE => {
-                    tracing::warn!(%error, "cannot collect the result; retrying");
-                    sleep(pause_after(5)).await;
-                }
-                Err(error) => break format!("the agent cannot collect the result: {error}"),
-            }
-        };
-        (JobResult::Executed(Box::new(Executed::bare(Ended::Unknown(why)))), false)
-    }
-
-    /// Explains an interruption that no user asked for.
-    fn note_eviction(&self) {
-        const NOTE: &[u8] = b"\nThe stage was interrupted because its pod was evicted or deleted.\n";
-        let log = OpenOptions::new().create(true).append(true).open(self.run_dir.log(self.ticket.stage));
-        if let Err(error) = log.and_then(|mut log| log.write_all(NOTE)) {
-            tracing::warn!(%error, "cannot append to the log");
-        }
-    }
-
-    /// The end of the log, from its last error on.
-    fn last_error(&self) -> Option<String> {
-        const TAIL: u64 = 4096;
-        let log = Log::from(open_own(&self.run_dir.log(self.ticket.stage)).ok()??);
-        let tail = log.read(log.len(true).ok()?.saturating_sub(TAIL), TAIL).ok()?;
-        Some(String::from_utf8_lossy(&tail).rsplit_once("Error: ")?.1.to_owned())
-    }
-
-    async fn report(&self, result: JobResult, log: &mut LogSender) -> Result<(), Failure> {
-        let daemon = &self.shared.daemon;
-        let mut failures = 0;
-        loop {
-            match log.send(daemon, true).await {
-                Ok(()) => {
-                    if let JobResult::Executed(executed) = &result {
-                        for path in executed.files().map(|file| file.path(&self.run_dir)) {
-                            persist(|| daemon.upload(self.ticket, &path)).await?;
-                        }
-                    }
-                    let report = Report { result: result.clone(), log_length: log.sent() };
-                    if persist(|| daemon.end(self.ticket, &report)).await? == Receipt::Stored {
-                        tracing::info!("the daemon has stored the result");
-                        return Ok(());
-                    }
-                    log.rewind();
-                }
-                Err(Failure::Transient(_)) => {}
-                Err(failure) => return Err(failure),
-            }
-            sleep(pause_after(failures)).await;
-            failures += 1;
-        }
-    }
-
-    /// With `keep_work`, the working directory and the log stay.
-    async fn finish(self, keep_work: bool) {
-        if keep_work || self.run_dir.is_work_kept() {
-            tracing::error!(directory = %self.run_dir.work().display(), "the daemon did not store this apply's state; recover it from this directory");
-            if let Err(error) = self.run_dir.keep_work() {
-                return tracing::error!(%error, "cannot mark the working directory as kept");
-            }
-        }
-        if let Err(error) = self.shared.data_dir.mark_finished(self.ticket) {
-            tracing::warn!(%error, "cannot mark the claim as finished");
-        }
-        clean_up(self.shared, self.ticket).await;
+/// Explains an interruption that no user asked for.
+fn note_eviction(run_dir: &RunDir, stage: Stage) {
+    const NOTE: &[u8] = b"\nThe stage was interrupted because its pod was evicted or deleted.\n";
+    let log = OpenOptions::new().create(true).append(true).open(run_dir.log(stage));
+    if let Err(error) = log.and_then(|mut log| log.write_all(NOTE)) {
+        tracing::warn!(%error, "cannot append to the log");
     }
 }
 
-/// Deletes the job's files except for a retained state, and then its claim.
-async fn clean_up(shared: Arc<Shared>, ticket: Ticket) {
+/// The end of the plan's log, from its last error on.
+fn last_plan_error(run_dir: &RunDir) -> Option<String> {
+    const TAIL: u64 = 4096;
+    let log = Log::from(open_own(&run_dir.log(Stage::Plan)).ok()??);
+    let tail = log.read(log.len(true).ok()?.saturating_sub(TAIL), TAIL).ok()?;
+    Some(String::from_utf8_lossy(&tail).rsplit_once("Error: ")?.1.to_owned())
+}
+
+/// Deletes the job's files except for a retained state, and then its claim. Nothing is deleted before both marks are written.
+async fn clean_up(shared: Arc<Shared>, ticket: Ticket, cleanup: Cleanup) -> io::Result<()> {
+    let run_dir = shared.runner.run_dir(ticket.run);
+    if cleanup == Cleanup::Retain {
+        run_dir.keep_work()?;
+    }
+    shared.data_dir.mark_finished(ticket)?;
     shared.runner.leave_place(ticket.run).await;
-    let removed = tasks::spawn_blocking(move || {
-        shared.runner.run_dir(ticket.run).discard()?;
-        shared.data_dir.remove(ticket)
-    });
-    if let Err(error) = removed.await.map_err(std::io::Error::other).flatten() {
-        tracing::warn!(%error, "cannot delete the job's files; the next start tries again");
-    }
+    let remove = move || run_dir.discard().and_then(|()| shared.data_dir.remove(ticket));
+    tasks::spawn_blocking(remove).await.map_err(io::Error::other).flatten()
 }

@@ -4,12 +4,15 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use files::Found;
+use lifecycle::Stage;
+use runner::printed_state::PrintedStates;
 use runner::protocol::Ticket;
 use runner::{Log, Secrets, open_file};
 
 use crate::daemon::{Daemon, Failure};
 
-const CHUNK: u64 = 1 << 20;
+const MAX_CHUNK: u64 = 1 << 20;
+const MIN_CHUNK: u64 = 1 << 10;
 
 pub(crate) struct LogSender {
     ticket: Ticket,
@@ -17,6 +20,8 @@ pub(crate) struct LogSender {
     source: Source,
     /// How many bytes the daemon has.
     sent: u64,
+    /// Shrinks to fit a proxy's limit.
+    chunk_size: u64,
 }
 
 enum Source {
@@ -29,7 +34,13 @@ enum Source {
 
 impl LogSender {
     pub(crate) fn new(ticket: Ticket, path: PathBuf, secrets: Option<Secrets>) -> Self {
-        Self { ticket, path, source: secrets.map_or(Source::Withheld, Source::Awaited), sent: 0 }
+        Self {
+            ticket,
+            path,
+            source: secrets.map_or(Source::Withheld, Source::Awaited),
+            sent: 0,
+            chunk_size: MAX_CHUNK,
+        }
     }
 
     pub(crate) const fn sent(&self) -> u64 {
@@ -42,11 +53,11 @@ impl LogSender {
     }
 
     /// Sends what is new. Until the log is `complete`, the possible beginning of a secret is held back.
-    pub(crate) async fn send(&mut self, daemon: &Daemon, complete: bool) -> Result<(), Failure> {
+    pub(crate) async fn send(&mut self, daemon: &dyn Daemon, complete: bool) -> Result<(), Failure> {
         let Some(log) = self.open().await else { return Ok(()) };
         loop {
-            let (log, offset) = (log.clone(), self.sent);
-            let read = move || log.read(offset, log.len(complete)?.saturating_sub(offset).min(CHUNK));
+            let (log, offset, limit) = (log.clone(), self.sent, self.chunk_size);
+            let read = move || log.read(offset, log.len(complete)?.saturating_sub(offset).min(limit));
             let chunk = match tasks::spawn_blocking(read).await.map_err(std::io::Error::other).flatten() {
                 Ok(chunk) if chunk.is_empty() => return Ok(()),
                 Ok(chunk) => chunk,
@@ -61,6 +72,7 @@ impl LogSender {
                     self.source = Source::Withheld;
                     return Ok(());
                 }
+                Err(Failure::TooLarge) if self.chunk_size > MIN_CHUNK => self.chunk_size /= 2,
                 received => self.sent = received?,
             }
         }
@@ -71,7 +83,9 @@ impl LogSender {
             && let Ok(Found::File(file)) = open_file(&self.path).await
             && let Source::Awaited(secrets) = std::mem::replace(&mut self.source, Source::Withheld)
         {
-            self.source = Source::Open(Arc::new(Log::from(file).masking(Some(secrets))));
+            let states = (self.ticket.stage == Stage::Apply).then(PrintedStates::default);
+            self.source =
+                Source::Open(Arc::new(Log::from(file).masking(Some(secrets)).masking_states(states)));
         }
         match &self.source {
             Source::Open(log) => Some(log.clone()),

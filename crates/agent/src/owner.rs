@@ -12,17 +12,22 @@ use runner::protocol::Ticket;
 use runner::run_files::{Cipher, create_directory};
 use runner::transfer::Incoming;
 use runner::{Owner, Runner};
+use tokio::sync::watch;
 
 use crate::daemon::{Daemon, Failure};
 use crate::data_dir::DataDir;
+use crate::status::Status;
 
 /// What all jobs of an agent share.
 pub(crate) struct Shared {
-    pub(crate) daemon: Daemon,
+    pub(crate) daemon: Arc<dyn Daemon>,
     pub(crate) data_dir: DataDir,
     pub(crate) runner: Runner,
     pub(crate) executor: Arc<dyn Executor>,
     pub(crate) token: String,
+    pub(crate) status: Status,
+    /// Whether the agent has been told to stop.
+    pub(crate) stopping: watch::Sender<bool>,
     /// Set when a single-job agent is told to stop: how long the execution has to end.
     pub(crate) eviction_grace: OnceLock<Duration>,
 }

@@ -11,7 +11,8 @@ use tokio::sync::{mpsc, watch};
 use crate::daemon::{Daemon, Failure, pause_after, persist};
 use crate::error::Error;
 use crate::job;
-use crate::supervisor::{Options, open};
+use crate::owner::Shared;
+use crate::setup::{Options, open};
 
 /// Executes one job. A message on `stop` interrupts it, and kills it after `grace`; its result is still reported.
 ///
@@ -25,28 +26,31 @@ pub async fn run_single(
     let (shared, poll, on_disk) = open(options)?;
     let shared = Arc::new(shared);
     // a persistent volume may also have the claims of earlier pods
-    let ticket = match on_disk.into_iter().find(|ticket| shared.token.contains(&format!(".{ticket}."))) {
+    let ticket = match on_disk.iter().copied().find(|ticket| shared.token.contains(&format!(".{ticket}."))) {
         // the agent has crashed, and the container has restarted it
         Some(ticket) => ticket,
         None => tokio::select! {
-            ticket = claim(&shared.daemon, &poll) => ticket?,
+            ticket = claim(&*shared.daemon, &poll) => ticket?,
             Some(()) = stop.recv() => return Ok(()),
         },
     };
     let data_dir = &shared.data_dir;
-    data_dir.add(ticket).map_err(|source| Error::DataDir { path: data_dir.path.clone(), source })?;
+    if !on_disk.contains(&ticket) {
+        data_dir.add(ticket).map_err(|source| Error::DataDir { path: data_dir.path.clone(), source })?;
+    }
     let orders = watch::Sender::new(Order::Run);
     let evict = async {
         while stop.recv().await.is_some() {
             tracing::warn!("interrupting the job; the agent exits when its result is stored");
             shared.eviction_grace.get_or_init(|| grace);
+            shared.stopping.send_replace(true);
             raise(&orders, Order::Interrupt);
         }
         std::future::pending::<Infallible>().await
     };
     let reported = tokio::select! {
         reported = Box::pin(job::run(shared.clone(), ticket, orders.subscribe())) => reported,
-        never = follow_orders(&shared.daemon, poll, ticket, &orders) => match never {},
+        never = follow_orders(&shared, poll, ticket, &orders) => match never {},
         never = evict => match never {},
     };
     let has_files = ticket.stage == Stage::Apply && shared.runner.run_dir(ticket.run).root().exists();
@@ -57,7 +61,7 @@ pub async fn run_single(
     reported.map_err(|failure| Error::Rejected(failure.to_string()))
 }
 
-async fn claim(daemon: &Daemon, poll: &Poll) -> Result<Ticket, Error> {
+async fn claim(daemon: &dyn Daemon, poll: &Poll) -> Result<Ticket, Error> {
     let why = match persist(|| daemon.poll(poll)).await.map(|news| news.claimed) {
         Ok(Some(ticket)) => return Ok(ticket),
         Ok(None) => "the daemon has no job for this token; --single-job needs a job's token".to_owned(),
@@ -73,14 +77,15 @@ async fn claim(daemon: &Daemon, poll: &Poll) -> Result<Ticket, Error> {
 
 /// Renews the lease, and passes on cancels.
 async fn follow_orders(
-    daemon: &Daemon,
+    shared: &Shared,
     poll: Poll,
     ticket: Ticket,
     orders: &watch::Sender<Order>,
 ) -> Infallible {
     loop {
         let poll = Poll { jobs: vec![(ticket, *orders.borrow())], wait: true, ..poll.clone() };
-        match persist(|| daemon.poll(&poll)).await {
+        let poll = shared.status.add_to(poll);
+        match persist(|| shared.daemon.poll(&poll)).await {
             Ok(news) => news.orders.into_iter().for_each(|(_, order)| raise(orders, order)),
             Err(_) => {
                 // an apply finishes even if the daemon has forgotten it

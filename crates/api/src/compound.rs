@@ -372,6 +372,9 @@ impl Reader {
         workspace: &'w Workspace,
         queue: &OrgQueue,
     ) -> Option<WaitsFor<'w>> {
+        if let Some(stall) = &run.stall {
+            return Some(WaitsFor::Recovery(stall));
+        }
         if run.state.waits_for_person() {
             let hazard = run.basis().and_then(|basis| basis.hazard).map(Withheld::Hazard);
             return hazard.or(workspace.restored_at.map(|_| Withheld::Restored)).map(WaitsFor::Review);

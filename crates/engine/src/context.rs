@@ -1,9 +1,9 @@
 //! What the engine works with, for every actor and every caller.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeSet, HashMap};
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Weak};
+use std::sync::{Arc, Mutex, PoisonError, Weak};
 
 use config::Config;
 use executor::Executor;
@@ -14,8 +14,9 @@ use lifecycle::id::RunId;
 use lifecycle::slots::{SlotLimits, Slots};
 use lifecycle::waiting::LowSpace;
 use lifecycle::{Stage, WorkspaceRights};
+use runner::printed_state::PrintedStates;
 use runner::{HostEnvironment, RunDir, Runner};
-use store::{Store, Workspace};
+use store::{Run, Store, Workspace};
 use tokio::sync::watch;
 use url::{Host, Url};
 
@@ -90,6 +91,8 @@ pub(crate) struct Context {
     /// When the engine started, by the clock and by one that nobody sets.
     began: (Timestamp, std::time::Instant),
     pub(crate) log_watch: LogWatch,
+    /// For the apply logs of unfinished runs.
+    printed_states: Mutex<HashMap<RunId, PrintedStates>>,
     pub(crate) unclean: Unclean,
     /// Whether what is not kept any more is removed by itself.
     pub(crate) sweeps: bool,
@@ -153,6 +156,7 @@ impl Context {
             hears_since,
             began: (clock(), std::time::Instant::now()),
             log_watch: LogWatch::new(),
+            printed_states: Mutex::default(),
             unclean: Unclean::default(),
             sweeps,
             sweeping: tokio::sync::Mutex::default(),
@@ -244,9 +248,18 @@ impl Context {
         self.directory.borrow().workspace_rights(user, workspace)
     }
 
+    /// The states in the run's apply log.
+    pub(crate) fn printed_states(&self, run: &Run) -> PrintedStates {
+        if run.state.is_final() {
+            return PrintedStates::default();
+        }
+        self.printed_states.lock().unwrap_or_else(PoisonError::into_inner).entry(run.id).or_default().clone()
+    }
+
     /// Removes what must not outlive a run that is over.
     pub(crate) async fn clean_up(&self, run: RunId, logs: BTreeSet<Stage>) {
         self.run_tokens.take_back(run);
+        self.printed_states.lock().unwrap_or_else(PoisonError::into_inner).remove(&run);
         let run_dir = RunDir::new(&self.data_dir, run);
         self.runner.leave_place(run).await;
         clean_up(&self.unclean, run_dir, run, logs).await;

@@ -121,7 +121,73 @@ pub enum JobEvent {
     Abandon,
 }
 
+/// What a report proves about an execution.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Evidence {
+    /// The reporting machine did not start it.
+    NotStarted,
+    /// It is not alive on the reporting machine, and left no result there.
+    Inconclusive,
+    /// Its executor wrote a result.
+    Finished,
+}
+
+/// A report from an agent with the current claim. Several machines can have that claim, if an agent's disk was copied.
+#[derive(Debug, Clone, Copy)]
+pub struct ReportFacts {
+    /// What it proves.
+    pub evidence: Evidence,
+    /// Another process was allowed to launch the job: a copy of the agent, or the agent before a restart.
+    pub launched_by_another: bool,
+    /// The execution may have been alive within the last lease.
+    pub recently_running: bool,
+    /// What the stored result proves, if the report names a file that the stored result lacks.
+    pub differs_from: Option<Evidence>,
+}
+
+/// What the daemon does with a report.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Disposition {
+    /// Stores it as the job's result.
+    Store,
+    /// Stores its state, although the run no longer waits for it.
+    StoreLate,
+    /// Acknowledges it, because its files are stored already.
+    Acknowledge,
+    /// Has the agent repeat it later.
+    Defer,
+    /// Refuses it, so the agent retains any state.
+    Refuse,
+}
+
 impl Job {
+    /// Decides about a report.
+    pub const fn disposition(self, report: ReportFacts) -> Disposition {
+        let ReportFacts { evidence, launched_by_another, recently_running, differs_from } = report;
+        match (self.state, self.stage, evidence) {
+            (_, _, Evidence::NotStarted) if launched_by_another => Disposition::Refuse,
+            (JobState::Started(..), Stage::Apply, Evidence::Inconclusive)
+                if launched_by_another && recently_running =>
+            {
+                Disposition::Defer
+            }
+            (JobState::Started(..), ..) => Disposition::Store,
+            (JobState::Lost(_), Stage::Apply, _) => Disposition::StoreLate,
+            (JobState::Ended(_), stage, _) => match (stage, differs_from) {
+                (Stage::Apply, Some(Evidence::Finished)) => Disposition::Refuse,
+                (Stage::Apply, Some(_)) => Disposition::StoreLate,
+                _ => Disposition::Acknowledge,
+            },
+            _ => Disposition::Refuse,
+        }
+    }
+
+    /// Whether its agent has let the lease expire. Agents could not renew their leases before `listening_since`.
+    pub fn has_expired(self, now: Timestamp, listening_since: Timestamp) -> bool {
+        matches!(self.state, JobState::Claimed(_, until) | JobState::Started(_, until) if until <= now)
+            && now.duration_since(listening_since) >= LEASE
+    }
+
     /// A new job.
     pub const fn offered(stage: Stage) -> Self {
         Self { stage, epoch: 0, state: JobState::Offered }
@@ -165,7 +231,7 @@ impl Job {
             (Claimed(agent, _), JobEvent::Start(_))
             | (Started(agent, _), JobEvent::Renew(_) | JobEvent::Start(_)) => Started(agent, lease),
             (Claimed(agent, _) | Started(agent, _), JobEvent::End(_)) => Ended(agent),
-            (Lost(agent), JobEvent::End(_)) if is_apply => Ended(agent),
+            (Lost(agent) | Ended(agent), JobEvent::End(_)) if is_apply => Ended(agent),
             (Claimed(_, until), JobEvent::Expire) if until <= now => Offered,
             (Started(_, until), JobEvent::Expire) if until <= now && !is_apply => Offered,
             (Offered | Claimed(..), JobEvent::Revoke) => Revoked,
@@ -175,17 +241,17 @@ impl Job {
         Some(Self { state, ..self })
     }
 
-    /// What the daemon has to do, given what the run wants. Agents could not renew their leases before `listening_since`.
+    /// What the daemon has to do, given what the run wants.
     pub fn due(self, wish: Execution, now: Timestamp, listening_since: Timestamp) -> Option<JobEvent> {
-        let has_expired = |until: Timestamp| until <= now && now.duration_since(listening_since) >= LEASE;
+        let has_expired = self.has_expired(now, listening_since);
         match (self.state, self.stage, wish) {
             (
                 JobState::Offered | JobState::Claimed(..),
                 _,
                 Execution::Canceling | Execution::ForceCanceling,
             ) => Some(JobEvent::Revoke),
-            (JobState::Claimed(_, until), ..) if has_expired(until) => Some(JobEvent::Expire),
-            (JobState::Started(_, until), stage, wish) if has_expired(until) => match (stage, wish) {
+            (JobState::Claimed(..), ..) if has_expired => Some(JobEvent::Expire),
+            (JobState::Started(..), stage, wish) if has_expired => match (stage, wish) {
                 (_, Execution::ForceCanceling) => Some(JobEvent::Abandon),
                 (Stage::Apply, _) => None,
                 (_, Execution::Running) if self.epoch < MAX_CLAIMS => Some(JobEvent::Expire),

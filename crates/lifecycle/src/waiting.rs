@@ -31,6 +31,15 @@ pub struct LowSpace {
     pub least: u64,
 }
 
+/// A fault that keeps a run from making progress.
+#[derive(Debug, Clone, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
+pub struct Stall {
+    /// Such as `agent builder-1`.
+    pub machine: String,
+    /// One line.
+    pub cause: String,
+}
+
 /// What stands in a run's way. `Display` completes "it waits for …".
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum WaitsFor<'a> {
@@ -49,6 +58,8 @@ pub enum WaitsFor<'a> {
     Slot(SlotFacts),
     /// Its plan needs a confirmation, whatever the settings say.
     Review(Withheld),
+    /// A machine has a fault.
+    Recovery(&'a Stall),
     /// No agent has started its plan or its apply.
     Agent {
         /// The name of the pool.
@@ -116,6 +127,7 @@ impl fmt::Display for WaitsFor<'_> {
                     mib(least)
                 )
             }
+            Self::Recovery(Stall { machine, cause }) => write!(f, "{machine}: {cause}"),
             Self::Review(reason) => write!(f, "confirmation, because {reason}"),
             Self::Agent { pool, stage: Stage::Apply } => {
                 write!(f, "an agent in pool {pool} with the platform and data directory that the plan used")

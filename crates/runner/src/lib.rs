@@ -23,6 +23,7 @@ mod owner;
 mod place;
 mod places;
 mod prepare;
+pub mod printed_state;
 pub mod protocol;
 pub mod reserve;
 mod run_dir;

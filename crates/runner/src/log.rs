@@ -5,6 +5,7 @@ use std::fs::File;
 use std::io;
 use std::os::unix::fs::FileExt as _;
 
+use crate::printed_state::PrintedStates;
 use crate::secrets::Secrets;
 
 /// The stored bytes of a finished log.
@@ -21,6 +22,7 @@ pub trait StoredLog: Debug + Send + Sync {
 pub struct Log {
     bytes: Bytes,
     secrets: Option<Secrets>,
+    states: Option<PrintedStates>,
 }
 
 /// Where the bytes of a log are.
@@ -50,20 +52,26 @@ impl Bytes {
 /// A log that hides nothing.
 impl From<File> for Log {
     fn from(file: File) -> Self {
-        Self { bytes: Bytes::Growing(file), secrets: None }
+        Self { bytes: Bytes::Growing(file), secrets: None, states: None }
     }
 }
 
 impl Log {
     /// A finished log that masks nothing.
     pub fn stored(bytes: impl StoredLog + 'static) -> Self {
-        Self { bytes: Bytes::Kept(Box::new(bytes)), secrets: None }
+        Self { bytes: Bytes::Kept(Box::new(bytes)), secrets: None, states: None }
     }
 
     /// The same log, with these secrets masked.
     #[must_use]
     pub fn masking(self, secrets: Option<Secrets>) -> Self {
         Self { secrets, ..self }
+    }
+
+    /// The same log, with any printed state masked. A stored log had its states erased before it was stored.
+    #[must_use]
+    pub fn masking_states(self, states: Option<PrintedStates>) -> Self {
+        Self { states, ..self }
     }
 
     /// How many bytes of it can be read. Unless it is `over`, its end is held back as long as that may be the beginning of
@@ -85,6 +93,7 @@ impl Log {
     pub fn is_at_hand(&self, offset: u64) -> bool {
         const LAST_LINES: u64 = 8 * 1024;
         matches!(self.bytes, Bytes::Growing(_))
+            && self.states.as_ref().is_none_or(|states| states.has_searched(offset))
             && self.bytes.len().is_ok_and(|length| length.saturating_sub(offset) <= LAST_LINES)
     }
 
@@ -113,6 +122,9 @@ impl Log {
     fn part(&self, from: u64, to: u64) -> io::Result<Vec<u8>> {
         let mut bytes = vec![0; usize::try_from(to - from).map_err(io::Error::other)?];
         self.bytes.read_exact_at(&mut bytes, from)?;
+        if let (Bytes::Growing(file), Some(states)) = (&self.bytes, &self.states) {
+            states.mask(file, from, &mut bytes)?;
+        }
         Ok(bytes)
     }
 }

@@ -49,6 +49,11 @@ impl Place {
         }
     }
 
+    /// The place that contains this path.
+    pub(crate) fn containing(data_dir: &Path, path: &Path) -> Option<Self> {
+        path.ancestors().find_map(|directory| Self::at(data_dir, directory))
+    }
+
     /// The one that the run has.
     pub(crate) fn of(data_dir: &Path, link: &Path, run: RunId) -> Result<Self, StageError> {
         let target = fs::read_link(link).map_err(|error| StageError::file("read", link, &error))?;

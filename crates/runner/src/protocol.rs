@@ -14,8 +14,12 @@ use serde::{Deserialize, Serialize};
 use crate::job::JobSpec;
 use crate::transfer::JobResult;
 
-/// The daemon refuses agents with any version but this and the next constant.
-pub const VERSION: &str = "2";
+/// The version of this release's agents.
+pub const VERSION: &str = "3";
+/// The versions that the daemon accepts. Agents before version 3 send no checkpoints, and launch without asking.
+pub const SUPPORTED_VERSIONS: [&str; 3] = [VERSION_WITHOUT_HOOKS, "2", VERSION];
+/// The `detail` of the daemon's own 401 response. Any other comes from a proxy, and says nothing about the token.
+pub const UNAUTHORIZED: &str = "a valid token is required: Authorization: Bearer TOKEN";
 /// Such agents would ignore hooks, so they get no job that has any. They can still report an apply that spans an upgrade.
 pub const VERSION_WITHOUT_HOOKS: &str = "1";
 /// The header with [`VERSION`].
@@ -101,6 +105,15 @@ pub struct Poll {
     pub jobs: Vec<(Ticket, Order)>,
     /// Whether the daemon may delay its reply until there is news.
     pub wait: bool,
+    /// The jobs whose execution is alive on this machine.
+    #[serde(default)]
+    pub running: Vec<Ticket>,
+    /// The jobs that keep failing, each with its error.
+    #[serde(default)]
+    pub problems: Vec<(Ticket, String)>,
+    /// Why its disk cannot take a job.
+    #[serde(default)]
+    pub disk_problem: Option<String>,
 }
 
 impl Poll {
@@ -144,13 +157,16 @@ pub struct Report {
     pub result: JobResult,
     /// The bytes of the log that were sent before.
     pub log_length: u64,
+    /// The ID with which this process asked, or would have asked, to launch the job.
+    #[serde(default)]
+    pub execution: Option<String>,
 }
 
 /// The reply to a [`Report`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Receipt {
-    /// The agent may delete its copy.
+    /// The daemon has stored every file whose digest the report names, so the agent may delete its copies.
     Stored,
     /// The agent has to send the log, the files and the report again.
     Incomplete,

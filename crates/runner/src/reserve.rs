@@ -28,7 +28,9 @@ fn path(data_dir: &Path) -> PathBuf {
 
 /// What the executor of an apply has to know. Sets the space aside if that has to be done; an apply without it is
 /// better than none.
-pub(crate) fn of_apply(data_dir: &Path) -> Reserve {
+///
+/// The log also gets room for a printed state, estimated from the prior `state` and the compressed `plan`.
+pub(crate) fn of_apply(data_dir: &Path, state: &Path, plan: &Path) -> Reserve {
     match set_aside(data_dir) {
         Ok(true) => {}
         Ok(false) => {
@@ -36,7 +38,10 @@ pub(crate) fn of_apply(data_dir: &Path) -> Reserve {
         }
         Err(error) => tracing::warn!(%error, "no space can be set aside for the state of an apply"),
     }
-    Reserve { path: path(data_dir), when_below: WHEN_BELOW, log: LOG }
+    let size = |path| fs::metadata(path).map_or(0, |file| file.len());
+    let estimate = size(state).saturating_add(size(plan).saturating_mul(20));
+    let log = LOG + estimate.min(executor::space_left(data_dir).unwrap_or_default() / 4);
+    Reserve { path: path(data_dir), when_below: WHEN_BELOW, log }
 }
 
 /// Sees that the space is set aside. False: there is not enough to do that and have some left.

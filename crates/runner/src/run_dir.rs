@@ -190,6 +190,16 @@ impl RunDir {
         self.root.join("pulled.tfstate")
     }
 
+    /// The latest state that an agent uploaded during the apply.
+    pub fn checkpoint(&self) -> PathBuf {
+        self.root.join("checkpoint.tfstate")
+    }
+
+    /// A state that was rescued from the log of the apply.
+    pub fn printed_state(&self) -> PathBuf {
+        self.root.join("printed.tfstate")
+    }
+
     /// What lets terraform in at the daemon.
     pub fn cli_config(&self) -> PathBuf {
         self.exchange().join("terraform.rc")
@@ -287,7 +297,8 @@ impl RunDir {
 
     /// Whether [`keep_work`](Self::keep_work) has marked the working directory.
     pub fn is_work_kept(&self) -> bool {
-        self.state_not_kept().exists()
+        // An unreadable mark may exist.
+        self.state_not_kept().try_exists().unwrap_or_else(|error| files::can_pass(&error))
     }
 
     /// Whether nothing in it has come since then.
@@ -359,7 +370,13 @@ impl RunDir {
         let mut keep = Stage::EXECUTED.map(|stage| self.execution(stage)).to_vec();
         if self.is_work_kept() {
             // An agent deletes its copy once these have arrived, even if they cannot be unpacked.
-            keep.extend([self.state_not_kept(), self.moved(), self.transfers()]);
+            keep.extend([
+                self.state_not_kept(),
+                self.moved(),
+                self.transfers(),
+                self.printed_state(),
+                self.checkpoint(),
+            ]);
             if !self.work().is_symlink() {
                 keep.push(self.work());
             }

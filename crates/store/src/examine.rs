@@ -99,6 +99,24 @@ pub async fn examine(storage: &Storage, deep: bool) -> Result<Examined, Error> {
     Ok(inventory.into())
 }
 
+/// The runs that have a [`Run::stall`](crate::Run::stall); a daemon may be running.
+///
+/// # Errors
+/// When the database cannot be read.
+pub async fn stalled_runs(storage: &Storage) -> Result<Vec<crate::Run>, Error> {
+    let mut runs = match Box::pin(storage.inspect()).await?.records {
+        Some(mut db) => sql::runs::non_final(&mut db).await?,
+        None => {
+            let mut db = Db::Sqlite(sqlite::to_copy(&storage.data_dir.join(DATABASE)).await?);
+            let runs = sql::runs::non_final(&mut db).await;
+            db.close().await?;
+            runs?
+        }
+    };
+    runs.retain(|run| run.stall.is_some());
+    Ok(runs)
+}
+
 impl From<Inventory> for Examined {
     fn from(Inventory { problems, blobs, .. }: Inventory) -> Self {
         Self {

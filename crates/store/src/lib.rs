@@ -70,7 +70,7 @@ pub use error::{
     AddStateError, BackingError, Conflict, DatabaseFailure, Error, LockError, NotOwner, PushStateError,
     RecordError, StateConflict, SyncError,
 };
-pub use examine::{Examined, Problem, examine};
+pub use examine::{Examined, Problem, examine, stalled_runs};
 pub use record::{
     Access, Actor, Agent, AgentDescription, AgentPool, AppliedSet, AskedStage, BackendLocation, Cancel,
     Cause, ChosenPool, Comment, Commit, ConfigurationPurpose, ConfigurationResult, ConfigurationStatus,

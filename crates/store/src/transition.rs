@@ -33,6 +33,7 @@ pub(crate) fn queued(new: NewRun) -> Run {
         policy: None,
         logs: BTreeMap::new(),
         damaged: None,
+        stall: None,
     }
 }
 
@@ -67,6 +68,7 @@ pub(crate) fn after(
     run.updated_at = *at;
     run.version += 1;
     run.state = to;
+    run.stall = run.stall.filter(|_| matches!(rule, Rule::CancelRequested | Rule::ForceCancelRequested));
     run.state_changed_at = *at;
     for key in status_timestamps(from, to, rule) {
         run.timestamps.entry((*key).to_owned()).or_insert(*at);

@@ -1,18 +1,27 @@
 //! Whichever machine fails, an apply executes once and its state is stored.
 
-use client::{RunAction, Stage};
+use client::{Run, RunAction, Stage};
 
 use super::support::{Agent, IN_POOL, Network, gated, setup};
 use crate::support::{World, auto_apply, processes, terraform, wait_for};
 use crate::years::done;
 
-const BOTH: [&str; 2] = ["terraform_data.first", "terraform_data.second"];
+pub const BOTH: [&str; 2] = ["terraform_data.first", "terraform_data.second"];
 
-async fn apply_has_ended(world: &World) {
+pub async fn apply_has_ended(world: &World) {
     wait_for("the apply is over", async || {
         processes::with_command(world.path(), " apply ").is_empty().then_some(())
     })
     .await;
+}
+
+pub async fn force_cancel(world: &World, run: &Run) -> Run {
+    world.cancel(run).await;
+    wait_for("force-cancel is available", async || {
+        world.act("admin", run, RunAction::ForceCancel).await.ok()
+    })
+    .await;
+    world.reaches(run, "Canceled").await
 }
 
 #[tokio::test]
@@ -115,17 +124,20 @@ async fn a_user_gives_up_on_an_unreachable_apply_and_its_late_state_is_stored() 
     network.cut();
     gate.open();
     apply_has_ended(&world).await;
-    world.cancel(&run).await;
-    wait_for("force-cancel is available", async || {
-        world.act("admin", &run, RunAction::ForceCancel).await.ok()
-    })
-    .await;
-    world.reaches(&run, "Canceled").await;
+    force_cancel(&world, &run).await;
     assert!(world.workspace("net").await.locked_by.is_some() && world.state("net").await.is_none());
     assert!(world.cli("admin").args(["workspace", "unlock", "net", "--force"]).status().unwrap().success());
+    let _other = Agent::spawn(&world, "second", "other", &world.daemon().address, super::support::POOL_TOKEN);
+    let outdated = world.queue("net").await;
+    world.reaches(&outdated, "Needs Confirmation").await;
 
     network.connect(&world);
     agent.is_clean().await;
+    assert!(
+        world.act("operator", &outdated, RunAction::Apply).await.is_err(),
+        "it would create everything again"
+    );
+    world.reaches(&outdated, "Discarded").await;
     assert_eq!((gate.arrivals(), world.resources("net").await), (1, BOTH.map(str::to_owned).into()));
     assert!(
         world.workspace("net").await.locked_by.is_some(),

@@ -3,5 +3,6 @@
 mod access;
 mod faults;
 mod kubernetes;
+mod recovery;
 mod runs;
 mod support;

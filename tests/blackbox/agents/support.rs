@@ -1,4 +1,5 @@
 use std::fs::File;
+use std::io::{Read as _, Write as _};
 use std::net::{Shutdown, TcpListener, TcpStream};
 use std::path::{Path, PathBuf};
 use std::process::{Child, ExitStatus, Stdio};
@@ -15,7 +16,7 @@ pub const IN_POOL: &str = "agent_pool = \"private\"";
 /// Has the pool `private`.
 pub fn setup() -> Setup {
     let pool = format!("agent_pool \"private\" {{\n  token_sha256 = \"{}\"\n}}", TokenDigest::of(POOL_TOKEN));
-    Setup::new().server("force_cancel_after = \"1s\"").block(&pool)
+    Setup::new().server("force_cancel_after = \"1s\"").server("metrics_listen = \"127.0.0.1:0\"").block(&pool)
 }
 
 /// Has the workspace `net` in that pool.
@@ -39,15 +40,20 @@ pub fn gated() -> (World, Gate) {
 pub struct Network {
     pub address: String,
     state: Arc<Mutex<(Option<String>, Vec<TcpStream>)>>,
+    /// The start of the requests that it answers itself, like a proxy, and the status.
+    rejection: Arc<Mutex<Option<(&'static str, u16)>>>,
 }
 
 impl Network {
     pub fn to(world: &World) -> Self {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
-        let network =
-            Self { address: format!("http://{}", listener.local_addr().unwrap()), state: Arc::default() };
+        let network = Self {
+            address: format!("http://{}", listener.local_addr().unwrap()),
+            state: Arc::default(),
+            rejection: Arc::default(),
+        };
         network.connect(world);
-        let state = network.state.clone();
+        let (state, rejection) = (network.state.clone(), network.rejection.clone());
         std::thread::spawn(move || {
             for client in listener.incoming().flatten() {
                 let (target, open) = &mut *state.lock().unwrap();
@@ -56,8 +62,23 @@ impl Network {
                 };
                 for (from, to) in [(&client, &server), (&server, &client)] {
                     let (mut from, mut to) = (from.try_clone().unwrap(), to.try_clone().unwrap());
+                    let rejection = rejection.clone();
                     std::thread::spawn(move || {
-                        let _ = std::io::copy(&mut from, &mut to);
+                        let mut buffer = vec![0; 64 << 10];
+                        while let Ok(length @ 1..) = from.read(&mut buffer) {
+                            let rejection = *rejection.lock().unwrap();
+                            if let Some((_, status)) =
+                                rejection.filter(|(start, _)| buffer[..length].starts_with(start.as_bytes()))
+                            {
+                                let _ = write!(
+                                    from,
+                                    "HTTP/1.1 {status} Refused\r\nconnection: close\r\ncontent-length: 0\r\n\r\n"
+                                );
+                                let _ = std::io::copy(&mut from, &mut std::io::sink());
+                            } else if to.write_all(&buffer[..length]).is_err() {
+                                break;
+                            }
+                        }
                         let _ = to.shutdown(Shutdown::Both);
                     });
                 }
@@ -69,6 +90,10 @@ impl Network {
 
     pub fn connect(&self, world: &World) {
         self.state.lock().unwrap().0 = Some(world.daemon().address.replace("http://", ""));
+    }
+
+    pub fn reject(&self, rejection: Option<(&'static str, u16)>) {
+        *self.rejection.lock().unwrap() = rejection;
     }
 
     pub fn cut(&self) {

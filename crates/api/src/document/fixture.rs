@@ -85,6 +85,7 @@ pub(crate) fn run_in(state: State, outcome: Option<PolicyOutcome>) -> Run {
         error: None,
         logs: BTreeMap::new(),
         damaged: None,
+        stall: None,
         policy: outcome.map(|outcome| PolicyCheckRecord {
             outcome,
             report: Digest::of(b"report"),

@@ -18,6 +18,7 @@ use crate::operation::{
 use crate::spool::{self, Limits};
 
 const JOB: Parameter = Parameter::new("job", "The claim, as RUN.STAGE.EPOCH.");
+const EXECUTION: Parameter = Parameter::new("execution", "A random ID for this execution of the job.");
 const SHA256: Parameter = Parameter::new("sha256", "The digest of the file.");
 const OFFSET: Parameter = Parameter::new("offset", "The position of the chunk in the job's output.");
 
@@ -43,6 +44,19 @@ pub(super) fn operations() -> Vec<Operation> {
             .refuses()
             .unaudited(OF_JOB)
             .to(start),
+        post("/api/signalbox/v1/agent/launch", PoolToken)
+            .says("Allows one execution of a started job.")
+            .parameters(&[JOB, EXECUTION])
+            .conflicts()
+            .refuses()
+            .unaudited(OF_JOB)
+            .to(launch),
+        put("/api/signalbox/v1/agent/checkpoint", PoolToken)
+            .says("Uploads the state of a running apply.")
+            .parameters(&[JOB])
+            .conflicts()
+            .unaudited(OF_JOB)
+            .to(checkpoint),
         get(FILES, PoolToken)
             .says("Downloads an input of a job.")
             .parameters(&[JOB, SHA256])
@@ -95,6 +109,21 @@ async fn poll(on: OnAgent, ask: Ask<Upload>) -> Result<Json> {
 async fn start(on: OnAgent, ask: Ask) -> Result<Json> {
     let ticket = ticket(&ask)?;
     reply(&to_its_end(async move { on.api.engine().start_job(on.caller, ticket).await }).await?)
+}
+
+async fn launch(on: OnAgent, ask: Ask) -> Result<Json> {
+    let (ticket, execution) = (ticket(&ask)?, ask.query.get("execution").unwrap_or_default().to_owned());
+    to_its_end(async move { on.api.engine().launch_job(on.caller, ticket, execution).await }).await?;
+    // A body, so that a proxy's own success page is not taken for permission.
+    reply(&ticket)
+}
+
+async fn checkpoint(on: OnAgent, ask: Ask<Upload>) -> Result<NoContent> {
+    let ticket = ticket(&ask)?;
+    let file = on.api.engine().begin_job_file(on.caller, ticket).await?.ok_or(AgentError::Withdrawn)?;
+    let file = spool::receive(&ask.headers, ask.body.0, FILE, file).await?;
+    to_its_end(async move { on.api.engine().store_checkpoint(on.caller, ticket, file).await }).await?;
+    Ok(NoContent)
 }
 
 async fn download(on: OnAgent, ask: Ask) -> Result<Raw<Binary>> {

@@ -65,7 +65,7 @@ impl ApiError {
 
     /// 401: no token, or one that is nobody's. For nothing else.
     pub(crate) fn unauthorized() -> Self {
-        Self::new(StatusCode::UNAUTHORIZED, "a valid token is required: Authorization: Bearer TOKEN")
+        Self::new(StatusCode::UNAUTHORIZED, runner::protocol::UNAUTHORIZED)
     }
 
     /// 404: it is not there, or they may not see it. Which of these is not told. `what`: as it was asked for.

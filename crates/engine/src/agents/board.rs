@@ -11,6 +11,8 @@ use runner::protocol::{Order, Ticket};
 use store::{JobRecord, Run};
 use tokio::sync::{Mutex, MutexGuard, watch};
 
+use super::health::Health;
+
 /// A run has at most one open job.
 pub(super) type Jobs = BTreeMap<RunId, Posted>;
 
@@ -52,6 +54,7 @@ type Notes = HashMap<AgentPoolId, HashMap<RunId, String>>;
 
 pub(crate) struct Board {
     notes: std::sync::Mutex<Notes>,
+    health: std::sync::Mutex<Health>,
     jobs: watch::Sender<Jobs>,
     locks: [Mutex<()>; 64],
     hasher: RandomState,
@@ -61,6 +64,7 @@ impl Default for Board {
     fn default() -> Self {
         Self {
             notes: std::sync::Mutex::default(),
+            health: std::sync::Mutex::default(),
             jobs: watch::Sender::default(),
             locks: std::array::from_fn(|_| Mutex::new(())),
             hasher: RandomState::new(),
@@ -75,6 +79,10 @@ impl Board {
 
     pub(super) fn notes(&self) -> std::sync::MutexGuard<'_, Notes> {
         self.notes.lock().unwrap_or_else(std::sync::PoisonError::into_inner)
+    }
+
+    pub(super) fn health(&self) -> std::sync::MutexGuard<'_, Health> {
+        self.health.lock().unwrap_or_else(std::sync::PoisonError::into_inner)
     }
 
     /// Lower ranks start first.
@@ -104,6 +112,7 @@ impl Board {
     }
 
     pub(crate) fn remove(&self, run: RunId) {
+        self.health().forget(run);
         self.jobs.send_if_modified(|jobs| {
             jobs.remove(&run);
             false

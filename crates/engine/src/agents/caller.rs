@@ -64,8 +64,8 @@ impl Engine {
             .map(|pool| (pool, Credential::Pool(digest)))
             .or_else(of_job)
             .ok_or(AgentError::Unauthorized)?;
-        let runs_hooks = version == protocol::VERSION;
-        if !runs_hooks && version != protocol::VERSION_WITHOUT_HOOKS {
+        let runs_hooks = version != protocol::VERSION_WITHOUT_HOOKS;
+        if !protocol::SUPPORTED_VERSIONS.contains(&version) {
             return Err(AgentError::Rejected(format!(
                 "the agent uses protocol version {version:.20?}, and the daemon uses {:?}; install Signalbox {} on the agent",
                 protocol::VERSION,

@@ -4,7 +4,7 @@ use std::fs::{File, OpenOptions};
 use std::io::{self, Write as _};
 
 use lifecycle::job::{JobEvent, JobState};
-use lifecycle::{Event, Stage, StageError};
+use lifecycle::{Event, Execution, Stage, StageError};
 use runner::protocol::{Grant, Ticket};
 use runner::run_files::{blocking, create_directory, open_own, read_sealed, write_sealed};
 use runner::transfer::{FileId, JobResult};
@@ -86,6 +86,50 @@ impl Engine {
         tracing::info!(run = %run.id, stage = %ticket.stage, agent = name, "started on an agent");
         fault::point(&context.data_dir, "job-started");
         Ok(grant)
+    }
+
+    /// Lets one execution of a started job launch. The agent picks a random `execution` ID and never stores it, so neither a copy
+    /// of its disk nor a rolled-back one can repeat the request.
+    ///
+    /// # Errors
+    /// [`AgentError::Withdrawn`] if another execution was allowed to launch, or the run no longer wants one.
+    pub async fn launch_job(
+        &self,
+        caller: AgentCaller,
+        ticket: Ticket,
+        execution: String,
+    ) -> Result<(), AgentError> {
+        if !(32..=64).contains(&execution.len()) || !execution.bytes().all(|byte| byte.is_ascii_hexdigit()) {
+            return Err(AgentError::Rejected("an execution ID has 32 to 64 hexadecimal digits".to_owned()));
+        }
+        let context = &*self.context;
+        let _alone = context.agents.lock(ticket.run).await;
+        let record = caller.job(context, ticket).await?;
+        let run = context.store.run(ticket.run).await?;
+        if !matches!(record.job.state, JobState::Started(..))
+            || run.state.execution() != Some((ticket.stage, Execution::Running))
+        {
+            return Err(AgentError::Withdrawn);
+        }
+        let (mut event, mut result) = (JobEvent::Renew(caller.claim(ticket)), None);
+        if ticket.stage == Stage::Apply && record.execution.is_none_or(|granted| granted == execution) {
+            match job::check_still_valid(context, &run).await {
+                Err(StageError::Impossible(why)) => {
+                    (event, result) = (
+                        JobEvent::End(caller.claim(ticket)),
+                        Some(result::encode(&JobResult::Refused(why))?),
+                    );
+                }
+                checked => checked?,
+            }
+        }
+        let update = JobUpdate { execution: Some(execution), result, ..JobUpdate::default() };
+        let changed = context.store.change_job(run.id, ticket.stage, event, context.now(), update).await?;
+        if !changed.is_some_and(|record| matches!(record.job.state, JobState::Started(..))) {
+            return Err(AgentError::Withdrawn);
+        }
+        context.agents.health().record_running(run.id, context.now());
+        Ok(())
     }
 
     /// One of the files that the job's spec names.

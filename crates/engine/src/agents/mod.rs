@@ -5,7 +5,9 @@
 
 pub(crate) mod board;
 mod caller;
+mod checkpoint;
 mod grant;
+mod health;
 mod job_token;
 mod launcher;
 mod poll;

@@ -36,25 +36,41 @@ impl Engine {
             Credential::Pool(_) if poll.wait => None,
             Credential::Pool(_) => site_warning(context, caller, &description).await?,
         };
+        let is_available = description.availability == Availability::Available;
         record(context, caller, description).await?;
+        context.agents.health().record_disk(caller.id, caller.pool, &poll, context.now());
         if let (Credential::Job(ticket), []) = (caller.credential, poll.jobs.as_slice()) {
             return Ok(News { claimed: Some(ticket), ..News::default() });
         }
         let mut board = context.agents.watch();
         let mut tokens = context.directory.subscribe();
         let mut news = News { warning, ..News::default() };
+        let mut used_slots = 0;
         for (ticket, seen) in &poll.jobs {
+            let state = match caller.job(context, *ticket).await {
+                Err(AgentError::Withdrawn) => None,
+                record => Some(record?.job.state),
+            };
+            if matches!(state, Some(JobState::Claimed(..) | JobState::Started(..))) {
+                context.agents.health().record_job(*ticket, &poll, context.now());
+            }
+            // No run waits for such a job, and its agent only keeps trying to deliver the result.
+            let is_parked = matches!(state, None | Some(JobState::Lost(_) | JobState::Ended(_)))
+                && poll.problems.iter().any(|(job, _)| job == ticket)
+                && !poll.running.contains(ticket);
+            used_slots += u32::from(!is_parked);
             let posted = board.borrow().get(&ticket.run).map(|posted| posted.order);
             news.orders.extend(
-                renew(context, caller, *ticket, posted)
+                renew(context, caller, *ticket, state, posted)
                     .await?
                     .filter(|order| order > seen)
                     .map(|order| (*ticket, order)),
             );
         }
         let has_slot = matches!(caller.credential, Credential::Pool(_))
-            && poll.availability == Availability::Available
-            && poll.jobs.len() < poll.slots as usize;
+            && is_available
+            && used_slots < poll.slots
+            && poll.jobs.len() < MAX_SLOTS as usize;
         let deadline = tokio::time::sleep(poll.longest_wait());
         tokio::pin!(deadline);
         loop {
@@ -93,7 +109,9 @@ impl Engine {
 }
 
 fn describe(poll: &Poll) -> Result<AgentDescription, String> {
-    let Poll { name, version, platform, data_dir, slots, availability, jobs, wait: _ } = poll.clone();
+    let Poll { name, version, platform, data_dir, slots, availability, jobs, .. } = poll.clone();
+    let is_unfit = availability == Availability::Available && poll.disk_problem.is_some();
+    let availability = if is_unfit { Availability::Draining } else { availability };
     for (field, text, limit) in [
         ("name", &name, 100),
         ("version", &version, 100),
@@ -150,12 +168,9 @@ async fn renew(
     context: &Context,
     caller: AgentCaller,
     ticket: Ticket,
+    state: Option<JobState>,
     posted: Option<Order>,
 ) -> Result<Option<Order>, AgentError> {
-    let state = match caller.job(context, ticket).await {
-        Err(AgentError::Withdrawn) => None,
-        record => Some(record?.job.state),
-    };
     Ok(match (state, ticket.stage) {
         (Some(JobState::Claimed(..) | JobState::Started(..)), _) => {
             // a force-cancel ends within one lease, whatever the agent does

@@ -3,7 +3,7 @@
 use std::fs::OpenOptions;
 use std::os::unix::fs::FileExt as _;
 
-use lifecycle::job::{JobEvent, JobState};
+use lifecycle::job::{Disposition, Evidence, JobEvent, JobState, LEASE, ReportFacts};
 use lifecycle::{Stage, StageError};
 use runner::RunDir;
 use runner::protocol::{Receipt, Report, Ticket};
@@ -58,13 +58,14 @@ impl Engine {
         caller: AgentCaller,
         ticket: Ticket,
     ) -> Result<Option<Incoming>, AgentError> {
-        match (caller.job(&self.context, ticket).await?.job.state, ticket.stage) {
-            (JobState::Started(..), _) | (JobState::Lost(_), Stage::Apply) => {
-                Ok(Some(Incoming::begin(&self.run_dir(ticket.run))?))
-            }
-            (JobState::Ended(_), _) => Ok(None),
-            _ => Err(AgentError::Withdrawn),
-        }
+        let record = caller.job(&self.context, ticket).await?;
+        let is_wanted = match (record.job.state, ticket.stage) {
+            (JobState::Started(..), _) | (JobState::Lost(_), Stage::Apply) => true,
+            (JobState::Ended(_), Stage::Apply) => stored_result(&record).evidence() != Evidence::Finished,
+            (JobState::Ended(_), _) => false,
+            _ => return Err(AgentError::Withdrawn),
+        };
+        Ok(is_wanted.then(|| Incoming::begin(&self.run_dir(ticket.run))).transpose()?)
     }
 
     /// Stores the job's result. The run's driver concludes the stage from it.
@@ -81,33 +82,27 @@ impl Engine {
         let _alone = context.agents.lock(ticket.run).await;
         let record = caller.job(context, ticket).await?;
         let run_dir = RunDir::new(&context.data_dir, ticket.run);
-        let executed = match &report.result {
-            JobResult::Executed(executed) => Some(executed),
-            JobResult::Refused(_) => None,
-        };
-        let has_files =
-            executed.is_none_or(|executed| executed.files().all(|file| file.path(&run_dir).exists()));
+        let mut paths = Vec::from_iter(report.result.files().iter().map(|file| file.path(&run_dir)));
+        let has_files = paths.iter().all(|path| path.exists());
         let event = JobEvent::End(caller.claim(ticket));
-        match (record.job.state, ticket.stage) {
-            (JobState::Ended(_), _) => return Ok(Receipt::Stored),
-            (JobState::Started(..), _) if has_files && log_length(&run_dir, &record) >= report.log_length => {
-                let files =
-                    executed.iter().flat_map(|executed| executed.files()).map(|file| file.path(&run_dir));
-                let paths = files.chain([run_dir.log(ticket.stage)]).collect();
+        match record.job.disposition(facts(context, &record, &report)) {
+            Disposition::Refuse => return Err(AgentError::Withdrawn),
+            Disposition::Acknowledge => return Ok(Receipt::Stored),
+            Disposition::Store if has_files && log_length(&run_dir, &record) >= report.log_length => {
+                paths.push(run_dir.log(ticket.stage));
                 shared_files::share(context, &run_dir, paths).await?;
             }
-            (JobState::Started(..), _) => return Ok(Receipt::Incomplete),
-            (JobState::Lost(_), Stage::Apply) => {
+            Disposition::Store | Disposition::Defer => return Ok(Receipt::Incomplete),
+            Disposition::StoreLate => {
                 let run = context.store.run(ticket.run).await?;
                 // its driver locks the workspace first
                 if !has_files || !run.state.is_final() {
                     return Ok(Receipt::Incomplete);
                 }
-                if let Some(executed) = executed {
+                if let JobResult::Executed(executed) = &report.result {
                     store_late(context, &run, executed.clone()).await?;
                 }
             }
-            _ => return Err(AgentError::Withdrawn),
         }
         let update = JobUpdate { result: Some(result::encode(&report.result)?), ..JobUpdate::default() };
         context
@@ -120,6 +115,23 @@ impl Engine {
     }
 }
 
+/// A missing or damaged result has no files, and proves nothing.
+fn stored_result(record: &JobRecord) -> JobResult {
+    result::decode(record).unwrap_or_else(|error| JobResult::Refused(error.to_string()))
+}
+
+fn facts(context: &Context, record: &JobRecord, report: &Report) -> ReportFacts {
+    let stored = stored_result(record);
+    let (stored_files, files) = (stored.files(), report.result.files());
+    let last_running = context.agents.health().last_running(record.run).unwrap_or(context.hears_since);
+    ReportFacts {
+        evidence: report.result.evidence(),
+        launched_by_another: record.execution.is_some() && record.execution != report.execution,
+        recently_running: context.now().duration_since(last_running) < LEASE,
+        differs_from: files.iter().any(|file| !stored_files.contains(file)).then(|| stored.evidence()),
+    }
+}
+
 /// The bytes of the job's output that have arrived.
 fn log_length(run_dir: &RunDir, record: &JobRecord) -> u64 {
     let length = std::fs::metadata(run_dir.log(record.job.stage)).map_or(0, |log| log.len());
@@ -129,6 +141,10 @@ fn log_length(run_dir: &RunDir, record: &JobRecord) -> u64 {
 /// Stores the state of an apply that a user has given up on.
 async fn store_late(context: &Context, run: &Run, executed: Box<Executed>) -> Result<(), AgentError> {
     let stored = async {
+        // Before unpacking, because the run's own cleanup may still be in progress.
+        let run_dir = context.runner.run_dir(run.id);
+        runner::run_files::create_directory(run_dir.root())?;
+        run_dir.keep_work().map_err(|error| StageError::file("write to", run_dir.root(), &error))?;
         let ended = result::unpack(context, run.id, Stage::Apply, executed).await?;
         stage::conclude_late(context, run, &ended).await
     };

@@ -7,6 +7,7 @@ use runner::transfer::{Executed, JobResult, Snapshot};
 use runner::{Ended, RunDir};
 use store::JobRecord;
 
+use super::caller::name_of;
 use crate::context::Context;
 use crate::runs::shared_files;
 
@@ -42,4 +43,15 @@ pub(super) async fn unpack_plan(context: &Context, run: RunId) -> Result<Snapsho
     let snapshot = executed.snapshot().ok_or_else(missing)?;
     unpack(context, run, Stage::Plan, executed).await?;
     Ok(snapshot)
+}
+
+/// The agent of an apply whose files have not arrived, and the directory in which it retains them.
+pub(crate) async fn undelivered(context: &Context, run: RunId) -> Result<Option<String>, StageError> {
+    let Some(record) = context.store.job(run, Stage::Apply).await? else { return Ok(None) };
+    let has_arrived =
+        record.result.is_some() && !decode(&record).is_ok_and(|result| result.files().is_empty());
+    let Some(agent) = record.job.agent().filter(|_| !has_arrived) else { return Ok(None) };
+    let (_, data_dir) = record.site.as_deref().and_then(|site| site.split_once(' ')).unwrap_or_default();
+    let directory = RunDir::new(data_dir.as_ref(), run).work();
+    Ok(Some(format!("{} on agent {}", directory.display(), name_of(context, agent).await?)))
 }

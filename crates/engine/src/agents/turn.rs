@@ -1,14 +1,16 @@
 //! What a run's driver does about a stage that an agent executes.
 
-use lifecycle::job::{JobEvent, JobState};
+use lifecycle::job::{JobEvent, JobState, LEASE};
+use lifecycle::waiting::Stall;
 use lifecycle::{Execution, Stage, StageError};
 use runner::protocol::Order;
 use runner::run_files::create_directory;
 use runner::transfer::JobResult;
 use runner::{Ended, RunDir};
-use store::{JobUpdate, Run};
+use store::{JobRecord, JobUpdate, Run};
 
 use super::caller::name_of;
+use super::health::agent_stall;
 use super::result;
 use crate::context::Context;
 
@@ -16,8 +18,8 @@ use crate::context::Context;
 pub(crate) enum Progress {
     /// Its job has just changed.
     Changed,
-    /// An agent is awaited, or is working.
-    Waiting,
+    /// An agent is awaited, is working, or has this fault.
+    Waiting(Option<Stall>),
     /// It cannot be executed, for this reason.
     Refused(String),
     /// It is over, and its files are in the run's directory.
@@ -74,7 +76,9 @@ pub(crate) async fn turn(
         }
     };
     match record.job.state {
-        JobState::Offered | JobState::Claimed(..) | JobState::Started(..) => Ok(Progress::Waiting),
+        JobState::Offered | JobState::Claimed(..) | JobState::Started(..) => {
+            Ok(Progress::Waiting(stall(context, run, &record).await?))
+        }
         JobState::Revoked if record.result.is_none() => Ok(never_started()),
         JobState::Revoked | JobState::Ended(_) => match unpacked().await {
             Err(StageError::Impossible(why)) => Ok(Progress::Ended(Ended::Unknown(why))),
@@ -87,6 +91,22 @@ pub(crate) async fn turn(
             Ok(Progress::Ended(Ended::Unknown(format!("agent {name} did not report a result"))))
         }
     }
+}
+
+/// The fault that holds up an open job.
+async fn stall(context: &Context, run: &Run, record: &JobRecord) -> Result<Option<Stall>, store::Error> {
+    const SILENT: &str =
+        "it has stopped reporting on this apply. Restore the agent, or cancel and then force-cancel the run";
+    let now = context.now();
+    Ok(match record.job.agent() {
+        Some(agent) if record.job.has_expired(now, context.hears_since) => {
+            Some(agent_stall(&name_of(context, agent).await?, SILENT))
+        }
+        Some(_) => context.agents.health().job_problem(run.id, record.job.epoch),
+        // A healthy agent may be about to claim it.
+        None if now.duration_since(run.state_changed_at) < LEASE / 3 => None,
+        None => context.agents.health().disk_problem(record.pool, now),
+    })
 }
 
 /// Withdraws the offers of a run that is over.

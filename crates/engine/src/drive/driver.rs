@@ -21,8 +21,10 @@ use crate::context::Context;
 use crate::drive::error::DriverError;
 use crate::drive::local_stage::{LocalStage, run_changed};
 use crate::drive::slot_loan::SlotLoan;
+use crate::drive::stall::Stalls;
 use crate::logs::log;
 use crate::stage::{self, Conclusion, Job};
+use crate::state::printed;
 use crate::{fault, run_tasks};
 use lifecycle::StageError;
 use runner::RunDir;
@@ -52,6 +54,7 @@ pub(crate) struct Driver {
     requested: Execution,
     supervisor: Supervisor,
     loan: SlotLoan,
+    stalls: Stalls,
 }
 
 /// What comes after a turn.
@@ -81,6 +84,7 @@ impl Driver {
             requested: Execution::Running,
             supervisor,
             loan: SlotLoan::default(),
+            stalls: Stalls::default(),
         }
     }
 
@@ -89,6 +93,7 @@ impl Driver {
     pub(crate) async fn drive(mut self) {
         let mut retries = RetryState::default();
         loop {
+            let began = Instant::now();
             match Box::pin(self.turn()).await {
                 Ok(Next::Again) => {}
                 Ok(Next::Wait) => {
@@ -98,6 +103,7 @@ impl Driver {
                 Ok(Next::Over) => return,
                 Err(error) => {
                     let retry = retries.failed(Instant::now(), error.is_transient(), self.requested);
+                    self.stalls.driver_failed(&self.context, &error, retry.failing_for.max(began.elapsed()));
                     if retry.give_up && self.mode == Mode::Ordinary {
                         tracing::error!(%error, "the run can't continue, and is being ended");
                         self.mode = Mode::LastResort { reason: error.to_string() };
@@ -122,6 +128,7 @@ impl Driver {
         fault::point(&self.context.data_dir, "run-actor");
         self.context.refresh_stale_directory().await?;
         let run = self.context.store.run(self.run).await?;
+        self.stalls.publish(&self.context, &run).await;
         if let (Some(words), Mode::Ordinary) = (&run.damaged, &self.mode) {
             self.mode = Mode::LastResort { reason: words.clone() };
         }
@@ -228,10 +235,13 @@ impl Driver {
     }
 
     /// Has an agent execute the stage, and concludes it when it is over.
-    async fn delegate(&self, run: &Run, stage: Stage, wish: Execution) -> Result<Next, DriverError> {
+    async fn delegate(&mut self, run: &Run, stage: Stage, wish: Execution) -> Result<Next, DriverError> {
         match turn::turn(&self.context, run, stage, wish, self.mode == Mode::Ordinary).await? {
             Progress::Changed => Ok(Next::Again),
-            Progress::Waiting => Ok(Next::Wait),
+            Progress::Waiting(stall) => {
+                self.stalls.of_agent = stall;
+                Ok(Next::Wait)
+            }
             // only a launched stage can fail
             _ if run.state.execution().is_none() => {
                 self.record(run, Event::Launch, None, RunUpdate::default()).await
@@ -252,6 +262,11 @@ impl Driver {
     ) -> Result<Next, DriverError> {
         let context = &self.context;
         fault::point(&context.data_dir, "run-actor-conclude");
+        // First, because storing the log erases a printed state from it.
+        let rescued = match printed::rescue(context, run, stage, ended).await {
+            Err(error) if error.is_transient() => return Err(error.into()),
+            rescued => rescued,
+        };
         let conclude = async {
             match &self.mode {
                 // an apply that was never started has no end of its own that could decide
@@ -267,6 +282,7 @@ impl Driver {
             self.supervisor.wait_for_exit(directory, request).await
         });
         let keep_log = async {
+            rescued?;
             match job {
                 // it goes on in the plan, unless there is none
                 Job::Fetch => Ok(None),

@@ -4,3 +4,4 @@ pub(crate) mod driver;
 pub(crate) mod error;
 mod local_stage;
 pub(crate) mod slot_loan;
+mod stall;

@@ -27,7 +27,8 @@ impl StoredLog for InBlob {
 /// What [`Engine::open_log`](crate::Engine::open_log) gives.
 pub(crate) async fn open(context: &Context, run: &Run, stage: Stage) -> Result<Option<Log>, store::Error> {
     let Some(log) = open_unmasked(context, run, stage).await? else { return Ok(None) };
-    Ok(Some(log.masking(secrets::of_run(context, run).await?)))
+    let states = (stage == Stage::Apply).then(|| context.printed_states(run));
+    Ok(Some(log.masking(secrets::of_run(context, run).await?).masking_states(states)))
 }
 
 async fn open_unmasked(context: &Context, run: &Run, stage: Stage) -> Result<Option<Log>, store::Error> {
@@ -58,7 +59,15 @@ pub(crate) async fn keep(
 ) -> Result<Option<(Stage, Digest)>, StageError> {
     let path = RunDir::new(&context.data_dir, run.id).log(stage);
     match open_file(&path).await {
-        Ok(Found::File(_)) => {
+        Ok(Found::File(log)) => {
+            if stage == Stage::Apply {
+                let (states, path) = (context.printed_states(run), path.clone());
+                let erase = move || {
+                    let erased = states.erase(&log, || OpenOptions::new().write(true).open(&path));
+                    erased.map_err(|error| StageError::file("write", &path, &error))
+                };
+                runner::run_files::blocking(erase).await?;
+            }
             if let Some(mask) = secrets::of_run(context, run).await?.and_then(|secrets| secrets.mask()) {
                 // it outlives the settings that say what is sensitive
                 let file = path.clone();

@@ -127,8 +127,13 @@ async fn restore(context: &Context, run: &Run, files: &HashMap<PathBuf, Digest>)
         // The fetch starts again.
         return Ok(());
     }
-    for path in [run_dir.fetched(), run_dir.planned_on(), run_dir.log(Stage::Plan), run_dir.log(Stage::Apply)]
-    {
+    for path in [
+        run_dir.fetched(),
+        run_dir.checkpoint(),
+        run_dir.planned_on(),
+        run_dir.log(Stage::Plan),
+        run_dir.log(Stage::Apply),
+    ] {
         if let Some(digest) = files.get(&path) {
             blobs.in_clear(*digest, path).await?;
         }

@@ -1,8 +1,8 @@
 //! What the end of an apply means for its run and its workspace.
 
 use lifecycle::baseline::ApplyEffect;
-use lifecycle::job::JobState;
-use lifecycle::{ApplyOutcome, Event, Stage, StageError};
+
+use lifecycle::{ApplyOutcome, Event, StageError};
 use runner::run_files::read_json;
 use runner::{Ended, RunDir};
 use source::{StateKept, TakeReport};
@@ -10,9 +10,10 @@ use store::{Lock, Run, RunUpdate};
 
 use super::conclusion::{Conclusion, explained};
 use super::verify;
+use crate::agents::result::undelivered;
 use crate::context::Context;
 use crate::state::check::{After, End};
-use crate::state::keeper::{self, Keeper};
+use crate::state::keeper::{self, Keeper, Kept};
 use crate::state::outputs;
 
 /// What the executor says of its end decides, and what terraform left is looked for where the executor made it durable.
@@ -33,6 +34,10 @@ pub(super) async fn conclude(context: &Context, run: &Run, ended: &Ended) -> Res
     if ended.never_ran() {
         return Ok(conclusion(context, run, ended, None, None).await);
     }
+    let checkpoint = match kept {
+        Kept::Nothing | Kept::Trouble(_) => keeper::store_checkpoint(context, run).await?,
+        Kept::Unchanged | Kept::Version(_) => None,
+    };
     let end = match ended.failure() {
         None => End::Succeeded,
         Some(_) if ended.was_cut_short() => End::Killed,
@@ -59,16 +64,19 @@ pub(super) async fn conclude(context: &Context, run: &Run, ended: &Ended) -> Res
     }
     let state = verify::identity_after(context, run, &keeper, &after).await?;
     let findings = verify::apply(context, run, end, after).await?;
-    let trouble = kept.trouble().or_else(|| {
+    let is_rescued = matches!(kept, Kept::Version(_)) && run_dir.printed_state().exists();
+    if is_rescued {
+        warning = Some("terraform could only print its state, which was stored from the log");
+    }
+    let trouble = kept.trouble().map(|trouble| format!("{trouble} (on {})", context.machine())).or_else(|| {
     findings.discrepancy.map(|problem| {
 let push = if matches!(keeper, Keeper::Backend(_)) { "terraform" } else { "signalbox" };
             format!(
                 "{problem}: check which resources exist, import or remove them or repair the state with {push} state push, \
-                 then unlock the workspace. Otherwise the next run may create duplicates. The working directory is saved in {}",
-                run_dir.work().display()
+                 then unlock the workspace. Otherwise the next run may create duplicates. The working directory is saved in {} on {}", run_dir.work().display(), context.machine()
             )
         }) });
-    let is_complete = end != End::Killed && trouble.is_none();
+    let is_complete = end != End::Killed && trouble.is_none() && !is_rescued;
     let effect = ApplyEffect { state, created_resources: findings.created_resources, is_complete };
     if trouble.is_some() {
         take_out_of_service(context, run, &run_dir).await?;
@@ -78,6 +86,7 @@ let push = if matches!(keeper, Keeper::Backend(_)) { "terraform" } else { "signa
         .map(|hook| format!("the apply succeeded, but {hook} did not; see the log"));
     let notes = trouble
         .into_iter()
+        .chain(checkpoint)
         .chain(findings.in_progress.filter(|_| !is_complete))
         .chain(warning.map(str::to_owned))
         .chain(hook)
@@ -95,28 +104,44 @@ pub(super) async fn give_up(
 ) -> Result<Conclusion, StageError> {
     let run_dir = RunDir::new(&context.data_dir, run.id);
     take_out_of_service(context, run, &run_dir).await?;
-    if run.facts.on_agent && matches!(ended, Ended::Unknown(_)) {
-        let job = context.store.job(run.id, Stage::Apply).await?;
-        let words = if job.is_some_and(|record| matches!(record.job.state, JobState::Ended(_))) {
-            format!(
-                "the workspace is locked, because the agent's result cannot be unpacked ({why}). Find the state in {}, \
-                 store it with `signalbox state push`, then unlock the workspace",
-                run_dir.transfers().display()
-            )
-        } else {
-            "the workspace is locked, because the apply's state has not arrived. It is stored if the agent returns. Otherwise \
-             check which resources exist, look for the state in the agent's data directory, repair it with `signalbox state \
-             push`, then unlock the workspace"
-                .to_owned()
-        };
-        return Ok(conclusion(context, run, ended, Some(words), Some(ApplyEffect::default())).await);
+    let machine = context.machine();
+    let mut notes = vec![match undelivered(context, run.id).await? {
+        Some(directory) => format!(
+            "the workspace is locked, because the apply's state has not arrived. It is stored if the agent delivers it. Otherwise \
+         check which resources exist, look for the state in {directory}, repair it with `signalbox state push`, then unlock the \
+         workspace"
+        ),
+        None if run.facts.on_agent && matches!(ended, Ended::Unknown(_)) => format!(
+            "the workspace is locked, because the agent's result cannot be unpacked ({why}). Find the state in {} on {machine}, \
+         store it with `signalbox state push`, then unlock the workspace",
+            run_dir.transfers().display()
+        ),
+        None => format!(
+            "the apply's state could not be stored ({why}), and remains in {} on {machine}; upload it with signalbox state push, \
+         then unlock the workspace",
+            run_dir.work().display()
+        ),
+    }];
+    if matches!(ended, Ended::Unknown(_)) {
+        match fall_back_to_checkpoint(context, run).await {
+            Err(StageError::Impossible(why)) => {
+                notes.push(format!("its checkpoint and log could not be examined: {why}"))
+            }
+            found => notes.extend(found?),
+        }
     }
-    let words = format!(
-        "the apply's state could not be stored ({why}), and remains in {}; upload it with signalbox state push, then \
-         unlock the workspace",
-        run_dir.work().display()
-    );
-    Ok(conclusion(context, run, ended, Some(words), Some(ApplyEffect::default())).await)
+    Ok(conclusion(context, run, ended, Some(notes.join("\n")), Some(ApplyEffect::default())).await)
+}
+
+/// Stores the last checkpoint, and describes what it may lack.
+async fn fall_back_to_checkpoint(context: &Context, run: &Run) -> Result<Vec<String>, StageError> {
+    let checkpoint = keeper::store_checkpoint(context, run).await?;
+    let after = match checkpoint {
+        Some(_) => verify::state_after(context, run, &Keeper::Daemon, &Kept::Unchanged, None).await?,
+        None => After::Unreadable,
+    };
+    let findings = verify::apply(context, run, End::Unknown, after).await?;
+    Ok([checkpoint, findings.discrepancy, findings.in_progress].into_iter().flatten().collect())
 }
 
 /// Stores the state of an apply whose run ended without it. The workspace is locked again, if a user has unlocked it meanwhile.
@@ -125,7 +150,6 @@ pub(crate) async fn conclude_late(context: &Context, run: &Run, ended: &Ended) -
         return Ok(());
     }
     let run_dir = RunDir::new(&context.data_dir, run.id);
-    run_dir.keep_work().map_err(|error| StageError::file("write to", run_dir.root(), &error))?;
     let lock = |detail: &str| Lock {
         by: Lock::DAEMON.to_owned(),
         reason: format!(

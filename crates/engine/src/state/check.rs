@@ -77,6 +77,8 @@ pub(crate) enum End {
     Stopped,
     /// It was killed or crashed.
     Killed,
+    /// Its machine reported no end.
+    Unknown,
 }
 
 /// The state after the apply.
@@ -114,6 +116,10 @@ pub(crate) fn discrepancy(
         // backends are written at intervals, not after each resource
         After::Unreadable if end == End::Killed => findings.push((
             "terraform was killed, and may not have saved resources that it created",
+            logged(|progress| matches!(progress, Progress::Created { .. })),
+        )),
+        After::Unreadable if end == End::Unknown => findings.push((
+            "the state may lack resources that the apply created",
             logged(|progress| matches!(progress, Progress::Created { .. })),
         )),
         After::Unreadable => {}

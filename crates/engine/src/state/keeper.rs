@@ -18,6 +18,7 @@ use runner::{ERRORED_STATE, REGULAR_STATE, RunDir, local_states, open_file};
 use source::StateKept;
 use store::{AddStateError, NewStateVersion, ReadStateError, Run, StateKeeper, StateVersion, Workspace};
 
+use super::printed;
 use crate::context::Context;
 
 /// Who keeps the state of a run's workspace.
@@ -83,7 +84,12 @@ pub(crate) async fn take_back(
     files: &[Salvaged],
 ) -> Result<Kept, StageError> {
     let named = |name: &str| files.iter().map(|file| file.path.as_path()).find(|path| path.ends_with(name));
-    let errored = match (named(ERRORED_STATE), keeper) {
+    // Terraform prints a state after it has failed to write both files, so they are at best older.
+    let printed = Some(context.runner.run_dir(run.id).printed_state()).filter(|path| path.exists());
+    if printed.is_some() && *keeper == Keeper::Daemon {
+        printed::complete(context, run).await?;
+    }
+    let errored = match (printed.as_deref().or_else(|| named(ERRORED_STATE)), keeper) {
         (None, _) => Kept::Nothing,
         (Some(path), Keeper::Daemon) => keep(context, run, path, Place::Here).await?,
         (Some(path), Keeper::Backend(kind)) => {
@@ -112,6 +118,17 @@ pub(crate) async fn take_back(
         }
     }
     Ok(kept)
+}
+
+/// Stores the last checkpoint of an apply whose final state is missing. Returns a note for the run's error, if there is one.
+pub(crate) async fn store_checkpoint(context: &Context, run: &Run) -> Result<Option<String>, StageError> {
+    let path = context.runner.run_dir(run.id).checkpoint();
+    Ok(match keep(context, run, &path, Place::Here).await? {
+        Kept::Version(id) => {
+            Some(format!("the apply's last checkpoint is stored as {id}, and lacks any later change"))
+        }
+        other => other.trouble(),
+    })
 }
 
 /// Where a state that terraform left belongs.

@@ -6,6 +6,7 @@ pub(crate) mod check;
 pub(crate) mod keeper;
 mod location;
 pub(crate) mod outputs;
+pub(crate) mod printed;
 pub(crate) mod push;
 pub(crate) mod roll_back;
 pub(crate) mod terraform_workspace;

@@ -65,8 +65,8 @@ pub(super) async fn apply(
     let regular =
         report.and_then(|report| report.state_file).unwrap_or_else(|| settings.root.join(REGULAR_STATE));
     spec.preamble = preamble(&terraform) + &notes;
+    spec.reserve = Some(reserve::of_apply(&runner.data_dir, &regular, &run_dir.plan()));
     spec.salvage = vec![settings.root.join(ERRORED_STATE), regular];
     spec.environment = settings.environment;
-    spec.reserve = Some(reserve::of_apply(&runner.data_dir));
     Ok(spec)
 }

@@ -10,7 +10,7 @@ use lifecycle::StageError;
 use serde::{Deserialize, Serialize};
 
 use crate::run_dir::RunDir;
-use crate::run_files::create_directory;
+use crate::run_files::{create_directory, open_own};
 
 /// The size limit of a transferred file.
 pub const MAX_FILE_BYTES: u64 = 4 << 30;
@@ -31,6 +31,17 @@ impl TryFrom<String> for FileId {
 }
 
 impl FileId {
+    fn of(sha256: &[u8], size: u64) -> Result<Self, StageError> {
+        if size > MAX_FILE_BYTES {
+            return Err(StageError::Impossible(format!(
+                "a file of this run has {}, and agents transfer at most {}; make the working directory smaller",
+                text::bytes(size),
+                text::bytes(MAX_FILE_BYTES)
+            )));
+        }
+        Ok(Self(text::hex(sha256)))
+    }
+
     /// The digest.
     pub fn as_str(&self) -> &str {
         &self.0
@@ -42,6 +53,28 @@ impl FileId {
     }
 }
 
+/// Content to upload. It is never copied to the disk first, which may be full or read-only.
+pub enum Outgoing {
+    /// A file, at any offset.
+    File(File),
+    /// Bytes in memory.
+    Bytes(bytes::Bytes),
+}
+
+impl Outgoing {
+    /// Reads it to its end. `path` names it in errors.
+    pub(super) fn id(&mut self, path: &Path) -> Result<FileId, StageError> {
+        let mut hashed = Hashed::new(io::sink());
+        match self {
+            Self::File(file) => io::copy(file, &mut hashed).map(drop),
+            Self::Bytes(bytes) => hashed.write_all(bytes),
+        }
+        .map_err(|error| StageError::file("read", path, &error))?;
+        let (_, sha256, size) = hashed.into_parts();
+        FileId::of(&sha256, size)
+    }
+}
+
 /// A file that is being written. It gets its name when it is complete, and is removed otherwise.
 pub struct Incoming {
     file: Hashed<File>,
@@ -49,6 +82,19 @@ pub struct Incoming {
 }
 
 struct Partial(PathBuf);
+
+impl Partial {
+    fn rename(&self, file: &File, path: &Path, durable: bool) -> Result<(), StageError> {
+        let rename = || {
+            if durable {
+                file.sync_data()?;
+            }
+            std::fs::rename(&self.0, path)?;
+            path.ancestors().skip(1).take(if durable { 2 } else { 0 }).try_for_each(files::sync_directory)
+        };
+        rename().map_err(|error| StageError::file("write", path, &error))
+    }
+}
 
 impl Drop for Partial {
     fn drop(&mut self) {
@@ -67,26 +113,22 @@ impl Incoming {
         Ok(Self { file: Hashed::new(file), partial: Partial(path) })
     }
 
+    /// Where it is until it is finished.
+    pub fn path(&self) -> &Path {
+        &self.partial.0
+    }
+
+    /// Durably replaces another file of the run's directory with it.
+    pub fn persist(self, path: &Path) -> Result<(), StageError> {
+        self.partial.rename(&self.file.into_parts().0, path, true)
+    }
+
     /// Names it by its content. With `durable`, it survives a power cut.
     pub fn finish(self, durable: bool) -> Result<FileId, StageError> {
         let (file, sha256, size) = self.file.into_parts();
-        if size > MAX_FILE_BYTES {
-            return Err(StageError::Impossible(format!(
-                "a file of this run has {}, and agents transfer at most {}; make the working directory smaller",
-                text::bytes(size),
-                text::bytes(MAX_FILE_BYTES)
-            )));
-        }
-        let id = FileId(text::hex(&sha256));
+        let id = FileId::of(&sha256, size)?;
         let path = self.partial.0.with_file_name(id.as_str());
-        let name = || {
-            if durable {
-                file.sync_data()?;
-            }
-            std::fs::rename(&self.partial.0, &path)?;
-            path.ancestors().skip(1).take(if durable { 2 } else { 0 }).try_for_each(files::sync_directory)
-        };
-        name().map_err(|error| StageError::file("write", &path, &error))?;
+        self.partial.rename(&file, &path, durable)?;
         Ok(id)
     }
 }
@@ -119,7 +161,14 @@ pub(super) fn relative(base: &Path, path: &Path) -> Result<PathBuf, StageError> 
     path.strip_prefix(base).map(Path::to_owned).map_err(|_| outside(path))
 }
 
-pub(super) fn outside(path: &Path) -> StageError {
+/// Opens a file of a working directory, in which the run may have replaced a directory with a link.
+pub(super) fn open_within(work: &Path, path: &Path) -> Result<Option<File>, StageError> {
+    let Some(file) = open_own(path)? else { return Ok(None) };
+    let real = path.canonicalize().map_err(|error| StageError::file("resolve", path, &error))?;
+    if real.starts_with(work) { Ok(Some(file)) } else { Err(outside(path)) }
+}
+
+fn outside(path: &Path) -> StageError {
     StageError::Impossible(format!("{} is outside the working directory", path.display()))
 }
 

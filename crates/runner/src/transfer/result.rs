@@ -1,18 +1,20 @@
 //! The output of a job on another machine.
 
 use std::collections::BTreeMap;
-use std::fs::{self, File};
-use std::io;
+use std::fs;
 use std::path::{Path, PathBuf};
 
+use lifecycle::job::Evidence;
 use lifecycle::{Stage, StageError};
 use serde::{Deserialize, Serialize};
 
-use super::file::{FileId, Incoming, below, outside, relative};
+use super::file::{FileId, Outgoing, below, open_within, relative};
 use super::snapshot::{Snapshot, Taken};
 use crate::ended::Ended;
+use crate::place::Place;
+use crate::printed_state;
 use crate::run_dir::RunDir;
-use crate::run_files::{create_directory, open_own, write_private};
+use crate::run_files::{create_directory, open_needed, open_own, write_private};
 use crate::state_files::{BACKEND_RECORD, local_states};
 
 /// How a job ended. It is stored, so later releases must be able to read it.
@@ -23,6 +25,25 @@ pub enum JobResult {
     Refused(String),
     /// Its execution is over.
     Executed(Box<Executed>),
+}
+
+impl JobResult {
+    /// The files that are transferred with it.
+    pub fn files(&self) -> Vec<&FileId> {
+        match self {
+            Self::Refused(_) => Vec::new(),
+            Self::Executed(executed) => executed.files().collect(),
+        }
+    }
+
+    /// What it proves about the execution.
+    pub fn evidence(&self) -> Evidence {
+        match self {
+            Self::Executed(executed) if executed.ended.result().is_none() => Evidence::Inconclusive,
+            Self::Executed(executed) if !executed.ended.never_ran() => Evidence::Finished,
+            _ => Evidence::NotStarted,
+        }
+    }
 }
 
 /// The end of an execution, and the files that the daemon reads.
@@ -46,6 +67,7 @@ enum Output {
     ProviderSchemas,
     Generated,
     PulledState,
+    PrintedState,
 }
 
 impl Output {
@@ -55,6 +77,7 @@ impl Output {
             Self::PlanJson => run_dir.plan_json(),
             Self::ProviderSchemas => run_dir.provider_schemas(),
             Self::Generated => run_dir.generated(),
+            Self::PrintedState => run_dir.printed_state(),
             Self::PulledState => run_dir.pulled_state(),
         }
     }
@@ -66,27 +89,36 @@ impl Executed {
         Self { ended, taken: None, outputs: BTreeMap::new(), work_files: BTreeMap::new(), snapshot: None }
     }
 
-    /// Copies what the stage left into the run's transfers. Blocks.
+    /// Describes what the stage left, and opens the files to upload. For an apply, it writes nothing. Blocks.
     pub fn pack(
         run_dir: &RunDir,
         stage: Stage,
         ended: Ended,
         with_snapshot: bool,
-    ) -> Result<Self, StageError> {
-        let mut result = Self::bare(ended);
+    ) -> Result<(Self, Vec<Outgoing>), StageError> {
+        let (mut result, mut uploads) = (Self::bare(ended), Vec::new());
         if result.ended.never_ran() {
-            return Ok(result);
+            return Ok((result, uploads));
         }
-        let place = run_dir.place()?;
-        let work = place.directory();
-        result.taken = Taken::read(run_dir, work)?;
+        let (original, work) = working_directory(run_dir, &result.ended)?;
+        result.taken = Taken::read(run_dir, &original)?;
+        for file in result.ended.salvaged_mut() {
+            file.path = relative(&original, &file.path)?;
+        }
+        let mut add =
+            |mut content: Outgoing, path: &Path| content.id(path).inspect(|_| uploads.push(content));
         let root = result.taken.as_ref().map(|taken| work.join(taken.root()));
         let mut in_work: Vec<PathBuf> = Vec::new();
         let mut outputs: &[Output] = &[];
         if stage == Stage::Apply {
             outputs = &[Output::PulledState];
-            in_work.extend(result.ended.salvaged().iter().map(|file| file.path.clone()));
+            in_work.extend(result.ended.salvaged().iter().map(|file| work.join(&file.path)));
             in_work.extend(root.iter().flat_map(|root| local_states(root)));
+            if let Some(state) = printed_state::rescue(run_dir, &result.ended)? {
+                result
+                    .outputs
+                    .insert(Output::PrintedState, add(Outgoing::Bytes(state.into()), &run_dir.log(stage))?);
+            }
         } else if result.ended.failure().is_none() {
             outputs = &[Output::Plan, Output::PlanJson, Output::ProviderSchemas, Output::Generated];
             in_work.extend(root.map(|root| root.join(BACKEND_RECORD)));
@@ -96,24 +128,22 @@ impl Executed {
                 .map(|snapshot| snapshot.archive);
         }
         for output in outputs {
-            if let Some(file) = open_own(&output.path(run_dir))? {
-                result.outputs.insert(*output, copy(file, run_dir)?);
+            let path = output.path(run_dir);
+            if let Some(file) = open_own(&path)? {
+                result.outputs.insert(*output, add(Outgoing::File(file), &path)?);
             }
         }
         in_work.sort();
         in_work.dedup();
         for path in in_work {
-            let Some(file) = open_own(&path)? else { continue };
-            // the run may have replaced a directory with a link
-            if !path.canonicalize().is_ok_and(|real| real.starts_with(work)) {
-                return Err(outside(&path));
+            if let Some(file) = open_within(&work, &path)? {
+                result.work_files.insert(relative(&work, &path)?, add(Outgoing::File(file), &path)?);
             }
-            result.work_files.insert(relative(work, &path)?, copy(file, run_dir)?);
         }
-        for file in result.ended.salvaged_mut() {
-            file.path = relative(work, &file.path)?;
+        if let Some(snapshot) = &result.snapshot {
+            uploads.push(Outgoing::File(open_needed(&snapshot.path(run_dir))?));
         }
-        Ok(result)
+        Ok((result, uploads))
     }
 
     /// The files that have to be transferred with it.
@@ -152,11 +182,15 @@ impl Executed {
     }
 }
 
-fn copy(mut file: File, run_dir: &RunDir) -> Result<FileId, StageError> {
-    let mut copy = Incoming::begin(run_dir)?;
-    io::copy(&mut file, &mut copy)
-        .map_err(|error| StageError::file("write to", &run_dir.transfers(), &error))?;
-    copy.finish(false)
+/// Where the stage executed, and where that directory is now. An apply whose result cannot be delivered leaves its place.
+fn working_directory(run_dir: &RunDir, ended: &Ended) -> Result<(PathBuf, PathBuf), StageError> {
+    let has_moved = run_dir.work().symlink_metadata().is_ok_and(|work| work.is_dir());
+    let original =
+        ended.salvaged().first().and_then(|file| Place::containing(run_dir.data_dir(), &file.path));
+    match original.filter(|_| has_moved) {
+        Some(place) => Ok((place.directory().to_owned(), run_dir.work())),
+        None => run_dir.place().map(|place| (place.directory().to_owned(), place.directory().to_owned())),
+    }
 }
 
 fn link(from: &Path, to: &Path) -> Result<(), StageError> {

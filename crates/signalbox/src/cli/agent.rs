@@ -38,7 +38,8 @@ pub(super) fn run(args: AgentArgs, global: &Global) -> Result<ExitCode, Failure>
         })
     };
     let options = agent::Options {
-        address,
+        connection: agent::Connection::Http(address),
+        executor: std::sync::Arc::new(executor::LocalExecutor::default()),
         token,
         name: args.name.unwrap_or_else(|| rustix::system::uname().nodename().to_string_lossy().into_owned()),
         data_dir: args.data_dir,

@@ -72,6 +72,7 @@ pub(crate) async fn run(file: &Path, deep: bool, output: Output) -> Result<Exit,
         look_at_engines(config, &mut findings).await;
         if look_at_storage(config, &mut findings).await {
             look_at_data(config, deep, &mut findings).await;
+            look_at_runs(config, &mut findings).await;
         }
         look_at_address(config, &mut findings);
         look_at_repositories(config, &mut findings).await;
@@ -346,6 +347,15 @@ async fn look_at_data(config: &Config, deep: bool, findings: &mut Findings) {
             "off: states and configurations are stored unencrypted",
             "`signalbox encryption key` creates a key (docs/security/encryption.md)",
         ),
+    }
+}
+
+async fn look_at_runs(config: &Config, findings: &mut Findings) {
+    // `look_at_data` reports a missing or unreadable database.
+    for run in store::stalled_runs(&storage_settings::of(&config.server)).await.unwrap_or_default() {
+        let Some(stall) = &run.stall else { continue };
+        let found = format!("{} waits for {}: {}", run.id, stall.machine, stall.cause);
+        findings.warn("runs", found, "see docs/operations/troubleshooting.md");
     }
 }
 

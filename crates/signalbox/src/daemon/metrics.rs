@@ -14,6 +14,8 @@ use axum::response::{IntoResponse as _, Response};
 use axum::routing::get;
 use engine::Engine;
 use jiff::Timestamp;
+use lifecycle::id::RunId;
+use lifecycle::waiting::Stall;
 use metrics::{Unit, describe_counter, describe_gauge, describe_histogram, gauge};
 use metrics_exporter_prometheus::{Matcher, PrometheusBuilder, PrometheusHandle};
 use tokio::net::TcpListener;
@@ -159,7 +161,25 @@ async fn look(engine: &Engine) -> Result<String, store::Error> {
     let mut oldest: Vec<_> = queues.into_iter().collect();
     oldest.sort_by_key(|(_, (_, since))| *since);
     oldest.truncate(NAMED);
-    Ok(of_queues(&oldest, now))
+    let stalled = runs
+        .iter()
+        .filter_map(|run| Some((names.get(&run.workspace)?.name.as_str(), run.id, run.stall.as_deref()?)));
+    Ok(of_queues(&oldest, now) + &of_stalls(stalled.take(NAMED)))
+}
+
+/// The stalled runs in the text format.
+fn of_stalls<'a>(stalled: impl Iterator<Item = (&'a str, RunId, &'a Stall)>) -> String {
+    let mut text = "# HELP signalbox_run_stalled 1 for each run that a fault holds up.\n\
+                    # TYPE signalbox_run_stalled gauge\n"
+        .to_owned();
+    for (workspace, run, Stall { machine, cause }) in stalled {
+        let [machine, cause] = [machine, cause]
+            .map(|label| label.replace('\\', r"\\").replace('"', "\\\"").replace('\n', r"\n"));
+        text += &format!(
+            "signalbox_run_stalled{{workspace=\"{workspace}\",run=\"{run}\",machine=\"{machine}\",cause=\"{cause}\"}} 1\n"
+        );
+    }
+    text
 }
 
 /// The queues in the text format. Names of workspaces need no escapes: they are letters, digits, `-` and `_`.

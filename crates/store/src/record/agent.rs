@@ -58,6 +58,8 @@ pub struct JobRecord {
     pub site: Option<String>,
     /// Where the output of its last start begins in the stage's log.
     pub log_start: Option<u64>,
+    /// The ID of the one execution that its current claim was allowed to launch.
+    pub execution: Option<String>,
     /// The agent's result, as JSON.
     pub result: Option<String>,
 }
@@ -69,6 +71,8 @@ pub struct JobUpdate {
     pub site: Option<String>,
     /// See [`JobRecord::log_start`].
     pub log_start: Option<u64>,
+    /// See [`JobRecord::execution`]. The job's event fails if it has another one.
+    pub execution: Option<String>,
     /// See [`JobRecord::result`].
     pub result: Option<String>,
     /// Recorded if the run is queued. The job's event then fails unless the run executes this stage and is not being canceled.

@@ -3,6 +3,7 @@ use std::collections::BTreeMap;
 use jiff::Timestamp;
 use lifecycle::baseline::{ApplyEffect, Basis};
 use lifecycle::id::{AgentPoolId, ConfigurationVersionId, RunId, StateVersionId, WorkspaceId};
+use lifecycle::waiting::Stall;
 use lifecycle::{
     Event, Facts, PlanOptions, PolicyOutcome, RunVariable, Stage, State, WorkspaceRights, queue,
 };
@@ -60,6 +61,8 @@ pub struct Run {
     pub logs: BTreeMap<Stage, Digest>,
     /// What of this record could not be read, in words, and was given up. Nothing more is begun then.
     pub damaged: Option<String>,
+    /// The fault that keeps it from making progress. It is for display, and not part of the record's version.
+    pub stall: Option<Box<Stall>>,
 }
 
 /// The run as its queue sees it. A run that fetches its configuration has it when there is a version of it.

@@ -29,6 +29,7 @@ fn read(row: &Row) -> Result<JobRecord, Error> {
         job: Job { stage, epoch: record.count("epoch")?, state },
         site: record.get("site")?,
         log_start: record.get::<Option<i64>>("log_start")?.map(i64::unsigned_abs),
+        execution: record.get("execution")?,
         result: record.get("result")?,
     })
 }
@@ -53,9 +54,9 @@ pub(crate) async fn put(db: &mut Db, record: &JobRecord) -> Result<(), Error> {
         JobState::Revoked => ("revoked", None),
         JobState::Lost(_) => ("lost", None),
     };
-    let upsert = "INSERT INTO jobs (run, stage, pool, state, epoch, agent, lease_until, site, log_start, result) \
-        VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10) ON CONFLICT (run, stage) \
-        DO UPDATE SET state = $4, epoch = $5, agent = $6, lease_until = $7, site = $8, log_start = $9, result = $10";
+    let upsert = "INSERT INTO jobs (run, stage, pool, state, epoch, agent, lease_until, site, log_start, result, execution) \
+        VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11) ON CONFLICT (run, stage) \
+        DO UPDATE SET state = $4, epoch = $5, agent = $6, lease_until = $7, site = $8, log_start = $9, result = $10, execution = $11";
     query(upsert)
         .bind(record.run.to_string())
         .bind(record.job.stage.as_str())
@@ -67,6 +68,7 @@ pub(crate) async fn put(db: &mut Db, record: &JobRecord) -> Result<(), Error> {
         .bind(&record.site)
         .bind(record.log_start.map(integer).transpose()?)
         .bind(&record.result)
+        .bind(&record.execution)
         .execute(db)
         .await?;
     Ok(())

@@ -1,6 +1,7 @@
 use std::collections::HashMap;
 
 use lifecycle::id::{RunId, WorkspaceId};
+use lifecycle::waiting::Stall;
 use lifecycle::{Facts, PolicyOutcome, State, queue};
 
 use super::pattern::literal;
@@ -35,6 +36,7 @@ pub(super) fn read(row: &Row) -> Result<Run, Error> {
         policy: read_policy(&record)?,
         logs: record.json("logs")?,
         damaged: record.get("damaged")?,
+        stall: record.json_some("stall").unwrap_or_default(),
     })
 }
 
@@ -178,16 +180,25 @@ pub(crate) async fn enters_queue(db: &mut Db, run: RunId) -> Result<(), Error> {
     Ok(())
 }
 
+pub(crate) async fn set_stall(db: &mut Db, run: RunId, stall: Option<&Stall>) -> Result<(), Error> {
+    let update = query("UPDATE runs SET stall = $2 WHERE id = $1 AND final = 0").bind(run.to_string());
+    update.bind(stall.map(json).transpose()?).execute(db).await.map(drop)
+}
+
 /// Writes a changed run down, over the version before this one.
 pub(crate) async fn update(db: &mut Db, run: &Run) -> Result<(), Error> {
     let statement = query(
         "UPDATE runs SET version = $1, state = $2, final = $3, holds = $4, confirmed_by = $5, updated_at = $6, \
          state_changed_at = $7, status_timestamps = $8, cancel = $9, plan = $10, configuration_version = $11, error = $12, \
-         policy_outcome = $13, policy_report = $14, policy_counts = $15, logs = $16 \
+         policy_outcome = $13, policy_report = $14, policy_counts = $15, logs = $16, stall = $19 \
          WHERE id = $17 AND version = $18 AND final = 0",
     );
-    let done =
-        bind_changing(statement, run)?.bind(run.id.to_string()).bind(run.version - 1).execute(db).await?;
+    let done = bind_changing(statement, run)?
+        .bind(run.id.to_string())
+        .bind(run.version - 1)
+        .bind(run.stall.as_ref().map(json).transpose()?)
+        .execute(db)
+        .await?;
     match done {
         1 => Ok(()),
         // it was read in this very transaction: somebody writes to the database beside its one writer

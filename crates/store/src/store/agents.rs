@@ -44,8 +44,15 @@ impl Store {
                     return Ok(existing);
                 }
                 let site = sql::jobs::of(tx.sql(), run, Stage::Plan).await?.and_then(|plan| plan.site);
-                let record =
-                    JobRecord { run, pool, job: Job::offered(stage), site, log_start: None, result: None };
+                let record = JobRecord {
+                    run,
+                    pool,
+                    job: Job::offered(stage),
+                    site,
+                    log_start: None,
+                    execution: None,
+                    result: None,
+                };
                 sql::jobs::put(tx.sql(), &record).await?;
                 Ok(record)
             })
@@ -74,6 +81,11 @@ impl Store {
                     tx.stays_within_deliveries();
                     return Ok(None);
                 };
+                let granted = before.execution.filter(|_| job.epoch == before.job.epoch);
+                if granted.is_some() && update.execution.is_some() && granted != update.execution {
+                    tx.stays_within_deliveries();
+                    return Ok(None);
+                }
                 let workspace = sql::mend::workspace_of(tx.sql(), run).await?;
                 if let Some(launch) = update.launch {
                     let mut current = sql::runs::by_id(tx.sql(), run).await?;
@@ -92,6 +104,7 @@ impl Store {
                     job,
                     site: update.site.or(before.site),
                     log_start: update.log_start.or(before.log_start),
+                    execution: update.execution.or(granted),
                     result: update.result.or(before.result),
                     ..before
                 };

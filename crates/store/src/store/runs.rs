@@ -3,6 +3,7 @@ use std::collections::{HashMap, HashSet};
 use jiff::Timestamp;
 use lifecycle::gate::Approval;
 use lifecycle::id::{RunEventId, RunId, WorkspaceId};
+use lifecycle::waiting::Stall;
 use lifecycle::{Rule, State, queue};
 
 use super::{Change, Records, Store, gate};
@@ -72,6 +73,22 @@ impl Store {
     /// [`RecordError::GoneOn`]: it has to be decided anew. As [`record`](Self::record).
     pub async fn record_in(&self, decided_in: Option<State>, happened: RunEvent) -> Result<Run, RecordError> {
         self.write(move |tx| Box::pin(record(tx, decided_in, happened))).await
+    }
+
+    /// Sets [`Run::stall`], unless the run has ended.
+    ///
+    /// # Errors
+    /// [`Error`] of the database.
+    pub async fn set_stall(&self, run: &Run, stall: Option<Stall>) -> Result<(), Error> {
+        let (workspace, run) = (run.workspace, run.id);
+        self.write(move |tx| {
+            Box::pin(async move {
+                tx.stays_within(workspace);
+                tx.changed(Change::Run { workspace, run });
+                sql::runs::set_stall(tx.sql(), run, stall.as_ref()).await
+            })
+        })
+        .await
     }
 
     /// Makes the record of a run readable, by giving up what of it is not ([`Run::damaged`]). One that can be read, or is

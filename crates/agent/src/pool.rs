@@ -1,54 +1,33 @@
 //! Polls the daemon, and runs a task for each claim.
 
-use std::collections::{BTreeMap, BTreeSet, HashMap};
-use std::io;
-use std::path::PathBuf;
-use std::sync::{Arc, OnceLock};
+use std::collections::{BTreeMap, HashMap};
+use std::sync::Arc;
 use std::time::Duration;
 
-use executor::LocalExecutor;
-use lifecycle::job::Availability;
+use lifecycle::job::{Availability, LEASE};
 use runner::protocol::{News, Order, Poll, Ticket};
-use runner::{HostEnvironment, MachineSettings, Runner};
 use tokio::sync::{mpsc, watch};
 use tokio::task::{Id, JoinError, JoinSet};
+use tokio::time::Instant;
 
-use crate::daemon::{Daemon, Failure, pause_after};
-use crate::data_dir::DataDir;
+use crate::daemon::{Failure, pause_after};
 use crate::error::Error;
-use crate::job;
 use crate::owner::Shared;
+use crate::setup::{Options, open};
+use crate::{checkpoint, job};
 
 /// How long an agent that exits tries to tell the daemon.
 const FAREWELL_TIME_LIMIT: Duration = Duration::from_secs(3);
 
-/// How an agent is set up.
-pub struct Options {
-    /// The daemon's URL.
-    pub address: String,
-    /// The token of the pool, or of a single job.
-    pub token: String,
-    /// For display.
-    pub name: String,
-    /// Created if missing.
-    pub data_dir: PathBuf,
-    /// How many jobs it executes at once.
-    pub slots: u32,
-    /// The binary whose hidden subcommands are steps of executions.
-    pub program: PathBuf,
-    /// The agent's own environment.
-    pub host: HostEnvironment,
-    /// Isolation and the provider cache.
-    pub machine: MachineSettings,
-}
-
-struct Supervisor {
+struct PoolAgent {
     shared: Arc<Shared>,
     /// Without jobs.
     poll: Poll,
     claims: BTreeMap<Ticket, watch::Sender<Order>>,
     tasks: JoinSet<Result<(), Failure>>,
     running: HashMap<Id, Ticket>,
+    /// The last claim that could not be written to the disk.
+    failed_claim: Option<(Instant, String)>,
 }
 
 /// Runs an agent. The first message on `stop` drains it. The second returns at once, and leaves executions running.
@@ -56,10 +35,11 @@ struct Supervisor {
 /// # Errors
 /// If it cannot start, or the daemon rejects it. Running executions finish first; the next start reports their results.
 pub async fn run(options: Options, mut stop: mpsc::Receiver<()>) -> Result<(), Error> {
-    let mut agent = Supervisor::open(options)?;
+    let mut agent = PoolAgent::open(options)?;
     let mut failures = 0;
     let rejection = loop {
         agent.start_tasks();
+        agent.check_disk();
         let is_draining = agent.poll.availability == Availability::Draining;
         if is_draining && agent.claims.is_empty() {
             let farewell = Poll { availability: Availability::Exited, wait: false, ..agent.message() };
@@ -74,7 +54,7 @@ pub async fn run(options: Options, mut stop: mpsc::Receiver<()>) -> Result<(), E
             shared.daemon.poll(&message).await
         };
         tokio::select! {
-            news = poll => match news.and_then(|news| agent.receive(news)) {
+            news = poll => match news.map(|news| agent.receive(news)) {
                 Ok(()) => failures = 0,
                 Err(failure @ (Failure::Unauthorized | Failure::Rejected(_))) => break failure.to_string(),
                 Err(error) => {
@@ -91,10 +71,12 @@ pub async fn run(options: Options, mut stop: mpsc::Receiver<()>) -> Result<(), E
             Some(()) = stop.recv() => {
                 if is_draining {
                     tracing::warn!("stopping; executions continue, and the next start reports their results");
+                    agent.send_last_checkpoints().await;
                     return Ok(());
                 }
                 tracing::info!(jobs = agent.claims.len(), "draining; signal again to stop at once");
                 agent.poll.availability = Availability::Draining;
+                agent.shared.stopping.send_replace(true);
             }
         }
     };
@@ -114,46 +96,49 @@ pub async fn run(options: Options, mut stop: mpsc::Receiver<()>) -> Result<(), E
     Err(Error::Rejected(rejection))
 }
 
-/// Locks the data directory. Also returns a poll without jobs, and the claims on disk.
-pub(crate) fn open(options: Options) -> Result<(Shared, Poll, BTreeSet<Ticket>), Error> {
-    let Options { address, token, name, data_dir: path, slots, program, host, machine } = options;
-    let unusable = |source: io::Error| Error::DataDir { path: path.clone(), source };
-    let data_dir = DataDir::open(&path).map_err(unusable)?;
-    let tickets = data_dir.tickets().map_err(unusable)?;
-    let poll = Poll {
-        name,
-        version: env!("CARGO_PKG_VERSION").to_owned(),
-        platform: format!("{}_{}", std::env::consts::OS, std::env::consts::ARCH),
-        data_dir: data_dir.path.display().to_string(),
-        slots,
-        availability: Availability::Available,
-        jobs: Vec::new(),
-        wait: false,
-    };
-    let shared = Shared {
-        daemon: Daemon::new(&address, &token, &data_dir.key)?,
-        runner: Runner::new(data_dir.path.clone(), program, host, machine),
-        executor: Arc::new(LocalExecutor::default()),
-        data_dir,
-        token,
-        eviction_grace: OnceLock::new(),
-    };
-    Ok((shared, poll, tickets))
-}
-
-impl Supervisor {
+impl PoolAgent {
     fn open(options: Options) -> Result<Self, Error> {
         let (shared, poll, tickets) = open(options)?;
         let claims = tickets.into_iter().map(|ticket| (ticket, watch::Sender::new(Order::Run))).collect();
-        Ok(Self { shared: Arc::new(shared), poll, claims, tasks: JoinSet::new(), running: HashMap::new() })
+        Ok(Self {
+            shared: Arc::new(shared),
+            poll,
+            claims,
+            tasks: JoinSet::new(),
+            running: HashMap::new(),
+            failed_claim: None,
+        })
     }
 
     fn message(&self) -> Poll {
         let jobs = self.claims.iter().map(|(ticket, order)| (*ticket, *order.borrow())).collect();
-        Poll { jobs, ..self.poll.clone() }
+        self.shared.status.add_to(Poll { jobs, ..self.poll.clone() })
     }
 
-    fn receive(&mut self, news: News) -> Result<(), Failure> {
+    fn check_disk(&mut self) {
+        // Until the claim has expired, so that another agent gets the job.
+        let failed_claim = self.failed_claim.as_ref().filter(|(at, _)| at.elapsed() < LEASE.unsigned_abs());
+        let problem = self.shared.data_dir.problem().or_else(|| failed_claim.map(|(_, why)| why.clone()));
+        match (&self.poll.disk_problem, &problem) {
+            (None, Some(problem)) => {
+                tracing::error!(problem, "the agent takes no jobs until its disk is usable")
+            }
+            (Some(_), None) => tracing::info!("the disk is usable again"),
+            _ => {}
+        }
+        self.poll.disk_problem = problem;
+    }
+
+    async fn send_last_checkpoints(&self) {
+        let mut uploads = JoinSet::new();
+        for ticket in self.claims.keys().copied() {
+            let shared = self.shared.clone();
+            uploads.spawn(async move { checkpoint::send(&shared, ticket, &mut None).await });
+        }
+        let _ = tokio::time::timeout(FAREWELL_TIME_LIMIT, uploads.join_all()).await;
+    }
+
+    fn receive(&mut self, news: News) {
         if !std::mem::replace(&mut self.poll.wait, true) {
             tracing::info!(name = self.poll.name, slots = self.poll.slots, "connected to the daemon");
         }
@@ -167,14 +152,18 @@ impl Supervisor {
         }
         // ending an outdated claim would delete the files of the run's current one
         let is_new = |new: &Ticket| self.claims.keys().all(|held| held.run != new.run || held < new);
-        if let Some(ticket) = news.claimed.filter(is_new) {
-            self.shared
-                .data_dir
-                .add(ticket)
-                .map_err(|error| Failure::Transient(format!("cannot record a claim: {error}")))?;
-            self.claims.insert(ticket, watch::Sender::new(Order::Run));
+        let Some(ticket) = news.claimed.filter(is_new) else { return };
+        // The disk may have failed while the poll waited.
+        self.check_disk();
+        if self.poll.disk_problem.is_some() {
+            return;
         }
-        Ok(())
+        match self.shared.data_dir.add(ticket) {
+            Ok(()) => drop(self.claims.insert(ticket, watch::Sender::new(Order::Run))),
+            Err(error) => {
+                self.failed_claim = Some((Instant::now(), format!("cannot record a claim: {error}")))
+            }
+        }
     }
 
     /// The claims of one run share a directory, so they execute in order.
