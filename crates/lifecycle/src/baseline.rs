@@ -51,6 +51,8 @@ pub struct Basis {
 pub enum Hazard {
     #[error("the apply of {0} was incomplete, so resources may exist that the state lacks")]
     IncompleteApply(RunId),
+    #[error("{0} applied only part of a change of the workspace's source or state")]
+    PartialChange(RunId),
     #[error("the workspace's source, working directory or variable files have changed")]
     SourceChanged,
     #[error("the workspace's backend or Terraform workspace has changed")]
@@ -82,8 +84,8 @@ pub struct Baseline {
     pub fingerprints: Fingerprints,
     /// The last known state.
     pub state: StateIdentity,
-    /// The last incomplete apply, until a later plan is accepted.
-    pub incomplete_apply: Option<RunId>,
+    /// What an apply left unresolved, until a later plan is accepted.
+    pub open_hazard: Option<Hazard>,
     /// The runs that had started when the result of the last apply arrived. Their plans cannot reflect it.
     pub outdated_runs: Vec<RunId>,
 }
@@ -95,8 +97,8 @@ fn differ(known: &Option<String>, found: &Option<String>) -> bool {
 impl Baseline {
     /// Why this plan needs a confirmation, if it does. Plans of earlier releases have no basis.
     pub fn hazard(&self, basis: Option<&Basis>) -> Option<Hazard> {
-        if let Some(run) = self.incomplete_apply {
-            return Some(Hazard::IncompleteApply(run));
+        if self.open_hazard.is_some() {
+            return self.open_hazard;
         }
         let basis = basis?;
         let (known, found) = (&self.fingerprints, &basis.fingerprints);
@@ -128,7 +130,7 @@ impl Baseline {
 
     /// Records a plan of the whole configuration that was applied, or that had no changes.
     pub fn accept(&mut self, basis: Option<&Basis>) {
-        self.incomplete_apply = None;
+        self.open_hazard = None;
         let Some(basis) = basis else { return };
         self.fingerprints = basis.fingerprints.clone().or(&self.fingerprints);
         // Only an apply shows that the resources are gone.
@@ -145,15 +147,37 @@ impl Baseline {
         }
     }
 
+    /// Records a failed or targeted apply. If its plan had a hazard, the state may now mix the old and the new, so undoing the change
+    /// needs a confirmation too.
+    pub fn record_partial(&mut self, run: RunId, basis: Option<&Basis>) {
+        self.open_hazard =
+            self.open_hazard.or_else(|| self.hazard(basis).map(|_| Hazard::PartialChange(run)));
+    }
+
     /// Records an executed apply. `started_runs` are the workspace's other runs that have left Pending.
-    pub fn record_apply(&mut self, run: RunId, effect: &ApplyEffect, started_runs: Vec<RunId>) {
+    pub fn record_apply(
+        &mut self,
+        run: RunId,
+        basis: Option<&Basis>,
+        effect: &ApplyEffect,
+        started_runs: Vec<RunId>,
+    ) {
         self.outdated_runs = started_runs;
         match &effect.state {
             Some(state) => self.state = state.clone(),
-            None => self.state.has_resources |= effect.created_resources,
+            None if effect.created_resources => {
+                let StateIdentity { lineage, serial, .. } =
+                    basis.map(|basis| basis.state.clone()).unwrap_or_default();
+                self.state = StateIdentity {
+                    lineage,
+                    serial: serial.map(|serial| serial.saturating_add(1)),
+                    has_resources: true,
+                };
+            }
+            None => {}
         }
         if !effect.is_complete {
-            self.incomplete_apply = Some(run);
+            self.open_hazard = Some(Hazard::IncompleteApply(run));
         }
     }
 }
@@ -222,7 +246,7 @@ mod tests {
         assert_eq!(baseline.hazard(Some(&empty)), Some(Hazard::EmptyState));
         let destroyed =
             ApplyEffect { state: Some(empty.state.clone()), created_resources: false, is_complete: true };
-        baseline.record_apply(RunId::from_entropy([1; 16]), &destroyed, Vec::new());
+        baseline.record_apply(RunId::from_entropy([1; 16]), None, &destroyed, Vec::new());
         assert_eq!(baseline.hazard(Some(&empty)), None);
     }
 }

@@ -102,7 +102,10 @@ mod tests {
     fn a_confirmation_covers_only_hazards() {
         let run = RunId::from_entropy([1; 16]);
         let clean = Workspace { state: None, baseline: &Baseline::default(), lock: None, is_restored: false };
-        let incomplete = Baseline { incomplete_apply: Some(run), ..Baseline::default() };
+        let incomplete = Baseline {
+            open_hazard: Some(crate::baseline::Hazard::IncompleteApply(run)),
+            ..Baseline::default()
+        };
         let outdated = Baseline { outdated_runs: vec![run], ..Baseline::default() };
         for (workspace, expected) in [
             (clean, [true, true, false]),

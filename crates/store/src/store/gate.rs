@@ -39,7 +39,12 @@ impl Store {
             Box::pin(async move {
                 let id = sql::mend::workspace_of(tx.sql(), run).await?;
                 let mut baseline = sql::baselines::of(tx.sql(), id).await?;
-                baseline.record_apply(run, &ApplyEffect::default(), started_runs(tx.sql(), id, run).await?);
+                baseline.record_apply(
+                    run,
+                    None,
+                    &ApplyEffect::default(),
+                    started_runs(tx.sql(), id, run).await?,
+                );
                 sql::baselines::set(tx.sql(), id, &baseline).await?;
                 if sql::workspaces::by_id(tx.sql(), id).await?.lock.is_none_or(|held| held.by == Lock::DAEMON)
                 {
@@ -107,9 +112,11 @@ pub(super) async fn update_baseline(
     if is_accepted(run, rule) && !baseline.outdated_runs.contains(&run.id) {
         baseline.accept(run.basis());
         sql::workspaces::was_looked_at(db, run.workspace).await?;
+    } else if effect.is_some() {
+        baseline.record_partial(run.id, run.basis());
     }
     if let Some(effect) = effect {
-        baseline.record_apply(run.id, effect, started_runs(db, run.workspace, run.id).await?);
+        baseline.record_apply(run.id, run.basis(), effect, started_runs(db, run.workspace, run.id).await?);
     }
     if baseline != before {
         sql::baselines::set(db, run.workspace, &baseline).await?;
