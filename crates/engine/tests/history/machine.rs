@@ -1,0 +1,285 @@
+//! A machine: its disk, its current fault, and its executions, which outlive the daemon or the agent.
+
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+use std::sync::Mutex;
+use std::time::Duration;
+use std::{fs, io};
+
+use executor::{
+    BoxFuture, Delivery, Error, ExecutionResult, Executor, Launched, Lost, Observation, Outcome, Running,
+    Salvaged, SalvagedFile, Spec, StepEnd, StepResult,
+};
+use lifecycle::id::RunId;
+use tokio::sync::watch;
+
+use crate::ledger::{Ledger, SharedLedger};
+use crate::process::now;
+use crate::terraform::Terraform;
+
+/// Lasts until it is healed.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Fault {
+    Partition,
+    /// Every other reply to each kind of request is lost.
+    LostReplies,
+    DuplicatedRequests,
+    /// A proxy answers an apply's uploads with 413.
+    BodyLimit,
+    /// Executors are suspended, while Terraform continues.
+    Suspended,
+    /// The records of executions cannot be read.
+    IoErrors,
+    DiskFull,
+}
+
+pub struct Machine {
+    pub number: usize,
+    pub directory: PathBuf,
+    pub ledger: SharedLedger,
+    has_local_backend: bool,
+    /// Also signals the end of an execution.
+    fault: watch::Sender<Option<Fault>>,
+    executions: Mutex<BTreeMap<PathBuf, Execution>>,
+}
+
+struct Execution {
+    terraform: Terraform,
+    steps: Vec<StepResult>,
+    is_interrupted: bool,
+    end: Option<Observation>,
+}
+
+/// Marks a directory as claimed, as the real executor does. Deleting it allows another launch.
+const CLAIM: &str = "claim.json";
+const REVOKED: &str = "result.json";
+
+impl Execution {
+    /// Records the exit of the current step, if any, and continues up to the apply or the end.
+    fn proceed(&mut self, mut exit: Option<i32>, ledger: &mut Ledger) {
+        while let Some(step) = self.terraform.spec.steps.get(self.steps.len()).cloned() {
+            let code = match exit.take() {
+                Some(code) => code,
+                None if step.name != "terraform apply" => self.terraform.command(&step, ledger),
+                None if self.terraform.begin_apply(&step, ledger) => return,
+                None => 1,
+            };
+            let (name, ended, started_at) = (step.name.clone(), StepEnd::Exited { code }, Some(now()));
+            self.steps.push(StepResult {
+                name,
+                ended,
+                started_at,
+                duration_ms: 0,
+                user_cpu_ms: 0,
+                system_cpu_ms: 0,
+                peak_memory_bytes: 0,
+            });
+            if !step.continue_on.contains(&code) {
+                return self
+                    .finish(Outcome::Failed { step: step.name, why: format!("it exited with {code}") });
+            }
+        }
+        self.finish(Outcome::Succeeded);
+    }
+
+    fn finish(&mut self, outcome: Outcome) {
+        let result = ExecutionResult {
+            outcome,
+            steps: self.steps.clone(),
+            salvaged: self.salvaged(),
+            interrupted: self.is_interrupted,
+            ..not_started()
+        };
+        self.end = Some(Observation::Finished(Box::new(result)));
+    }
+
+    fn lose(&mut self) {
+        let lost = Lost {
+            reason: "the executor died".to_owned(),
+            step: None,
+            interrupted: false,
+            swept: 0,
+            salvaged: self.salvaged(),
+        };
+        self.end.get_or_insert(Observation::Lost(lost));
+    }
+
+    /// Signalbox reads the files themselves, whatever the executor found.
+    fn salvaged(&self) -> Vec<Salvaged> {
+        self.terraform
+            .spec
+            .salvage
+            .iter()
+            .map(|path| Salvaged { path: path.clone(), file: SalvagedFile::Absent })
+            .collect()
+    }
+}
+
+fn not_started() -> ExecutionResult {
+    runner::Ended::never_started(now()).result().unwrap().clone()
+}
+
+impl Machine {
+    pub fn new(number: usize, root: &Path, ledger: SharedLedger, has_local_backend: bool) -> Self {
+        let directory = root.join(format!("machine-{number}"));
+        fs::create_dir_all(directory.join("data")).unwrap();
+        Self {
+            number,
+            directory,
+            ledger,
+            has_local_backend,
+            fault: watch::Sender::new(None),
+            executions: Mutex::default(),
+        }
+    }
+
+    pub fn data_dir(&self) -> PathBuf {
+        self.directory.join("data")
+    }
+
+    pub fn fault(&self) -> Option<Fault> {
+        *self.fault.borrow()
+    }
+
+    pub fn set_fault(&self, fault: Option<Fault>) {
+        // A directory in its place fails the agent's test of its disk, even for root.
+        let probe = self.data_dir().join("write-test");
+        if fault == Some(Fault::DiskFull) { fs::create_dir_all(probe) } else { files::remove_tree(&probe) }
+            .unwrap();
+        self.fault.send_replace(fault);
+    }
+
+    /// The runs whose Terraform is alive.
+    pub fn applying(&self) -> Vec<RunId> {
+        let executions = self.executions.lock().unwrap();
+        executions.values().filter(|one| one.end.is_none()).map(|one| one.terraform.run).collect()
+    }
+
+    fn for_running(
+        &self,
+        directory: Option<&Path>,
+        change: impl Fn(&mut Execution, &mut Ledger),
+    ) -> Delivery {
+        let mut delivery = Delivery::NotRunning;
+        for (path, execution) in self.executions.lock().unwrap().iter_mut() {
+            if execution.end.is_none() && directory.is_none_or(|directory| directory == path) {
+                change(execution, &mut self.ledger.lock().unwrap());
+                self.fault.send_modify(|_| {});
+                delivery = Delivery::Accepted;
+            }
+        }
+        delivery
+    }
+
+    /// Each apply changes one resource. An interrupted one then stops.
+    pub fn work(&self) {
+        self.for_running(None, |execution, ledger| {
+            let exit = execution.terraform.apply_next(self.fault() == Some(Fault::DiskFull), ledger);
+            if let Some(code) = exit.or(execution.is_interrupted.then_some(1)) {
+                execution.proceed(Some(code), ledger);
+            }
+        });
+    }
+
+    pub fn fail_applies(&self) {
+        self.for_running(None, |execution, ledger| execution.proceed(Some(1), ledger));
+    }
+
+    pub fn lose_power(&self) {
+        self.for_running(None, |execution, _| execution.lose());
+    }
+
+    fn observe(&self, directory: &Path) -> Result<Observation, Error> {
+        if self.fault() == Some(Fault::IoErrors) {
+            return Err(Error::Io {
+                what: "read",
+                path: directory.to_owned(),
+                source: io::Error::from(rustix::io::Errno::IO),
+            });
+        }
+        Ok(match self.executions.lock().unwrap().get(directory).filter(|_| directory.join(CLAIM).exists()) {
+            Some(Execution { end: Some(end), .. }) => end.clone(),
+            Some(execution) => Observation::Running(Running {
+                executor_pid: 1,
+                step: None,
+                child_pid: None,
+                interrupted: execution.is_interrupted,
+            }),
+            None if directory.join(REVOKED).exists() => Observation::Finished(Box::new(not_started())),
+            None => Observation::NotStarted,
+        })
+    }
+
+    fn control(&self, directory: &Path, change: fn(&mut Execution, &mut Ledger)) -> Result<Delivery, Error> {
+        if self.fault() == Some(Fault::Suspended) {
+            return Err(Error::Control { directory: directory.to_owned(), why: "timed out".to_owned() });
+        }
+        Ok(self.for_running(Some(directory), change))
+    }
+}
+
+impl Executor for Machine {
+    fn launch<'a>(&'a self, directory: &'a Path, spec: &'a Spec) -> BoxFuture<'a, Result<Launched, Error>> {
+        Box::pin(async {
+            if self.observe(directory)? != Observation::NotStarted {
+                return Ok(Launched::Before);
+            }
+            let backend = self.has_local_backend.then(|| self.directory.join("backend.tfstate"));
+            let terraform = Terraform::new(directory, spec.clone(), self.number, backend);
+            fs::write(directory.join(CLAIM), "").unwrap();
+            let mut execution = Execution { terraform, steps: Vec::new(), is_interrupted: false, end: None };
+            execution.proceed(None, &mut self.ledger.lock().unwrap());
+            self.executions.lock().unwrap().insert(directory.to_owned(), execution);
+            Ok(Launched::Now)
+        })
+    }
+
+    fn attach<'a>(&'a self, directory: &'a Path) -> BoxFuture<'a, Result<Observation, Error>> {
+        Box::pin(async { self.observe(directory) })
+    }
+
+    fn is_alive<'a>(&'a self, directory: &'a Path) -> BoxFuture<'a, Result<bool, Error>> {
+        Box::pin(async {
+            Ok(self.executions.lock().unwrap().get(directory).is_some_and(|one| one.end.is_none()))
+        })
+    }
+
+    fn interrupt<'a>(&'a self, directory: &'a Path, _: Duration) -> BoxFuture<'a, Result<Delivery, Error>> {
+        Box::pin(async { self.control(directory, |execution, _| execution.is_interrupted = true) })
+    }
+
+    fn kill<'a>(&'a self, directory: &'a Path) -> BoxFuture<'a, Result<Delivery, Error>> {
+        Box::pin(async { self.control(directory, |execution, ledger| execution.proceed(Some(137), ledger)) })
+    }
+
+    fn destroy<'a>(&'a self, directory: &'a Path) -> BoxFuture<'a, Result<(), Error>> {
+        self.for_running(Some(directory), |execution, _| execution.lose());
+        Box::pin(async { Ok(()) })
+    }
+
+    fn revoke<'a>(&'a self, directory: &'a Path) -> BoxFuture<'a, Result<bool, Error>> {
+        Box::pin(async {
+            let is_unclaimed = self.observe(directory)? == Observation::NotStarted;
+            if is_unclaimed {
+                runner::run_files::replace(&directory.join(REVOKED), b"").unwrap();
+            }
+            Ok(is_unclaimed)
+        })
+    }
+
+    fn wait<'a>(&'a self, directory: &'a Path) -> BoxFuture<'a, Result<Observation, Error>> {
+        Box::pin(async {
+            let mut changes = self.fault.subscribe();
+            loop {
+                match self.observe(directory)? {
+                    Observation::Running(_) => changes.changed().await.unwrap(),
+                    ended => return Ok(ended),
+                }
+            }
+        })
+    }
+
+    fn settle<'a>(&'a self, _: &'a Path) -> BoxFuture<'a, Result<(), Error>> {
+        Box::pin(async { Ok(()) })
+    }
+}

@@ -1,0 +1,72 @@
+//! Simulated processes: runtimes with a paused clock, which run only when the test lets them.
+
+use std::cell::Cell;
+use std::sync::{Arc, mpsc};
+use std::time::Duration;
+
+use jiff::Timestamp;
+use tokio::runtime::{Builder, Handle, Runtime};
+use tokio::sync::Notify;
+
+thread_local! {
+    static NOW: Cell<Timestamp> = Cell::new(Timestamp::now());
+}
+
+/// The simulated time. All processes run on the test's thread.
+pub fn now() -> Timestamp {
+    NOW.get()
+}
+
+pub fn advance_now(by: Duration) {
+    NOW.set(now() + by);
+}
+
+/// Dropping it is `kill -9`: every task ends wherever it is.
+pub struct Process {
+    /// Dropped first. Tokio does not move a paused clock by itself while a blocking task waits for this.
+    _clock_guard: mpsc::Sender<()>,
+    runtime: Runtime,
+    idle: Arc<Notify>,
+}
+
+impl Process {
+    pub fn new() -> Self {
+        let idle = Arc::new(Notify::new());
+        let parked = idle.clone();
+        let runtime = Builder::new_current_thread()
+            .enable_all()
+            .start_paused(true)
+            .max_blocking_threads(2)
+            .on_thread_park(move || parked.notify_waiters())
+            .build()
+            .unwrap();
+        let (guard, dropped) = mpsc::channel();
+        runtime.spawn_blocking(move || dropped.recv());
+        Self { _clock_guard: guard, runtime, idle }
+    }
+
+    pub fn handle(&self) -> &Handle {
+        self.runtime.handle()
+    }
+
+    /// Completes `work`, and runs the other tasks until they all wait.
+    pub fn run<T>(&self, work: impl Future<Output = T>) -> T {
+        self.runtime.block_on(async {
+            let done = work.await;
+            self.idle.notified().await;
+            done
+        })
+    }
+
+    /// Whether another thread or process has woken one of its tasks.
+    pub fn has_work(&self) -> bool {
+        self.runtime.metrics().global_queue_depth() > 0
+    }
+}
+
+/// Whether SQLite's threads and the blocking pools all sleep. They wake tasks, but not each other.
+pub fn other_threads_sleep() -> bool {
+    let threads = std::fs::read_dir("/proc/self/task").unwrap().flatten();
+    let stats = threads.filter_map(|thread| std::fs::read_to_string(thread.path().join("stat")).ok());
+    stats.filter(|stat| !stat.contains(") S ")).nth(1).is_none()
+}

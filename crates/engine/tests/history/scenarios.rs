@@ -1,0 +1,170 @@
+//! Fixed histories, so that each rule is exercised whatever the seed.
+
+use lifecycle::State;
+use store::Run;
+
+use crate::actions::Action::{self, *};
+use crate::actions::Target::Worker;
+use crate::actions::{Edit, Kind};
+use crate::machine::Fault;
+use crate::world::{Setup, World};
+
+const RUN: Action = Queue(Kind::Normal);
+
+fn with_agents(agents: usize) -> World {
+    World::new(Setup { agents, local_backend: false })
+}
+
+fn newest(world: &mut World) -> Run {
+    world.unfinished_runs().pop().unwrap()
+}
+
+#[test]
+fn an_unresponsive_apply_is_awaited_on_the_daemon_and_on_agents() {
+    for (agents, machine) in [(0, "daemon "), (1, "agent machine-2")] {
+        for (fault, cause) in [(Fault::Suspended, "did not respond"), (Fault::IoErrors, "Input/output error")]
+        {
+            let mut world = with_agents(agents);
+            let run = newest(world.perform(&[Declare(20), RUN, Inject(Worker, fault), Cancel, Ticks(12)]));
+            let stall = run.stall.unwrap();
+            assert!(stall.machine.starts_with(machine) && stall.cause.contains(cause), "{stall:?}");
+            world.perform(&[Hours, Ticks(7), Heal]).recover_and_verify();
+            assert_eq!(world.find_run(run.id).unwrap().state, State::Applied);
+            assert!(world.read_workspace().current_state_version.is_some());
+        }
+    }
+}
+
+#[test]
+fn a_force_cancel_ends_an_unresponsive_apply_on_the_daemon_and_on_agents() {
+    for agents in [0, 1] {
+        for fault in [Fault::Suspended, Fault::IoErrors] {
+            let mut world = with_agents(agents);
+            world.perform(&[Declare(20), RUN, Ticks(1), Inject(Worker, fault), ForceCancel, Ticks(4)]);
+            assert_eq!(world.unfinished_runs(), []);
+            assert_eq!(world.hosts[agents].machine.applying(), []);
+            world.recover_and_verify();
+        }
+    }
+}
+
+#[test]
+fn a_late_result_outdates_waiting_and_queued_plans() {
+    for local_backend in [false, true] {
+        for confirmed in [&[][..], &[Stop(Worker), Confirm]] {
+            let mut world = World::new(Setup { agents: 1, local_backend });
+            world.perform(&[
+                RUN,
+                Inject(Worker, Fault::BodyLimit),
+                Ticks(3),
+                ForceCancel,
+                Unlock,
+                Declare(4),
+                RUN,
+                Ticks(2),
+            ]);
+            // The agent's only slot and its working directory are free again.
+            assert_eq!(newest(&mut world).state, State::NeedsConfirmation);
+            world.perform(confirmed).perform(&[Heal, Ticks(6), Unlock, Confirm]).recover_and_verify();
+        }
+    }
+}
+
+#[test]
+fn a_late_state_does_not_replace_a_newer_one() {
+    let mut world = with_agents(2);
+    world.perform(&[
+        Declare(1),
+        RUN,
+        Ticks(1),
+        Declare(5),
+        RUN,
+        Inject(Worker, Fault::Partition),
+        Ticks(4),
+        ForceCancel,
+    ]);
+    world.perform(&[Unlock, Declare(2), RUN, Confirm, Ticks(1), Heal, Ticks(2)]);
+    let lock = world.read_workspace().lock.unwrap();
+    world.recover_and_verify();
+    assert!(lock.reason.contains("has changed since the apply was planned"), "{lock:?}");
+}
+
+#[test]
+fn a_lost_agent_loses_only_the_last_seconds() {
+    let mut world = with_agents(1);
+    world
+        .perform(&[Declare(5), RUN, Ticks(3), Inject(Worker, Fault::Partition), Ticks(1), LoseAgent])
+        .recover_and_verify();
+    assert_eq!(world.ledger().objects.values().filter(|object| object.must_be_recoverable).count(), 2);
+}
+
+#[test]
+fn a_copied_agent_neither_repeats_nor_ends_an_apply() {
+    with_agents(1).perform(&[RUN, CopyAgent, Ticks(1)]).recover_and_verify();
+}
+
+#[test]
+fn a_printed_state_becomes_current() {
+    for (agents, ticks) in [(0, 0), (0, 1), (1, 0), (1, 1)] {
+        let mut world = with_agents(agents);
+        world
+            .perform(&[
+                RUN,
+                Ticks(ticks),
+                Inject(Worker, Fault::DiskFull),
+                Ticks(1),
+                Heal,
+                Ticks(5),
+                RUN,
+                Confirm,
+            ])
+            .recover_and_verify();
+        assert_eq!(world.ledger().objects.len(), 3);
+    }
+}
+
+#[test]
+fn an_agent_with_a_full_disk_takes_no_job() {
+    let mut world = with_agents(1);
+    let run = newest(world.perform(&[Inject(Worker, Fault::DiskFull), RUN, Ticks(11)]));
+    assert_eq!((run.state.execution(), run.stall.unwrap().machine.as_str()), (None, "agent machine-2"));
+    world.recover_and_verify();
+    assert_eq!(world.find_run(run.id).unwrap().state, State::Applied);
+}
+
+#[test]
+fn another_machines_empty_state_is_not_auto_applied() {
+    World::new(Setup { agents: 1, local_backend: true })
+        .perform(&[RUN, Ticks(3), LoseAgent, Queue(Kind::Destroy)])
+        .recover_and_verify();
+}
+
+#[test]
+fn another_source_is_not_auto_applied() {
+    with_agents(0).perform(&[RUN, Ticks(3), Config(Edit::ReuseName)]).recover_and_verify();
+}
+
+#[test]
+fn a_restore_loses_no_running_apply_and_repeats_none() {
+    with_agents(1)
+        .perform(&[Backup, RUN, Ticks(1), Restore, Ticks(3), Queue(Kind::Destroy)])
+        .recover_and_verify();
+}
+
+#[test]
+fn turning_auto_apply_off_stops_a_queued_apply() {
+    let mut world = with_agents(1);
+    world.perform(&[Inject(Worker, Fault::LostReplies), RUN]);
+    let is_queued =
+        (0..40).any(|_| newest(world.perform(&[Ticks(1)])).state == State::Applying(lifecycle::Work::Queued));
+    assert!(is_queued);
+    world.perform(&[Config(Edit::AutoApply)]).recover_and_verify();
+}
+
+#[test]
+fn undoing_a_half_applied_change_of_source_is_not_auto_applied() {
+    let change = Config(Edit::Source);
+    with_agents(0)
+        .perform(&[RUN, Ticks(3), change, RUN, Confirm, Ticks(1), ProviderError, change])
+        .recover_and_verify();
+}
