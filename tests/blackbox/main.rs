@@ -25,6 +25,7 @@ mod estate;
 mod faults;
 mod first_hour;
 mod follow_up;
+mod guide_examples;
 mod habits;
 mod hooks;
 mod identity;
