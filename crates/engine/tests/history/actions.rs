@@ -174,14 +174,11 @@ impl World {
             plan_only: kind == Kind::PlanOnly,
             ..RunRequest::default()
         };
-        let (workspace, auto_apply, ledger) =
-            (self.workspace, self.block.auto_apply, self.hosts[DAEMON].machine.ledger.clone());
-        self.ask(async |engine| {
-            let run = engine.queue_run("owner", workspace, &request).await.unwrap();
-            let mut ledger = ledger.lock().unwrap();
-            ledger.run(run.id).is_confirmed_in_advance = kind == Kind::ConfirmedInAdvance;
-            ledger.run(run.id).was_queued_with_auto_apply = auto_apply && kind == Kind::Normal;
-        });
+        self.ledger().next_run.is_confirmed_in_advance = kind == Kind::ConfirmedInAdvance;
+        self.ledger().next_run.was_queued_with_auto_apply = self.block.auto_apply && kind == Kind::Normal;
+        let workspace = self.workspace;
+        let run = self.ask(async |engine| engine.queue_run("owner", workspace, &request).await.unwrap());
+        self.ledger().run(run.id);
     }
 
     /// Acts on the newest run that matches and allows it, and returns that run as the user saw it.
@@ -196,16 +193,13 @@ impl World {
         };
         let was_warned = self.read_workspace().restored_at.is_some()
             || run.basis().is_some_and(|basis| basis.hazard.is_some());
-        let ledger = self.hosts[DAEMON].machine.ledger.clone();
-        self.ask(async |engine| {
-            if engine.act("owner", run.id, RunAction::Apply, None).await.is_ok() {
-                let mut ledger = ledger.lock().unwrap();
-                ledger.run(run.id).is_confirmed = true;
-                if was_warned {
-                    ledger.write_off_unknown_objects(run.id);
-                }
-            }
-        });
+        // The apply may begin before the reply arrives.
+        self.ledger().run(run.id).is_confirmed = true;
+        if self.ask(async |engine| engine.act("owner", run.id, RunAction::Apply, None).await).is_err() {
+            self.ledger().run(run.id).is_confirmed = false;
+        } else if was_warned {
+            self.ledger().write_off_unknown_objects(run.id);
+        }
     }
 
     pub fn force_cancel(&mut self, matches: fn(&Run) -> bool) {

@@ -53,6 +53,8 @@ pub struct Ledger {
     /// By ID.
     pub objects: BTreeMap<String, Object>,
     pub runs: BTreeMap<RunId, RunFacts>,
+    /// For the run that is being queued, which may execute before its ID is returned.
+    pub next_run: RunFacts,
     pub violations: Vec<String>,
     created: u32,
     write_offs: Vec<WriteOff>,
@@ -60,12 +62,17 @@ pub struct Ledger {
 
 impl Ledger {
     pub fn run(&mut self, run: RunId) -> &mut RunFacts {
-        self.runs.entry(run).or_default()
+        self.runs.entry(run).or_insert_with(|| std::mem::take(&mut self.next_run))
     }
 
     /// A user confirmed this plan after a warning, or it found that the state matches the configuration.
     pub fn write_off_unknown_objects(&mut self, run: RunId) {
-        let applies = self.runs.iter().filter(|(_, facts)| facts.was_applied).map(|(id, _)| *id).collect();
+        let applies = self
+            .runs
+            .iter()
+            .filter(|(id, facts)| **id != run && facts.was_applied)
+            .map(|(id, _)| *id)
+            .collect();
         let known = self.run(run).known.clone();
         self.write_offs.push(WriteOff { applies, known });
     }
