@@ -212,6 +212,7 @@ workspace "hello" {
   #terraform         = "/opt/terraform/bin/terraform" # use this binary instead of a version
   #working_directory = "live/prod"                    # where Terraform runs; the default is the source's root
   #renamed_from      = "greeting"                     # retains the state, runs and lock of the old name
+  #adopt             = true                           # takes over an API-managed workspace of this name
   access = { platform = "write" }
 }
 

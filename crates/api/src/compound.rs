@@ -347,6 +347,8 @@ impl Reader {
 
     fn run_view<'v>(&'v self, run: &'v Run, workspace: &'v Workspace, queue: &OrgQueue) -> run::View<'v> {
         let waits = run::waits(run.state);
+        let hold = workspace.hold_reason().filter(|_| waits || run.state.waits_for_person());
+        let hold = hold.map(|reason| format!("a config file conflict to be resolved: {reason}"));
         run::View {
             access: self.user.access(workspace),
             reader: &self.user.name,
@@ -356,10 +358,8 @@ impl Reader {
             now: Timestamp::now(),
             policies: self.user.policies(workspace),
             position: if waits { queue.position(run.id) } else { 0 },
-            waits_for: self
-                .api
-                .engine()
-                .job_note(run)
+            waits_for: hold
+                .or_else(|| self.api.engine().job_note(run))
                 .or_else(|| self.waits_for(run, workspace, queue).map(|what| what.to_string())),
             events: None,
             plain_variables: &[],

@@ -1,6 +1,6 @@
 //! The daemon's config file.
 
-use wire::{ConfigDiff, ConfigDiffRequest, ConfigStatus};
+use wire::{ConfigDiff, ConfigDiffRequest, ConfigPreview, ConfigStatus, WorkspaceNotice};
 
 use crate::{Client, ClientError};
 
@@ -18,6 +18,28 @@ impl Client {
     /// # Errors
     /// [`ClientError::NotFound`] unless the caller is an owner, and the others.
     pub async fn config_diff(&self, request: &ConfigDiffRequest) -> Result<ConfigDiff, ClientError> {
+        Ok(self.config_preview(request).await?.diff)
+    }
+
+    /// The same, with the reload's effects on stored workspaces.
+    ///
+    /// # Errors
+    /// [`ClientError::NotFound`] unless the caller is an owner, and the others.
+    pub async fn config_preview(&self, request: &ConfigDiffRequest) -> Result<ConfigPreview, ClientError> {
         self.post_patiently(self.own(["config", "diff"]), request).await
+    }
+
+    /// The visible workspaces that are held, or were removed and still have resources. An older daemon reports none.
+    ///
+    /// # Errors
+    /// [`ClientError`].
+    pub async fn workspace_notices(&self) -> Result<Vec<WorkspaceNotice>, ClientError> {
+        match self
+            .plain(self.own(["organizations", self.organization().await?, "workspace-notices"]), &[])
+            .await
+        {
+            Err(ClientError::NotFound(_)) => Ok(Vec::new()),
+            notices => notices,
+        }
     }
 }

@@ -231,6 +231,8 @@ pub struct WorkspaceConfig {
     pub access: IndexMap<String, AccessLevel>,
     /// The name that it had in this file before: its state, its runs and its lock are those.
     pub renamed_from: Option<String>,
+    /// Whether it takes over an API-managed workspace that has its name, or its previous name.
+    pub adopt: bool,
     /// The workspaces whose applies queue a run here. None of them is led to by its own.
     pub run_triggers: Vec<String>,
     /// The workspaces whose runs may read the state of this one.
@@ -349,11 +351,14 @@ impl PolicySetConfig {
 }
 
 impl Config {
-    /// `file:line`, without revealing the directory of the configuration.
+    /// `file:line`, without revealing the directory of the configuration. A snapshot's outline has no lines.
     pub fn short_place(&self, DefinedAt(location, path): &DefinedAt) -> String {
         let relative = self.file.parent().and_then(|directory| path.strip_prefix(directory).ok());
         let file = relative.unwrap_or_else(|| path.file_name().unwrap_or_default().as_ref());
-        format!("{}:{}", file.display(), location.line)
+        match location.line {
+            0 => file.display().to_string(),
+            line => format!("{}:{line}", file.display()),
+        }
     }
 
     /// What the team may do in the workspace. `last` is what the teams could do in a workspace that is in the file no more,

@@ -135,7 +135,7 @@ const SECTIONS: &[Section] = &[
     },
     Section {
         title: "workspace",
-        intro: "`workspace_defaults` accepts all but the last three. A workspace has at most one `source`.",
+        intro: "`workspace_defaults` accepts all but the last four. A workspace has at most one `source`.",
         schema: &schema::WORKSPACE,
         server_prefix: None,
         sample: "workspace \"a\" {\n@\n}",

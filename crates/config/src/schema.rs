@@ -485,7 +485,12 @@ pub(crate) const WORKSPACE: Schema = Schema {
         entry("tags", "{ stage = \"prod\" }").doc("map of strings", "none", "Tags with values"),
         entry("tag_names", "[\"network\"]").doc("strings", "none", "Tags without values"),
         entry("variable_sets", "[\"aws\"]").doc("names of `variable_set` blocks", "`[]`", "Attached sets"),
-        // The last three identify a workspace, so they have no defaults.
+        // The last four identify a workspace, so they have no defaults.
+        entry("adopt", "true").doc(
+            "bool",
+            "`false`",
+            "[Takes over](../guides/workspaces.md#adopt-a-workspace) an API-managed workspace",
+        ),
         entry("renamed_from", "\"net\"").doc("name", "none", "The workspace's previous name"),
         entry("for_each", "toset([\"staging\", \"prod\"])").doc(
             "map, or set of strings",
@@ -511,7 +516,7 @@ pub(crate) const WORKSPACE: Schema = Schema {
 
 pub(crate) const WORKSPACE_DEFAULTS: Schema = Schema {
     what: "`workspace_defaults`",
-    attributes: WORKSPACE.attributes.split_at(WORKSPACE.attributes.len() - 3).0,
+    attributes: WORKSPACE.attributes.split_at(WORKSPACE.attributes.len() - 4).0,
     blocks: WORKSPACE.blocks,
 };
 

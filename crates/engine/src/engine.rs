@@ -175,6 +175,14 @@ impl Engine {
         sync::reload(&self.context, &config, || self.reconfigure(config.clone())).await
     }
 
+    /// What [`Self::reload`] would do to workspaces. Changes nothing.
+    ///
+    /// # Errors
+    /// The conflicts that would reject the reload, or a failure of the store.
+    pub async fn preview_reload(&self, config: &Arc<Config>) -> Result<store::Synced, sync::SyncError> {
+        sync::dry_run(&self.context, config).await
+    }
+
     /// Stops the actors. Executions go on; the next start finds them.
     pub fn stop(&self) {
         self.root.stop(None);

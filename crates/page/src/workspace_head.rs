@@ -2,7 +2,7 @@
 
 use client::{Client, LockedBy, Workspace};
 use serde::Deserialize;
-use wire::{Project, WorkspaceSource};
+use wire::{Project, WorkspaceNotice, WorkspaceSource};
 
 use crate::form::{defined_in, require};
 use crate::frame::Frame;
@@ -37,6 +37,8 @@ impl Place {
 pub(crate) struct Head {
     pub(crate) address: String,
     pub(crate) workspace: Workspace,
+    /// Set if it is held, or was removed and has resources.
+    pub(crate) notice: Option<WorkspaceNotice>,
     /// Which of its pages is shown.
     pub(crate) tab: &'static str,
 }
@@ -49,8 +51,14 @@ impl Head {
     ) -> Result<(Client, Frame, Self)> {
         let client = visitor.client.in_organization(&place.organization);
         let workspace = client.workspace(&place.workspace).await?;
+        let notice = client.workspace_notices().await?.into_iter().find(|notice| notice.id == workspace.id);
         let frame = Frame::new(visitor, &place.organization, "workspaces");
-        Ok((client, frame, Self { address: place.address(), workspace, tab }))
+        Ok((client, frame, Self { address: place.address(), workspace, notice, tab }))
+    }
+
+    /// Whether its block was removed from the config file.
+    pub(crate) fn is_removed(&self) -> bool {
+        self.workspace.signalbox.removed_at.is_some()
     }
 
     pub(crate) fn tab_path(&self) -> String {

@@ -92,6 +92,7 @@ struct WorkspacesPage {
     projects: Vec<Project>,
     can_create: bool,
     pages: Pages,
+    notices: Vec<wire::WorkspaceNotice>,
     /// There are none at all.
     is_new: bool,
 }
@@ -177,9 +178,10 @@ pub(crate) async fn list(
     };
     let number = wanted.page.parse().unwrap_or(1).max(1);
     let project = text(&wanted.project);
-    let (found, counts, projects) = futures::try_join!(
+    let (found, counts, notices, projects) = futures::try_join!(
         client.labeled_workspaces(&filter, project.as_deref(), number, PAGE),
         client.workspace_counts(),
+        client.workspace_notices(),
         client.projects()
     )?;
     let pages = Pages::of(&found, |page| wanted.address(&organization, &wanted.show, page));
@@ -187,6 +189,7 @@ pub(crate) async fn list(
     page(&WorkspacesPage {
         frame: Frame::new(&visitor, &organization, "workspaces"),
         choices: choices(&organization, &wanted, &counts),
+        notices,
         is_new: counts.total == 0,
         can_create: projects.iter().any(can_create_in),
         projects,

@@ -265,6 +265,9 @@ pub enum RecordError {
     /// Nothing is wrong; ask again when the workspace changes.
     #[error("{0} has to wait for its turn")]
     NotItsTurn(RunId),
+    /// See [`Workspace::hold_reason`](crate::Workspace::hold_reason).
+    #[error("the workspace's runs are held, because {0}")]
+    Held(String),
     /// The plan of this run is saved, and its workspace is locked or held by another run.
     #[error(
         "{0} can't be applied now: its workspace is locked, or has another run in progress; apply it afterwards"
@@ -286,7 +289,7 @@ impl RecordError {
     pub const fn can_pass(&self) -> bool {
         match self {
             Self::Illegal(_) | Self::Denied(..) => false,
-            Self::NotItsTurn(_) | Self::WorkspaceInUse(_) | Self::GoneOn(_) => true,
+            Self::NotItsTurn(_) | Self::Held(_) | Self::WorkspaceInUse(_) | Self::GoneOn(_) => true,
             Self::Store(error) => error.can_pass(),
         }
     }

@@ -13,6 +13,7 @@ use crate::blobs::{BlobStore, KeysInUse, Lies, SEALED};
 use crate::bucket::{Bucket, Object};
 use crate::data_dir::{BLOBS, DATABASE, private_dir};
 use crate::db::{Db, sqlite};
+use crate::record::Workspace;
 use crate::sql::references::References;
 use crate::storage::{Inspected, Storage};
 use crate::{Digest, Error, blocking, sql, wal};
@@ -104,17 +105,34 @@ pub async fn examine(storage: &Storage, deep: bool) -> Result<Examined, Error> {
 /// # Errors
 /// When the database cannot be read.
 pub async fn stalled_runs(storage: &Storage) -> Result<Vec<crate::Run>, Error> {
-    let mut runs = match Box::pin(storage.inspect()).await?.records {
-        Some(mut db) => sql::runs::non_final(&mut db).await?,
-        None => {
-            let mut db = Db::Sqlite(sqlite::to_copy(&storage.data_dir.join(DATABASE)).await?);
-            let runs = sql::runs::non_final(&mut db).await;
-            db.close().await?;
-            runs?
-        }
-    };
+    let mut runs = read_records(storage, sql::runs::non_final).await?;
     runs.retain(|run| run.stall.is_some());
     Ok(runs)
+}
+
+/// As [`Records::held_or_orphaned`](crate::Records::held_or_orphaned), without opening the store; a daemon may be running.
+///
+/// # Errors
+/// When the database cannot be read.
+pub async fn held_or_orphaned(storage: &Storage) -> Result<Vec<Workspace>, Error> {
+    read_records(storage, sql::workspaces::held_or_orphaned).await
+}
+
+/// A database that has not been migrated yet has none of these records.
+async fn read_records<T>(
+    storage: &Storage,
+    read: impl AsyncFnOnce(&mut Db) -> Result<Vec<T>, Error>,
+) -> Result<Vec<T>, Error> {
+    if let Some(mut db) = Box::pin(storage.inspect()).await?.records {
+        return read(&mut db).await;
+    }
+    let database = storage.data_dir.join(DATABASE);
+    let mut db = sqlite::to_copy(&database).await?;
+    let is_migrated = sqlite::is_migrated(&mut db, &database).await?;
+    let mut db = Db::Sqlite(db);
+    let found = if is_migrated { read(&mut db).await? } else { Vec::new() };
+    db.close().await?;
+    Ok(found)
 }
 
 impl From<Inventory> for Examined {

@@ -70,7 +70,7 @@ pub use error::{
     AddStateError, BackingError, Conflict, DatabaseFailure, Error, LockError, NotOwner, PushStateError,
     RecordError, StateConflict, SyncError,
 };
-pub use examine::{Examined, Problem, examine, stalled_runs};
+pub use examine::{Examined, Problem, examine, held_or_orphaned, stalled_runs};
 pub use record::{
     Access, Actor, Agent, AgentDescription, AgentPool, AppliedSet, AskedStage, BackendLocation, Cancel,
     Cause, ChosenPool, Comment, Commit, ConfigurationPurpose, ConfigurationResult, ConfigurationStatus,
@@ -86,7 +86,7 @@ pub use record::{
     VariableCategory, VariableSet, VariableValue, VcsRepo, Verdict, Visibility, Waiting, Workspace,
     WorkspaceFilter, WorkspaceOrder, WorkspaceTask,
 };
-pub use record::{AuditCursor, AuditEntry, AuditEvent, AuditResource, InvalidAuditCursor};
+pub use record::{AuditCursor, AuditEntry, AuditEvent, AuditResource, InvalidAuditCursor, Resources};
 pub use restore::{Restoring, restore};
 pub use revision::{Extent, Revision};
 pub use sql::run_files::RunFile;
@@ -98,8 +98,9 @@ pub use state_file::{
 pub use storage::{
     Adoption, Candidate, ConfigStamp, Leadership, Lease, Member, Moved, Storage, move_storage, reseal,
 };
-pub use store::{Expired, FileWorkspaces, Records, Store, Synced};
+pub use store::{Expired, Records, Store, SyncMode};
 pub use sweep_lock::SweepLock;
+pub use sync::{FileWorkspaces, Synced, WorkspaceBlock};
 
 /// File work, away from the threads that drive everything else.
 async fn blocking<T: Send + 'static>(

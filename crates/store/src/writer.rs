@@ -55,6 +55,11 @@ impl Tx {
         self.extent = Some(Extent::Workspace(workspace));
     }
 
+    /// Undoes [`Self::stays_within`], for a write that records a run among other changes.
+    pub(crate) fn reaches_everywhere(&mut self) {
+        self.extent = Some(Extent::All);
+    }
+
     /// This whole write is about deliveries, progress records or the audit log, which lie in no [`Extent`].
     pub(crate) fn stays_within_deliveries(&mut self) {
         self.extent = None;

@@ -47,6 +47,96 @@ pub struct ConfigDiff {
     pub changes: Vec<ConfigBlockChange>,
 }
 
+/// What a reload would change, with its effects on stored workspaces.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[non_exhaustive]
+pub struct ConfigPreview {
+    /// The changes of settings.
+    #[serde(flatten)]
+    pub diff: ConfigDiff,
+    /// The renames, adoptions, removals and conflicts.
+    #[serde(default)]
+    pub workspaces: Vec<WorkspaceEffect>,
+}
+
+impl ConfigPreview {
+    /// The preview of a reload that would be rejected.
+    pub fn rejected(errors: Vec<String>) -> Self {
+        Self { diff: ConfigDiff { errors, changes: Vec::new() }, workspaces: Vec::new() }
+    }
+}
+
+/// What a reload would do to a stored workspace.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+#[non_exhaustive]
+pub struct WorkspaceEffect {
+    /// Its name after the reload.
+    pub name: String,
+    /// What happens to it.
+    pub action: WorkspaceEffectKind,
+    /// The same as a sentence.
+    pub message: String,
+    /// Its previous name, for a rename.
+    pub renamed_from: Option<String>,
+    /// The resources that it leaves behind or returns with; null for other actions, or if the number is unknown.
+    pub resource_count: Option<usize>,
+}
+
+impl WorkspaceEffect {
+    /// An effect without a previous name or a resource count.
+    pub const fn new(name: String, action: WorkspaceEffectKind, message: String) -> Self {
+        Self { name, action, message, renamed_from: None, resource_count: None }
+    }
+}
+
+/// What happens to a stored workspace.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+#[non_exhaustive]
+pub enum WorkspaceEffectKind {
+    /// It gets another name.
+    Rename,
+    /// Its `renamed_from` has nothing to move.
+    SkipRename,
+    /// The config file takes it over from the API.
+    Adopt,
+    /// Its block is removed.
+    Remove,
+    /// Its block returns, and inherits its resources.
+    Restore,
+    /// A conflict holds its runs.
+    Hold,
+    /// An action that this release does not know.
+    #[serde(other)]
+    #[schemars(skip)]
+    Other,
+}
+
+/// A workspace whose runs are held, or that was removed from the config file and still has resources.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+#[non_exhaustive]
+pub struct WorkspaceNotice {
+    /// The workspace's ID.
+    pub id: String,
+    /// Its name.
+    pub name: String,
+    /// Whether its runs are held. Otherwise it was removed.
+    pub held: bool,
+    /// The number of resources of a removed workspace, if it is known.
+    pub resource_count: Option<usize>,
+    /// The problem and the fix.
+    pub message: String,
+}
+
+impl WorkspaceNotice {
+    /// `held` or `removed`.
+    pub const fn label(&self) -> &'static str {
+        if self.held { "held" } else { "removed" }
+    }
+}
+
 /// What happens to a block or a setting.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]

@@ -78,8 +78,8 @@ pub use assessment::{Assessment, AssessmentAttributes, AssessmentRelationships, 
 pub use audit::{AuditEntry, AuditResource};
 pub use body::{Body, Comment, Data, Linked, LockReason, Misfit, Patch, Related, RelatedTo, read};
 pub use config::{
-    ConfigAction, ConfigBlockChange, ConfigDiff, ConfigDiffRequest, ConfigSettingChange, ConfigStatus,
-    FileDefinition, RejectedReload,
+    ConfigAction, ConfigBlockChange, ConfigDiff, ConfigDiffRequest, ConfigPreview, ConfigSettingChange,
+    ConfigStatus, FileDefinition, RejectedReload, WorkspaceEffect, WorkspaceEffectKind, WorkspaceNotice,
 };
 pub use configuration_version::{
     ConfigurationVersion, ConfigurationVersionAttributes, ConfigurationVersionRelationships,

@@ -33,6 +33,8 @@ pub(crate) fn workspace() -> Workspace {
         access: BTreeMap::new(),
         removed_at: None,
         restored_at: None,
+        conflict: None,
+        orphaned: None,
     }
 }
 

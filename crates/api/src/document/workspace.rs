@@ -45,14 +45,20 @@ pub(crate) fn holder(current_run: Option<&Run>) -> Option<RunId> {
 }
 
 /// Whoever may manage a workspace changes it here only if the config file does not have it.
-fn permissions(access: WorkspaceRights, origin: Origin, may_force_delete: bool) -> WorkspacePermissions {
+fn permissions(
+    access: WorkspaceRights,
+    workspace: &Workspace,
+    may_force_delete: bool,
+) -> WorkspacePermissions {
+    let origin = workspace.origin;
     let may = |action| access.allows(action);
     let manages = may(Action::Manage) && origin == Origin::Api;
-    let deletes = may(Action::Delete) && origin == Origin::Api;
+    let deletes = may(Action::Delete) && workspace.is_deletable();
     WorkspacePermissions {
         can_queue_run: may(Action::QueueRun),
         can_queue_apply: may(Action::Apply),
-        can_queue_destroy: may(Action::Apply),
+        can_queue_destroy: may(Action::Apply)
+            && (workspace.removed_at.is_none() || deletes && workspace.orphaned.is_some()),
         can_read_run: may(Action::Read),
         can_read_state_versions: may(Action::ReadState),
         can_read_state_outputs: may(Action::ReadOutputs),
@@ -177,8 +183,8 @@ fn attributes(workspace: &Workspace, view: &View) -> WorkspaceAttributes {
         measures: wire::WorkspaceMeasures::default(),
         commands: settings.map(|settings| commands(settings, view.access)).unwrap_or_default(),
         latest_change_at: latest_change,
-        actions: WorkspaceActions { is_destroyable: workspace.origin == Origin::Api },
-        permissions: permissions(view.access, workspace.origin, view.may_force_delete),
+        actions: WorkspaceActions { is_destroyable: workspace.is_deletable() },
+        permissions: permissions(view.access, workspace, view.may_force_delete),
         signalbox: WorkspaceExtension {
             state_kept_by: workspace.state_keeper.as_ref().map(kept_by),
             source: settings.and_then(|settings| settings.source.as_ref()).map(source),

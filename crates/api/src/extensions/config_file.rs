@@ -1,14 +1,18 @@
 //! The daemon's config file, for owners: whether its last reload was rejected, and what a reload would change.
 
 use std::io;
+use std::sync::Arc;
 use std::time::Duration;
 
 use axum::extract::Request;
 use config::diff::{Action, BlockChange, SettingChange, Snapshot};
 use config::{Config, Severity, SystemHost};
+use engine::SyncError;
 use schemars::SchemaGenerator;
+use store::{Resources, Synced};
 use wire::{
-    ConfigAction, ConfigBlockChange, ConfigDiff, ConfigDiffRequest, ConfigSettingChange, ConfigStatus,
+    ConfigAction, ConfigBlockChange, ConfigDiffRequest, ConfigPreview, ConfigSettingChange, ConfigStatus,
+    WorkspaceEffect, WorkspaceEffectKind,
 };
 
 use crate::ApiState;
@@ -26,25 +30,84 @@ pub(super) async fn status(on: OnDaemon, _: Ask) -> Result<Plain<ConfigStatus>> 
 }
 
 /// The client evaluates a candidate, because the daemon would give its `file` and `env` calls access to the daemon's secrets.
-pub(super) async fn diff(on: OnDaemon, ask: Ask<ConfigDiffRequest>) -> Result<Plain<ConfigDiff>> {
-    let running = on.reader.api.engine().config();
-    let candidate = ask.body.candidate.map(Snapshot);
-    let diff = tasks::spawn_blocking(move || compare(&running, candidate));
-    Ok(Plain(diff.await.map_err(io::Error::other)?))
+pub(super) async fn diff(on: OnDaemon, ask: Ask<ConfigDiffRequest>) -> Result<Plain<ConfigPreview>> {
+    let engine = on.reader.api.engine();
+    let (running, candidate) = (engine.config(), ask.body.candidate.map(Snapshot));
+    let loading = tasks::spawn_blocking(move || (load(&running, candidate.as_ref()), running, candidate));
+    let (loaded, running, candidate) = loading.await.map_err(io::Error::other)?;
+    let new = match loaded {
+        Ok(new) => Arc::new(new),
+        Err(errors) => return Ok(Plain(ConfigPreview::rejected(errors))),
+    };
+    let synced = match engine.preview_reload(&new).await {
+        Ok(synced) => synced,
+        Err(SyncError::Conflicts(conflicts)) => return Ok(Plain(ConfigPreview::rejected(conflicts))),
+        Err(SyncError::Store(error)) => return Err(error.into()),
+    };
+    let mut preview = ConfigPreview::default();
+    preview.workspaces = effects(&synced);
+    let changes = tasks::spawn_blocking(move || match candidate {
+        None if synced.renamed.is_empty() => running.changes(&new),
+        _ => running.changes_with_renames(candidate.unwrap_or_else(|| Snapshot::of(&new)), &synced.renamed),
+    });
+    preview.diff.changes = changes.await.map_err(io::Error::other)?.into_iter().map(block).collect();
+    Ok(Plain(preview))
 }
 
-fn compare(running: &Config, candidate: Option<Snapshot>) -> ConfigDiff {
-    let changes = match candidate {
-        Some(new) => Ok(running.changes_to(new)),
-        None => Config::load(&running.file, &SystemHost).map(|loaded| running.changes(&loaded.config)),
-    };
-    match changes {
-        Ok(changes) => ConfigDiff { errors: Vec::new(), changes: changes.into_iter().map(block).collect() },
-        Err(findings) => {
-            let errors = findings.iter().filter(|finding| finding.severity == Severity::Error);
-            ConfigDiff { errors: errors.map(ToString::to_string).collect(), changes: Vec::new() }
-        }
+fn load(running: &Config, candidate: Option<&Snapshot>) -> std::result::Result<Config, Vec<String>> {
+    if let Some(candidate) = candidate {
+        return Ok(candidate.outline(running));
     }
+    Config::load(&running.file, &SystemHost).map(|loaded| loaded.config).map_err(|findings| {
+        findings
+            .iter()
+            .filter(|finding| finding.severity == Severity::Error)
+            .map(ToString::to_string)
+            .collect()
+    })
+}
+
+fn effects(synced: &Synced) -> Vec<WorkspaceEffect> {
+    use WorkspaceEffectKind::{Adopt, Hold, Remove, Rename, Restore, SkipRename};
+    let mut all = Vec::new();
+    let mut add = |name: &String, action, message, old: Option<&String>, count| {
+        let mut effect = WorkspaceEffect::new(name.clone(), action, message);
+        (effect.renamed_from, effect.resource_count) = (old.cloned(), count);
+        all.push(effect);
+    };
+    for (old, name) in &synced.renamed {
+        add(
+            name,
+            Rename,
+            format!("{old} will be renamed to {name}, with its state and runs"),
+            Some(old),
+            None,
+        );
+    }
+    for (old, name) in &synced.not_renamed {
+        let message = format!(
+            "`renamed_from` in {name} will have no effect: no other workspace named {old} has resources"
+        );
+        add(name, SkipRename, message, Some(old), None);
+    }
+    for name in &synced.adopted {
+        let message =
+            format!("{name} will be adopted: its block replaces its settings, variables and team access");
+        add(name, Adopt, message, None, None);
+    }
+    for (name, resources) in &synced.returned {
+        let message = format!("{name} will inherit {resources} from the removed workspace of that name");
+        add(name, Restore, message, None, resources.count());
+    }
+    for (name, resources) in &synced.removed {
+        let left = resources.map_or_else(|| "no resources".to_owned(), |resources| resources.to_string());
+        let message = format!("{name} will be removed, and leaves behind {left}");
+        add(name, Remove, message, None, resources.map_or(Some(0), Resources::count));
+    }
+    for (name, reason) in &synced.held {
+        add(name, Hold, format!("runs of {name} will be held, because {reason}"), None, None);
+    }
+    all
 }
 
 fn block(change: BlockChange) -> ConfigBlockChange {

@@ -17,6 +17,7 @@ mod sse;
 mod tfrun;
 mod vcs;
 mod workspace_counts;
+mod workspace_notices;
 
 use lifecycle::OrganizationRights;
 
@@ -69,6 +70,9 @@ pub(crate) fn operations() -> Vec<Operation> {
         get("/api/signalbox/v1/organizations/{organization}/workspace-counts", Visible)
             .says("Counts the workspaces by the status of their runs.")
             .to(workspace_counts::show),
+        get("/api/signalbox/v1/organizations/{organization}/workspace-notices", Visible)
+            .says("Lists the workspaces that are held, or were removed and still have resources.")
+            .to(workspace_notices::list),
         get("/api/signalbox/v1/workspaces/{workspace}/addresses", Action::ReadState)
             .says("Lists the addresses of all resources in the current state.")
             .conflicts()

@@ -1,6 +1,7 @@
 //! Compares two configurations, without revealing secrets or the values of variables.
 
 mod checksums;
+mod outline;
 mod settings;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -119,6 +120,20 @@ impl Config {
     pub fn changes_to(&self, mut new: Snapshot) -> Vec<BlockChange> {
         Snapshot::select(self, &mut |address, settings| !remove_equal(&mut new.0, address, settings))
             .changes(&new)
+    }
+
+    /// Likewise, but compares each renamed workspace with its previous block. `renamed` has old and new names.
+    pub fn changes_with_renames(&self, new: Snapshot, renamed: &[(String, String)]) -> Vec<BlockChange> {
+        if renamed.is_empty() {
+            return self.changes_to(new);
+        }
+        let (mut old, address) = (Snapshot::of(self), |name| format!("workspace.{name}"));
+        let moved: Vec<_> = renamed
+            .iter()
+            .filter_map(|(from, to)| Some((address(to), old.0.remove(&address(from))?)))
+            .collect();
+        old.0.extend(moved);
+        old.changes(&new)
     }
 
     /// The settings of `server` that differ in `new` and take effect only after a restart.

@@ -464,6 +464,7 @@ fn workspace(workspace: &WorkspaceConfig, default_retention: &Retention, block: 
         sensitive_backend_config,
         access,
         renamed_from,
+        adopt,
         run_triggers,
         remote_state_consumers,
         retention,
@@ -524,6 +525,7 @@ fn workspace(workspace: &WorkspaceConfig, default_retention: &Retention, block: 
     block.duration("lock_timeout", *lock_timeout);
     access.iter().for_each(|(team, level)| block.show(&format!("access.{team}"), level.as_str()));
     block.show("renamed_from", renamed_from);
+    block.show("adopt", adopt.then_some(true));
     block.show("run_triggers", run_triggers);
     block.patterns("remote_state_consumers", remote_state_consumers);
     if retention != default_retention {

@@ -122,6 +122,7 @@ fn workspace(
     let auto_apply = fields.optional("auto_apply", context).unwrap_or(false);
     let access = access(fields, context);
     let renamed_from = fields.optional("renamed_from", context);
+    let adopt = fields.optional("adopt", context).unwrap_or(false);
     let run_triggers = run_triggers(name, fields, triggers, context);
     let remote_state_consumers = remote_state_consumers(fields, context);
     let retention = retention(fields, shared.retention, context);
@@ -140,6 +141,7 @@ fn workspace(
         auto_apply,
         access,
         renamed_from,
+        adopt,
         run_triggers,
         remote_state_consumers,
         source,

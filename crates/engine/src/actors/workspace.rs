@@ -130,15 +130,17 @@ impl WorkspaceState {
         let workspace = self.context.store.workspace(self.workspace).await?;
         // a lock lets plan-only runs through, and a full disk nobody
         let is_full = self.context.low_space.borrow().is_some();
-        let startable = match workspace.removed_at {
-            None if !is_full => queue::startable(&entries, workspace.lock.is_some()),
-            _ => Vec::new(),
-        };
-        let demands = slots::demands(&entries, &startable);
+        let stranded = self.stranded(&workspace, &entries).await?;
+        let mut startable = queue::startable(&entries, workspace.lock.is_some());
+        startable.retain(|run| !is_full && !stranded.contains(run));
+        let mut active = entries.clone();
+        // a held run must not occupy a slot
+        active.retain(|entry| workspace.hold_reason().is_none() || entry.state.execution().is_some());
+        let demands = slots::demands(&active, &startable);
         self.supervisor.send_message(WorkspacesMessage::Demand { workspace: self.workspace, demands })?;
         self.discard_stale(&entries, workspace.lock.is_some()).await?;
         if workspace.removed_at.is_some() {
-            self.cancel_stranded(&workspace, &entries).await;
+            self.cancel_stranded(&workspace, &entries, &stranded).await;
         }
         if entries.is_empty() && self.runs.is_empty() {
             if workspace.removed_at.is_some() {
@@ -183,7 +185,7 @@ impl WorkspaceState {
             run = match self.context.record(&run, event, by, None, RunUpdate::default()).await {
                 Ok(run) => run,
                 // others are ahead of it again
-                Err(RecordError::NotItsTurn(_)) => return Ok(false),
+                Err(RecordError::NotItsTurn(_) | RecordError::Held(_)) => return Ok(false),
                 Err(RecordError::Illegal(moved)) => return Ok(moved.state.is_final()),
                 Err(error) => return Err(error),
             };
@@ -219,15 +221,37 @@ impl WorkspaceState {
         Ok(())
     }
 
+    /// The pending runs of a removed workspace, except destroy runs that were queued after its removal.
+    async fn stranded(
+        &self,
+        workspace: &store::Workspace,
+        entries: &[queue::Entry],
+    ) -> Result<Vec<RunId>, store::Error> {
+        let Some(removed_at) = workspace.removed_at else { return Ok(Vec::new()) };
+        let mut pending: Vec<_> =
+            entries.iter().filter(|entry| entry.state == State::Pending).map(|entry| entry.run).collect();
+        let runs = self.context.store.runs_with(&pending).await?;
+        pending
+            .retain(|id| !runs.get(id).is_some_and(|run| run.facts.destroy && run.created_at > removed_at));
+        Ok(pending)
+    }
+
     /// Ends what nothing and nobody can take on in a workspace that is no longer configured: what has not started can
     /// never start, and what waits for a person waits in vain if none is left who may decide.
-    async fn cancel_stranded(&self, workspace: &store::Workspace, entries: &[queue::Entry]) {
+    async fn cancel_stranded(
+        &self,
+        workspace: &store::Workspace,
+        entries: &[queue::Entry],
+        stranded: &[RunId],
+    ) {
         let config = self.context.config();
         let decides = |user: &String| self.context.access(user, workspace).allows(Action::Discard);
         let abandoned = !config.users.keys().any(decides);
         for entry in entries {
             let why = match entry.state {
-                State::Pending => "the workspace was removed from the configuration",
+                State::Pending if stranded.contains(&entry.run) => {
+                    "the workspace was removed from the configuration"
+                }
                 state if abandoned && state.waits_for_person() => {
                     "the workspace was removed from the configuration, so no user can confirm or discard the run"
                 }

@@ -22,7 +22,7 @@ use crate::directory::Directory;
 use crate::fault;
 use crate::upkeep::leftovers::{clean_up_after_final_runs, clean_up_again};
 use crate::upkeep::retention::sweep;
-use crate::workspaces::sync::sync;
+use crate::workspaces::sync::{revisit, sync};
 
 /// Supervises the actors of the workspaces: one for each that has a run which is not over, from the moment at which it has
 /// one. Owns the execution slots.
@@ -193,6 +193,7 @@ impl WorkspacesState {
         if self.sync_due {
             self.sync().await;
         }
+        revisit(&self.context).await;
         self.context.look_at_space();
         self.wake_all(myself).await?;
         if self.cleaned_up_at.elapsed() >= CLEAN_UP_EVERY {

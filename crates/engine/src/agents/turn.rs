@@ -35,6 +35,11 @@ pub(crate) async fn turn(
     may_start: bool,
 ) -> Result<Progress, StageError> {
     let may_start = may_start && wish == Execution::Running;
+    if run.state.execution().is_none()
+        && context.store.workspace(run.workspace).await?.hold_reason().is_some()
+    {
+        return Ok(Progress::Waiting(None));
+    }
     let never_started = || Progress::Ended(Ended::never_started(context.now()));
     let record = match (context.store.job(run.id, stage).await?, &run.options.agent_pool) {
         (Some(record), _) => record,

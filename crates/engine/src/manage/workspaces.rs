@@ -10,6 +10,7 @@ use lifecycle::{Event, OrganizationRights, Stage};
 use store::{NewWorkspace, Origin, RecordError, Run, RunUpdate, Settings, StateKeeper, Workspace};
 
 use super::{check_name, taken};
+use crate::workspaces::sync;
 use crate::{Engine, Refusal};
 
 /// How long a request waits for the end of runs that it canceled.
@@ -37,6 +38,14 @@ fn refuse_apply(workspace: &Workspace, run: &Run) -> Result<(), Refusal> {
     let why =
         format!("run {} of workspace {} is being applied; wait for it to finish", run.id, workspace.name);
     Err(Refusal::Conflict(why))
+}
+
+/// The store also refuses the name of a removed workspace that has resources.
+fn name_refusal(error: store::Error) -> Refusal {
+    match error {
+        store::Error::Refused(detail) => Refusal::Invalid { pointer: "/data/attributes/name", detail },
+        other => taken(other, "workspace"),
+    }
 }
 
 impl Engine {
@@ -68,8 +77,7 @@ impl Engine {
             settings: request.settings,
             ..NewWorkspace::named(request.name, self.context.now())
         };
-        let made =
-            self.context.store.create_workspace(new).await.map_err(|error| taken(error, "workspace"))?;
+        let made = self.context.store.create_workspace(new).await.map_err(name_refusal)?;
         self.context.watched.invalidate();
         if self.directory().knows_projects() {
             self.context.read_directory().await?;
@@ -114,10 +122,11 @@ impl Engine {
                 }
             });
         let changed = changed.await.map_err(|refusal| match refusal {
-            Refusal::Failed(error) => taken(error, "workspace"),
+            Refusal::Failed(error) => name_refusal(error),
             other => other,
         })?;
         self.context.watched.invalidate();
+        Box::pin(sync::revisit(&self.context)).await;
         // who may read its state may be another thing now
         self.context.read_directory().await?;
         Ok(changed)
@@ -148,30 +157,34 @@ impl Engine {
             return Ok(());
         }
         let config = self.config();
-        let file = config.file.display();
-        let place = match config.workspaces.get(&workspace.name) {
-            Some(configured) => configured.defined_at.to_string(),
-            None => file.to_string(),
+        let name = &workspace.name;
+        let detail = match config.workspaces.get(name) {
+            Some(block) => format!(
+                "the workspace {name} is defined in the config file: change it there, at {}",
+                block.defined_at
+            ),
+            None => format!(
+                "the workspace {name} was removed from the config file: restore its block to change it"
+            ),
         };
-        let detail = format!(
-            "the workspace {} is defined in the config file: change it there, at {place}",
-            workspace.name
-        );
         Err(Refusal::Invalid { pointer: "", detail })
     }
 
-    /// Deletes a workspace that was made through the API. `safely`: not if terraform still manages something by its state; for
+    /// Deletes an API-managed or removed workspace. `safely`: not if terraform still manages something by its state; for
     /// who may not force it (`Directory::may_force_delete`) it is always done so.
     ///
     /// # Errors
     /// [`Refusal`]: no right, a workspace of the config file, a run that is being applied, or resources.
     pub async fn delete_workspace(&self, who: &str, id: WorkspaceId, safely: bool) -> Result<(), Refusal> {
         let workspace = self.workspace_for(who, id, Action::Delete).await?;
-        self.not_in_file(&workspace)?;
+        if !workspace.is_deletable() {
+            self.not_in_file(&workspace)?;
+        }
         if safely || !self.directory().may_force_delete(who, &workspace) {
             self.refuse_unless_empty(&workspace).await?;
         }
         self.end_and_delete(std::slice::from_ref(&workspace)).await?;
+        Box::pin(sync::revisit(&self.context)).await;
         tracing::info!(workspace = %workspace.name, by = who, "deleted");
         Ok(())
     }

@@ -133,9 +133,13 @@ impl Engine {
         if request.options.force_unlock.is_some() {
             self.workspace_for(user, workspace.id, Action::ForceUnlock).await?;
         }
-        let rights = self.access(user, &workspace);
-        queue_current(&self.context, &workspace, Asked::by_user(RunId::generate(), user, rights), request)
-            .await
+        let asked = Asked::by_user(RunId::generate(), user, self.access(user, &workspace));
+        if workspace.orphaned.is_some() {
+            self.workspace_for(user, workspace.id, Action::Delete).await?;
+            let (settings, request) = self.context.prepare_destroy(&workspace, request).await?;
+            return self.context.queue_with(&workspace, settings, asked, &request).await;
+        }
+        queue_current(&self.context, &workspace, asked, request).await
     }
 
     /// Does something to a run, and says how it is then. `comment` goes into the journal.

@@ -56,9 +56,14 @@ impl Context {
     pub(crate) async fn settings_to_queue(&self, workspace: &Workspace) -> Result<Settings, Refusal> {
         // a run must not miss a run task or a variable set that the running configuration has
         sync::sync(self).await?;
-        self.settings(workspace)
-            .await?
-            .ok_or_else(|| Refusal::not_found(format_args!("workspace {}", workspace.name)))
+        let settings = self.settings(workspace).await?;
+        // blocks are found by name, so after a swap these would be another workspace's settings
+        let current = self.store.workspace(workspace.id).await?;
+        if (&current.name, current.origin) != (&workspace.name, workspace.origin) {
+            let reason = "the workspace was just renamed or adopted; try again".to_owned();
+            return Err(store::Error::Database { kind: store::DatabaseFailure::Busy, reason }.into());
+        }
+        settings.ok_or_else(|| Refusal::not_found(format_args!("workspace {}", workspace.name)))
     }
 
     /// Queues a run with these settings. The caller has checked permissions.
@@ -102,6 +107,7 @@ impl Context {
                 Some(pool) => Some(Box::new(self.pool_for(workspace, pool).await?)),
                 None => self.cluster_pool()?.map(Box::new),
             };
+            let last_settings = (!request.plan_only).then(|| settings.clone());
             let new = NewRun {
                 id: asked.id,
                 workspace: workspace.id,
@@ -124,6 +130,11 @@ impl Context {
             })?;
             if let Err(error) = run_tasks::settle(self, &run, workspace).await {
                 tracing::warn!(%error, "can't record the run's tasks yet; they are recorded when the first one is due");
+            }
+            if let Some(settings) = last_settings
+                && let Err(error) = self.store_last_settings(workspace, &settings).await
+            {
+                tracing::warn!(%error, "can't store the workspace's settings; its next run tries again");
             }
             tracing::info!(run = %run.id, workspace = %workspace.name, by = asked.by, "queued");
             Ok(run)
@@ -190,6 +201,9 @@ impl Context {
         let before = self.store.made_of(workspace.id, Digest::of(&source)).await?;
         let is_new = workspace.current_state_version.is_none() && !request.options.allow_new_state;
         let Some(before) = before.filter(|_| is_new) else { return Ok(()) };
+        if let Some(reason) = workspace.hold_reason() {
+            return Err(Refusal::Conflict(reason.to_owned()));
+        }
         let name = &workspace.name;
         Err(Refusal::Conflict(format!(
             "the workspace {before} used this source, and is no longer in the config file: {name} has no state, and \

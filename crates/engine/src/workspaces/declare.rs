@@ -2,7 +2,9 @@
 
 use std::collections::{BTreeSet, HashMap, HashSet};
 
-use config::{Config, DefinedAt, NotificationConfig, RunTaskConfig, Sensitive, VariableSetConfig};
+use config::{
+    Config, DefinedAt, NotificationConfig, RunTaskConfig, Sensitive, VariableSetConfig, WorkspaceConfig,
+};
 use jiff::Timestamp;
 use lifecycle::id::{Id, Kind, OrganizationId, VariableSetId, WorkspaceId};
 use serde_json::Value;
@@ -28,6 +30,16 @@ pub(crate) fn variable_text(value: &Value) -> (String, bool) {
         Value::String(text) => (text.clone(), false),
         other => (hcl_reader::literal_of(other), true),
     }
+}
+
+/// The variables of a workspace's block, named like [`Variable::object_name`].
+pub(super) fn variable_names(block: &WorkspaceConfig) -> BTreeSet<String> {
+    let terraform = block.variables.keys().chain(block.sensitive_variables.keys());
+    let environment = block.environment.keys().chain(block.sensitive_environment.keys());
+    terraform
+        .map(|key| format!("terraform/{key}"))
+        .chain(environment.map(|key| format!("env/{key}")))
+        .collect()
 }
 
 /// The texts that [`declare`] needs blobs for.

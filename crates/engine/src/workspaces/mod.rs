@@ -2,5 +2,6 @@
 
 pub(crate) mod declare;
 pub(crate) mod layers;
+mod removed;
 pub(crate) mod settings;
 pub(crate) mod sync;

@@ -183,7 +183,7 @@ impl Context {
 
     /// Adds the stored variables: those of the workspace, and those of sets. What the config file says of
     /// its workspace is above all of them.
-    async fn add_variables(
+    pub(super) async fn add_variables(
         &self,
         workspace: &Workspace,
         settings: &mut Settings,
@@ -342,6 +342,7 @@ fn of_file(config: &Config, name: &str) -> Option<Settings> {
         sensitive_backend_config,
         access: _,
         renamed_from: _,
+        adopt: _,
         run_triggers: _,
         remote_state_consumers: _,
         retention: _,

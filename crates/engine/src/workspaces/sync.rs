@@ -1,16 +1,18 @@
 //! Copies the config file's workspaces and objects into the store.
 
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 use std::sync::{Arc, Weak};
 
-use config::Config;
+use config::{Config, WorkspaceConfig};
 use futures::future::BoxFuture;
 use futures::{StreamExt as _, TryStreamExt as _, stream};
-use store::{Conflict, Digest, FileWorkspaces};
+use runner::RunDir;
+use store::{Conflict, Digest, FileWorkspaces, SyncMode, Synced, WorkspaceBlock};
 
 use super::declare::{self, FileManaged};
 use crate::Refusal;
 use crate::context::Context;
+use crate::upkeep::clean_up::clean_up;
 
 /// How many blobs are read or written at once.
 const BLOBS_AT_ONCE: usize = 16;
@@ -44,11 +46,44 @@ pub(crate) async fn sync(context: &Context) -> Result<(), SyncError> {
     let mut synced = context.synced.lock().await;
     let config = context.config();
     if !Weak::ptr_eq(&synced, &Arc::downgrade(&config)) {
-        store(context, &config).await?;
-        Box::pin(refresh(context)).await;
+        store_running(context, &config).await?;
         *synced = Arc::downgrade(&config);
     }
     Ok(())
+}
+
+/// Stores the running configuration again if a held or removed workspace has changed, which may resolve a conflict or leave
+/// the workspace empty.
+pub(crate) async fn revisit(context: &Context) {
+    let revisited = async {
+        if !context.store.is_sync_outdated().await? {
+            return Ok(());
+        }
+        let _alone = context.synced.lock().await;
+        store_running(context, &context.config()).await
+    };
+    if let Err(error) = revisited.await {
+        tracing::warn!(%error, "held and removed workspaces cannot be checked; trying again");
+    }
+}
+
+/// The running configuration cannot be rejected, so renames and adoptions are held if they would bring conflicting objects along.
+async fn store_running(context: &Context, config: &Arc<Config>) -> Result<(), SyncError> {
+    match store(context, config, None).await {
+        Err(SyncError::Conflicts(conflicts)) => {
+            let reason = conflicts.first().map(|conflict| format!("{conflict}, then send SIGHUP"));
+            store(context, config, reason).await?;
+        }
+        stored => stored?,
+    }
+    Box::pin(refresh(context)).await;
+    Ok(())
+}
+
+/// Runs the transaction of a reload, and rolls it back.
+pub(crate) async fn dry_run(context: &Context, config: &Arc<Config>) -> Result<Synced, SyncError> {
+    let blobs = declare::secrets(config).into_iter().map(|text| (text, Digest::of(b""))).collect();
+    Ok(transact(context, config, blobs, None, SyncMode::DryRun).await?.0)
 }
 
 /// Stores a new configuration, and calls `publish` unless it has conflicts.
@@ -58,7 +93,7 @@ pub(crate) async fn reload(
     publish: impl FnOnce(),
 ) -> Result<(), Vec<String>> {
     let mut synced = context.synced.lock().await;
-    match store(context, config).await {
+    match store(context, config, None).await {
         Ok(()) => *synced = Arc::downgrade(config),
         Err(SyncError::Conflicts(conflicts)) => return Err(conflicts),
         // A revoked token must not wait for the database. The supervisor retries, and no run is queued until then.
@@ -77,9 +112,34 @@ async fn refresh(context: &Context) {
     }
 }
 
-fn store<'a>(context: &'a Context, config: &'a Arc<Config>) -> BoxFuture<'a, Result<(), SyncError>> {
+fn store<'a>(
+    context: &'a Context,
+    config: &'a Arc<Config>,
+    blocked_by: Option<String>,
+) -> BoxFuture<'a, Result<(), SyncError>> {
     Box::pin(async move {
-        let (blobs, now) = (store_secrets(context, config).await?, context.now());
+        let blobs = store_secrets(context, config).await?;
+        let (synced, managed) = transact(context, config, blobs, blocked_by, SyncMode::Commit).await?;
+        context.file_managed.send_replace(managed);
+        log(&synced);
+        for run in synced.canceled {
+            clean_up(&context.unclean, RunDir::new(&context.data_dir, run), run, BTreeSet::new()).await;
+        }
+        Ok(())
+    })
+}
+
+fn transact<'a>(
+    context: &'a Context,
+    config: &'a Arc<Config>,
+    blobs: HashMap<String, Digest>,
+    blocked_by: Option<String>,
+    mode: SyncMode,
+) -> BoxFuture<'a, Result<(Synced, Arc<FileManaged>), SyncError>> {
+    Box::pin(async move {
+        let now = context.now();
+        let blocks =
+            config.workspaces.iter().map(|(name, workspace)| (name.clone(), block(workspace))).collect();
         // also needed after a conflict, to locate it
         let managed = Arc::new(tokio::sync::watch::Sender::new(Arc::<FileManaged>::default()));
         let declare = {
@@ -90,7 +150,8 @@ fn store<'a>(context: &'a Context, config: &'a Arc<Config>) -> BoxFuture<'a, Res
                 declared
             }
         };
-        let synced = context.store.sync_config_file(workspaces(config), now, declare).await;
+        let synced =
+            context.store.sync_config_file(FileWorkspaces { blocks, blocked_by }, mode, now, declare).await;
         let managed = managed.borrow().clone();
         let synced = synced.map_err(|error| match error {
             store::SyncError::Store(error) => SyncError::Store(error),
@@ -98,22 +159,34 @@ fn store<'a>(context: &'a Context, config: &'a Arc<Config>) -> BoxFuture<'a, Res
                 SyncError::Conflicts(all.into_iter().map(|one| located(one, &managed)).collect())
             }
         })?;
-        context.file_managed.send_replace(managed);
-        for (before, workspace) in synced.renamed {
-            tracing::info!(%workspace, %before, "renamed");
-        }
-        for workspace in synced.removed {
-            tracing::info!(%workspace, "removed from the configuration");
-        }
-        for workspace in synced.foreign {
-            tracing::error!(
-                %workspace,
-                "the config file names a workspace that was created through the API, which is left unchanged; rename one \
-                 of them"
-            );
-        }
-        Ok(())
+        Ok((synced, managed))
     })
+}
+
+fn log(synced: &Synced) {
+    for (before, workspace) in &synced.renamed {
+        tracing::info!(%workspace, %before, "renamed");
+    }
+    for (before, workspace) in &synced.not_renamed {
+        tracing::warn!(%workspace, "`renamed_from` has no effect: no other workspace named {before} has resources");
+    }
+    for workspace in &synced.adopted {
+        tracing::info!(%workspace, "adopted by the config file");
+    }
+    for (workspace, resources) in &synced.returned {
+        tracing::warn!(%workspace, "returned to the configuration with {resources}");
+    }
+    for (workspace, resources) in &synced.removed {
+        match resources {
+            Some(resources) => {
+                tracing::warn!(%workspace, "removed from the configuration, but still has {resources}")
+            }
+            None => tracing::info!(%workspace, "removed from the configuration"),
+        }
+    }
+    for (workspace, reason) in &synced.held {
+        tracing::error!(%workspace, "runs are held, because {reason}");
+    }
 }
 
 fn located(Conflict { id, message }: Conflict, managed: &FileManaged) -> String {
@@ -123,17 +196,13 @@ fn located(Conflict { id, message }: Conflict, managed: &FileManaged) -> String 
     }
 }
 
-fn workspaces(config: &Config) -> FileWorkspaces {
-    let mut all = FileWorkspaces::default();
-    for (name, workspace) in &config.workspaces {
-        all.access.insert(
-            name.clone(),
-            workspace.access.iter().map(|(team, level)| (team.clone(), *level)).collect(),
-        );
-        let before = workspace.renamed_from.clone().filter(|before| !config.workspaces.contains_key(before));
-        all.renames.extend(before.map(|before| (before, name.clone())));
+fn block(workspace: &WorkspaceConfig) -> WorkspaceBlock {
+    WorkspaceBlock {
+        access: workspace.access.iter().map(|(team, level)| (team.clone(), *level)).collect(),
+        renamed_from: workspace.renamed_from.clone(),
+        adopt: workspace.adopt,
+        variables: if workspace.adopt { declare::variable_names(workspace) } else { BTreeSet::new() },
     }
-    all
 }
 
 /// A blob for each secret. Blobs are salted, so those of the last sync are reused to keep unchanged records unchanged.

@@ -6,7 +6,8 @@ use config::diff::Snapshot;
 use config::{Config, Severity, SystemHost};
 use serde_json::{Value, json};
 use wire::{
-    ConfigAction, ConfigBlockChange, ConfigDiff, ConfigDiffRequest, ConfigSettingChange, ConfigStatus,
+    ConfigAction, ConfigBlockChange, ConfigDiffRequest, ConfigPreview, ConfigSettingChange, ConfigStatus,
+    WorkspaceEffect, WorkspaceEffectKind,
 };
 
 use super::context::Context;
@@ -18,24 +19,26 @@ pub(super) async fn run(candidate: Option<&Path>, context: &Context) -> Result<E
     let (client, output) = (&context.client, context.output);
     let status = client.config_status().await?;
     let loaded = candidate.map(|file| Config::load_candidate(file, Path::new(&status.file), &SystemHost));
-    let diff = match loaded.transpose() {
+    let preview = match loaded.transpose() {
         Ok(loaded) => {
             let candidate = loaded.map(|loaded| Snapshot::of(&loaded.config).0);
-            client.config_diff(&ConfigDiffRequest { candidate }).await?
+            client.config_preview(&ConfigDiffRequest { candidate }).await?
         }
         Err(findings) => {
             let errors = findings.iter().filter(|finding| finding.severity == Severity::Error);
-            ConfigDiff { errors: errors.map(ToString::to_string).collect(), changes: Vec::new() }
+            ConfigPreview::rejected(errors.map(ToString::to_string).collect())
         }
     };
+    let diff = &preview.diff;
     // Otherwise the errors below are the reason for the rejection.
     if candidate.is_some() || diff.errors.is_empty() {
         rejected_reload::warn(context).await;
     }
     if output.json {
-        output.document(&document(&status, &diff), false)?;
+        output.document(&document(&status, &preview), false)?;
     } else if diff.errors.is_empty() {
         output.print(&shown(&diff.changes, output.paint))?;
+        output.print(&shown_effects(&preview.workspaces, output.paint))?;
     } else {
         diff.errors.iter().for_each(|error| output.note(&terminal::line(error)));
         let bad = output.notes.with(paint::BAD, "error:");
@@ -43,10 +46,11 @@ pub(super) async fn run(candidate: Option<&Path>, context: &Context) -> Result<E
             "{bad} a reload would be rejected, and the daemon would keep its running configuration"
         ));
     }
-    Ok(if diff.errors.is_empty() { Exit::Success } else { Exit::Usage })
+    let holds = preview.workspaces.iter().any(|effect| effect.action == WorkspaceEffectKind::Hold);
+    Ok(if diff.errors.is_empty() && !holds { Exit::Success } else { Exit::Usage })
 }
 
-fn document(status: &ConfigStatus, diff: &ConfigDiff) -> Value {
+fn document(status: &ConfigStatus, ConfigPreview { diff, workspaces, .. }: &ConfigPreview) -> Value {
     let parsed =
         |text: &Option<String>| text.as_deref().and_then(|text| serde_json::from_str::<Value>(text).ok());
     let setting = |setting: &ConfigSettingChange| {
@@ -62,11 +66,21 @@ fn document(status: &ConfigStatus, diff: &ConfigDiff) -> Value {
         let settings: Vec<_> = block.settings.iter().map(setting).collect();
         json!({ "address": block.address, "action": block.action, "settings": settings })
     };
+    let effect = |effect: &WorkspaceEffect| {
+        json!({
+            "name": effect.name,
+            "action": effect.action,
+            "message": effect.message,
+            "renamed_from": effect.renamed_from,
+            "resource_count": effect.resource_count,
+        })
+    };
     json!({
         "file": status.file,
         "valid": diff.errors.is_empty(),
         "errors": diff.errors,
         "changes": diff.changes.iter().map(block).collect::<Vec<_>>(),
+        "workspaces": workspaces.iter().map(effect).collect::<Vec<_>>(),
         "rejected_reload": status.rejected_reload.as_ref().map(|rejected| json!({ "at": rejected.at, "errors": rejected.errors })),
     })
 }
@@ -94,6 +108,18 @@ fn shown(changes: &[ConfigBlockChange], paint: Paint) -> String {
     let count = |action| changes.iter().filter(|block| block.action == action).count();
     let [add, change, remove] = [ConfigAction::Add, ConfigAction::Change, ConfigAction::Remove].map(count);
     text + &format!("\n{add} to add, {change} to change, {remove} to remove.\n")
+}
+
+fn shown_effects(effects: &[WorkspaceEffect], paint: Paint) -> String {
+    let line = |effect: &WorkspaceEffect| {
+        let label = match effect.action {
+            WorkspaceEffectKind::Hold => paint.with(paint::BAD, "conflict:"),
+            WorkspaceEffectKind::Rename | WorkspaceEffectKind::Adopt => paint.with(paint::FAINT, "note:"),
+            _ => paint.with(paint::WAITS, "warning:"),
+        };
+        format!("{label} {}\n", terminal::line(&effect.message))
+    };
+    effects.iter().filter(|effect| effect.resource_count != Some(0)).map(line).collect()
 }
 
 fn described(setting: &ConfigSettingChange) -> String {

@@ -309,6 +309,9 @@ async fn look_at_data(config: &Config, deep: bool, findings: &mut Findings) {
         return;
     }
     let examined = store::examine(&storage_settings::of(&config.server), deep).await;
+    if examined.is_ok() {
+        look_at_workspaces(config, findings).await;
+    }
     let unencrypted = examined.as_ref().map_or(0, |examined| examined.unencrypted);
     match examined {
         Ok(examined) if examined.problems.is_empty() => {
@@ -356,6 +359,21 @@ async fn look_at_runs(config: &Config, findings: &mut Findings) {
         let Some(stall) = &run.stall else { continue };
         let found = format!("{} waits for {}: {}", run.id, stall.machine, stall.cause);
         findings.warn("runs", found, "see docs/operations/troubleshooting.md");
+    }
+}
+
+async fn look_at_workspaces(config: &Config, findings: &mut Findings) {
+    let workspaces = match store::held_or_orphaned(&storage_settings::of(&config.server)).await {
+        Ok(workspaces) => workspaces,
+        Err(error) => return findings.bad("workspaces", error.to_string(), "run `signalbox doctor --deep`"),
+    };
+    for workspace in workspaces {
+        let notice = workspace.notice().unwrap_or_default();
+        let (problem, fix) = notice.split_once("; ").unwrap_or((&notice, "see docs/guides/workspaces.md"));
+        match workspace.hold_reason() {
+            Some(_) => findings.bad("workspaces", problem, fix),
+            None => findings.warn("workspaces", problem, fix),
+        }
     }
 }
 

@@ -286,10 +286,20 @@ pub(crate) struct WorkspaceShape<'a> {
     tags: &'a [String],
     /// Its file and line; `null` if it is API-managed.
     defined_at: Option<&'a str>,
+    /// When its block was removed from the config file.
+    removed_at: Option<Timestamp>,
+    /// Whether a config file conflict holds its runs.
+    held: bool,
+    /// The problem and the fix, if it is held, or was removed and has resources.
+    notice: Option<&'a str>,
 }
 
 impl<'a> WorkspaceShape<'a> {
-    pub(crate) fn new(LabeledWorkspace { workspace, project, tags, .. }: &'a LabeledWorkspace) -> Self {
+    pub(crate) fn new(
+        LabeledWorkspace { workspace, project, tags, .. }: &'a LabeledWorkspace,
+        notices: &'a [wire::WorkspaceNotice],
+    ) -> Self {
+        let notice = notices.iter().find(|notice| notice.id == workspace.id);
         let (user, run) = match &workspace.locked_by {
             Some(LockedBy::User(name)) => (Some(name.as_str()), None),
             Some(LockedBy::Run(id)) => (None, Some(id.as_str())),
@@ -314,6 +324,9 @@ impl<'a> WorkspaceShape<'a> {
             project,
             tags,
             defined_at: workspace.signalbox.defined_at.as_deref(),
+            removed_at: workspace.signalbox.removed_at,
+            held: notice.is_some_and(|notice| notice.held),
+            notice: notice.map(|notice| notice.message.as_str()),
         }
     }
 }

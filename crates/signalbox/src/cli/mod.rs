@@ -113,7 +113,7 @@ pub(crate) fn main(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
         Command::Completions { shell } => completions(shell, output).map(|()| Exit::Success.into()),
         Command::Man { directory } => man_pages(&directory).map(|()| Exit::Success.into()),
         Command::Workspace(command) => with_daemon(&global, output, async |context| {
-            workspace::run(command, context).await.map(|()| Exit::Success)
+            Box::pin(workspace::run(command, context)).await.map(|()| Exit::Success)
         }),
         Command::Variable(command) => with_daemon(&global, output, async |context| {
             manage::variables::run(command, context).await.map(|()| Exit::Success)

@@ -5,6 +5,7 @@ use std::fmt::Write as _;
 use client::{LabeledWorkspace, LockedBy, Workspace, WorkspaceFilter, WorkspaceSource};
 use jiff::Timestamp;
 use serde_json::json;
+use wire::WorkspaceNotice;
 
 use super::args::workspace::WorkspaceCommand;
 use super::context::Context;
@@ -22,11 +23,16 @@ pub(crate) async fn run(command: WorkspaceCommand, context: &Context) -> Result<
         WorkspaceCommand::List { search, project, tag } => {
             let filter = WorkspaceFilter { search, tags: tag, ..WorkspaceFilter::default() };
             let is_filtered = project.is_some() || filter != WorkspaceFilter::default();
-            list(&find(&filter, project.as_deref(), context).await?, is_filtered, context)
+            list(
+                &find(&filter, project.as_deref(), context).await?,
+                &client.workspace_notices().await?,
+                is_filtered,
+                context,
+            )
         }
         WorkspaceCommand::Show { workspace } => {
             let found = names::workspace(&workspace.workspace, context).await?;
-            show(&client.labeled_workspace(&found.id).await?, context)
+            show(&client.labeled_workspace(&found.id).await?, &client.workspace_notices().await?, context)
         }
         WorkspaceCommand::Create { name, options } => {
             done(&workspaces::create(name, &options, context).await?, "created", context).await
@@ -43,6 +49,9 @@ pub(crate) async fn run(command: WorkspaceCommand, context: &Context) -> Result<
         WorkspaceCommand::Delete { workspace, force, yes } => {
             workspaces::delete(&names::workspace(&workspace.workspace, context).await?, force, yes, context)
                 .await
+        }
+        WorkspaceCommand::Forget { workspace, yes } => {
+            workspaces::forget(&names::workspace(&workspace.workspace, context).await?, yes, context).await
         }
         WorkspaceCommand::Lock { workspace, reason } => {
             let found = names::workspace(&workspace.workspace, context).await?;
@@ -64,7 +73,8 @@ pub(crate) async fn run(command: WorkspaceCommand, context: &Context) -> Result<
 async fn done(workspace: &Workspace, what: &str, context: &Context) -> Result<(), Failure> {
     if context.output.json {
         let workspace = context.client.labeled_workspace(&workspace.id).await?;
-        return context.output.document(&WorkspaceShape::new(&workspace), false);
+        let notices = context.client.workspace_notices().await?;
+        return context.output.document(&WorkspaceShape::new(&workspace, &notices), false);
     }
     context.output.print(&format!("{}: {what}\n", terminal::line(&workspace.name)))
 }
@@ -88,10 +98,15 @@ async fn find(
     Ok(all)
 }
 
-fn list(workspaces: &[LabeledWorkspace], is_filtered: bool, context: &Context) -> Result<(), Failure> {
+fn list(
+    workspaces: &[LabeledWorkspace],
+    notices: &[WorkspaceNotice],
+    is_filtered: bool,
+    context: &Context,
+) -> Result<(), Failure> {
     let output = context.output;
     if output.json {
-        let shapes: Vec<_> = workspaces.iter().map(WorkspaceShape::new).collect();
+        let shapes: Vec<_> = workspaces.iter().map(|one| WorkspaceShape::new(one, notices)).collect();
         return output.document(&json!({ "workspaces": shapes }), false);
     }
     if workspaces.is_empty() {
@@ -102,10 +117,24 @@ fn list(workspaces: &[LabeledWorkspace], is_filtered: bool, context: &Context) -
         });
         return Ok(());
     }
-    output.print(&list_text(workspaces, Timestamp::now(), output.width, output.paint))
+    output.print(&list_text(workspaces, notices, Timestamp::now(), output.width, output.paint))?;
+    for notice in notices.iter().filter(|notice| workspaces.iter().any(|one| one.workspace.id == notice.id)) {
+        output.note(&format!(
+            "{} {}",
+            output.notes.with(paint::WAITS, "warning:"),
+            terminal::line(&notice.message)
+        ));
+    }
+    Ok(())
 }
 
-fn list_text(workspaces: &[LabeledWorkspace], now: Timestamp, width: Option<usize>, paint: Paint) -> String {
+fn list_text(
+    workspaces: &[LabeledWorkspace],
+    notices: &[WorkspaceNotice],
+    now: Timestamp,
+    width: Option<usize>,
+    paint: Paint,
+) -> String {
     let checks_drift = workspaces.iter().any(|one| one.workspace.signalbox.drift.is_some());
     let mut table = Table::new([
         "NAME",
@@ -124,8 +153,10 @@ fn list_text(workspaces: &[LabeledWorkspace], now: Timestamp, width: Option<usiz
             // the run is in its own column
             Some(LockedBy::Run(_)) | None => String::new(),
         };
+        let notice = notices.iter().find(|notice| notice.id == workspace.id);
+        let label = notice.map(|notice| format!(" ({})", notice.label())).unwrap_or_default();
         table.row([
-            terminal::line(&workspace.name).into(),
+            (terminal::line(&workspace.name) + &label).into(),
             run.map_or_else(
                 || Cell::styled("no runs yet", paint::FAINT),
                 |run| Cell::styled(terminal::line(run.state_name()), paint::state(run)),
@@ -144,16 +175,17 @@ fn list_text(workspaces: &[LabeledWorkspace], now: Timestamp, width: Option<usiz
     table.render(width, paint)
 }
 
-fn show(workspace: &LabeledWorkspace, context: &Context) -> Result<(), Failure> {
+fn show(workspace: &LabeledWorkspace, notices: &[WorkspaceNotice], context: &Context) -> Result<(), Failure> {
     let output = context.output;
     if output.json {
-        return output.document(&WorkspaceShape::new(workspace), false);
+        return output.document(&WorkspaceShape::new(workspace, notices), false);
     }
-    output.print(&show_text(workspace, Timestamp::now(), output.paint))
+    output.print(&show_text(workspace, notices, Timestamp::now(), output.paint))
 }
 
 fn show_text(
     LabeledWorkspace { workspace, project, tags, .. }: &LabeledWorkspace,
+    notices: &[WorkspaceNotice],
     now: Timestamp,
     paint: Paint,
 ) -> String {
@@ -165,6 +197,11 @@ fn show_text(
         }
     };
     field("Id", &terminal::line(&workspace.id));
+    let removed_at = workspace.signalbox.removed_at;
+    field("Removed", &removed_at.map(|at| time::exact_and_ago(at, now)).unwrap_or_default());
+    if let Some(notice) = notices.iter().find(|notice| notice.id == workspace.id) {
+        field("Warning", &paint.with(paint::WAITS, &terminal::line(&notice.message)));
+    }
     field("Description", &terminal::line(workspace.description.as_deref().unwrap_or_default()));
     field("Project", &terminal::line(project));
     field("Tags", &terminal::line(&tags.join(", ")));
@@ -190,6 +227,7 @@ fn show_text(
         }
         Some(WorkspaceSource::Directory { path }) => field("Source", &terminal::line(path)),
         Some(WorkspaceSource::Other) => {}
+        None if removed_at.is_some() => {}
         None => field("Source", "uploaded with each run"),
     }
     field("Directory", &terminal::line(&workspace.working_directory));

@@ -13,6 +13,7 @@ mod object;
 mod organization;
 mod policy;
 mod reserved_tag_key;
+pub(crate) mod resources;
 mod run;
 mod run_task;
 mod run_trigger;
@@ -50,6 +51,7 @@ pub use organization::{
 };
 pub use policy::{Policy, PolicyKind, PolicySet, PolicySetVersion};
 pub use reserved_tag_key::ReservedTagKey;
+pub use resources::Resources;
 pub(crate) use run::entry;
 pub use run::{
     Cancel, ChosenPool, DRIFT_CHECK, NewRun, Operation, PlanSummary, PolicyCheckRecord, PolicyCounts, Run,

@@ -8,6 +8,7 @@ use lifecycle::{AccessLevel, State};
 
 use super::Settings;
 use super::lock::Lock;
+use super::resources::Resources;
 
 /// Where a workspace comes from, and with it who says what its settings are.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
@@ -107,12 +108,41 @@ pub struct Workspace {
     pub created_at: Timestamp,
     /// When the lock or the removal last changed.
     pub updated_at: Timestamp,
-    /// When it was taken out of the config file, or deleted. Its runs, states and locks stay; it takes no new runs. One that
+    /// When it was taken out of the config file, or deleted. Its runs, states and locks stay; it takes only destroy runs. One that
     /// was deleted is there for nobody.
     pub removed_at: Option<Timestamp>,
     /// When a backup was brought back, as long as nobody has decided about a plan since: what was applied after the backup was
     /// taken is in no state here, and a plan would make it again.
     pub restored_at: Option<Timestamp>,
+    /// Why a block of the config file that names it cannot take effect, and the fix.
+    pub conflict: Option<String>,
+    /// What it still manages, if it was removed from the config file and is not empty.
+    pub orphaned: Option<Resources>,
+}
+
+impl Workspace {
+    /// Why no plan and no apply may start in it, and the fix. Unlike a lock, a hold cannot be released by a user.
+    pub fn hold_reason(&self) -> Option<&str> {
+        self.conflict.as_deref()
+    }
+
+    /// Whether it can be deleted, because no block of the config file defines it.
+    pub fn is_deletable(&self) -> bool {
+        self.origin == Origin::Api || self.removed_at.is_some()
+    }
+
+    /// The problem and the fix, if it is held or has orphaned resources.
+    pub fn notice(&self) -> Option<String> {
+        let name = &self.name;
+        let orphaned = |resources| {
+            format!(
+                "{name} was removed from the config file, but still has {resources}; restore its block, or run \
+                 `signalbox run start {name} --destroy` or `signalbox workspace forget {name}`"
+            )
+        };
+        let held = self.hold_reason().map(|reason| format!("runs of {name} are held, because {reason}"));
+        held.or_else(|| self.orphaned.map(orphaned))
+    }
 }
 
 /// Who keeps the state of a workspace, as the configuration of its last run decided.

@@ -9,6 +9,7 @@ pub(crate) mod configurations;
 pub(crate) mod copy;
 pub(crate) mod declared;
 pub(crate) mod follow_up;
+pub(crate) mod identity;
 pub(crate) mod integrity;
 pub(crate) mod jobs;
 pub(crate) mod journal;

@@ -127,6 +127,7 @@ impl References {
         self.workspace_names.insert(id(row).to_owned(), text(row, "name")?.unwrap_or_default().to_owned());
         self.require(row, "outputs", digest(row, "outputs")?);
         self.require(row, "masked secrets", digest(row, "state_secrets")?);
+        self.require(row, "last settings", digest(row, "last_settings")?);
         if let Some(settings) = json::<Settings>(row, "settings")? {
             self.require(row, "backend secret", settings.backend_secrets.into_values());
         }

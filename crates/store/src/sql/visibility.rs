@@ -11,10 +11,12 @@ use crate::record::Visibility;
 const LOOK_BACK: SignedDuration = SignedDuration::from_hours(24);
 
 /// Whether the access to a workspace stands: see [`Workspace::access`](crate::Workspace::access). `w` is what the statement calls it.
+/// A destroy run that is queued after the removal does not revive it.
 pub(super) fn push_access_stands(sql: &mut Statement, w: &str, now: Timestamp) {
     sql.push(format_args!(
-        "({w}.removed_at IS NULL OR EXISTS (SELECT 1 FROM runs u WHERE u.workspace = {w}.id AND u.final = 0) \
-         OR EXISTS (SELECT 1 FROM runs u WHERE u.workspace = {w}.id AND u.final = 1 \
+        "({w}.removed_at IS NULL OR EXISTS (SELECT 1 FROM runs u WHERE u.workspace = {w}.id AND u.final = 0 \
+         AND u.created_at <= {w}.removed_at) \
+         OR EXISTS (SELECT 1 FROM runs u WHERE u.workspace = {w}.id AND u.final = 1 AND u.created_at <= {w}.removed_at \
          AND u.state_changed_at >= {w}.removed_at AND u.state_changed_at >= ",
     ));
     sql.push_bind(time(now - LOOK_BACK)).push("))");

@@ -85,7 +85,7 @@ fn push_conditions(sql: &mut Statement, filter: &WorkspaceFilter, by_run: bool) 
     if by_run {
         sql.push(" LEFT JOIN runs r ON r.id = w.current_run");
     }
-    sql.push(" WHERE w.removed_at IS NULL");
+    sql.push(" WHERE (w.removed_at IS NULL OR w.resources IS NOT NULL)");
     push_visible(sql, &filter.visible, " AND ", "w.id");
     if let Some(projects) = &filter.projects {
         push_in(sql.push(" AND w.project"), projects);

@@ -12,7 +12,7 @@ use super::{all as all_of, push_in};
 use crate::Error;
 use crate::db::{Db, Row, Statement, query};
 use crate::record::{Lock, NewWorkspace, Origin, Relink, Settings, StateKeeper, TagKind, Workspace};
-use crate::sync::{Stored, TeamAccess};
+use crate::sync::TeamAccess;
 
 const SELECT_ACCESS: &str = "SELECT workspace AS id, team, level FROM workspace_access";
 
@@ -20,6 +20,7 @@ const SELECT_ACCESS: &str = "SELECT workspace AS id, team, level FROM workspace_
 fn select(now: Timestamp) -> Statement {
     let mut select = Statement::new(
         "SELECT w.id, w.organization, w.project, w.name, w.origin, w.locked_by, w.lock_reason, w.locked_at, w.state_keeper, w.created_at, w.updated_at, w.removed_at, w.restored_at, \
+         w.conflict, CASE WHEN w.removed_at IS NOT NULL THEN w.resources END AS orphaned, \
          (SELECT s.id FROM state_versions s WHERE s.workspace = w.id ORDER BY s.seq DESC LIMIT 1) \
          AS current_state_version, ",
     );
@@ -49,6 +50,8 @@ fn read(row: &Row) -> Result<(Workspace, bool), Error> {
         updated_at: record.parse("updated_at")?,
         removed_at: record.parse_some("removed_at")?,
         restored_at: record.parse_some("restored_at")?,
+        conflict: record.get("conflict")?,
+        orphaned: record.json_some("orphaned")?,
     };
     Ok((workspace, record.get("access_stands")?))
 }
@@ -87,24 +90,17 @@ async fn fetch_access(db: &mut Db, select: Statement) -> Result<HashMap<Workspac
     Ok(access)
 }
 
-/// Every start waits for this, so it reads as few columns as possible.
-pub(crate) async fn for_sync(db: &mut Db) -> Result<Vec<Stored>, Error> {
-    let mut access = fetch_access(db, query(SELECT_ACCESS)).await?;
-    let select = "SELECT id, name, origin, removed_at FROM workspaces WHERE organization = $1 ORDER BY name";
-    let mut rows = query(select).bind(OrganizationId::OF_FILE.to_string()).fetch(db);
-    let mut found = Vec::new();
-    while let Some(row) = rows.try_next().await? {
-        let record = Record::new(&row)?;
-        let id = record.parse("id")?;
-        found.push(Stored {
-            id,
-            name: record.get("name")?,
-            origin: record.parse("origin")?,
-            is_removed: record.parse_some::<Timestamp>("removed_at")?.is_some(),
-            access: access.remove(&id).unwrap_or_default(),
-        });
-    }
-    Ok(found)
+/// Includes the expired access of removed workspaces.
+pub(super) async fn all_access(db: &mut Db) -> Result<HashMap<WorkspaceId, TeamAccess>, Error> {
+    fetch_access(db, query(SELECT_ACCESS)).await
+}
+
+pub(crate) async fn held_or_orphaned(db: &mut Db) -> Result<Vec<Workspace>, Error> {
+    let mut select = select(Timestamp::now());
+    select
+        .push(" WHERE w.resources_stamp IS NOT NULL AND (w.conflict IS NOT NULL OR w.resources IS NOT NULL)");
+    select.push(" ORDER BY w.name");
+    fetch(db, select).await
 }
 
 pub(crate) async fn all(db: &mut Db) -> Result<Vec<Workspace>, Error> {
@@ -348,21 +344,6 @@ pub(crate) async fn set_lock(
     blob_refs::refresh(db, Holder::Workspace, id.to_string()).await
 }
 
-/// Removes a workspace that never had a run or a state; false: it had.
-pub(crate) async fn remove_unused(db: &mut Db, id: WorkspaceId) -> Result<bool, Error> {
-    let delete = "DELETE FROM workspaces WHERE id = $1 AND NOT EXISTS (SELECT 1 FROM runs WHERE workspace = $1) \
-        AND NOT EXISTS (SELECT 1 FROM state_versions WHERE workspace = $1) \
-        AND NOT EXISTS (SELECT 1 FROM configuration_versions WHERE workspace = $1)";
-    query("DELETE FROM workspace_access WHERE workspace = $1").bind(id.to_string()).execute(db).await?;
-    Ok(query(delete).bind(id.to_string()).execute(db).await? > 0)
-}
-
-pub(crate) async fn rename(db: &mut Db, id: WorkspaceId, name: &str, now: Timestamp) -> Result<(), Error> {
-    let update = "UPDATE workspaces SET name = $2, removed_at = NULL, updated_at = $3 WHERE id = $1";
-    query(update).bind(id.to_string()).bind(name).bind(time(now)).execute(db).await?;
-    Ok(())
-}
-
 /// Whether that was said of the workspace last: see [`Store::made_of`](crate::Store::made_of).
 pub(crate) async fn is_made_of(db: &mut Db, id: WorkspaceId, source: &str) -> Result<bool, Error> {
     let select = query("SELECT 1 FROM workspaces WHERE id = $1 AND made_of = $2");
@@ -375,14 +356,15 @@ pub(crate) async fn set_made_of(db: &mut Db, id: WorkspaceId, source: &str) -> R
     Ok(())
 }
 
-/// The name of another workspace of the config file that was made of the same, was removed last, and has a state.
+/// The name of another workspace of the config file that was made of the same, was removed last, and has a state with resources.
 pub(crate) async fn removed_and_made_of(
     db: &mut Db,
     id: WorkspaceId,
     source: &str,
 ) -> Result<Option<String>, Error> {
     let select = "SELECT name FROM workspaces WHERE made_of = $2 AND id <> $1 AND origin = 'config-file' \
-        AND removed_at IS NOT NULL AND id IN (SELECT workspace FROM state_versions) ORDER BY removed_at DESC LIMIT 1";
+        AND removed_at IS NOT NULL AND resources IS NOT NULL AND id IN (SELECT workspace FROM state_versions) \
+        ORDER BY removed_at DESC LIMIT 1";
     query(select).bind(id.to_string()).bind(source).optional(db).await
 }
 

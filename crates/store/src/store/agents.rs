@@ -90,10 +90,12 @@ impl Store {
                 if let Some(launch) = update.launch {
                     let mut current = sql::runs::by_id(tx.sql(), run).await?;
                     if current.entry().awaits_agent() == Some(stage) {
-                        current = runs::record(tx, None, launch).await.map_err(|error| match error {
-                            RecordError::Store(error) => error,
-                            other => Error::Refused(other.to_string()),
-                        })?;
+                        match runs::record(tx, None, launch).await {
+                            Ok(launched) => current = launched,
+                            Err(RecordError::Held(_)) => return Ok(None),
+                            Err(RecordError::Store(error)) => return Err(error),
+                            Err(other) => return Err(Error::Refused(other.to_string())),
+                        }
                     }
                     // The gate may have canceled the run instead.
                     if current.state.execution() != Some((stage, Execution::Running)) {

@@ -1,40 +1,38 @@
 //! Copies the config file into the store.
 
-use std::collections::{BTreeMap, HashMap, HashSet};
+use std::collections::{BTreeMap, HashMap};
 
 use jiff::Timestamp;
-use lifecycle::id::{OrganizationId, WorkspaceId};
+use lifecycle::id::{RunId, WorkspaceId};
+use lifecycle::{Event, State, TaskStage, Work, WorkspaceRights};
 
-use super::{Change, Records, Store};
-use crate::db::Db;
-use crate::record::{Declared, FileInventory, NewWorkspace, Origin, Workspace};
-use crate::sync::{self, Step, Stored, TeamAccess};
+use super::{Change, Records, Store, runs};
+use crate::record::{Actor, Declared, FileInventory, NewWorkspace, Origin, RunEvent, RunUpdate};
+use crate::sync::{self, FileWorkspaces, Plan, Stored, Surveys, Synced, TeamAccess, WorkspaceBlock};
 use crate::writer::Tx;
-use crate::{Error, SyncError, sql};
+use crate::{Digest, Error, RecordError, SyncError, sql};
 
-/// The workspaces of the config file.
-#[derive(Debug, Clone, Default)]
-pub struct FileWorkspaces {
-    /// Each name with its teams' access.
-    pub access: BTreeMap<String, TeamAccess>,
-    /// Old and new names. No old name is in `access`.
-    pub renames: Vec<(String, String)>,
+/// Whether a sync is committed.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum SyncMode {
+    /// It is.
+    Commit,
+    /// It is rolled back, and only reports what it would do.
+    DryRun,
 }
 
-/// What a sync did that is worth logging.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Synced {
-    /// The workspaces that left the config file.
-    pub removed: Vec<String>,
-    /// The names in the config file that API-managed workspaces have.
-    pub foreign: Vec<String>,
-    /// Old and new names.
-    pub renamed: Vec<(String, String)>,
+/// The result of a write that is rolled back.
+struct RolledBack(Box<Result<Synced, SyncError>>);
+
+impl From<Error> for RolledBack {
+    fn from(error: Error) -> Self {
+        Self(Box::new(Err(error.into())))
+    }
 }
 
 impl Store {
     /// Creates, updates and removes the config file's workspaces. The runs of a removed one continue, and one that returns keeps
-    /// its ID. API-managed workspaces are left alone.
+    /// its ID. An API-managed workspace with one of these names is held.
     ///
     /// # Errors
     /// [`Error`] of the database: nothing was changed.
@@ -43,56 +41,79 @@ impl Store {
         access: BTreeMap<String, TeamAccess>,
         now: Timestamp,
     ) -> Result<Synced, Error> {
-        if sync::steps(&self.stored_for_sync().await?, &access).is_empty() {
-            return Ok(Synced::default());
+        let block = |(name, access)| (name, WorkspaceBlock { access, ..WorkspaceBlock::default() });
+        let file = FileWorkspaces { blocks: access.into_iter().map(block).collect(), blocked_by: None };
+        let (stored, surveys) = self.read_for_sync(&file).await?;
+        if let Some(report) = if_unchanged(sync::plan(&stored, &file, &surveys)) {
+            return Ok(report);
         }
-        self.write(move |tx| Box::pin(async move { take_steps(tx, &access, now).await })).await
+        self.write(move |tx| Box::pin(async move { store_workspaces(tx, &file, surveys, now).await })).await
     }
 
-    /// Does the same, renames workspaces, and stores what `declare` returns for the IDs of the file's workspaces, by name. All
-    /// of it is one transaction. `declare` may be called twice.
+    /// Does the same, renames and adopts workspaces, and stores what `declare` returns for the IDs of the file's workspaces, by
+    /// name. All of it is one transaction. `declare` may be called twice.
     ///
     /// # Errors
     /// [`SyncError`]: nothing was changed.
     pub async fn sync_config_file(
         &self,
-        workspaces: FileWorkspaces,
+        file: FileWorkspaces,
+        mode: SyncMode,
         now: Timestamp,
         declare: impl Fn(&HashMap<&str, WorkspaceId>) -> Declared + Send + Sync + 'static,
     ) -> Result<Synced, SyncError> {
         // most starts change nothing, and need not wait for the writer
-        let all = self.stored_for_sync().await?;
-        if sync::steps(&all, &workspaces.access).is_empty() && !has_old_name(&all, &workspaces.renames) {
-            let fingerprint = declare(&ids(&all)).inventory().fingerprint;
+        let (stored, surveys) = self.read_for_sync(&file).await?;
+        if let Some(report) = if_unchanged(sync::plan(&stored, &file, &surveys)) {
+            let fingerprint = declare(&ids(&stored)).inventory().fingerprint;
             if fingerprint == self.file_inventory().await?.fingerprint {
-                return Ok(Synced::default());
+                return Ok(report);
             }
         }
-        self.write(move |tx| {
+        let written = self.write(move |tx| {
             Box::pin(async move {
-                let mut renamed = Vec::new();
-                for (before, name) in workspaces.renames {
-                    if let Some(id) = rename(tx.sql(), &before, &name, now).await? {
-                        tx.changed(Change::Workspace { id });
-                        renamed.push((before, name));
-                    }
-                }
-                let synced = Synced { renamed, ..take_steps(tx, &workspaces.access, now).await? };
-                let declared = declare(&ids(&sql::workspaces::for_sync(tx.sql()).await?));
+                let report = Box::pin(store_workspaces(tx, &file, surveys, now)).await?;
+                let declared = declare(&ids(&sql::identity::all(tx.sql()).await?));
                 let all = sql::workspaces::all(tx.sql()).await?;
-                for id in Box::pin(sql::declared::store(tx.sql(), &declared, &all, now)).await? {
-                    tx.changed(Change::Workspace { id });
+                let stored = Box::pin(sql::declared::store(tx.sql(), &declared, &all, now)).await;
+                match (stored, mode) {
+                    (Ok(changed), SyncMode::Commit) => {
+                        changed.into_iter().for_each(|id| tx.changed(Change::Workspace { id }));
+                        Ok(report)
+                    }
+                    (stored, _) => Err(RolledBack(Box::new(stored.map(|_| report)))),
                 }
-                Ok(synced)
             })
+        });
+        written.await.or_else(|RolledBack(result)| *result)
+    }
+
+    /// The blob that [`Self::set_last_settings`] recorded.
+    ///
+    /// # Errors
+    /// [`Error::NotFound`]; [`Error`] of the database.
+    pub async fn last_settings(&self, id: WorkspaceId) -> Result<Option<Digest>, Error> {
+        sql::identity::last_settings(&mut self.reader().await?, id).await
+    }
+
+    /// Records the blob with the settings that a destroy run needs after the workspace's block is removed.
+    ///
+    /// # Errors
+    /// [`Error`] of the database.
+    pub async fn set_last_settings(&self, id: WorkspaceId, blob: Digest) -> Result<(), Error> {
+        self.write(move |tx| {
+            tx.stays_within(id);
+            Box::pin(sql::identity::set_last_settings(tx.sql(), id, blob))
         })
         .await
     }
 }
 
 impl Records {
-    async fn stored_for_sync(&self) -> Result<Vec<Stored>, Error> {
-        sql::workspaces::for_sync(&mut self.reader().await?).await
+    async fn read_for_sync(&self, file: &FileWorkspaces) -> Result<(Vec<Stored>, Surveys), Error> {
+        let stored = sql::identity::all(&mut self.reader().await?).await?;
+        let surveys = Box::pin(self.survey(sync::to_survey(&stored, file))).await?;
+        Ok((stored, surveys))
     }
 
     /// What the config file declared last.
@@ -104,68 +125,100 @@ impl Records {
     }
 }
 
-fn is_of_file(workspace: &Workspace) -> bool {
-    workspace.origin == Origin::ConfigFile
-}
-
-fn has_old_name(all: &[Stored], renames: &[(String, String)]) -> bool {
-    let old: HashSet<_> = renames.iter().map(|(before, _)| before).collect();
-    all.iter().any(|workspace| workspace.origin == Origin::ConfigFile && old.contains(&workspace.name))
+fn if_unchanged(plan: Plan<'_>) -> Option<Synced> {
+    (plan.updates.is_empty() && plan.inserts.is_empty()).then_some(plan.report)
 }
 
 fn ids(all: &[Stored]) -> HashMap<&str, WorkspaceId> {
-    let present =
-        all.iter().filter(|workspace| workspace.origin == Origin::ConfigFile && !workspace.is_removed);
+    let present = all.iter().filter(|workspace| workspace.is_of_file() && !workspace.is_removed);
     present.map(|workspace| (workspace.name.as_str(), workspace.id)).collect()
 }
 
-/// Renames a workspace of the config file, unless one with runs or states has the new name.
-async fn rename(db: &mut Db, before: &str, name: &str, now: Timestamp) -> Result<Option<WorkspaceId>, Error> {
-    let old = sql::workspaces::by_name(db, OrganizationId::OF_FILE, before).await?;
-    let Some(old) = old.filter(is_of_file) else { return Ok(None) };
-    if let Some(new) = sql::workspaces::by_name(db, OrganizationId::OF_FILE, name).await?
-        && (!is_of_file(&new)
-            || new.current_state_version.is_some()
-            || !sql::workspaces::remove_unused(db, new.id).await?)
-    {
-        return Ok(None);
-    }
-    sql::workspaces::rename(db, old.id, name, now).await?;
-    Ok(Some(old.id))
-}
-
-async fn take_steps(
+async fn store_workspaces(
     tx: &mut Tx,
-    access: &BTreeMap<String, TeamAccess>,
+    file: &FileWorkspaces,
+    earlier: Surveys,
     now: Timestamp,
 ) -> Result<Synced, Error> {
-    let mut synced = Synced::default();
-    for step in sync::steps(&sql::workspaces::for_sync(tx.sql()).await?, access) {
-        let id = match step {
-            Step::Insert { name, access } => {
-                let new = NewWorkspace { access, ..NewWorkspace::named(name, now) };
-                sql::workspaces::insert(tx.sql(), &new, Origin::ConfigFile).await?;
-                new.id
-            }
-            Step::Return { id } => {
-                sql::workspaces::set_removed(tx.sql(), id, None, now).await?;
-                id
-            }
-            Step::SetAccess { id, access } => {
-                sql::workspaces::set_access(tx.sql(), id, &access).await?;
-                id
-            }
-            Step::Remove { id, name } => {
-                sql::workspaces::set_removed(tx.sql(), id, Some(now), now).await?;
-                synced.removed.push(name);
-                id
-            }
-            Step::Foreign { name } => {
-                synced.foreign.push(name);
-                continue;
-            }
-        };
-        tx.changed(Change::Workspace { id });
+    let mut surveys = Surveys::default();
+    for (id, survey) in earlier.0 {
+        if sql::identity::stamp(tx.sql(), id).await?.as_ref() == Some(&survey.stamp) {
+            surveys.0.insert(id, survey);
+        }
     }
-    Ok(synced)
+    let stored = sql::identity::all(tx.sql()).await?;
+    let Plan { updates, inserts, mut report } = sync::plan(&stored, file, &surveys);
+    // Live names are unique, so all old names are released before any is taken.
+    for (before, after) in &updates {
+        if !before.is_removed && (after.is_removed || before.name != after.name) {
+            sql::workspaces::set_removed(tx.sql(), before.id, Some(now), now).await?;
+        }
+    }
+    for (before, after) in &updates {
+        report.canceled.extend(update(tx, before, after, now).await?);
+    }
+    for (name, block, conflict) in inserts {
+        let new = NewWorkspace { access: block.access.clone(), ..NewWorkspace::named(name, now) };
+        sql::workspaces::insert(tx.sql(), &new, Origin::ConfigFile).await?;
+        if let Some(old) = &block.renamed_from {
+            sql::identity::set_rename(tx.sql(), new.id, old, conflict).await?;
+        }
+        tx.changed(Change::Workspace { id: new.id });
+    }
+    Ok(report)
+}
+
+/// Returns the pending runs that it canceled.
+async fn update(tx: &mut Tx, before: &Stored, after: &Stored, now: Timestamp) -> Result<Vec<RunId>, Error> {
+    let (id, is_renamed) = (after.id, before.name != after.name);
+    sql::identity::update(tx.sql(), after).await?;
+    if !after.is_removed && (before.is_removed || is_renamed) {
+        sql::workspaces::set_removed(tx.sql(), id, None, now).await?;
+    }
+    if before.access != after.access {
+        sql::workspaces::set_access(tx.sql(), id, &after.access).await?;
+    }
+    tx.changed(Change::Workspace { id });
+    // In these cases, its runs may have been queued with settings that were meant for another workspace.
+    let why = if before.origin != after.origin {
+        sql::identity::adopt(tx.sql(), id, now).await?;
+        "the config file adopted the workspace"
+    } else if is_renamed && after.is_removed {
+        "another workspace took this workspace's name"
+    } else if before.conflict.is_some() && (is_renamed || after.is_removed) {
+        "the workspace was renamed or removed while its runs were held"
+    } else {
+        return Ok(Vec::new());
+    };
+    cancel_unapplied(tx, id, why, now).await
+}
+
+async fn cancel_unapplied(
+    tx: &mut Tx,
+    id: WorkspaceId,
+    why: &str,
+    at: Timestamp,
+) -> Result<Vec<RunId>, Error> {
+    let mut pending = Vec::new();
+    for entry in sql::runs::queue(tx.sql(), id).await? {
+        if matches!(entry.state, State::Applying(Work::Executing(_)) | State::Tasks(TaskStage::PostApply)) {
+            continue;
+        }
+        let cancel = RunEvent {
+            run: entry.run,
+            event: Event::Cancel,
+            creator: WorkspaceRights::NONE,
+            by: Actor::System,
+            why: Some(format!("{why}; start a new run")),
+            at,
+            update: RunUpdate::default(),
+        };
+        // A refusal means that it is already being canceled.
+        if let Err(RecordError::Store(error)) = Box::pin(runs::record(tx, None, cancel)).await {
+            return Err(error);
+        }
+        pending.extend((entry.state == State::Pending).then_some(entry.run));
+    }
+    tx.reaches_everywhere();
+    Ok(pending)
 }

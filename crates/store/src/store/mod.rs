@@ -14,6 +14,7 @@ mod run_files;
 mod runs;
 mod state_bindings;
 mod states;
+mod survey;
 mod tracked;
 mod variables;
 mod workspaces;
@@ -36,7 +37,7 @@ use crate::storage::{self, Adoption, Candidate, Lease, Opened, Primary, Storage}
 use crate::writer::{self, Job, Outcome, Tx, Work, Writer};
 use crate::{Error, NotOwner};
 
-pub use config_file::{FileWorkspaces, Synced};
+pub use config_file::SyncMode;
 pub use retention::Expired;
 
 /// How long a write takes, from the moment at which it is asked for to that at which the disk has it.

@@ -4,7 +4,7 @@ use jiff::Timestamp;
 use lifecycle::gate::Approval;
 use lifecycle::id::{RunEventId, RunId, WorkspaceId};
 use lifecycle::waiting::Stall;
-use lifecycle::{Rule, State, queue};
+use lifecycle::{Event, Rule, State, queue};
 
 use super::{Change, Records, Store, gate};
 use crate::record::{
@@ -33,7 +33,7 @@ impl Store {
         self.write(move |tx| {
             Box::pin(async move {
                 let workspace = sql::workspaces::by_id(tx.sql(), new.workspace).await?;
-                if workspace.removed_at.is_some() {
+                if workspace.removed_at.is_some() && !(new.facts.destroy && workspace.orphaned.is_some()) {
                     return Err(Error::WorkspaceRemoved(workspace.name));
                 }
                 if let Some(configuration) = new.configuration_version
@@ -120,6 +120,7 @@ pub(super) async fn record(
     if decided_in.is_some_and(|state| state != from) {
         return Err(RecordError::GoneOn(run.id));
     }
+    let is_progress = matches!(happened.event, Event::Start | Event::Confirm | Event::Launch);
     let mut permit = None;
     if transition::launches_apply(from, happened.event) {
         match gate::check(tx.sql(), &run, gate::approval(&run, happened.creator)).await? {
@@ -128,6 +129,10 @@ pub(super) async fn record(
         }
     }
     let (run, rule) = transition::after(run, &happened, permit)?;
+    if is_progress && let Some(reason) = sql::workspaces::by_id(tx.sql(), run.workspace).await?.hold_reason()
+    {
+        return Err(RecordError::Held(reason.to_owned()));
+    }
     if rule == Rule::T1 {
         let entries = sql::runs::queue(tx.sql(), run.workspace).await?;
         let locked = sql::workspaces::by_id(tx.sql(), run.workspace).await?.lock.is_some();

@@ -5,11 +5,18 @@ use lifecycle::id::{OrganizationId, ProjectId, SshKeyId, WorkspaceId};
 use lifecycle::{State, queue};
 
 use super::{Change, Records, Store};
+use crate::db::Db;
 use crate::record::{
     Lock, NewWorkspace, Origin, Page, PageRequest, Project, Relink, RunTrigger, Settings, StateKeeper,
     TagKind, Visibility, Workspace, WorkspaceFilter, WorkspaceOrder,
 };
 use crate::{Digest, Error, LockError, sql};
+
+/// A removed workspace keeps its name while it has resources, so that users can still find it.
+async fn refuse_orphaned_name(db: &mut Db, organization: OrganizationId, name: &str) -> Result<(), Error> {
+    let orphan = sql::workspaces::by_name(db, organization, name).await?.filter(|one| one.orphaned.is_some());
+    orphan.and_then(|orphan| orphan.notice()).map_or(Ok(()), |notice| Err(Error::Refused(notice)))
+}
 
 impl Store {
     /// Makes a workspace that is not the config file's.
@@ -20,6 +27,7 @@ impl Store {
         self.write(move |tx| {
             Box::pin(async move {
                 sql::objects::by_id::<Project>(tx.sql(), new.project).await?;
+                refuse_orphaned_name(tx.sql(), new.organization, &new.name).await?;
                 sql::workspaces::insert(tx.sql(), &new, Origin::Api).await?;
                 tx.created(new.id);
                 tx.changed(Change::Workspace { id: new.id });
@@ -71,6 +79,7 @@ impl Store {
                 };
                 change(&mut workspace, &mut settings)?;
                 sql::objects::by_id::<Project>(tx.sql(), workspace.project).await?;
+                refuse_orphaned_name(tx.sql(), workspace.organization, &workspace.name).await?;
                 sql::workspaces::update(tx.sql(), &workspace, &settings, now).await?;
                 if let Some(tags) = tags {
                     sql::tags::change(tx.sql(), TagKind::Binding, &id.to_string(), &tags, Relink::Replace)
@@ -83,7 +92,7 @@ impl Store {
         .await
     }
 
-    /// Takes a workspace that was made through the API away, with what lies in it. Its runs have to be over. What they left
+    /// Deletes an API-managed or removed workspace, with its objects. Its runs have to be over. What they left
     /// stays until retention removes it.
     ///
     /// # Errors
@@ -94,6 +103,12 @@ impl Store {
                 if !sql::runs::queue(tx.sql(), id).await?.is_empty() {
                     return Err(Error::Refused("the workspace has an unfinished run".to_owned()));
                 }
+                if !sql::workspaces::by_id(tx.sql(), id).await?.is_deletable() {
+                    return Err(Error::Refused(
+                        "the config file defines the workspace; remove its block first".to_owned(),
+                    ));
+                }
+                sql::identity::forget(tx.sql(), id).await?;
                 sql::workspaces::set_removed(tx.sql(), id, Some(now), now).await?;
                 sql::workspaces::set_lock(tx.sql(), id, None, now).await?;
                 sql::objects::remove(tx.sql(), &id.to_string()).await?;

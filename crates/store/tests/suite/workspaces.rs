@@ -39,7 +39,7 @@ pub(crate) async fn a_name_keeps_its_id_and_a_workspace_that_comes_back_is_the_o
     assert_eq!(named(&store, "network").await, first);
 
     let synced = configure(&store, &["Network"], &nobody, at(2)).await;
-    assert_eq!(synced, Synced { removed: vec!["network".into()], ..Synced::default() });
+    assert_eq!(synced, Synced { removed: vec![("network".into(), None)], ..Synced::default() });
     let removed = named(&store, "network").await;
     assert_eq!((removed.removed_at, removed.updated_at), (Some(at(2)), at(2)));
     assert_eq!(configure(&store, &["Network"], &nobody, at(3)).await, Synced::default());
@@ -79,11 +79,11 @@ pub(crate) async fn the_config_file_touches_only_its_own_workspaces(store: Store
     configure(&store, &["network"], &nobody, at(2)).await;
     assert_eq!(store.workspace_settings(named(&store, "network").await.id).await.unwrap(), None);
     let synced = configure(&store, &["made"], &nobody, at(3)).await;
-    assert_eq!(
-        synced,
-        Synced { removed: vec!["network".into()], foreign: vec!["made".into()], ..Synced::default() }
-    );
-    assert_eq!(store.workspace(made.id).await.unwrap(), made);
+    assert_eq!(synced.removed, [("network".into(), None)]);
+    let conflict = Some(synced.held[0].1.clone());
+    assert_eq!(store.workspace(made.id).await.unwrap(), Workspace { conflict, ..made });
+    assert_eq!(store.held_or_orphaned().await.unwrap().len(), 1);
+    assert!(!store.is_sync_outdated().await.unwrap());
 }
 
 pub(crate) async fn a_removed_workspace_takes_no_new_runs_and_its_runs_go_on(store: Store) {

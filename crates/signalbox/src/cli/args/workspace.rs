@@ -58,6 +58,14 @@ pub(crate) enum WorkspaceCommand {
         #[arg(long, short)]
         yes: bool,
     },
+    /// Delete a workspace that was removed from the config file, without destroying its resources
+    Forget {
+        #[command(flatten)]
+        workspace: WorkspaceArg,
+        /// Skip the confirmation prompt
+        #[arg(long, short)]
+        yes: bool,
+    },
     /// Lock a workspace: no run starts until it is unlocked
     Lock {
         #[command(flatten)]

@@ -1,4 +1,4 @@
-//! `signalbox workspace create`, `edit` and `delete`.
+//! `signalbox workspace create`, `edit`, `delete` and `forget`.
 
 use client::{ClientError, Workspace};
 use wire::{Patch, VcsRepoSettings, WorkspaceSettings};
@@ -7,7 +7,7 @@ use super::common::{check_api_managed, confirm_deletion, nothing_to_change, patc
 use crate::cli::args::workspace::WorkspaceOptions;
 use crate::cli::context::Context;
 use crate::cli::failure::Failure;
-use crate::cli::names;
+use crate::cli::{names, terminal};
 
 fn settings(name: Option<String>, options: &WorkspaceOptions) -> WorkspaceSettings {
     let options = options.clone();
@@ -123,4 +123,19 @@ pub(crate) async fn delete(
         Err(error) => Err(error.into()),
         Ok(()) => report_deleted(context.output, &workspace.id, &workspace.name),
     }
+}
+
+pub(crate) async fn forget(workspace: &Workspace, yes: bool, context: &Context) -> Result<(), Failure> {
+    let name = &workspace.name;
+    if workspace.signalbox.removed_at.is_none() {
+        let help = match &workspace.signalbox.defined_at {
+            Some(place) => format!("remove its block at {} first", terminal::line(place)),
+            None => "it is API-managed, so use `signalbox workspace delete`".to_owned(),
+        };
+        return Err(Failure::refused(
+            format!("the workspace {name} was not removed from the config file"),
+            help,
+        ));
+    }
+    delete(workspace, true, yes, context).await
 }

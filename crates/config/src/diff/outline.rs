@@ -1,0 +1,158 @@
+//! Rebuilds the parts of a configuration that the store checks from a [`Snapshot`].
+
+use std::collections::BTreeMap;
+use std::path::Path;
+
+use indexmap::IndexMap;
+use lifecycle::integration::{Destination, TaskTerms};
+use lifecycle::retention::Retention;
+use serde::de::DeserializeOwned;
+
+use super::{Settings, Snapshot};
+use crate::model::{Config, WorkspaceConfig};
+use crate::objects::{AttachedTask, NotificationConfig, ProjectConfig, RunTaskConfig, VariableSetConfig};
+use crate::sensitive::Sensitive;
+use crate::source::{DefinedAt, Location};
+
+impl Snapshot {
+    /// `running`, with the names, tags and attachments of this snapshot's workspaces and objects. Their other settings are
+    /// blank, so the result is only suitable for a dry run of a reload.
+    pub fn outline(&self, running: &Config) -> Config {
+        Config {
+            projects: self.blocks("project.", Block::project),
+            variable_sets: self.blocks("variable_set.", Block::variable_set),
+            run_tasks: self.blocks("run_task.", Block::run_task),
+            workspaces: self.blocks("workspace.", |block| block.workspace(running.server.retention)),
+            ..running.clone()
+        }
+    }
+
+    fn blocks<'a, T, C: FromIterator<(String, T)>>(
+        &'a self,
+        prefix: &str,
+        read: impl Fn(&Block<'a>) -> T,
+    ) -> C {
+        let blocks = self.0.iter().filter_map(|(address, settings)| {
+            Some(Block { address, name: address.strip_prefix(prefix)?, settings })
+        });
+        blocks.map(|block| (block.name.to_owned(), read(&block))).collect()
+    }
+}
+
+struct Block<'a> {
+    address: &'a str,
+    name: &'a str,
+    settings: &'a Settings,
+}
+
+impl Block<'_> {
+    fn value<T: DeserializeOwned + Default>(&self, name: &str) -> T {
+        self.settings.get(name).and_then(|json| serde_json::from_str(json).ok()).unwrap_or_default()
+    }
+
+    /// The part between `prefix` and `suffix` of each setting's name.
+    fn keys(&self, prefix: &str, suffix: &str) -> impl Iterator<Item = String> {
+        let names = self.settings.keys();
+        names.filter_map(move |name| Some(name.strip_prefix(prefix)?.strip_suffix(suffix)?.to_owned()))
+    }
+
+    /// The keys of a map and of its sensitive counterpart, with blank values.
+    fn blank<T: Default>(&self, map: &str) -> IndexMap<String, T> {
+        let (plain, sensitive) = (format!("{map}."), format!("sensitive_{map}."));
+        self.keys(&plain, "").chain(self.keys(&sensitive, "")).map(|key| (key, T::default())).collect()
+    }
+
+    /// A snapshot has no files or lines, so the address stands in for them.
+    fn defined_at(&self) -> DefinedAt {
+        DefinedAt(Location { line: 0, column: 0, span: 0..0 }, Path::new(self.address).into())
+    }
+
+    fn tags(&self) -> BTreeMap<String, String> {
+        self.keys("tags.", "").map(|key| (key.clone(), self.value(&format!("tags.{key}")))).collect()
+    }
+
+    fn notifications(&self) -> Vec<NotificationConfig> {
+        let notification = |name| NotificationConfig {
+            name,
+            destination: Destination::Generic,
+            enabled: false,
+            url: Sensitive::new(String::new()),
+            token: None,
+            triggers: Vec::new(),
+            defined_at: self.defined_at(),
+        };
+        self.keys("notification.", ".type").map(notification).collect()
+    }
+
+    fn project(&self) -> ProjectConfig {
+        ProjectConfig {
+            description: String::new(),
+            tags: self.tags(),
+            variable_sets: self.value("variable_sets"),
+            notifications: self.notifications(),
+            defined_at: self.defined_at(),
+        }
+    }
+
+    fn variable_set(&self) -> VariableSetConfig {
+        VariableSetConfig {
+            description: String::new(),
+            global: self.value("global"),
+            priority: self.value("priority"),
+            variables: self.blank("variables"),
+            sensitive_variables: IndexMap::new(),
+            environment: self.blank("environment"),
+            sensitive_environment: IndexMap::new(),
+            defined_at: self.defined_at(),
+        }
+    }
+
+    fn run_task(&self) -> RunTaskConfig {
+        RunTaskConfig {
+            description: String::new(),
+            enabled: false,
+            url: Sensitive::new(String::new()),
+            hmac_key: None,
+            global: self.value("global"),
+            terms: TaskTerms::default(),
+            defined_at: self.defined_at(),
+        }
+    }
+
+    fn workspace(&self, retention: Retention) -> WorkspaceConfig {
+        let attached =
+            |task| AttachedTask { task, terms: TaskTerms::default(), defined_at: self.defined_at() };
+        WorkspaceConfig {
+            name: self.name.to_owned(),
+            defined_at: self.defined_at(),
+            renamed_from: self.value("renamed_from"),
+            adopt: self.value("adopt"),
+            variables: self.blank("variables"),
+            environment: self.blank("environment"),
+            project: self.value("project"),
+            tags: self.tags(),
+            tag_names: self.value("tag_names"),
+            variable_sets: self.value("variable_sets"),
+            notifications: self.notifications(),
+            run_tasks: self.keys("run_task.", ".enforcement_level").map(attached).collect(),
+            retention,
+            description: None,
+            source: None,
+            working_directory: String::new(),
+            engine: Default::default(),
+            agent_pool: None,
+            auto_apply: false,
+            sensitive_variables: IndexMap::new(),
+            sensitive_environment: IndexMap::new(),
+            command_options: Default::default(),
+            sensitive_backend_config: IndexMap::new(),
+            access: IndexMap::new(),
+            run_triggers: Vec::new(),
+            remote_state_consumers: Vec::new(),
+            vcs: None,
+            schedules: Vec::new(),
+            drift_detection: None,
+            hooks: Vec::new(),
+        }
+    }
+}

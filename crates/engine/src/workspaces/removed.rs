@@ -1,0 +1,118 @@
+//! Destroy runs in workspaces that were removed from the config file.
+//!
+//! The settings of such a workspace disappear with its block, so those of its last run are stored, without secrets.
+
+use std::collections::BTreeMap;
+use std::mem::take;
+
+use serde::{Deserialize, Serialize};
+use store::{AppliedSet, Origin, Reach, Settings, Source, Workspace};
+
+use super::declare::variable_names;
+use super::layers::layers;
+use crate::context::Context;
+use crate::{Refusal, RunRequest};
+
+#[derive(PartialEq, Serialize, Deserialize)]
+struct LastSettings {
+    settings: Settings,
+    /// Each secret that was left out, as `category/key`, with the ID of the variable set that supplied it.
+    secrets: BTreeMap<String, Option<String>>,
+}
+
+/// The ID of the set that supplies each variable, by `category/key`.
+fn suppliers(sets: &[AppliedSet]) -> BTreeMap<String, String> {
+    let layers = layers(sets);
+    let variables = layers.below.into_iter().chain(layers.above);
+    variables.map(|variable| (variable.data.object_name(), variable.parent.clone())).collect()
+}
+
+impl LastSettings {
+    fn new(mut settings: Settings, mut suppliers: BTreeMap<String, String>) -> Self {
+        let variables =
+            take(&mut settings.sensitive_variables).into_keys().map(|key| format!("terraform/{key}"));
+        let environment =
+            take(&mut settings.sensitive_environment).into_keys().map(|key| format!("env/{key}"));
+        let backend =
+            take(&mut settings.sensitive_backend_config).into_keys().map(|key| format!("backend/{key}"));
+        let names = variables.chain(environment).chain(backend);
+        let secrets = names.map(|name| (name.clone(), suppliers.remove(&name))).collect();
+        if let Some(Source::Git { url, .. }) = &mut settings.source {
+            *url = source::without_credentials(url.split('?').next().unwrap_or_default());
+        }
+        Self { settings: Settings { auto_apply: false, ssh_private_key: None, ..settings }, secrets }
+    }
+
+    /// The secrets that come neither from the same set as before, nor from one that is attached to the workspace. Another
+    /// global set could have the credentials of a different account.
+    fn missing_secrets(&self, sets: &[AppliedSet]) -> Vec<&str> {
+        let suppliers = suppliers(sets);
+        let is_attached = |id: &String| {
+            sets.iter().any(|one| one.reach == Reach::Workspace && one.set.id.to_string() == *id)
+        };
+        let missing = self.secrets.iter().filter(|(name, before)| {
+            !suppliers.get(*name).is_some_and(|set| before.as_ref() == Some(set) || is_attached(set))
+        });
+        missing.map(|(name, _)| name.as_str()).collect()
+    }
+}
+
+impl Context {
+    /// Stores the settings of a new run in a workspace of the config file, if they have changed.
+    pub(crate) async fn store_last_settings(
+        &self,
+        workspace: &Workspace,
+        settings: &Settings,
+    ) -> Result<(), store::Error> {
+        if workspace.origin == Origin::Api
+            || workspace.removed_at.is_some()
+            || workspace.hold_reason().is_some()
+        {
+            return Ok(());
+        }
+        let own = self.config().workspaces.get(&workspace.name).map(variable_names).unwrap_or_default();
+        let mut suppliers = suppliers(&self.store.variable_sets_of(workspace).await?);
+        suppliers.retain(|name, _| !own.contains(name));
+        let last = LastSettings::new(settings.clone(), suppliers);
+        if let Some(blob) = self.store.last_settings(workspace.id).await?
+            && self.reveal_json(blob).await.is_ok_and(|stored: LastSettings| stored == last)
+        {
+            return Ok(());
+        }
+        self.store.set_last_settings(workspace.id, self.hide_json(&last).await?).await
+    }
+
+    /// The settings and the request for a destroy run in a removed workspace. It uses the configuration that was applied last,
+    /// because the source is often deleted together with the block.
+    pub(crate) async fn prepare_destroy(
+        &self,
+        workspace: &Workspace,
+        request: &RunRequest,
+    ) -> Result<(Settings, RunRequest), Refusal> {
+        let name = &workspace.name;
+        let refuse = |why: &str| Refusal::Conflict(format!("{name} was removed from the config file, {why}"));
+        if !request.destroy {
+            return Err(refuse("so it accepts only destroy runs; restore its block for any other run"));
+        }
+        let Some(blob) = self.store.last_settings(workspace.id).await? else {
+            return Err(refuse(
+                "and its settings are not stored; restore its block to destroy its resources",
+            ));
+        };
+        let last: LastSettings = self.reveal_json(blob).await?;
+        let missing = last.missing_secrets(&self.store.variable_sets_of(workspace).await?);
+        if !missing.is_empty() {
+            let needs_block = missing.iter().any(|name| name.starts_with("backend/"));
+            return Err(refuse(&format!(
+                "and its secrets are not stored ({}); restore its block{}",
+                missing.join(", "),
+                if needs_block { "" } else { ", or attach a variable set that has them" }
+            )));
+        }
+        let mut settings = last.settings;
+        self.add_variables(workspace, &mut settings).await?;
+        let applied = self.store.last_applied_run(workspace.id).await?;
+        let configuration_version = request.configuration_version.or_else(|| applied?.configuration_version);
+        Ok((settings, RunRequest { configuration_version, ..request.clone() }))
+    }
+}
