@@ -2,6 +2,7 @@
 
 mod access;
 mod faults;
+mod held;
 mod kubernetes;
 mod recovery;
 mod runs;

@@ -4,6 +4,7 @@ mod api_command;
 mod audit;
 mod commands;
 mod config_file;
+mod identity;
 mod pages;
 mod runs_and_states;
 

@@ -1,0 +1,25 @@
+//! A held workspace gives no work to agents.
+
+use super::support::{Agent, with_workspace};
+use crate::support::terraform;
+
+#[tokio::test]
+async fn a_confirmed_apply_waits_until_the_conflict_is_resolved() {
+    let world = with_workspace(terraform::SIMPLE)
+        .workspace_with("other", terraform::SIMPLE, |other| other.with("agent_pool = \"private\""))
+        .start();
+    let mut agent = Agent::start(&world, "one").await;
+    let run = world.reaches(&world.queue("net").await, "Needs Confirmation").await;
+    agent.terminate();
+    agent.exits().await;
+    world.confirm(&run).await;
+    let conflict = "workspace \"copy\" { renamed_from = \"net\" }\n";
+    world.change_config(|config| config + conflict).await;
+
+    let _agent = Agent::start(&world, "one").await;
+    world.auto_applies("other", "Applied").await;
+    assert!(world.run(&run).await.waits_for().unwrap().contains("net cannot be renamed to copy"));
+    assert_eq!(world.state("net").await, None);
+    world.change_config(|config| config.replace(conflict, "")).await;
+    world.reaches(&run, "Applied").await;
+}
