@@ -52,6 +52,7 @@ impl Engine {
         let context = Arc::new(Context::new(parts, granted));
         // whoever is told that the daemon is ready finds the workspaces there
         sync(&context).await?;
+        context.store.finish_recovery().await?;
         shared_files::restore_all(&context).await?;
         run_variables::upgrade(&context).await?;
         ask_for_versions(&context);

@@ -51,6 +51,12 @@ pub enum Error {
     /// The PostgreSQL database is not this data directory's.
     #[error("database_url: {0}")]
     NotOwner(NotOwner),
+    /// The database is older than the bucket's evidence of this run's apply.
+    #[error(
+        "the database has lost changes: the bucket records an apply of {0} that it lacks. Use the current database, or run \
+         `signalbox storage adopt`, which ends the unfinished runs and locks the affected workspaces"
+    )]
+    LostApply(RunId),
     /// A request to the bucket failed.
     #[error("bucket: {0}")]
     Bucket(String),
@@ -185,6 +191,7 @@ impl Error {
                 DatabaseFailure::Corrupt | DatabaseFailure::Duplicate | DatabaseFailure::Other => false,
             },
             Self::NewerRelease { .. }
+            | Self::LostApply(_)
             | Self::Damaged { .. }
             | Self::NotFound(_)
             | Self::WorkspaceRemoved(_)

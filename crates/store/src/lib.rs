@@ -96,7 +96,8 @@ pub use state_file::{
     state_resources,
 };
 pub use storage::{
-    Adoption, Candidate, ConfigStamp, Leadership, Lease, Member, Moved, Storage, move_storage, reseal,
+    Adoption, Candidate, ConfigStamp, Leadership, Lease, LostApply, Member, Moved, Storage, move_storage,
+    reseal,
 };
 pub use store::{Expired, Records, Store, SyncMode};
 pub use sweep_lock::SweepLock;

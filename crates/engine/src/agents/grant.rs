@@ -35,6 +35,12 @@ impl Engine {
     /// # Errors
     /// [`AgentError`].
     pub async fn start_job(&self, caller: AgentCaller, ticket: Ticket) -> Result<Grant, AgentError> {
+        let grant = self.grant_job(caller, ticket).await?;
+        self.context.store.mark_launch(ticket.run, ticket.stage).await?;
+        Ok(grant)
+    }
+
+    async fn grant_job(&self, caller: AgentCaller, ticket: Ticket) -> Result<Grant, AgentError> {
         let context = &*self.context;
         let _alone = context.agents.lock(ticket.run).await;
         let record = caller.job(context, ticket).await?;

@@ -26,6 +26,12 @@ impl Caller for LocalStage<'_> {
             self.woken().await;
             return Ok(None);
         }
+        tokio::select! {
+            biased;
+            marked = context.store.mark_launch(run.id, run.state.stage()) => marked?,
+            // A cancel does not wait for the bucket.
+            () = self.request_changed() => return Ok(None),
+        }
         let workspace = context.store.workspace(run.workspace).await?;
         let spec = stage::prepare(context, run, &workspace, job).await?;
         fault::point(&context.data_dir, "run-actor-launch");

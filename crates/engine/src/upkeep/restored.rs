@@ -4,7 +4,7 @@ use jiff::Timestamp;
 use lifecycle::id::RunId;
 use lifecycle::job::JobEvent;
 use lifecycle::{Event, Stage, WorkspaceRights};
-use store::{Actor, Error, JobUpdate, Lock, RecordError, RunEvent, RunUpdate, Store};
+use store::{Actor, Error, JobUpdate, Lock, LostApply, RecordError, RunEvent, RunUpdate, Store};
 
 /// Why the records may lack what happened last.
 #[derive(Debug, Clone, Copy)]
@@ -32,6 +32,10 @@ pub async fn end_what_was_under_way(
         Recovery::Adoption => "recovered with `signalbox storage adopt`".to_owned(),
     };
     store.set_restored(now).await?;
+    let lost = store.lost_applies().await?;
+    for apply in &lost {
+        lock_after_lost_apply(store, apply, &cause, now).await?;
+    }
     let mut ended = Vec::new();
     for record in store.open_jobs().await? {
         for event in [JobEvent::Revoke, JobEvent::Abandon] {
@@ -65,5 +69,39 @@ pub async fn end_what_was_under_way(
             Err(error) => return Err(Error::Refused(error.to_string())),
         }
     }
+    store.record_recovery(lost, now).await?;
     Ok(ended)
+}
+
+/// Locks the workspace, and saves the apply's state before the sweep deletes it from the bucket.
+async fn lock_after_lost_apply(
+    store: &Store,
+    apply: &LostApply,
+    cause: &str,
+    now: Timestamp,
+) -> Result<(), Error> {
+    let mut reason = format!(
+        "{cause}, after the database lost the apply of {}: check that the state has the resources that it created, upload \
+         the correct one with signalbox state push, then unlock the workspace",
+        apply.run
+    );
+    if let Some(digest) = apply.state {
+        let file = format!("recovered/{}.tfstate", apply.run);
+        match store.blobs().in_clear(digest, store.data_dir().join(&file)).await {
+            Ok(path) => {
+                let synced = async { tokio::fs::File::open(&path).await?.sync_all().await };
+                synced.await.map_err(|error| Error::file(&path, &error))?;
+                reason = format!("{reason}. The last stored state is in the data directory, as {file}");
+            }
+            Err(error @ (Error::NotFound(_) | Error::BlobDamaged { .. })) => {
+                tracing::warn!(%error, run = %apply.run, "cannot recover the state of a lost apply");
+            }
+            Err(error) => return Err(error),
+        }
+    }
+    match store.lock_out(apply.workspace, Lock { by: Lock::DAEMON.to_owned(), reason, at: now }).await {
+        // `Store::finish_recovery` covers a workspace that the database has lost too.
+        Err(Error::NotFound(_)) => Ok(()),
+        locked => locked,
+    }
 }

@@ -52,14 +52,19 @@ pub(crate) async fn adopt(config: &Path, output: Output) -> Result<Exit, Failure
     let Some(config) = loaded(config, output) else { return Ok(Exit::Usage) };
     let storage = storage_settings::of(&config.server);
     let (store, adoption) = Store::adopt(&storage).await.map_err(failed)?;
-    let ended = match engine::end_what_was_under_way(&store, Recovery::Adoption, Timestamp::now()).await {
-        Ok(ended) => adoption.finish().await.map(|()| ended),
-        Err(error) => Err(error),
+    let recovered = async {
+        let lost = store.lost_applies().await?;
+        let ended = engine::end_what_was_under_way(&store, Recovery::Adoption, Timestamp::now()).await?;
+        adoption.finish().await.map(|()| (ended, lost))
     };
+    let recovered = recovered.await;
     store.close().await;
-    let ended: Vec<String> = ended.map_err(failed)?.iter().map(ToString::to_string).collect();
+    let (ended, lost) = recovered.map_err(failed)?;
+    let ended: Vec<String> = ended.iter().map(ToString::to_string).collect();
+    let lost: Vec<String> = lost.iter().map(|apply| apply.run.to_string()).collect();
     if output.json {
-        output.document(&json!({ "data_dir": storage.data_dir, "ended_runs": ended }), false)?;
+        let document = json!({ "data_dir": storage.data_dir, "ended_runs": ended, "lost_applies": lost });
+        output.document(&document, false)?;
         return Ok(Exit::Success);
     }
     output.print(&format!("The database now belongs to {}.\n", storage.data_dir.display()))?;
@@ -67,6 +72,14 @@ pub(crate) async fn adopt(config: &Path, output: Output) -> Result<Exit, Failure
         output.note(&format!(
             "canceled unfinished runs, and locked the workspaces that were applying: {}",
             ended.join(", ")
+        ));
+    }
+    if !lost.is_empty() {
+        output.note(&format!(
+            "the database has lost these applies: {}. Their workspaces are locked, and any states that the bucket has are in {} \
+             (docs/operations/postgresql-and-s3.md, \"Recover from a database rollback\")",
+            lost.join(", "),
+            storage.data_dir.join("recovered").display()
         ));
     }
     output.note("the next plan of each workspace needs confirmation, even with auto-apply");

@@ -19,6 +19,10 @@ use crate::data_dir::{BLOBS, private_dir};
 use crate::{Digest, Error};
 
 impl Blobs {
+    pub(crate) const fn bucket(&self) -> Option<&Bucket> {
+        self.bucket.as_ref()
+    }
+
     /// The name of a cached file in the bucket.
     pub(super) fn object_name(&self, path: &Path) -> PathBuf {
         Path::new(BLOBS).join(path.strip_prefix(&self.dir).unwrap_or(path))

@@ -1,4 +1,4 @@
-//! An installation's directory in an S3-compatible bucket. It has the layout of the data directory: `keys` and `blobs/`.
+//! An installation's directory in an S3-compatible bucket. It has the data directory's `keys` and `blobs/`, and `applies/`.
 //!
 //! Every call blocks, and must be made on a thread that may.
 
@@ -70,7 +70,12 @@ impl Bucket {
 
     /// All blobs.
     pub(crate) fn list(&self) -> Result<HashMap<PathBuf, Object>, Error> {
-        self.0.list(Path::new(BLOBS))
+        self.list_in(Path::new(BLOBS))
+    }
+
+    /// All objects below a directory.
+    pub(crate) fn list_in(&self, directory: &Path) -> Result<HashMap<PathBuf, Object>, Error> {
+        self.0.list(directory)
     }
 
     pub(crate) fn delete(&self, name: &Path) -> Result<(), Error> {

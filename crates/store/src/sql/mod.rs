@@ -19,6 +19,7 @@ pub(crate) mod objects;
 mod pattern;
 pub(crate) mod plaintext;
 mod read;
+pub(crate) mod recovery;
 pub(crate) mod references;
 pub(crate) mod retention;
 pub(crate) mod run_files;

@@ -3,11 +3,13 @@
 use std::path::PathBuf;
 
 use super::Storage;
+use super::apply_markers::Markers;
 use super::binding::{Binding, Local};
 use super::election::LeaseRow;
 use super::open::Server;
 use crate::bucket::Bucket;
-use crate::db::{Db, migrations};
+use crate::data_dir::DATABASE;
+use crate::db::{Db, migrations, sqlite};
 use crate::{Error, Resealed};
 
 /// The places outside the data directory that hold data already.
@@ -59,20 +61,34 @@ impl Storage {
     pub async fn check(&self) -> Result<(), Error> {
         let binding = Binding::read(&self.data_dir)?;
         binding.check(self, Local::of(&self.data_dir)?)?;
+        let (mut directory, mut readers) = (binding.bucket.clone(), None);
         if let Some(url) = &self.database_url {
             let server = Server::connect(url).await?;
             let may_join = binding.database.is_none()
                 && LeaseRow::find(&mut server.readers.reader().await?).await?.is_some();
-            if !may_join {
+            if may_join {
+                directory = server.stored.and_then(|stored| stored.bucket);
+            } else {
                 super::ownership::check(&binding, server.stored.as_ref()).map_err(Error::NotOwner)?;
             }
+            readers = Some(server.readers);
         }
-        let bucket = Bucket::of(self.bucket.as_ref(), Some(binding.bucket.as_deref().unwrap_or("unused")))?;
+        let bucket = Bucket::of(self.bucket.as_ref(), Some(directory.as_deref().unwrap_or("unused")))?;
         let Some(bucket) = bucket else { return Ok(()) };
-        crate::blocking(move || {
-            if binding.bucket.is_some() { bucket.keys().map(drop) } else { bucket.list().map(drop) }
-        })
-        .await
+        if directory.is_some() {
+            let bucket = bucket.clone();
+            crate::blocking(move || bucket.keys()).await?;
+        }
+        let markers = Markers::list(Some(&bucket)).await?;
+        match readers {
+            _ if markers.is_empty() => Ok(()),
+            Some(readers) => markers.verify(&mut readers.reader().await?).await,
+            None => {
+                let mut db = Db::Sqlite(sqlite::to_copy(&self.data_dir.join(DATABASE)).await?);
+                let verified = markers.verify(&mut db).await;
+                verified.and(db.close().await)
+            }
+        }
     }
 }
 

@@ -1,5 +1,6 @@
 //! Where an installation stores its records and blobs, and the checks that tie a data directory to those places.
 
+pub(crate) mod apply_markers;
 mod binding;
 mod election;
 mod inspect;
@@ -14,6 +15,7 @@ use std::path::PathBuf;
 
 use seal::Keyring;
 
+pub use apply_markers::LostApply;
 pub use election::ConfigStamp;
 pub(crate) use inspect::Inspected;
 pub use inspect::reseal;

@@ -190,9 +190,15 @@ pub struct Adoption {
 impl Adoption {
     pub(crate) async fn begin(storage: &Storage) -> Result<(Self, Opened), Error> {
         let refused = |reason: &str| Error::Refused(reason.to_owned());
-        let url = storage.database_url.as_ref();
-        let url = url
-            .ok_or_else(|| refused("there is no database to adopt: set database_url in the server block"))?;
+        let Some(url) = &storage.database_url else {
+            if Binding::read(&storage.data_dir)?.bucket.is_none() {
+                return Err(refused("there is no database to adopt: set database_url in the server block"));
+            }
+            // SQLite has no other owner, but it can be older than its bucket.
+            let opened = Box::pin(open(storage)).await?;
+            let data_dir = opened.data_dir.path().to_owned();
+            return Ok((Self { primary: Arc::clone(&opened.primary), data_dir }, opened));
+        };
         let (data_dir, binding, local) = claim(storage).await?;
         if local.records && binding.database.is_none() {
             return Err(refused("the data directory has records of its own: use an empty one"));
@@ -235,9 +241,8 @@ impl Adoption {
     /// # Errors
     /// [`Error::DataDir`]. The adoption can be repeated.
     pub async fn finish(self) -> Result<(), Error> {
-        if let Primary::Postgres(ownership) = &*self.primary {
-            ownership.binding().save(&self.data_dir).await?;
-        }
+        let Primary::Postgres(ownership) = &*self.primary else { return Ok(()) };
+        ownership.binding().save(&self.data_dir).await?;
         retire_sqlite(&self.data_dir)
     }
 }

@@ -9,6 +9,7 @@ mod follow_up;
 mod gate;
 mod objects;
 mod plaintext;
+mod recovery;
 mod retention;
 mod run_files;
 mod runs;
@@ -112,10 +113,10 @@ impl Store {
     /// The same, with the database and the bucket that the settings name.
     ///
     /// # Errors
-    /// [`Error::Refused`], [`Error::NotOwner`] or [`Error::Bucket`] when they cannot be used, or the data is elsewhere; and
-    /// as [`open_with`](Self::open_with).
+    /// [`Error::Refused`], [`Error::NotOwner`] or [`Error::Bucket`] when they cannot be used, or the data is elsewhere;
+    /// [`Error::LostApply`]; and as [`open_with`](Self::open_with).
     pub async fn open_storage(storage: &Storage) -> Result<Self, Error> {
-        Box::pin(storage::open(storage)).await.map(Self::new)
+        Self::new(Box::pin(storage::open(storage)).await?).unless_rolled_back().await
     }
 
     /// Opens the storage of a cluster. The previous leader can no longer write.
@@ -123,10 +124,10 @@ impl Store {
     /// # Errors
     /// As [`open_storage`](Self::open_storage).
     pub async fn open_as_leader(candidate: Candidate) -> Result<Self, Error> {
-        Box::pin(storage::open_as_leader(candidate)).await.map(Self::new)
+        Self::new(Box::pin(storage::open_as_leader(candidate)).await?).unless_rolled_back().await
     }
 
-    /// Opens a PostgreSQL database that belongs to another data directory, or that has lost changes. Its previous daemon can
+    /// Opens a database that belongs to another data directory, or that has lost changes. Its previous daemon can
     /// no longer write.
     ///
     /// # Errors
