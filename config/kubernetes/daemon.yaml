@@ -53,7 +53,8 @@ spec:
           ports:
             - { name: http, containerPort: 8080 }
           readinessProbe:
-            httpGet: { path: /healthz, port: http }
+            # Not /healthz: the only daemon must stay reachable when its disk is full.
+            httpGet: { path: /api/v2/ping, port: http }
           resources:
             requests: { cpu: 250m, memory: 256Mi }
           securityContext:

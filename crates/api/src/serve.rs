@@ -77,7 +77,11 @@ pub async fn serve(listener: TcpListener, tls: Option<Tls>, state: ApiState, rou
 
 /// A leader that was replaced would answer from outdated tokens and permissions.
 async fn require_lease(State(lease): State<Lease>, request: Request, next: Next) -> Response {
-    if lease.becomes_valid().await { next.run(request).await } else { ApiError::not_leader().into_response() }
+    if lease.becomes_valid().await {
+        next.run(request).await
+    } else {
+        ApiError::not_leader(lease.outage()).into_response()
+    }
 }
 
 /// How many connections there may be.

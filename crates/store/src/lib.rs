@@ -42,10 +42,12 @@ mod change;
 mod data_dir;
 mod db;
 mod digest;
+mod disk_probe;
 #[cfg(doctest)]
 mod does_not_compile;
 mod error;
 mod examine;
+mod outage;
 mod record;
 mod restore;
 mod revision;
@@ -66,11 +68,13 @@ pub use blobs::{Blob, BlobSink, BlobStore, Blobs, PutBlob, Resealed, Scratch, Sw
 pub use bucket::BucketSettings;
 pub use change::Change;
 pub use digest::{Digest, InvalidDigest};
+pub use disk_probe::DiskProbe;
 pub use error::{
     AddStateError, BackingError, Conflict, DatabaseFailure, Error, LockError, NotOwner, PushStateError,
     RecordError, StateConflict, SyncError,
 };
 pub use examine::{Examined, Problem, examine, held_or_orphaned, stalled_runs};
+pub use outage::Outage;
 pub use record::{
     Access, Actor, Agent, AgentDescription, AgentPool, AppliedSet, AskedStage, BackendLocation, Cancel,
     Cause, ChosenPool, Comment, Commit, ConfigurationPurpose, ConfigurationResult, ConfigurationStatus,

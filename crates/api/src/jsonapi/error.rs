@@ -6,6 +6,7 @@ use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use engine::Refusal;
 use hyper::ext::ReasonPhrase;
+use store::Outage;
 use wire::{ErrorEntry, ErrorSource, Errors, Misfit};
 
 use super::MEDIA_TYPE;
@@ -154,10 +155,11 @@ impl ApiError {
     }
 
     /// 503: another daemon may have become the leader.
-    pub(crate) fn not_leader() -> Self {
+    pub(crate) fn not_leader(cause: Option<Outage>) -> Self {
+        let advice = cause.map_or_else(|| "try again".to_owned(), |cause| cause.to_string());
         Self::new(
             StatusCode::SERVICE_UNAVAILABLE,
-            "the daemon cannot confirm that it is the leader; try again",
+            format!("the daemon cannot confirm that it is the leader; {advice}"),
         )
     }
 
@@ -187,12 +189,10 @@ impl ApiError {
         Self::new(StatusCode::UNPROCESSABLE_ENTITY, what)
     }
 
-    /// 503: whoever asked can't know it, and somebody has to be told.
-    fn no_space(error: &impl std::fmt::Display) -> Self {
-        tracing::error!(%error, "the data directory has no space left");
-        let detail =
-            "the daemon's data directory has no space left: nothing was changed; free some space there";
-        Self::new(StatusCode::SERVICE_UNAVAILABLE, detail)
+    /// 503 with the cause if it is an outage of the storage, and otherwise 500. Only the daemon's log gets `error`.
+    pub(crate) fn failure(outage: Option<Outage>, error: &dyn std::fmt::Display) -> Self {
+        tracing::error!(%error, "the storage failed");
+        outage.map_or_else(Self::internal, Self::from)
     }
 
     /// 500, for what is in the daemon's own log alone.
@@ -222,24 +222,8 @@ impl From<Misfit> for ApiError {
 
 impl From<store::Error> for ApiError {
     fn from(error: store::Error) -> Self {
-        use store::DatabaseFailure::{Busy, Full, Unavailable};
         match error {
             store::Error::NotFound(what) => Self::not_found(what),
-            store::Error::Database { kind: Full, .. } => Self::no_space(&error),
-            store::Error::Database { kind: Busy, .. } => {
-                tracing::error!(%error, "the database is busy");
-                let detail = "another process holds the daemon's database, a backup for instance: try again";
-                Self::new(StatusCode::SERVICE_UNAVAILABLE, detail)
-            }
-            store::Error::Database { kind: Unavailable, .. }
-            | store::Error::Bucket(_)
-            | store::Error::NotOwner(_) => {
-                tracing::error!(%error, "the storage is unavailable");
-                Self::new(
-                    StatusCode::SERVICE_UNAVAILABLE,
-                    "the daemon cannot reach its database or bucket; try again later",
-                )
-            }
             store::Error::Damaged { ref id, .. } => {
                 tracing::error!(%error, "a record can't be read");
                 let detail = format!(
@@ -248,10 +232,7 @@ impl From<store::Error> for ApiError {
                 );
                 Self::new(StatusCode::INTERNAL_SERVER_ERROR, detail)
             }
-            error => {
-                tracing::error!(%error, "the store failed");
-                Self::internal()
-            }
+            error => Self::failure(Outage::of(&error), &error),
         }
     }
 }
@@ -291,11 +272,13 @@ impl From<Refusal> for ApiError {
 
 impl From<std::io::Error> for ApiError {
     fn from(error: std::io::Error) -> Self {
-        if matches!(error.kind(), std::io::ErrorKind::StorageFull | std::io::ErrorKind::QuotaExceeded) {
-            return Self::no_space(&error);
-        }
-        tracing::error!(%error, "a file could not be read");
-        Self::internal()
+        Self::failure(Outage::of_file(&error), &error)
+    }
+}
+
+impl From<Outage> for ApiError {
+    fn from(outage: Outage) -> Self {
+        Self::new(StatusCode::SERVICE_UNAVAILABLE, outage.to_string())
     }
 }
 

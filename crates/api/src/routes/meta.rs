@@ -26,7 +26,9 @@ pub(super) fn operations() -> Vec<Operation> {
         get("/.well-known/jwks", Public)
             .says("Lists the public keys for workload identity tokens.")
             .to(identity_keys),
-        get("/healthz", Public).says("Checks that the daemon responds.").to(health),
+        get("/healthz", Public)
+            .says("Checks that the daemon responds, and can write to its data directory.")
+            .to(health),
         get("/api/v2/ping", Public).says("Checks that the API is available.").to(ping),
         get("/api/v2/openapi.json", Public).says("Describes all operations.").to(description),
         get("/api/v2/account/details", Token)
@@ -60,7 +62,10 @@ async fn identity_keys(on: Anybody, _: Ask) -> Result<Plain<Value>> {
     Ok(Plain(on.api.engine().identity_keys().await?))
 }
 
-async fn health(_: Anybody, _: Ask) -> Result<Raw<PlainText>> {
+async fn health(on: Anybody, _: Ask) -> Result<Raw<PlainText>> {
+    if let Some(outage) = on.api.store().disk().outage().await {
+        return Err(outage.into());
+    }
     Ok(Raw::with(Content::from("ok"), []))
 }
 

@@ -12,7 +12,7 @@ use tokio::task::block_in_place;
 
 use super::config_files::ConfigFiles;
 use super::forward::Forwarder;
-use super::{Role, StartError, notify_systemd, reload};
+use super::{Role, StartError, notify_systemd, reload, step_down};
 
 const POLL_EVERY: Duration = Duration::from_millis(250);
 
@@ -80,13 +80,13 @@ impl Watcher {
             if self.files.are_touched() {
                 block_in_place(|| self.reload(file));
             }
-            match self.member.poll(self.stamp).await {
+            match self.member.poll(self.stamp, step_down::is_low_on_space(&self.config)).await {
                 Ok(Leadership { won: Some(lease), .. }) => return Ok(lease),
                 Ok(Leadership { leader, obstacle, won: None }) => {
                     if let (true, Some(leader)) = (forwarder.set_leader(leader.as_deref()), leader) {
                         tracing::info!(leader, "forwarding to the leader");
                     }
-                    if let Some(obstacle) = obstacle.filter(|_| obstacle != last_obstacle) {
+                    if let Some(obstacle) = obstacle.as_ref().filter(|_| obstacle != last_obstacle) {
                         tracing::warn!("this daemon cannot take over: {obstacle}");
                     }
                     metrics::gauge!("signalbox_cluster_can_lead").set(u8::from(obstacle.is_none()));

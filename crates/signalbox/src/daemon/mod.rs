@@ -11,6 +11,7 @@ mod metrics;
 mod notify_systemd;
 mod reload;
 pub(crate) mod serve;
+mod step_down;
 #[cfg(feature = "otlp")]
 mod traces;
 
@@ -196,6 +197,7 @@ impl Daemon {
         tokio::select! {
             _ = &mut self.actors => engine::Ended.to_string(),
             error = self.engine.lost_database() => error.to_string(),
+            reason = step_down::required(&self.engine) => format!("giving up the leader's lease: {reason}"),
             served = &mut self.server => match served {
                 Ok(()) => "the HTTP server ended".to_owned(),
                 Err(error) => format!("the HTTP server failed: {error}"),

@@ -12,6 +12,7 @@ use tokio::time::{Instant, sleep_until, timeout};
 use super::election::{LeaseRow, RENEW_EVERY, VALID_FOR};
 use crate::db::postgres::Pool;
 use crate::db::{Db, Statement, query};
+use crate::outage::Outage;
 use crate::{Digest, Error, NotOwner};
 
 /// A lease that renews itself until it is released or lost. Clones share it.
@@ -24,6 +25,7 @@ struct Inner {
     config: watch::Sender<Digest>,
     /// `None` when it is released or lost, which is final.
     valid_until: watch::Sender<Option<Instant>>,
+    outage: watch::Sender<Option<Outage>>,
 }
 
 impl Lease {
@@ -46,23 +48,24 @@ impl Lease {
             holder,
             config: watch::Sender::new(config),
             valid_until: watch::Sender::new(Some(sent + VALID_FOR)),
+            outage: watch::Sender::new(None),
         }));
         tasks::spawn(lease.clone().keep());
         Ok(Some(lease))
     }
 
     async fn keep(self) {
-        let mut was_renewed = true;
         loop {
             let next = Instant::now() + RENEW_EVERY;
-            let is_renewed = match timeout(VALID_FOR, self.renew()).await {
+            let outage = match timeout(VALID_FOR, self.renew()).await {
                 _ if self.0.valid_until.borrow().is_none() => return,
-                answer => matches!(answer, Ok(Ok(()))),
+                Ok(Ok(())) => None,
+                Ok(Err(error)) => Outage::of(&error).or(Some(Outage::DatabaseUnreachable)),
+                Err(_) => Some(Outage::DatabaseUnreachable),
             };
-            if was_renewed && !is_renewed {
-                tracing::warn!("cannot renew the leader's lease; requests wait until the database answers");
+            if let (None, Some(cause)) = (self.0.outage.send_replace(outage), outage) {
+                tracing::warn!(%cause, "cannot renew the leader's lease; requests wait until the database answers");
             }
-            was_renewed = is_renewed;
             sleep_until(next).await;
         }
     }
@@ -93,6 +96,11 @@ impl Lease {
     /// Whether no other daemon can be the leader now.
     pub fn is_valid(&self) -> bool {
         is_valid(*self.0.valid_until.borrow())
+    }
+
+    /// Why the last renewal failed, if it did.
+    pub fn outage(&self) -> Option<Outage> {
+        *self.0.outage.borrow()
     }
 
     /// Waits briefly for a late renewal. Returns whether the lease is valid.

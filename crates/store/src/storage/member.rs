@@ -12,10 +12,14 @@ use super::open::{Candidate, Server, claim};
 use super::ownership::{self, Installation};
 use crate::data_dir::DataDir;
 use crate::db::{Db, migrations};
+use crate::disk_probe::DiskProbe;
 use crate::{DatabaseFailure, Error, NotOwner, blocking, sql};
 
 /// How often the number of commits is saved. It lets this daemon refuse a database that was rolled back.
 const SAVE_EVERY: Duration = Duration::from_secs(2);
+
+/// How long a daemon that is low on space leaves a free lease to the others.
+const LAST_RESORT_DELAY: Duration = Duration::from_secs(5);
 
 /// A follower.
 pub struct Member {
@@ -27,6 +31,9 @@ pub struct Member {
     saved: Option<(Binding, Instant)>,
     server: Server,
     watch: Watch,
+    disk: DiskProbe,
+    /// Since when nobody has taken the free lease.
+    free_since: Option<Instant>,
 }
 
 /// What a follower has seen.
@@ -34,7 +41,7 @@ pub struct Leadership {
     /// The address of the daemon that holds the lease, unless it is this daemon's own.
     pub leader: Option<String>,
     /// Why this daemon will not take over.
-    pub obstacle: Option<&'static str>,
+    pub obstacle: Option<String>,
     /// Set if this daemon has just taken the lease.
     pub won: Option<Lease>,
 }
@@ -60,20 +67,31 @@ impl Member {
             found(&server, &binding, has_files).await?;
         }
         let (storage, address) = (storage.clone(), address.to_owned());
-        let mut member =
-            Self { storage, address, data_dir, binding, saved: None, server, watch: Watch::default() };
+        let disk = DiskProbe::new(data_dir.path());
+        let mut member = Self {
+            storage,
+            address,
+            data_dir,
+            binding,
+            saved: None,
+            server,
+            watch: Watch::default(),
+            disk,
+            free_since: None,
+        };
         member.check_installation(&mut member.server.readers.reader().await?).await?;
+        member.save_binding().await?;
         member.storage.check().await?;
         // Another leader may have rotated the encryption key.
         blocking(move || member.data_dir.empty_cache().map(|()| member)).await
     }
 
-    /// Reads the lease, and takes it if it is free.
+    /// Reads the lease, and takes it if it is free. With `is_low_on_space`, the other daemons go first.
     ///
     /// # Errors
     /// [`Error::NotOwner`] and [`Error::Refused`] are final. Repeat the call after any other.
-    pub async fn poll(&mut self, config: ConfigStamp) -> Result<Leadership, Error> {
-        let polled = tokio::time::timeout(VALID_FOR, Box::pin(self.try_poll(config))).await;
+    pub async fn poll(&mut self, config: ConfigStamp, is_low_on_space: bool) -> Result<Leadership, Error> {
+        let polled = tokio::time::timeout(VALID_FOR, Box::pin(self.try_poll(config, is_low_on_space))).await;
         let reason = "the server does not answer".to_owned();
         let polled = polled.unwrap_or(Err(Error::Database { kind: DatabaseFailure::Unavailable, reason }));
         if polled.is_err() {
@@ -83,9 +101,14 @@ impl Member {
         polled
     }
 
-    async fn try_poll(&mut self, config: ConfigStamp) -> Result<Leadership, Error> {
+    async fn try_poll(&mut self, config: ConfigStamp, is_low_on_space: bool) -> Result<Leadership, Error> {
         let mut db = self.server.readers.reader().await?;
         self.check_installation(&mut db).await?;
+        // A follower with a bad disk must still learn where to forward to.
+        let disk_problem = match self.disk.outage().await {
+            Some(outage) => Some(outage.to_string()),
+            None => self.save_binding().await.err().map(|error| error.to_string()),
+        };
         let row = LeaseRow::read(&mut db).await?.ok_or(Error::NotOwner(NotOwner::Other))?;
         let standing = self.watch.see(&row, Instant::now());
         let is_own = row.address.as_ref() == Some(&self.address);
@@ -102,8 +125,10 @@ impl Member {
                 "its config files differ from the leader's and are older; update them, or `touch` the config file to use them",
             )
         };
-        let won = match (standing, obstacle) {
-            (Standing::Free, None) => {
+        let obstacle = disk_problem.or(obstacle.map(str::to_owned));
+        self.free_since = (standing == Standing::Free).then(|| self.free_since.unwrap_or_else(Instant::now));
+        let won = match (self.free_since, &obstacle) {
+            (Some(since), None) if !is_low_on_space || since.elapsed() >= LAST_RESORT_DELAY => {
                 Lease::take(&row, &self.address, config.digest, self.server.writer.clone()).await?
             }
             _ => None,
@@ -118,15 +143,21 @@ impl Member {
             ownership::check(&self.binding, stored.as_ref()).map_err(Error::NotOwner)?;
         }
         let Some(Installation { owner, commits, bucket, .. }) = stored else { return Ok(()) };
-        let seen = Binding { database: Some(DatabaseBinding { id: owner, commits }), bucket, pending: None };
-        if self.saved.as_ref().is_none_or(|(saved, at)| seen != *saved && at.elapsed() >= SAVE_EVERY) {
-            seen.save(self.data_dir.path()).await?;
+        self.binding =
+            Binding { database: Some(DatabaseBinding { id: owner, commits }), bucket, pending: None };
+        Ok(())
+    }
+
+    async fn save_binding(&mut self) -> Result<(), Error> {
+        let is_outdated =
+            |(saved, at): &(Binding, Instant)| self.binding != *saved && at.elapsed() >= SAVE_EVERY;
+        if self.binding.database.is_some() && self.saved.as_ref().is_none_or(is_outdated) {
+            self.binding.save(self.data_dir.path()).await?;
             if self.saved.is_none() {
                 retire_sqlite(self.data_dir.path())?;
             }
-            self.saved = Some((seen.clone(), Instant::now()));
+            self.saved = Some((self.binding.clone(), Instant::now()));
         }
-        self.binding = seen;
         Ok(())
     }
 

@@ -33,6 +33,7 @@ use crate::audit_scope::Pending;
 use crate::blobs::{BlobStore, Blobs};
 use crate::change::Change;
 use crate::db::{Db, Readers};
+use crate::disk_probe::DiskProbe;
 use crate::revision::{Extent, Revision, Revisions};
 use crate::storage::{self, Adoption, Candidate, Lease, Opened, Primary, Storage};
 use crate::writer::{self, Job, Outcome, Tx, Work, Writer};
@@ -55,6 +56,7 @@ pub struct Records {
     revisions: Revisions,
     blobs: Blobs,
     path: Arc<Path>,
+    disk: DiskProbe,
     claimed_at: SystemTime,
     in_clear: bool,
     lease: Option<Lease>,
@@ -141,13 +143,23 @@ impl Store {
         Opened { data_dir, primary, connection, readers, blobs, has_unencrypted: in_clear, lease }: Opened,
     ) -> Self {
         let (path, claimed_at) = (data_dir.path().into(), data_dir.claimed_at());
+        let disk = DiskProbe::new(data_dir.path());
         let (changes, _) = broadcast::channel(CHANGES_KEPT);
         let revisions = Revisions::default();
         let writer =
             Writer::start(connection, Arc::clone(&primary), changes.clone(), revisions.clone(), data_dir);
         let blobs_reader = blobs.reader().clone();
-        let records =
-            Records { readers, changes, revisions, blobs: blobs_reader, path, claimed_at, in_clear, lease };
+        let records = Records {
+            readers,
+            changes,
+            revisions,
+            blobs: blobs_reader,
+            path,
+            disk,
+            claimed_at,
+            in_clear,
+            lease,
+        };
         Self { records, writer, primary, blobs, blob_refs_repaired: Arc::default() }
     }
 
@@ -219,6 +231,11 @@ impl Records {
     /// Where it keeps its files.
     pub fn data_dir(&self) -> &Path {
         &self.path
+    }
+
+    /// Tests whether the data directory can be written.
+    pub const fn disk(&self) -> &DiskProbe {
+        &self.disk
     }
 
     /// The leader's lease, if the installation is a cluster.
