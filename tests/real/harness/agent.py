@@ -22,6 +22,7 @@ class Machine(Account):
         self.data_dir = directory / "data"
         self.env |= {"SIGNALBOX_ADDRESS": daemon.url, "SIGNALBOX_AGENT_TOKEN": TOKEN}
         self.network_host, self.process = network_host, None
+        self.prefix = [*network_host.prefix]
         digest = hashlib.sha256(TOKEN.encode()).hexdigest()
         pool = f'agent_pool "private" {{ token_sha256 = "{digest}" }}\n'
         if pool not in daemon.extra_config:
@@ -37,9 +38,7 @@ class Machine(Account):
     def start(self, name, *options):
         """Starts an agent on the disk as it is."""
         command = ["signalbox", "agent", "--name", name, "--data-dir", self.data_dir, *options]
-        self.process = subprocess.Popen(
-            [*self.network_host.prefix, *command], env=self.env, stdin=subprocess.DEVNULL
-        )
+        self.process = subprocess.Popen([*self.prefix, *command], env=self.env, stdin=subprocess.DEVNULL)
 
     def close(self):
         if self.process:

@@ -5,6 +5,7 @@ from contextlib import ExitStack, closing
 
 from .agent import Machine
 from .daemon import Daemon
+from .disk import Disk
 from .network import Loopback
 from .proxy import Proxy
 from .util import execute, wait_for
@@ -39,7 +40,7 @@ class Node(Daemon):
     def admin(self, *arguments, **options):
         """Runs a command on the installed config file."""
         command = ["signalbox", *arguments, "--config", self.config]
-        return execute(*self.network_host.prefix, *command, env=self.env, **options)
+        return execute(*self.prefix, *command, env=self.env, **options)
 
     def start(self):
         self.serve()
@@ -91,6 +92,12 @@ class Cluster(Daemon):
         machine.env["SIGNALBOX_ADDRESS"] = f"http://127.0.0.1:{machine.link.port}"
         return machine
 
+    def add_disks(self) -> None:
+        """Gives each daemon and agent a `disk`. The agents can then apply each other's plans."""
+        for owner in self.nodes + self.machines:
+            mount_point = self.directory / "agent-data" if owner in self.machines else None
+            owner.disk = self._stack.enter_context(closing(Disk(owner, mount_point)))
+
     def install(self, *nodes):
         """Writes the config file of these nodes, or of all."""
         self._write_config()
@@ -103,7 +110,7 @@ class Cluster(Daemon):
             node.serve()
         self.leader()
         for machine in self.machines[:agents]:
-            machine.start(machine.data_dir.parent.name)
+            machine.start(machine.home.parent.name)
 
     def sql(self, statement):
         return self.postgres.sql(statement, self.database_url)

@@ -26,6 +26,7 @@ class Daemon(Account):
         self.config = directory / "signalbox.hcl"
         self.log_file = directory / "daemon.log"
         self.network_host = network_host
+        self.prefix = [*network_host.prefix]
         self.endpoint = (network_host.ip, unused_port())
         self.host = "{}:{}".format(*self.endpoint)
         self.url = f"http://{self.host}"
@@ -72,7 +73,7 @@ class Daemon(Account):
     def launch(self, **options):
         """Starts the daemon on the existing config file. `options` go to Popen."""
         with self.log_file.open("a") as log:
-            command = [*self.network_host.prefix, "signalbox", "serve", "--config", self.config]
+            command = [*self.prefix, "signalbox", "serve", "--config", self.config]
             self._process = subprocess.Popen(
                 command, env=self.env, stdin=subprocess.DEVNULL, stdout=log, stderr=log, **options
             )
@@ -164,7 +165,19 @@ class Run:
 
     def status(self):
         """The API's status. This is much cheaper to poll than `show`."""
-        return self.daemon.api(f"runs/{self.id}")["data"]["attributes"]["status"]
+        return self.attributes()["status"]
+
+    def attributes(self) -> dict:
+        return self.daemon.api(f"runs/{self.id}")["data"]["attributes"]
+
+    def finished(self) -> dict:
+        """Waits for the run to end in any state, and returns `show()`."""
+        return wait_for(f"{self.id} to end", lambda: (run := self.settled()) and run["is_final"] and run)
+
+    def expect_held(self) -> "Run":
+        """Checks that the plan waits for confirmation, although the run was queued with auto-apply."""
+        events = f"runs/{self.id}/run-events"
+        return self.wait_until("it was held", lambda: "not auto-applied" in str(self.daemon.api(events)))
 
     def settled(self):
         """Returns `show()` if the run has finished or awaits a user, and None otherwise."""

@@ -37,9 +37,13 @@ class Proxy(socketserver.ThreadingTCPServer):
         """Drops the next of each message in turn, and all that follows on its connection."""
         self.to_swallow = list(messages)
 
+    def refuse(self, message: bytes) -> None:
+        """Closes every connection on which a client sends `message`, without delivering it."""
+        self._refused = message
+
     def disarm(self):
         self.to_swallow = []
-        self._trigger = self._last_message = None
+        self._trigger = self._last_message = self._refused = None
         self._is_down = False
 
     def partition(self):
@@ -85,6 +89,9 @@ class Proxy(socketserver.ThreadingTCPServer):
                 del self.to_swallow[0]
                 while self._receive(client):
                     pass
+                return
+            if self._refused and self._refused in data:
+                self.cuts += 1
                 return
             if self._first_held and self._first_held in data:
                 self.partition()

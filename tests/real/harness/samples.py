@@ -1,6 +1,11 @@
 """Configurations and helpers that the storage and failover tests share."""
 
+from collections.abc import Callable
 from urllib.error import HTTPError
+from urllib.request import urlopen
+
+from .daemon import Daemon
+from .util import TIMEOUT_SECONDS
 
 SIMPLE = {
     "main.tf": """
@@ -27,3 +32,22 @@ def status_of(daemon, *arguments):
     except HTTPError as error:
         return error.code
     return 200
+
+
+def unavailable(request: Callable[..., object], *arguments: object) -> str:
+    """Checks that a request gets status 503, and returns the response."""
+    try:
+        request(*arguments)
+    except HTTPError as error:
+        if error.code != 503:
+            raise
+        return error.read().decode()
+    raise AssertionError("the request succeeded")
+
+
+def health_of(daemon: Daemon) -> tuple[int, str]:
+    try:
+        with urlopen(f"{daemon.url}/healthz", timeout=TIMEOUT_SECONDS) as response:
+            return response.status, response.read().decode()
+    except HTTPError as error:
+        return error.code, error.read().decode()

@@ -85,8 +85,10 @@ class Postgres(Server):
 class Minio(Server):
     """Has the bucket `test`."""
 
-    def __init__(self, directory):
+    def __init__(self, directory, prefix=()):
+        """`prefix` precedes the server's command."""
         super().__init__(directory)
+        self.prefix = prefix
         self.url = f"http://127.0.0.1:{self.port}"
         self._prefixes = (f"prefix/{number}" for number in itertools.count())
         self.start()
@@ -112,7 +114,9 @@ class Minio(Server):
         address = f"127.0.0.1:{self.port}"
         program = TOOLS / "minio-server/bin/minio"
         self._start(
-            [program, "server", "--quiet", "--address", address, self.directory / "data"], is_ready, env=env
+            [*self.prefix, program, "server", "--quiet", "--address", address, self.directory / "data"],
+            is_ready,
+            env=env,
         )
 
     def close(self):
@@ -123,8 +127,8 @@ class Minio(Server):
         url = f"s3://test/{next(self._prefixes)}"
         return {"url": url, "endpoint": self.url, "access_key": "testkey", "secret_key": SECRET_KEY}
 
-    def objects(self, bucket):
-        """The content of its blobs, by key."""
+    def objects(self, bucket, directory="blobs"):
+        """The content of its blobs or apply markers, by key."""
         listed = self.client.list_objects_v2(Bucket="test", Prefix=bucket["url"].split("/", 3)[3] + "/")
-        keys = [item["Key"] for item in listed.get("Contents", []) if "/blobs/" in item["Key"]]
+        keys = [item["Key"] for item in listed.get("Contents", []) if f"/{directory}/" in item["Key"]]
         return {key: self.client.get_object(Bucket="test", Key=key)["Body"].read() for key in keys}
