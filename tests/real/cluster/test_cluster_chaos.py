@@ -1,4 +1,4 @@
-"""Random faults of PostgreSQL, S3, and two daemons and two agents in network namespaces."""
+"""Random faults of PostgreSQL, S3, and two daemons and two agents with their own networks and disks."""
 
 import itertools
 import random
@@ -8,11 +8,14 @@ import threading
 import time
 from collections import Counter
 from contextlib import closing, contextmanager, suppress
+from functools import partial
 from http.client import HTTPException
 
 import pytest
 
+from harness.chain import CHECKPOINT_SECONDS, NAMES, Chain
 from harness.cluster import Cluster
+from harness.disk import DISK_FAULTS
 from harness.ledger import FAULTS, MODULE, SEED, expected_ledger
 from harness.network import Network, owns_network, repeat_in_own_network
 from harness.util import wait_for
@@ -20,6 +23,8 @@ from harness.util import wait_for
 WORKSPACES = ["one", "two", "three"]
 # The share of faults that last longer than the leader's lease.
 LONG = 0.12
+# Each round breaks an agent's disk in every way, and loses an agent.
+AGENT_ROUNDS = 1 + FAULTS // 200
 
 
 def check(cluster, name, ledger, acknowledged):
@@ -80,6 +85,7 @@ def faults_of(cluster, postgres, minio):
             (database.partition, database.heal),
             (lambda database=database: database.partition_at(b"COMMIT"), database.heal),
             (lambda database=database: database.cut_at(b"COMMIT", deliver=True), database.disarm),
+            *((partial(node.disk.inject, fault), node.disk.repair) for fault in DISK_FAULTS),
         ]
     for machine in cluster.machines:
         faults += [
@@ -92,6 +98,38 @@ def faults_of(cluster, postgres, minio):
         ]
     hosts = [one.network_host for one in cluster.nodes + cluster.machines]
     return faults + [(host.partition, host.heal) for host in hosts]
+
+
+def machine_of(cluster, run):
+    return next(one for one in cluster.machines if (one.disk.path / "runs" / run.id / "apply").exists())
+
+
+def break_agents(cluster, chains, choose):
+    """These faults may fail a run, but must not lose or repeat a resource."""
+    doomed, *others = chains
+    lost_run = doomed.apply_three()
+    lost = machine_of(cluster, lost_run)
+    time.sleep(CHECKPOINT_SECONDS)
+    lost.disk.lose_machine()
+    lost.close()
+    lost.start("replacement")
+    # Its lease expires meanwhile.
+    for chain, fault in zip(others, choose.sample(DISK_FAULTS, len(DISK_FAULTS)), strict=True):
+        run = chain.apply_three()
+        machine = machine_of(cluster, run)
+        machine.disk.inject(fault)
+        chain.finish_terraform()
+        time.sleep(choose.uniform(0, 2))
+        is_restarted = choose.random() < 0.5
+        if is_restarted:
+            machine.close()
+        machine.disk.repair()
+        if is_restarted:
+            machine.start("agent")
+        error = run.finished()["error"]
+        assert chain.created() in (NAMES[:4], NAMES), f"an apply was repeated ({fault}): {error}"
+        assert chain.stored() == chain.created(), f"a state was lost ({fault}): {error}"
+    doomed.recover_from_lost_agent(lost_run)
 
 
 def test_random_faults_of_a_cluster_lose_and_repeat_nothing(request, tmp_path, scratch):
@@ -113,6 +151,9 @@ def inject_faults_and_check(cluster, postgres, minio, scratch):
     acknowledged = {name: [] for name in WORKSPACES}
     for name in WORKSPACES:
         cluster.workspace(name, {"main.tf": MODULE}, variables={"ledger": scratch / name})
+    chains = [Chain(cluster, f"chain-{n}", scratch) for n in range(AGENT_ROUNDS * (len(DISK_FAULTS) + 1))]
+    cluster.server["force_cancel_after"] = "1s"
+    cluster.add_disks()
     cluster.start(agents=2)
 
     def queue(name):
@@ -149,8 +190,9 @@ def inject_faults_and_check(cluster, postgres, minio, scratch):
     for name in WORKSPACES:
         queue(name)
     faults = faults_of(cluster, postgres, minio)
+    count = max(FAULTS, len(faults))
     with repeating(keep_busy):
-        for number in range(FAULTS):
+        for number in range(count):
             if number % len(faults) == 0:
                 choose.shuffle(faults)
             begin, end = faults[number % len(faults)]
@@ -166,9 +208,12 @@ def inject_faults_and_check(cluster, postgres, minio, scratch):
         node.kill()
     wait_for("the runs to finish", is_idle)
     applies = sum(check(cluster, name, scratch / name, acknowledged[name]) for name in WORKSPACES)
+    for batch in itertools.batched(chains, len(DISK_FAULTS) + 1):
+        break_agents(cluster, batch, choose)
     assert "panicked" not in cluster.log()
     assert "all intact" in cluster.leader().admin("doctor", "--deep").stdout
-    print(f"{FAULTS} faults, {applies} applies, {cluster.sql('SELECT epoch FROM installation')} leaders")
+    leaders = cluster.sql("SELECT epoch FROM installation")
+    print(f"{count + len(chains)} faults, {applies} applies, {leaders} leaders")
 
 
 def test_the_checker_fails_if_a_started_apply_is_offered_again(cluster, scratch):
