@@ -1,7 +1,8 @@
-"""Compares a run on an agent with a local one, and measures the memory of idle agents."""
+"""Compares runs on an agent with local ones, and measures the memory of idle agents."""
 
 import argparse
 import json
+import os
 import resource
 import socket
 import time
@@ -15,6 +16,25 @@ from harness.util import wait_for
 
 RESOURCES = 'variable "round" {}\nresource "terraform_data" "this" {\ncount = 300\ninput = var.round\n}\n'
 SIMULATED = 1000
+STATE_MEGABYTES = {"checkpoints": 1, "large-state": 50}
+
+# A chain of steps changes the state throughout the apply, so that each checkpoint has new content.
+STEPS, STEP_SECONDS = 5, 4
+STEP = """
+resource "terraform_data" "step_%d" {
+  triggers_replace = var.round
+  depends_on       = [%s]
+  provisioner "local-exec" { command = "sleep %d" }
+}
+"""
+# Data that changes with each round would measure the rendering of plans instead.
+BALLAST = """
+variable "round" {}
+resource "terraform_data" "ballast" {
+  count = %d
+  lifecycle { ignore_changes = all }
+}
+"""
 
 
 def megabytes(pid):
@@ -49,25 +69,65 @@ def time_run(daemon, workspace, number):
     return time.monotonic() - began
 
 
-def measure(daemon, machine, rounds):
-    daemon.server["max_connections_per_address"] = 2 * SIMULATED
-    daemon.workspace("local", {"main.tf": RESOURCES})
-    daemon.workspace("remote", {"main.tf": RESOURCES}, agent_pool="private")
-    daemon.start()
-    machine.replace("real")
-    wait_for("the agent", lambda: agents(daemon))
-    times = {"local": [], "remote": []}
+def compare(daemon: Daemon, name: str, rounds: int) -> tuple[float, float]:
+    """The median time of a local run, and the median ratio of a run on the agent to it."""
+    times = {f"{name}-local": [], f"{name}-remote": []}
     for number in range(rounds):
         for workspace in sorted(times, reverse=number % 2 == 1):
             times[workspace].append(time_run(daemon, workspace, number))
     ratio = median(remote / local for local, remote in zip(*times.values(), strict=True))
+    return median(times[f"{name}-local"]), ratio
+
+
+def stepped(state_megabytes: int) -> str:
+    steps = (STEP % (n, f"terraform_data.step_{n - 1}" if n else "", STEP_SECONDS) for n in range(STEPS))
+    return BALLAST % state_megabytes + "".join(steps)
+
+
+def push_ballast(daemon: Daemon, name: str, state_megabytes: int) -> None:
+    """Stores a state with one resource per megabyte. Its random digits compress only by half."""
+    values = ({"value": os.urandom(500_000).hex(), "type": "string"} for _ in range(state_megabytes))
+    instances = [
+        {"index_key": n, "schema_version": 0, "attributes": {"id": str(n), "triggers_replace": value}}
+        for n, value in enumerate(values)
+    ]
+    provider = 'provider["terraform.io/builtin/terraform"]'
+    ballast = {"mode": "managed", "type": "terraform_data", "name": "ballast", "provider": provider}
+    state = {"version": 4, "terraform_version": "1.11.0", "serial": 1, "lineage": name, "outputs": {}}
+    file = daemon.directory / "ballast.tfstate"
+    file.write_text(json.dumps(state | {"resources": [ballast | {"instances": instances}]}))
+    for place in ("local", "remote"):
+        daemon.cli("state", "push", f"{name}-{place}", file)
+
+
+def measure_checkpoints(daemon: Daemon, name: str, rounds: int) -> bool:
+    push_ballast(daemon, name, STATE_MEGABYTES[name])
+    local, ratio = compare(daemon, name, rounds)
+    print(f"{f'{STATE_MEGABYTES[name]} MB state, local (median)':34}{local:.2f} s")
+    print(f"on an agent, with checkpoints     {ratio:.2f} (target: at most 1.10)")
+    return ratio <= 1.10
+
+
+def start(daemon: Daemon, machine: Machine) -> None:
+    daemon.server["max_connections_per_address"] = 2 * SIMULATED
+    modules = {"overhead": RESOURCES} | {name: stepped(size) for name, size in STATE_MEGABYTES.items()}
+    for name, module in modules.items():
+        daemon.workspace(f"{name}-local", {"main.tf": module})
+        daemon.workspace(f"{name}-remote", {"main.tf": module}, agent_pool="private")
+    daemon.start()
+    machine.replace("real")
+    wait_for("the agent", lambda: agents(daemon))
+
+
+def measure_overhead(daemon: Daemon, machine: Machine, rounds: int) -> bool:
+    local, ratio = compare(daemon, "overhead", rounds)
     idle, before = megabytes(machine.process.pid), megabytes(daemon.pid)
     with ExitStack() as connections:
         for number in range(SIMULATED):
             connections.enter_context(start_poll(daemon, number))
         wait_for("the simulated agents", lambda: len(agents(daemon)) > SIMULATED)
         extra = megabytes(daemon.pid) - before
-    print(f"300 resources, local (median)     {median(times['local']):.2f} s")
+    print(f"300 resources, local (median)     {local:.2f} s")
     print(f"on an agent, relative to local    {ratio:.2f} (target: at most 1.10)")
     print(f"an idle agent, after its runs     {idle:.0f} MB (target: under 30 MB)")
     print(f"{SIMULATED} idle agents, in the daemon   {extra:.0f} MB (target: under 100 MB)")
@@ -77,11 +137,21 @@ def measure(daemon, machine, rounds):
 if __name__ == "__main__":
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--rounds", type=int, default=30)
-    rounds = parser.parse_args().rounds
+    parser.add_argument("--checkpoint-rounds", type=int, default=2)
+    parts = ["overhead", *STATE_MEGABYTES]
+    parser.add_argument("--only", nargs="+", choices=parts, default=parts)
+    options = parser.parse_args()
     _, most_files = resource.getrlimit(resource.RLIMIT_NOFILE)
     resource.setrlimit(resource.RLIMIT_NOFILE, (most_files, most_files))
-    daemon = Daemon(Path.home() / "daemon")
-    with closing(Machine(Path.home() / "machine", daemon)) as machine:
-        met = measure(daemon, machine, rounds)
-    daemon.stop()
+    met = True
+    for part in options.only:
+        # Each part has its own daemon, because the simulated agents would claim jobs.
+        daemon = Daemon(Path.home() / part / "daemon")
+        with closing(Machine(Path.home() / part / "machine", daemon)) as machine:
+            start(daemon, machine)
+            if part == "overhead":
+                met &= measure_overhead(daemon, machine, options.rounds)
+            else:
+                met &= measure_checkpoints(daemon, part, options.checkpoint_rounds)
+        daemon.stop()
     raise SystemExit(0 if met else 1)
