@@ -10,6 +10,7 @@ pub async fn waits_for_review(world: &World, run: NewRun, reason: &str) -> Run {
     let run = world.queue_as("operator", "net", run).await;
     let run = world.reaches(&run, "Needs Confirmation").await;
     assert!(run.waits_for().is_some_and(|found| found.contains(reason)), "{:?}", run.waits_for());
+    assert!(world.log(&run, client::Stage::Plan).await.lines().last().unwrap().contains(reason));
     run
 }
 

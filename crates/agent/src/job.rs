@@ -43,7 +43,8 @@ pub(crate) async fn run(
     // Until this succeeds, the job occupies its workspace's working directory.
     for failures in 0_u32.. {
         let Err(error) = clean_up(shared.clone(), ticket, cleanup).await else { break };
-        if !files::can_pass(&error) || *shared.stopping.borrow() {
+        let is_transient = files::can_pass(&error) || shared.data_dir.problem().is_some();
+        if !is_transient || *shared.stopping.borrow() {
             tracing::warn!(%error, "cannot delete the job's files; the next start tries again");
             break;
         }

@@ -229,7 +229,7 @@ impl Driver {
     async fn refuse(&self, run: &Run, why: String) -> Result<Next, DriverError> {
         let stage = run.state.stage();
         let so_far = log::keep(&self.context, run, stage).await.unwrap_or_default();
-        let log = log::with_error(&self.context, stage, so_far, &why).await;
+        let log = log::with_message(&self.context, stage, so_far, &format!("Error: {why}")).await;
         let Conclusion { event, why, update } = stage::failed(stage, why);
         self.record(run, event, why, RunUpdate { log, ..update }).await
     }
@@ -313,12 +313,9 @@ impl Driver {
             }
             Ok(log) => log,
         };
-        let log = match &update.error {
-            // every step succeeded, so the log does not explain the error
-            Some(why) if ended.failure().is_none() && log.is_some() => {
-                log::with_error(context, stage, log, why).await
-            }
-            _ => log,
+        let log = match stage::closing_message(&update, ended).filter(|_| log.is_some()) {
+            Some(message) => log::with_message(context, stage, log, &message).await,
+            None => log,
         };
         let took = context.now().duration_since(run.state_changed_at);
         crate::measure::stage(job.name(), Duration::try_from(took).unwrap_or_default());

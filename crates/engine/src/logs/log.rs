@@ -92,13 +92,13 @@ pub(crate) async fn keep(
 /// The log of a stage that never started. Terraform drops the first three lines of an apply log.
 pub(crate) const NOT_STARTED: &str = "Terraform was not started.\n\n";
 
-/// Appends an error to the log of a plan or an apply: a terraform client shows only the log. The run's record has the error
+/// Appends an error or a warning to the log of a plan or an apply: a terraform client shows only the log. The run's record has it
 /// too, so a log that cannot be extended is returned unchanged.
-pub(crate) async fn with_error(
+pub(crate) async fn with_message(
     context: &Context,
     stage: Stage,
     log: Option<(Stage, Digest)>,
-    error: &str,
+    message: &str,
 ) -> Option<(Stage, Digest)> {
     const MAX_COPIED: u64 = 32 << 20;
     let blobs = context.store.blobs();
@@ -109,7 +109,7 @@ pub(crate) async fn with_error(
             Some((_, digest)) => blobs.read(digest).await.ok()?,
             None => NOT_STARTED.into(),
         };
-        bytes.extend(format!("\nError: {}\n", text::escaped(error)).bytes());
+        bytes.extend(format!("\n{}\n", text::escaped(message)).bytes());
         Some((stage, blobs.put_bytes(bytes).await.ok()?.digest))
     };
     extended.await.or(log)

@@ -29,6 +29,15 @@ pub(crate) fn failed(stage: Stage, why: String) -> Conclusion {
     Conclusion { event, why: Some(why), update }
 }
 
+/// What the log of a stage whose steps all succeeded does not explain.
+pub(crate) fn closing_message(update: &RunUpdate, ended: &Ended) -> Option<String> {
+    let error = update.error.as_ref().map(|why| format!("Error: {why}"));
+    let hazard =
+        update.plan.as_ref().filter(|plan| plan.has_changes).and_then(|plan| plan.basis.as_ref()?.hazard);
+    let warning = hazard.map(|hazard| format!("Warning: this plan needs confirmation, because {hazard}."));
+    error.or(warning).filter(|_| ended.failure().is_none())
+}
+
 /// What a person has to know about its end: why it failed, unless they wanted that.
 pub(super) fn reason(ended: &Ended, run: &Run) -> Option<String> {
     match ended {

@@ -18,7 +18,7 @@ mod recover;
 mod verify;
 
 pub(crate) use apply::conclude_late;
-pub(crate) use conclusion::{Conclusion, failed};
+pub(crate) use conclusion::{Conclusion, closing_message, failed};
 pub(crate) use policy_check::run_document;
 pub use policy_check::set_settings;
 pub(crate) use recover::recover_tokens;
