@@ -3,7 +3,7 @@
 use std::fs::{self, File};
 use std::time::Duration;
 
-use engine::{Recovery, RunAction, RunRequest};
+use engine::{Recovery, RunAction, RunRequest, StatePush};
 use lifecycle::{State, Work};
 use store::{Run, Storage, Store};
 
@@ -52,6 +52,8 @@ pub enum Action {
     ForceCancel,
     ForceExecute,
     Unlock,
+    /// Locks the workspace, pushes the current state with a higher serial, and unlocks it.
+    PushState,
     Ticks(u32),
     /// More time than any timeout, in which applies work on one slow resource.
     Hours,
@@ -68,6 +70,9 @@ pub enum Action {
     LoseAgent,
     /// Starts another agent with a copy of one's key and claims.
     CopyAgent,
+
+    /// The backend's state is replaced by the oldest one that an apply wrote.
+    RewindBackend,
     Backup,
     /// Replaces the daemon's machine, and restores the last backup.
     Restore,
@@ -136,6 +141,8 @@ impl World {
             Action::CrashAfter(target, wakes) => self.crash_after = Some((self.host(target), wakes)),
             Action::LoseAgent => self.lose_agent(),
             Action::CopyAgent => self.copy_agent(),
+            Action::RewindBackend => self.rewind_backend(),
+            Action::PushState => self.push_state(),
             Action::Backup => self.back_up(),
             Action::Restore => self.restore(),
         }
@@ -202,6 +209,21 @@ impl World {
         }
     }
 
+    fn push_state(&mut self) {
+        let workspace = self.workspace;
+        let pushed = self.ask(async |engine| {
+            let current = engine.store().current_state(workspace).await.unwrap()?;
+            engine.lock_workspace("owner", workspace, String::new()).await.ok()?;
+            let state = engine.store().blobs().open(current.digest).await.unwrap();
+            let push =
+                StatePush { state, serial: Some(current.meta.serial + 1), lineage: None, force: false };
+            engine.push_state("owner", workspace, push).await.unwrap();
+            engine.unlock_workspace("owner", workspace).await.ok()
+        });
+        let ledger = &mut *self.ledger();
+        ledger.pushed_at.extend(pushed.map(|_| ledger.moment));
+    }
+
     pub fn force_cancel(&mut self, matches: fn(&Run) -> bool) {
         self.act(RunAction::Cancel, matches);
         let Some(run) = self.act(RunAction::ForceCancel, matches) else { return };
@@ -244,6 +266,23 @@ impl World {
         }
         self.hosts.push(crate::world::Host { machine, process: None });
         self.start(self.hosts.len() - 1);
+    }
+
+    fn rewind_backend(&mut self) {
+        let machine = self.hosts[self.host(Target::Worker)].machine.clone();
+        let state = machine.directory.join("backend.tfstate");
+        // Signalbox knows a backend's serial only after a successful apply.
+        let newest = self.ask(async |engine| {
+            engine.store().newest_runs(&Default::default(), store::PageRequest::first(1)).await.unwrap().items
+        });
+        let is_settled = newest.first().is_some_and(|run| run.state == State::Applied)
+            && self.unfinished_runs().is_empty();
+        if is_settled
+            && machine.applying().is_empty()
+            && fs::copy(state.with_extension("first"), state).is_ok()
+        {
+            self.ledger().objects.values_mut().for_each(|object| object.must_be_recoverable = false);
+        }
     }
 
     fn back_up(&self) {

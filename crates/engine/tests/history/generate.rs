@@ -18,12 +18,15 @@ fn queue() -> impl Strategy<Value = Action> {
 }
 
 fn fault() -> impl Strategy<Value = Action> {
-    use Fault::{BodyLimit, DiskFull, DuplicatedRequests, IoErrors, LostReplies, Partition, Suspended};
+    use Fault::{
+        BodyLimit, BrokenDisk, DiskFull, DuplicatedRequests, IoErrors, LostReplies, Partition, Suspended,
+    };
     let target = || select(&[Target::Worker, Target::Worker, Target::Daemon, Target::FirstAgent]);
     let lasting = select(&[
         Partition,
         Partition,
         BodyLimit,
+        BrokenDisk,
         DiskFull,
         IoErrors,
         Suspended,
@@ -41,12 +44,25 @@ fn fault() -> impl Strategy<Value = Action> {
 }
 
 fn anything() -> impl Strategy<Value = Action> {
-    use Action::{Backup, Cancel, Confirm, Discard, ForceCancel, ForceExecute, Heal, Restore, Unlock};
+    use Action::{
+        Backup, Cancel, Confirm, Discard, ForceCancel, ForceExecute, Heal, PushState, Restore, Unlock,
+    };
     prop_oneof![
         edit(),
         queue(),
         fault(),
-        select(&[Backup, Cancel, Confirm, Discard, ForceCancel, ForceExecute, Heal, Restore, Unlock])
+        select(&[
+            Backup,
+            Cancel,
+            Confirm,
+            Discard,
+            ForceCancel,
+            ForceExecute,
+            Heal,
+            PushState,
+            Restore,
+            Unlock
+        ])
     ]
 }
 
@@ -59,6 +75,7 @@ fn round() -> impl Strategy<Value = Vec<Option<Action>>> {
     }
     vec![
         maybe(0.1, Just(Action::Backup)),
+        maybe(0.15, Just(Action::RewindBackend)),
         maybe(0.6, (1..6_usize).prop_map(Action::Declare)),
         maybe(0.3, edit()),
         maybe(0.2, fault()),

@@ -55,6 +55,8 @@ pub struct Ledger {
     pub runs: BTreeMap<RunId, RunFacts>,
     /// For the run that is being queued, which may execute before its ID is returned.
     pub next_run: RunFacts,
+    /// When users pushed a state.
+    pub pushed_at: Vec<u64>,
     pub violations: Vec<String>,
     created: u32,
     write_offs: Vec<WriteOff>,
@@ -94,11 +96,15 @@ impl Ledger {
         let facts = &self.runs[&run];
         let by_setting = facts.was_queued_with_auto_apply && !facts.lost_auto_apply && !destroys_all;
         let has_consent = facts.is_confirmed || facts.is_confirmed_in_advance || by_setting;
-        let mut arrivals = self.runs.values().filter_map(|other| other.result_arrived_at);
+        let mut arrivals = self
+            .runs
+            .values()
+            .filter_map(|other| other.result_arrived_at)
+            .chain(self.pushed_at.iter().copied());
         let is_outdated = arrivals.any(|at| facts.planned_at < at && at < self.moment);
         self.require(!was_applied, run, "was applied twice");
         self.require(has_consent, run, "was applied without consent");
-        self.require(!is_outdated, run, "was applied although another result had arrived since its plan");
+        self.require(!is_outdated, run, "was applied although another state had arrived since its plan");
     }
 
     pub fn result_arrived(&mut self, run: RunId) {

@@ -30,6 +30,8 @@ pub enum Fault {
     Suspended,
     /// The records of executions cannot be read.
     IoErrors,
+    /// The same, and no state can be marked as retained.
+    BrokenDisk,
     DiskFull,
 }
 
@@ -144,8 +146,22 @@ impl Machine {
     pub fn set_fault(&self, fault: Option<Fault>) {
         // A directory in its place fails the agent's test of its disk, even for root.
         let probe = self.data_dir().join("write-test");
-        if fault == Some(Fault::DiskFull) { fs::create_dir_all(probe) } else { files::remove_tree(&probe) }
-            .unwrap();
+        if matches!(fault, Some(Fault::DiskFull | Fault::BrokenDisk)) {
+            fs::create_dir_all(probe)
+        } else {
+            files::remove_tree(&probe)
+        }
+        .unwrap();
+        // Likewise, nothing can be written through a link into a missing directory.
+        for run in fs::read_dir(self.data_dir().join("runs")).into_iter().flatten() {
+            let mark = run.unwrap().path().join("state-not-kept");
+            if fault == Some(Fault::BrokenDisk) {
+                // It fails if the mark exists already.
+                let _ = std::os::unix::fs::symlink("missing/mark", mark);
+            } else if mark.is_symlink() {
+                fs::remove_file(mark).unwrap();
+            }
+        }
         self.fault.send_replace(fault);
     }
 
@@ -190,7 +206,7 @@ impl Machine {
     }
 
     fn observe(&self, directory: &Path) -> Result<Observation, Error> {
-        if self.fault() == Some(Fault::IoErrors) {
+        if matches!(self.fault(), Some(Fault::IoErrors | Fault::BrokenDisk)) {
             return Err(Error::Io {
                 what: "read",
                 path: directory.to_owned(),

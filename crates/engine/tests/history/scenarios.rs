@@ -168,3 +168,28 @@ fn undoing_a_half_applied_change_of_source_is_not_auto_applied() {
         .perform(&[RUN, Ticks(3), change, RUN, Confirm, Ticks(1), ProviderError, change])
         .recover_and_verify();
 }
+
+#[test]
+fn a_pushed_state_outdates_a_saved_plan() {
+    with_agents(0)
+        .perform(&[RUN, Ticks(3), Declare(4), Queue(Kind::Saved), PushState, Confirm])
+        .recover_and_verify();
+}
+
+#[test]
+fn an_older_or_unrelated_backend_state_is_not_auto_applied() {
+    let (setup, switch) = (Setup { agents: 1, local_backend: true }, Config(Edit::Pool));
+    World::new(setup).perform(&[RUN, Ticks(3), RewindBackend]).recover_and_verify();
+    World::new(setup)
+        .perform(&[RUN, Ticks(3), switch, Declare(4), RUN, Confirm, Ticks(4), switch])
+        .recover_and_verify();
+}
+
+#[test]
+fn a_state_is_delivered_after_an_inconclusive_report() {
+    let mut world = with_agents(1);
+    // The daemon stores a report without the state, and the agent restarts before it has marked that state as retained.
+    world.perform(&[Declare(1), RUN, Inject(Worker, Fault::BrokenDisk), Ticks(1), Hours, Stop(Worker), Heal]);
+    world.recover_and_verify();
+    assert!(world.read_workspace().current_state_version.is_some());
+}

@@ -14,6 +14,7 @@ use zip::write::SimpleFileOptions;
 
 use crate::ledger::Ledger;
 
+const PROVIDER: &str = r#"provider["terraform.io/builtin/terraform"]"#;
 pub const VERSION: &str = "1.11.4";
 /// In every state, and never in a log that a user can read.
 pub const SECRET: &str = "only-in-the-state";
@@ -41,7 +42,7 @@ impl State {
     }
 
     fn resources_json(&self) -> Value {
-        let resource = |(name, id)| json!({ "mode": "managed", "type": "t", "name": name, "instances": [{ "attributes": { "id": id, "key": SECRET } }] });
+        let resource = |(name, id)| json!({ "mode": "managed", "type": "t", "name": name, "provider": PROVIDER, "instances": [{ "attributes": { "id": id, "key": SECRET } }] });
         self.resources.iter().map(resource).collect()
     }
 
@@ -230,6 +231,9 @@ impl Terraform {
         }
         self.state.serial += 1;
         fs::write(self.state_path(), self.state.text()).unwrap();
+        if let Some(backend) = self.backend.as_ref().filter(|_| self.state.serial == 1) {
+            fs::copy(backend, backend.with_extension("first")).unwrap();
+        }
         self.plan.changes.is_empty().then_some(0)
     }
 }
