@@ -87,9 +87,9 @@ fn t20_an_apply_that_is_canceled_gets_one_interrupt_and_what_it_wrote_is_kept() 
 
 #[test]
 fn t20_an_apply_that_ignores_its_interrupt_is_killed_when_its_grace_is_over_or_by_a_force_cancel() {
-    let world = World::new();
-    let life = world.live();
-    for (forced, serial) in [(false, 1), (true, 2)] {
+    for forced in [false, true] {
+        let world = World::new();
+        let life = world.live();
         let run = applying(&world, &life, Script::stubborn());
         life.act(run, RunAction::Cancel);
         life.until("it was interrupted", |executor| executor.stops(run, Stage::Apply) == (1, 0));
@@ -104,8 +104,10 @@ fn t20_an_apply_that_ignores_its_interrupt_is_killed_when_its_grace_is_over_or_b
         let ended = life.ends_as(run, State::Canceled(Stage::Apply), &rules(&after));
         assert_eq!(ended.error.as_deref(), Some("its processes were killed"));
         assert_eq!(world.executor().stops(run, Stage::Apply), (1, u32::from(forced)));
-        assert_eq!(state(&life, run), (serial, true));
+        assert_eq!(state(&life, run), (1, true));
         world.assert_over(&life, run);
+        // A killed apply is incomplete.
+        life.reaches(life.queue("net", &auto()), State::NeedsConfirmation);
     }
 }
 
