@@ -122,7 +122,8 @@ fn last_plan_error(run_dir: &RunDir) -> Option<String> {
 /// Deletes the job's files except for a retained state, and then its claim. Nothing is deleted before both marks are written.
 async fn clean_up(shared: Arc<Shared>, ticket: Ticket, cleanup: Cleanup) -> io::Result<()> {
     let run_dir = shared.runner.run_dir(ticket.run);
-    if cleanup == Cleanup::Retain {
+    // An execution that could never be observed may have no directory.
+    if cleanup == Cleanup::Retain && run_dir.root().try_exists()? {
         run_dir.keep_work()?;
     }
     shared.data_dir.mark_finished(ticket)?;

@@ -193,3 +193,10 @@ fn a_state_is_delivered_after_an_inconclusive_report() {
     world.recover_and_verify();
     assert!(world.read_workspace().current_state_version.is_some());
 }
+
+#[test]
+fn an_apply_that_was_never_observed_leaves_no_claim() {
+    let unobserved =
+        [Config(Edit::AutoApply), RUN, Inject(Worker, Fault::IoErrors), Confirm, ForceCancel, Ticks(8)];
+    with_agents(1).perform(&unobserved).recover_and_verify();
+}
