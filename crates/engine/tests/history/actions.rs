@@ -32,6 +32,8 @@ pub enum Target {
 #[derive(Debug, Clone, Copy)]
 pub enum Edit {
     Source,
+    /// The simulated configuration puts `terraform.workspace` in the names of its resources.
+    TerraformWorkspace,
     AutoApply,
     Pool,
     Rename,
@@ -83,9 +85,26 @@ impl World {
         for action in actions {
             self.begin(*action);
             self.settle();
+            if matches!(action, Action::Queue(_) | Action::Confirm) {
+                self.repeat_lost_offers();
+            }
             self.verify_step(*action);
         }
         self
+    }
+
+    /// An agent abandons its poll when a job ends. An offer that this poll had taken returns at the next reconcile.
+    fn repeat_lost_offers(&mut self) {
+        let can_claim = self
+            .hosts
+            .iter()
+            .all(|host| host.process.is_some() && host.machine.fault() != Some(Fault::LostReplies));
+        for _ in 0..3 {
+            if !can_claim || self.unfinished_runs().iter().all(|run| run.entry().awaits_agent().is_none()) {
+                return;
+            }
+            self.advance(Duration::from_secs(3));
+        }
     }
 
     fn host(&self, target: Target) -> usize {
@@ -153,6 +172,7 @@ impl World {
         self.settle();
         match edit {
             Edit::Source => self.block.source = if self.block.source == "a" { "b" } else { "a" },
+            Edit::TerraformWorkspace => self.block.terraform_workspace = Some("prod"),
             Edit::Pool => self.block.on_agents = !self.block.on_agents && self.setup.agents > 0,
             Edit::Rename => (self.block.name, self.block.renamed_from) = ("renamed", Some("app")),
             Edit::AutoApply => {

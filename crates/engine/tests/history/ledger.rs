@@ -10,7 +10,7 @@ pub type SharedLedger = Arc<Mutex<Ledger>>;
 /// A piece of infrastructure.
 #[derive(Debug)]
 pub struct Object {
-    /// Its first letter names the source that declares it.
+    /// Its prefix names the source that declares it.
     pub name: String,
     pub run: RunId,
     pub machine: usize,

@@ -141,7 +141,9 @@ fn another_machines_empty_state_is_not_auto_applied() {
 
 #[test]
 fn another_source_is_not_auto_applied() {
-    with_agents(0).perform(&[RUN, Ticks(3), Config(Edit::ReuseName)]).recover_and_verify();
+    for edit in [Edit::ReuseName, Edit::TerraformWorkspace] {
+        with_agents(0).perform(&[RUN, Ticks(3), Config(edit)]).recover_and_verify();
+    }
 }
 
 #[test]
@@ -189,7 +191,17 @@ fn an_older_or_unrelated_backend_state_is_not_auto_applied() {
 fn a_state_is_delivered_after_an_inconclusive_report() {
     let mut world = with_agents(1);
     // The daemon stores a report without the state, and the agent restarts before it has marked that state as retained.
-    world.perform(&[Declare(1), RUN, Inject(Worker, Fault::BrokenDisk), Ticks(1), Hours, Stop(Worker), Heal]);
+    world.perform(&[
+        Declare(1),
+        RUN,
+        Stop(Worker),
+        Inject(Worker, Fault::BrokenDisk),
+        Ticks(1),
+        Restart(Worker),
+        Hours,
+        Stop(Worker),
+        Heal,
+    ]);
     world.recover_and_verify();
     assert!(world.read_workspace().current_state_version.is_some());
 }

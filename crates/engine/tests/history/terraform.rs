@@ -9,7 +9,7 @@ use executor::{Spec, Stdout, Step};
 use lifecycle::id::RunId;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
-use source::{Source, StateKept, TakeReport, TakeRequest};
+use source::{Source, StateKept, TakeReport, TakeRequest, TerraformWorkspace};
 use zip::write::SimpleFileOptions;
 
 use crate::ledger::Ledger;
@@ -86,7 +86,11 @@ impl Terraform {
     }
 
     fn state_path(&self) -> PathBuf {
-        self.backend.clone().unwrap_or_else(|| self.spec.working_dir.join("terraform.tfstate"))
+        let selected = fs::read_to_string(self.spec.working_dir.join("workspace"));
+        let directory = selected.map(|name| format!("terraform.tfstate.d/{name}")).unwrap_or_default();
+        self.backend
+            .clone()
+            .unwrap_or_else(|| self.spec.working_dir.join(directory).join("terraform.tfstate"))
     }
 
     fn read_state(&self) -> State {
@@ -120,9 +124,14 @@ impl Terraform {
 
     fn take(&self, request: &TakeRequest) {
         let Source::Directory { path } = &request.source else { panic!("{request:?}") };
-        let source = path.file_name().unwrap().to_str().unwrap();
+        let mut source = path.file_name().unwrap().to_str().unwrap().to_owned();
+        if let TerraformWorkspace::Configured(name) = &request.invocation.terraform_workspace {
+            fs::write(request.work.join("workspace"), name).unwrap();
+            fs::create_dir_all(self.state_path().parent().unwrap()).unwrap();
+            source.insert_str(0, name);
+        }
         for file in request.archive.iter().chain([&request.work.join("source")]) {
-            fs::write(file, source).unwrap();
+            fs::write(file, &source).unwrap();
         }
         let state_file = self.backend.is_none().then(|| self.state_path());
         if let Some((from, to)) = request.state.as_ref().zip(state_file.as_ref()) {

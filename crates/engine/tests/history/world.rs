@@ -34,6 +34,7 @@ pub struct Block {
     pub name: &'static str,
     pub renamed_from: Option<&'static str>,
     pub source: &'static str,
+    pub terraform_workspace: Option<&'static str>,
     pub auto_apply: bool,
     pub on_agents: bool,
     pub is_removed: bool,
@@ -79,6 +80,7 @@ impl World {
                 name: "app",
                 renamed_from: None,
                 source: "a",
+                terraform_workspace: None,
                 auto_apply: true,
                 on_agents: setup.agents > 0,
                 is_removed: false,
@@ -119,7 +121,8 @@ impl World {
     }
 
     pub fn config(&self) -> Arc<Config> {
-        let Block { name, renamed_from, source, auto_apply, on_agents, is_removed } = self.block;
+        let Block { name, renamed_from, source, terraform_workspace, auto_apply, on_agents, is_removed } =
+            self.block;
         let data_dir = self.hosts[DAEMON].machine.data_dir();
         let [owner, pool] = ["owner", POOL_TOKEN].map(TokenDigest::of);
         let mut text = format!(
@@ -132,6 +135,7 @@ impl World {
                 "workspace {name:?} {{\nauto_apply = {auto_apply}\nsource \"directory\" {{ path = {source:?} }}\n"
             );
             text.extend(renamed_from.map(|old| format!("renamed_from = {old:?}\n")));
+            text.extend(terraform_workspace.map(|name| format!("terraform_workspace = {name:?}\n")));
             text += if on_agents { "agent_pool = \"pool\"\n}\n" } else { "}\n" };
         }
         Arc::new(Config::parse(&text, &self.root.path().join("signalbox.hcl"), &SystemHost).unwrap().config)
