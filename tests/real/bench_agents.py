@@ -27,14 +27,7 @@ resource "terraform_data" "step_%d" {
   provisioner "local-exec" { command = "sleep %d" }
 }
 """
-# Data that changes with each round would measure the rendering of plans instead.
-BALLAST = """
-variable "round" {}
-resource "terraform_data" "ballast" {
-  count = %d
-  lifecycle { ignore_changes = all }
-}
-"""
+BALLAST = 'variable "round" {}\nresource "terraform_data" "ballast" {}\n'
 
 
 def megabytes(pid):
@@ -63,34 +56,31 @@ def start_poll(daemon, number):
     return connection
 
 
-def time_run(daemon, workspace, number):
+def time_run(daemon, workspace, number, *options):
     began = time.monotonic()
-    daemon.cli("run", "start", workspace, "--auto-apply", "--follow", f"--var=round={number}")
+    daemon.cli("run", "start", workspace, "--auto-apply", "--follow", f"--var=round={number}", *options)
     return time.monotonic() - began
 
 
-def compare(daemon: Daemon, name: str, rounds: int) -> tuple[float, float]:
+def compare(daemon: Daemon, name: str, rounds: int, *options: str) -> tuple[float, float]:
     """The median time of a local run, and the median ratio of a run on the agent to it."""
     times = {f"{name}-local": [], f"{name}-remote": []}
     for number in range(rounds):
         for workspace in sorted(times, reverse=number % 2 == 1):
-            times[workspace].append(time_run(daemon, workspace, number))
+            times[workspace].append(time_run(daemon, workspace, number, *options))
     ratio = median(remote / local for local, remote in zip(*times.values(), strict=True))
     return median(times[f"{name}-local"]), ratio
 
 
-def stepped(state_megabytes: int) -> str:
+def stepped() -> str:
     steps = (STEP % (n, f"terraform_data.step_{n - 1}" if n else "", STEP_SECONDS) for n in range(STEPS))
-    return BALLAST % state_megabytes + "".join(steps)
+    return BALLAST + "".join(steps)
 
 
 def push_ballast(daemon: Daemon, name: str, state_megabytes: int) -> None:
-    """Stores a state with one resource per megabyte. Its random digits compress only by half."""
-    values = ({"value": os.urandom(500_000).hex(), "type": "string"} for _ in range(state_megabytes))
-    instances = [
-        {"index_key": n, "schema_version": 0, "attributes": {"id": str(n), "triggers_replace": value}}
-        for n, value in enumerate(values)
-    ]
+    """Stores a state with one large resource. Terraform would spend minutes decoding large attributes."""
+    private = os.urandom(state_megabytes * 500_000).hex()
+    instances = [{"schema_version": 0, "attributes": {"id": "ballast"}, "private": private}]
     provider = 'provider["terraform.io/builtin/terraform"]'
     ballast = {"mode": "managed", "type": "terraform_data", "name": "ballast", "provider": provider}
     state = {"version": 4, "terraform_version": "1.11.0", "serial": 1, "lineage": name, "outputs": {}}
@@ -102,7 +92,9 @@ def push_ballast(daemon: Daemon, name: str, state_megabytes: int) -> None:
 
 def measure_checkpoints(daemon: Daemon, name: str, rounds: int) -> bool:
     push_ballast(daemon, name, STATE_MEGABYTES[name])
-    local, ratio = compare(daemon, name, rounds)
+    # Planning the ballast would drop its private data.
+    local, ratio = compare(daemon, name, rounds, f"--target=terraform_data.step_{STEPS - 1}")
+    assert len(daemon.cli("state", "pull", f"{name}-remote").stdout) > STATE_MEGABYTES[name] * 1e6
     print(f"{f'{STATE_MEGABYTES[name]} MB state, local (median)':34}{local:.2f} s")
     print(f"on an agent, with checkpoints     {ratio:.2f} (target: at most 1.10)")
     return ratio <= 1.10
@@ -110,7 +102,7 @@ def measure_checkpoints(daemon: Daemon, name: str, rounds: int) -> bool:
 
 def start(daemon: Daemon, machine: Machine) -> None:
     daemon.server["max_connections_per_address"] = 2 * SIMULATED
-    modules = {"overhead": RESOURCES} | {name: stepped(size) for name, size in STATE_MEGABYTES.items()}
+    modules = {"overhead": RESOURCES} | dict.fromkeys(STATE_MEGABYTES, stepped())
     for name, module in modules.items():
         daemon.workspace(f"{name}-local", {"main.tf": module})
         daemon.workspace(f"{name}-remote", {"main.tf": module}, agent_pool="private")
