@@ -99,29 +99,41 @@ def test_a_state_that_terraform_can_only_print_is_rescued_on_the_daemon(daemon, 
 
 
 @pytest.mark.parametrize(
-    "fault", ["full", *(pytest.param(fault, marks=pytest.mark.slow) for fault in DISK_FAULTS[1:])]
+    ("fault", "is_polling"),
+    # A poll that began before the fault can still claim a job, which then waits for its lease to expire.
+    [("full", False), *(pytest.param(fault, True, marks=pytest.mark.slow) for fault in DISK_FAULTS)],
 )
-def test_an_agent_with_a_bad_disk_leaves_jobs_to_another(daemon, machine, tmp_path, fault):
+def test_an_agent_with_a_bad_disk_leaves_jobs_to_another(daemon, machine, tmp_path, fault, is_polling):
     def statuses():
         return [agent["status"] for agent in daemon.json("agent-pool", "list")[0]["agents"]]
+
+    def has_stepped_aside():
+        return statuses() == ["draining"]
 
     daemon.workspace("app", SIMPLE, agent_pool="private")
     daemon.start()
     machine.start("broken")
     wait_for("the agent", lambda: statuses() == ["idle"])
     machine.disk.inject(fault)
-    wait_for("the agent to step aside", lambda: statuses() != ["idle"])
-    run = daemon.queue("app")
+    if not is_polling:
+        machine.close()
+        machine.start("broken")
+        wait_for("the agent to step aside", has_stepped_aside)
+    run = daemon.queue("app").wait_until("the agent steps aside", has_stepped_aside)
     with closing(Machine(tmp_path / "other", daemon)) as other:
         other.start("healthy")
         log = run.expect("Applied").log()
         other.process.terminate()
         other.process.wait()
     assert log.count("Agent: healthy") == log.count("Agent: ") == 2
-    machine.disk.repair()
-    assert "Agent: broken" in daemon.run("app").expect("No Changes").log()
+    # The agent notices a repair only after its long poll, so only the slow variations wait for that.
+    if is_polling:
+        machine.disk.repair()
+        assert "Agent: broken" in daemon.run("app").expect("No Changes").log()
 
 
+# In CI, the cluster chaos test makes the same checks.
+@pytest.mark.slow
 def test_a_lost_agent_loses_no_resource_that_finished_ten_seconds_earlier(chain, machine):
     machine.start("lost")
     run = chain.apply_three()
