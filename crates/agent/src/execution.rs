@@ -25,6 +25,8 @@ struct AgentStage<'a> {
     execution: &'a str,
     grant: Option<&'a Grant>,
     orders: watch::Receiver<Order>,
+    /// Whether the daemon has let this process launch the job.
+    may_launch: bool,
 }
 
 /// Returns when nothing of the execution is alive. The error says why it never started.
@@ -38,7 +40,7 @@ pub(crate) async fn execute(
     orders: watch::Receiver<Order>,
 ) -> Result<Ended, String> {
     let directory = shared.runner.run_dir(ticket.run).execution(ticket.stage);
-    let mut stage = AgentStage { shared, ticket, execution, grant, orders };
+    let mut stage = AgentStage { shared, ticket, execution, grant, orders, may_launch: false };
     let (mut supervisor, mut retries) = (Supervisor::new(shared.executor.clone()), RetryState::default());
     let mut gave_up: Option<String> = None;
     loop {
@@ -50,6 +52,8 @@ pub(crate) async fn execute(
             Ok(Turn::Ended(ended)) if ended.never_ran() && shared.status.is_running(ticket) => {
                 return Ok(Ended::Unknown(VANISHED.to_owned()));
             }
+            // Otherwise a copy of the agent with a bad disk would end an apply that runs elsewhere.
+            Ok(Turn::Ended(Ended::Unknown(why))) if stage.never_ran_here() => return Err(why),
             Ok(Turn::Ended(ended)) => tokio::select! {
                 exited = supervisor.wait_for_exit(&directory, request) => match exited {
                     Ok(()) => return gave_up.filter(|_| ended.never_ran()).map_or(Ok(ended), Err),
@@ -70,6 +74,14 @@ pub(crate) async fn execute(
 }
 
 impl AgentStage<'_> {
+    /// An executor creates the log before its first step.
+    fn never_ran_here(&self) -> bool {
+        let log = self.shared.runner.run_dir(self.ticket.run).log(self.ticket.stage);
+        !self.may_launch
+            && !self.shared.status.is_running(self.ticket)
+            && matches!(log.try_exists(), Ok(false))
+    }
+
     fn request(&mut self, has_given_up: bool) -> Request {
         let order = *self.orders.borrow_and_update();
         let order =
@@ -105,7 +117,7 @@ impl Caller for AgentStage<'_> {
             Ok(Some(spec))
         };
         tokio::select! {
-            spec = Box::pin(prepare) => spec,
+            spec = Box::pin(prepare) => spec.inspect(|_| self.may_launch = true),
         () = self.request_changed() => Ok(None),
                 }
     }

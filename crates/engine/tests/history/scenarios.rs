@@ -4,7 +4,7 @@ use lifecycle::State;
 use store::Run;
 
 use crate::actions::Action::{self, *};
-use crate::actions::Target::Worker;
+use crate::actions::Target::{Daemon, Worker};
 use crate::actions::{Edit, Kind};
 use crate::machine::Fault;
 use crate::world::{Setup, World};
@@ -101,6 +101,10 @@ fn a_lost_agent_loses_only_the_last_seconds() {
 #[test]
 fn a_copied_agent_neither_repeats_nor_ends_an_apply() {
     with_agents(1).perform(&[RUN, CopyAgent, Ticks(1)]).recover_and_verify();
+    let mut world = with_agents(1);
+    world.perform(&[RUN, Inject(Worker, Fault::Partition), Stop(Daemon), CopyAgent]);
+    world.hosts[2].machine.set_fault(Some(Fault::IoErrors));
+    world.perform(&[Restart(Daemon), Hours]).recover_and_verify();
 }
 
 #[test]
@@ -190,18 +194,16 @@ fn an_older_or_unrelated_backend_state_is_not_auto_applied() {
 #[test]
 fn a_state_is_delivered_after_an_inconclusive_report() {
     let mut world = with_agents(1);
+    let run =
+        newest(world.perform(&[Declare(1), RUN, Stop(Worker), Inject(Worker, Fault::BrokenDisk), Ticks(1)]));
+    // Without this file, the agent cannot find the state.
+    let report = runner::RunDir::new(&world.hosts[1].machine.data_dir(), run.id).take_report();
+    let content = std::fs::read(&report).unwrap();
+    std::fs::write(&report, "").unwrap();
     // The daemon stores a report without the state, and the agent restarts before it has marked that state as retained.
-    world.perform(&[
-        Declare(1),
-        RUN,
-        Stop(Worker),
-        Inject(Worker, Fault::BrokenDisk),
-        Ticks(1),
-        Restart(Worker),
-        Hours,
-        Stop(Worker),
-        Heal,
-    ]);
+    world.perform(&[Restart(Worker), Hours, Stop(Worker)]);
+    assert_eq!(world.find_run(run.id).unwrap().state, State::ApplyErrored);
+    std::fs::write(&report, content).unwrap();
     world.recover_and_verify();
     assert!(world.read_workspace().current_state_version.is_some());
 }
