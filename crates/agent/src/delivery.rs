@@ -25,7 +25,7 @@ pub(crate) enum Cleanup {
 pub(crate) struct Delivery<'a> {
     pub(crate) shared: &'a Shared,
     pub(crate) ticket: Ticket,
-    pub(crate) execution: &'a str,
+    pub(crate) execution: Option<&'a str>,
     pub(crate) orders: watch::Receiver<Order>,
     pub(crate) log: LogSender,
     /// Whether an apply may follow this plan.
@@ -136,7 +136,7 @@ impl Delivery<'_> {
             daemon.upload(self.ticket, file).await?;
             package.uploaded += 1;
         }
-        let execution = Some(self.execution.to_owned());
+        let execution = self.execution.map(str::to_owned);
         daemon
             .end(
                 self.ticket,

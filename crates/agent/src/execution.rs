@@ -11,6 +11,7 @@ use tokio::sync::watch;
 use tokio::time::{Instant, timeout};
 
 use crate::daemon::persist;
+use crate::execution_id::ExecutionId;
 use crate::owner::{ForJob, Shared};
 use crate::status::Activity;
 
@@ -22,7 +23,7 @@ const VANISHED: &str = "the records of its execution have disappeared from the a
 struct AgentStage<'a> {
     shared: &'a Shared,
     ticket: Ticket,
-    execution: &'a str,
+    execution: &'a mut ExecutionId,
     grant: Option<&'a Grant>,
     orders: watch::Receiver<Order>,
     /// Whether the daemon has let this process launch the job.
@@ -35,7 +36,7 @@ struct AgentStage<'a> {
 pub(crate) async fn execute(
     shared: &Shared,
     ticket: Ticket,
-    execution: &str,
+    execution: &mut ExecutionId,
     grant: Option<&Grant>,
     orders: watch::Receiver<Order>,
 ) -> Result<Ended, String> {
@@ -94,19 +95,23 @@ impl AgentStage<'_> {
 
 impl Caller for AgentStage<'_> {
     async fn prepare(&mut self) -> Result<Option<Spec>, StageError> {
-        let Self { shared, ticket, execution, grant, .. } = *self;
+        let Self { shared, ticket, grant, .. } = *self;
         let grant =
             grant.ok_or_else(|| StageError::Impossible("the daemon has withdrawn the job".to_owned()))?;
         if shared.status.is_running(ticket) {
             return Err(StageError::Impossible(VANISHED.to_owned()));
         }
+        let execution = &mut *self.execution;
         let prepare = async {
             let data_dir = &shared.data_dir;
             data_dir
                 .remove_earlier(ticket)
                 .map_err(|error| StageError::file("remove earlier claims from", &data_dir.path, &error))?;
             let spec = shared.runner.prepare(&grant.spec, &ForJob { shared, ticket }).await?;
-            // Last, because an agent that dies between this and the launch cannot prove that nothing ran.
+            // Last, because after a reboot between this and the launch, nobody can prove that nothing ran.
+            let execution = &execution
+                .get_or_create()
+                .map_err(|error| StageError::file("write to", &data_dir.path, &error))?;
             let launch = || async {
                 shared.status.track(ticket, Activity::Request, shared.daemon.launch(ticket, execution).await)
             };
@@ -118,7 +123,7 @@ impl Caller for AgentStage<'_> {
         };
         tokio::select! {
             spec = Box::pin(prepare) => spec.inspect(|_| self.may_launch = true),
-        () = self.request_changed() => Ok(None),
+        Ok(()) = self.orders.changed() => Ok(None),
                 }
     }
 
@@ -134,5 +139,6 @@ impl Caller for AgentStage<'_> {
 
     fn observe(&mut self, _: &Running) {
         self.shared.status.set_running(self.ticket);
+        self.execution.retire();
     }
 }

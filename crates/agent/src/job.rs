@@ -14,9 +14,9 @@ use tokio::time::sleep;
 
 use crate::checkpoint;
 use crate::daemon::{Failure, pause_after, persist};
-use crate::data_dir::random_id;
 use crate::delivery::{Cleanup, Delivery};
 use crate::execution::execute;
+use crate::execution_id::ExecutionId;
 use crate::log_sender::LogSender;
 use crate::owner::Shared;
 use crate::status::Activity;
@@ -62,7 +62,6 @@ async fn complete(
     ticket: Ticket,
     orders: watch::Receiver<Order>,
 ) -> Result<Cleanup, Failure> {
-    let execution = random_id().map_err(|error| Failure::Rejected(error.to_string()))?;
     let start =
         || async { shared.status.track(ticket, Activity::Request, shared.daemon.start(ticket).await) };
     let grant = match persist(start).await {
@@ -71,6 +70,7 @@ async fn complete(
         Err(failure) => return Err(failure),
     };
     let run_dir = shared.runner.run_dir(ticket.run);
+    let mut execution = ExecutionId::open(run_dir.root().join(format!("{ticket}.launch")));
     let secrets = grant.as_ref().map(|grant| {
         let texts = grant.secrets.iter().cloned().chain(shared.runner.host().proxy_passwords());
         Secrets::new(texts.collect(), grant.run_variables.clone(), run_dir.clone())
@@ -85,11 +85,14 @@ async fn complete(
         }
     };
     let ended = tokio::select! {
-        ended = execute(shared, ticket, &execution, grant.as_ref(), orders.clone()) => ended,
+        ended = execute(shared, ticket, &mut execution, grant.as_ref(), orders.clone()) => ended,
         never = send_log => never,
         never = checkpoint::send_periodically(shared, ticket) => match never {},
     };
     shared.status.clear(ticket);
+    if ended.as_ref().is_ok_and(|ended| !ended.never_ran()) {
+        execution.retire();
+    }
     if ended.as_ref().is_ok_and(|ended| ended.failure().is_some()) {
         if ticket.stage == Stage::Plan {
             shared.runner.suspect_providers(&run_dir, &last_plan_error(&run_dir).unwrap_or_default());
@@ -99,7 +102,7 @@ async fn complete(
         }
     }
     let with_snapshot = grant.is_some_and(|grant| grant.snapshot);
-    Delivery { shared, ticket, execution: &execution, orders, log, with_snapshot }.deliver(ended).await
+    Delivery { shared, ticket, execution: execution.get(), orders, log, with_snapshot }.deliver(ended).await
 }
 
 /// Explains an interruption that no user asked for.

@@ -9,6 +9,7 @@ mod data_dir;
 mod delivery;
 mod error;
 mod execution;
+mod execution_id;
 mod http;
 mod job;
 mod log_sender;

@@ -214,3 +214,20 @@ fn an_apply_that_was_never_observed_leaves_no_claim() {
         [Config(Edit::AutoApply), RUN, Inject(Worker, Fault::IoErrors), Confirm, ForceCancel, Ticks(8)];
     with_agents(1).perform(&unobserved).recover_and_verify();
 }
+
+#[test]
+fn an_agent_that_dies_just_before_the_launch_still_applies() {
+    let mut world = with_agents(1);
+    let run =
+        newest(world.perform(&[Config(Edit::AutoApply), RUN, Inject(Worker, Fault::LostReplies), Confirm]))
+            .id;
+    let is_granted = (0..40).any(|_| {
+        let job = world
+            .perform(&[Ticks(1)])
+            .ask(async |engine| engine.store().job(run, lifecycle::Stage::Apply).await);
+        job.unwrap().is_some_and(|job| job.execution.is_some())
+    });
+    assert!(is_granted && world.hosts[1].machine.applying().is_empty());
+    world.perform(&[Restart(Worker)]).recover_and_verify();
+    assert_eq!(world.find_run(run).unwrap().state, State::Applied);
+}
