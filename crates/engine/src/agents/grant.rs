@@ -94,8 +94,8 @@ impl Engine {
         Ok(grant)
     }
 
-    /// Lets one execution of a started job launch. The agent picks a random `execution` ID and never stores it, so neither a copy
-    /// of its disk nor a rolled-back one can repeat the request.
+    /// Lets one execution of a started job launch. A copy of the agent's disk yields a different `execution` ID, so it
+    /// cannot repeat the request.
     ///
     /// # Errors
     /// [`AgentError::Withdrawn`] if another execution was allowed to launch, or the run no longer wants one.

@@ -95,10 +95,10 @@ impl World {
 
     /// An agent abandons its poll when a job ends. An offer that this poll had taken returns at the next reconcile.
     fn repeat_lost_offers(&mut self) {
-        let can_claim = self
-            .hosts
-            .iter()
-            .all(|host| host.process.is_some() && host.machine.fault() != Some(Fault::LostReplies));
+        let can_claim = self.hosts.iter().all(|host| {
+            host.process.is_some()
+                && !matches!(host.machine.fault(), Some(Fault::LostReplies | Fault::LostLaunchReplies))
+        });
         for _ in 0..3 {
             if !can_claim || self.unfinished_runs().iter().all(|run| run.entry().awaits_agent().is_none()) {
                 return;

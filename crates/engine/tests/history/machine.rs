@@ -23,6 +23,8 @@ pub enum Fault {
     Partition,
     /// Every other reply to each kind of request is lost.
     LostReplies,
+    /// Every reply to a launch request is lost.
+    LostLaunchReplies,
     DuplicatedRequests,
     /// A proxy answers an apply's uploads with 413.
     BodyLimit,

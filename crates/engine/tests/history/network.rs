@@ -60,6 +60,9 @@ impl Link {
                 Some(task) => task.await,
                 None => polls.join_next().await.unwrap(),
             };
+            if kind == "launch" && self.machine.fault() == Some(Fault::LostLaunchReplies) {
+                return Err(unreachable());
+            }
             let mut lost = self.lost.lock().unwrap();
             if is_cut() || self.machine.fault() == Some(Fault::LostReplies) && !lost.remove(kind) {
                 lost.insert(kind);

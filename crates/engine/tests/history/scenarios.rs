@@ -218,9 +218,13 @@ fn an_apply_that_was_never_observed_leaves_no_claim() {
 #[test]
 fn an_agent_that_dies_just_before_the_launch_still_applies() {
     let mut world = with_agents(1);
-    let run =
-        newest(world.perform(&[Config(Edit::AutoApply), RUN, Inject(Worker, Fault::LostReplies), Confirm]))
-            .id;
+    let run = newest(world.perform(&[
+        Config(Edit::AutoApply),
+        RUN,
+        Inject(Worker, Fault::LostLaunchReplies),
+        Confirm,
+    ]))
+    .id;
     let is_granted = (0..40).any(|_| {
         let job = world
             .perform(&[Ticks(1)])
