@@ -253,8 +253,7 @@ def test_a_single_daemon_becomes_a_cluster_and_returns(cluster, tmp_path):
     single = Daemon(tmp_path / "single")
     single.server |= {"data_dir": first.data_dir, "database_url": cluster.database_url}
     single.bucket = cluster.bucket
-    for installation in (single, cluster):
-        installation.workspace("app", SIMPLE)
+    cluster.workspace("app", single.workspace("app", SIMPLE))
     cluster.install()
     try:
         single.start()
