@@ -2,12 +2,13 @@
 //!
 //! Invariants:
 //! - A mirror is a cache. A damaged one is deleted and fetched again.
-//! - Nothing is checked out, and no hook runs.
+//! - No hook or filter runs. Nothing is checked out, except conflicting files by a git older than 2.38.
 //! - Every git process has a time limit and an output limit, and is killed with its children when nobody waits for it.
 
 mod fetch;
 mod git;
 mod history;
+mod merge;
 mod trees;
 
 pub use fetch::Access;

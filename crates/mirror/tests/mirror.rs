@@ -31,6 +31,39 @@ fn mirror_of(directory: &Path, url: &str) -> (Mirror, Access) {
 }
 
 #[tokio::test]
+async fn merges_equal_those_of_git() {
+    let directory = tempfile::tempdir().unwrap();
+    sh(
+        directory.path(),
+        r#"git init -q -b main work; cd work
+        commit() { git add -A; git commit -qm Change; }
+        mkdir app; seq 20 > app/old; commit
+        git checkout -qb clean main; sed -i 1s/1/one/ app/old; ln -s app link; commit
+        git checkout -qb conflict main; sed -i s/20/mine/ app/old; commit
+        git checkout -q --orphan unrelated; commit
+        git checkout -q main; git mv app/old app/new; sed -i s/20/twenty/ app/new; commit
+        git checkout -qb merged; git merge -q clean
+        mkdir ../old; printf '#!/bin/sh\ncase "$*" in *--write-tree*) echo usage: >&2; exit 129;; esac\nexec %s "$@"\n' \
+            "$(command -v git)" > ../old/git; chmod +x ../old/git"#,
+    );
+    let (current, access) = mirror_of(directory.path(), &directory.path().join("work").display().to_string());
+    let search_path = format!("{}/old:{}", directory.path().display(), std::env::var("PATH").unwrap());
+    let without_merge_tree = Mirror::new(directory.path().join("old.git"), search_path);
+
+    let mut merges = Vec::new();
+    for mirror in [current, without_merge_tree] {
+        let tips = mirror.fetch(&access, false).await.unwrap().branches;
+        let merge = async |branch: &str| mirror.merge(&tips["main"], &tips[branch]).await.unwrap();
+        assert_eq!([merge("conflict").await, merge("unrelated").await], [None, None]);
+        assert_eq!(merge("merged").await.as_ref(), Some(&tips["merged"]));
+        let clean = merge("clean").await.unwrap();
+        assert!(mirror.changed_paths(&clean, &tips["merged"]).await.unwrap().is_empty());
+        merges.push(clean);
+    }
+    assert_eq!(merges[0], merges[1]);
+}
+
+#[tokio::test]
 async fn refs_changes_and_module_calls_are_read() {
     let directory = tempfile::tempdir().unwrap();
     let commit = |script: &str| {
