@@ -7,22 +7,24 @@ use store::{PlanSummary, Run};
 use vcs::Outcome;
 use vcs::StatusState::{Canceled, Failure, Pending, Success};
 
-use super::records::{Followed, Hold, Progress};
+use crate::records::{Followed, Hold, Progress};
 
 impl Followed {
-    pub(super) fn queued(run: RunId) -> Self {
+    /// A run that has just been queued.
+    pub fn queued(run: RunId) -> Self {
         Self { run, outcome: Outcome::new(Pending, "Queued"), ended: false }
     }
 
     /// Takes over the state of the run, which is `None` if it has been deleted.
-    pub(super) fn update(&mut self, run: Option<&Run>) {
+    pub fn update(&mut self, run: Option<&Run>) {
         self.ended = run.is_none_or(|run| run.state.is_final());
         self.outcome = run.map_or_else(|| Outcome::new(Canceled, "The run has been deleted"), of_run);
     }
 }
 
 impl Progress {
-    pub(super) fn outcome(&self) -> Outcome {
+    /// Its status.
+    pub fn outcome(&self) -> Outcome {
         match self {
             Self::Started(followed) => followed.outcome.clone(),
             Self::Requested { .. } => Outcome::new(Pending, "Planning"),
@@ -40,7 +42,7 @@ impl Progress {
     }
 
     /// The `signalbox vcs` subcommand that would start the plan.
-    pub(super) const fn command(&self) -> Option<&'static str> {
+    pub const fn command(&self) -> Option<&'static str> {
         match self {
             Self::Held(Hold::NeedsApproval) => Some("approve"),
             Self::Held(Hold::Draft | Hold::Dormant | Hold::Refused) => Some("plan"),

@@ -6,16 +6,17 @@ use lifecycle::id::{RunId, WorkspaceId};
 use store::Tracked as _;
 use vcs::{Outcome, StatusState};
 
-use super::records::{PostedStatus, PullRequest, Pushed};
+use crate::posted::PostedStatus;
+use crate::records::{PullRequest, Pushed};
 
 /// How many workspaces get a status of their own on one commit. The summary covers all.
 const MAX_PER_COMMIT: usize = 50;
 
 /// The page of a workspace, or of one of its runs.
-pub(super) type Pages<'a> = dyn Fn(WorkspaceId, &str, Option<RunId>) -> String + Sync + 'a;
+pub type Pages<'a> = dyn Fn(WorkspaceId, &str, Option<RunId>) -> String + Sync + 'a;
 
 /// By record name. `context` names the summary status, and `home` is the page that it links to if it covers several workspaces.
-pub(super) fn wanted(
+pub fn wanted(
     context: &str,
     home: &str,
     pages: &Pages<'_>,

@@ -21,6 +21,7 @@ use tokio::sync::watch;
 use url::{Host, Url};
 
 use crate::agents::board::Board;
+use crate::automation::ports::Connector;
 use crate::automation::watched::Watched;
 use crate::directory::{Directory, Granted};
 use crate::identity::signer::Signer;
@@ -36,6 +37,8 @@ pub struct Parts {
     pub store: Store,
     /// What runs stages.
     pub executor: Arc<dyn Executor>,
+    /// Reaches repositories and forges.
+    pub connector: Arc<dyn Connector>,
     /// The configuration to start with.
     pub config: Arc<Config>,
     /// The binary whose hidden subcommands `take-configuration` and `policy-check` are steps of executions.
@@ -58,6 +61,7 @@ pub struct Parts {
 pub(crate) struct Context {
     pub(crate) store: Store,
     pub(crate) executor: Arc<dyn Executor>,
+    pub(crate) connector: Arc<dyn Connector>,
     /// With the configuration of the same moment.
     pub(crate) directory: watch::Sender<Arc<Directory>>,
     /// Held by who brings the directory in line with the store.
@@ -125,8 +129,19 @@ fn is_on_loopback(address: &Url) -> bool {
 
 impl Context {
     pub(crate) fn new(parts: Parts, granted: Granted) -> Self {
-        let Parts { store, executor, config, program, hidden, host, public_url, sweeps, hears_since, clock } =
-            parts;
+        let Parts {
+            store,
+            executor,
+            connector,
+            config,
+            program,
+            hidden,
+            host,
+            public_url,
+            sweeps,
+            hears_since,
+            clock,
+        } = parts;
         let address = public_url.as_str().trim_end_matches('/').to_owned();
         let slots = watch::Sender::new(Slots::new(slot_limits(&config)));
         let reach = if is_on_loopback(&public_url) { Reach::ThisMachineToo } else { Reach::OtherMachines };
@@ -136,6 +151,7 @@ impl Context {
             slots,
             store,
             executor,
+            connector,
             data_dir: config.server.data_dir.clone(),
             directory: watch::Sender::new(Arc::new(Directory::new(config, Arc::new(granted)))),
             reading_directory: tokio::sync::Mutex::default(),

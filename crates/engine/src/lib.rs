@@ -52,11 +52,11 @@ mod state;
 mod upkeep;
 mod workspaces;
 
-pub use agents::{AgentCaller, AgentError, JobChanges, JobInput, JobSigner, PoolJob, PoolStatus};
-pub use automation::{
-    Assessment, ConnectionCheck, Explanation, PullRequestStatus, Synced, check_repositories,
-    check_trigger_settings,
+pub use crate::automation::{
+    Assessment, ConnectionCheck, Connector, Explanation, ForgeApi, Git, NetworkConnector, PullRequestStatus,
+    Synced, check_repositories, check_trigger_settings,
 };
+pub use agents::{AgentCaller, AgentError, JobChanges, JobInput, JobSigner, PoolJob, PoolStatus};
 pub use context::Parts;
 pub use directory::{ActingRun, Directory, KnownTeam, Who, rights as rights_of, team_of_file};
 pub use engine::Engine;

@@ -2,13 +2,13 @@
 
 use std::collections::{BTreeMap, HashMap, hash_map};
 
+use automation::statuses::Pages;
+use automation::{Entry, PullRequest};
 use lifecycle::id::{RunId, WorkspaceId};
 use review::{Action, OutputAction, Review};
 use store::Run;
 use vcs::comment::{Comment, Line, Row};
 
-use super::records::{Entry, PullRequest};
-use super::statuses::Pages;
 use super::watched::Repository;
 use crate::context::Context;
 

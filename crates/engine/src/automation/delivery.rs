@@ -3,6 +3,8 @@
 use std::collections::{BTreeMap, HashMap, HashSet};
 use std::time::Duration;
 
+use automation::statuses::{Pages, wanted};
+use automation::{PostedComment, PostedStatus, PullRequest, Pushed};
 use jiff::SignedDuration;
 use lifecycle::id::{OrganizationId, RunId, WorkspaceId};
 use store::{Digest, Tracked as _, TrackedWrite};
@@ -12,9 +14,8 @@ use vcs::{Outcome, StatusState};
 
 use super::comments::{Comments, shown};
 use super::error::Error;
+use super::ports::ForgeApi;
 use super::pull_requests::PullRequests;
-use super::records::{Entry, PostedComment, PostedStatus, Progress, PullRequest, Pushed};
-use super::statuses::{Pages, wanted};
 use crate::new_token::new_token;
 
 /// How long the record of a finished push is kept, for a forge that is slow to say which pull request it merged.
@@ -35,84 +36,9 @@ pub(super) struct Reporter {
     /// Statuses and comments that the forge refused: how often, when to try again, and why.
     refused: HashMap<String, (u32, Instant, forge::Error)>,
     failures_in_pass: usize,
-    /// The commits of each recent push.
-    ranges: HashMap<(String, String), HashSet<String>>,
 }
 
 impl Reporter {
-    /// Brings the records up to date with their runs. This needs no forge.
-    pub(super) async fn settle(
-        &mut self,
-        of: &PullRequests<'_>,
-    ) -> Result<(Vec<PullRequest>, Vec<Pushed>), store::Error> {
-        let (store, key) = (&of.context.store, &of.repository.key);
-        let mut pushes: Vec<Pushed> = store.tracked(key).await?;
-        pushes.sort_by(|one, other| (one.at, &one.name).cmp(&(other.at, &other.name)));
-        let active: Vec<RunId> =
-            pushes.iter().filter(|push| !push.followed.ended).map(|push| push.followed.run).collect();
-        let (runs, mut writes) = (store.runs_with(&active).await?, Vec::new());
-        for push in pushes.iter_mut().filter(|push| !push.followed.ended) {
-            push.followed.update(runs.get(&push.followed.run));
-            writes.extend(push.followed.ended.then(|| push.saved(key)));
-        }
-        store.track(writes).await?;
-        self.read_ranges(of, &pushes).await;
-
-        let _alone = of.repository.live.pull_requests.lock().await;
-        let mut records = Vec::new();
-        for mut record in of.all().await?.into_values() {
-            if self.link_applies(&mut record, &pushes) {
-                store.track(vec![record.saved(key)]).await?;
-            }
-            let is_settled = record.outdated.is_empty() && record.active_runs().is_empty();
-            records.push(if is_settled { record } else { of.settle(record).await? });
-        }
-        Ok((records, pushes))
-    }
-
-    async fn read_ranges(&mut self, of: &PullRequests<'_>, pushes: &[Pushed]) {
-        let needed: HashSet<_> = pushes.iter().filter_map(range).collect();
-        self.ranges.retain(|range, _| needed.contains(range));
-        for range in needed {
-            if !self.ranges.contains_key(&range)
-                && let Ok(commits) = of.repository.live.mirror.commits(&range.0, &range.1).await
-            {
-                self.ranges.insert(range, commits);
-            }
-        }
-    }
-
-    /// Gives a merged pull request the newest run of each workspace that covers its merge. Says whether the record has changed.
-    fn link_applies(&self, record: &mut PullRequest, pushes: &[Pushed]) -> bool {
-        let covering: HashSet<_> = self
-            .ranges
-            .iter()
-            .filter(|(_, commits)| record.is_merged_in(commits))
-            .map(|(range, _)| range)
-            .collect();
-        if covering.is_empty() {
-            return false;
-        }
-        let covers = |push: &&Pushed| {
-            let is_planned = record.plans.contains_key(&push.workspace)
-                || record.closed.as_ref().is_some_and(|closed| !closed.head_was_planned);
-            is_planned && range(push).is_some_and(|range| covering.contains(&range))
-        };
-        let newest: BTreeMap<WorkspaceId, &Pushed> =
-            pushes.iter().filter(covers).map(|push| (push.workspace, push)).collect();
-        let mut has_changed = false;
-        for (id, push) in newest {
-            if record.applies.get(&id).and_then(|entry| entry.progress.run()) != Some(push.followed.run) {
-                let progress = Progress::Started(push.followed.clone());
-                record
-                    .applies
-                    .insert(id, Entry { workspace: push.name.clone(), reason: String::new(), progress });
-                has_changed = true;
-            }
-        }
-        has_changed
-    }
-
     /// Sends what the forge lacks. `has_listed` says that pull requests were listed just before the records were read.
     pub(super) async fn send(
         &mut self,
@@ -210,9 +136,7 @@ impl Reporter {
             store.tracked::<PostedComment>(key).await?.into_iter().map(|one| (one.number, one)).collect();
         for record in records {
             let (number, known) = (record.link.number, posted.remove(&record.link.number));
-            let digest = Digest::of(
-                &serde_json::to_vec(&(&record.head, &record.plans, &record.applies)).unwrap_or_default(),
-            );
+            let digest = record.comment_digest();
             let has_rows = shown(of.repository, &record.plans)
                 .chain(shown(of.repository, &record.applies))
                 .next()
@@ -279,13 +203,9 @@ impl Reporter {
     }
 }
 
-fn range(push: &Pushed) -> Option<(String, String)> {
-    Some((push.previous.clone()?, push.tip.sha.clone()))
-}
-
 /// Edits the comment, or creates it if there is none.
 async fn put_comment(
-    forge: &forge::Forge,
+    forge: &dyn ForgeApi,
     comment: &PostedComment,
     may_exist: bool,
     body: &str,

@@ -1,12 +1,12 @@
 //! Why a workspace did or did not run.
 
+use automation::Cursor;
 use jiff::Timestamp;
 use lifecycle::id::RunId;
 use store::{PullRequestLink, Workspace};
 use vcs::{Outcome, StatusState, Triggers};
 
 use super::pull_requests::PullRequests;
-use super::records::Cursor;
 use super::requests::not_watched;
 use crate::{Engine, Refusal};
 

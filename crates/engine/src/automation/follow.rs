@@ -7,10 +7,11 @@ use std::time::Duration;
 use tokio::sync::Semaphore;
 use tokio::time::{Instant, sleep, sleep_until, timeout};
 
+use super::delivery::{Reporter, pause_after};
 use super::error::Error;
 use super::pull_requests::PullRequests;
 use super::pushes;
-use super::reports::{Reporter, pause_after};
+use super::reconcile::Reconciler;
 use super::watched::{Live, Repository};
 use crate::actors::supervise::jitter;
 use crate::context::Context;
@@ -81,6 +82,7 @@ async fn fetch(context: &Context, repository: &Repository, permits: &Semaphore) 
 }
 
 async fn report_for_ever(context: &Context, key: &str, live: &Live) {
+    let mut reconciler = Reconciler::default();
     let (mut reporter, mut failures) = (Reporter::default(), 0);
     // After a failure, changes of runs wait for this time. Webhooks, polls and users do not.
     let mut retry_at: Option<Instant> = None;
@@ -105,7 +107,7 @@ async fn report_for_ever(context: &Context, key: &str, live: &Live) {
         }
         let has_listed = lists && live.listings.error().is_none();
         let reported = async {
-            let (records, pushes) = reporter.settle(&pull_requests).await?;
+            let (records, pushes) = reconciler.settle(&pull_requests).await?;
             reporter.send(&pull_requests, &records, &pushes, has_listed).await
         };
         let error = reported.await.err().map(|error| error.to_string());

@@ -3,18 +3,18 @@
 use std::collections::{BTreeMap, HashMap, HashSet};
 use std::time::Duration;
 
-use config::PullRequestConfig;
-use forge::{Forge, PullRequestState};
+use automation::{Closed, Entry, Followed, Hold, Listed, Progress, PullRequest};
+use forge::PullRequestState;
 use futures::StreamExt as _;
 use jiff::SignedDuration;
 use lifecycle::access::DAEMON;
 use lifecycle::id::{RunId, WorkspaceId};
 use store::{Cause, PullRequestLink, RunOptions, Tracked as _};
-use vcs::{GitName, Refs, StatusState, Tip};
+use vcs::{GitName, Refs, Tip};
 
 use super::error::Error;
+use super::ports::ForgeApi;
 use super::pushes::{QUEUED_AT_ONCE, SOURCE, one_line};
-use super::records::{Closed, Entry, Followed, Hold, Listed, Progress, PullRequest};
 use super::remote::Link;
 use super::triggers::{Diffs, Verdict};
 use super::watched::Repository;
@@ -30,7 +30,7 @@ pub(super) struct PullRequests<'a> {
     pub(super) context: &'a Context,
     pub(super) repository: &'a Repository,
     pub(super) link: &'a Link,
-    pub(super) forge: &'a Forge,
+    pub(super) forge: &'a dyn ForgeApi,
 }
 
 impl<'a> PullRequests<'a> {
@@ -308,58 +308,4 @@ impl<'a> PullRequests<'a> {
 /// Whoever can push a branch is trusted. Equal repository IDs do not show that: Gitea lets readers push to `refs/for/`.
 fn is_branch_tip(listed: &forge::PullRequest, refs: &Refs) -> bool {
     listed.same_repository && refs.branches.get(&listed.head_branch) == Some(&listed.head)
-}
-
-impl PullRequest {
-    /// Why a workspace with these settings does not plan it by itself.
-    pub(super) const fn hold(&self, config: &PullRequestConfig) -> Option<Hold> {
-        match self {
-            Self { trusted: false, .. } if config.approve_forks => Some(Hold::NeedsApproval),
-            Self { trusted: false, .. } => Some(Hold::Untrusted),
-            Self { dormant: true, .. } => Some(Hold::Dormant),
-            Self { draft: true, .. } if !config.drafts => Some(Hold::Draft),
-            _ => None,
-        }
-    }
-
-    /// Replaces an earlier record. Plans of the same head and target are kept; an approval never outlasts its commit.
-    fn succeed(mut self, old: Option<Self>, cancels: impl Fn(WorkspaceId) -> bool) -> Self {
-        let Some(old) = old else { return self };
-        let is_same = (&old.head, &old.base) == (&self.head, &self.base);
-        self.outdated = old.outdated;
-        for (id, entry) in old.plans {
-            let was_stopped = entry.progress.outcome().state == StatusState::Canceled
-                || (old.closed.is_some() && entry.progress.active_run().is_some());
-            if is_same && entry.progress.run().is_some() && !was_stopped {
-                self.plans.insert(id, entry);
-            } else if cancels(id) {
-                self.outdated.extend(entry.progress.active_run());
-            }
-        }
-        self
-    }
-
-    fn close(mut self, closed: Closed) -> Self {
-        self.outdated.extend(self.active_runs());
-        for entry in self.plans.values_mut().filter(|entry| matches!(entry.progress, Progress::Held(_))) {
-            entry.progress = Progress::Held(Hold::Closed);
-        }
-        Self { closed: Some(closed), ..self }
-    }
-
-    pub(super) fn active_runs(&self) -> Vec<RunId> {
-        self.plans
-            .values()
-            .chain(self.applies.values())
-            .filter_map(|entry| entry.progress.active_run())
-            .collect()
-    }
-
-    /// Whether it was merged by one of these commits.
-    pub(super) fn is_merged_in(&self, commits: &HashSet<String>) -> bool {
-        self.closed
-            .as_ref()
-            .and_then(|closed| closed.merged_as.as_ref())
-            .is_some_and(|commit| commits.contains(commit))
-    }
 }

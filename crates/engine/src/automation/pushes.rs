@@ -4,6 +4,7 @@ use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use automation::{Cursor, Followed, Pushed};
 use futures::StreamExt as _;
 use lifecycle::access::{Action, DAEMON};
 use lifecycle::id::RunId;
@@ -12,7 +13,6 @@ use store::{Actor, Cause, PinnedCommit, Run, RunOptions, RunUpdate, Source, Trac
 use vcs::{Movement, Position, Refs, Tip};
 
 use super::error::Error;
-use super::records::{Cursor, Followed, Pushed};
 use super::triggers::{Diffs, Verdict};
 use super::watched::{OnPush, Repository, Watch};
 use crate::context::Context;

@@ -7,7 +7,6 @@ use std::sync::atomic::Ordering;
 use config::{Config, DriftConfig, PolicySource};
 use futures::future::BoxFuture;
 use lifecycle::id::OAuthClientId;
-use mirror::Mirror;
 use schedule::Schedule;
 use store::{ExecutionMode, OAuthClient, Object, Origin, Settings, Workspace};
 use vcs::{Connection, Credentials, Root, Secret, Site};
@@ -196,14 +195,18 @@ impl Builder<'_> {
             // The client remembers tokens and rate limits.
             forge: match before.filter(|before| before.remote.link == remote.link) {
                 Some(before) => before.forge.clone(),
-                None => remote.link.as_ref().map(|link| Arc::new(link.client())),
+                None => remote.link.as_ref().map(|link| {
+                    let reach = link.tenant.as_ref().map(|tenant| tenant.reach);
+                    context.connector.forge(&link.connection, &link.identifier, reach)
+                }),
             },
             live: match before {
                 Some(before) => before.live.clone(),
-                None => Arc::new(Live::new(Mirror::new(
-                    mirror_path(&context.data_dir, &key),
-                    context.runner.host().path.clone(),
-                ))),
+                None => Arc::new(Live::new(
+                    context
+                        .connector
+                        .git(mirror_path(&context.data_dir, &key), context.runner.host().path.clone()),
+                )),
             },
             key,
             remote,

@@ -11,12 +11,13 @@ use forge::Forge;
 use futures::StreamExt as _;
 use hooks::Reach;
 use mirror::{Access, Mirror};
+use runner::HostEnvironment;
 use store::{Digest, ForgeLinks};
 use url::Url;
 use vcs::Connection;
 
 use super::error::Error;
-use runner::HostEnvironment;
+use super::ports::ForgeApi;
 
 /// With webhooks, polling only catches lost deliveries.
 const POLL_WITH_WEBHOOKS: Duration = Duration::from_mins(5);
@@ -138,7 +139,7 @@ impl Remote {
     }
 
     /// Adds the connection's token to a URL on its forge that has no password.
-    pub(super) async fn with_token(&self, url: &str, forge: Option<&Forge>) -> Result<String, Error> {
+    pub(super) async fn with_token(&self, url: &str, forge: Option<&dyn ForgeApi>) -> Result<String, Error> {
         let (Some(link), Some(forge), Ok(mut parsed)) = (&self.link, forge, Url::parse(url)) else {
             return Ok(url.to_owned());
         };
@@ -156,7 +157,7 @@ impl Remote {
 
     pub(super) async fn access(
         &self,
-        forge: Option<&Forge>,
+        forge: Option<&dyn ForgeApi>,
         host: &HostEnvironment,
         time_limit: Duration,
     ) -> Result<Access, Error> {
@@ -208,7 +209,9 @@ async fn check(remote: &Remote, reports: bool, host: &HostEnvironment) -> Result
         Some(forge) => forge.can_report().await?,
         None => None,
     };
-    let access = remote.access(forge.as_ref(), host, Duration::from_secs(30)).await?;
+    let access = remote
+        .access(forge.as_ref().map(|forge| forge as &dyn ForgeApi), host, Duration::from_secs(30))
+        .await?;
     Mirror::new(PathBuf::from("/nonexistent"), host.path.clone()).default_branch(&access).await?;
     match can_report {
         Some(false) => Err(Error::Other(

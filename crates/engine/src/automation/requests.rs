@@ -4,6 +4,7 @@ use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use automation::{Entry, Hold, Progress, PullRequest};
 use lifecycle::access::Action;
 use lifecycle::id::{OrganizationId, RunId, WorkspaceId};
 use store::{Tracked as _, Workspace};
@@ -12,7 +13,7 @@ use vcs::webhook::Hint;
 
 use super::drift;
 use super::pull_requests::PullRequests;
-use super::records::{Assessment, CheckRequested, CheckRunning, Entry, Hold, Progress, PullRequest};
+use super::records::{Assessment, CheckRequested, CheckRunning};
 use super::watched::Repository;
 use crate::{Engine, Refusal};
 

@@ -3,12 +3,12 @@
 use std::collections::HashSet;
 use std::time::Duration;
 
+use automation::PullRequest;
 use lifecycle::State;
 use review::Fingerprint;
 use store::{Cause, Digest, PinnedCommit, PullRequestLink, ReviewComparison, Run};
 
 use super::pull_requests::PullRequests;
-use super::records::PullRequest;
 use crate::context::Context;
 use crate::logs::secrets;
 

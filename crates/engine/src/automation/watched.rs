@@ -6,13 +6,12 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use config::{Config, DriftConfig, PullRequestConfig, ScheduleConfig};
-use forge::Forge;
 use jiff::Timestamp;
 use lifecycle::id::WorkspaceId;
-use mirror::Mirror;
 use tokio::sync::{Mutex, Notify, watch};
 use vcs::{Connection, Refs, Root, TagFilter};
 
+use super::ports::{ForgeApi, Git};
 use super::remote::Remote;
 
 /// The latest [`Registry`].
@@ -74,7 +73,7 @@ pub(super) struct Repository {
     pub(super) key: String,
     pub(super) remote: Remote,
     /// Set if the remote has a link.
-    pub(super) forge: Option<Arc<Forge>>,
+    pub(super) forge: Option<Arc<dyn ForgeApi>>,
     pub(super) watches: BTreeMap<WorkspaceId, Watch>,
     /// Whether anything follows `HEAD`.
     pub(super) needs_default_branch: bool,
@@ -122,7 +121,7 @@ pub(super) enum OnPush {
 
 /// The state of a repository that outlasts changes of its settings.
 pub(super) struct Live {
-    pub(super) mirror: Mirror,
+    pub(super) mirror: Arc<dyn Git>,
     /// The result of the last successful fetch.
     pub(super) fetched: watch::Sender<Option<(Arc<Refs>, Timestamp)>>,
     /// Fetches, each followed by the runs of its pushes.
@@ -140,7 +139,7 @@ pub(super) struct Live {
 }
 
 impl Live {
-    pub(super) fn new(mirror: Mirror) -> Self {
+    pub(super) fn new(mirror: Arc<dyn Git>) -> Self {
         Self {
             mirror,
             fetched: watch::Sender::default(),

@@ -170,6 +170,7 @@ impl World {
                 host,
                 public_url,
                 sweeps: false,
+                connector: Arc::new(engine::NetworkConnector),
                 hears_since: now(),
                 clock: now,
             };

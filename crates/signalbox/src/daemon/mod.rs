@@ -19,6 +19,7 @@ use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::sync::Arc;
 
+use accounts::OfConfigFile;
 use api::{ApiState, Tls};
 use client::Client;
 use config::Config;
@@ -30,8 +31,6 @@ use tokio::net::TcpListener;
 use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
 use url::Url;
-
-use accounts::OfConfigFile;
 
 /// A daemon that runs in this process.
 pub(crate) struct Daemon {
@@ -160,6 +159,7 @@ impl Daemon {
             public_url: public_url.clone(),
             clock: jiff::Timestamp::now,
             sweeps: true,
+            connector: Arc::new(engine::NetworkConnector),
             hears_since: jiff::Timestamp::now(),
         })
         .await?;

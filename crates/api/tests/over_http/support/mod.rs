@@ -287,6 +287,7 @@ impl Seeding {
             public_url: Url::parse(public_url).unwrap(),
             clock: jiff::Timestamp::now,
             sweeps: false,
+            connector: Arc::new(engine::NetworkConnector),
             hears_since: jiff::Timestamp::UNIX_EPOCH,
         };
         let (engine, _) = Engine::start(parts).await.unwrap();

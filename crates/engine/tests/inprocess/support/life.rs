@@ -96,6 +96,7 @@ impl Life {
                 public_url: "http://127.0.0.1:8080".parse().unwrap(),
                 clock: jiff::Timestamp::now,
                 sweeps: false,
+                connector: Arc::new(engine::NetworkConnector),
                 hears_since: jiff::Timestamp::UNIX_EPOCH,
             };
             // connections that are there wait for nothing but their work

@@ -1,0 +1,169 @@
+//! Git and forges as the engine uses them, so that the history test can simulate both.
+
+use std::collections::{BTreeSet, HashSet};
+use std::path::PathBuf;
+use std::sync::Arc;
+
+use async_trait::async_trait;
+use forge::{Forge, PullRequest, Status};
+use hooks::Reach;
+use mirror::{Access, Mirror};
+use vcs::{Connection, Refs, Secret, Tree};
+
+/// Creates the clients of a watched repository.
+pub trait Connector: Send + Sync {
+    /// See [`Mirror::new`].
+    fn git(&self, path: PathBuf, search_path: String) -> Arc<dyn Git>;
+    /// See [`Forge::new`].
+    fn forge(&self, connection: &Connection, identifier: &str, reach: Option<Reach>) -> Arc<dyn ForgeApi>;
+}
+
+/// Uses the `git` program and HTTP.
+#[derive(Debug)]
+pub struct NetworkConnector;
+
+impl Connector for NetworkConnector {
+    fn git(&self, path: PathBuf, search_path: String) -> Arc<dyn Git> {
+        Arc::new(Mirror::new(path, search_path))
+    }
+
+    fn forge(&self, connection: &Connection, identifier: &str, reach: Option<Reach>) -> Arc<dyn ForgeApi> {
+        Arc::new(Forge::new(connection, identifier, reach))
+    }
+}
+
+/// A local copy of a repository.
+#[async_trait]
+pub trait Git: Send + Sync {
+    /// See [`Mirror::fetch`].
+    async fn fetch(&self, access: &Access, with_default_branch: bool) -> Result<Refs, mirror::Error>;
+    /// See [`Mirror::fetch_commits`].
+    async fn fetch_commits(&self, access: &Access, reference: &str) -> Result<(), mirror::Error>;
+    /// See [`Mirror::compact`].
+    async fn compact(&self) -> Result<(), mirror::Error>;
+    /// See [`Mirror::has_commit`].
+    async fn has_commit(&self, commit: &str) -> Result<bool, mirror::Error>;
+    /// See [`Mirror::subject`].
+    async fn subject(&self, commit: &str) -> Result<String, mirror::Error>;
+    /// See [`Mirror::changed_paths`].
+    async fn changed_paths(&self, from: &str, to: &str) -> Result<BTreeSet<String>, mirror::Error>;
+    /// See [`Mirror::merge_base`].
+    async fn merge_base(&self, one: &str, other: &str) -> Option<String>;
+    /// See [`Mirror::merge`].
+    async fn merge(&self, base: &str, head: &str) -> Result<Option<String>, mirror::Error>;
+    /// See [`Mirror::distance`].
+    async fn distance(&self, from: &str, to: &str) -> Result<u64, mirror::Error>;
+    /// See [`Mirror::commits`].
+    async fn commits(&self, from: &str, to: &str) -> Result<HashSet<String>, mirror::Error>;
+    /// See [`Mirror::tree`].
+    async fn tree(&self, commit: &str) -> Result<Tree, mirror::Error>;
+    /// See [`Mirror::export`].
+    async fn export(&self, commit: &str, directory: &str) -> Result<Vec<u8>, mirror::Error>;
+}
+
+#[async_trait]
+impl Git for Mirror {
+    async fn fetch(&self, access: &Access, with_default_branch: bool) -> Result<Refs, mirror::Error> {
+        Self::fetch(self, access, with_default_branch).await
+    }
+
+    async fn fetch_commits(&self, access: &Access, reference: &str) -> Result<(), mirror::Error> {
+        Self::fetch_commits(self, access, reference).await
+    }
+
+    async fn compact(&self) -> Result<(), mirror::Error> {
+        Self::compact(self).await
+    }
+
+    async fn has_commit(&self, commit: &str) -> Result<bool, mirror::Error> {
+        Self::has_commit(self, commit).await
+    }
+
+    async fn subject(&self, commit: &str) -> Result<String, mirror::Error> {
+        Self::subject(self, commit).await
+    }
+
+    async fn changed_paths(&self, from: &str, to: &str) -> Result<BTreeSet<String>, mirror::Error> {
+        Self::changed_paths(self, from, to).await
+    }
+
+    async fn merge_base(&self, one: &str, other: &str) -> Option<String> {
+        Self::merge_base(self, one, other).await
+    }
+
+    async fn merge(&self, base: &str, head: &str) -> Result<Option<String>, mirror::Error> {
+        Self::merge(self, base, head).await
+    }
+
+    async fn distance(&self, from: &str, to: &str) -> Result<u64, mirror::Error> {
+        Self::distance(self, from, to).await
+    }
+
+    async fn commits(&self, from: &str, to: &str) -> Result<HashSet<String>, mirror::Error> {
+        Self::commits(self, from, to).await
+    }
+
+    async fn tree(&self, commit: &str) -> Result<Tree, mirror::Error> {
+        Self::tree(self, commit).await
+    }
+
+    async fn export(&self, commit: &str, directory: &str) -> Result<Vec<u8>, mirror::Error> {
+        Self::export(self, commit, directory).await
+    }
+}
+
+/// A repository on a forge.
+#[async_trait]
+pub trait ForgeApi: Send + Sync {
+    /// See [`Forge::git_login`].
+    async fn git_login(&self) -> Result<(&'static str, Secret), forge::Error>;
+    /// See [`Forge::forget_git_login`].
+    async fn forget_git_login(&self);
+    /// See [`Forge::open_pull_requests`].
+    async fn open_pull_requests(&self) -> Result<Vec<PullRequest>, forge::Error>;
+    /// See [`Forge::pull_request`].
+    async fn pull_request(&self, number: u64) -> Result<Option<PullRequest>, forge::Error>;
+    /// See [`Forge::set_status`].
+    async fn set_status(&self, status: Status<'_>) -> Result<(), forge::Error>;
+    /// See [`Forge::find_comment`].
+    async fn find_comment(&self, number: u64, marker: &str) -> Result<Option<u64>, forge::Error>;
+    /// See [`Forge::create_comment`].
+    async fn create_comment(&self, number: u64, body: &str) -> Result<u64, forge::Error>;
+    /// See [`Forge::edit_comment`].
+    async fn edit_comment(&self, number: u64, id: u64, body: &str) -> Result<(), forge::Error>;
+}
+
+#[async_trait]
+impl ForgeApi for Forge {
+    async fn git_login(&self) -> Result<(&'static str, Secret), forge::Error> {
+        Self::git_login(self).await
+    }
+
+    async fn forget_git_login(&self) {
+        Self::forget_git_login(self).await
+    }
+
+    async fn open_pull_requests(&self) -> Result<Vec<PullRequest>, forge::Error> {
+        Self::open_pull_requests(self).await
+    }
+
+    async fn pull_request(&self, number: u64) -> Result<Option<PullRequest>, forge::Error> {
+        Self::pull_request(self, number).await
+    }
+
+    async fn set_status(&self, status: Status<'_>) -> Result<(), forge::Error> {
+        Self::set_status(self, status).await
+    }
+
+    async fn find_comment(&self, number: u64, marker: &str) -> Result<Option<u64>, forge::Error> {
+        Self::find_comment(self, number, marker).await
+    }
+
+    async fn create_comment(&self, number: u64, body: &str) -> Result<u64, forge::Error> {
+        Self::create_comment(self, number, body).await
+    }
+
+    async fn edit_comment(&self, number: u64, id: u64, body: &str) -> Result<(), forge::Error> {
+        Self::edit_comment(self, number, id, body).await
+    }
+}
