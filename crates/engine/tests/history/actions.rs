@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use engine::{Recovery, RunAction, RunRequest, StatePush};
 use lifecycle::{State, Work};
-use store::{Run, Storage, Store};
+use store::{Change, Run, Storage, Store};
 
 use crate::machine::Fault;
 use crate::process::{Process, now};
@@ -57,6 +57,8 @@ pub enum Action {
     /// Locks the workspace, pushes the current state with a higher serial, and unlocks it.
     PushState,
     Ticks(u32),
+    /// Gives an agent that loses replies the time to retry its way to an apply's launch.
+    AwaitLaunch,
     /// More time than any timeout, in which applies work on one slow resource.
     Hours,
     ProviderError,
@@ -78,6 +80,8 @@ pub enum Action {
     Backup,
     /// Replaces the daemon's machine, and restores the last backup.
     Restore,
+    /// Stops the daemon. `signalbox storage adopt` is then killed after it has locked the workspace, before it ends the runs.
+    InterruptAdoption,
 }
 
 impl World {
@@ -95,12 +99,24 @@ impl World {
 
     /// An agent abandons its poll when a job ends. An offer that this poll had taken returns at the next reconcile.
     fn repeat_lost_offers(&mut self) {
-        let can_claim = self.hosts.iter().all(|host| {
-            host.process.is_some()
-                && !matches!(host.machine.fault(), Some(Fault::LostReplies | Fault::LostLaunchReplies))
-        });
+        let can_claim = self.hosts.iter().all(|host| host.process.is_some() && !host.machine.loses_replies());
         for _ in 0..3 {
             if !can_claim || self.unfinished_runs().iter().all(|run| run.entry().awaits_agent().is_none()) {
+                return;
+            }
+            self.advance(Duration::from_secs(3));
+        }
+    }
+
+    fn await_launch(&mut self) {
+        let lost = self.ledger().lost_launch_replies;
+        let is_working = |run: &Run| matches!(run.state, State::Planning(_) | State::Applying(_));
+        for _ in 0..40 {
+            if self.ledger().lost_launch_replies > lost
+                || !self.hosts[1..].iter().any(|host| host.machine.loses_replies())
+                || self.hosts.iter().any(|host| !host.machine.applying().is_empty())
+                || !self.unfinished_runs().iter().any(is_working)
+            {
                 return;
             }
             self.advance(Duration::from_secs(3));
@@ -134,6 +150,7 @@ impl World {
                 }
             }
             Action::Unlock => {
+                self.ledger().is_locked = false;
                 drop(self.ask(async |engine| engine.unlock_workspace("owner", workspace).await))
             }
             Action::Ticks(ticks) => (0..ticks).for_each(|_| self.tick()),
@@ -164,6 +181,8 @@ impl World {
             Action::PushState => self.push_state(),
             Action::Backup => self.back_up(),
             Action::Restore => self.restore(),
+            Action::InterruptAdoption => self.interrupt_adoption(),
+            Action::AwaitLaunch => self.await_launch(),
         }
     }
 
@@ -314,6 +333,23 @@ impl World {
         let backup =
             Process::new().run(Box::pin(store::back_up(&storage, archive, scratch.path(), "test"))).unwrap();
         assert_eq!(backup.contents.problems, []);
+    }
+
+    fn interrupt_adoption(&mut self) {
+        self.kill(DAEMON);
+        let is_locked = Process::new().run(Box::pin(async {
+            let store = Store::open(self.hosts[DAEMON].machine.data_dir()).await.unwrap();
+            let mut changes = store.changes();
+            tokio::select! {
+                biased;
+                () = async { while !matches!(changes.recv().await, Ok(Change::Workspace { .. })) {} } => {}
+                ended = engine::end_what_was_under_way(&store, Recovery::Adoption, now()) => drop(ended.unwrap()),
+            }
+            let lock = store.workspace(self.workspace).await.unwrap().lock;
+            store.close().await;
+            lock.is_some()
+        }));
+        self.ledger().is_locked = is_locked;
     }
 
     fn restore(&mut self) {

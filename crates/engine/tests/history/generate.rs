@@ -43,6 +43,11 @@ fn fault() -> impl Strategy<Value = Action> {
     ]
 }
 
+fn lost_replies() -> impl Strategy<Value = Action> {
+    select(&[Fault::LostReplies, Fault::LostReplies, Fault::LostLaunchReplies])
+        .prop_map(|fault| Action::Inject(Target::Worker, fault))
+}
+
 fn anything() -> impl Strategy<Value = Action> {
     use Action::{
         Backup, Cancel, Confirm, Discard, ForceCancel, ForceExecute, Heal, PushState, Restore, Unlock,
@@ -79,11 +84,14 @@ fn round() -> impl Strategy<Value = Vec<Option<Action>>> {
         maybe(0.6, (1..6_usize).prop_map(Action::Declare)),
         maybe(0.3, edit()),
         maybe(0.2, fault()),
+        maybe(0.15, lost_replies()),
         maybe(0.95, queue()),
         maybe(0.2, anything()),
         maybe(0.3, Just(Action::Heal)),
         maybe(0.3, Just(Action::Unlock)),
+        maybe(0.15, lost_replies()),
         maybe(0.7, Just(Action::Confirm)),
+        maybe(0.8, Just(Action::AwaitLaunch)),
         maybe(0.7, (1..4_u32).prop_map(Action::Ticks)),
         maybe(0.7, fault()),
         maybe(0.15, Just(Action::Cancel)),

@@ -57,6 +57,10 @@ pub struct Ledger {
     pub next_run: RunFacts,
     /// When users pushed a state.
     pub pushed_at: Vec<u64>,
+    /// A user has seen a lock, and has not removed it.
+    pub is_locked: bool,
+    /// How often an agent did not learn that it may launch an apply.
+    pub lost_launch_replies: u32,
     pub violations: Vec<String>,
     created: u32,
     write_offs: Vec<WriteOff>,
@@ -103,6 +107,7 @@ impl Ledger {
             .chain(self.pushed_at.iter().copied());
         let is_outdated = arrivals.any(|at| facts.planned_at < at && at < self.moment);
         self.require(!was_applied, run, "was applied twice");
+        self.require(!self.is_locked, run, "was applied in a locked workspace");
         self.require(has_consent, run, "was applied without consent");
         self.require(!is_outdated, run, "was applied although another state had arrived since its plan");
     }

@@ -8,7 +8,7 @@ use std::{fs, io};
 
 use executor::{
     BoxFuture, Delivery, Error, ExecutionResult, Executor, Launched, Lost, Observation, Outcome, Running,
-    Salvaged, SalvagedFile, Spec, StepEnd, StepResult,
+    Salvaged, SalvagedFile, Spec, Step, StepEnd, StepResult,
 };
 use lifecycle::id::RunId;
 use tokio::sync::watch;
@@ -21,9 +21,9 @@ use crate::terraform::Terraform;
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Fault {
     Partition,
-    /// Every other reply to each kind of request is lost.
+    /// Every other reply to each kind of request is lost; of downloads, only the first.
     LostReplies,
-    /// Every reply to a launch request is lost.
+    /// Every reply to an apply's launch request is lost.
     LostLaunchReplies,
     DuplicatedRequests,
     /// A proxy answers an apply's uploads with 413.
@@ -68,16 +68,7 @@ impl Execution {
                 None if self.terraform.begin_apply(&step, ledger) => return,
                 None => 1,
             };
-            let (name, ended, started_at) = (step.name.clone(), StepEnd::Exited { code }, Some(now()));
-            self.steps.push(StepResult {
-                name,
-                ended,
-                started_at,
-                duration_ms: 0,
-                user_cpu_ms: 0,
-                system_cpu_ms: 0,
-                peak_memory_bytes: 0,
-            });
+            self.steps.push(exited(&step, code));
             if !step.continue_on.contains(&code) {
                 return self
                     .finish(Outcome::Failed { step: step.name, why: format!("it exited with {code}") });
@@ -90,7 +81,7 @@ impl Execution {
         let result = ExecutionResult {
             outcome,
             steps: self.steps.clone(),
-            salvaged: self.salvaged(),
+            salvaged: salvaged(&self.terraform.spec),
             interrupted: self.is_interrupted,
             ..not_started()
         };
@@ -103,23 +94,30 @@ impl Execution {
             step: None,
             interrupted: false,
             swept: 0,
-            salvaged: self.salvaged(),
+            salvaged: salvaged(&self.terraform.spec),
         };
         self.end.get_or_insert(Observation::Lost(lost));
     }
+}
 
-    /// Signalbox reads the files themselves, whatever the executor found.
-    fn salvaged(&self) -> Vec<Salvaged> {
-        self.terraform
-            .spec
-            .salvage
-            .iter()
-            .map(|path| Salvaged { path: path.clone(), file: SalvagedFile::Absent })
-            .collect()
+/// Signalbox reads the files themselves, whatever the executor found.
+pub fn salvaged(spec: &Spec) -> Vec<Salvaged> {
+    spec.salvage.iter().map(|path| Salvaged { path: path.clone(), file: SalvagedFile::Absent }).collect()
+}
+
+pub fn exited(step: &Step, code: i32) -> StepResult {
+    StepResult {
+        name: step.name.clone(),
+        ended: StepEnd::Exited { code },
+        started_at: Some(now()),
+        duration_ms: 0,
+        user_cpu_ms: 0,
+        system_cpu_ms: 0,
+        peak_memory_bytes: 0,
     }
 }
 
-fn not_started() -> ExecutionResult {
+pub fn not_started() -> ExecutionResult {
     runner::Ended::never_started(now()).result().unwrap().clone()
 }
 
@@ -143,6 +141,10 @@ impl Machine {
 
     pub fn fault(&self) -> Option<Fault> {
         *self.fault.borrow()
+    }
+
+    pub fn loses_replies(&self) -> bool {
+        matches!(self.fault(), Some(Fault::LostReplies | Fault::LostLaunchReplies))
     }
 
     pub fn set_fault(&self, fault: Option<Fault>) {

@@ -7,30 +7,30 @@
 
 mod actions;
 mod generate;
+mod install;
 mod ledger;
 mod machine;
 mod network;
 mod process;
 mod scenarios;
+mod search;
 mod terraform;
 mod verify;
 mod world;
-
-use proptest::test_runner::{Config, TestError, TestRunner};
 
 use crate::world::World;
 
 #[test]
 fn random_histories_keep_the_guarantee() {
-    let cases = std::env::var("SIGNALBOX_HISTORIES").map_or(40, |cases| cases.parse().unwrap());
-    let config = Config { cases, failure_persistence: None, ..Config::default() };
-    let config = Config { max_shrink_iters: config.max_shrink_iters.min(200), ..config };
-    let result = TestRunner::new(config).run(&generate::history(), |(setup, actions)| {
-        World::new(setup).perform(&actions).recover_and_verify();
-        Ok(())
+    search::run(40, &generate::history(), |(setup, actions)| {
+        let mut world = World::new(setup);
+        world.perform(&actions).recover_and_verify();
+        let ledger = world.ledger();
+        let applies = ledger.runs.values().filter(|facts| facts.was_applied).count();
+        [
+            ("applies", applies),
+            ("histories with a lost launch reply", usize::from(ledger.lost_launch_replies > 0)),
+        ]
+        .into()
     });
-    match result {
-        Err(TestError::Fail(why, history)) => panic!("{history:?}\n{why}"),
-        other => other.unwrap(),
-    }
 }

@@ -15,6 +15,7 @@ use tokio::task::JoinSet;
 use crate::machine::{Fault, Machine};
 
 pub const POOL_TOKEN: &str = "pool-token";
+const LAUNCH_APPLY: &str = "launch apply";
 
 /// The daemon, while it is up.
 pub type Address = Arc<Mutex<Option<(Handle, Engine)>>>;
@@ -60,11 +61,16 @@ impl Link {
                 Some(task) => task.await,
                 None => polls.join_next().await.unwrap(),
             };
-            if kind == "launch" && self.machine.fault() == Some(Fault::LostLaunchReplies) {
-                return Err(unreachable());
-            }
             let mut lost = self.lost.lock().unwrap();
-            if is_cut() || self.machine.fault() == Some(Fault::LostReplies) && !lost.remove(kind) {
+            let is_lost = match self.machine.fault() {
+                // An agent repeats all downloads of a job if one fails, so alternating would never let it reach the launch.
+                Some(Fault::LostReplies) if kind == "download" => !lost.contains(kind),
+                Some(Fault::LostReplies) => !lost.remove(kind),
+                Some(Fault::LostLaunchReplies) => kind == LAUNCH_APPLY,
+                _ => is_cut(),
+            };
+            if is_lost {
+                self.machine.ledger.lock().unwrap().lost_launch_replies += u32::from(kind == LAUNCH_APPLY);
                 lost.insert(kind);
                 return Err(unreachable());
             }
@@ -120,7 +126,7 @@ impl Daemon for Link {
 
     fn launch<'a>(&'a self, ticket: Ticket, execution: &'a str) -> Reply<'a, ()> {
         self.request(
-            "launch",
+            if ticket.stage == Stage::Apply { LAUNCH_APPLY } else { "launch plan" },
             (ticket, execution.to_owned()),
             |engine, caller, (ticket, execution)| async move {
                 engine.launch_job(caller, ticket, execution).await

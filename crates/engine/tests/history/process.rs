@@ -1,7 +1,7 @@
 //! Simulated processes: runtimes with a paused clock, which run only when the test lets them.
 
 use std::cell::Cell;
-use std::sync::{Arc, mpsc};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError, mpsc};
 use std::time::Duration;
 
 use jiff::Timestamp;
@@ -69,4 +69,10 @@ pub fn other_threads_sleep() -> bool {
     let threads = std::fs::read_dir("/proc/self/task").unwrap().flatten();
     let stats = threads.filter_map(|thread| std::fs::read_to_string(thread.path().join("stat")).ok());
     stats.filter(|stat| !stat.contains(") S ")).nth(1).is_none()
+}
+
+/// Keeps other tests asleep.
+pub fn alone() -> MutexGuard<'static, ()> {
+    static ALONE: Mutex<()> = Mutex::new(());
+    ALONE.lock().unwrap_or_else(PoisonError::into_inner)
 }

@@ -235,3 +235,23 @@ fn an_agent_that_dies_just_before_the_launch_still_applies() {
     world.perform(&[Restart(Worker)]).recover_and_verify();
     assert_eq!(world.find_run(run).unwrap().state, State::Applied);
 }
+
+#[test]
+fn a_lost_launch_reply_applies_once() {
+    let mut world = with_agents(1);
+    let run = newest(world.perform(&[Inject(Worker, Fault::LostReplies), RUN, AwaitLaunch]));
+    assert_eq!(world.ledger().lost_launch_replies, 1);
+    world.perform(&[Ticks(2)]).recover_and_verify();
+    assert_eq!(world.find_run(run.id).unwrap().state, State::Applied);
+}
+
+/// Every other lock is refused while a run holds the workspace, or also ends or outdates that run.
+#[test]
+fn a_lock_alone_stops_a_confirmed_apply() {
+    let mut world = with_agents(0);
+    let run =
+        newest(world.perform(&[Config(Edit::AutoApply), RUN, Inject(Daemon, Fault::IoErrors), Confirm]));
+    world.perform(&[InterruptAdoption, Heal]).recover_and_verify();
+    let error = world.find_run(run.id).unwrap().error.unwrap();
+    assert!(error.contains("the workspace is locked"), "{error}");
+}

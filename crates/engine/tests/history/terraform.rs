@@ -14,7 +14,7 @@ use zip::write::SimpleFileOptions;
 
 use crate::ledger::Ledger;
 
-const PROVIDER: &str = r#"provider["terraform.io/builtin/terraform"]"#;
+pub const PROVIDER: &str = r#"provider["terraform.io/builtin/terraform"]"#;
 pub const VERSION: &str = "1.11.4";
 /// In every state, and never in a log that a user can read.
 pub const SECRET: &str = "only-in-the-state";

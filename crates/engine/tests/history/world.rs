@@ -1,21 +1,20 @@
 //! One daemon, its agents and their machines.
 
-use std::fs;
-use std::sync::{Arc, LazyLock, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::{Duration, Instant};
 
 use config::{Config, SystemHost, TokenDigest};
-use engine::{Engine, HostEnvironment, Parts};
+use engine::{Engine, NetworkConnector};
 use lifecycle::id::{RunId, WorkspaceId};
 use runner::MachineSettings;
-use store::{Run, Store, Workspace};
+use store::{Run, Workspace};
 use tempfile::TempDir;
 
+use crate::install;
 use crate::ledger::{Ledger, SharedLedger};
 use crate::machine::{Fault, Machine};
 use crate::network::{Address, Link, POOL_TOKEN};
-use crate::process::{Process, advance_now, now, other_threads_sleep};
-use crate::terraform::VERSION;
+use crate::process::{Process, advance_now, alone, other_threads_sleep};
 
 /// The index of the daemon's host. The others are agents.
 pub const DAEMON: usize = 0;
@@ -59,22 +58,10 @@ pub struct World {
     _alone: MutexGuard<'static, ()>,
 }
 
-fn temporary_directory() -> TempDir {
-    tempfile::tempdir_in("/dev/shm").or_else(|_| tempfile::tempdir()).unwrap()
-}
-
-/// Migrating takes longer than most histories.
-static EMPTY_DATABASE: LazyLock<Vec<u8>> = LazyLock::new(|| {
-    let directory = temporary_directory();
-    Process::new().run(async { Store::open(directory.path()).await.unwrap().close().await });
-    fs::read(directory.path().join("signalbox.db")).unwrap()
-});
-
 impl World {
     pub fn new(setup: Setup) -> Self {
-        static ALONE: Mutex<()> = Mutex::new(());
         let mut world = Self {
-            _alone: ALONE.lock().unwrap_or_else(PoisonError::into_inner),
+            _alone: alone(),
             setup,
             block: Block {
                 name: "app",
@@ -91,16 +78,16 @@ impl World {
             address: Address::default(),
             ledger: SharedLedger::default(),
             machines: 0,
-            root: temporary_directory(),
+            root: install::root(),
         };
         world.ledger().declared = 3;
-        for file in ["a/main.tf", "b/main.tf", &format!("toolchain/terraform/{VERSION}/terraform")] {
+        for file in ["a/main.tf", "b/main.tf"] {
             runner::run_files::replace(&world.root.path().join(file), b"").unwrap();
         }
         for host in 0..=setup.agents {
             let machine = world.new_machine();
             if host == DAEMON {
-                fs::write(machine.data_dir().join("signalbox.db"), &*EMPTY_DATABASE).unwrap();
+                install::create_database(&machine.data_dir());
             }
             world.hosts.push(Host { machine, process: None });
             world.start(host);
@@ -146,37 +133,17 @@ impl World {
         let Host { machine, process: None } = &self.hosts[index] else { return };
         let (process, executor, data_dir, program) =
             (Process::new(), machine.clone(), machine.data_dir(), "/bin/false".into());
-        let toolchain = Some(self.root.path().join("toolchain"));
-        let host = HostEnvironment {
-            variables: Default::default(),
-            path: "/nowhere".into(),
-            home: "/nowhere".into(),
-            toolchain,
-        };
-        // Keeps the process from allocating a reserve, or a write-ahead log.
-        fs::create_dir_all(data_dir.join("reserve")).unwrap();
         if index == DAEMON {
-            if let Ok(log) = fs::File::create_new(data_dir.join("signalbox.db-wal")) {
-                log.set_len(5 << 20).unwrap();
-            }
-            let (store, config) = (process.run(Store::open(data_dir)).unwrap(), self.config());
-            let public_url = "http://127.0.0.1:8080".parse().unwrap();
-            let parts = Parts {
-                store,
+            let engine = install::start_daemon(
+                &process,
+                self.root.path(),
+                self.config(),
                 executor,
-                config,
-                program,
-                hidden: Vec::new(),
-                host,
-                public_url,
-                sweeps: false,
-                connector: Arc::new(engine::NetworkConnector),
-                hears_since: now(),
-                clock: now,
-            };
-            let (engine, _) = process.run(Engine::start(parts)).unwrap();
+                Arc::new(NetworkConnector),
+            );
             *self.address.lock().unwrap() = Some((process.handle().clone(), engine));
         } else {
+            install::skip_reserve(&data_dir);
             let link =
                 Link { machine: machine.clone(), address: self.address.clone(), lost: Mutex::default() };
             let options = agent::Options {
@@ -193,7 +160,7 @@ impl World {
                 executor,
                 data_dir,
                 program,
-                host,
+                host: install::host(self.root.path()),
             };
             let ledger = self.ledger.clone();
             process.handle().spawn(async move {
