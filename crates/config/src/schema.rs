@@ -709,7 +709,7 @@ pub(crate) const VCS: Schema = Schema {
         entry("paths", "[\"templates/**\"]").doc(
             "up to 200 globs",
             "none",
-            "Further trigger paths, from the repository's root",
+            "Further trigger paths, from the repository's root; `!glob` excludes paths",
         ),
         entry("auto_apply_reviewed", "true").doc(
             "bool",
@@ -774,7 +774,7 @@ pub(crate) const DRIFT_DETECTION: Schema = Schema {
         entry("ignore", "[\"aws_autoscaling_group.*\"]").doc(
             "address patterns",
             "none",
-            "Resources whose drift is ignored",
+            "Resources and modules whose drift is ignored, with all their instances",
         ),
     ],
     blocks: &[],

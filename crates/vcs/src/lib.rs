@@ -8,7 +8,9 @@
 
 pub mod comment;
 mod credentials;
+mod file_reads;
 mod module_calls;
+mod path_value;
 mod patterns;
 mod position;
 mod refs;
@@ -19,7 +21,7 @@ mod triggers;
 pub mod webhook;
 
 pub use credentials::{App, Credentials, Secret};
-pub use module_calls::{ModuleCalls, is_configuration_file};
+pub use module_calls::{ModuleCalls, References, is_configuration_file};
 pub use patterns::{InvalidPattern, PathPatterns, TagFilter};
 pub use position::{Movement, Position};
 pub use refs::{GitName, Refs, Tip};

@@ -12,6 +12,7 @@ const MAX_PATTERN_BYTES: usize = 1024;
 pub struct InvalidPattern(String);
 
 /// Globs over paths from the repository's root. A pattern that matches a directory matches everything in it.
+/// One that starts with `!` excludes its matches. The last matching pattern decides.
 #[derive(Debug, Clone, Default)]
 pub struct PathPatterns {
     patterns: Vec<String>,
@@ -33,8 +34,12 @@ impl PathPatterns {
         let invalid = |error: globset::Error| InvalidPattern(error.kind().to_string());
         let mut globs = GlobSetBuilder::new();
         for pattern in &patterns {
-            if pattern.starts_with('!') || pattern.split('/').any(|part| part == "..") {
-                return Err(InvalidPattern("a pattern cannot be negated or contain `..`".to_owned()));
+            if pattern == "!" {
+                return Err(InvalidPattern("`!` must be followed by the paths to exclude".to_owned()));
+            }
+            let pattern = pattern.strip_prefix('!').unwrap_or(pattern);
+            if pattern.split('/').any(|part| part == "..") {
+                return Err(InvalidPattern("a pattern cannot contain `..`".to_owned()));
             }
             let path = match pattern.trim_start_matches("./").trim_matches('/') {
                 "" | "." => "**",
@@ -49,7 +54,8 @@ impl PathPatterns {
 
     /// A pattern that matches exactly this path and its contents.
     pub fn escape(path: &str) -> String {
-        globset::escape(path)
+        let prefix = if path.starts_with('!') { "./" } else { "" };
+        format!("{prefix}{}", globset::escape(path))
     }
 
     /// The patterns as they were written.
@@ -57,10 +63,22 @@ impl PathPatterns {
         &self.patterns
     }
 
-    /// The first pattern that matches the path.
-    pub(crate) fn matching(&self, path: &str) -> Option<&str> {
-        self.patterns.get(self.globs.matches(path).first()? / 2).map(String::as_str)
+    /// The pattern that includes the path.
+    pub(crate) fn including(&self, path: &str) -> Option<&str> {
+        self.last_match(path).filter(|pattern| !is_exclusion(pattern))
     }
+
+    pub(crate) fn excludes(&self, path: &str) -> bool {
+        self.last_match(path).is_some_and(is_exclusion)
+    }
+
+    fn last_match(&self, path: &str) -> Option<&str> {
+        self.patterns.get(self.globs.matches(path).last()? / 2).map(String::as_str)
+    }
+}
+
+pub(crate) fn is_exclusion(pattern: &str) -> bool {
+    pattern.starts_with('!')
 }
 
 impl PartialEq for PathPatterns {

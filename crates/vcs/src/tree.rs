@@ -1,8 +1,10 @@
-//! What trigger paths need to know about a commit: its module calls and symbolic links.
+//! What trigger paths need to know about a commit: its module calls, file reads and symbolic links.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::sync::OnceLock;
 
 use crate::module_calls::{ModuleCalls, is_configuration_file};
+use crate::path_value::{Expander, RelativePath};
 
 /// As in Linux.
 const MAX_LINKS: usize = 40;
@@ -11,9 +13,52 @@ const MAX_LINKS: usize = 40;
 #[derive(Debug, Default)]
 pub struct Tree {
     calls: HashMap<String, ModuleCalls>,
-    /// The configuration files of each directory, including links with such a name.
-    files: HashMap<String, Vec<String>>,
+    modules: HashMap<String, Module>,
     links: BTreeMap<String, String>,
+}
+
+/// A directory with configuration files.
+#[derive(Debug, Default)]
+struct Module {
+    /// Includes links with the name of a configuration file.
+    files: Vec<String>,
+    /// Computed once, however many workspaces call the module.
+    reads: OnceLock<Reads>,
+}
+
+/// What a module reads, beyond the files that are triggers anyway.
+#[derive(Debug, Default)]
+pub(crate) struct Reads {
+    pub(crate) paths: BTreeSet<Read>,
+    /// A file whose paths are too complex to follow.
+    pub(crate) unknown: Option<String>,
+}
+
+#[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Read {
+    pub(crate) path: RelativePath,
+    pub(crate) may_be_directory: bool,
+    /// The configuration file that names it.
+    pub(crate) by: String,
+}
+
+impl Read {
+    fn is_trigger(&self) -> bool {
+        let RelativePath { literal, wildcard, .. } = &self.path;
+        let leaves_directory = literal.split('/').any(|name| name == "..");
+        if self.may_be_directory {
+            // An argument that names a parent directory is a base for other paths.
+            leaves_directory && wildcard.is_none() && !literal.ends_with("..")
+        } else {
+            leaves_directory
+                || is_settings_file(wildcard.as_ref().map_or(literal, |wildcard| wildcard.as_str()))
+        }
+    }
+}
+
+/// Whether it is a variable or backend file.
+pub(crate) fn is_settings_file(path: &str) -> bool {
+    [".tfvars", ".tfbackend"].iter().any(|extension| path.trim_end_matches(".json").ends_with(extension))
 }
 
 /// Where a path leads.
@@ -27,21 +72,56 @@ pub(crate) struct Resolved {
 impl Tree {
     /// Adds a configuration file.
     pub fn add_file(&mut self, path: String, calls: ModuleCalls) {
-        self.files.entry(parent(&path).to_owned()).or_default().push(path.clone());
+        self.add_to_module(&path);
         self.calls.insert(path, calls);
     }
 
     /// Adds a symbolic link.
     pub fn add_link(&mut self, path: String, target: String) {
         if is_configuration_file(&path) {
-            self.files.entry(parent(&path).to_owned()).or_default().push(path.clone());
+            self.add_to_module(&path);
         }
         self.links.insert(path, target);
     }
 
+    fn add_to_module(&mut self, path: &str) {
+        let module = self.modules.entry(parent(path).to_owned()).or_default();
+        module.files.push(path.to_owned());
+        module.reads.take();
+    }
+
+    /// What the module in a directory reads.
+    pub(crate) fn reads(&self, directory: &str) -> Option<&Reads> {
+        Some(self.modules.get(directory)?.reads.get_or_init(|| self.find_reads(directory)))
+    }
+
+    fn find_reads(&self, directory: &str) -> Reads {
+        let files = || {
+            self.module(directory).filter_map(|(file, calls)| match calls {
+                ModuleCalls::Local(references) => Some((file, &references.reads)),
+                ModuleCalls::Unknown => None,
+            })
+        };
+        let (mut reads, mut expander) = (Reads::default(), None);
+        for (file, found) in files() {
+            let arguments = found.arguments.iter().map(|value| (value, true));
+            for (value, may_be_directory) in found.files.iter().map(|value| (value, false)).chain(arguments) {
+                let expander = expander
+                    .get_or_insert_with(|| Expander::new(files().flat_map(|(_, found)| &found.definitions)));
+                let Some(paths) = expander.paths(value) else {
+                    return Reads { unknown: Some(file.to_owned()), ..reads };
+                };
+                let paths =
+                    paths.into_iter().map(|path| Read { path, may_be_directory, by: file.to_owned() });
+                reads.paths.extend(paths.filter(Read::is_trigger));
+            }
+        }
+        reads
+    }
+
     /// The configuration files of a directory, and what each calls.
     pub(crate) fn module(&self, directory: &str) -> impl Iterator<Item = (&str, &ModuleCalls)> {
-        self.files.get(directory).into_iter().flatten().map(|path| {
+        self.modules.get(directory).into_iter().flat_map(|module| &module.files).map(|path| {
             let calls = self.calls.get(path).or_else(|| self.calls.get(&self.resolve("", path).path?));
             (path.as_str(), calls.unwrap_or(&ModuleCalls::Unknown))
         })

@@ -46,7 +46,7 @@ fn settings_that_could_have_no_effect_are_refused() {
             on_github("vcs {\npush = true\nauto_apply_reviewed = true\n}"),
             "needs runs on push and pull request plans",
         ),
-        (on_github("vcs {\npush = true\npaths = [\"!docs\"]\n}"), "cannot be negated"),
+        (on_github("vcs {\npush = true\npaths = [\"!../docs\"]\n}"), "cannot contain `..`"),
         (on_github("vcs {\npush = true\nconnection = \"gitlab\"\n}"), "gitlab"),
         (on_github("schedule \"a\" { cron = \"0 0 30 2 *\" }"), "invalid `cron`"),
         (on_github("drift_detection { time_zone = \"Mars/Olympus\" }"), "invalid `time_zone`"),

@@ -89,8 +89,16 @@ impl<'t> Parser<'t> {
         Ok(Expression { kind, span: start..self.end })
     }
 
-    fn named(&mut self, name: Span) -> Result<Expression<'t>> {
+    fn named(&mut self, mut name: Span) -> Result<Expression<'t>> {
         let start = name.start;
+        // A function can have a namespace, as in `provider::aws::arn_parse`.
+        while self.operations && self.text_of(&self.token.span) == "::" {
+            self.take()?;
+            if self.token.kind != Sign::Name {
+                return Err(self.unexpected(Expected::Value));
+            }
+            name.end = self.take()?.span.end;
+        }
         let kind = match self.text_of(&name) {
             text if self.token.kind == Sign::Open(b'(') => {
                 let opening = self.take()?;
