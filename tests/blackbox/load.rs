@@ -75,7 +75,7 @@ async fn a_state_of_any_size_goes_in_and_comes_out_and_takes_no_memory() {
     let before = most_memory(&world);
     assert!(before < 40 * MIB, "{} MiB", before / MIB);
     let pulled = world.cli("admin").args(["state", "pull", "net"]).output().unwrap();
-    assert!(pulled.stdout == state);
+    assert!(pulled.stdout == state, "{}: {}", pulled.status, String::from_utf8_lossy(&pulled.stderr));
     assert!(most_memory(&world) < 40 * MIB, "{} MiB", most_memory(&world) / MIB);
 
     let limited =

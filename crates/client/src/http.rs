@@ -20,6 +20,8 @@ use crate::page::Page;
 pub(crate) const MEDIA_TYPE: &str = "application/vnd.api+json";
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(30);
+/// For a request that makes the daemon read a whole state.
+const STATE_TIMEOUT: Duration = Duration::from_secs(10 * 60);
 /// Of something that may be large.
 pub(crate) const TRANSFER_TIMEOUT: Duration = Duration::from_secs(60 * 60);
 /// How often a request is sent that comes too soon after others.
@@ -42,6 +44,7 @@ pub struct Client {
     authorization: HeaderValue,
     base: Url,
     pub(crate) patience: Duration,
+    timeout: Duration,
     organization: Arc<OnceLock<String>>,
 }
 
@@ -72,7 +75,15 @@ impl Client {
         let authorization = authorization(token)?;
         let http = http_for(&base, Policy::default).map_err(|error| bad_address(text::innermost(&error)))?;
         let organization = Arc::default();
-        Ok(Self { http, service: None, authorization, base, patience: PATIENCE, organization })
+        Ok(Self {
+            http,
+            service: None,
+            authorization,
+            base,
+            patience: PATIENCE,
+            timeout: REQUEST_TIMEOUT,
+            organization,
+        })
     }
 
     /// The same for a daemon in this process, which is asked without a connection. Its own `address` tells which of the addresses
@@ -114,6 +125,11 @@ impl Client {
     #[must_use]
     pub fn with_patience(self, patience: Duration) -> Self {
         Self { patience, ..self }
+    }
+
+    /// For requests whose response time grows with the size of a state.
+    pub(crate) fn for_state(&self) -> Self {
+        Self { timeout: STATE_TIMEOUT, ..self.clone() }
     }
 
     pub(crate) fn without_redirects(&self) -> Result<Self, ClientError> {
@@ -223,7 +239,7 @@ impl Client {
 
     /// Sends a body; the answer has none.
     pub(crate) async fn act(&self, url: Url, body: &impl Serialize) -> Result<(), ClientError> {
-        self.send(self.posting(&url, body).timeout(REQUEST_TIMEOUT), &url).await.map(drop)
+        self.send(self.posting(&url, body).timeout(self.timeout), &url).await.map(drop)
     }
 
     /// The answer's bytes as they are. There may be many.
@@ -289,7 +305,7 @@ impl Client {
     }
 
     pub(crate) async fn whole(&self, request: RequestBuilder, url: &Url) -> Result<Vec<u8>, ClientError> {
-        let response = self.send(request.timeout(REQUEST_TIMEOUT), url).await?;
+        let response = self.send(request.timeout(self.timeout), url).await?;
         response.bytes().await.map(Into::into).map_err(|error| self.unreachable(&error))
     }
 

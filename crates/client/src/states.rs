@@ -17,7 +17,7 @@ impl Client {
     /// [`ClientError`].
     pub async fn current_state(&self, workspace_id: &str) -> Result<Option<Vec<u8>>, ClientError> {
         let url = self.v2(["workspaces", workspace_id, "current-state-version"]);
-        let version: StateVersion = match self.get(url.clone(), &[]).await {
+        let version: StateVersion = match self.for_state().get(url.clone(), &[]).await {
             Ok(version) => version,
             Err(ClientError::NotFound(_)) => return Ok(None),
             Err(error) => return Err(error),
@@ -33,7 +33,7 @@ impl Client {
     /// # Errors
     /// [`ClientError`].
     pub async fn current_addresses(&self, workspace_id: &str) -> Result<Option<Vec<String>>, ClientError> {
-        match self.plain(self.own(["workspaces", workspace_id, "addresses"]), &[]).await {
+        match self.for_state().plain(self.own(["workspaces", workspace_id, "addresses"]), &[]).await {
             Ok(addresses) => Ok(Some(addresses)),
             Err(ClientError::NotFound(_)) => Ok(None),
             Err(error) => Err(error),
@@ -49,7 +49,7 @@ impl Client {
         let to = serde_json::json!({ "data": { "type": StateVersionAttributes::TYPE, "id": to } });
         let relationships = serde_json::json!({ "rollback-state-version": to });
         let body = serde_json::json!({ "data": { "type": StateVersionAttributes::TYPE, "relationships": relationships } });
-        self.patch(url, &body).await
+        self.for_state().patch(url, &body).await
     }
 
     /// The outputs of the current state of a workspace, without the values of those that are sensitive; `None` if the daemon
@@ -59,7 +59,7 @@ impl Client {
     /// [`ClientError`].
     pub async fn current_outputs(&self, workspace_id: &str) -> Result<Option<Vec<StateOutput>>, ClientError> {
         let url = self.v2(["workspaces", workspace_id, "current-state-version-outputs"]);
-        match self.list(url, &[]).await {
+        match self.for_state().list(url, &[]).await {
             Ok(page) => Ok(Some(page.items)),
             Err(ClientError::NotFound(_)) => Ok(None),
             Err(error) => Err(error),
@@ -71,7 +71,7 @@ impl Client {
     /// # Errors
     /// [`ClientError`].
     pub async fn output(&self, id: &str) -> Result<StateOutput, ClientError> {
-        self.get(self.v2(["state-version-outputs", id]), &[]).await
+        self.for_state().get(self.v2(["state-version-outputs", id]), &[]).await
     }
 
     /// The size of the largest state that can be pushed, in bytes; `None` if the daemon is too old to report it.
@@ -117,7 +117,7 @@ impl Client {
         let address = announced.attributes.hosted_state_upload_url.as_deref().ok_or_else(missing)?;
         let opened = tokio::fs::File::open(file).await.map_err(unreadable)?;
         self.put_file(self.given(address, &url)?, opened, length).await?;
-        self.get(self.v2(["state-versions", &announced.id]), &[]).await
+        self.for_state().get(self.v2(["state-versions", &announced.id]), &[]).await
     }
 }
 

@@ -231,13 +231,37 @@ pub fn state_outputs(file: impl Read, path: &Path) -> Result<Vec<StateOutput>, R
 /// # Errors
 /// [`ReadStateError`].
 pub(crate) fn state_output_names(file: impl Read, path: &Path) -> Result<Vec<String>, ReadStateError> {
-    #[derive(Deserialize)]
-    struct File {
-        #[serde(default, deserialize_with = "or_default")]
-        outputs: BTreeMap<String, IgnoredAny>,
+    let mut names = None;
+    let mut json = serde_json::Deserializer::from_reader(BufReader::with_capacity(64 * 1024, file));
+    match (json.deserialize_map(UntilOutputs(&mut names)), names) {
+        (Err(error), _) if error.is_io() => Err(Error::blob(path, &error.into()).into()),
+        (Err(error), None) => Err(InvalidState::from(error).into()),
+        // The parser reports the unread rest as an error.
+        (_, names) => Ok(names.unwrap_or_default()),
     }
-    let file: File = from_reader(file, path)?;
-    Ok(file.outputs.into_keys().collect())
+}
+
+/// Stops after the outputs. Terraform writes them before the resources, which are most of a large state.
+struct UntilOutputs<'a>(&'a mut Option<Vec<String>>);
+
+impl<'de> serde::de::Visitor<'de> for UntilOutputs<'_> {
+    type Value = ();
+
+    fn expecting(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str("a state")
+    }
+
+    fn visit_map<A: serde::de::MapAccess<'de>>(self, mut members: A) -> Result<(), A::Error> {
+        while let Some(name) = members.next_key::<String>()? {
+            if name == "outputs" {
+                let outputs: Option<BTreeMap<String, IgnoredAny>> = members.next_value()?;
+                *self.0 = Some(outputs.unwrap_or_default().into_keys().collect());
+                break;
+            }
+            members.next_value::<IgnoredAny>()?;
+        }
+        Ok(())
+    }
 }
 
 /// A resource in a state.
