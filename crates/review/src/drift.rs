@@ -5,6 +5,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::Review;
 use crate::change::{Action, Change};
+use crate::ignore::is_ignored;
 
 /// How many entries each list keeps.
 const MAX_LISTED: usize = 200;
@@ -37,10 +38,10 @@ pub struct Finding {
 }
 
 impl Findings {
-    /// Reads a plan, leaving out the addresses that match an `ignore` pattern.
+    /// Reads a plan, leaving out the addresses that an `ignore` pattern covers.
     #[must_use]
     pub fn of(plan: Review, ignore: &[String]) -> Self {
-        let counts = |address: &str| !ignore.iter().any(|pattern| text::matches_wildcard(pattern, address));
+        let counts = |address: &str| !is_ignored(ignore, address);
         let findings = |changes: Vec<Change>| -> Vec<Finding> {
             let changes =
                 changes.into_iter().filter(|change| change.action != Action::Read && counts(&change.address));

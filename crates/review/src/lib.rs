@@ -21,6 +21,7 @@ mod counts;
 mod diff;
 mod drift;
 mod fingerprint;
+mod ignore;
 mod invocation;
 mod json;
 mod masked;

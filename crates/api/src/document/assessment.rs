@@ -3,8 +3,8 @@
 use engine::Assessment;
 use lifecycle::id::{AssessmentId, WorkspaceId};
 use wire::{
-    AssessmentAttributes, AssessmentRelationships, Drift, DriftStatus, Relationship, RunAttributes,
-    WorkspaceAttributes,
+    AssessmentAttributes, AssessmentRelationships, Drift, DriftStatus, Identifier, Relationship,
+    RunAttributes, WorkspaceAttributes,
 };
 
 pub(crate) const fn id(assessment: &Assessment) -> AssessmentId {
@@ -25,7 +25,7 @@ pub(crate) fn resource(workspace: WorkspaceId, assessment: &Assessment) -> wire:
     };
     let relationships = AssessmentRelationships {
         workspace: Relationship::one::<WorkspaceAttributes>(workspace),
-        source: Relationship::one::<RunAttributes>(assessment.run),
+        source: Relationship::optional(assessment.checked_by().map(Identifier::of::<RunAttributes>)),
     };
     let path = format!("/api/v2/assessment-results/{}", id(assessment));
     wire::Assessment::new(id(assessment), attributes)
@@ -39,6 +39,6 @@ pub(crate) fn drift(assessment: Option<&Assessment>) -> Drift {
     Drift {
         status: DriftStatus::of(assessment.and_then(|assessment| assessment.result.as_ref().ok())),
         checked_at: assessment.map(|assessment| assessment.at),
-        run: assessment.map(|assessment| assessment.run.to_string()),
+        run: assessment.and_then(Assessment::checked_by).map(|run| run.to_string()),
     }
 }

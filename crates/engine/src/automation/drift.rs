@@ -1,57 +1,36 @@
 //! Drift checks: plan-only runs of the last applied configuration and variables.
 
+mod applied;
+mod variables;
+
 use std::collections::HashSet;
 
+use jiff::SignedDuration;
 use lifecycle::id::{RunId, WorkspaceId};
 use lifecycle::queue::is_applied;
 use lifecycle::{Stage, State};
 use review::Findings;
-use serde_json::Value;
-use store::{
-    DRIFT_CHECK, JournalEntry, Operation, PageRequest, Run, RunFilter, RunOptions, Settings, Tracked as _,
-    Workspace,
-};
+use store::{DRIFT_CHECK, JournalEntry, PageRequest, Run, RunFilter, RunOptions, Tracked as _, Workspace};
 
-use super::records::{Assessment, Basis, CheckRequested, CheckRunning};
+use self::applied::Applied;
+pub(super) use self::applied::last_applied;
+use super::records::{Assessment, Basis, CheckRequested, CheckRunning, Gap};
 use super::watched::Registry;
 use crate::context::Context;
 use crate::runs::queue::Asked;
-use crate::runs::stored_plan::PlanVariables;
 use crate::{Refusal, RunRequest};
 
-/// The newest run that applied its plan or found nothing to apply, unless it was a destroy.
-pub(super) async fn last_applied(
-    context: &Context,
-    workspace: WorkspaceId,
-) -> Result<Option<Run>, store::Error> {
-    let operations =
-        [Operation::PlanAndApply, Operation::SavePlan, Operation::EmptyApply, Operation::Destroy];
-    let newest =
-        newest(context, workspace, &[State::Applied, State::NoChanges], Some(operations.into())).await?;
-    Ok(newest.filter(|run| !run.facts.destroy && run.configuration_version.is_some()))
-}
-
-async fn newest(
-    context: &Context,
-    workspace: WorkspaceId,
-    states: &[State],
-    operations: Option<Vec<Operation>>,
-) -> Result<Option<Run>, store::Error> {
-    let filter = RunFilter {
-        workspace: Some(workspace),
-        states: Some(states.to_vec()),
-        operations,
-        ..RunFilter::default()
-    };
-    Ok(context.store.newest_runs(&filter, PageRequest::first(1)).await?.items.pop())
-}
+/// How long a clean result remains valid while the next check waits for other runs or an agent.
+const OVERDUE: SignedDuration = SignedDuration::from_mins(10);
 
 async fn basis(context: &Context, workspace: &Workspace) -> Result<Basis, store::Error> {
     let applies: Vec<State> = State::all()
         .into_iter()
         .filter(|state| is_applied(*state) || state.stage() == Stage::Apply)
         .collect();
-    let last_apply = newest(context, workspace.id, &applies, None).await?.map(|run| run.id);
+    let filter = RunFilter { workspace: Some(workspace.id), states: Some(applies), ..RunFilter::default() };
+    let last_apply =
+        context.store.newest_runs(&filter, PageRequest::first(1)).await?.items.pop().map(|run| run.id);
     Ok(Basis { state: workspace.current_state_version, last_apply })
 }
 
@@ -59,11 +38,17 @@ async fn basis(context: &Context, workspace: &Workspace) -> Result<Basis, store:
 pub(super) async fn start_requested(context: &Context, registry: &Registry) -> Result<(), store::Error> {
     let store = &context.store;
     let mut requested = store.tracked_of::<CheckRequested>(None).await?;
-    if requested.is_empty() {
+    let running = store.tracked_of::<CheckRunning>(None).await?;
+    if requested.is_empty() && running.is_empty() {
         return Ok(());
     }
-    let running = store.tracked_of::<CheckRunning>(None).await?;
     let runs = store.runs_with(&running.iter().map(|(_, check)| check.run).collect::<Vec<_>>()).await?;
+    let is_overdue = |since| context.now().duration_since(since) > OVERDUE;
+    for run in runs.values().filter(|run| is_overdue(run.created_at) && !run.state.is_final()) {
+        if run.state.execution().is_none() || run.entry().awaits_agent().is_some() {
+            postpone(context, run.workspace, &format!("{} has not started", run.id)).await?;
+        }
+    }
     let running: HashSet<WorkspaceId> = runs.values().map(|run| run.workspace).collect();
     // a pool without agents must not stop the checks of other workspaces
     let active = runs.values().filter(|run| !run.state.is_final() && run.entry().awaits_agent().is_none());
@@ -76,11 +61,18 @@ pub(super) async fn start_requested(context: &Context, registry: &Registry) -> R
         if room == 0 {
             break;
         }
+        if running.contains(&id) {
+            continue;
+        }
         let workspace = store.workspace(id).await?;
-        if running.contains(&id)
-            || workspace.lock.is_some()
-            || store.queue(id).await?.iter().any(|entry| !entry.beside)
-        {
+        if workspace.lock.is_some() {
+            postpone(context, id, "the workspace is locked").await?;
+            continue;
+        }
+        if let Some(entry) = store.queue(id).await?.iter().find(|entry| !entry.beside) {
+            if entry.state.waits_for_person() || is_overdue(request.at) {
+                postpone(context, id, &format!("{} has not finished", entry.run)).await?;
+            }
             continue;
         }
         match start(context, &workspace, &request).await {
@@ -96,11 +88,23 @@ pub(super) async fn start_requested(context: &Context, registry: &Registry) -> R
                     context.now(),
                     Err(format!("the check could not be started: {why}")),
                 );
+                let unknown = Assessment { gap: Some(Gap::Skipped), ..unknown };
                 store.track_for(Some(id), vec![request.removed(id), unknown.saved(id)]).await?;
             }
         }
     }
     Ok(())
+}
+
+/// Withdraws a clean result, because the next check is due and cannot start.
+pub(super) async fn postpone(context: &Context, id: WorkspaceId, why: &str) -> Result<(), store::Error> {
+    let Some(clean) = context.store.tracked::<Assessment>(id).await?.pop().filter(Assessment::is_clean)
+    else {
+        return Ok(());
+    };
+    let result = Err(format!("the next check is waiting, because {why}"));
+    let unknown = Assessment { result, known_before: clean.result.ok(), gap: Some(Gap::Postponed), ..clean };
+    context.store.track_for(Some(id), vec![unknown.saved(id)]).await
 }
 
 /// Says whether there was anything to check.
@@ -118,10 +122,21 @@ async fn start(
             .await?;
         return Ok(false);
     };
+    let applied = match applied {
+        Applied::Completely(run) => run,
+        Applied::Partly(why) => return Err(Refusal::Conflict(why)),
+    };
     let mut settings = context.settings_to_queue(workspace).await?;
-    use_applied_variables(context, &applied, &mut settings).await?;
+    let variables = match applied.plan.as_ref().and_then(|plan| plan.plan_json) {
+        Some(json) => variables::restore(context.plan_variables(json).await?, &mut settings),
+        None => Vec::new(),
+    };
     let request = RunRequest {
-        options: RunOptions { message: format!("Drift check of {}", applied.id), ..RunOptions::default() },
+        options: RunOptions {
+            message: format!("Drift check of {}", applied.id),
+            variables,
+            ..RunOptions::default()
+        },
         source: DRIFT_CHECK.to_owned(),
         plan_only: true,
         configuration_version: applied.configuration_version,
@@ -133,29 +148,7 @@ async fn start(
     Ok(true)
 }
 
-/// The workspace's sensitive variables keep their current values, because credentials are rotated without an apply.
-async fn use_applied_variables(
-    context: &Context,
-    applied: &Run,
-    settings: &mut Settings,
-) -> Result<(), store::Error> {
-    let Some(json) = applied.plan.as_ref().and_then(|plan| plan.plan_json) else { return Ok(()) };
-    let PlanVariables { planned, declared } = context.plan_variables(json).await?;
-    for (name, mut variable) in planned {
-        if settings.sensitive_variables.contains_key(&name)
-            || settings.sensitive_environment.contains_key(&format!("TF_VAR_{name}"))
-        {
-            continue;
-        }
-        settings.variables.remove(&name);
-        let is_sensitive = declared.get(&name).is_some_and(|declaration| declaration["sensitive"] == true);
-        let values = if is_sensitive { &mut settings.sensitive_variables } else { &mut settings.variables };
-        values.insert(name, variable.get_mut("value").map(Value::take).unwrap_or_default());
-    }
-    Ok(())
-}
-
-/// Records the result of a check that has ended, and has an apply followed by a check if the last one was not clean. Returns the
+/// Records the result of a check that has ended, and requests a check after an apply that may have changed the result. Returns the
 /// assessment that this entry produced. Doing it again changes nothing.
 pub(crate) async fn follow(
     context: &Context,
@@ -165,22 +158,21 @@ pub(crate) async fn follow(
 ) -> Result<Option<Assessment>, store::Error> {
     let (store, id) = (&context.store, workspace.id);
     let has_checked = run.is_drift_check() && entry.to.is_final();
-    if !has_checked && !matches!(entry.to, State::Applied | State::NoChanges) {
+    if !has_checked && (run.facts.plan_only || !applied::may_have_applied(entry.to)) {
         return Ok(None);
     }
     let before: Option<Assessment> = store.tracked(id).await?.pop();
     let again = CheckRequested { at: context.now() }.saved(id);
     if !has_checked {
-        if before.is_some_and(|before| {
-            run.facts.destroy || !before.result.is_ok_and(|findings| findings.is_clean())
-        }) {
+        if before.is_some_and(|before| run.facts.destroy || !applied::is_complete(run) || !before.is_clean())
+        {
             store.track(vec![again]).await?;
         }
         return Ok(None);
     }
     let Some(check) = store.tracked::<CheckRunning>(id).await?.pop().filter(|check| check.run == run.id)
     else {
-        return Ok(before.filter(|before| before.run == run.id));
+        return Ok(before.filter(|before| before.run == run.id && before.gap.is_none()));
     };
     if check.basis != basis(context, workspace).await? {
         store.track(vec![check.removed(id), again]).await?;
@@ -213,14 +205,28 @@ impl Assessment {
         at: jiff::Timestamp,
         result: Result<Findings, String>,
     ) -> Self {
-        let failed_before = before.as_ref().is_some_and(|before| before.result.is_err());
+        let failed_before = before.as_ref().is_some_and(|before| match before.gap {
+            None => before.result.is_err(),
+            Some(Gap::Skipped) => before.failed_before,
+            Some(Gap::Postponed) => false,
+        });
         Self {
             run,
             at,
             result,
             known_before: before.and_then(|before| before.result.ok().or(before.known_before)),
             failed_before,
+            gap: None,
         }
+    }
+
+    fn is_clean(&self) -> bool {
+        self.result.as_ref().is_ok_and(Findings::is_clean)
+    }
+
+    /// The run that checked, unless the check could not start.
+    pub fn checked_by(&self) -> Option<RunId> {
+        (self.gap != Some(Gap::Skipped)).then_some(self.run)
     }
 
     /// The notification triggers for what is new in it, each with its title.

@@ -80,6 +80,19 @@ pub struct Assessment {
     pub(crate) known_before: Option<Findings>,
     /// Whether the check before it failed.
     pub(crate) failed_before: bool,
+    /// Set if the drift is unknown although no check failed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) gap: Option<Gap>,
+}
+
+/// Why a check that was due has no result.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub(crate) enum Gap {
+    /// It is waiting. The assessment retains the run and time of the previous check.
+    Postponed,
+    /// It could not start. No run has the assessment's ID.
+    Skipped,
 }
 
 impl Tracked for Assessment {

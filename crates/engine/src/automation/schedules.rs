@@ -58,20 +58,26 @@ async fn fire_due(context: &Context, registry: &Registry) -> Result<Timestamp, s
     let stored = context.store.tracked_of::<Fired>(None).await?;
     let mut records: HashMap<_, _> =
         stored.into_iter().map(|(owner, fired)| ((owner, fired.name.clone()), fired)).collect();
-    let jobs = registry.timetables.iter().flat_map(|(&workspace, timetable)| {
-        let runs = timetable.schedules.iter().map(move |one| Job {
-            workspace,
-            name: &one.name,
-            schedule: &one.schedule,
-            run: Some(one.run),
-        });
-        runs.chain(timetable.drift.iter().map(move |drift| Job {
-            workspace,
-            name: "",
-            schedule: &drift.schedule,
-            run: None,
-        }))
-    });
+    let waiting: HashMap<_, _> =
+        context.store.tracked_of::<CheckRequested>(None).await?.into_iter().collect();
+    let jobs: Vec<_> = registry
+        .timetables
+        .iter()
+        .flat_map(|(&workspace, timetable)| {
+            let runs = timetable.schedules.iter().map(move |one| Job {
+                workspace,
+                name: &one.name,
+                schedule: &one.schedule,
+                run: Some(one.run),
+            });
+            runs.chain(timetable.drift.iter().map(move |drift| Job {
+                workspace,
+                name: "",
+                schedule: &drift.schedule,
+                run: None,
+            }))
+        })
+        .collect();
     let (now, mut next, mut writes, mut runs) = (context.now(), Timestamp::MAX, Vec::new(), Vec::new());
     for job in jobs {
         let owner = job.workspace.to_string();
@@ -92,6 +98,11 @@ async fn fire_due(context: &Context, registry: &Registry) -> Result<Timestamp, s
             (Some(Due::Later(at)), _) => {
                 next = next.min(at);
                 continue;
+            }
+            // The earlier request keeps its place in the queue.
+            (_, None) if waiting.contains_key(&owner) => {
+                drift::postpone(context, job.workspace, "other runs or checks are ahead of it").await?;
+                writes.push(fired.saved(&owner));
             }
             (_, None) => writes.extend([fired.saved(&owner), CheckRequested { at: now }.saved(&owner)]),
             (None, Some(_)) | (Some(Due::Missed), Some(ScheduledRun::Destroy)) => {

@@ -4,7 +4,6 @@
 //! neither sensitive nor ephemeral, those go into a blob for display. The database has only their names.
 
 use lifecycle::RunVariable;
-use serde_json::Value;
 use source::TakeReport;
 use store::{Digest, Run, RunOptions, Settings};
 
@@ -96,13 +95,13 @@ async fn plain_in_plan(context: &Context, run: &Run) -> Vec<RunVariable> {
     };
     let PlanVariables { planned, declared } = context.plan_variables(json).await.unwrap_or_default();
     // terraform converts between strings, numbers and booleans
-    let loose = |value: &Value| value.to_string().replace('"', "");
+    let loose = |value: &dyn ToString| value.to_string().replace('"', "");
     let is_plain = |RunVariable { key, value }: &&RunVariable| {
-        declared.get(key).is_some_and(|declaration| declaration["sensitive"] != true)
+        declared.get(key).is_some_and(|declaration| !declaration.member("sensitive").is_true())
             && planned
                 .get(key)
                 .zip(variables::literal(value).ok())
-                .is_some_and(|(planned, given)| loose(&planned["value"]) == loose(&given))
+                .is_some_and(|(planned, given)| loose(planned.member("value")) == loose(&given))
     };
     run.options.variables.iter().filter(is_plain).cloned().collect()
 }

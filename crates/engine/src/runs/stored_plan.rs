@@ -4,9 +4,8 @@ use std::collections::BTreeMap;
 use std::fmt::Display;
 use std::io::{BufReader, Read};
 
-use review::Review;
+use review::{Json, Review};
 use serde::Deserialize;
-use serde_json::Value;
 use store::{Digest, Run};
 
 use crate::context::Context;
@@ -15,9 +14,9 @@ use crate::context::Context;
 #[derive(Default)]
 pub(crate) struct PlanVariables {
     /// Objects with a `value`.
-    pub(crate) planned: BTreeMap<String, Value>,
+    pub(crate) planned: BTreeMap<String, Json>,
     /// Their declarations.
-    pub(crate) declared: BTreeMap<String, Value>,
+    pub(crate) declared: BTreeMap<String, Json>,
 }
 
 impl Context {
@@ -45,7 +44,7 @@ impl Context {
         #[derive(Default, Deserialize)]
         #[serde(default)]
         struct Part {
-            variables: BTreeMap<String, Value>,
+            variables: BTreeMap<String, Json>,
             #[serde(rename = "configuration", alias = "root_module")]
             inner: Option<Box<Part>>,
         }

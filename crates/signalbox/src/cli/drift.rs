@@ -58,12 +58,12 @@ fn run_id(assessment: &Assessment) -> Option<&str> {
 }
 
 fn shown(assessment: &Assessment, status: DriftStatus, now: Timestamp, paint: Paint) -> String {
-    let (when, run) = (
-        time::exact_and_ago(assessment.created_at, now),
-        terminal::line(run_id(assessment).unwrap_or_default()),
-    );
-    let mut text =
-        format!("{}, checked {when} by {run}\n", paint.with(paint::drift(status), status.as_str()));
+    let when = time::exact_and_ago(assessment.created_at, now);
+    let check = match run_id(assessment) {
+        Some(run) => format!("checked {when} by {}", terminal::line(run)),
+        None => format!("skipped {when}"),
+    };
+    let mut text = format!("{}, {check}\n", paint.with(paint::drift(status), status.as_str()));
     let mut section = |heading: &str, lines: Vec<String>| {
         if !lines.is_empty() {
             let lines: Vec<String> = lines.iter().map(|line| terminal::line(line)).collect();

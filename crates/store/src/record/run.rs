@@ -102,9 +102,14 @@ impl Run {
     }
 
     /// Whether its plan may leave out changes that the configuration calls for.
-    pub(crate) fn is_partial(&self) -> bool {
+    pub fn is_partial(&self) -> bool {
         let RunOptions { plan, exclude_addrs, .. } = &self.options;
         plan.refresh_only || !plan.target_addrs.is_empty() || !exclude_addrs.is_empty()
+    }
+
+    /// Whether `terraform apply` may have started.
+    pub fn has_launched_apply(&self) -> bool {
+        self.timestamps.contains_key("applying-at")
     }
 
     /// What kind of run it is.
