@@ -3,12 +3,16 @@
 //! The expression is evaluated on the wall clock. A time that daylight saving repeats occurs once, and a time that it skips
 //! occurs after the gap.
 
+mod expression;
+
 use std::fmt;
 use std::sync::Arc;
 
 use cronexpr::Crontab;
 use jiff::tz::TimeZone;
 use jiff::{SignedDuration, Timestamp};
+
+pub use expression::SyntaxError;
 
 /// The longest delay that spreads the starts of workspaces with the same schedule.
 const MAX_SPREAD: SignedDuration = SignedDuration::from_mins(5);
@@ -17,11 +21,11 @@ const MAX_SPREAD: SignedDuration = SignedDuration::from_mins(5);
 const GRACE: SignedDuration = SignedDuration::from_mins(10);
 
 /// Why a schedule is invalid.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum Error {
     /// The expression cannot be parsed.
-    #[error("not a cron expression with five fields")]
-    Expression,
+    #[error(transparent)]
+    Expression(#[from] SyntaxError),
     /// No date matches it.
     #[error("no date in the next four years matches it")]
     Never,
@@ -50,17 +54,13 @@ pub enum Due {
 }
 
 impl Schedule {
-    /// Parses a five-field cron expression and an IANA time zone name.
+    /// Parses a five-field cron expression or a nickname such as `@daily`, and an IANA time zone name.
     ///
     /// # Errors
     /// See [`Error`].
     pub fn new(cron: &str, time_zone: &str) -> Result<Self, Error> {
-        let fields: Vec<&str> = cron.split_whitespace().collect();
-        if fields.len() != 5 || cron.len() > 512 {
-            return Err(Error::Expression);
-        }
-        let cron = fields.join(" ");
-        let crontab = cronexpr::parse_crontab(&format!("{cron} UTC")).map_err(|_| Error::Expression)?;
+        let cron = cron.split_whitespace().collect::<Vec<_>>().join(" ");
+        let crontab = expression::parse(&cron)?;
         crontab.find_next(Timestamp::UNIX_EPOCH).map_err(|_| Error::Never)?;
         let zone = TimeZone::get(time_zone).map_err(|_| Error::TimeZone)?;
         Ok(Self { text: format!("{cron} {time_zone}"), crontab: Arc::new(crontab), zone })
@@ -151,9 +151,41 @@ mod tests {
     }
 
     #[test]
+    fn cronie_forms_are_accepted() {
+        let times = |cron| {
+            let schedule = Schedule::new(cron, "UTC").unwrap();
+            let all = std::iter::successors(Some(at("2026-01-01T00:00Z")), |last| Some(schedule.next(*last)));
+            all.take(6).collect::<Vec<_>>()
+        };
+        for (cron, same) in [
+            ("@daily", "0 0 * * *"),
+            (" @Weekly ", "0 0 * * SUN"),
+            ("0 */24 * * *", "0 0 * * *"),
+            ("5-10/900,30 * * * *", "5,30 * * * *"),
+            ("0 0 */40 * MON", "0 0 */31 * MON"),
+            ("0 0 1 */13 *", "@yearly"),
+            ("0 0 * * */8", "@weekly"),
+            ("0 6 * * SAT-SUN", "0 6 * * 6,0"),
+            ("0 6 * * 3-0/2", "0 6 * * 3,5,7"),
+        ] {
+            assert_eq!(times(cron), times(same), "{cron}");
+        }
+    }
+
+    #[test]
     fn invalid_schedules_are_refused() {
-        assert_eq!(Schedule::new("* * * *", "UTC"), Err(Error::Expression));
-        assert_eq!(Schedule::new("61 * * * *", "UTC"), Err(Error::Expression));
+        for (cron, reason) in [
+            ("* * * *", "five fields, not 4"),
+            ("@reboot", "not one of @hourly"),
+            ("0 1,25 * * *", "\"25\" is not a valid hour; values are 0-23"),
+            ("0 1-25/30 * * *", "valid hour"),
+            ("*/0 * * * *", "valid minute"),
+            ("1, * * * *", "valid minute"),
+            ("0 0 * * FRI-MON", "valid weekday"),
+        ] {
+            let error = Schedule::new(cron, "UTC").unwrap_err().to_string();
+            assert!(error.contains(reason), "{cron}: {error}");
+        }
         assert_eq!(Schedule::new("0 0 30 2 *", "UTC"), Err(Error::Never));
         assert_eq!(Schedule::new("0 0 * * *", "Mars/Olympus"), Err(Error::TimeZone));
     }
