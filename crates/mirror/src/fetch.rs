@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use vcs::Refs;
 
-use crate::git::{Error, Mirror, run};
+use crate::git::{Error, LOCAL_TIME_LIMIT, Mirror, run};
 
 /// How to reach the remote repository.
 pub struct Access {
@@ -33,14 +33,31 @@ impl Mirror {
                 return fetched;
             }
         }
-        let path = self.path().to_owned();
-        tasks::spawn_blocking(move || files::remove_tree(&path)).await.map_err(std::io::Error::from)??;
+        self.remove().await?;
         self.is_damaged.store(false, Ordering::SeqCst);
         self.try_fetch(access, with_default_branch).await
     }
 
+    async fn remove(&self) -> Result<(), Error> {
+        let path = self.path().to_owned();
+        tasks::spawn_blocking(move || files::remove_tree(&path)).await.map_err(std::io::Error::from)??;
+        Ok(())
+    }
+
+    /// Git cannot fetch across object formats. Assuming SHA-1 saves most repositories a request.
     async fn try_fetch(&self, access: &Access, with_default_branch: bool) -> Result<Refs, Error> {
-        self.create().await?;
+        self.create("sha1").await?;
+        let fetched = self.update(access, with_default_branch).await;
+        if !fetched.as_ref().is_err_and(Error::shows_other_object_format) {
+            return fetched;
+        }
+        let is_sha1 = self.text(&["rev-parse", "--show-object-format"]).await? == "sha1";
+        self.remove().await?;
+        self.create(if is_sha1 { "sha256" } else { "sha1" }).await?;
+        self.update(access, with_default_branch).await
+    }
+
+    async fn update(&self, access: &Access, with_default_branch: bool) -> Result<Refs, Error> {
         let default_branch =
             async { if with_default_branch { self.default_branch(access).await } else { Ok(None) } };
         let fetch = self.fetch_refs(access, &["+refs/heads/*:refs/heads/*", "+refs/tags/*:refs/tags/*"]);
@@ -60,12 +77,15 @@ impl Mirror {
         Ok(refs)
     }
 
-    async fn create(&self) -> Result<(), Error> {
+    async fn create(&self, object_format: &str) -> Result<(), Error> {
         // Written last, so it shows that the repository is complete.
         let attributes = self.path().join("info/attributes");
         if !attributes.exists() {
+            // An interrupted attempt may have used the other format.
+            self.remove().await?;
             tokio::fs::DirBuilder::new().recursive(true).mode(0o700).create(self.path().join("info")).await?;
-            self.text(&["init", "--quiet", "--bare", "--template="]).await?;
+            self.text(&["init", "--quiet", "--bare", "--template=", "--object-format", object_format])
+                .await?;
             tokio::fs::write(attributes, "* -export-ignore -export-subst\n").await?;
         }
         Ok(())
@@ -89,6 +109,16 @@ impl Mirror {
     pub async fn fetch_commits(&self, access: &Access, reference: &str) -> Result<(), Error> {
         let _alone = self.writing.lock().await;
         self.fetch_refs(access, &[reference]).await
+    }
+
+    /// Whether a commit or ref declares submodules, which a mirror does not fetch.
+    ///
+    /// # Errors
+    /// If the mirror lacks the revision, and see [`Error`].
+    pub async fn has_submodules(&self, revision: &str) -> Result<bool, Error> {
+        // Not `read`: a mirror that does not exist yet is not damaged.
+        let command = self.command(&["ls-tree", "--", revision, ".gitmodules"]);
+        Ok(!run(command, &[], LOCAL_TIME_LIMIT).await?.is_empty())
     }
 
     /// Packs objects and removes old unreachable ones, if there are many.

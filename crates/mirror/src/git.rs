@@ -14,7 +14,9 @@ use tokio::sync::Mutex;
 use vcs::ModuleCalls;
 
 const MAX_OUTPUT: u64 = 128 << 20;
-const LOCAL_TIME_LIMIT: Duration = Duration::from_secs(600);
+pub(crate) const LOCAL_TIME_LIMIT: Duration = Duration::from_secs(600);
+/// Git's prefix for the lines that a server sends.
+const FROM_SERVER: &str = "remote:";
 
 /// Why git failed.
 #[derive(Debug, thiserror::Error)]
@@ -49,7 +51,19 @@ impl Error {
             "fatal: not a git repository",
             "unable to resolve reference",
         ];
-        matches!(self, Self::Failed(why) if SIGNS.iter().any(|sign| why.contains(sign)))
+        self.has_any(&SIGNS)
+    }
+
+    /// Whether one of the mirror and its remote uses SHA-1, and the other SHA-256.
+    pub(crate) fn shows_other_object_format(&self) -> bool {
+        self.has_any(&["mismatched algorithms", "does not support this repository's object format"])
+    }
+
+    /// Searches git's own messages. The server's are not about the mirror.
+    fn has_any(&self, signs: &[&str]) -> bool {
+        let Self::Failed(why) = self else { return false };
+        let own = why.split(FROM_SERVER).next().unwrap_or_default();
+        signs.iter().any(|sign| own.contains(sign))
     }
 }
 
@@ -141,7 +155,11 @@ pub(crate) async fn run(mut command: Command, input: &[u8], limit: Duration) -> 
             tokio::try_join!(write, read_all(child.stdout.take()), read_all(child.stderr.take()))?;
         let status = child.wait().await?;
         group.0 = None;
-        if status.success() { Ok(output) } else { Err(Error::Failed(explanation(&errors))) }
+        if status.success() {
+            Ok(output)
+        } else {
+            Err(Error::Failed(explanation(&masked(&errors, &command))))
+        }
     };
     tokio::time::timeout(limit, finished).await.map_err(|_| Error::TimedOut(limit))?
 }
@@ -156,9 +174,32 @@ async fn read_all(pipe: Option<impl AsyncRead + Unpin>) -> Result<Vec<u8>, Error
     Ok(bytes)
 }
 
-/// The beginning of git's own messages, on one line.
-fn explanation(errors: &[u8]) -> String {
-    let errors = String::from_utf8_lossy(errors);
-    let lines = errors.lines().map(str::trim).filter(|line| !line.is_empty() && !line.starts_with("remote:"));
-    text::escaped(&lines.take(3).collect::<Vec<_>>().join("; ").chars().take(600).collect::<String>())
+/// Git's messages without the passwords in its environment, which a server could quote.
+fn masked(errors: &[u8], command: &Command) -> String {
+    let passwords =
+        command.as_std().get_envs().filter(|(name, _)| name.as_encoded_bytes().ends_with(b"PASSWORD"));
+    let passwords = passwords.filter_map(|(_, value)| value?.to_str()).filter(|value| !value.is_empty());
+    passwords
+        .fold(String::from_utf8_lossy(errors).into_owned(), |text, password| text.replace(password, "***"))
+}
+
+/// The beginning of git's own messages, then of the server's, on one line.
+fn explanation(errors: &str) -> String {
+    let lines = errors.lines().map(str::trim);
+    let lines = lines.filter(|line| line.trim_start_matches(FROM_SERVER).contains(char::is_alphanumeric));
+    let (server, own): (Vec<_>, Vec<_>) = lines.partition(|line| line.starts_with(FROM_SERVER));
+    let shown = own.iter().take(3).chain(server.iter().take(3));
+    text::escaped(&shown.map(|line| format!("{line:.400}")).collect::<Vec<_>>().join("; "))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_server_message_is_shown_but_is_not_damage() {
+        let error = Error::Failed(explanation("remote: ====\nremote: corrupt pack\nfatal: early EOF\n"));
+        assert_eq!(error.to_string(), "git failed: fatal: early EOF; remote: corrupt pack");
+        assert!(!error.shows_damage());
+    }
 }

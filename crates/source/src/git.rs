@@ -74,14 +74,25 @@ impl<'a> GitSource<'a> {
         scratch: &Path,
         log: &mut dyn Write,
     ) -> Result<Fetched, Error> {
-        let mut repository = Repository::create(scratch, &self.remote)?;
-        let revision = match mirror.map(|mirror| repository.borrow(mirror, self.reference)) {
-            Some(true) => self.reference,
+        let format = ObjectFormat::of(self.reference);
+        let create = |format| Repository::create(scratch, &self.remote, format);
+        let mut repository = create(format)?;
+        let brought = match mirror.map(|mirror| repository.borrow(mirror, self.reference)) {
+            Some(true) => Ok(self.reference),
             Some(false) => {
-                repository = Repository::create(scratch, &self.remote)?;
+                repository = create(format)?;
+                self.bring(&repository, log)
+            }
+            None => self.bring(&repository, log),
+        };
+        let revision = match brought {
+            Err(error @ Error::GitFailed { .. }) => {
+                let other = self.remote_format(&repository).filter(|other| *other != format).ok_or(error)?;
+                let _ = writeln!(log, "The repository uses {}. Fetching again in that format.", other.name());
+                repository = create(other)?;
                 self.bring(&repository, log)?
             }
-            None => self.bring(&repository, log)?,
+            brought => brought?,
         };
         let commit =
             repository.commit(revision).map_err(|failure| failure.while_doing(&self.doing("read")))?;
@@ -110,6 +121,12 @@ impl<'a> GitSource<'a> {
             _ => IgnoreRules::default(),
         };
         Ok(Fetched { repository, commit, ignore })
+    }
+
+    /// This costs a request, so it is called only after a fetch has failed.
+    fn remote_format(&self, repository: &Repository) -> Option<ObjectFormat> {
+        let listed = repository.output(&["ls-remote", "--", &self.remote.url]).ok()?;
+        Some(ObjectFormat::of(String::from_utf8_lossy(&listed).split_once('\t')?.0))
     }
 
     /// The branch or tag that was fetched; `None` for a commit.
@@ -280,6 +297,27 @@ fn could_be_a_commit(reference: &str) -> bool {
     (4..=64).contains(&reference.len()) && reference.bytes().all(|byte| byte.is_ascii_hexdigit())
 }
 
+/// A repository's hash function. Git cannot fetch across formats.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum ObjectFormat {
+    Sha1,
+    Sha256,
+}
+
+impl ObjectFormat {
+    /// SHA-1, unless the revision is a hash that is too long for it.
+    fn of(revision: &str) -> Self {
+        if revision.len() > 40 && could_be_a_commit(revision) { Self::Sha256 } else { Self::Sha1 }
+    }
+
+    const fn name(self) -> &'static str {
+        match self {
+            Self::Sha1 => "sha1",
+            Self::Sha256 => "sha256",
+        }
+    }
+}
+
 pub(crate) enum Failure {
     Start(io::Error),
     Status(ExitStatus),
@@ -317,7 +355,7 @@ pub(crate) struct Repository {
 }
 
 impl Repository {
-    fn create(scratch: &Path, remote: &Remote) -> Result<Self, Error> {
+    fn create(scratch: &Path, remote: &Remote, format: ObjectFormat) -> Result<Self, Error> {
         let unwritable = |cause| Error::Unwritable { path: scratch.to_owned(), cause };
         let directory = tempfile::Builder::new().prefix(".git-").tempdir_in(scratch).map_err(unwritable)?;
         let repository = Self {
@@ -325,7 +363,7 @@ impl Repository {
             environment: remote.environment(std::env::var("GIT_CONFIG_COUNT").ok().as_deref()),
         };
         repository
-            .run(&["init", "--quiet", "--bare", "--template="])
+            .run(&["init", "--quiet", "--bare", "--template=", "--object-format", format.name()])
             .map_err(|failure| failure.while_doing("start"))?;
         // what is meant for people who download an archive is not meant for terraform
         let info = repository.directory.path().join("info");

@@ -81,6 +81,18 @@ fn beside(place: &Place) -> Vec<PathBuf> {
 }
 
 #[test]
+fn a_sha256_repository_is_taken() {
+    let place = Place::new();
+    git(&place, &["init", "--quiet", "--object-format=sha256"]);
+    place.write("network/main.tf", MAIN);
+    let sha = commit(&place, "The first");
+    for reference in ["main", "HEAD", &sha, &sha[..10]] {
+        let (report, _) = taken(&local(&place, reference, "network"));
+        assert_eq!(report.commit.unwrap().sha, sha, "{reference}");
+    }
+}
+
+#[test]
 fn branches_tags_commits_and_head_are_taken() {
     let (place, [first, second, third]) = repository();
     let path = place.source().to_str().unwrap().to_owned();
