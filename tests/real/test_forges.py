@@ -1,4 +1,4 @@
-"""GitHub and GitLab, against stubs: paging, outages, rate limits, token expiry and floods of webhooks."""
+"""GitHub and GitLab, against stubs: pipelines, refusals, rate limits, tokens, renames and webhooks."""
 
 import http.client
 import random
@@ -7,10 +7,11 @@ import urllib.error
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
 from datetime import UTC, datetime, timedelta
+from itertools import pairwise
 
 import pytest
 
-from harness.forge_stubs import SECRET, TOKEN, GitHub, GitLab
+from harness.forge_stubs import FORK, SECRET, TOKEN, GitHub, GitLab
 from harness.util import wait_for
 from harness.workflow import (
     await_comment,
@@ -26,6 +27,9 @@ from harness.workflow import (
 )
 
 NAMES = ("prod", "staging", "dev")
+REVIEWED = "push = true\nauto_apply_reviewed = true\npull_requests {}"
+BROKEN = {"envs/prod/main.tf": 'output "x" { value = var.undeclared }\n'}
+APPLY = "signalbox/prod (apply)"
 
 
 def serve(kind, directory):
@@ -45,6 +49,11 @@ def github(tmp_path):
     yield from serve(GitHub, tmp_path / "forge")
 
 
+@pytest.fixture
+def gitlab(tmp_path):
+    yield from serve(GitLab, tmp_path / "forge")
+
+
 def start(daemon, forge, names=("prod",), connection=None, **settings):
     for name in names:
         watch(daemon, name, forge.clone_url, **settings)
@@ -57,8 +66,28 @@ def change(size, name="prod"):
     return {f"envs/{name}/main.tf": root(size)}
 
 
+def doctor(daemon, status=None):
+    return daemon.cli("doctor", "--config", daemon.config, status=status).stdout
+
+
+def await_explanation(daemon, text):
+    wait_for(text, lambda: text in daemon.cli("vcs", "explain", "prod").stdout)
+
+
+def await_jobs(gitlab, number, state):
+    expected = {"signalbox": state, "signalbox/prod": state}
+    wait_for(f"{state} jobs in !{number}", lambda: expected.items() <= gitlab.jobs(number).items())
+
+
+def open_planned(daemon, forge):
+    number, head = forge.open("topic", change("large"))
+    deliver(daemon, *forge.delivery())
+    await_status(forge, head, "success")
+    return number
+
+
 def test_a_plan_that_ended_after_the_merge_is_not_a_review(daemon, forge):
-    start(daemon, forge, vcs="push = true\nauto_apply_reviewed = true\npull_requests {}")
+    start(daemon, forge, vcs=REVIEWED)
     before_the_plan = datetime.now(UTC) - timedelta(seconds=1)
     number, head = forge.open("topic", change("large"))
     daemon.cli("vcs", "sync")
@@ -94,7 +123,7 @@ def test_every_page_of_pull_requests_is_handled(daemon, forge):
     await_status(forge, draft, "success")
     assert run_of(daemon, "prod", merged).expect("Needs Confirmation").show()["vcs"]["reviewed"]["matches"]
     await_comment(forge.comments_of, number, "Waiting for confirmation")
-    assert "has write access" in daemon.cli("doctor", "--config", daemon.config, status=None).stdout
+    assert "has write access" in doctor(daemon)
 
 
 def test_an_outage_or_a_rate_limit_delays_reports_and_no_run(daemon, forge):
@@ -105,7 +134,7 @@ def test_an_outage_or_a_rate_limit_delays_reports_and_no_run(daemon, forge):
     forge.comments |= {id: {"number": number, "body": "A reviewer's comment"} for id in range(1, 6)}
     deliver(daemon, *forge.delivery())
     run_of(daemon, "prod", pushed).expect("Applied")
-    wait_for("the explanation", lambda: "returned 502" in daemon.cli("vcs", "explain", "prod").stdout)
+    await_explanation(daemon, "returned 502")
 
     limited = []
 
@@ -123,7 +152,8 @@ def test_an_outage_or_a_rate_limit_delays_reports_and_no_run(daemon, forge):
     await_status(forge, pushed, "success", "signalbox/prod (apply)")
     wait_for("the comment", lambda: "Planned" in forge.comments_of(number)[-1])
     assert len(forge.comments_of(number)) == 6
-    assert [request for request in forge.requests if 0 < request[0] - limited[0] < 2.9] == []
+    # A listing and a report can be in flight together.
+    assert len([at for at, _, _ in forge.requests if 0 < at - limited[0] < 2.9]) <= 1
 
 
 def test_a_bad_signature_or_an_oversized_delivery_is_refused(daemon, forge):
@@ -156,7 +186,7 @@ def test_an_expired_token_is_explained_and_nothing_is_lost(daemon, forge):
     forge.tokens.clear()
     _, head = forge.open("topic", change("large"))
     assert "Authentication failed" in daemon.cli("vcs", "sync", status=1).stdout
-    assert "invalid or have expired" in daemon.cli("doctor", "--config", daemon.config, status=1).stdout
+    assert "invalid or have expired" in doctor(daemon, 1)
     assert TOKEN not in daemon.log() + daemon.cli("vcs", "explain", "prod").stdout
     forge.tokens.add(TOKEN)
     await_status(forge, head, "success")
@@ -268,6 +298,213 @@ def test_a_workspace_of_the_api_follows_its_vcs_repo(daemon, github):
     assert daemon.api(f"workspaces/{prod['id']}")["data"]["attributes"]["vcs-repo"] is None
 
 
+@pytest.mark.parametrize(
+    "ci", ["merge request", "merged results", pytest.param("branch", marks=pytest.mark.slow)]
+)
+def test_a_failed_plan_fails_each_head_pipeline(daemon, gitlab, ci):
+    gitlab.ci = ci
+    start(daemon, gitlab)
+    number, _ = gitlab.open("topic", BROKEN)
+    deliver(daemon, *gitlab.delivery())
+    await_jobs(gitlab, number, "failed")
+    repeated = gitlab.run_pipeline(number, ci)
+    deliver(daemon, *gitlab.delivery("Pipeline Hook"))
+    await_jobs(gitlab, number, "failed")
+    assert len(gitlab.pipelines) == 2
+
+    # CI is late, so the old head's pipeline is still the head pipeline.
+    gitlab.ci, seen = None, len(gitlab.requests)
+    gitlab.open("topic", change("large"))
+    daemon.cli("vcs", "sync")
+    wait_for("a lookup", lambda: any(path.endswith("requests/1") for *_, path in gitlab.requests[seen:]))
+    gitlab.run_pipeline(number, ci)
+    deliver(daemon, *gitlab.delivery("Pipeline Hook"))
+    await_jobs(gitlab, number, "success")
+    assert (gitlab.jobs(number)["ci"], repeated.jobs["signalbox"]) == ("success", "failed")
+
+
+def test_without_ci_each_source_branch_gets_a_pipeline(daemon, gitlab):
+    gitlab.ci = None
+    start(daemon, gitlab)
+    number, _ = gitlab.open("topic", BROKEN)
+    gitlab.clone.git("push", "--quiet", gitlab.clone.url, "HEAD:refs/heads/copy")
+    gitlab.pulls[2] = gitlab.pulls[number] | {"number": 2, "branch": "copy"}
+    fork, _ = gitlab.open("fork", change("fork"), fork=True)
+    gitlab.pulls[fork]["branch"] = "main"
+    deliver(daemon, *gitlab.delivery())
+    for one, state in ((number, "failed"), (2, "failed"), (fork, "pending")):
+        await_jobs(gitlab, one, state)
+    assert [one.project_id for one in gitlab.pipelines if one.ref == "main"] == [FORK]
+
+
+def test_a_pending_gitlab_status_follows_its_run(daemon, gitlab, scratch):
+    gate = f"until test -e {scratch}/go; do sleep 0.1; done"
+    start(daemon, gitlab)
+    daemon.cli("workspace", "lock", "prod")
+    resource = f'resource "terraform_data" "x" {{\nprovisioner "local-exec" {{ command = "{gate}" }}\n}}\n'
+    sha = gitlab.clone.push({"envs/prod/gate.tf": resource})
+    deliver(daemon, *gitlab.delivery())
+    await_status(gitlab, sha, "pending", APPLY, "Queued")
+    daemon.cli("workspace", "unlock", "prod")
+    await_status(gitlab, sha, "pending", APPLY, "Waiting for confirmation")
+    run_of(daemon, "prod", sha).confirm()
+    await_status(gitlab, sha, "pending", APPLY, "Applying")
+    (scratch / "go").touch()
+    await_status(gitlab, sha, "success", APPLY)
+
+
+def test_refused_statuses_delay_nothing_and_converge(daemon, gitlab):
+    gitlab.role, idle = gitlab.DEVELOPER, [f"idle-{number}" for number in range(20)]
+    gitlab.clone.push(monorepo(*idle))
+    start(daemon, gitlab, ["prod", *idle])
+    for name in idle:
+        daemon.cli("workspace", "lock", name)
+    sha = gitlab.clone.push({f"envs/{name}/main.tf": root("large") for name in idle})
+    deliver(daemon, *gitlab.delivery())
+    await_explanation(daemon, "returned 403")
+    await_comment(gitlab.comments_of, open_planned(daemon, gitlab), "Planned: 1 to add")
+    assert sum(path.endswith(sha) for _, path in gitlab.writes()) < 10
+    assert "protected branch main" in doctor(daemon, 1)
+    gitlab.role = gitlab.MAINTAINER
+    wait_for("all statuses", lambda: len(gitlab.statuses(sha)) == len(idle))
+    wait_for("no error", lambda: "returned 403" not in daemon.cli("vcs", "explain", "prod").stdout)
+
+
+def test_paced_writes_serve_a_new_pull_request_first(daemon, github):
+    idle = [f"idle-{number}" for number in range(50)]
+    github.clone.push(monorepo(*idle))
+    start(daemon, github, ["prod", *idle])
+    drafts = [github.open(name, {"modules/app/extra.tf": f"# {name}"}, draft=True)[1] for name in "ab"]
+    deliver(daemon, *github.delivery())
+    for head in drafts:
+        await_status(github, head, "pending")
+    await_comment(github.comments_of, open_planned(daemon, github), "Planned: 1 to add")
+    assert sum(len(github.statuses(head)) for head in drafts) < 100
+    assert [next(iter(github.statuses(head))) for head in drafts] == ["signalbox"] * 2
+    assert min(later - earlier for (earlier, _), (later, _) in pairwise(github.writes())) >= 1
+
+
+def test_a_secondary_limit_pauses_every_repository(daemon, github):
+    github.add_repository("other").push(monorepo("other"))
+    watch(daemon, "other", f"{github.url}/acme/other.git")
+    start(daemon, github)
+    github.fault = lambda method, path: (
+        method != "GET" and (403, {}, "You have exceeded a secondary rate limit")
+    )
+    github.open("topic", change("large"), draft=True)
+    deliver(daemon, *github.delivery())
+    await_explanation(daemon, "rate limit is exhausted")
+    seen = len(github.requests)
+    assert daemon.cli("vcs", "sync", status=1).stdout.count("rate limit is exhausted") == 2
+    assert (len(github.requests), len(github.writes())) == (seen, 1)
+
+
+def test_unchanged_polls_cost_no_quota(daemon, github):
+    github.page_size = 100
+    github.open("old", {"README.md": "Text\n"}, base="unwatched")
+    github.pulls |= {number: github.pulls[1] | {"number": number} for number in range(2, 101)}
+    start(daemon, github)
+    charged, seen = github.charged, len(github.requests)
+    for _ in range(3):
+        daemon.cli("vcs", "sync")
+    assert github.charged == charged
+    assert len(github.requests) >= seen + 3
+    # The first page is full, and does not change.
+    _, head = github.open("docs", {"README.md": "More text\n"})
+    deliver(daemon, *github.delivery())
+    await_status(github, head, "success")
+
+
+def test_a_limited_app_still_fetches(daemon, github):
+    start(daemon, github, connection=github.app())
+    exhausted = 403, {"X-RateLimit-Remaining": 0, "X-RateLimit-Reset": int(time.time()) + 3000}
+    github.fault = lambda method, path: "installation" not in path and exhausted
+    assert "rate limit" in daemon.cli("vcs", "sync", status=1).stdout
+    github.tokens.clear()
+    sha = github.clone.push(change("with a new token"))
+    deliver(daemon, *github.delivery())
+    run_of(daemon, "prod", sha)
+
+    github.fault, github.git_fault = lambda method, path: (502, {}), (502, "Bad gateway")
+    assert "502" in daemon.cli("vcs", "sync", status=1).stdout
+    github.git_fault = None
+    sha = github.clone.push(change("with the same token"))
+    deliver(daemon, *github.delivery())
+    run_of(daemon, "prod", sha)
+
+
+def test_an_app_fetches_private_submodules(daemon, github):
+    shared = github.add_repository("shared")
+    shared.push({"main.tf": 'resource "terraform_data" "shared" {}\n'})
+    start(daemon, github, connection=github.app())
+    github.clone.git("clone", "--quiet", shared.url, "envs/prod/shared")
+    mapping = '[submodule "shared"]\npath = envs/prod/shared\nurl = ../shared.git\n'
+    sha = github.clone.push(
+        {".gitmodules": mapping, "envs/prod/main.tf": 'module "m" { source = "./shared" }\n'}
+    )
+    deliver(daemon, *github.delivery())
+    run_of(daemon, "prod", sha).expect("Needs Confirmation")
+    assert [one for one in github.issued if "repositories" not in one] == [
+        {"permissions": {"contents": "read"}}
+    ]
+
+
+def test_a_merge_without_a_named_commit_is_matched(daemon, forge):
+    """GitHub's newer API omits the commit, and GitLab does after an automatic rebase."""
+    forge.api_version = "2026-03-10"
+    start(daemon, forge, vcs=REVIEWED)
+    forge.merge(open_planned(daemon, forge), rebased=True)
+    tip = forge.clone.push({"README.md": "Text\n"})
+    deliver(daemon, *forge.delivery())
+    await_status(forge, tip, "success", APPLY, "matches the reviewed plan")
+
+
+def test_the_reason_for_a_refusal_is_shown(daemon, forge):
+    start(daemon, forge)
+    forge.is_read_only = True
+    reason = {"github": "not accessible by personal access token", "gitlab": "insufficient_scope"}[forge.kind]
+    assert reason in doctor(daemon, 1)
+    _, head = forge.open("docs", {"README.md": "Text\n"})
+    deliver(daemon, *forge.delivery())
+    await_explanation(daemon, reason)
+    forge.is_read_only = False
+    await_status(forge, head, "success")
+    forge.git_fault = 403, f"Authorize {TOKEN} for SAML SSO."
+    assert "remote: Authorize *** for SAML SSO." in daemon.cli("vcs", "sync", status=1).stdout
+
+
+def test_a_renamed_repository_is_followed(daemon, forge):
+    start(daemon, forge, connection=forge.app() if forge.kind == "github" else None)
+
+    def rename_before_a_write(method, path):
+        forge.is_renamed |= "/statuses/" in path
+
+    forge.fault = rename_before_a_write
+    number, head = forge.open("topic", change("large"), draft=True)
+    deliver(daemon, *forge.delivery())
+    await_status(forge, head, "pending")
+    await_comment(forge.comments_of, number, "draft")
+    daemon.restart()
+    daemon.cli("vcs", "sync")
+    assert "it was renamed" in doctor(daemon)
+    forge.fault = lambda method, path: (301, {"Location": f"{forge.url}/api/elsewhere"})
+    assert "update its URL" in daemon.cli("vcs", "sync", status=1).stdout
+    assert not any("elsewhere" in path for *_, path in forge.requests)
+
+
+def test_a_sha256_repository_is_watched(daemon, tmp_path):
+    with closing(GitLab(tmp_path / "forge", "sha256")) as forge:
+        forge.clone.push(monorepo("prod"))
+        start(daemon, forge, vcs=REVIEWED)
+        number, head = forge.open("topic", change("large"))
+        forge.clone.reset().push({"README.md": "Text\n"})
+        deliver(daemon, *forge.delivery())
+        await_status(forge, head, "success")
+        merged = forge.merge(number)
+        deliver(daemon, *forge.delivery())
+        await_status(forge, merged, "success", APPLY)
+
+
 @pytest.mark.slow
 def test_10000_duplicated_and_shuffled_deliveries_with_kills_start_exactly_the_right_runs(daemon, github):
     start(daemon, github, NAMES, auto_apply=True)
@@ -309,4 +546,4 @@ def test_10000_duplicated_and_shuffled_deliveries_with_kills_start_exactly_the_r
         name: [(run["signalbox"]["commit"]["sha"], run["status"]) for run in runs(daemon, name)]
         for name in NAMES
     } == expected
-    assert {state for state, _ in github.latest.values()} == {"success"}
+    wait_for("all statuses", lambda: {state for state, _ in list(github.latest.values())} == {"success"})

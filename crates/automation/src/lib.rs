@@ -1,5 +1,6 @@
 //! Decides which runs and reports a Git repository calls for, without I/O.
 
+pub mod outbox;
 mod outcome;
 mod posted;
 mod records;

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 use store::{Digest, Tracked};
-use vcs::Outcome;
+use vcs::{Outcome, Pipeline, StatusState};
 
 /// A commit status that the forge has, or may have.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -13,17 +13,44 @@ pub struct PostedStatus {
     pub context: String,
     /// The branch or tag that the commit is on.
     pub reference: String,
+    /// The GitLab pipeline of a merge request's status.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub pipeline: Option<Pipeline>,
     /// The page that it links to.
     pub url: String,
     /// `None` while the forge has not confirmed the last request.
     pub outcome: Option<Outcome>,
 }
 
+impl PostedStatus {
+    /// `None` while it is unconfirmed.
+    pub fn state(&self) -> Option<StatusState> {
+        self.outcome.as_ref().map(|outcome| outcome.state)
+    }
+
+    /// Workspace names contain no spaces, so the suffix is unambiguous.
+    pub(crate) fn is_of_push(&self) -> bool {
+        self.context.ends_with(" (apply)")
+    }
+
+    /// The record name of the status with this context, on the same commit and pipeline.
+    pub(crate) fn name_of_sibling(&self, context: &str) -> String {
+        let commit = &self.commit;
+        match &self.pipeline {
+            None => format!("{commit} {context}"),
+            Some(Pipeline { id: Some(id), .. }) => format!("{commit} {context} #{id}"),
+            Some(Pipeline { fork, reference, .. }) => {
+                format!("{commit} {context} {}:{reference}", fork.unwrap_or(0))
+            }
+        }
+    }
+}
+
 impl Tracked for PostedStatus {
     const KIND: &'static str = "status";
 
     fn name(&self) -> String {
-        format!("{} {}", self.commit, self.context)
+        self.name_of_sibling(&self.context)
     }
 }
 

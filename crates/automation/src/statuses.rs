@@ -30,6 +30,7 @@ pub fn wanted(
             reference: record.head_branch.clone(),
             context,
             url,
+            pipeline: None,
             outcome: Some(outcome),
         };
         let own = record.plans.iter().map(|(id, entry)| {
@@ -66,6 +67,7 @@ pub fn wanted(
             context: format!("{context}/{} (apply)", push.name),
             reference: push.tip.name.as_str().to_owned(),
             url: pages(push.workspace, &push.name, Some(push.followed.run)),
+            pipeline: None,
             outcome: Some(push.followed.outcome.clone()),
         };
         let count = counts.entry(&push.tip.sha).or_default();

@@ -1,39 +1,70 @@
 //! Authenticated requests about one repository.
 
+use std::sync::Mutex;
+use std::time::Duration;
+
 use hooks::Reach;
-use reqwest::Method;
+use reqwest::header::HeaderValue;
 use serde::de::DeserializeOwned;
-use serde_json::Value;
+use tokio::time::Instant;
 use vcs::{Connection, Credentials, ForgeKind, Secret};
 
+use crate::documents::PullRequest;
 use crate::error::Error;
-use crate::tokens::InstallationToken;
-use crate::transport::{Response, Transport};
+use crate::quota::{Quota, lock};
+use crate::tokens::{Installation, Purpose};
+use crate::transport::{Request, Response, Transport};
 
-const MAX_PAGES: u32 = 100;
+const MAX_PAGES: usize = 100;
+/// How long a redirect is remembered. Another repository can take the old name, and git then fetches that one.
+const REDIRECT_KEPT: Duration = Duration::from_mins(10);
 
 /// One repository on a forge.
 #[derive(Debug)]
 pub struct Forge {
     pub(crate) kind: ForgeKind,
-    identifier: String,
-    credentials: Credentials,
+    /// The repository's API path under its configured name.
+    root: String,
+    /// Where that path last redirected, and when.
+    moved: Mutex<Option<(String, Instant)>>,
+    pub(crate) login: Login,
     transport: Transport,
-    api_token: InstallationToken,
-    git_token: InstallationToken,
+    /// The last list of open pull requests.
+    pub(crate) open: tokio::sync::Mutex<Vec<Page<PullRequest>>>,
+}
+
+#[derive(Debug)]
+pub(crate) enum Login {
+    Token(Secret),
+    App(Box<Installation>),
+}
+
+/// One page of a list.
+#[derive(Debug, Clone)]
+pub(crate) struct Page<T> {
+    pub(crate) items: Vec<T>,
+    etag: Option<HeaderValue>,
+    has_next: bool,
 }
 
 impl Forge {
     /// `identifier` has passed [`vcs::check_identifier`]. `reach` restricts a connection that the operator did not configure.
     pub fn new(connection: &Connection, identifier: &str, reach: Option<Reach>) -> Self {
-        Self {
-            kind: connection.site.kind,
-            identifier: identifier.to_owned(),
-            credentials: connection.credentials.clone(),
-            transport: Transport::new(connection.site.api_url.clone(), reach),
-            api_token: InstallationToken::for_api(),
-            git_token: InstallationToken::for_git(),
-        }
+        let kind = connection.site.kind;
+        let transport =
+            Transport::new(&connection.site.api_url, reach, Quota::of_repository(connection, identifier));
+        let login = match &connection.credentials {
+            Credentials::Token(token) => Login::Token(token.clone()),
+            Credentials::App(app) => {
+                let transport = transport.with_quota(Quota::of_app(connection));
+                Login::App(Box::new(Installation::new(app.clone(), identifier, transport)))
+            }
+        };
+        let root = match kind {
+            ForgeKind::GitLab => format!("projects/{}", identifier.replace('/', "%2F")),
+            ForgeKind::GitHub | ForgeKind::Gitea => format!("repos/{identifier}"),
+        };
+        Self { kind, root, moved: Mutex::default(), login, transport, open: tokio::sync::Mutex::default() }
     }
 
     /// The user name and password for git over HTTP.
@@ -41,72 +72,133 @@ impl Forge {
     /// # Errors
     /// If a GitHub App cannot obtain a token.
     pub async fn git_login(&self) -> Result<(&'static str, Secret), Error> {
-        let user = if self.kind == ForgeKind::GitHub { "x-access-token" } else { "oauth2" };
-        Ok((user, self.token(&self.git_token).await?))
+        Ok((self.git_user(), self.token(Purpose::Git).await?))
     }
 
-    /// Makes [`git_login`](Self::git_login) obtain a new token, after git has failed with the current one.
-    pub async fn forget_git_login(&self) {
-        self.git_token.forget().await;
-    }
-
-    /// Checks that the credentials can read the repository, and says whether they can set statuses, if the forge tells.
+    /// The same for a commit with submodules. A GitHub App's token can then read all repositories of its installation.
     ///
     /// # Errors
-    /// See [`Error`].
-    pub async fn can_report(&self) -> Result<Option<bool>, Error> {
-        const GITLAB_DEVELOPER: u64 = 30;
-        let repository: Value = self.send(&Method::GET, "", None).await?.json()?;
-        let permissions = &repository["permissions"];
-        let levels = ["project_access", "group_access"].map(|via| permissions[via]["access_level"].as_u64());
-        Ok(match (&self.credentials, self.kind) {
-            // GitHub has just granted a token with those permissions.
-            (Credentials::App(_), _) => Some(true),
-            (_, ForgeKind::GitLab) => {
-                levels.into_iter().max().flatten().map(|level| level >= GITLAB_DEVELOPER)
-            }
-            _ => permissions["push"].as_bool(),
-        })
+    /// If a GitHub App cannot obtain a token.
+    pub async fn submodule_login(&self) -> Result<(&'static str, Secret), Error> {
+        Ok((self.git_user(), self.token(Purpose::Submodules).await?))
     }
 
-    async fn token(&self, installation: &InstallationToken) -> Result<Secret, Error> {
-        match &self.credentials {
-            Credentials::Token(token) => Ok(token.clone()),
-            Credentials::App(app) => installation.get(&self.transport, app, &self.identifier).await,
+    fn git_user(&self) -> &'static str {
+        if self.kind == ForgeKind::GitHub { "x-access-token" } else { "oauth2" }
+    }
+
+    /// Asks for new tokens, after git has failed. The current ones remain in use while the forge cannot issue any.
+    pub async fn forget_git_login(&self) {
+        if let Login::App(installation) = &self.login {
+            installation.suspect(Purpose::Git).await;
+            installation.suspect(Purpose::Submodules).await;
         }
     }
 
+    /// How long a write of low priority should be put off, to leave the credential's quota to others.
+    pub fn low_priority_delay(&self) -> Duration {
+        self.transport.quota.low_priority_delay()
+    }
+
+    async fn token(&self, purpose: Purpose) -> Result<Secret, Error> {
+        match &self.login {
+            Login::Token(token) => Ok(token.clone()),
+            Login::App(installation) => installation.token(purpose).await,
+        }
+    }
+
+    /// Reads a document below the repository's path.
+    pub(crate) async fn get<T: DeserializeOwned>(&self, path: &str) -> Result<T, Error> {
+        self.send(Request::Get, path).await?.json()
+    }
+
     /// Sends a request to a path below the repository's own.
-    pub(crate) async fn send(
-        &self,
-        method: &Method,
-        path: &str,
-        body: Option<&Value>,
-    ) -> Result<Response, Error> {
-        let path = match self.kind {
-            ForgeKind::GitLab => format!("projects/{}{path}", self.identifier.replace('/', "%2F")),
-            ForgeKind::GitHub | ForgeKind::Gitea => format!("repos/{}{path}", self.identifier),
-        };
-        match self.transport.send(method, &path, &self.token(&self.api_token).await?, body).await {
-            Err(error) if error.has_status(401) && matches!(self.credentials, Credentials::App(_)) => {
-                self.api_token.forget().await;
-                self.transport.send(method, &path, &self.token(&self.api_token).await?, body).await
+    pub(crate) async fn send(&self, request: Request<'_>, path: &str) -> Result<Response, Error> {
+        match self.send_below_root(request, path).await {
+            // GitLab redirects only the reads of a renamed project.
+            Err(error) if error.has_status(405) => {
+                match self.send_below_root(Request::Get, "").await?.moved_to {
+                    Some(_) => self.send_below_root(request, path).await,
+                    None => Err(error),
+                }
             }
             response => response,
         }
     }
 
+    async fn send_below_root(&self, request: Request<'_>, path: &str) -> Result<Response, Error> {
+        let moved = lock(&self.moved).clone().filter(|(_, at)| at.elapsed() < REDIRECT_KEPT);
+        let root = moved.as_ref().map_or(&self.root, |(root, _)| root);
+        let response = self.send_to(request, &format!("{root}{path}")).await?;
+        if let Some(root) = response.moved_to.as_ref().and_then(|to| to.strip_suffix(path.split('?').next()?))
+        {
+            *lock(&self.moved) = Some((root.to_owned(), Instant::now()));
+        }
+        Ok(response)
+    }
+
+    /// Sends a request to a path below a GitLab fork, or below the repository itself.
+    pub(crate) async fn send_in(
+        &self,
+        fork: Option<u64>,
+        request: Request<'_>,
+        path: &str,
+    ) -> Result<Response, Error> {
+        match fork {
+            Some(project) => self.send_to(request, &format!("projects/{project}{path}")).await,
+            None => self.send(request, path).await,
+        }
+    }
+
+    async fn send_to(&self, request: Request<'_>, path: &str) -> Result<Response, Error> {
+        match (self.transport.send(request, path, &self.token(Purpose::Api).await?).await, &self.login) {
+            (Err(error), Login::App(installation)) if error.has_status(401) => {
+                installation.suspect(Purpose::Api).await;
+                self.transport.send(request, path, &self.token(Purpose::Api).await?).await
+            }
+            (response, _) => response,
+        }
+    }
+
     /// Reads every page of a list. `path` ends with `?` or `&`.
-    pub(crate) async fn list<T: DeserializeOwned>(&self, path: &str) -> Result<Vec<T>, Error> {
-        let size = if self.kind == ForgeKind::Gitea { "limit=50" } else { "per_page=100" };
-        let mut items = Vec::new();
-        for page in 1..=MAX_PAGES {
-            let response = self.send(&Method::GET, &format!("{path}{size}&page={page}"), None).await?;
-            items.extend(response.json::<Vec<T>>()?);
-            if !response.has_next_page {
-                return Ok(items);
+    pub(crate) async fn list<T: DeserializeOwned + Clone>(&self, path: &str) -> Result<Vec<T>, Error> {
+        Ok(self.pages(path, &[], Some).await?.into_iter().flat_map(|page| page.items).collect())
+    }
+
+    /// The same, with conditional requests for the `known` pages. GitHub charges no quota for unchanged ones.
+    pub(crate) async fn pages<D: DeserializeOwned, T: Clone>(
+        &self,
+        path: &str,
+        known: &[Page<T>],
+        read: fn(D) -> Option<T>,
+    ) -> Result<Vec<Page<T>>, Error> {
+        let (parameter, size) = if self.kind == ForgeKind::Gitea { ("limit", 50) } else { ("per_page", 100) };
+        let mut pages = Vec::new();
+        for index in 0..MAX_PAGES {
+            let known = known.get(index);
+            let request = known.and_then(|page| page.etag.as_ref()).map_or(Request::Get, Request::Revalidate);
+            let response =
+                self.send(request, &format!("{path}{parameter}={size}&page={}", index + 1)).await?;
+            let page = match known.filter(|_| response.is_unmodified()) {
+                Some(known) => known.clone(),
+                None => {
+                    let (documents, etag) = (response.json::<Vec<D>>()?, response.etag());
+                    // A full page can gain a successor without changing its ETag.
+                    let has_next = response.has_next_page() || (etag.is_some() && documents.len() == size);
+                    Page { items: documents.into_iter().filter_map(read).collect(), etag, has_next }
+                }
+            };
+            let has_next = page.has_next || response.has_next_page();
+            pages.push(page);
+            if !has_next {
+                return Ok(pages);
             }
         }
         Err(Error::Unexpected(format!("a list with more than {MAX_PAGES} pages")))
     }
+}
+
+/// Percent-encodes a branch name, which has no spaces, for a path or a query.
+pub(crate) fn encoded(branch: &str) -> String {
+    url::form_urlencoded::byte_serialize(branch.as_bytes()).collect()
 }

@@ -31,11 +31,16 @@ impl Error {
     pub fn has_status(&self, expected: u16) -> bool {
         matches!(self, Self::Status { status, .. } if *status == expected)
     }
+
+    /// Whether the forge refused the request, and will do so again until a setting changes.
+    pub const fn is_lasting(&self) -> bool {
+        matches!(self, Self::Status { status: status @ 300..=499, .. } if !matches!(status, 408 | 409 | 429))
+    }
 }
 
 const fn advice(status: u16) -> &'static str {
     match status {
-        300..=399 => "; if the repository was renamed, update its URL",
+        300..=399 | 405 => "; if the repository was renamed, update its URL",
         401 => "; the credentials are invalid or have expired",
         403 | 404 => "; check the repository's name and the permissions of the credentials",
         _ => "",

@@ -1,20 +1,26 @@
 //! A client for one repository on GitHub, GitLab or Gitea: pull requests, commit statuses and comments.
 //!
 //! Invariants:
-//! - Requests go only to the configured API address. Redirects and addresses in responses are never followed.
-//! - After a rate limit, no request is sent until the forge allows it.
+//! - Requests go only to the configured API URL. Redirects are followed only below it.
+//! - After a rate limit, no request is sent with that credential until the forge allows it.
+//! - Writes to GitHub with one credential are at least a second apart.
 //! - Errors contain no credentials.
 //!
-//! Nothing is retried here, except once with a new token after a GitHub App's token is refused.
+//! A request is repeated here only with a GitHub App's new token, or at a renamed repository's new path.
 
 mod client;
+mod documents;
 mod error;
+mod permissions;
+mod pipelines;
 mod pull_requests;
+mod quota;
 mod reports;
 mod tokens;
 mod transport;
 
 pub use client::Forge;
+pub use documents::{PullRequest, PullRequestState};
 pub use error::Error;
-pub use pull_requests::{PullRequest, PullRequestState};
+pub use permissions::Permissions;
 pub use reports::Status;

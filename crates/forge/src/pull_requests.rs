@@ -1,50 +1,17 @@
-//! Reads pull requests.
+//! Reads pull requests, and finds the commits that they were merged as.
 
-use reqwest::Method;
+use jiff::{SignedDuration, Timestamp};
 use serde::Deserialize;
 use vcs::ForgeKind;
 
-use crate::client::Forge;
+use crate::client::{Forge, encoded};
+use crate::documents::{MergeRequest, Pull, PullRequest, PullRequestState, commit};
 use crate::error::Error;
 
-/// A pull request or merge request.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct PullRequest {
-    /// Its number in the repository.
-    pub number: u64,
-    /// Its title.
-    pub title: String,
-    /// The user who opened it.
-    pub author: String,
-    /// The head commit, in hexadecimal digits.
-    pub head: String,
-    /// The source branch.
-    pub head_branch: String,
-    /// The target branch.
-    pub base: String,
-    /// Whether the forge says that the source is the repository itself. This alone is no reason to trust it.
-    pub same_repository: bool,
-    /// Whether it is a draft.
-    pub draft: bool,
-    /// Whether it is open.
-    pub state: PullRequestState,
-}
-
-/// Whether a pull request is open.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub enum PullRequestState {
-    /// It is.
-    Open,
-    /// It was closed without a merge.
-    Closed,
-    /// It was merged.
-    Merged {
-        /// The resulting commit. GitLab names none for a fast-forward.
-        commit: Option<String>,
-        /// When, by the forge's clock. GitHub and Gitea round down to seconds.
-        at: Option<jiff::Timestamp>,
-    },
-}
+/// How many commits of the target branch are searched for a rebased merge request.
+const MAX_CANDIDATES: usize = 20;
+/// Between the servers of one forge.
+const CLOCK_SKEW: SignedDuration = SignedDuration::from_secs(30);
 
 impl Forge {
     /// The open pull requests.
@@ -52,15 +19,16 @@ impl Forge {
     /// # Errors
     /// See [`Error`].
     pub async fn open_pull_requests(&self) -> Result<Vec<PullRequest>, Error> {
-        Ok(match self.kind {
-            ForgeKind::GitLab => self
-                .list("/merge_requests?state=opened&")
-                .await?
-                .into_iter()
-                .filter_map(MergeRequest::read)
-                .collect(),
-            _ => self.list("/pulls?state=open&").await?.into_iter().filter_map(Pull::read).collect(),
-        })
+        let mut open = self.open.lock().await;
+        *open = match self.kind {
+            ForgeKind::GitLab => {
+                self.pages("/merge_requests?state=opened&", &open, MergeRequest::read).await?
+            }
+            ForgeKind::GitHub | ForgeKind::Gitea => {
+                self.pages("/pulls?state=open&", &open, Pull::read).await?
+            }
+        };
+        Ok(open.iter().flat_map(|page| &page.items).cloned().collect())
     }
 
     /// One pull request; `None` if it has been deleted.
@@ -68,118 +36,70 @@ impl Forge {
     /// # Errors
     /// See [`Error`].
     pub async fn pull_request(&self, number: u64) -> Result<Option<PullRequest>, Error> {
-        let list = if self.kind == ForgeKind::GitLab { "merge_requests" } else { "pulls" };
-        match self.send(&Method::GET, &format!("/{list}/{number}"), None).await {
-            Err(error) if error.has_status(404) => Ok(None),
-            response if self.kind == ForgeKind::GitLab => Ok(response?.json::<MergeRequest>()?.read()),
-            response => Ok(response?.json::<Pull>()?.read()),
+        let found = match self.kind {
+            ForgeKind::GitLab => self.get(&format!("/merge_requests/{number}")).await.map(MergeRequest::read),
+            ForgeKind::GitHub | ForgeKind::Gitea => {
+                self.get(&format!("/pulls/{number}")).await.map(Pull::read)
+            }
+        };
+        let found = found.or_else(|error| if error.has_status(404) { Ok(None) } else { Err(error) })?;
+        let Some(mut found) = found else { return Ok(None) };
+        if let PullRequestState::Merged { commit: None, at } = found.state {
+            let commit = match self.kind {
+                ForgeKind::GitHub => self.commit_of_merge_event(number).await,
+                ForgeKind::GitLab => self.commit_of_fast_forward(&found, at).await,
+                ForgeKind::Gitea => Ok(None),
+            };
+            // The merge itself must be reported even if, for example, its target branch is gone.
+            let commit = commit.or_else(|error| if error.is_lasting() { Ok(None) } else { Err(error) })?;
+            found.state = PullRequestState::Merged { commit, at };
         }
+        Ok(Some(found))
     }
-}
 
-/// A full object name, which is safe as an argument of git and in a URL.
-fn commit(text: Option<String>) -> Option<String> {
-    text.filter(|text| {
-        matches!(text.len(), 40 | 64) && text.bytes().all(|byte| matches!(byte, b'0'..=b'9' | b'a'..=b'f'))
-    })
-}
-
-/// GitHub's and Gitea's form.
-#[derive(Deserialize)]
-struct Pull {
-    number: u64,
-    title: String,
-    state: String,
-    draft: Option<bool>,
-    merged_at: Option<String>,
-    merge_commit_sha: Option<String>,
-    user: Option<Login>,
-    head: Branch,
-    base: Branch,
-}
-
-#[derive(Deserialize)]
-struct Login {
-    login: String,
-}
-
-#[derive(Deserialize)]
-struct Branch {
-    r#ref: String,
-    sha: Option<String>,
-    repo: Option<Repository>,
-}
-
-#[derive(Deserialize, PartialEq)]
-struct Repository {
-    id: i64,
-}
-
-impl Pull {
-    fn read(self) -> Option<PullRequest> {
-        Some(PullRequest {
-            number: self.number,
-            title: self.title,
-            author: self.user.map(|user| user.login).unwrap_or_default(),
-            head: commit(self.head.sha)?,
-            head_branch: self.head.r#ref,
-            base: self.base.r#ref,
-            same_repository: self.head.repo.is_some() && self.head.repo == self.base.repo,
-            draft: self.draft.unwrap_or(false),
-            state: match (self.state.as_str(), self.merged_at) {
-                ("open", _) => PullRequestState::Open,
-                (_, Some(at)) => {
-                    PullRequestState::Merged { commit: commit(self.merge_commit_sha), at: at.parse().ok() }
-                }
-                (_, None) => PullRequestState::Closed,
-            },
-        })
+    /// Since version 2026-03-10 of GitHub's API, a pull request does not name its merge commit.
+    async fn commit_of_merge_event(&self, number: u64) -> Result<Option<String>, Error> {
+        #[derive(Clone, Deserialize)]
+        struct Event {
+            event: String,
+            commit_id: Option<String>,
+        }
+        let events: Vec<Event> = self.list(&format!("/issues/{number}/events?")).await?;
+        Ok(events.into_iter().find(|one| one.event == "merged").and_then(|one| commit(one.commit_id)))
     }
-}
 
-/// GitLab's form.
-#[derive(Deserialize)]
-struct MergeRequest {
-    iid: u64,
-    title: String,
-    state: String,
-    draft: Option<bool>,
-    sha: Option<String>,
-    merged_at: Option<String>,
-    merge_commit_sha: Option<String>,
-    squash_commit_sha: Option<String>,
-    author: Option<Username>,
-    source_branch: String,
-    target_branch: String,
-    source_project_id: Option<i64>,
-    target_project_id: i64,
-}
-
-#[derive(Deserialize)]
-struct Username {
-    username: String,
-}
-
-impl MergeRequest {
-    fn read(self) -> Option<PullRequest> {
-        Some(PullRequest {
-            number: self.iid,
-            title: self.title,
-            author: self.author.map(|author| author.username).unwrap_or_default(),
-            head: commit(self.sha)?,
-            head_branch: self.source_branch,
-            base: self.target_branch,
-            same_repository: self.source_project_id == Some(self.target_project_id),
-            draft: self.draft.unwrap_or(false),
-            state: match self.state.as_str() {
-                // A merge request is locked while it is being merged.
-                "opened" | "locked" => PullRequestState::Open,
-                "merged" => PullRequestState::Merged {
-                    commit: commit(self.merge_commit_sha.or(self.squash_commit_sha)),
-                    at: self.merged_at.and_then(|at| at.parse().ok()),
-                },
-                _ => PullRequestState::Closed,
-            },
-        })
+    /// GitLab may rebase before a fast-forward. Only the new commit then refers to the merge request.
+    async fn commit_of_fast_forward(
+        &self,
+        merged: &PullRequest,
+        at: Option<Timestamp>,
+    ) -> Result<Option<String>, Error> {
+        #[derive(Deserialize)]
+        struct Commit {
+            id: Option<String>,
+        }
+        #[derive(Clone, Deserialize)]
+        struct Related {
+            iid: u64,
+        }
+        let until = at.and_then(|at| at.checked_add(CLOCK_SKEW).ok());
+        let path = format!(
+            "/repository/commits?ref_name={}&per_page={MAX_CANDIDATES}{}",
+            encoded(&merged.base),
+            until.map(|until| format!("&until={until:.0}")).unwrap_or_default()
+        );
+        let candidates: Vec<String> =
+            self.get::<Vec<Commit>>(&path).await?.into_iter().filter_map(|one| commit(one.id)).collect();
+        if candidates.contains(&merged.head) {
+            return Ok(Some(merged.head.clone()));
+        }
+        for candidate in candidates {
+            let related: Vec<Related> =
+                self.list(&format!("/repository/commits/{candidate}/merge_requests?")).await?;
+            if related.iter().any(|one| one.iid == merged.number) {
+                return Ok(Some(candidate));
+            }
+        }
+        Ok(None)
     }
 }

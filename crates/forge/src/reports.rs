@@ -3,10 +3,11 @@
 use reqwest::Method;
 use serde::Deserialize;
 use serde_json::json;
-use vcs::{ForgeKind, Outcome, StatusState};
+use vcs::{ForgeKind, Outcome, Pipeline, StatusState};
 
 use crate::client::Forge;
 use crate::error::Error;
+use crate::transport::Request;
 
 /// GitHub's limit.
 const MAX_DESCRIPTION_CHARS: usize = 140;
@@ -18,6 +19,8 @@ pub struct Status<'a> {
     pub commit: &'a str,
     /// The branch or tag that it is on, by which GitLab chooses the pipeline.
     pub reference: &'a str,
+    /// On GitLab, a pipeline that takes the place of `commit` and `reference`.
+    pub pipeline: Option<&'a Pipeline>,
     /// The name of the check.
     pub context: &'a str,
     /// What it says.
@@ -26,7 +29,7 @@ pub struct Status<'a> {
     pub url: &'a str,
 }
 
-#[derive(Deserialize)]
+#[derive(Clone, Deserialize)]
 struct Comment {
     id: u64,
     body: Option<String>,
@@ -47,22 +50,40 @@ impl Forge {
             (StatusState::Failure, true) => "failed",
             (StatusState::Failure, false) => "failure",
         };
+        if !is_gitlab || status.outcome.state != StatusState::Pending {
+            return self.post_status(status, state).await;
+        }
+        // GitLab changes a description only together with the state, and a running job can only end.
+        for state in ["pending", "running"] {
+            match self.post_status(status, state).await {
+                Err(Error::Status { status: 400, message, .. })
+                    if message.contains("Cannot transition status") => {}
+                posted => return posted,
+            }
+        }
+        // A new job replaces the canceled one. Unlike a skipped job, that blocks the merge in between.
+        self.post_status(status, "canceled").await?;
+        self.post_status(status, "pending").await
+    }
+
+    async fn post_status(&self, status: Status<'_>, state: &str) -> Result<(), Error> {
         let description: String = status.outcome.description.chars().take(MAX_DESCRIPTION_CHARS).collect();
         let mut body = json!({ "state": state, "description": description, "target_url": status.url });
-        if is_gitlab {
-            (body["name"], body["ref"]) = (status.context.into(), status.reference.into());
+        let (fork, commit, reference) = match status.pipeline {
+            Some(pipeline) => (pipeline.fork, pipeline.commit.as_str(), pipeline.reference.as_str()),
+            None => (None, status.commit, status.reference),
+        };
+        if self.kind == ForgeKind::GitLab {
+            (body["name"], body["ref"]) = (status.context.into(), reference.into());
         } else {
             body["context"] = status.context.into();
         }
-        match self.send(&Method::POST, &format!("/statuses/{}", status.commit), Some(&body)).await {
-            // GitLab refuses to set a pending status again.
-            Err(Error::Status { status: 400, message, .. })
-                if state == "pending" && message.contains("Cannot transition status") =>
-            {
-                Ok(())
-            }
-            response => response.map(drop),
+        if let Some(id) = status.pipeline.and_then(|pipeline| pipeline.id) {
+            body["pipeline_id"] = id.into();
         }
+        self.send_in(fork, Request::Write(&Method::POST, &body), &format!("/statuses/{commit}"))
+            .await
+            .map(drop)
     }
 
     /// The ID of the oldest comment that begins with this marker.
@@ -81,8 +102,9 @@ impl Forge {
     /// # Errors
     /// See [`Error`].
     pub async fn create_comment(&self, number: u64, body: &str) -> Result<u64, Error> {
-        let response =
-            self.send(&Method::POST, &self.comments_path(number), Some(&json!({ "body": body }))).await?;
+        let response = self
+            .send(Request::Write(&Method::POST, &json!({ "body": body })), &self.comments_path(number))
+            .await?;
         Ok(response.json::<Comment>()?.id)
     }
 
@@ -95,7 +117,7 @@ impl Forge {
             ForgeKind::GitLab => (Method::PUT, format!("{}/{id}", self.comments_path(number))),
             ForgeKind::GitHub | ForgeKind::Gitea => (Method::PATCH, format!("/issues/comments/{id}")),
         };
-        self.send(&method, &path, Some(&json!({ "body": body }))).await.map(drop)
+        self.send(Request::Write(&method, &json!({ "body": body })), &path).await.map(drop)
     }
 
     fn comments_path(&self, number: u64) -> String {

@@ -1,68 +1,76 @@
-//! Installation tokens of a GitHub App, each limited to one repository and one purpose.
+//! Installation tokens of a GitHub App, each limited to one purpose.
 
 use jiff::{SignedDuration, Timestamp};
 use reqwest::Method;
 use serde::Deserialize;
-use serde_json::{Value, json};
+use serde_json::json;
 use tokio::sync::Mutex;
 use vcs::{App, Secret};
 
 use crate::error::Error;
-use crate::transport::Transport;
+use crate::transport::{Request, Transport};
 
 /// A token is replaced this long before it expires.
 const MARGIN: SignedDuration = SignedDuration::from_mins(15);
 
-/// The current token for one set of permissions.
-#[derive(Debug)]
-pub(crate) struct InstallationToken {
-    permissions: Value,
-    current: Mutex<Option<(Secret, Timestamp)>>,
+/// What a token may do.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Purpose {
+    /// Read the repository's pull requests, and write its statuses and comments.
+    Api,
+    /// Fetch the repository.
+    Git,
+    /// Fetch any repository of the installation. Nested submodules are unknown until their parents are fetched.
+    Submodules,
 }
 
-impl InstallationToken {
-    pub(crate) fn for_git() -> Self {
-        Self { permissions: json!({ "contents": "read" }), current: Mutex::default() }
+/// A GitHub App's installation on one repository.
+#[derive(Debug)]
+pub(crate) struct Installation {
+    app: App,
+    identifier: String,
+    transport: Transport,
+    /// By purpose.
+    tokens: [Mutex<Option<Token>>; 3],
+}
+
+#[derive(Debug)]
+struct Token {
+    secret: Secret,
+    expires_at: Timestamp,
+    /// Whether a request with it has failed, perhaps for another reason.
+    is_suspect: bool,
+}
+
+impl Installation {
+    pub(crate) fn new(app: App, identifier: &str, transport: Transport) -> Self {
+        Self { app, identifier: identifier.to_owned(), transport, tokens: Default::default() }
     }
 
-    pub(crate) fn for_api() -> Self {
-        Self {
-            permissions: json!({ "pull_requests": "write", "statuses": "write" }),
-            current: Mutex::default(),
+    /// Has the token replaced at its next use, if GitHub issues another.
+    pub(crate) async fn suspect(&self, purpose: Purpose) {
+        if let Some(token) = &mut *self.tokens[purpose as usize].lock().await {
+            token.is_suspect = true;
         }
     }
 
-    pub(crate) async fn forget(&self) {
-        *self.current.lock().await = None;
-    }
-
-    pub(crate) async fn get(
-        &self,
-        transport: &Transport,
-        app: &App,
-        identifier: &str,
-    ) -> Result<Secret, Error> {
-        let mut current = self.current.lock().await;
+    pub(crate) async fn token(&self, purpose: Purpose) -> Result<Secret, Error> {
+        let mut current = self.tokens[purpose as usize].lock().await;
         let now = Timestamp::now();
-        match &*current {
-            Some((token, expires_at)) if now + MARGIN < *expires_at => Ok(token.clone()),
-            old => match (self.create(transport, app, identifier).await, old) {
-                (Ok(new), _) => Ok(current.insert(new).0.clone()),
+        match current.as_ref().filter(|token| now < token.expires_at) {
+            Some(token) if !token.is_suspect && now + MARGIN < token.expires_at => Ok(token.secret.clone()),
+            old => match (self.create(purpose).await, old) {
+                (Ok(new), _) => Ok(current.insert(new).secret.clone()),
                 // The old token lasts through a short outage.
-                (Err(_), Some((token, expires_at))) if now < *expires_at => Ok(token.clone()),
+                (Err(error), Some(old)) if !(old.is_suspect && error.is_lasting()) => Ok(old.secret.clone()),
                 (Err(error), _) => Err(error),
             },
         }
     }
 
-    async fn create(
-        &self,
-        transport: &Transport,
-        app: &App,
-        identifier: &str,
-    ) -> Result<(Secret, Timestamp), Error> {
+    async fn create(&self, purpose: Purpose) -> Result<Token, Error> {
         #[derive(Deserialize)]
-        struct Installation {
+        struct Found {
             id: u64,
         }
         #[derive(Deserialize)]
@@ -70,16 +78,30 @@ impl InstallationToken {
             token: String,
             expires_at: Timestamp,
         }
-        let jwt = app.jwt(Timestamp::now().as_second());
+        let jwt = self.app.jwt(Timestamp::now().as_second());
         let jwt =
             jwt.ok_or_else(|| Error::Unreachable("cannot sign with the app's private key".to_owned()))?;
-        let found =
-            transport.send(&Method::GET, &format!("repos/{identifier}/installation"), &jwt, None).await?;
-        let path = format!("app/installations/{}/access_tokens", found.json::<Installation>()?.id);
-        let body =
-            json!({ "repositories": [identifier.rsplit('/').next()], "permissions": self.permissions });
+        let found = self
+            .transport
+            .send(Request::Get, &format!("repos/{}/installation", self.identifier), &jwt)
+            .await?;
+        let mut body = match purpose {
+            Purpose::Api => json!({ "permissions": { "pull_requests": "write", "statuses": "write" } }),
+            Purpose::Git | Purpose::Submodules => json!({ "permissions": { "contents": "read" } }),
+        };
+        match found.moved_to.as_deref().and_then(repository_id) {
+            _ if purpose == Purpose::Submodules => {}
+            Some(renamed) => body["repository_ids"] = json!([renamed]),
+            None => body["repositories"] = json!([self.identifier.rsplit('/').next()]),
+        }
+        let path = format!("app/installations/{}/access_tokens", found.json::<Found>()?.id);
         let Created { token, expires_at } =
-            transport.send(&Method::POST, &path, &jwt, Some(&body)).await?.json()?;
-        Ok((Secret::new(&token).ok_or_else(|| Error::Unexpected("an empty token".to_owned()))?, expires_at))
+            self.transport.send(Request::Write(&Method::POST, &body), &path, &jwt).await?.json()?;
+        let secret = Secret::new(&token).ok_or_else(|| Error::Unexpected("an empty token".to_owned()))?;
+        Ok(Token { secret, expires_at, is_suspect: false })
     }
+}
+
+fn repository_id(path: &str) -> Option<u64> {
+    path.strip_prefix("repositories/")?.split('/').next()?.parse().ok()
 }

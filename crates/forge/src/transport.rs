@@ -1,11 +1,11 @@
 //! One HTTP exchange with a forge.
 
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use hooks::Reach;
-use jiff::{SignedDuration, Timestamp};
-use reqwest::header::{ACCEPT, HeaderMap, LINK};
+use jiff::Timestamp;
+use reqwest::header::{ACCEPT, ETAG, HeaderMap, HeaderValue, IF_NONE_MATCH, LINK, LOCATION};
 use reqwest::{Method, StatusCode, redirect};
 use serde::de::DeserializeOwned;
 use serde_json::Value;
@@ -13,23 +13,35 @@ use url::Url;
 use vcs::Secret;
 
 use crate::error::Error;
+use crate::quota::{Limit, Quota};
 
 const TIMEOUT: Duration = Duration::from_secs(30);
 const MAX_RESPONSE_BYTES: usize = 32 << 20;
-/// For a rate limit that names no time.
-const DEFAULT_PAUSE: SignedDuration = SignedDuration::from_mins(1);
-const MAX_PAUSE: SignedDuration = SignedDuration::from_hours(1);
+const MAX_REDIRECTS: usize = 3;
+const MAX_MESSAGE_CHARS: usize = 300;
 
 #[derive(Debug)]
 pub(crate) struct Transport {
     http: Result<reqwest::Client, Error>,
-    base: Url,
-    paused_until: Mutex<Timestamp>,
+    /// Ends with a slash.
+    base: String,
+    pub(crate) quota: Arc<Quota>,
+}
+
+#[derive(Clone, Copy)]
+pub(crate) enum Request<'a> {
+    Get,
+    /// A read that the forge may answer with "not modified".
+    Revalidate(&'a HeaderValue),
+    Write(&'a Method, &'a Value),
 }
 
 pub(crate) struct Response {
+    status: StatusCode,
+    headers: HeaderMap,
     body: Vec<u8>,
-    pub(crate) has_next_page: bool,
+    /// The path, without its query, to which the request was redirected.
+    pub(crate) moved_to: Option<String>,
 }
 
 impl Response {
@@ -38,10 +50,29 @@ impl Response {
         serde_json::from_slice(&self.body)
             .map_err(|error| Error::Unexpected(format!("invalid JSON at column {}", error.column())))
     }
+
+    pub(crate) fn is_unmodified(&self) -> bool {
+        self.status == StatusCode::NOT_MODIFIED
+    }
+
+    pub(crate) fn etag(&self) -> Option<HeaderValue> {
+        self.headers.get(ETAG).cloned()
+    }
+
+    pub(crate) fn has_next_page(&self) -> bool {
+        let is_next = |link: &HeaderValue| link.to_str().is_ok_and(|link| link.contains("rel=\"next\""));
+        self.headers.get_all(LINK).iter().any(is_next)
+            || self.headers.get("x-next-page").is_some_and(|page| !page.is_empty())
+    }
+
+    fn explanation(&self) -> String {
+        explanation(&self.body)
+            .unwrap_or_else(|| self.status.canonical_reason().unwrap_or_default().to_owned())
+    }
 }
 
 impl Transport {
-    pub(crate) fn new(base: Url, reach: Option<Reach>) -> Self {
+    pub(crate) fn new(base: &Url, reach: Option<Reach>, quota: Arc<Quota>) -> Self {
         let http = http_client::build(|builder| {
             let builder = builder.redirect(redirect::Policy::none()).timeout(TIMEOUT);
             match reach {
@@ -49,35 +80,60 @@ impl Transport {
                 None => builder,
             }
         });
-        Self { http: http.map_err(unreachable), base, paused_until: Mutex::new(Timestamp::MIN) }
+        let base = format!("{}/", base.as_str().trim_end_matches('/'));
+        Self { http: http.map_err(unreachable), base, quota }
+    }
+
+    /// The same connection pool, for requests that count against another quota.
+    pub(crate) fn with_quota(&self, quota: Arc<Quota>) -> Self {
+        Self { http: self.http.clone(), base: self.base.clone(), quota }
     }
 
     /// `path` is already percent-encoded, and may have a query.
     pub(crate) async fn send(
         &self,
-        method: &Method,
+        request: Request<'_>,
         path: &str,
         token: &Secret,
-        body: Option<&Value>,
     ) -> Result<Response, Error> {
-        let paused_until = || self.paused_until.lock().unwrap_or_else(PoisonError::into_inner);
-        let until = *paused_until();
-        if until > Timestamp::now() {
-            return Err(Error::RateLimited(until));
+        let mut response = self.exchange(request, path, token).await?;
+        for _ in 0..MAX_REDIRECTS {
+            let is_redirect = matches!(response.status.as_u16(), 301 | 302 | 307 | 308);
+            let location = response.headers.get(LOCATION).filter(|_| is_redirect);
+            let Some(target) = location.and_then(|location| below(&self.base, location.to_str().ok()?))
+            else {
+                break;
+            };
+            response = self.exchange(request, &target, token).await?;
+            response.moved_to = target.split('?').next().map(str::to_owned);
         }
-        let url = format!("{}/{path}", self.base.as_str().trim_end_matches('/'));
-        let mut request = self.http.clone()?.request(method.clone(), url).bearer_auth(token.expose());
-        if let Some(body) = body {
-            request = request.json(body);
+        if response.status.is_success() || response.is_unmodified() {
+            return Ok(response);
         }
-        let mut response = request.header(ACCEPT, "application/json").send().await.map_err(unreachable)?;
-        let status = response.status();
-        if let Some(until) = rate_limit(status, response.headers(), Timestamp::now()) {
-            *paused_until() = until;
-            return Err(Error::RateLimited(until));
-        }
-        let has_next_page = has_next_page(response.headers());
-        let mut body = Vec::new();
+        let method = if let Request::Write(method, _) = request { method.as_str() } else { "GET" };
+        let message: String =
+            response.explanation().replace(token.expose(), "***").chars().take(MAX_MESSAGE_CHARS).collect();
+        Err(Error::Status {
+            request: format!("{method} /{path}"),
+            status: response.status.as_u16(),
+            message: text::escaped(&message),
+        })
+    }
+
+    async fn exchange(&self, request: Request<'_>, path: &str, token: &Secret) -> Result<Response, Error> {
+        let (http, url) = (self.http.clone()?, format!("{}{path}", self.base));
+        let builder = match request {
+            Request::Get => http.get(url),
+            Request::Revalidate(etag) => http.get(url).header(IF_NONE_MATCH, etag),
+            Request::Write(method, body) => http.request(method.clone(), url).json(body),
+        };
+        let builder = builder.bearer_auth(token.expose()).header(ACCEPT, "application/json");
+        self.quota.spend(matches!(request, Request::Write(..)), Box::pin(self.receive(builder))).await
+    }
+
+    async fn receive(&self, request: reqwest::RequestBuilder) -> Result<Response, Error> {
+        let mut response = request.send().await.map_err(unreachable)?;
+        let (status, headers, mut body) = (response.status(), response.headers().clone(), Vec::new());
         while let Some(chunk) = response.chunk().await.map_err(unreachable)? {
             body.extend_from_slice(&chunk);
             if body.len() > MAX_RESPONSE_BYTES {
@@ -87,19 +143,13 @@ impl Transport {
                 )));
             }
         }
-        if status.is_success() {
-            return Ok(Response { body, has_next_page });
+        let (response, now) = (Response { status, headers, body, moved_to: None }, Timestamp::now());
+        if !status.is_success()
+            && let Some(limit) = Limit::read(status.as_u16(), &response.headers, &response.explanation(), now)
+        {
+            return Err(Error::RateLimited(self.quota.pause(limit, now)));
         }
-        let explained = serde_json::from_slice::<Value>(&body)
-            .ok()
-            .and_then(|json| Some(json.get("message")?.as_str()?.to_owned()));
-        let message = explained.unwrap_or_else(|| status.canonical_reason().unwrap_or_default().to_owned());
-        let message: String = message.replace(token.expose(), "***").chars().take(200).collect();
-        Err(Error::Status {
-            request: format!("{method} /{path}"),
-            status: status.as_u16(),
-            message: text::escaped(&message),
-        })
+        Ok(response)
     }
 }
 
@@ -107,26 +157,20 @@ fn unreachable(error: reqwest::Error) -> Error {
     Error::Unreachable(text::innermost(&error.without_url()))
 }
 
-fn has_next_page(headers: &HeaderMap) -> bool {
-    headers.get_all(LINK).iter().any(|link| link.to_str().is_ok_and(|link| link.contains("rel=\"next\"")))
-        || headers.get("x-next-page").is_some_and(|page| !page.is_empty())
+/// The path of a redirect's target, if that is below the API's URL.
+fn below(base: &str, location: &str) -> Option<String> {
+    Some(Url::parse(base).ok()?.join(location).ok()?.as_str().strip_prefix(base)?.to_owned())
 }
 
-/// When requests may resume, if the response asks for a pause. GitHub does so with 403 too.
-fn rate_limit(status: StatusCode, headers: &HeaderMap, now: Timestamp) -> Option<Timestamp> {
-    let number = |name: &str| headers.get(name)?.to_str().ok()?.parse::<i64>().ok();
-    let reset = number("ratelimit-reset")
-        .or(number("x-ratelimit-reset").filter(|_| number("x-ratelimit-remaining") == Some(0)));
-    let seconds = |reset: Option<i64>| {
-        number("retry-after").or(reset.map(|reset| reset.saturating_sub(now.as_second())))
-    };
-    let pause = match status.as_u16() {
-        429 => seconds(reset).map_or(DEFAULT_PAUSE, SignedDuration::from_secs),
-        403 if number("ratelimit-reset").is_none() => SignedDuration::from_secs(seconds(reset)?),
-        503 => SignedDuration::from_secs(seconds(None)?),
-        _ => return None,
-    };
-    Some(now + pause.clamp(SignedDuration::from_secs(1), MAX_PAUSE))
+/// The reason in an error document. GitLab's `message` can be an object, and its OAuth errors have none.
+fn explanation(body: &[u8]) -> Option<String> {
+    let document: Value = serde_json::from_slice(body).ok()?;
+    let parts = ["message", "error", "error_description", "errors"].map(|name| match &document[name] {
+        Value::Null => None,
+        Value::String(text) => Some(text.clone()),
+        other => Some(other.to_string()),
+    });
+    Some(parts.into_iter().flatten().collect::<Vec<_>>().join(": ")).filter(|text| !text.is_empty())
 }
 
 #[cfg(test)]
@@ -134,18 +178,27 @@ mod tests {
     use super::*;
 
     #[test]
-    fn rate_limits_are_told_from_other_refusals() {
-        let pause = |status: u16, headers: &[(&'static str, &str)]| {
-            let headers =
-                headers.iter().map(|(name, value)| (name.parse().unwrap(), value.parse().unwrap())).collect();
-            rate_limit(status.try_into().unwrap(), &headers, Timestamp::UNIX_EPOCH).map(Timestamp::as_second)
-        };
-        assert_eq!(pause(429, &[]), Some(60));
-        assert_eq!(pause(429, &[("retry-after", "7"), ("ratelimit-reset", "90")]), Some(7));
-        assert_eq!(pause(429, &[("retry-after", "9999999999999")]), Some(3600));
-        assert_eq!(pause(403, &[("x-ratelimit-remaining", "0"), ("x-ratelimit-reset", "90")]), Some(90));
-        assert_eq!(pause(403, &[("x-ratelimit-remaining", "5"), ("x-ratelimit-reset", "90")]), None);
-        assert_eq!(pause(403, &[("ratelimit-reset", "90")]), None);
-        assert_eq!(pause(200, &[("x-ratelimit-remaining", "0"), ("x-ratelimit-reset", "90")]), None);
+    fn redirects_stay_below_the_api() {
+        let target = |location| below("https://git.example/api/v3/", location);
+        for inside in ["https://git.example/api/v3/repositories/1?page=2", "/api/v3/repositories/1?page=2"] {
+            assert_eq!(target(inside).as_deref(), Some("repositories/1?page=2"));
+        }
+        for outside in [
+            "http://git.example/api/v3/x",
+            "https://git.example:8443/api/v3/x",
+            "https://git.example@other.example/api/v3/x",
+            "//other.example/api/v3/x",
+            "/api/v3/%2e%2e/x",
+            "/api/v30/x",
+        ] {
+            assert_eq!(target(outside), None, "{outside}");
+        }
+    }
+
+    #[test]
+    fn each_error_format_is_explained() {
+        assert_eq!(explanation(br#"{"error":"a","error_description":"b"}"#).unwrap(), "a: b");
+        assert_eq!(explanation(br#"{"message":{"name":["long"]}}"#).unwrap(), r#"{"name":["long"]}"#);
+        assert_eq!([explanation(b"<html>"), explanation(b"[]")], [None, None]);
     }
 }

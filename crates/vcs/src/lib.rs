@@ -26,6 +26,6 @@ pub use patterns::{InvalidPattern, PathPatterns, TagFilter};
 pub use position::{Movement, Position};
 pub use refs::{GitName, Refs, Tip};
 pub use site::{Connection, ForgeKind, Site, check_identifier};
-pub use status::{Outcome, StatusState};
+pub use status::{Outcome, Pipeline, StatusState};
 pub use tree::Tree;
 pub use triggers::{Changes, Root, Triggers};

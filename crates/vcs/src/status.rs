@@ -16,6 +16,19 @@ pub enum StatusState {
     Failure,
 }
 
+/// A GitLab pipeline. Statuses are its jobs, and only a merge request's head pipeline can block the merge.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct Pipeline {
+    /// The ID of its project, if that is a fork.
+    pub fork: Option<u64>,
+    /// `None` for the external pipeline that GitLab creates for statuses if CI has none.
+    pub id: Option<u64>,
+    /// The merge request's head, or the merge commit of a merged results pipeline.
+    pub commit: String,
+    /// A branch name, or a full ref of the merge request.
+    pub reference: String,
+}
+
 /// A state with a short description, which contains no text from users.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Outcome {

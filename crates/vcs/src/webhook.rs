@@ -28,7 +28,7 @@ enum Proof {
 /// What a genuine delivery asks for.
 #[derive(Debug, PartialEq, Eq)]
 pub enum Hint {
-    /// Nothing: the event changes no ref and no pull request.
+    /// Nothing: the event changes no ref, pull request or pipeline.
     Nothing,
     /// To fetch this repository.
     Repository(String),
@@ -96,14 +96,16 @@ pub fn hint<'h>(header: impl Fn(&str) -> Option<&'h str>, body: &[u8]) -> Hint {
         #[serde(alias = "path_with_namespace")]
         full_name: Option<String>,
     }
-    const EVENTS: [&str; 8] = [
+    const EVENTS: [&str; 10] = [
         "push",
         "create",
         "delete",
         "pull_request",
+        "merge_group",
         "Push Hook",
         "Tag Push Hook",
         "Merge Request Hook",
+        "Pipeline Hook",
         "System Hook",
     ];
     let event =

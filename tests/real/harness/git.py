@@ -6,10 +6,10 @@ from .util import execute, write_files
 
 
 class Clone:
-    def __init__(self, directory, url):
+    def __init__(self, directory, url, object_format: str = "sha1"):
         self.directory = write_files(directory, {})
         self.url = url
-        self.git("init", "--quiet", "--initial-branch=main")
+        self.git("init", "--quiet", "--initial-branch=main", f"--object-format={object_format}")
 
     def git(self, *arguments):
         env = {"PATH": os.environ["PATH"], "GIT_TERMINAL_PROMPT": "0"}

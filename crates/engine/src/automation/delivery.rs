@@ -1,53 +1,70 @@
 //! Sends statuses and comments until the forge has accepted them.
+//!
+//! Each pass derives what the forge lacks from the newest records, and sends the most urgent part of it.
 
 use std::collections::{BTreeMap, HashMap, HashSet};
 use std::time::Duration;
 
+use automation::outbox::{Change, Changes, Kind, Order, Report, Retries, into_pipelines};
 use automation::statuses::{Pages, wanted};
 use automation::{PostedComment, PostedStatus, PullRequest, Pushed};
-use jiff::SignedDuration;
+use jiff::{SignedDuration, Timestamp};
 use lifecycle::id::{OrganizationId, RunId, WorkspaceId};
-use store::{Digest, Tracked as _, TrackedWrite};
+use store::Tracked as _;
 use tokio::time::Instant;
-use vcs::comment::marker;
-use vcs::{Outcome, StatusState};
+use vcs::{ForgeKind, StatusState};
 
 use super::comments::{Comments, shown};
 use super::error::Error;
-use super::ports::ForgeApi;
+use super::head_pipelines::HeadPipelines;
+use super::posting::{post_comment, post_status};
 use super::pull_requests::PullRequests;
-use crate::new_token::new_token;
 
 /// How long the record of a finished push is kept, for a forge that is slow to say which pull request it merged.
 const PUSH_KEPT: SignedDuration = SignedDuration::from_hours(1);
-/// So many refused requests end a pass.
-const MAX_FAILURES: usize = 5;
-const MAX_PAUSE: Duration = Duration::from_mins(5);
+/// How long the statuses of finished pushes and outdated commits are retried while the forge refuses them.
+const REFUSED_KEPT: Duration = Duration::from_hours(24);
+/// A pass starts no further request after this long.
+const PASS: Duration = Duration::from_millis(500);
+/// So many transient failures in a row are an outage.
+const MAX_FAILURES: u32 = 5;
+/// While a pull request's runs are active, its comment on GitHub is written at most this often in each `EDIT_PERIOD`.
+const MAX_EDITS: u32 = 3;
+const EDIT_PERIOD: Duration = Duration::from_mins(1);
 
-/// The pause before the next attempt, after this many failures in a row.
-pub(super) fn pause_after(failures: u32) -> Duration {
-    Duration::from_secs(1 << failures.saturating_sub(1).min(16)).min(MAX_PAUSE)
+/// A repository's records, after they were brought up to date with their runs.
+pub(super) struct Settled {
+    pub(super) records: Vec<PullRequest>,
+    pub(super) pushes: Vec<Pushed>,
+    /// The round and time of the last successful listing before that.
+    pub(super) listed: Option<(u64, Timestamp)>,
 }
 
 /// One repository's sender.
 #[derive(Default)]
 pub(super) struct Reporter {
     comments: Comments,
-    /// Statuses and comments that the forge refused: how often, when to try again, and why.
-    refused: HashMap<String, (u32, Instant, forge::Error)>,
-    failures_in_pass: usize,
+    pipelines: HeadPipelines,
+    order: Order,
+    retries: Retries,
+    failures_in_a_row: u32,
+    /// For each recently written comment, the start of its `EDIT_PERIOD` and the writes since.
+    edits: HashMap<u64, (Instant, u32)>,
+}
+
+enum Write<'a> {
+    Status(&'a Change<'a>),
+    Comment(&'a PullRequest, Option<PostedComment>),
 }
 
 impl Reporter {
-    /// Sends what the forge lacks. `has_listed` says that pull requests were listed just before the records were read.
+    /// Runs one pass, and returns when the next is due if no record changes. An error means that nothing can be sent now.
     pub(super) async fn send(
         &mut self,
         of: &PullRequests<'_>,
-        records: &[PullRequest],
-        pushes: &[Pushed],
-        has_listed: bool,
-    ) -> Result<(), Error> {
-        let (context, key) = (of.context, &of.repository.key);
+        settled: &Settled,
+    ) -> Result<Option<Instant>, Error> {
+        let (context, key, summary) = (of.context, &of.repository.key, of.link.status_context());
         let of_file = context.directory().organization_name(OrganizationId::OF_FILE).to_owned();
         let organization = of.link.tenant.as_ref().map_or(&of_file, |tenant| &tenant.organization);
         let home = format!("{}/app/{organization}/workspaces", context.address());
@@ -55,170 +72,189 @@ impl Reporter {
             let name = of.repository.watches.get(&id).map_or(name, |watch| &watch.name);
             run.map_or_else(|| format!("{home}/{name}"), |run| format!("{home}/{name}/runs/{run}"))
         };
-        self.failures_in_pass = 0;
-        let mut outstanding = HashSet::new();
-        let statuses = wanted(&of.link.status_context(), &home, &pages, records, pushes);
-        self.send_statuses(of, statuses, &mut outstanding).await?;
-        self.send_comments(of, records, &pages, &mut outstanding).await?;
-        self.refused.retain(|name, _| outstanding.contains(name));
-        if let Some((_, _, error)) = self.refused.values().next() {
-            return Err(error.clone().into());
+        let mut wanted = wanted(&summary, &home, &pages, &settled.records, &settled.pushes);
+        let posted = context.store.tracked::<PostedStatus>(key).await?;
+        let posted: BTreeMap<_, _> = posted.into_iter().map(|status| (status.name(), status)).collect();
+        let mut next_lookup = None;
+        if of.link.connection.site.kind == ForgeKind::GitLab {
+            let listing = settled.listed.map_or(0, |(round, _)| round);
+            next_lookup =
+                self.pipelines.refresh(of, &settled.records, listing, Instant::now() + PASS).await?;
+            wanted = into_pipelines(wanted, &posted, self.pipelines.heads());
         }
-        // All runs of one push go together, so that the same workspaces keep their statuses.
-        let is_old = |push: &Pushed| {
-            has_listed && push.followed.ended && context.now().duration_since(push.at) > PUSH_KEPT
+        let changes = Changes::between(&wanted, &posted, &summary);
+        self.forget(of, settled, &changes).await?;
+        let mut unsent = outdated_comments(of, &settled.records).await?;
+        unsent.extend(changes.send.iter().map(|change| (change.report(), Write::Status(change))));
+
+        let is_result = |status: &&PostedStatus| {
+            status.context == summary && status.state().is_some_and(|state| state != StatusState::Pending)
         };
-        let needed: HashSet<&str> =
-            pushes.iter().filter(|push| !is_old(push)).map(|push| push.tip.sha.as_str()).collect();
-        let old = pushes.iter().filter(|push| !needed.contains(push.tip.sha.as_str()));
-        Ok(context.store.track(old.map(|push| push.removed(key)).collect()).await?)
+        let finished = posted.values().filter(is_result).map(|status| status.commit.as_str()).collect();
+        let reports: Vec<&Report> = unsent.iter().map(|(report, _)| report).collect();
+        self.order.update(
+            &wanted.values().map(|status| status.commit.as_str()).collect(),
+            &finished,
+            &reports,
+        );
+        self.retries.retain(&reports);
+        unsent.sort_by_cached_key(|(report, _)| (self.retries.rank(report), self.order.rank(report)));
+        let next_write = self.send_due(of, &unsent, &pages).await?;
+        Ok(next_write.into_iter().chain(next_lookup).min())
     }
 
-    async fn send_statuses(
-        &mut self,
+    /// Why some reports have not been accepted.
+    pub(super) fn error(&self) -> Option<&forge::Error> {
+        self.pipelines.error().or(self.retries.error())
+    }
+
+    /// Deletes the records of statuses and pushes that need no further request.
+    async fn forget(
+        &self,
         of: &PullRequests<'_>,
-        mut wanted: BTreeMap<String, PostedStatus>,
-        outstanding: &mut HashSet<String>,
-    ) -> Result<(), Error> {
-        let (store, key) = (&of.context.store, &of.repository.key);
-        let (mut writes, mut orphans, mut unconfirmed) = (Vec::new(), Vec::new(), HashSet::new());
-        for posted in store.tracked::<PostedStatus>(key).await? {
-            let name = posted.name();
-            match (wanted.get(&name), &posted.outcome) {
-                (Some(status), _) if *status == posted => drop(wanted.remove(&name)),
-                (Some(_), None) => drop(unconfirmed.insert(name)),
-                (Some(_), Some(_)) => {}
-                (None, Some(outcome)) if outcome.state != StatusState::Pending => {
-                    writes.push(posted.removed(key))
-                }
-                (None, _) => orphans.push(PostedStatus {
-                    outcome: Some(Outcome::new(StatusState::Canceled, "Superseded")),
-                    ..posted
-                }),
+        settled: &Settled,
+        changes: &Changes<'_>,
+    ) -> Result<(), store::Error> {
+        let (key, now) = (&of.repository.key, Instant::now().into_std());
+        let mut writes: Vec<_> = changes.forget.iter().map(|status| status.removed(key)).collect();
+        let mut needed = HashSet::new();
+        for change in &changes.send {
+            if self.retries.refused_since(&change.report()).is_none_or(|since| now < since + REFUSED_KEPT) {
+                needed.insert(&change.status.commit);
+            } else if change.kind == Kind::Obsolete {
+                writes.push(change.status.removed(key));
             }
         }
-        // Written first, so that a request whose response is lost is never forgotten.
-        let announced =
-            wanted.values().chain(&orphans).filter(|status| !unconfirmed.contains(&status.name()));
-        writes.extend(announced.map(|status| PostedStatus { outcome: None, ..status.clone() }.saved(key)));
-        store.track(writes).await?;
-        if !wanted.is_empty() || !orphans.is_empty() {
-            of.link.check_reach().await?;
+        let is_old = |push: &Pushed| {
+            push.followed.ended
+                && settled.listed.is_some_and(|(_, at)| at.duration_since(push.at) > PUSH_KEPT)
+        };
+        // All runs of one push go together, so that the same workspaces keep their statuses.
+        needed.extend(settled.pushes.iter().filter(|push| !is_old(push)).map(|push| &push.tip.sha));
+        for push in settled.pushes.iter().filter(|push| !needed.contains(&push.tip.sha)) {
+            writes.push(push.removed(key));
+            of.repository.live.report.notify_one();
         }
-        for (status, is_orphan) in
-            wanted.values().map(|status| (status, false)).chain(orphans.iter().map(|status| (status, true)))
-        {
-            let PostedStatus { commit, context, reference, url, outcome: Some(outcome) } = status else {
-                continue;
-            };
-            let post = async {
-                match of.forge.set_status(forge::Status { commit, reference, context, outcome, url }).await {
-                    // The commit is gone.
-                    Err(error) if is_orphan && [404, 422].iter().any(|status| error.has_status(*status)) => {}
-                    posted => posted?,
-                }
-                Ok(if is_orphan { status.removed(key) } else { status.saved(key) })
-            };
-            self.attempt(of, status.name(), post, outstanding).await?;
-        }
-        Ok(())
+        of.context.store.track(writes).await
     }
 
-    async fn send_comments(
+    /// Sends reports in order until the pass ends, and returns when the next is due.
+    async fn send_due(
         &mut self,
         of: &PullRequests<'_>,
-        records: &[PullRequest],
+        unsent: &[(Report, Write<'_>)],
         pages: &Pages<'_>,
-        outstanding: &mut HashSet<String>,
-    ) -> Result<(), Error> {
-        let (store, key) = (&of.context.store, &of.repository.key);
-        let mut posted: HashMap<u64, PostedComment> =
-            store.tracked::<PostedComment>(key).await?.into_iter().map(|one| (one.number, one)).collect();
-        for record in records {
-            let (number, known) = (record.link.number, posted.remove(&record.link.number));
-            let digest = record.comment_digest();
-            let has_rows = shown(of.repository, &record.plans)
-                .chain(shown(of.repository, &record.applies))
-                .next()
-                .is_some();
-            if record.dormant || known.as_ref().map_or(!has_rows, |known| known.digest == Some(digest)) {
+    ) -> Result<Option<Instant>, Error> {
+        self.edits.retain(|_, (since, _)| since.elapsed() < EDIT_PERIOD);
+        let affordable = unsent.iter().filter(|(_, write)| self.quota_delay(of, write).is_zero());
+        let probe = self.retries.probe(affordable.map(|(report, _)| report));
+        let (began, mut due) = (Instant::now(), Vec::new());
+        for (report, write) in unsent {
+            if self.retries.refused_since(report).is_some() && probe.is_some_and(|probe| probe != report) {
                 continue;
             }
-            let may_exist = known.is_some();
-            let comment = match known {
-                Some(known) => PostedComment { digest: None, ..known },
-                None => PostedComment {
-                    number,
-                    nonce: text::hex(
-                        &Digest::of(new_token().map_err(Error::Other)?.as_bytes()).as_bytes()[..12],
-                    ),
-                    id: None,
-                    digest: None,
-                },
-            };
-            store.track(vec![comment.saved(key)]).await?;
-            of.link.check_reach().await?;
-            let body = format!(
-                "{}\n{}",
-                marker(&comment.nonce),
-                self.comments.render(of.context, of.repository, record, pages).await?
-            );
-            let post = async {
-                let id = Some(put_comment(of.forge, &comment, may_exist, &body).await?);
-                Ok(PostedComment { id, digest: Some(digest), ..comment.clone() }.saved(key))
-            };
-            self.attempt(of, comment.name(), post, outstanding).await?;
+            let now = Instant::now();
+            let delay = self.retries.delay(report, now.into_std()).max(self.quota_delay(of, write));
+            due.push(now + delay);
+            if delay.is_zero() {
+                self.attempt(of, report, write, pages).await?;
+                if began.elapsed() >= PASS {
+                    break;
+                }
+            }
         }
-        Ok(store.track(posted.values().map(|comment| comment.removed(key)).collect()).await?)
+        Ok(due.into_iter().min())
     }
 
-    /// Sends one request, unless it was refused recently. A refusal delays only that request; an outage ends the pass.
+    /// How long a write waits in order to save quota.
+    fn quota_delay(&self, of: &PullRequests<'_>, write: &Write<'_>) -> Duration {
+        match write {
+            Write::Status(change) if !change.kind.is_essential() => of.forge.low_priority_delay(),
+            Write::Comment(record, _) if is_rationed(of, record) => match self.edits.get(&record.link.number)
+            {
+                Some((since, MAX_EDITS..)) => EDIT_PERIOD.saturating_sub(since.elapsed()),
+                _ => Duration::ZERO,
+            },
+            _ => Duration::ZERO,
+        }
+    }
+
+    /// Sends one report. A refusal is recorded; an outage also ends the pass.
     async fn attempt(
         &mut self,
         of: &PullRequests<'_>,
-        name: String,
-        post: impl Future<Output = Result<TrackedWrite, forge::Error>>,
-        outstanding: &mut HashSet<String>,
+        report: &Report,
+        write: &Write<'_>,
+        pages: &Pages<'_>,
     ) -> Result<(), Error> {
-        let failures = match self.refused.get(&name) {
-            Some((_, retry_at, _)) if *retry_at > Instant::now() => {
-                outstanding.insert(name);
-                return Ok(());
-            }
-            refused => refused.map_or(0, |(failures, ..)| *failures),
+        of.link.check_reach().await?;
+        let sent = match write {
+            Write::Status(change) => post_status(of, change).await,
+            Write::Comment(record, known) => self.send_comment(of, record, known.as_ref(), pages).await,
         };
-        match post.await {
-            Ok(write) => Ok(of.context.store.track(vec![write]).await?),
-            Err(error @ (forge::Error::Unreachable(_) | forge::Error::RateLimited(_))) => Err(error.into()),
-            Err(error) => {
-                self.refused.insert(
-                    name.clone(),
-                    (failures + 1, Instant::now() + pause_after(failures + 1), error.clone()),
-                );
-                outstanding.insert(name);
-                self.failures_in_pass += 1;
-                if self.failures_in_pass < MAX_FAILURES { Ok(()) } else { Err(error.into()) }
+        match sent {
+            Ok(()) => {
+                self.retries.succeeded(report);
+                self.failures_in_a_row = 0;
+                Ok(())
             }
+            Err(Error::Forge(error)) if !matches!(error, forge::Error::RateLimited(_)) => {
+                self.retries.failed(report, &error, Instant::now().into_std());
+                self.failures_in_a_row = if error.is_lasting() { 0 } else { self.failures_in_a_row + 1 };
+                if self.failures_in_a_row < MAX_FAILURES { Ok(()) } else { Err(error.into()) }
+            }
+            Err(error) => Err(error),
         }
+    }
+
+    async fn send_comment(
+        &mut self,
+        of: &PullRequests<'_>,
+        record: &PullRequest,
+        known: Option<&PostedComment>,
+        pages: &Pages<'_>,
+    ) -> Result<(), Error> {
+        let text = self.comments.render(of.context, of.repository, record, pages).await?;
+        post_comment(of, record, known, &text).await?;
+        if is_rationed(of, record) {
+            self.edits.entry(record.link.number).or_insert((Instant::now(), 0)).1 += 1;
+        } else {
+            self.edits.remove(&record.link.number);
+        }
+        Ok(())
     }
 }
 
-/// Edits the comment, or creates it if there is none.
-async fn put_comment(
-    forge: &dyn ForgeApi,
-    comment: &PostedComment,
-    may_exist: bool,
-    body: &str,
-) -> Result<u64, forge::Error> {
-    let number = comment.number;
-    if let Some(id) = comment.id {
-        match forge.edit_comment(number, id, body).await {
-            Err(error) if error.has_status(404) => {}
-            edited => return edited.map(|()| id),
+/// Whether the comment will change again, on a forge that allows few writes.
+fn is_rationed(of: &PullRequests<'_>, record: &PullRequest) -> bool {
+    of.link.connection.site.kind == ForgeKind::GitHub && !record.active_runs().is_empty()
+}
+
+/// The comments to write. Deletes the comment records of pull requests that are no longer tracked.
+async fn outdated_comments<'a>(
+    of: &PullRequests<'_>,
+    records: &'a [PullRequest],
+) -> Result<Vec<(Report, Write<'a>)>, store::Error> {
+    let (store, key) = (&of.context.store, &of.repository.key);
+    let mut posted: HashMap<u64, PostedComment> =
+        store.tracked::<PostedComment>(key).await?.into_iter().map(|one| (one.number, one)).collect();
+    let mut outdated = Vec::new();
+    for record in records {
+        let known = posted.remove(&record.link.number);
+        let is_outdated = match &known {
+            Some(known) => known.digest != Some(record.comment_digest()),
+            None => shown(of.repository, &record.plans)
+                .chain(shown(of.repository, &record.applies))
+                .next()
+                .is_some(),
+        };
+        if is_outdated && !record.dormant {
+            let name = format!("comment {}", record.link.number);
+            let report =
+                Report { scope: name.clone(), name, commit: record.head.clone(), kind: Kind::Comment };
+            outdated.push((report, Write::Comment(record, known)));
         }
     }
-    if may_exist && let Some(id) = forge.find_comment(number, &marker(&comment.nonce)).await? {
-        return forge.edit_comment(number, id, body).await.map(|()| id);
-    }
-    forge.create_comment(number, body).await
+    store.track(posted.values().map(|comment| comment.removed(key)).collect()).await?;
+    Ok(outdated)
 }

@@ -1,13 +1,14 @@
-//! The two loops of a watched repository: one talks to git, the other to the forge.
+//! The three loops of a watched repository: fetching, reconciling pull requests, and sending reports.
 
 use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
-use tokio::sync::Semaphore;
+use automation::outbox::retry_pause;
+use tokio::sync::{Semaphore, watch};
 use tokio::time::{Instant, sleep, sleep_until, timeout};
 
-use super::delivery::{Reporter, pause_after};
+use super::delivery::{Reporter, Settled};
 use super::error::Error;
 use super::pull_requests::PullRequests;
 use super::pushes;
@@ -19,16 +20,22 @@ use crate::measure;
 
 /// The least time between the starts of two fetches, however many webhooks arrive.
 const FETCH_GAP: Duration = Duration::from_millis(200);
-/// The same for passes that call the forge's API.
-const REPORT_GAP: Duration = Duration::from_secs(1);
+/// The same for passes over pull requests, which may call the forge's API.
+const RECONCILE_GAP: Duration = Duration::from_secs(1);
 /// After this long, a slow fetch no longer keeps other repositories waiting.
 const SLOW_FETCH: Duration = Duration::from_secs(10);
+const MAX_FETCH_PAUSE: Duration = Duration::from_mins(5);
+
+/// The records to report, or why they could not be brought up to date. `None` until the first pass, and without a forge.
+type Latest = Option<Result<Arc<Settled>, String>>;
 
 /// Follows a repository for as long as it is watched.
 pub(super) async fn follow(context: Arc<Context>, key: String, live: Arc<Live>, permits: Arc<Semaphore>) {
+    let (publish, latest) = watch::channel(None);
     tokio::select! {
         () = fetch_for_ever(&context, &key, &live, &permits) => {}
-        () = report_for_ever(&context, &key, &live) => {}
+        () = reconcile_for_ever(&context, &key, &live, &publish) => {}
+        () = Box::pin(report_for_ever(&context, &key, &live, latest)) => {}
     }
 }
 
@@ -51,11 +58,16 @@ async fn fetch_for_ever(context: &Context, key: &str, live: &Live, permits: &Sem
         }
         failures = if error.is_some() { failures + 1 } else { 0 };
         let interval = repository.remote.poll_interval(context.config().server.vcs_poll_interval);
-        let pause = if error.is_some() { pause_after(failures).min(interval) } else { interval };
+        let pause = if error.is_some() { fetch_pause(failures).min(interval) } else { interval };
         drop(registry);
         let _ = timeout(pause.mul_f64(1.0 - jitter() / 5.0), live.fetches.requested()).await;
         sleep_until(began + FETCH_GAP).await;
     }
+}
+
+/// The pause after this many failed fetches in a row.
+fn fetch_pause(failures: u32) -> Duration {
+    Duration::from_secs(1 << failures.saturating_sub(1).min(16)).min(MAX_FETCH_PAUSE)
 }
 
 async fn fetch(context: &Context, repository: &Repository, permits: &Semaphore) -> Result<(), Error> {
@@ -81,22 +93,24 @@ async fn fetch(context: &Context, repository: &Repository, permits: &Semaphore) 
     pushes::follow(context, repository, Arc::new(fetched?)).await
 }
 
-async fn report_for_ever(context: &Context, key: &str, live: &Live) {
+async fn reconcile_for_ever(context: &Context, key: &str, live: &Live, publish: &watch::Sender<Latest>) {
     let mut reconciler = Reconciler::default();
-    let (mut reporter, mut failures) = (Reporter::default(), 0);
-    // After a failure, changes of runs wait for this time. Webhooks, polls and users do not.
-    let mut retry_at: Option<Instant> = None;
+    let (mut listed, mut failures, mut retry_at) = (None, 0, None);
     loop {
         tokio::select! {
             () = live.listings.requested() => {}
-            () = live.report.notified(), if retry_at.is_none() => {}
-            () = sleep_until(retry_at.unwrap_or_else(Instant::now)), if retry_at.is_some() => {}
+            () = live.report.notified() => {}
+            () = reached(retry_at) => {}
         }
-        let lists = live.listings.is_requested() || live.listings.error().is_some();
+        // A change of a run does not repeat a failed listing early. Webhooks, polls and users do.
+        let is_retry = retry_at.is_some_and(|at| at <= Instant::now());
+        let lists = live.listings.is_requested() || (is_retry && live.listings.error().is_some());
         let (round, registry) = (live.listings.begin(), context.watched.latest());
         let Some(repository) = registry.repositories.get(key) else { return };
         let Some(pull_requests) = PullRequests::of(context, repository) else {
             live.listings.finish(round, None);
+            publish.send_replace(None);
+            retry_at = None;
             continue;
         };
         if lists {
@@ -105,22 +119,70 @@ async fn report_for_ever(context: &Context, key: &str, live: &Live) {
                 log(repository, "read pull requests", error.as_deref());
             }
         }
-        let has_listed = lists && live.listings.error().is_none();
-        let reported = async {
-            let (records, pushes) = reconciler.settle(&pull_requests).await?;
-            reporter.send(&pull_requests, &records, &pushes, has_listed).await
+        if lists && live.listings.error().is_none() {
+            listed = Some((round, context.now()));
+        }
+        let settled = match reconciler.settle(&pull_requests).await {
+            Ok((records, pushes)) => Ok(Arc::new(Settled { records, pushes, listed })),
+            Err(error) => Err(error.to_string()),
         };
-        let error = reported.await.err().map(|error| error.to_string());
+        if settled.is_ok() && live.listings.error().is_none() {
+            (failures, retry_at) = (0, None);
+        } else if is_retry || retry_at.is_none() {
+            failures += 1;
+            retry_at = Some(Instant::now() + retry_pause(failures));
+        }
+        publish.send_replace(Some(settled));
+        drop(registry);
+        sleep(RECONCILE_GAP).await;
+    }
+}
+
+/// A loop of its own, so that slow or paced writes delay no plan.
+async fn report_for_ever(context: &Context, key: &str, live: &Live, mut latest: watch::Receiver<Latest>) {
+    let (mut reporter, mut outages, mut next_pass) = (Reporter::default(), 0, None);
+    loop {
+        tokio::select! {
+            Ok(()) = latest.changed() => {}
+            () = reached(next_pass.take()) => {}
+        }
+        let settled = latest.borrow_and_update().clone();
+        let registry = context.watched.latest();
+        let Some(repository) = registry.repositories.get(key) else { return };
+        let sent = match (PullRequests::of(context, repository), settled) {
+            (Some(pull_requests), Some(Ok(settled))) => reporter.send(&pull_requests, &settled).await,
+            (_, Some(Err(why))) => Err(Error::Other(why)),
+            _ => continue,
+        };
+        outages = if sent.is_ok() { 0 } else { outages + 1 };
+        let error;
+        (next_pass, error) = match sent {
+            Ok(next) => (next, reporter.error().map(ToString::to_string)),
+            Err(error) => {
+                (Some(Instant::now() + outage_pause(context, &error, outages)), Some(error.to_string()))
+            }
+        };
+        measure::reported(error.is_none() && live.listings.error().is_none());
         if live.report_error.send_replace(error.clone()) != error {
             log(repository, "send statuses and comments", error.as_deref());
         }
-        failures = if error.is_some() || live.listings.error().is_some() { failures + 1 } else { 0 };
-        measure::reported(failures == 0);
-        // One pull request or status that keeps failing must not slow the others down much.
-        retry_at =
-            (failures > 0).then(|| Instant::now() + pause_after(failures).min(Duration::from_secs(30)));
-        drop(registry);
-        sleep(REPORT_GAP).await;
+    }
+}
+
+/// Backs off, but not beyond the end of a rate limit.
+fn outage_pause(context: &Context, error: &Error, outages: u32) -> Duration {
+    let remaining = match error {
+        Error::Forge(forge::Error::RateLimited(until)) => until.duration_since(context.now()).try_into().ok(),
+        _ => None,
+    };
+    remaining.unwrap_or(Duration::MAX).clamp(retry_pause(1), retry_pause(outages))
+}
+
+/// Waits for a time, or forever.
+async fn reached(time: Option<Instant>) {
+    match time {
+        Some(time) => sleep_until(time).await,
+        None => std::future::pending().await,
     }
 }
 

@@ -3,12 +3,13 @@
 use std::collections::{BTreeSet, HashSet};
 use std::path::PathBuf;
 use std::sync::Arc;
+use std::time::Duration;
 
 use async_trait::async_trait;
 use forge::{Forge, PullRequest, Status};
 use hooks::Reach;
 use mirror::{Access, Mirror};
-use vcs::{Connection, Refs, Secret, Tree};
+use vcs::{Connection, Pipeline, Refs, Secret, Tree};
 
 /// Creates the clients of a watched repository.
 pub trait Connector: Send + Sync {
@@ -43,6 +44,10 @@ pub trait Git: Send + Sync {
     async fn compact(&self) -> Result<(), mirror::Error>;
     /// See [`Mirror::has_commit`].
     async fn has_commit(&self, commit: &str) -> Result<bool, mirror::Error>;
+    /// See [`Mirror::has_submodules`].
+    async fn has_submodules(&self, _revision: &str) -> Result<bool, mirror::Error> {
+        Ok(false)
+    }
     /// See [`Mirror::subject`].
     async fn subject(&self, commit: &str) -> Result<String, mirror::Error>;
     /// See [`Mirror::changed_paths`].
@@ -77,6 +82,10 @@ impl Git for Mirror {
 
     async fn has_commit(&self, commit: &str) -> Result<bool, mirror::Error> {
         Self::has_commit(self, commit).await
+    }
+
+    async fn has_submodules(&self, revision: &str) -> Result<bool, mirror::Error> {
+        Self::has_submodules(self, revision).await
     }
 
     async fn subject(&self, commit: &str) -> Result<String, mirror::Error> {
@@ -117,6 +126,18 @@ impl Git for Mirror {
 pub trait ForgeApi: Send + Sync {
     /// See [`Forge::git_login`].
     async fn git_login(&self) -> Result<(&'static str, Secret), forge::Error>;
+    /// See [`Forge::submodule_login`].
+    async fn submodule_login(&self) -> Result<(&'static str, Secret), forge::Error> {
+        self.git_login().await
+    }
+    /// See [`Forge::low_priority_delay`].
+    fn low_priority_delay(&self) -> Duration {
+        Duration::ZERO
+    }
+    /// See [`Forge::head_pipeline`]. Only GitLab has pipelines.
+    async fn head_pipeline(&self, _number: u64, _head: &str) -> Result<Option<Pipeline>, forge::Error> {
+        Ok(None)
+    }
     /// See [`Forge::forget_git_login`].
     async fn forget_git_login(&self);
     /// See [`Forge::open_pull_requests`].
@@ -137,6 +158,18 @@ pub trait ForgeApi: Send + Sync {
 impl ForgeApi for Forge {
     async fn git_login(&self) -> Result<(&'static str, Secret), forge::Error> {
         Self::git_login(self).await
+    }
+
+    async fn submodule_login(&self) -> Result<(&'static str, Secret), forge::Error> {
+        Self::submodule_login(self).await
+    }
+
+    fn low_priority_delay(&self) -> Duration {
+        Self::low_priority_delay(self)
+    }
+
+    async fn head_pipeline(&self, number: u64, head: &str) -> Result<Option<Pipeline>, forge::Error> {
+        Self::head_pipeline(self, number, head).await
     }
 
     async fn forget_git_login(&self) {

@@ -1,13 +1,13 @@
 //! How a repository is reached, and with which credentials.
 
-use std::collections::{BTreeMap, HashSet};
+use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
 use config::{Config, GitSource, PolicySource, WorkspaceConfig};
-use forge::Forge;
+use forge::{Forge, Permissions};
 use futures::StreamExt as _;
 use hooks::Reach;
 use mirror::{Access, Mirror};
@@ -139,7 +139,12 @@ impl Remote {
     }
 
     /// Adds the connection's token to a URL on its forge that has no password.
-    pub(super) async fn with_token(&self, url: &str, forge: Option<&dyn ForgeApi>) -> Result<String, Error> {
+    pub(super) async fn with_token(
+        &self,
+        url: &str,
+        forge: Option<&dyn ForgeApi>,
+        with_submodules: bool,
+    ) -> Result<String, Error> {
         let (Some(link), Some(forge), Ok(mut parsed)) = (&self.link, forge, Url::parse(url)) else {
             return Ok(url.to_owned());
         };
@@ -147,7 +152,7 @@ impl Remote {
             return Ok(url.to_owned());
         }
         link.check_reach().await?;
-        let (user, token) = forge.git_login().await?;
+        let (user, token) = if with_submodules { forge.submodule_login() } else { forge.git_login() }.await?;
         let password =
             percent_encoding::utf8_percent_encode(token.expose(), percent_encoding::NON_ALPHANUMERIC)
                 .to_string();
@@ -162,7 +167,7 @@ impl Remote {
         time_limit: Duration,
     ) -> Result<Access, Error> {
         let environment = host.for_git(&self.environment);
-        let url = self.with_token(&self.url, forge).await?;
+        let url = self.with_token(&self.url, forge, false).await?;
         let (url, login) = source::git_access(&url, environment.get("GIT_CONFIG_COUNT").map(String::as_str))
             .map_err(|why| Error::Other(format!("invalid repository URL: {why}")))?;
         let environment =
@@ -181,43 +186,64 @@ pub struct ConnectionCheck {
     pub result: Result<&'static str, String>,
 }
 
+/// What the config file needs from one repository.
+struct Usage<'a> {
+    remote: Remote,
+    /// Whether it gets statuses, which a repository of policies does not.
+    reports: bool,
+    /// The branches whose pushes start runs.
+    branches: BTreeSet<&'a str>,
+}
+
 /// Contacts each repository that the config file watches, with git and through its forge's API. It changes nothing.
 pub async fn check_repositories(config: &Config, host: &HostEnvironment) -> Vec<ConnectionCheck> {
-    let of_workspaces =
-        config.workspaces.values().filter_map(|workspace| match (&workspace.source, &workspace.vcs) {
-            (Some(config::Source::Git(git)), Some(_)) => {
-                Some((Remote::of_config(config, git, Some(workspace)), true))
-            }
-            _ => None,
-        });
-    let of_policies = config.policy_sets.values().filter_map(|set| match &set.source {
-        PolicySource::Git { repository, .. } => Some((Remote::of_config(config, repository, None), false)),
-        PolicySource::Directory(_) => None,
-    });
-    let mut seen = HashSet::new();
-    let remotes = of_workspaces.chain(of_policies).filter(|(remote, _)| seen.insert(remote.key()));
-    let checks = remotes.map(async |(remote, reports)| ConnectionCheck {
-        repository: remote.name(),
-        result: check(&remote, reports, host).await.map_err(|error| error.to_string()),
+    let mut usages = BTreeMap::new();
+    let mut add = |remote: Remote, reports, branch| {
+        let entry = usages.entry((remote.name(), remote.key()));
+        entry
+            .or_insert(Usage { remote, reports, branches: BTreeSet::new() })
+            .branches
+            .extend::<Option<&str>>(branch);
+    };
+    for workspace in config.workspaces.values() {
+        if let (Some(config::Source::Git(git)), Some(vcs)) = (&workspace.source, &workspace.vcs) {
+            let branch =
+                (vcs.push && vcs.tags.is_none()).then(|| git.reference.trim_start_matches("refs/heads/"));
+            add(Remote::of_config(config, git, Some(workspace)), true, branch);
+        }
+    }
+    for set in config.policy_sets.values() {
+        if let PolicySource::Git { repository, .. } = &set.source {
+            add(Remote::of_config(config, repository, None), false, None);
+        }
+    }
+    let checks = usages.into_values().map(async |usage| ConnectionCheck {
+        repository: usage.remote.name(),
+        result: check(&usage, host).await.map_err(|error| error.to_string()),
     });
     futures::stream::iter(checks).buffered(8).collect().await
 }
 
-async fn check(remote: &Remote, reports: bool, host: &HostEnvironment) -> Result<&'static str, Error> {
-    let forge = remote.link.as_ref().map(Link::client);
-    let can_report = match forge.as_ref().filter(|_| reports) {
-        Some(forge) => forge.can_report().await?,
-        None => None,
+async fn check(usage: &Usage<'_>, host: &HostEnvironment) -> Result<&'static str, Error> {
+    let forge = usage.remote.link.as_ref().map(Link::client);
+    let permissions = match forge.as_ref().filter(|_| usage.reports) {
+        Some(forge) => forge.permissions(&usage.branches).await?,
+        None => Permissions::default(),
     };
-    let access = remote
-        .access(forge.as_ref().map(|forge| forge as &dyn ForgeApi), host, Duration::from_secs(30))
-        .await?;
+    let forge = forge.as_ref().map(|forge| forge as &dyn ForgeApi);
+    let access = usage.remote.access(forge, host, Duration::from_secs(30)).await?;
     Mirror::new(PathBuf::from("/nonexistent"), host.path.clone()).default_branch(&access).await?;
-    match can_report {
-        Some(false) => Err(Error::Other(
+    match permissions {
+        Permissions { can_report: Some(false), .. } => Err(Error::Other(
             "the connection's user cannot set commit statuses; give it write access".to_owned(),
         )),
-        Some(true) => Ok("readable, and the connection's user has write access"),
-        None => Ok("readable"),
+        Permissions { refused_branch: Some(branch), .. } => Err(Error::Other(format!(
+            "the connection's user cannot set commit statuses on the protected branch {branch}; give it the Maintainer role"
+        ))),
+        Permissions { is_renamed: true, .. } => Ok("readable, but it was renamed; update its URL"),
+        Permissions { can_report: Some(true), .. } => {
+            Ok("readable, and the connection's user has write access")
+        }
+        Permissions { can_report: None, .. } => Ok("readable"),
     }
 }

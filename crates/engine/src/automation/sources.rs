@@ -2,10 +2,12 @@
 
 use std::time::Duration;
 
-use lifecycle::id::WorkspaceId;
-
-use crate::context::Context;
 use lifecycle::StageError;
+use lifecycle::id::WorkspaceId;
+use vcs::Credentials;
+
+use super::remote::Link;
+use crate::context::Context;
 
 const POLICY_FETCH_TIME_LIMIT: Duration = Duration::from_secs(60);
 
@@ -14,11 +16,16 @@ pub(crate) async fn clone_url(
     context: &Context,
     workspace: WorkspaceId,
     url: &str,
+    revision: &str,
     is_mirrored: bool,
 ) -> Result<String, StageError> {
     let registry = context.registry().await?;
     let Some((repository, _)) = registry.watch_of(workspace) else { return Ok(url.to_owned()) };
-    match repository.remote.with_token(url, repository.forge.as_deref()).await {
+    // Only a GitHub App has narrow tokens. A revision that the mirror lacks may have submodules too.
+    let is_app = |link: &Link| matches!(link.connection.credentials, Credentials::App(_));
+    let with_submodules = repository.remote.link.as_ref().is_some_and(is_app)
+        && repository.live.mirror.has_submodules(revision).await.unwrap_or(true);
+    match repository.remote.with_token(url, repository.forge.as_deref(), with_submodules).await {
         // Only submodules and large files would need it.
         Err(_) if is_mirrored => Ok(url.to_owned()),
         with_token => with_token.map_err(|error| StageError::NotNow(error.to_string())),
@@ -38,7 +45,8 @@ pub(crate) async fn policy_set(
     let live =
         &repository.ok_or_else(|| StageError::NotNow(cannot(&"the configuration is being reloaded")))?.live;
     live.fetches.complete(POLICY_FETCH_TIME_LIMIT).await.map_err(|why| StageError::NotNow(cannot(&why)))?;
-    let is_commit = reference.len() == 40 && reference.bytes().all(|byte| byte.is_ascii_hexdigit());
+    let is_commit =
+        matches!(reference.len(), 40 | 64) && reference.bytes().all(|byte| byte.is_ascii_hexdigit());
     let commit = match live.refs().and_then(|refs| refs.resolve(reference)) {
         _ if is_commit => reference.to_owned(),
         Some(tip) => tip.sha,

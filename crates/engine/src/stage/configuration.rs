@@ -94,8 +94,8 @@ async fn source(context: &Context, run: &Run, settings: &Settings) -> Result<Tak
         }
         Some(Source::Git { url, reference }) => {
             let pinned = run.options.commit.as_ref();
-            let url = clone_url(context, run.workspace, url, pinned.is_some()).await?;
             let reference = pinned.map_or(reference, |commit| &commit.sha).clone();
+            let url = clone_url(context, run.workspace, url, &reference, pinned.is_some()).await?;
             Ok(TakeSource::Workspace(source::Source::Git { url, reference }))
         }
         None => Err(StageError::Impossible(

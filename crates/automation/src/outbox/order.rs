@@ -1,0 +1,110 @@
+//! The order of reports. GitHub accepts one write a second, so a backlog can last for minutes.
+
+use std::cmp::Reverse;
+use std::collections::{HashMap, HashSet};
+
+/// The role of a report, from the most urgent to the least.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Kind {
+    /// A summary status that replaces a success, which still allows the merge.
+    Withdrawal,
+    /// Any other summary status.
+    Summary,
+    /// A pull request's comment.
+    Comment,
+    /// A workspace's status that reports or withdraws a result.
+    Detail,
+    /// Any other status of a workspace.
+    Progress,
+    /// The last update of a status that is no longer wanted.
+    Obsolete,
+}
+
+impl Kind {
+    /// Whether a pull request cannot be reviewed or merged without it.
+    pub fn is_essential(self) -> bool {
+        self <= Self::Comment
+    }
+}
+
+/// A status or comment that the forge lacks.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Report {
+    /// The name of its record.
+    pub name: String,
+    /// The commit that it is about.
+    pub commit: String,
+    /// What the forge grants permission for, such as a branch.
+    pub scope: String,
+    /// Its role.
+    pub kind: Kind,
+}
+
+/// Remembers when each commit first needed a report.
+#[derive(Debug, Default)]
+pub struct Order {
+    passes: u64,
+    commits: HashMap<String, Arrival>,
+}
+
+#[derive(Debug, Default, Clone, Copy)]
+struct Arrival {
+    pass: u64,
+    /// Whether the forge has had a result and its comment.
+    was_reported: bool,
+}
+
+impl Order {
+    /// Starts a pass. `finished` has the commits whose summary on the forge is not pending.
+    pub fn update(&mut self, commits: &HashSet<&str>, finished: &HashSet<&str>, unsent: &[&Report]) {
+        self.passes += 1;
+        self.commits.retain(|commit, _| commits.contains(commit.as_str()));
+        let essential = unsent.iter().filter(|report| report.kind.is_essential());
+        let waiting: HashSet<&str> = essential.map(|report| report.commit.as_str()).collect();
+        for &commit in commits {
+            let first = Arrival { pass: self.passes, was_reported: finished.contains(commit) };
+            self.commits.entry(commit.to_owned()).or_insert(first).was_reported |=
+                first.was_reported && !waiting.contains(commit);
+        }
+    }
+
+    /// A sort key: the essential reports of new commits, then those of others, then the rest. Newer commits come first.
+    pub fn rank(&self, report: &Report) -> impl Ord + use<> {
+        let Arrival { pass, was_reported } = self.commits.get(&report.commit).copied().unwrap_or_default();
+        let tier = match report.kind {
+            kind if kind.is_essential() && !was_reported => None,
+            Kind::Progress => Some(Kind::Detail),
+            kind => Some(kind),
+        };
+        (tier, Reverse(pass), report.kind)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::Kind::{Comment, Detail, Obsolete, Progress, Summary, Withdrawal};
+    use super::*;
+
+    #[test]
+    fn a_new_head_precedes_replanned_ones() {
+        let mut order = Order::default();
+        order.update(&["old"].into(), &[].into(), &[]);
+        order.update(&["old", "new"].into(), &["old"].into(), &[]);
+        order.update(&["old", "new", "push"].into(), &[].into(), &[]);
+        let reports = [
+            ("new", Summary),
+            ("new", Comment),
+            ("old", Withdrawal),
+            ("old", Summary),
+            ("old", Comment),
+            ("push", Detail),
+            ("push", Progress),
+            ("old", Detail),
+            ("gone", Obsolete),
+        ];
+        let ranks = reports.map(|(commit, kind)| {
+            order.rank(&Report { name: String::new(), commit: commit.to_owned(), scope: String::new(), kind })
+        });
+        assert!(ranks.is_sorted_by(|one, next| one < next));
+    }
+}
