@@ -236,6 +236,7 @@ workspace "network-prod" {
   #  push                = true
   #  paths               = ["templates/**"] # in addition to its modules, var_files and backend files
   #  auto_apply_reviewed = false            # true applies a merge whose plan matches the pull request's
+  #  supersede           = false            # true lets a newer push discard an unconfirmed plan
   #  connection          = "company"        # this and `repository` usually follow from the URL
   #  repository          = "acme/infra"
   #  tags                = null             # ["v*"] starts runs for tags instead of the branch
@@ -246,6 +247,9 @@ workspace "network-prod" {
   #    comment         = true
   #    cancel_outdated = true
   #    environment     = { AWS_PROFILE = "read-only" } # replaces the workspace's environment
+  #
+  #    untrusted_authors  = ["dependabot[bot]"] # treated like forks
+  #    untrusted_branches = ["renovate/*"]
   #  }
   #}
 
@@ -314,6 +318,7 @@ workspace "network-prod" {
     platform = "write"
   }
 
+  #depends_on             = ["hello"] # runs of pushes wait until these workspaces are applied
   #run_triggers           = ["hello"] # queue a run here after these workspaces apply changes
   #remote_state_consumers = ["app-*"] # runs in these workspaces can read this state
 }

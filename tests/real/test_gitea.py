@@ -188,3 +188,44 @@ def test_a_merge_while_the_daemon_is_down_is_applied_only_where_it_matches_the_r
     unreviewed = run_of(daemon, "prod", direct)
     wait_for("the timeline", lambda: "does not match" in str(unreviewed.show()["events"]))
     assert (unreviewed.show()["state"], unreviewed.show()["vcs"]["reviewed"]) == ("Needs Confirmation", None)
+
+
+def test_retries_and_overrides_update_a_pull_request(daemon, repository, tmp_path, scratch):
+    weak = 'pull_requests { environment = { TF_VAR_role = "weak" } }'
+    watch(daemon, "prod", repository.url, weak, environment={"TF_VAR_role": "full"})
+    soft = write_files(
+        tmp_path / "policies", {name: text.replace("hard-", "soft-") for name, text in POLICY.items()}
+    )
+    daemon.extra_config += f'policy_set "limits" {{ path = "{soft}" }}\n'
+    start(daemon, repository)
+    probe = f'variable "role" {{}}\noutput "size" {{ value = file("{scratch}/hidden-name") }}\n'
+    head = repository.clone.push({"envs/prod/main.tf": root("huge"), "envs/prod/probe.tf": probe}, "topic")
+    number = repository.open("topic")
+    assert "hidden-name" not in await_comment(repository.comments, number, "probe.tf line 2")
+
+    write_files(scratch, {"hidden-name": "1"})
+    retry = Run(daemon, daemon.json("run", "retry", run_of(daemon, "prod", head).id)["id"])
+    await_comment(repository.comments, number, "limits/size failed (soft-mandatory)")
+    assert retry.plan_json()["variables"]["role"]["value"] == "weak"
+    retry.act("override")
+    await_status(repository, head, "success", "signalbox/prod", "overridden")
+    assert "already" in daemon.cli("run", "override", retry.id, status=1).stderr
+
+    repository.clone.reset().push({"envs/prod/main.tf": root("conflicting")})
+    for context in ("signalbox", "signalbox/prod"):
+        await_status(repository, head, "failure", context, "conflicts")
+
+
+def test_a_rotated_secret_key_stays_off_the_forge(daemon, repository):
+    watch(daemon, "prod", repository.url, sensitive_variables={"key": "first-secret"})
+    start(daemon, repository)
+    keyed = 'variable "key" {}\nresource "terraform_data" "keyed" { for_each = toset([var.key]) }\n'
+    head = repository.clone.push({"envs/prod/keyed.tf": keyed}, "topic")
+    number = repository.open("topic")
+    await_status(repository, head, "success")
+    daemon.stop()
+    merged = repository.merge(number)
+    watch(daemon, "prod", repository.url, sensitive_variables={"key": "second-secret"})
+    daemon.start()
+    comment = await_comment(repository.comments, number, "is no longer planned")
+    assert "-secret" not in comment + str(run_of(daemon, "prod", merged).show()["vcs"])

@@ -1,5 +1,6 @@
 """Runs on push from a plain git repository, policy sets from git, schedules and drift results."""
 
+import hashlib
 import json
 import shutil
 
@@ -90,6 +91,73 @@ def test_tags_start_runs_and_a_manual_run_uses_the_latest_tag(daemon, clone):
     run_of(daemon, "prod", tagged).expect("Applied")
     daemon.run("prod").expect("No Changes")
     assert commits(daemon, "prod") == [tagged, tagged]
+
+
+def test_older_code_is_never_applied_unattended(daemon, clone):
+    watch(daemon, "prod", clone.url, 'tags = ["v*"]', auto_apply=True)
+    watch(daemon, "staging", clone.url, PUSH, auto_apply=True)
+    start(daemon)
+    old, new = (
+        clone.push({f"envs/{name}/main.tf": root(size) for name in ("prod", "staging")}) for size in "ab"
+    )
+    for tag, sha in (("v2.0.0", new), ("v1.0.0", old)):
+        clone.git("tag", "--annotate", "--message", tag, tag, sha)
+        clone.git("push", "--quiet", "--tags", clone.url)
+        daemon.cli("vcs", "sync")
+    assert "v2.0.0 is still the current tag" in decision(daemon)
+    for name in ("prod", "staging"):
+        run_of(daemon, name, new).expect("Applied")
+
+    clone.git("push", "--quiet", "--force", clone.url, ":v2.0.0", f"{old}:main")
+    daemon.cli("vcs", "sync")
+    assert commits(daemon, "prod") == [new]
+    for run in (daemon.run("prod"), run_of(daemon, "staging", old)):
+        await_event(run, "rollback to older code")
+
+
+def await_event(run, text):
+    wait_for(f"{text!r} in the timeline", lambda: text in str(run.show()["events"]))
+
+
+def test_outdated_plans_are_marked_or_superseded(daemon, clone):
+    watch(daemon, "prod", clone.url, PUSH)
+    watch(daemon, "staging", clone.url, PUSH + "\nsupersede = true")
+    start(daemon)
+    old = clone.push({"modules/app/main.tf": MODULE + "# A change.\n"})
+    daemon.cli("vcs", "sync")
+    kept, dropped = (run_of(daemon, name, old).expect("Needs Confirmation") for name in ("prod", "staging"))
+    clone.push({"README.md": "Unrelated\n"})
+    daemon.cli("vcs", "sync")
+    assert "newer_commit" not in kept.show()
+
+    new = clone.push({"modules/app/main.tf": MODULE})
+    daemon.cli("vcs", "sync")
+    dropped.expect("Discarded")
+    assert kept.show()["newer_commit"] == new
+    assert new[:10] in daemon.cli("run", "confirm", kept.id, "--yes").stderr
+    await_event(kept.expect("Applied"), new[:10])
+
+
+def test_a_held_run_survives_a_crash_until_it_is_released(daemon, clone):
+    daemon.extra_config += f'user "planner" {{ token_sha256 = "{hashlib.sha256(b"planner").hexdigest()}" }}\n'
+    daemon.extra_config += 'team "planners" { members = ["planner"] }\n'
+    watch(daemon, "staging", clone.url, PUSH)
+    watch(
+        daemon, "prod", clone.url, PUSH, depends_on=["staging"], auto_apply=True, access={"planners": "plan"}
+    )
+    start(daemon)
+    sha = clone.push({"modules/app/main.tf": MODULE + "# A change.\n"})
+    daemon.cli("vcs", "sync")
+    upstream, held = run_of(daemon, "staging", sha).expect("Needs Confirmation"), run_of(daemon, "prod", sha)
+    assert held.show()["waits_for"] == f"upstream workspace staging to finish {upstream.id}"
+    assert "is not waiting" in daemon.cli("run", "release", upstream.id, status=1).stderr
+    upstream.act("discard")
+    daemon.kill()
+    daemon.serve()
+    assert f"{upstream.id} was not applied" in held.show()["waits_for"]
+    assert "not authorized" in daemon.cli("run", "release", held.id, token="planner", status=1).stderr
+    held.act("release", "--comment", "Urgent")
+    await_event(held.expect("Applied"), "Urgent")
 
 
 def test_a_changed_default_branch_starts_nothing_until_a_user_accepts_it(daemon, clone):

@@ -64,6 +64,7 @@ impl Wanted<'_> {
 struct BesideRuns {
     variables: HashMap<RunId, Vec<lifecycle::RunVariable>>,
     queue: Arc<OrgQueue>,
+    workflows: HashMap<RunId, run::Workflow>,
     /// Of those whose documents list them; the others lead there by links.
     events: HashMap<RunId, Vec<RunEventId>>,
     states: HashMap<RunId, Vec<StateVersionId>>,
@@ -259,7 +260,17 @@ impl Reader {
     /// What the run waits for in its queue, in words.
     pub(crate) async fn waits_for_what(&self, run: &Run, workspace: &Workspace) -> Result<Option<String>> {
         let queue = self.queue_of(&[run]).await?;
-        Ok(self.run_view(run, workspace, &queue).waits_for.map(|waits| waits.to_string()))
+        Ok(self.run_view(run, workspace, &queue, self.workflow(run).await?).waits_for)
+    }
+
+    async fn workflow(&self, run: &Run) -> Result<run::Workflow> {
+        let engine = self.api.engine();
+        Ok(run::Workflow {
+            upstream_wait: engine.upstream_wait(run).await?,
+            newer_commit: engine.newer_commit(run).await?,
+            is_overridable: engine.pull_request_override(run).await?
+                == Some(engine::PullRequestOverride::Possible),
+        })
     }
 
     pub(crate) fn plan_resource(&self, run: &Run, workspace: &Workspace) -> wire::Plan {
@@ -294,6 +305,9 @@ impl Reader {
                 Ok(variables) => drop(beside.variables.insert(run.id, variables)),
                 Err(error) => tracing::error!(%error, run = %run.id, "cannot read the run's variables"),
             }
+        }
+        for run in &all {
+            beside.workflows.insert(run.id, self.workflow(run).await?);
         }
         if wanted.has("apply") {
             beside.states = store.state_version_ids(&ids).await?;
@@ -339,13 +353,20 @@ impl Reader {
     fn run_with(&self, run: &Run, workspace: &Workspace, beside: &BesideRuns) -> wire::Run {
         let events = beside.events.get(&run.id).map(Vec::as_slice);
         let plain_variables = beside.variables.get(&run.id).map_or(&[][..], Vec::as_slice);
+        let workflow = beside.workflows.get(&run.id).cloned().unwrap_or_default();
         run::resource(
             run,
-            &run::View { events, plain_variables, ..self.run_view(run, workspace, &beside.queue) },
+            &run::View { events, plain_variables, ..self.run_view(run, workspace, &beside.queue, workflow) },
         )
     }
 
-    fn run_view<'v>(&'v self, run: &'v Run, workspace: &'v Workspace, queue: &OrgQueue) -> run::View<'v> {
+    fn run_view<'v>(
+        &'v self,
+        run: &'v Run,
+        workspace: &'v Workspace,
+        queue: &OrgQueue,
+        workflow: run::Workflow,
+    ) -> run::View<'v> {
         let waits = run::waits(run.state);
         let hold = workspace.hold_reason().filter(|_| waits || run.state.waits_for_person());
         let hold = hold.map(|reason| format!("a config file conflict to be resolved: {reason}"));
@@ -359,8 +380,10 @@ impl Reader {
             policies: self.user.policies(workspace),
             position: if waits { queue.position(run.id) } else { 0 },
             waits_for: hold
+                .or_else(|| workflow.upstream_wait.clone())
                 .or_else(|| self.api.engine().job_note(run))
                 .or_else(|| self.waits_for(run, workspace, queue).map(|what| what.to_string())),
+            workflow,
             events: None,
             plain_variables: &[],
         }

@@ -4,7 +4,8 @@ use std::collections::{HashMap, HashSet};
 
 use lifecycle::id::{RunId, WorkspaceId};
 use lifecycle::queue::{Entry, startable};
-use lifecycle::{State, Work};
+use lifecycle::slots::Urgency;
+use lifecycle::{Stage, State, Work};
 use store::Waiting;
 
 /// The runs that are not over, first those that work, then those that wait, in the order in which they
@@ -21,9 +22,7 @@ pub(crate) struct OrgQueue {
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 enum Rank {
     Working,
-    Apply,
-    Plan,
-    PlanOnly,
+    Queued(Urgency),
     /// Rests, and is ahead of nobody who waits for an execution.
     AtRest,
     /// Behind another run of its workspace, or a lock.
@@ -86,12 +85,12 @@ impl OrgQueue {
 }
 
 fn rank(run: Entry, next: &HashSet<RunId>) -> Rank {
+    let queued = |stage| Rank::Queued(Urgency::of(stage, run.beside, run.priority));
     match run.state {
         state if state.execution().is_some() => Rank::Working,
-        State::Applying(Work::Queued) => Rank::Apply,
-        State::Planning(Work::Queued) | State::Pending if run.beside => Rank::PlanOnly,
-        State::Planning(Work::Queued) => Rank::Plan,
-        State::Pending if next.contains(&run.run) => Rank::Plan,
+        State::Applying(Work::Queued) => queued(Stage::Apply),
+        State::Planning(Work::Queued) => queued(Stage::Plan),
+        State::Pending if next.contains(&run.run) => queued(Stage::Plan),
         State::Pending => Rank::Behind,
         _ => Rank::AtRest,
     }
@@ -115,6 +114,7 @@ mod tests {
                 beside: false,
                 fetch: Fetch::None,
                 on_agent: false,
+                priority: Default::default(),
             },
         }
     }

@@ -1,10 +1,35 @@
 //! Decides which runs and reports a Git repository calls for, without I/O.
+//!
+//! The engine observes refs, pull requests, settings and runs, passes them to these functions, and carries out the result.
+//! No decision depends on an event, so repeating one changes nothing, and a missed one is made in the next pass.
+//!
+//! | Decision | Function |
+//! |---|---|
+//! | The run and revision that follow a push | [`Cursor::advance`] |
+//! | The plans that a pull request needs | [`PullRequest::reconcile`] |
+//! | Whether a pull request's code may run | [`Provenance::hold`] |
+//! | The order of workspaces | [`Dependencies`] |
+//! | The commit statuses | [`statuses::wanted`] |
+//!
+//! The records are stored as JSON, so later releases must be able to read them.
 
+mod dependencies;
+pub mod failure;
 pub mod outbox;
 mod outcome;
 mod posted;
+mod pull_requests;
+mod pushes;
 mod records;
 pub mod statuses;
+mod trust;
 
+pub use dependencies::Dependencies;
 pub use posted::{PostedComment, PostedStatus};
-pub use records::{Closed, Cursor, Entry, Followed, Hold, Listed, Progress, PullRequest, Pushed};
+pub use pull_requests::{Analysis, Observed, Reviewer};
+pub use pushes::{Cursor, Impact, Push};
+pub use records::{
+    Closed, Entry, Failure, Followed, Hold, Listed, Merge, Progress, Provisional, PullRequest, Pushed,
+    Retried,
+};
+pub use trust::Provenance;

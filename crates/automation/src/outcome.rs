@@ -7,36 +7,100 @@ use store::{PlanSummary, Run};
 use vcs::Outcome;
 use vcs::StatusState::{Canceled, Failure, Pending, Success};
 
-use crate::records::{Followed, Hold, Progress};
+use crate::failure::depends_on_inputs;
+use crate::records::{
+    Entry, Failure as Excusable, Followed, Hold, Merge, Progress, Provisional, PullRequest,
+};
 
 impl Followed {
     /// A run that has just been queued.
     pub fn queued(run: RunId) -> Self {
-        Self { run, outcome: Outcome::new(Pending, "Queued"), ended: false }
+        Self {
+            run,
+            outcome: Outcome::new(Pending, "Queued"),
+            ended: false,
+            has_changes: false,
+            failure: None,
+        }
+    }
+
+    /// A plan-only run that has just been queued.
+    pub fn planning(run: RunId) -> Self {
+        Self { outcome: Outcome::new(Pending, "Planning"), ..Self::queued(run) }
     }
 
     /// Takes over the state of the run, which is `None` if it has been deleted.
     pub fn update(&mut self, run: Option<&Run>) {
         self.ended = run.is_none_or(|run| run.state.is_final());
         self.outcome = run.map_or_else(|| Outcome::new(Canceled, "The run has been deleted"), of_run);
+        self.has_changes =
+            run.and_then(|run| run.plan.as_ref()).is_some_and(|plan| self.ended && plan.has_changes);
+        self.failure = run.and_then(|run| match run.state {
+            State::PolicySoftFailed => Some(Excusable::SoftPolicy),
+            State::PlanErrored(Stage::Plan) => {
+                depends_on_inputs(run.error.as_ref()?).then_some(Excusable::Evaluation)
+            }
+            _ => None,
+        });
+    }
+
+    /// Records that a user has overridden its failed policies.
+    pub fn override_policies(&mut self) {
+        (self.outcome, self.failure) =
+            (Outcome::new(Success, "Planned: the failed policies were overridden"), None);
+    }
+}
+
+impl PullRequest {
+    /// Its summary status, if it has no merge result to plan.
+    pub fn obstacle(&self) -> Option<Outcome> {
+        match self.merge {
+            Merge::Unknown if self.closed.is_some() => Some(Progress::Held(Hold::Closed).outcome()),
+            Merge::Unknown => Some(Outcome::new(Pending, "Waiting for the merge result")),
+            Merge::Conflict => Some(Progress::Held(Hold::Conflict).outcome()),
+            Merge::Skipped | Merge::Clean { .. } => None,
+        }
+    }
+}
+
+impl Entry {
+    /// The workspace's status. A plan that needs an upstream apply passes, because that apply needs the merge.
+    pub fn outcome(&self) -> Outcome {
+        let Progress::Started(plan) = &self.progress else { return self.progress.outcome() };
+        match (self.provisional, plan.failure) {
+            (Some(Provisional::UpstreamPending), Some(Excusable::Evaluation)) => {
+                Outcome::new(Pending, "Waiting for the plans of upstream workspaces")
+            }
+            (Some(Provisional::UpstreamChanges), Some(Excusable::Evaluation)) => {
+                Outcome::new(Success, "Provisional: the plan failed, and may need the upstream changes")
+            }
+            (Some(Provisional::UpstreamChanges), _) if plan.outcome.state == Success => Outcome::new(
+                Success,
+                format!("{}; provisional until the upstream changes are applied", plan.outcome.description),
+            ),
+            _ => plan.outcome.clone(),
+        }
     }
 }
 
 impl Progress {
-    /// Its status.
-    pub fn outcome(&self) -> Outcome {
+    pub(crate) fn outcome(&self) -> Outcome {
         match self {
             Self::Started(followed) => followed.outcome.clone(),
             Self::Requested { .. } => Outcome::new(Pending, "Planning"),
             Self::Held(Hold::NeedsApproval) => Outcome::new(Pending, "Waiting for approval of this commit"),
             Self::Held(Hold::Untrusted) => {
-                Outcome::new(Canceled, "Not planned: the commit is not on a branch of this repository")
+                Outcome::new(Canceled, "Not planned: the pull request is untrusted")
             }
             Self::Held(Hold::Draft) => Outcome::new(Pending, "Not planned: draft"),
             Self::Held(Hold::Dormant) => {
                 Outcome::new(Pending, "Not planned: opened before the repository was watched")
             }
             Self::Held(Hold::Closed) => Outcome::new(Canceled, "Closed without a plan"),
+            Self::Held(Hold::Conflict) => {
+                Outcome::new(Failure, "Not planned: it conflicts with the target branch")
+            }
+            Self::Held(Hold::Unaffected) => Outcome::new(Success, "No longer affected"),
             Self::Held(Hold::Refused) => Outcome::new(Failure, "The plan could not be queued"),
         }
     }

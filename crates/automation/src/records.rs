@@ -1,46 +1,65 @@
 //! What is stored about pushes and pull requests.
-#![allow(missing_docs)]
-use config::PullRequestConfig;
+
+use std::collections::{BTreeMap, HashSet};
+
 use jiff::Timestamp;
 use lifecycle::id::{RunId, WorkspaceId};
 use serde::{Deserialize, Serialize};
-use std::collections::{BTreeMap, HashSet};
 use store::{Digest, PullRequestLink, Tracked};
-use vcs::{Outcome, Position, StatusState, Tip};
-
-/// How far a workspace has followed its repository.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Cursor {
-    /// The repository, ref and tag patterns that the position belongs to.
-    pub target: String,
-    pub position: Position,
-    /// What was last decided, and why.
-    pub decision: String,
-    /// The newest run of a push.
-    pub run: Option<RunId>,
-}
-
-impl Tracked for Cursor {
-    const KIND: &'static str = "cursor";
-}
+use vcs::{Outcome, StatusState, Tip};
 
 /// A run, and how it stood when it was last read. This outlasts the run's own record.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Followed {
+    /// The run.
     pub run: RunId,
+    /// Its status.
     pub outcome: Outcome,
+    /// Whether it has finished.
     pub ended: bool,
+    /// Whether its plan changes anything.
+    #[serde(default)]
+    pub has_changes: bool,
+    /// Set for a failure that need not block a pull request.
+    #[serde(default)]
+    pub failure: Option<Failure>,
+}
+
+/// A failure that need not block a pull request.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Failure {
+    /// Soft-mandatory policies failed, and have not been overridden.
+    SoftPolicy,
+    /// The plan may succeed once an upstream workspace is applied.
+    Evaluation,
 }
 
 /// The run of a push in a repository that has a connection.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Pushed {
+    /// The workspace.
     pub workspace: WorkspaceId,
+    /// Its name.
     pub name: String,
+    /// The pushed commit.
     pub tip: Tip,
+    /// The run covers the commits after this one.
     pub previous: Option<String>,
+    /// When the run was queued.
     pub at: Timestamp,
+    /// The run.
     pub followed: Followed,
+    /// Whether it is a further run of a push that had not been applied.
+    #[serde(default)]
+    pub is_repeat: bool,
+}
+
+impl Pushed {
+    /// Whether it is reported instead of an earlier run of the same code.
+    pub fn replaces(&self, earlier: &Outcome) -> bool {
+        !self.is_repeat || matches!(earlier.state, StatusState::Canceled | StatusState::Failure)
+    }
 }
 
 impl Tracked for Pushed {
@@ -62,18 +81,32 @@ impl Tracked for Listed {
 /// A pull request, and what was done for its head.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PullRequest {
+    /// Its number, title and author.
     pub link: PullRequestLink,
+    /// The head commit.
     pub head: String,
+    /// The source branch.
     pub head_branch: String,
+    /// The target branch.
     pub base: String,
+    /// Whether it is a draft.
     pub draft: bool,
     /// Whether the head was the tip of a branch in the repository itself.
     pub trusted: bool,
     /// Whether it was open before Signalbox first looked. It is left alone until it changes or a user asks for a plan.
     pub dormant: bool,
-    /// How many commits of the target branch the head lacked.
-    pub behind: u64,
+    /// The result of merging it.
+    #[serde(default)]
+    pub merge: Merge,
+    /// Identifies the target commit and the settings that `merge` and `plans` were derived from.
+    #[serde(default)]
+    pub analyzed: Option<Digest>,
+    /// Its branches in GitHub's merge queue, with their commits.
+    #[serde(default)]
+    pub merge_queue: BTreeMap<String, String>,
+    /// Set once it is closed or merged.
     pub closed: Option<Closed>,
+    /// The workspaces that this head affects, or has affected.
     pub plans: BTreeMap<WorkspaceId, Entry>,
     /// The runs that cover its merge.
     pub applies: BTreeMap<WorkspaceId, Entry>,
@@ -89,8 +122,51 @@ impl Tracked for PullRequest {
     }
 }
 
+/// The result of merging a pull request into its target branch.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Merge {
+    /// No workspace follows the target branch, or an earlier release wrote the record.
+    #[default]
+    Skipped,
+    /// It has not been computed yet.
+    Unknown,
+    /// Git cannot merge it.
+    Conflict,
+    /// Git merged it.
+    Clean {
+        /// The commit of the target branch.
+        base: String,
+        /// The result.
+        commit: String,
+    },
+}
+
+/// A user's retry of a pull request's plan, until the pull request's record has taken it over.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Retried {
+    /// The new run.
+    pub run: RunId,
+    /// Its workspace.
+    pub workspace: WorkspaceId,
+    /// The pull request.
+    pub number: u64,
+    /// The merge result that it plans.
+    pub commit: String,
+}
+
+impl Tracked for Retried {
+    const KIND: &'static str = "retried";
+
+    fn name(&self) -> String {
+        self.run.to_string()
+    }
+}
+
+/// How a pull request ended.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Closed {
+    /// When Signalbox noticed.
     pub at: Timestamp,
     /// The commit that it became, if it was merged.
     pub merged_as: Option<String>,
@@ -101,28 +177,100 @@ pub struct Closed {
     pub head_was_planned: bool,
 }
 
+impl Closed {
+    /// GitLab writes the time just after the state.
+    pub const fn lacks_merge_time(&self) -> bool {
+        self.merged_as.is_some() && self.merged_at.is_none()
+    }
+}
+
 /// One workspace's part in a pull request.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Entry {
+    /// The workspace's name.
     pub workspace: String,
     /// Why it is affected, or why its run was refused.
     pub reason: String,
+    /// Its current plan.
     pub progress: Progress,
+    /// The merge result that is planned. Earlier releases planned the head.
+    #[serde(default)]
+    pub commit: Option<String>,
+    /// See [`Reviewer::inputs`](crate::Reviewer::inputs).
+    #[serde(default)]
+    pub inputs: Option<Digest>,
+    /// Whether a user asked for the plan, so that it is kept even for a draft or an unaffected workspace.
+    #[serde(default)]
+    pub is_requested: bool,
+    /// Whether a user approved the head.
+    #[serde(default)]
+    pub is_approved: bool,
+    /// The last complete plans of this head before the current one, newest first.
+    #[serde(default)]
+    pub earlier: Vec<Followed>,
+    /// Set if the pull request also changes an upstream workspace.
+    #[serde(default)]
+    pub provisional: Option<Provisional>,
+    /// See [`Reviewer::has_unapplied_base`](crate::Reviewer::has_unapplied_base).
+    #[serde(default)]
+    pub has_unapplied_base: bool,
 }
 
+impl Entry {
+    /// An entry without a history.
+    pub fn new(workspace: &str, progress: Progress) -> Self {
+        Self {
+            workspace: workspace.to_owned(),
+            reason: String::new(),
+            progress,
+            commit: None,
+            inputs: None,
+            is_requested: false,
+            is_approved: false,
+            earlier: Vec::new(),
+            provisional: None,
+            has_unapplied_base: false,
+        }
+    }
+
+    /// Whether the workspace still takes part in the pull request.
+    pub fn is_affected(&self) -> bool {
+        self.progress != Progress::Held(Hold::Unaffected)
+    }
+}
+
+/// Why a plan may change after the merge.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Provisional {
+    /// An upstream workspace has not been planned yet.
+    UpstreamPending,
+    /// An upstream workspace's plan has changes.
+    UpstreamChanges,
+}
+
+/// How far a workspace's plan is.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Progress {
+    /// There is no run.
     Held(Hold),
     /// A run with this ID is to be queued, and may already exist.
     Requested {
+        /// The ID.
         run: RunId,
+        /// Who queues it.
         by: String,
+        /// Whether it replaces an outdated plan of the same head.
+        #[serde(default)]
+        is_replan: bool,
     },
+    /// The run exists.
     Started(Followed),
 }
 
 impl Progress {
+    /// Its run.
     pub const fn run(&self) -> Option<RunId> {
         match self {
             Self::Requested { run, .. } | Self::Started(Followed { run, .. }) => Some(*run),
@@ -140,56 +288,53 @@ impl Progress {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Hold {
+    /// The head is untrusted, and a user may approve it.
     NeedsApproval,
+    /// The head is untrusted, and cannot be approved.
     Untrusted,
+    /// The pull request is a draft.
     Draft,
+    /// See [`PullRequest::dormant`].
     Dormant,
+    /// The pull request was closed first.
     Closed,
+    /// The run could not be queued.
     Refused,
+    /// The head cannot be merged.
+    Conflict,
+    /// The merge no longer changes the workspace.
+    Unaffected,
 }
 
 impl PullRequest {
     /// Changes whenever its comment does.
     pub fn comment_digest(&self) -> Digest {
-        Digest::of(&serde_json::to_vec(&(&self.head, &self.plans, &self.applies)).unwrap_or_default())
+        let rows = |entries: &BTreeMap<WorkspaceId, Entry>| -> Vec<_> {
+            entries
+                .values()
+                .map(|entry| {
+                    (
+                        entry.workspace.clone(),
+                        entry.progress.clone(),
+                        entry.provisional,
+                        entry.has_unapplied_base,
+                    )
+                })
+                .collect()
+        };
+        Digest::of(
+            &serde_json::to_vec(&(
+                &self.head,
+                &self.base,
+                self.obstacle(),
+                rows(&self.plans),
+                rows(&self.applies),
+            ))
+            .unwrap_or_default(),
+        )
     }
 
-    /// Why a workspace with these settings does not plan it by itself.
-    pub const fn hold(&self, config: &PullRequestConfig) -> Option<Hold> {
-        match self {
-            Self { trusted: false, .. } if config.approve_forks => Some(Hold::NeedsApproval),
-            Self { trusted: false, .. } => Some(Hold::Untrusted),
-            Self { dormant: true, .. } => Some(Hold::Dormant),
-            Self { draft: true, .. } if !config.drafts => Some(Hold::Draft),
-            _ => None,
-        }
-    }
-
-    /// Replaces an earlier record. Plans of the same head and target are kept; an approval never outlasts its commit.
-    pub fn succeed(mut self, old: Option<Self>, cancels: impl Fn(WorkspaceId) -> bool) -> Self {
-        let Some(old) = old else { return self };
-        let is_same = (&old.head, &old.base) == (&self.head, &self.base);
-        self.outdated = old.outdated;
-        for (id, entry) in old.plans {
-            let was_stopped = entry.progress.outcome().state == StatusState::Canceled
-                || (old.closed.is_some() && entry.progress.active_run().is_some());
-            if is_same && entry.progress.run().is_some() && !was_stopped {
-                self.plans.insert(id, entry);
-            } else if cancels(id) {
-                self.outdated.extend(entry.progress.active_run());
-            }
-        }
-        self
-    }
-
-    pub fn close(mut self, closed: Closed) -> Self {
-        self.outdated.extend(self.active_runs());
-        for entry in self.plans.values_mut().filter(|entry| matches!(entry.progress, Progress::Held(_))) {
-            entry.progress = Progress::Held(Hold::Closed);
-        }
-        Self { closed: Some(closed), ..self }
-    }
-
+    /// Its runs that have not been seen to finish.
     pub fn active_runs(&self) -> Vec<RunId> {
         self.plans
             .values()

@@ -7,7 +7,7 @@ use store::Tracked as _;
 use vcs::{Outcome, StatusState};
 
 use crate::posted::PostedStatus;
-use crate::records::{PullRequest, Pushed};
+use crate::records::{Entry, PullRequest, Pushed};
 
 /// How many workspaces get a status of their own on one commit. The summary covers all.
 const MAX_PER_COMMIT: usize = 50;
@@ -24,6 +24,7 @@ pub fn wanted(
     pushes: &[Pushed],
 ) -> BTreeMap<String, PostedStatus> {
     let mut ranked: BTreeMap<String, (_, PostedStatus)> = BTreeMap::new();
+    let mut queued = Vec::new();
     for record in pull_requests.iter().filter(|record| !record.dormant) {
         let status = |context: String, url: String, outcome: Outcome| PostedStatus {
             commit: record.head.clone(),
@@ -37,29 +38,43 @@ pub fn wanted(
             status(
                 format!("{context}/{}", entry.workspace),
                 pages(*id, &entry.workspace, entry.progress.run()),
-                entry.progress.outcome(),
+                record.obstacle().filter(|_| entry.is_affected()).unwrap_or_else(|| entry.outcome()),
             )
         });
         let mut statuses: Vec<PostedStatus> = own.collect();
-        let summary = Outcome::summary(
-            &statuses.iter().filter_map(|status| status.outcome.as_ref()).collect::<Vec<_>>(),
-        );
+        let outcomes: Vec<_> =
+            record.plans.values().filter(|entry| entry.is_affected()).map(Entry::outcome).collect();
+        let summary =
+            record.obstacle().unwrap_or_else(|| Outcome::summary(&outcomes.iter().collect::<Vec<_>>()));
         let url = if let [only] = statuses.as_slice() { only.url.clone() } else { home.to_owned() };
         statuses.sort_by(|one, other| one.context.cmp(&other.context));
         statuses.truncate(MAX_PER_COMMIT);
-        statuses.push(status(context.to_owned(), url, summary));
+        let summary = status(context.to_owned(), url, summary);
+        queued.extend(record.merge_queue.iter().map(|(branch, commit)| PostedStatus {
+            commit: commit.clone(),
+            reference: branch.clone(),
+            ..summary.clone()
+        }));
+        statuses.push(summary);
         // Several pull requests can have the same head. One that affects nothing must not pass another, and an untrusted copy of a
         // branch must not block the original.
         let is_open = record.closed.is_none();
         for status in statuses {
             let state = status.outcome.as_ref().map_or(StatusState::Pending, |outcome| outcome.state);
-            let rank = (is_open, record.trusted && !record.plans.is_empty(), state);
+            let rank =
+                (is_open, record.trusted && (!outcomes.is_empty() || record.obstacle().is_some()), state);
             if ranked.get(&status.name()).is_none_or(|(other, _)| *other < rank) {
                 ranked.insert(status.name(), (rank, status));
             }
         }
     }
     let mut all: BTreeMap<_, _> = ranked.into_iter().map(|(name, (_, status))| (name, status)).collect();
+    // A branch that only looks like a merge queue's must not pass another pull request.
+    for status in
+        queued.into_iter().filter(|status| pull_requests.iter().all(|record| record.head != status.commit))
+    {
+        all.entry(status.name()).or_insert(status);
+    }
     let mut counts: BTreeMap<&str, usize> = BTreeMap::new();
     for push in pushes {
         let status = PostedStatus {
@@ -71,8 +86,9 @@ pub fn wanted(
             outcome: Some(push.followed.outcome.clone()),
         };
         let count = counts.entry(&push.tip.sha).or_default();
-        *count += 1;
-        if *count <= MAX_PER_COMMIT {
+        let earlier = all.get(&status.name()).and_then(|status| status.outcome.as_ref());
+        *count += usize::from(earlier.is_none());
+        if earlier.map_or(*count <= MAX_PER_COMMIT, |earlier| push.replaces(earlier)) {
             all.insert(status.name(), status);
         }
     }

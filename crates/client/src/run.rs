@@ -76,6 +76,23 @@ impl Run {
         self.signalbox.waits_for.as_deref()
     }
 
+    /// A warning for approvers, if a newer commit has changed the workspace's code.
+    pub fn outdated_warning(&self) -> Option<String> {
+        let newer = self.signalbox.newer_commit.as_ref()?;
+        Some(format!("This plan is outdated: the newer commit {newer:.10} changes this workspace."))
+    }
+
+    /// Whether the user can override its failed policies now.
+    pub fn can_override(&self) -> bool {
+        (self.waits_for_override() || self.signalbox.is_overridable)
+            && self.permissions.can_override_policy_check
+    }
+
+    /// Whether the user can release it from its upstream workspaces now.
+    pub fn can_release(&self) -> bool {
+        self.signalbox.is_releasable && self.permissions.can_apply
+    }
+
     /// Somebody cancelled it, and it has not ended yet.
     pub fn is_canceling(&self) -> bool {
         self.canceled_at.is_some() && !self.is_final()

@@ -156,6 +156,14 @@ impl Client {
         self.act(self.v2(["runs", id, "actions", action.as_str()]), &body(comment)).await
     }
 
+    /// Lets a pending run start without waiting for its upstream workspaces.
+    ///
+    /// # Errors
+    /// [`ClientError::Conflict`] if it waits for none, and the others.
+    pub async fn release_run(&self, id: &str, comment: Option<&str>) -> Result<(), ClientError> {
+        self.act(self.own(["runs", id, "actions", "release"]), &body(comment)).await
+    }
+
     /// Says something of a run.
     ///
     /// # Errors

@@ -17,6 +17,8 @@ pub struct VcsConfig {
     pub paths: PathPatterns,
     /// Whether a push's run is auto-applied if, and only if, its plan matches the pull request's.
     pub auto_apply_reviewed: bool,
+    /// Whether a newer push discards an older push's unconfirmed plan.
+    pub supersede: bool,
     /// Set if pull requests are planned. The source then has a [`ForgeLink`].
     pub pull_requests: Option<PullRequestConfig>,
 }
@@ -37,6 +39,10 @@ pub struct PullRequestConfig {
     pub drafts: bool,
     /// Whether a user may approve an untrusted commit. Otherwise it is never planned.
     pub approve_forks: bool,
+    /// Patterns of authors whose pull requests are treated like those of forks.
+    pub untrusted_authors: Vec<String>,
+    /// The same for source branches.
+    pub untrusted_branches: Vec<String>,
     /// Whether the workspace appears in the comment.
     pub comment: bool,
     /// Whether a new commit cancels the plan of the previous one.
@@ -47,7 +53,15 @@ pub struct PullRequestConfig {
 
 impl Default for PullRequestConfig {
     fn default() -> Self {
-        Self { drafts: false, approve_forks: true, comment: true, cancel_outdated: true, environment: None }
+        Self {
+            drafts: false,
+            approve_forks: true,
+            untrusted_authors: Vec::new(),
+            untrusted_branches: Vec::new(),
+            comment: true,
+            cancel_outdated: true,
+            environment: None,
+        }
     }
 }
 

@@ -235,6 +235,8 @@ pub struct WorkspaceConfig {
     pub adopt: bool,
     /// The workspaces whose applies queue a run here. None of them is led to by its own.
     pub run_triggers: Vec<String>,
+    /// The workspaces that are applied first, in addition to those of `run_triggers`.
+    pub depends_on: Vec<String>,
     /// The workspaces whose runs may read the state of this one.
     pub remote_state_consumers: Vec<Pattern>,
     /// What is kept of it.

@@ -463,6 +463,11 @@ pub(crate) const WORKSPACE: Schema = Schema {
             "none",
             "Executes runs on that pool's [agents](../guides/agents.md)",
         ),
+        entry("depends_on", "[\"network\"]").doc(
+            "workspace names",
+            "`[]`",
+            "Workspaces that are [applied first](../guides/ordered-applies.md)",
+        ),
         entry("run_triggers", "[\"network\"]").doc(
             "workspace names",
             "`[]`",
@@ -716,6 +721,11 @@ pub(crate) const VCS: Schema = Schema {
             "`false`",
             "Apply a merge whose plan matches the reviewed one",
         ),
+        entry("supersede", "true").doc(
+            "bool",
+            "`false`",
+            "A newer push discards an older push's unconfirmed plan",
+        ),
         entry("connection", "\"github\"").doc("name of a `vcs` block", "from the source's URL", "The forge"),
         entry("repository", "\"acme/infra\"").doc(
             "owner/name",
@@ -735,6 +745,16 @@ pub(crate) const PULL_REQUESTS: Schema = Schema {
             "`\"approve\"`, `\"skip\"`",
             "`\"approve\"`",
             "How untrusted pull requests are handled",
+        ),
+        entry("untrusted_authors", "[\"dependabot[bot]\"]").doc(
+            "patterns",
+            "none",
+            "Authors that are treated like forks",
+        ),
+        entry("untrusted_branches", "[\"renovate/*\"]").doc(
+            "patterns",
+            "none",
+            "Source branches that are treated like forks",
         ),
         entry("comment", "true").doc("bool", "`true`", "Post the plan as a comment"),
         entry("cancel_outdated", "true").doc("bool", "`true`", "Cancel the plan of an earlier commit"),

@@ -53,8 +53,8 @@ mod upkeep;
 mod workspaces;
 
 pub use crate::automation::{
-    Assessment, ConnectionCheck, Connector, Explanation, ForgeApi, Git, NetworkConnector, PullRequestStatus,
-    Synced, check_repositories, check_trigger_settings,
+    Assessment, ConnectionCheck, Connector, Explanation, ForgeApi, Git, NetworkConnector,
+    PullRequestOverride, PullRequestStatus, Synced, check_repositories, check_trigger_settings,
 };
 pub use agents::{AgentCaller, AgentError, JobChanges, JobInput, JobSigner, PoolJob, PoolStatus};
 pub use context::Parts;

@@ -5,6 +5,8 @@
 use serde::{Deserialize, Serialize};
 
 use crate::id::RunId;
+use crate::revision::Verdicts;
+use crate::rollout::Rollout;
 
 /// What identifies a state, in any backend. An unreadable part is `None`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -88,6 +90,10 @@ pub struct Baseline {
     pub open_hazard: Option<Hazard>,
     /// The runs that had started when the result of the last apply arrived. Their plans cannot reflect it.
     pub outdated_runs: Vec<RunId>,
+    /// Which commits were accepted or rejected.
+    pub verdicts: Verdicts,
+    /// What downstream workspaces wait for.
+    pub rollout: Rollout,
 }
 
 fn differ(known: &Option<String>, found: &Option<String>) -> bool {

@@ -5,6 +5,7 @@
 use serde::{Deserialize, Serialize};
 
 use crate::baseline::Hazard;
+use crate::revision::Objection;
 
 /// The authority for applying a plan that no user has confirmed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Default, Serialize, Deserialize)]
@@ -56,6 +57,8 @@ pub enum ConfigurationOrigin {
     },
     /// The latest upload, whose run was discarded or canceled.
     Rejected,
+    /// A commit that no workspace setting may apply.
+    Commit(Objection),
 }
 
 /// What a consent is checked against, at the moment of the decision.
@@ -95,6 +98,8 @@ pub enum Withheld {
     NotReviewed,
     #[error(transparent)]
     Hazard(Hazard),
+    #[error(transparent)]
+    Commit(Objection),
 }
 
 impl Consent {
@@ -132,6 +137,7 @@ impl Consent {
             (_, Chosen | Accepted) | (Self::WorkspaceSetting, Undecided { uploader_may_apply: true }) => {
                 Ok(())
             }
+            (_, ConfigurationOrigin::Commit(objection)) => Err(Withheld::Commit(objection)),
             _ => Err(Withheld::NotAccepted),
         }
     }

@@ -30,6 +30,29 @@ pub struct Facts {
     /// Its plan and its apply execute on agents.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub on_agent: bool,
+    /// Its rank among the runs that wait for a slot.
+    #[serde(skip_serializing_if = "Priority::is_interactive")]
+    pub priority: Priority,
+}
+
+/// Which plans get a free slot first, in that order.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Priority {
+    /// A user queued the run.
+    #[default]
+    Interactive,
+    /// The daemon queued it.
+    Automatic,
+    /// It repeats a pull request's plan.
+    Background,
+}
+
+impl Priority {
+    /// Whether a user queued the run.
+    pub const fn is_interactive(&self) -> bool {
+        matches!(self, Self::Interactive)
+    }
 }
 
 /// [`Facts`] in the database. Rows of formats 1 and 2 have two flags instead of `consent`.
@@ -54,12 +77,14 @@ struct Stored {
     tasks: TaskStages,
     #[serde(default)]
     on_agent: bool,
+    #[serde(default)]
+    priority: Priority,
 }
 
 impl From<Stored> for Facts {
     fn from(stored: Stored) -> Self {
         let Stored { plan_only, destroy, queued_with_apply_right, allow_empty_apply, .. } = stored;
-        let Stored { fetches, reuses_upload, save_plan, tasks, on_agent, .. } = stored;
+        let Stored { fetches, reuses_upload, save_plan, tasks, on_agent, priority, .. } = stored;
         let consent = stored.consent.unwrap_or(match (stored.auto_apply, stored.auto_apply_asked) {
             (false, _) => Consent::None,
             (true, true) => Consent::Creator,
@@ -76,6 +101,7 @@ impl From<Stored> for Facts {
             save_plan,
             tasks,
             on_agent,
+            priority,
         }
     }
 }
@@ -96,6 +122,7 @@ impl Facts {
                 save_plan: bits & 4 != 0,
                 tasks,
                 on_agent: false,
+                priority: Priority::Interactive,
             },
         )
     }

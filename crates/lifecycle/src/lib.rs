@@ -47,6 +47,8 @@ mod plan_options;
 mod progress;
 pub mod queue;
 pub mod retention;
+pub mod revision;
+pub mod rollout;
 pub mod slots;
 mod stage_error;
 mod state;
@@ -60,7 +62,7 @@ pub use backing::{Backing, BackingChange, BackingRefused, BackingUse, UnknownBac
 pub use command_options::CommandOptions;
 pub use consent::Consent;
 pub use event::{ApplyOutcome, Event, PlanOutcome, PolicyOutcome};
-pub use facts::Facts;
+pub use facts::{Facts, Priority};
 pub use plan_options::{Contradiction, PlanOptions, RunVariable};
 pub use progress::Progress;
 pub use stage_error::StageError;

@@ -3,7 +3,7 @@
 use thiserror::Error;
 
 use crate::id::RunId;
-use crate::{Stage, State, TaskStage, Work};
+use crate::{Priority, Stage, State, TaskStage, Work};
 
 /// A run of the workspace that is not over, as far as the queue cares.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -19,9 +19,16 @@ pub struct Entry {
     pub fetch: Fetch,
     /// See [`Facts::on_agent`](crate::Facts::on_agent).
     pub on_agent: bool,
+    /// See [`Facts::priority`](crate::Facts::priority).
+    pub priority: Priority,
 }
 
 impl Entry {
+    /// Whether it waits for upstream workspaces before it starts.
+    pub const fn is_ordered(&self) -> bool {
+        !self.beside && !self.priority.is_interactive()
+    }
+
     /// The stage that stays queued until an agent starts it, if there is one.
     pub fn awaits_agent(&self) -> Option<Stage> {
         match self.state {
@@ -125,7 +132,14 @@ mod tests {
     use crate::Execution;
 
     fn entry(n: u8, state: State, beside: bool) -> Entry {
-        Entry { run: RunId::from_entropy([n; 16]), state, beside, fetch: Fetch::None, on_agent: false }
+        Entry {
+            run: RunId::from_entropy([n; 16]),
+            state,
+            beside,
+            fetch: Fetch::None,
+            on_agent: false,
+            priority: Default::default(),
+        }
     }
 
     #[test]

@@ -1,5 +1,5 @@
 //! How many executions run at once on this daemon, and in which order those that wait get their turn: applies, then plans,
-//! then speculative plans, as Terraform Enterprise has it.
+//! then speculative plans, as in Terraform Enterprise. Users' plans of both kinds precede those that the daemon queued.
 //!
 //! What waits for strangers has slots of its own ([`Pool`]): however many git servers are silent, and however long policies
 //! take, an apply waits for terraform alone.
@@ -11,7 +11,7 @@ use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 
 use crate::id::{RunId, WorkspaceId};
 use crate::queue::{Entry, Fetch};
-use crate::{Stage, State, Work};
+use crate::{Priority, Stage, State, Work};
 
 /// What slots are for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -67,15 +67,24 @@ pub enum Urgency {
     Plan,
     /// Nobody waits behind it.
     PlanOnly,
+    /// The daemon queued it, and it holds its workspace.
+    AutomaticPlan,
+    /// The daemon queued it, and no run waits behind it.
+    AutomaticPlanOnly,
+    /// See [`Priority::Background`].
+    Background,
 }
 
 impl Urgency {
     /// `beside`: see [`Entry::beside`].
-    pub const fn of(stage: Stage, beside: bool) -> Self {
-        match (stage, beside) {
-            (_, true) => Self::PlanOnly,
-            (Stage::Apply, false) => Self::Apply,
-            (_, false) => Self::Plan,
+    pub const fn of(stage: Stage, beside: bool, priority: Priority) -> Self {
+        match (stage, beside, priority) {
+            (Stage::Apply, false, _) => Self::Apply,
+            (_, false, Priority::Interactive) => Self::Plan,
+            (_, true, Priority::Interactive) => Self::PlanOnly,
+            (_, false, Priority::Automatic) => Self::AutomaticPlan,
+            (_, true, Priority::Automatic) => Self::AutomaticPlanOnly,
+            (_, _, Priority::Background) => Self::Background,
         }
     }
 }
@@ -96,6 +105,8 @@ pub struct Demand {
 /// The slots that a workspace's runs need now. `startable` are those that may leave Pending
 /// ([`queue::startable`](crate::queue::startable)).
 pub fn demands(entries: &[Entry], startable: &[RunId]) -> Vec<Demand> {
+    // The run that holds the workspace inherits the priority of those behind it.
+    let of_queue = entries.iter().filter(|entry| !entry.beside).map(|entry| entry.priority).min();
     let demand = |entry: &Entry| {
         let (stage, executing) = match (entry.state, entry.state.execution()) {
             // whether these have begun is known by whoever launches them, who asks for the slot first
@@ -107,7 +118,8 @@ pub fn demands(entries: &[Entry], startable: &[RunId]) -> Vec<Demand> {
             (State::Pending, _) if startable.contains(&entry.run) => (Stage::Plan, false),
             _ => return None,
         };
-        let urgency = Urgency::of(stage, entry.beside);
+        let urgency =
+            Urgency::of(stage, entry.beside, of_queue.filter(|_| !entry.beside).unwrap_or(entry.priority));
         let pool = match (stage, entry.fetch) {
             (Stage::PolicyCheck, _) => Pool::PolicyCheck,
             (Stage::Plan, Fetch::Due) => Pool::Fetch,
@@ -360,6 +372,25 @@ mod tests {
     }
 
     #[test]
+    fn users_go_before_the_backlog() {
+        let entry = |number, beside, priority| Entry {
+            run: run(number),
+            state: State::Pending,
+            beside,
+            fetch: Fetch::None,
+            on_agent: false,
+            priority,
+        };
+        let first = |entries: &[Entry]| demands(entries, &[run(1)])[0].urgency;
+        let push = entry(1, false, Priority::Automatic);
+        assert!(first(&[entry(1, true, Priority::Interactive)]) < first(&[push]));
+        assert!(
+            first(&[entry(1, true, Priority::Automatic)]) < first(&[entry(1, true, Priority::Background)])
+        );
+        assert_eq!(first(&[push, entry(2, false, Priority::Interactive)]), Urgency::Plan);
+    }
+
+    #[test]
     fn a_lent_slot_serves_only_applies_and_returns_to_its_run() {
         let mut slots = Slots::new(SlotLimits::all(1));
         let needs = |n, urgency| [Demand { run: run(n), pool: Pool::Terraform, urgency, executing: false }];
@@ -483,12 +514,19 @@ mod tests {
             (State::Applied, false, Fetch::None, None),
         ];
         for (state, beside, fetch, expected) in table {
-            let entry = Entry { run: run(1), state, beside, fetch, on_agent: false };
+            let entry =
+                Entry { run: run(1), state, beside, fetch, on_agent: false, priority: Default::default() };
             let needed = demands(&[entry], &[]).first().map(|d| (d.pool, d.urgency, d.executing));
             assert_eq!(needed, expected, "{state:?} {fetch:?}");
         }
-        let pending =
-            Entry { run: run(1), state: State::Pending, beside: false, fetch: Fetch::None, on_agent: false };
+        let pending = Entry {
+            run: run(1),
+            state: State::Pending,
+            beside: false,
+            fetch: Fetch::None,
+            on_agent: false,
+            priority: Default::default(),
+        };
         let demand = Demand { run: run(1), pool: Pool::Terraform, urgency: Plan, executing: false };
         assert_eq!(demands(&[pending], &[run(1)]), [demand]);
     }

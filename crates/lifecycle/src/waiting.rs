@@ -171,6 +171,7 @@ mod tests {
             beside: false,
             fetch: Fetch::None,
             on_agent: false,
+            priority: Default::default(),
         };
         let entries: Vec<_> = (1..).zip(states).map(entry).collect();
         waits_for(&entries, entries.last().unwrap().run, lock, slots, None).map(|waits| waits.to_string())
@@ -236,8 +237,16 @@ mod tests {
                 beside: false,
                 fetch: Fetch::None,
                 on_agent: false,
+                priority: Default::default(),
             },
-            Entry { run: id(2), state: State::Pending, beside: true, fetch: Fetch::None, on_agent: false },
+            Entry {
+                run: id(2),
+                state: State::Pending,
+                beside: true,
+                fetch: Fetch::None,
+                on_agent: false,
+                priority: Default::default(),
+            },
         ];
         assert_eq!(waits_for(&entries, id(2), Some(lock()), FREE, None), None);
         assert_eq!(waits_for(&entries, id(2), Some(lock()), FULL, None), Some(WaitsFor::Slot(FULL)));
@@ -250,13 +259,21 @@ mod tests {
         for first in State::all() {
             for locked in [None, Some(lock())] {
                 let entries = [
-                    Entry { run: id(1), state: first, beside: false, fetch: Fetch::None, on_agent: false },
+                    Entry {
+                        run: id(1),
+                        state: first,
+                        beside: false,
+                        fetch: Fetch::None,
+                        on_agent: false,
+                        priority: Default::default(),
+                    },
                     Entry {
                         run: id(2),
                         state: State::Pending,
                         beside: false,
                         fetch: Fetch::None,
                         on_agent: false,
+                        priority: Default::default(),
                     },
                 ];
                 let may = startable(&entries, locked.is_some()).contains(&id(2));

@@ -20,6 +20,7 @@ const NAMED: usize = 50;
 pub(crate) struct Decision {
     pub(crate) confirm: bool,
     pub(crate) override_policies: bool,
+    pub(crate) release: bool,
     pub(crate) discard: bool,
     pub(crate) cancel: bool,
     pub(crate) force_cancel: bool,
@@ -41,7 +42,8 @@ impl Decision {
         let later = run.force_cancel_available_at.filter(|at| can_kill && *at > now);
         Self {
             confirm: can.is_confirmable && may.can_apply,
-            override_policies: run.waits_for_override() && may.can_override_policy_check,
+            override_policies: run.can_override(),
+            release: run.can_release(),
             discard: can.is_discardable && may.can_discard,
             cancel: can.is_cancelable && may.can_cancel,
             force_cancel: can_kill && later.is_none(),
@@ -57,6 +59,7 @@ impl Decision {
     pub(crate) fn is_any(&self) -> bool {
         self.confirm
             || self.override_policies
+            || self.release
             || self.discard
             || self.cancel
             || self.force_cancel
@@ -74,6 +77,8 @@ impl Decision {
 pub(crate) struct Said {
     #[serde(default)]
     comment: String,
+    /// The newer commit that the page warned of.
+    newer_commit: Option<String>,
 }
 
 impl Said {
@@ -99,8 +104,22 @@ pub(crate) async fn act(
     let OfAction { organization, workspace, run, action } = of;
     let place = Place { organization, workspace, run };
     let (client, id, comment) = (&visitor.client, place.run.as_str(), said.comment());
+    if action == "apply"
+        && client
+            .run(id)
+            .await?
+            .signalbox
+            .newer_commit
+            .clone()
+            .is_some_and(|newer| Some(newer) != said.newer_commit)
+    {
+        let notice =
+            "Nothing was applied, because a newer commit has just arrived. Check it, and confirm again.";
+        return run::with_notice(&visitor, place, notice.to_owned()).await;
+    }
     let done = match action.as_str() {
         "apply" => client.act_on_run(id, RunAction::Apply, comment).await,
+        "release" => client.release_run(id, comment).await,
         "discard" => client.act_on_run(id, RunAction::Discard, comment).await,
         "cancel" => client.act_on_run(id, RunAction::Cancel, comment).await,
         "force-cancel" => client.act_on_run(id, RunAction::ForceCancel, comment).await,

@@ -35,6 +35,15 @@ pub struct Difference {
     pub detail: String,
 }
 
+impl Difference {
+    /// Replaces everything from the first string key of its address to the last.
+    pub fn hide_keys(&mut self) {
+        if let Some((start, end)) = self.address.find('"').zip(self.address.rfind('"')) {
+            self.address.replace_range(start..=end, "\"***\"");
+        }
+    }
+}
+
 #[derive(Deserialize)]
 struct Plan {
     #[serde(default)]
@@ -136,11 +145,21 @@ impl Fingerprint {
         ))
     }
 
-    /// How this plan differs from the reviewed one. Empty if they do exactly the same.
-    pub fn differences_from(&self, reviewed: &Self) -> Vec<Difference> {
-        let addresses: BTreeSet<&String> = self.0.keys().chain(reviewed.0.keys()).collect();
+    /// Whether it plans anything at this address.
+    pub fn contains(&self, address: &str) -> bool {
+        self.0.contains_key(address)
+    }
+
+    /// How this plan differs from the reviewed ones, taken together. Empty if it changes the same addresses, each exactly as one of
+    /// them does.
+    pub fn differences_from(&self, reviewed: &[Self]) -> Vec<Difference> {
+        let addresses: BTreeSet<&String> =
+            reviewed.iter().chain([self]).flat_map(|plan| plan.0.keys()).collect();
         let differences = addresses.into_iter().filter_map(|address| {
-            let detail = match (self.0.get(address), reviewed.0.get(address)) {
+            let now = self.0.get(address);
+            let then =
+                reviewed.iter().filter_map(|plan| plan.0.get(address)).max_by_key(|then| Some(*then) == now);
+            let detail = match (now, then) {
                 (Some(now), Some(then)) if now != then => now.difference_from(then),
                 (Some(now), None) => format!("{} was not reviewed", now.action),
                 (None, Some(then)) => format!("{} is no longer planned", then.action),
@@ -164,7 +183,7 @@ mod tests {
     fn differences(from: &str, to: &str) -> Vec<String> {
         let [reviewed, now] =
             [PLAN, &PLAN.replace(from, to)].map(|plan| Fingerprint::read(plan.as_bytes()).unwrap());
-        now.differences_from(&reviewed)
+        now.differences_from(&[reviewed])
             .into_iter()
             .map(|one| format!("{}: {}", one.address, one.detail))
             .collect()

@@ -82,12 +82,12 @@ pub use record::{
     ForgeLinks, JobRecord, JobUpdate, JournalEntry, Labels, Link, Lock, Membership, NamePattern,
     NewConfigurationVersion, NewRun, NewStateVersion, NewWorkspace, Notification, OAuthClient, Object,
     ObjectData, ObjectFilter, Operation, Organization, Origin, Page, PageRequest, PinnedCommit, PlanSummary,
-    Policy, PolicyCheckRecord, PolicyCounts, PolicyKind, PolicySet, PolicySetVersion, Project,
+    PlannedMerge, Policy, PolicyCheckRecord, PolicyCounts, PolicyKind, PolicySet, PolicySetVersion, Project,
     PullRequestLink, Reach, RecordedOutputs, Relink, ReservedTagKey, ReviewComparison, Run, RunEvent,
     RunFilter, RunOptions, RunTask, RunTrigger, RunUpdate, SALT, Settings, SignIn, SigningKey, Slice, Source,
     SshKey, StateBinding, StateKeeper, StateUpload, StateVersion, TagKind, TaskResult, TaskStatus, TaskTerms,
     Team, TeamAccess, TeamProjectAccess, Token, Tracked, TrackedWrite, TriggeredBy, Variable,
-    VariableCategory, VariableSet, VariableValue, VcsRepo, Verdict, Visibility, Waiting, Workspace,
+    VariableCategory, VariableSet, VariableValue, VcsRepo, Verdict, Visibility, Waiting, Waiver, Workspace,
     WorkspaceFilter, WorkspaceOrder, WorkspaceTask,
 };
 pub use record::{AuditCursor, AuditEntry, AuditEvent, AuditResource, InvalidAuditCursor, Resources};

@@ -12,12 +12,12 @@ const MAX_ADDRESS_CHARS: usize = 300;
 /// What the comment reports.
 #[derive(Debug)]
 pub struct Comment<'a> {
-    /// The commit that was planned.
+    /// The head commit.
     pub head: &'a str,
     /// The target branch.
     pub base: &'a str,
-    /// How many commits of the target branch the head lacks.
-    pub behind: u64,
+    /// Why nothing could be planned.
+    pub obstacle: Option<&'a str>,
     /// The pull request's number.
     pub number: u64,
     /// The affected workspaces.
@@ -41,9 +41,11 @@ pub struct Row<'a> {
     pub more: usize,
     /// The `signalbox vcs` subcommand that starts the plan, if it waits for one.
     pub command: Option<&'static str>,
+    /// Whether the target branch has changes for the workspace that are not applied.
+    pub has_unapplied_base: bool,
 }
 
-/// A planned action, or a difference from the reviewed plan.
+/// A planned action, a failure, or a difference from the reviewed plan.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Line {
     /// `-` for an action that destroys something, `+` for one that only creates, and otherwise `!`.
@@ -62,7 +64,7 @@ pub fn marker(nonce: &str) -> String {
 impl Comment<'_> {
     /// Renders it within the forges' size limit. Workspaces that destroy something come first, then failures.
     pub fn render(mut self) -> String {
-        let destroys = |row: &Row<'_>| row.lines.first().is_some_and(|line| line.mark == '-');
+        let destroys = |row: &Row<'_>| row.lines.iter().any(|line| line.mark == '-');
         for rows in [&mut self.plans, &mut self.applies] {
             rows.sort_by_key(|row| {
                 (!destroys(row), std::cmp::Reverse(row.outcome.state), row.lines.is_empty(), row.workspace)
@@ -70,17 +72,11 @@ impl Comment<'_> {
         }
         let mut text =
             format!("### Terraform plan for {}\n\n", code(self.head.get(..10).unwrap_or(self.head)));
-        if self.plans.is_empty() {
-            text += "No workspace is affected.\n";
-        }
-        if self.behind > 0 {
-            let commits = text::count(usize::try_from(self.behind).unwrap_or(usize::MAX), "commit");
-            let _ = writeln!(
-                text,
-                "This commit was {commits} behind {}, so the plan after the merge may differ.\n",
-                code(self.base)
-            );
-        }
+        let _ = match self.obstacle {
+            Some(obstacle) => writeln!(text, "{obstacle}.\n"),
+            None if self.plans.is_empty() => writeln!(text, "No workspace is affected."),
+            None => writeln!(text, "Plans show the result of merging into {}.\n", code(self.base)),
+        };
         let limit = if self.applies.is_empty() { MAX_BYTES } else { MAX_BYTES * 2 / 3 };
         self.section(&mut text, &self.plans, limit);
         if !self.applies.is_empty() {
@@ -146,6 +142,13 @@ impl Comment<'_> {
             let _ = writeln!(text, "# and {omitted} more");
         }
         *text += "```\n";
+        if row.has_unapplied_base {
+            let _ = writeln!(
+                text,
+                "\nThis includes changes on {} that have not been applied yet.",
+                code(self.base)
+            );
+        }
     }
 }
 
@@ -176,6 +179,7 @@ mod tests {
             lines,
             more: 0,
             command: None,
+            has_unapplied_base: false,
         }
     }
 
@@ -189,7 +193,7 @@ mod tests {
         let text = Comment {
             head: "abc",
             base: "x``@all`",
-            behind: 2,
+            obstacle: None,
             number: 1,
             plans: vec![row("a", &lines)],
             applies: vec![],
@@ -207,7 +211,7 @@ mod tests {
         let names: Vec<String> = (0..3000).map(|number| format!("{number:090}")).collect();
         let rows = || names.iter().map(|name| row(name, &created)).chain([row("z", &destroyed)]).collect();
         let text =
-            Comment { head: "abc", base: "main", behind: 0, number: 1, plans: rows(), applies: rows() }
+            Comment { head: "abc", base: "main", obstacle: None, number: 1, plans: rows(), applies: rows() }
                 .render();
         assert!(text.len() < 65_000, "{}", text.len());
         assert_eq!(text.matches("aws_db_instance.main").count(), 2);

@@ -22,8 +22,10 @@ pub struct Position {
 pub enum Movement {
     /// Nothing that could start a run.
     None(Position),
-    /// The branch has another commit, or there is a new tag.
+    /// The branch has another commit, or a new tag has become the current one.
     Push(Position),
+    /// A tag that already existed, or none, has become the current one.
+    Fallback(Position),
     /// The workspace stays where it is, for this reason.
     Blocked(String),
 }
@@ -34,19 +36,18 @@ impl Position {
         let Some(filter) = filter else {
             return Self { tip: refs.resolve(reference), tags: BTreeSet::new() };
         };
-        Self {
-            tip: matching(refs, filter).next_back().cloned(),
-            tags: matching(refs, filter).map(tag_key).collect(),
-        }
+        let tags: Vec<&Tip> = refs.tags.iter().filter(|tag| filter.matches(tag.name.as_str())).collect();
+        Self { tip: crate::tags::current(&tags).cloned(), tags: tags.into_iter().map(tag_key).collect() }
     }
 
-    /// Compares it with the current refs. Of several new tags, the newest counts.
+    /// Compares it with the current refs.
     pub fn movement(&self, refs: &Refs, reference: &str, filter: Option<&TagFilter>) -> Movement {
         let now = Self::at(refs, reference, filter);
-        if let Some(filter) = filter {
-            return match matching(refs, filter).rfind(|tag| !self.tags.contains(&tag_key(tag))) {
-                Some(tag) => Movement::Push(Self { tip: Some(tag.clone()), ..now }),
-                None => Movement::None(Self { tip: self.tip.clone(), ..now }),
+        if filter.is_some() {
+            return match &now.tip {
+                tip if *tip == self.tip => Movement::None(now),
+                Some(tag) if !self.tags.contains(&tag_key(tag)) => Movement::Push(now),
+                _ => Movement::Fallback(now),
             };
         }
         match (&self.tip, &now.tip) {
@@ -61,10 +62,6 @@ impl Position {
             _ => Movement::Push(now),
         }
     }
-}
-
-fn matching<'a>(refs: &'a Refs, filter: &'a TagFilter) -> impl DoubleEndedIterator<Item = &'a Tip> {
-    refs.tags.iter().filter(|tag| filter.matches(tag.name.as_str()))
 }
 
 fn tag_key(tag: &Tip) -> String {
@@ -86,7 +83,7 @@ mod tests {
     fn pushed(movement: Movement) -> Option<String> {
         match movement {
             Movement::Push(position) => position.tip.map(|tip| tip.sha),
-            Movement::None(_) | Movement::Blocked(_) => None,
+            Movement::None(_) | Movement::Fallback(_) | Movement::Blocked(_) => None,
         }
     }
 
@@ -110,11 +107,12 @@ mod tests {
     }
 
     #[test]
-    fn the_newest_new_tag_is_a_push_and_a_deleted_tag_is_not() {
+    fn only_a_new_current_tag_is_a_push() {
         let filter = TagFilter::Wildcards(vec!["v*".to_owned()]);
         let start = Position::at(&refs("main", &[("tags/v1", "a"), ("tags/v2", "b")]), "HEAD", Some(&filter));
         let after = |all| pushed(start.movement(&refs("main", all), "HEAD", Some(&filter)));
         assert_eq!(after(&[("tags/v1", "a"), ("tags/other", "c"), ("heads/main", "d")]), None);
+        assert_eq!(after(&[("tags/v2", "b"), ("tags/v1.5", "c")]), None);
         assert_eq!(after(&[("tags/v2", "b"), ("tags/v3", "c"), ("tags/v4", "d")]).as_deref(), Some("d"));
         assert_eq!(after(&[("tags/v1", "a"), ("tags/v2", "moved")]).as_deref(), Some("moved"));
     }

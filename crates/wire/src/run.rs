@@ -145,6 +145,15 @@ pub struct RunExtension {
     /// Its commit, in a workspace that watches its repository.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub commit: Option<Box<crate::RunCommit>>,
+    /// The commit that has changed the workspace's code since the commit of this unfinished run.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub newer_commit: Option<String>,
+    /// Whether it waits for an upstream workspace, and can be released.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_releasable: bool,
+    /// Whether it is a pull request's current plan, with failed policies that can be overridden.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_overridable: bool,
 }
 
 /// The state of a run.

@@ -39,6 +39,9 @@ pub struct RunCommit {
     pub url: Option<String>,
     /// The pull request whose head it is.
     pub pull_request: Option<PullRequest>,
+    /// The commit of the target branch that the pull request was merged with for this plan.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub merged_with: Option<String>,
     /// How the plan compares with the plan of the pull request that the commit merged.
     pub reviewed: Option<ReviewedPlan>,
 }
@@ -65,6 +68,9 @@ pub struct ReviewedPlan {
     pub pull_request: PullRequest,
     /// Its run.
     pub run: String,
+    /// The numbers of further merged pull requests whose plans the comparison includes.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub other_pull_requests: Vec<u64>,
     /// Whether both plans do exactly the same.
     pub matches: bool,
     /// How many addresses differ.

@@ -16,9 +16,11 @@ pub(crate) fn of_run(run: &Run) -> Option<Box<RunCommit>> {
         reference: commit.reference.as_str().to_owned(),
         url: commit.links.as_ref().map(|links| links.commit_url.clone()),
         pull_request: commit.pull_request().map(pull_request),
+        merged_with: commit.merge.as_ref().map(|merge| merge.base.clone()),
         reviewed: reviewed.map(|reviewed| ReviewedPlan {
             pull_request: pull_request(&reviewed.pull_request),
             run: reviewed.run.to_string(),
+            other_pull_requests: reviewed.others.clone(),
             matches: reviewed.matches(),
             difference_count: reviewed.difference_count,
             differences: reviewed.differences.clone(),

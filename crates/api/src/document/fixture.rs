@@ -166,6 +166,7 @@ pub(crate) fn view() -> View<'static> {
         policies: false,
         position: 0,
         waits_for: None,
+        workflow: Default::default(),
         events: Some(&*IDS),
     }
 }

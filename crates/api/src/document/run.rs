@@ -31,8 +31,17 @@ pub(crate) struct View<'a> {
     pub(crate) position: usize,
     /// What it waits for in its queue.
     pub(crate) waits_for: Option<String>,
+    pub(crate) workflow: Workflow,
     /// Its journal; left out of lists, where a link leads to it.
     pub(crate) events: Option<&'a [RunEventId]>,
+}
+
+/// How a run relates to other runs and commits.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Workflow {
+    pub(crate) upstream_wait: Option<String>,
+    pub(crate) newer_commit: Option<String>,
+    pub(crate) is_overridable: bool,
 }
 
 /// The document of a run.
@@ -153,6 +162,9 @@ fn attributes(run: &Run, view: &View) -> RunAttributes {
             error: run.error.clone(),
             exclude_addrs: run.options.exclude_addrs.clone(),
             commit: super::commit::of_run(run),
+            newer_commit: view.workflow.newer_commit.clone(),
+            is_releasable: view.workflow.upstream_wait.is_some(),
+            is_overridable: view.workflow.is_overridable,
         },
     }
 }

@@ -61,7 +61,7 @@ pub(crate) fn moments(run: RunId, journal: &[JournalEntry], comments: &[Object<C
 
 /// A comment that came with no action.
 pub(crate) fn said(comment: &Object<Comment>, run: RunId) -> Moment {
-    let Comment { by, body } = &comment.data;
+    let Comment { by, body, .. } = &comment.data;
     let attributes = RunEventAttributes {
         action: RunEventAttributes::COMMENTED.into(),
         description: format!("{by} commented"),

@@ -2,7 +2,7 @@
 
 use std::io::{self, BufReader};
 
-use engine::RunAction;
+use engine::{PullRequestOverride, RunAction};
 use lifecycle::Stage;
 use lifecycle::id;
 use serde::de::DeserializeOwned;
@@ -47,7 +47,13 @@ async fn of<K>(on: &OnRun<K>, run: &Run) -> Result<Option<PolicyCheck>> {
         return Ok(None);
     }
     let report = report(&reader.api, run).await?;
-    Ok(Some(policy_check::resource(run, reader.user.access(workspace), report)))
+    let mut check = policy_check::resource(run, reader.user.access(workspace), report);
+    match reader.api.engine().pull_request_override(run).await? {
+        Some(PullRequestOverride::Possible) => check.attributes.actions.is_overridable = true,
+        Some(PullRequestOverride::Done) => check.attributes.status = "overridden".into(),
+        Some(PullRequestOverride::Outdated) | None => {}
+    }
+    Ok(Some(check))
 }
 
 /// What the check reported. The outcome and its counts are in the run's record: they stand without it.

@@ -44,6 +44,10 @@ pub(super) fn operations() -> Vec<Operation> {
             .says("Moves a pending run to the front. The runs ahead of it are discarded or canceled.")
             .conflicts()
             .to(force_execute),
+        post("/api/signalbox/v1/runs/{run}/actions/release", Action::Apply)
+            .says("Lets a pending run start without waiting for its upstream workspaces.")
+            .conflicts()
+            .to(release),
         get("/api/v2/runs/{run}/run-events", Action::Read)
             .says("Lists the events of a run.")
             .includes(&EVENT_INCLUDES)
@@ -85,6 +89,11 @@ async fn act(on: OnRun, ask: Ask<Comment>, action: RunAction) -> Result<Accepted
 
 async fn force_execute(on: OnRun, ask: Ask<Comment>) -> Result<Accepted> {
     on.reader.api.engine().make_way(&on.reader.user.name, on.run.id, ask.body.comment).await?;
+    Ok(Accepted)
+}
+
+async fn release(on: OnRun, ask: Ask<Comment>) -> Result<Accepted> {
+    on.reader.api.engine().release_run(&on.reader.user.name, on.run.id, ask.body.comment).await?;
     Ok(Accepted)
 }
 

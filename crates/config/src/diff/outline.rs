@@ -147,6 +147,7 @@ impl Block<'_> {
             command_options: Default::default(),
             sensitive_backend_config: IndexMap::new(),
             access: IndexMap::new(),
+            depends_on: Vec::new(),
             run_triggers: Vec::new(),
             remote_state_consumers: Vec::new(),
             vcs: None,

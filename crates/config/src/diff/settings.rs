@@ -146,7 +146,10 @@ impl Block {
         }
     }
 
-    fn vcs(&mut self, VcsConfig { push, tags, paths, auto_apply_reviewed, pull_requests }: &VcsConfig) {
+    fn vcs(
+        &mut self,
+        VcsConfig { push, tags, paths, auto_apply_reviewed, supersede, pull_requests }: &VcsConfig,
+    ) {
         self.show("vcs.push", push);
         match tags {
             Some(TagFilter::Wildcards(patterns)) => self.show("vcs.tags", patterns),
@@ -155,13 +158,23 @@ impl Block {
         }
         self.show("vcs.paths", paths.as_slice());
         self.show("vcs.auto_apply_reviewed", auto_apply_reviewed);
-        let Some(PullRequestConfig { drafts, approve_forks, comment, cancel_outdated, environment }) =
-            pull_requests
+        self.show("vcs.supersede", supersede.then_some(true));
+        let Some(PullRequestConfig {
+            drafts,
+            approve_forks,
+            untrusted_authors,
+            untrusted_branches,
+            comment,
+            cancel_outdated,
+            environment,
+        }) = pull_requests
         else {
             return;
         };
         self.show("vcs.pull_requests.drafts", drafts);
         self.show("vcs.pull_requests.forks", if *approve_forks { "approve" } else { "skip" });
+        self.show("vcs.pull_requests.untrusted_authors", untrusted_authors);
+        self.show("vcs.pull_requests.untrusted_branches", untrusted_branches);
         self.show("vcs.pull_requests.comment", comment);
         self.show("vcs.pull_requests.cancel_outdated", cancel_outdated);
         if let Some((plain, sensitive)) = environment {
@@ -465,6 +478,7 @@ fn workspace(workspace: &WorkspaceConfig, default_retention: &Retention, block: 
         access,
         renamed_from,
         adopt,
+        depends_on,
         run_triggers,
         remote_state_consumers,
         retention,
@@ -526,6 +540,7 @@ fn workspace(workspace: &WorkspaceConfig, default_retention: &Retention, block: 
     access.iter().for_each(|(team, level)| block.show(&format!("access.{team}"), level.as_str()));
     block.show("renamed_from", renamed_from);
     block.show("adopt", adopt.then_some(true));
+    block.show("depends_on", depends_on);
     block.show("run_triggers", run_triggers);
     block.patterns("remote_state_consumers", remote_state_consumers);
     if retention != default_retention {

@@ -10,27 +10,29 @@ use crate::fields::Fields;
 use crate::suggest::quoted;
 use crate::values::Pattern;
 
-/// That an apply of one workspace queues a run of another, and where that is said.
+/// An entry of `run_triggers` or `depends_on`.
 pub(crate) struct Trigger {
+    attribute: &'static str,
     source: String,
     target: String,
     span: Span,
 }
 
-/// `run_triggers`: the workspaces whose applies queue a run here.
-pub(super) fn run_triggers(
+/// Reads `run_triggers` or `depends_on`.
+pub(super) fn upstream(
+    attribute: &'static str,
     name: &str,
     fields: &Fields<'_>,
     all: &mut Vec<Trigger>,
     context: &mut Context<'_>,
 ) -> Vec<String> {
-    let Some(List(listed)) = fields.optional::<List<String>>("run_triggers", context) else {
+    let Some(List(listed)) = fields.optional::<List<String>>(attribute, context) else {
         return Vec::new();
     };
     let mut sources = Vec::with_capacity(listed.len());
     for (source, span) in listed {
         if context.names.workspaces.contains_key(&source) {
-            all.push(Trigger { source: source.clone(), target: name.to_owned(), span });
+            all.push(Trigger { attribute, source: source.clone(), target: name.to_owned(), span });
             sources.push(source);
         } else if !context.names.lacks_workspaces {
             unknown("workspace", &source, &span, |names| &names.workspaces, context);
@@ -76,12 +78,13 @@ fn after_cycles(mut triggers: Vec<&Trigger>, ends: Ends) -> Vec<&Trigger> {
     triggers
 }
 
-/// Refuses triggers by which an apply would lead to itself, again and again.
+/// Refuses a workspace that would trigger or wait for itself.
 pub(super) fn refuse_circles(triggers: &[Trigger], context: &mut Context<'_>) {
     let forward: Ends = |trigger| (&trigger.source, &trigger.target);
     let backward: Ends = |trigger| (&trigger.target, &trigger.source);
     let suspects = after_cycles(after_cycles(triggers.iter().collect(), forward), backward);
     let successors = successors(&suspects, forward);
+    let only_triggers = suspects.iter().all(|trigger| trigger.attribute == "run_triggers");
     for trigger in suspects {
         let (mut reached, mut next) = (HashSet::new(), vec![trigger.target.as_str()]);
         while let Some(workspace) = next.pop() {
@@ -91,10 +94,15 @@ pub(super) fn refuse_circles(triggers: &[Trigger], context: &mut Context<'_>) {
         }
         if reached.contains(trigger.source.as_str()) {
             let (source, target) = (quoted(&trigger.source), quoted(&trigger.target));
-            let message =
-                format!("a run of {target} after each apply of {source} would trigger itself endlessly");
+            let message = if only_triggers {
+                format!("a run of {target} after each apply of {source} would trigger itself endlessly")
+            } else {
+                format!("{target} would wait for itself through its dependency on {source}")
+            };
             let issue = Issue::error(Code::InvalidValue, &trigger.span, message).label("part of a cycle");
-            context.report(issue.help("remove one of the workspaces in the cycle from `run_triggers`"));
+            context.report(
+                issue.help(format!("remove one of the workspaces in the cycle from `{}`", trigger.attribute)),
+            );
             // one place is enough to see it
             return;
         }

@@ -32,6 +32,7 @@ pub(super) fn vcs(
         tags: (!tags.is_empty()).then_some(TagFilter::Wildcards(tags)),
         paths: paths(&fields, context),
         auto_apply_reviewed: fields.optional("auto_apply_reviewed", context).unwrap_or(false),
+        supersede: fields.optional("supersede", context).unwrap_or(false),
         pull_requests: pull_requests(&fields, context),
     };
     let Some(Source::Git(git)) = source? else {
@@ -54,6 +55,9 @@ pub(super) fn vcs(
         ),
         VcsConfig { push: false, tags: Some(_), .. } => {
             ("`tags` has no effect with `push = false`", "remove one of them")
+        }
+        VcsConfig { push: false, supersede: true, .. } => {
+            ("`supersede` needs runs on push", "add `push = true`")
         }
         VcsConfig { auto_apply_reviewed: true, push, pull_requests, .. }
             if !push || pull_requests.is_none() =>
@@ -104,6 +108,8 @@ fn pull_requests(vcs: &Fields<'_>, context: &mut Context<'_>) -> Option<PullRequ
         approve_forks: fields
             .optional("forks", context)
             .map_or(default.approve_forks, |Forks { approve }| approve),
+        untrusted_authors: texts(&fields, "untrusted_authors", context),
+        untrusted_branches: texts(&fields, "untrusted_branches", context),
         comment: fields.optional("comment", context).unwrap_or(default.comment),
         cancel_outdated: fields.optional("cancel_outdated", context).unwrap_or(default.cancel_outdated),
         environment: has_environment.then(|| environment(&fields, context)),

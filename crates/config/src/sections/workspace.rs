@@ -14,7 +14,7 @@ use super::for_each::{Instance, expand};
 use super::hook::hooks;
 use super::notification::notifications;
 use super::project::selected_project;
-use super::relations::{Trigger, refuse_circles, remote_state_consumers, run_triggers};
+use super::relations::{Trigger, refuse_circles, remote_state_consumers, upstream};
 use super::retention::retention;
 use super::run_task::{RunTasks, attached_tasks};
 use super::schedules::{drift_detection, schedules};
@@ -123,7 +123,8 @@ fn workspace(
     let access = access(fields, context);
     let renamed_from = fields.optional("renamed_from", context);
     let adopt = fields.optional("adopt", context).unwrap_or(false);
-    let run_triggers = run_triggers(name, fields, triggers, context);
+    let run_triggers = upstream("run_triggers", name, fields, triggers, context);
+    let depends_on = upstream("depends_on", name, fields, triggers, context);
     let remote_state_consumers = remote_state_consumers(fields, context);
     let retention = retention(fields, shared.retention, context);
     let (project, variable_sets) = (selected_project(fields, context), attached_sets(fields, context));
@@ -143,6 +144,7 @@ fn workspace(
         renamed_from,
         adopt,
         run_triggers,
+        depends_on,
         remote_state_consumers,
         source,
         working_directory,

@@ -128,11 +128,17 @@ impl WorkspaceState {
             let _ = ended.send_message(RunMessage::Reconcile);
         }
         let workspace = self.context.store.workspace(self.workspace).await?;
+        Box::pin(self.context.discard_superseded(self.workspace, &entries)).await?;
         // a lock lets plan-only runs through, and a full disk nobody
         let is_full = self.context.low_space.borrow().is_some();
         let stranded = self.stranded(&workspace, &entries).await?;
         let mut startable = queue::startable(&entries, workspace.lock.is_some());
         startable.retain(|run| !is_full && !stranded.contains(run));
+        if let Some(first) = entries.iter().find(|entry| entry.is_ordered() && startable.contains(&entry.run))
+            && Box::pin(self.context.upstream_blocker(self.workspace, first.run)).await?.is_some()
+        {
+            startable.retain(|run| *run != first.run);
+        }
         let mut active = entries.clone();
         // a held run must not occupy a slot
         active.retain(|entry| workspace.hold_reason().is_none() || entry.state.execution().is_some());

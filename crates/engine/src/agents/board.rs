@@ -98,7 +98,7 @@ impl Board {
             JobState::Offered | JobState::Started(..) => Taker::Nobody,
             JobState::Ended(_) | JobState::Revoked | JobState::Lost(_) => return self.remove(run.id),
         };
-        let urgency = Urgency::of(stage, run.entry().beside);
+        let urgency = Urgency::of(stage, run.entry().beside, run.facts.priority);
         let posted = Posted {
             ticket: Ticket { run: run.id, stage, epoch },
             order,

@@ -56,6 +56,7 @@ pub(super) fn watch(
         reference: repository.reference(),
         tags: tags(repository)?,
         push: if flag("queue-all-runs", false) { OnPush::FromCreation } else { OnPush::AfterFirstRun },
+        supersede: false,
         root: flag("file-triggers-enabled", true).then_some(root),
         pull_requests: flag("speculative-enabled", true).then(PullRequestConfig::default),
     })

@@ -1,16 +1,21 @@
 //! The text of a pull request's comment.
 
-use std::collections::{BTreeMap, HashMap, hash_map};
+use std::collections::{BTreeMap, HashMap};
+use std::sync::Arc;
 
 use automation::statuses::Pages;
 use automation::{Entry, PullRequest};
+use lifecycle::State;
 use lifecycle::id::{RunId, WorkspaceId};
+use policy::PolicyReport;
 use review::{Action, OutputAction, Review};
+use runner::Mask;
 use store::Run;
 use vcs::comment::{Comment, Line, Row};
 
 use super::watched::Repository;
 use crate::context::Context;
+use crate::logs::secrets;
 
 /// For each workspace.
 const MAX_LINES: usize = 100;
@@ -21,8 +26,8 @@ const MAX_CACHED: usize = 500;
 /// Renders comments, and remembers the plans that it has read.
 #[derive(Default)]
 pub(super) struct Comments {
-    /// The first lines of each run, and how many more there are.
-    lines: HashMap<RunId, (Vec<Line>, usize)>,
+    /// For each run: its state, its first lines in that state, and how many more there are.
+    lines: HashMap<RunId, (State, Vec<Line>, usize)>,
 }
 
 /// The entries whose workspaces allow comments.
@@ -30,7 +35,9 @@ pub(super) fn shown<'a>(
     repository: &'a Repository,
     entries: &'a BTreeMap<WorkspaceId, Entry>,
 ) -> impl Iterator<Item = (&'a WorkspaceId, &'a Entry)> {
-    entries.iter().filter(|(id, _)| repository.reviewer(**id).is_some_and(|(_, config)| config.comment))
+    entries.iter().filter(|(id, entry)| {
+        entry.is_affected() && repository.reviewer(**id).is_some_and(|(_, config)| config.comment)
+    })
 }
 
 impl Comments {
@@ -48,14 +55,22 @@ impl Comments {
             .chain(shown(repository, &record.applies))
             .filter_map(|(_, entry)| entry.progress.run())
             .collect();
-        let mut runs: Vec<Run> =
-            context.store.runs_with(&ids).await?.into_values().filter(|run| run.plan.is_some()).collect();
+        let mut runs: Vec<Run> = context
+            .store
+            .runs_with(&ids)
+            .await?
+            .into_values()
+            .filter(|run| run.plan.is_some() || run.error.is_some())
+            .collect();
         runs.sort_by_key(|run| {
             (std::cmp::Reverse(run.plan.as_ref().map(|plan| (plan.destructions, plan.has_changes))), run.seq)
         });
         for run in runs.iter().take(MAX_PLANS) {
-            if let hash_map::Entry::Vacant(unread) = self.lines.entry(run.id) {
-                unread.insert(lines(context, run).await?);
+            if self.lines.get(&run.id).is_none_or(|(state, ..)| *state != run.state) {
+                let (changes, more) = lines(context, run).await?;
+                let mut all = [failures(context, run).await?, changes].concat();
+                context.mask_for_forge(run, all.iter_mut().map(|line| &mut line.address).collect()).await?;
+                self.lines.insert(run.id, (run.state, all, more));
             }
         }
         let rows = |entries| {
@@ -63,12 +78,13 @@ impl Comments {
                 let run = entry.progress.run();
                 let (lines, more) = run
                     .and_then(|run| self.lines.get(&run))
-                    .map_or((&[][..], 0), |(lines, more)| (lines, *more));
+                    .map_or((&[][..], 0), |(_, lines, more)| (lines, *more));
                 let url = run.map(|run| pages(*id, &entry.workspace, Some(run)));
                 Row {
                     workspace: &entry.workspace,
                     url,
-                    outcome: entry.progress.outcome(),
+                    outcome: entry.outcome(),
+                    has_unapplied_base: entry.has_unapplied_base,
                     lines,
                     more,
                     command: entry.progress.command(),
@@ -76,17 +92,43 @@ impl Comments {
             });
             rows.collect()
         };
-        let PullRequest { head, base, behind, link, plans, applies, .. } = record;
+        let obstacle = record.obstacle().map(|outcome| outcome.description);
+        let PullRequest { head, base, link, plans, applies, .. } = record;
         Ok(Comment {
             head,
             base,
-            behind: *behind,
+            obstacle: obstacle.as_deref(),
             number: link.number,
-            plans: rows(plans),
+            plans: if obstacle.is_some() { Vec::new() } else { rows(plans) },
             applies: rows(applies),
         }
         .render())
     }
+}
+
+/// Where the run failed, and the names of its failed policies. Messages are left out, because they can quote values.
+async fn failures(context: &Context, run: &Run) -> Result<Vec<Line>, store::Error> {
+    let line = |action: &str, address| Line { mark: '!', action: action.to_owned(), address };
+    let location = run.error.as_deref().and_then(automation::failure::location);
+    let mut lines: Vec<Line> = location.map(|location| line("error", location)).into_iter().collect();
+    let Some(check) = &run.policy else { return Ok(lines) };
+    let report: PolicyReport =
+        match context.read_plan(check.report, |json| serde_json::from_reader(json)).await {
+            Ok(report) => report,
+            Err(error) if error.can_pass() => return Err(error),
+            Err(_) => return Ok(lines),
+        };
+    for set in report.sets {
+        lines.extend(set.error.map(|_| line("policy", format!("{} could not be loaded", set.name))));
+        let failed = set.policies.iter().filter(|policy| !policy.verdict.is_passed());
+        lines.extend(
+            failed.map(|policy| {
+                line("policy", format!("{}/{} failed ({})", set.name, policy.name, policy.level))
+            }),
+        );
+    }
+    lines.truncate(MAX_LINES);
+    Ok(lines)
 }
 
 /// The planned actions of a pull request's run, or how a later run differs from them.
@@ -122,4 +164,39 @@ async fn lines(context: &Context, run: &Run) -> Result<(Vec<Line>, usize), store
         .chain(invocations.into_iter().map(|invoked| line('!', "invoke", invoked.address)))
         .chain(outputs);
     Ok((all.by_ref().take(MAX_LINES).collect(), all.count()))
+}
+
+impl Context {
+    /// Masks texts about a run with its own secrets, its workspace's, and those for pull requests.
+    pub(super) async fn mask_for_forge(
+        &self,
+        run: &Run,
+        texts: Vec<&mut String>,
+    ) -> Result<(), store::Error> {
+        if texts.is_empty() {
+            return Ok(());
+        }
+        let registry = self.registry().await?;
+        let environment = registry
+            .watch_of(run.workspace)
+            .and_then(|(_, watch)| watch.pull_requests.as_ref()?.environment.as_ref());
+        let for_pull_requests: Vec<String> = environment
+            .iter()
+            .flat_map(|(_, sensitive)| sensitive.values())
+            .map(|value| value.expose().clone())
+            .collect();
+        let masks = [
+            secrets::of_run(self, run).await?.and_then(|secrets| secrets.mask()),
+            secrets::of_workspace(self, &self.store.workspace(run.workspace).await?).await?.map(Arc::new),
+            Mask::of(&for_pull_requests).map(Arc::new),
+        ];
+        for text in texts {
+            let mut bytes = std::mem::take(text).into_bytes();
+            for mask in masks.iter().flatten() {
+                mask.apply(&mut bytes);
+            }
+            *text = String::from_utf8_lossy(&bytes).into_owned();
+        }
+        Ok(())
+    }
 }

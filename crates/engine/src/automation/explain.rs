@@ -1,6 +1,6 @@
 //! Why a workspace did or did not run.
 
-use automation::Cursor;
+use automation::{Cursor, Entry};
 use jiff::Timestamp;
 use lifecycle::id::RunId;
 use store::{PullRequestLink, Workspace};
@@ -72,7 +72,8 @@ impl Engine {
             };
         let pull_requests =
             records.into_values().filter(|record| record.closed.is_none()).map(|mut record| {
-                let entry = record.plans.remove(&workspace.id);
+                let entry = record.plans.remove(&workspace.id).filter(Entry::is_affected);
+                let obstacle = record.obstacle();
                 let unaffected = || {
                     Outcome::new(
                         StatusState::Success,
@@ -82,7 +83,9 @@ impl Engine {
                 PullRequestStatus {
                     link: record.link,
                     commit: record.head,
-                    outcome: entry.as_ref().map_or_else(unaffected, |entry| entry.progress.outcome()),
+                    outcome: obstacle
+                        .or_else(|| entry.as_ref().map(Entry::outcome))
+                        .unwrap_or_else(unaffected),
                     run: entry.as_ref().and_then(|entry| entry.progress.run()),
                     reason: entry.map(|entry| entry.reason),
                 }

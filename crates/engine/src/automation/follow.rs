@@ -12,7 +12,6 @@ use super::delivery::{Reporter, Settled};
 use super::error::Error;
 use super::pull_requests::PullRequests;
 use super::pushes;
-use super::reconcile::Reconciler;
 use super::watched::{Live, Repository};
 use crate::actors::supervise::jitter;
 use crate::context::Context;
@@ -94,7 +93,6 @@ async fn fetch(context: &Context, repository: &Repository, permits: &Semaphore) 
 }
 
 async fn reconcile_for_ever(context: &Context, key: &str, live: &Live, publish: &watch::Sender<Latest>) {
-    let mut reconciler = Reconciler::default();
     let (mut listed, mut failures, mut retry_at) = (None, 0, None);
     loop {
         tokio::select! {
@@ -122,7 +120,7 @@ async fn reconcile_for_ever(context: &Context, key: &str, live: &Live, publish: 
         if lists && live.listings.error().is_none() {
             listed = Some((round, context.now()));
         }
-        let settled = match reconciler.settle(&pull_requests).await {
+        let settled = match pull_requests.reconcile(false).await {
             Ok((records, pushes)) => Ok(Arc::new(Settled { records, pushes, listed })),
             Err(error) => Err(error.to_string()),
         };

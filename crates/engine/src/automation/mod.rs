@@ -2,16 +2,18 @@
 //!
 //! ```text
 //!  webhook, poll, user ──> fetch ──> pushes ──> runs
-//!                            └─────> pull_requests ──> runs
-//!  changes of runs ────────────────> reports ──> statuses and comments
+//!                            └─────> pull_requests ──> reconcile ──> runs
+//!  changes of runs ──────────────────────────────────> reconcile ──> delivery
 //!  clock ──> schedules ──> drift ──> runs
 //! ```
 //!
+//! * The `automation` crate decides. This module collects the facts, and carries out the decisions.
 //! * Runs follow from refs and stored records, never from events. A webhook only makes the next fetch happen sooner.
 //! * A record is written in the same transaction as its run, or before it with the run's ID. So a crash neither loses nor repeats one.
 //! * What a forge should show is derived from the records, and sent until the forge has accepted it.
 
 mod actor;
+mod analysis;
 mod api_settings;
 mod comments;
 mod delivery;
@@ -20,19 +22,24 @@ mod error;
 mod explain;
 mod follow;
 mod head_pipelines;
+mod order;
+pub(crate) mod pinning;
+mod plans;
 pub(crate) mod ports;
 mod posting;
 mod pull_requests;
-pub(crate) mod pushes;
+mod pushes;
 mod reconcile;
 mod records;
 mod registry;
 pub(crate) mod remote;
 mod requests;
 pub(crate) mod reviewed;
+mod revisions;
 mod schedules;
 pub(crate) mod sources;
 mod triggers;
+mod waivers;
 pub(crate) mod watched;
 
 pub(crate) use actor::Automation;
@@ -42,3 +49,4 @@ pub use ports::{Connector, ForgeApi, Git, NetworkConnector};
 pub use records::Assessment;
 pub use remote::{ConnectionCheck, check_repositories};
 pub use requests::Synced;
+pub use waivers::PullRequestOverride;

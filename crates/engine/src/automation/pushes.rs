@@ -1,19 +1,18 @@
-//! Moves each workspace's cursor to its branch or newest tag, and queues runs of the commit that the cursor names.
+//! Moves each workspace's cursor to its branch or current tag, and queues the runs of pushes.
 
-use std::collections::HashMap;
+use std::collections::{BTreeMap, HashMap, HashSet};
 use std::sync::Arc;
-use std::time::Duration;
 
-use automation::{Cursor, Followed, Pushed};
+use automation::{Cursor, Followed, Impact, Push, Pushed};
 use futures::StreamExt as _;
-use lifecycle::access::{Action, DAEMON};
+use lifecycle::State;
 use lifecycle::id::RunId;
-use lifecycle::{Event, State};
-use store::{Actor, Cause, PinnedCommit, Run, RunOptions, RunUpdate, Source, Tracked as _, Workspace};
+use lifecycle::queue::is_applied;
+use store::{Cause, Operation, PageRequest, PinnedCommit, RunFilter, RunOptions, Tracked as _, TrackedWrite};
 use vcs::{Movement, Position, Refs, Tip};
 
 use super::error::Error;
-use super::triggers::{Diffs, Verdict};
+use super::triggers::Diffs;
 use super::watched::{OnPush, Repository, Watch};
 use crate::context::Context;
 use crate::runs::queue::Asked;
@@ -22,9 +21,6 @@ use crate::{Refusal, RunRequest};
 /// The source of runs of pushes and pull requests, as in Terraform Enterprise.
 pub(super) const SOURCE: &str = "tfe-configuration-version";
 
-/// How long a run that a user or a schedule asks for waits for the fetch that pins its commit.
-const PIN_TIME_LIMIT: Duration = Duration::from_secs(20);
-
 /// Runs that are queued side by side share their disk syncs.
 pub(super) const QUEUED_AT_ONCE: usize = 16;
 
@@ -32,12 +28,11 @@ pub(super) const QUEUED_AT_ONCE: usize = 16;
 struct Due<'r> {
     watch: &'r Watch,
     old: Cursor,
-    new: Position,
-    reason: String,
+    new: Cursor,
 }
 
 impl Repository {
-    fn target(&self, watch: &Watch) -> String {
+    pub(super) fn target(&self, watch: &Watch) -> String {
         format!(
             "{} {} {}",
             self.key,
@@ -64,7 +59,31 @@ impl Repository {
             repository: self.key.clone(),
             url: watch.url.clone(),
             cause,
+            revision: None,
+            was_outdated: false,
+            merge: None,
         })
+    }
+
+    /// The record by which a run is reported on the commit of its revision.
+    pub(super) fn report(
+        &self,
+        watch: &Watch,
+        commit: &PinnedCommit,
+        run: RunId,
+        at: jiff::Timestamp,
+    ) -> Option<TrackedWrite> {
+        let revision = commit.revision.clone().filter(|_| self.forge.is_some())?;
+        let pushed = Pushed {
+            workspace: watch.workspace,
+            name: watch.name.clone(),
+            tip: Tip { name: commit.reference.clone(), sha: revision.sha },
+            previous: revision.previous,
+            at,
+            followed: Followed::queued(run),
+            is_repeat: !commit.is_push(),
+        };
+        Some(pushed.saved(&self.key))
     }
 }
 
@@ -76,213 +95,217 @@ pub(super) async fn follow(context: &Context, repository: &Repository, refs: Arc
     let owners: Vec<String> = repository.watches.keys().map(ToString::to_string).collect();
     let mut cursors: HashMap<String, Cursor> =
         context.store.tracked_of(Some(&owners)).await?.into_iter().collect();
-    let (mut diffs, mut due, mut writes) = (Diffs::new(repository), Vec::new(), Vec::new());
+    let mut observer =
+        Observer { context, repository, diffs: Diffs::new(repository), rewinds: HashMap::new() };
+    let (mut due, mut writes) = (Vec::new(), Vec::new());
     for (owner, watch) in owners.iter().zip(repository.watches.values()) {
-        let target = repository.target(watch);
-        let stored = cursors.remove(owner).filter(|cursor| cursor.target == target);
-        let mut cursor = match stored.clone() {
-            Some(cursor) => cursor,
-            None => first_cursor(context, watch, refs, target).await?,
+        let stored = cursors.remove(owner);
+        let old = observer.cursor(watch, stored.clone(), refs).await?;
+        let run = RunId::generate();
+        let new = match old.position.movement(refs, &watch.reference, watch.tags.as_ref()) {
+            Movement::None(position) => old.stay(position),
+            Movement::Blocked(why) => old.refuse(&why),
+            Movement::Push(to) => old.advance(observer.push(watch, &old, to).await?, run),
+            Movement::Fallback(to) => {
+                let no_run = Some("the current tag is not a new one");
+                old.advance(Push { no_run, ..observer.push(watch, &old, to).await? }, run)
+            }
         };
-        match cursor.position.movement(refs, &watch.reference, watch.tags.as_ref()) {
-            Movement::None(position) => cursor.position = position,
-            Movement::Blocked(why) => cursor.decision = format!("no run: {why}"),
-            Movement::Push(new) => match verdict(context, &mut diffs, watch, &cursor.position, &new).await? {
-                Verdict::Affected(reason) => {
-                    due.push(Due { watch, old: cursor, new, reason });
-                    continue;
-                }
-                Verdict::Unaffected(why) => {
-                    (cursor.position, cursor.decision) = (new, format!("no run: {why}"))
-                }
-            },
-        }
-        if stored.as_ref() != Some(&cursor) {
-            writes.push(cursor.saved(owner));
+        if new.run == Some(run) {
+            due.push(Due { watch, old, new });
+        } else if stored.as_ref() != Some(&new) {
+            writes.push(new.saved(owner));
         }
         tokio::task::coop::consume_budget().await;
     }
-    let mut subjects = HashMap::new();
-    for tip in due.iter().filter_map(|due| due.new.tip.as_ref()) {
-        if !subjects.contains_key(&tip.sha) {
+    context.store.track(writes).await?;
+    if due.is_empty() { Ok(()) } else { queue_in_order(context, repository, due).await }
+}
+
+/// Collects the facts that [`Cursor::advance`] decides on.
+struct Observer<'a> {
+    context: &'a Context,
+    repository: &'a Repository,
+    diffs: Diffs<'a>,
+    /// For pairs of commits: whether a move from the first to the second goes back in history.
+    rewinds: HashMap<(String, String), Option<bool>>,
+}
+
+impl Observer<'_> {
+    /// The stored cursor if it follows the same ref of the same history, however the repository is reached. Otherwise a new one.
+    async fn cursor(&self, watch: &Watch, stored: Option<Cursor>, refs: &Refs) -> Result<Cursor, Error> {
+        let target = self.repository.target(watch);
+        if let Some(mut cursor) =
+            stored.filter(|stored| stored.target.split(' ').skip(1).eq(target.split(' ').skip(1)))
+        {
+            let is_same = match &cursor.position.tip {
+                _ if cursor.target == target || cursor.url == watch.url => true,
+                Some(tip) => self.repository.live.mirror.has_commit(&tip.sha).await?,
+                None => false,
+            };
+            if is_same {
+                (cursor.target, cursor.url) = (target, watch.url.clone());
+                return Ok(cursor);
+            }
+        }
+        let position = match watch.push {
+            OnPush::FromCreation if !self.has_runs(watch).await? => Position::default(),
+            _ => Position::at(refs, &watch.reference, watch.tags.as_ref()),
+        };
+        Ok(Cursor::new(target, watch.url.clone(), position))
+    }
+
+    async fn has_runs(&self, watch: &Watch) -> Result<bool, store::Error> {
+        Ok(!self.context.store.current_runs(&[watch.workspace]).await?.is_empty())
+    }
+
+    async fn push(&mut self, watch: &Watch, old: &Cursor, to: Position) -> Result<Push, Error> {
+        let impact = match &to.tip {
+            Some(tip) if watch.tags.is_some() => {
+                Impact::Affected(format!("the tag {} is new", tip.name.as_str()))
+            }
+            Some(tip) => {
+                self.diffs
+                    .impact(watch, old.position.tip.as_ref().map(|old| old.sha.as_str()), &tip.sha)
+                    .await?
+            }
+            None => Impact::Unaffected("no tag matches".to_owned()),
+        };
+        let mut push = Push { to, impact, replaces: None, no_run: None, supersedes: false };
+        let (Some(tip), Impact::Affected(_)) = (&push.to.tip, &push.impact) else { return Ok(push) };
+        push.replaces = self.replaced(watch, old, tip).await?;
+        push.no_run = match watch.push {
+            OnPush::Never => Some("runs on push are disabled"),
+            OnPush::AfterFirstRun if !self.has_runs(watch).await? => {
+                Some("queue-all-runs is false, and no run has been queued yet")
+            }
+            _ => None,
+        };
+        push.supersedes = self.context.store.queue(watch.workspace).await?.iter().any(|entry| {
+            Some(entry.run) == old.run
+                && (entry.state == State::Pending || (watch.supersede && !is_applied(entry.state)))
+        });
+        Ok(push)
+    }
+
+    /// The newer code that `tip` replaces. What an earlier rollback replaced counts until that rollback is accepted.
+    async fn replaced(&mut self, watch: &Watch, old: &Cursor, tip: &Tip) -> Result<Option<Tip>, Error> {
+        let mut earlier = old.replaced.as_ref();
+        if earlier.is_some()
+            && old.position.tip.is_some()
+            && let Some(revision) = old.revision()
+            && self.context.store.baseline(watch.workspace).await?.verdicts.is_accepted(&revision.sha)
+        {
+            earlier = None;
+        }
+        for newer in earlier.into_iter().chain(&old.position.tip).filter(|newer| newer.sha != tip.sha) {
+            let rewinds = match self.rewinds(&newer.sha, &tip.sha).await? {
+                Some(rewinds) => rewinds,
+                None => self.was_current(watch, old, &tip.sha).await?,
+            };
+            if rewinds || vcs::is_lower_version(tip.name.as_str(), newer.name.as_str()) {
+                return Ok(Some(newer.clone()));
+            }
+        }
+        Ok(None)
+    }
+
+    /// Whether the workspace is known to have been at this commit before.
+    async fn was_current(&self, watch: &Watch, cursor: &Cursor, sha: &str) -> Result<bool, store::Error> {
+        let filter = RunFilter {
+            workspace: Some(watch.workspace),
+            commit: Some(sha.to_owned()),
+            operations: Some(vec![Operation::PlanAndApply]),
+            ..RunFilter::default()
+        };
+        Ok(cursor.revision().is_some_and(|revision| revision.previous.as_deref() == Some(sha))
+            || !self.context.store.newest_runs(&filter, PageRequest::first(1)).await?.items.is_empty())
+    }
+
+    /// `None` if the mirror has lost `from`.
+    async fn rewinds(&mut self, from: &str, to: &str) -> Result<Option<bool>, mirror::Error> {
+        let (mirror, pair) = (&self.repository.live.mirror, (from.to_owned(), to.to_owned()));
+        if let Some(known) = self.rewinds.get(&pair) {
+            return Ok(*known);
+        }
+        let rewinds =
+            if mirror.has_commit(from).await? { Some(mirror.distance(from, to).await? == 0) } else { None };
+        self.rewinds.insert(pair, rewinds);
+        Ok(rewinds)
+    }
+}
+
+/// No run is recorded before those of its upstream workspaces, so a crash cannot let it start without them.
+async fn queue_in_order(context: &Context, repository: &Repository, due: Vec<Due<'_>>) -> Result<(), Error> {
+    let dependencies = &context.registry().await?.dependencies;
+    let (mut subjects, mut levels, mut refused) =
+        (HashMap::new(), BTreeMap::<_, Vec<_>>::new(), HashSet::new());
+    for due in due {
+        if let Some(tip) = due.new.position.tip.as_ref().filter(|tip| !subjects.contains_key(&tip.sha)) {
             subjects.insert(tip.sha.clone(), repository.live.mirror.subject(&tip.sha).await?);
         }
+        levels.entry(dependencies.depth(due.watch.workspace)).or_default().push(due);
     }
-    let queued: Vec<_> = due.into_iter().map(|due| queue_push(context, repository, due, &subjects)).collect();
-    let results: Vec<_> = futures::stream::iter(queued).buffer_unordered(QUEUED_AT_ONCE).collect().await;
-    context.store.track(writes).await?;
-    Ok(results.into_iter().collect::<Result<(), _>>()?)
-}
-
-async fn first_cursor(
-    context: &Context,
-    watch: &Watch,
-    refs: &Refs,
-    target: String,
-) -> Result<Cursor, store::Error> {
-    let position = match watch.push {
-        OnPush::FromCreation if !has_runs(context, watch).await? => Position::default(),
-        _ => Position::at(refs, &watch.reference, watch.tags.as_ref()),
-    };
-    Ok(Cursor {
-        target,
-        position,
-        decision: "no run: nothing was pushed since the workspace started watching".to_owned(),
-        run: None,
-    })
-}
-
-async fn has_runs(context: &Context, watch: &Watch) -> Result<bool, store::Error> {
-    Ok(!context.store.current_runs(&[watch.workspace]).await?.is_empty())
-}
-
-async fn verdict(
-    context: &Context,
-    diffs: &mut Diffs<'_>,
-    watch: &Watch,
-    old: &Position,
-    new: &Position,
-) -> Result<Verdict, Error> {
-    let unaffected = |why: &str| Ok(Verdict::Unaffected(why.to_owned()));
-    match (watch.push, &new.tip) {
-        (OnPush::Never, _) | (_, None) => unaffected("runs on push are disabled"),
-        (OnPush::AfterFirstRun, _) if !has_runs(context, watch).await? => {
-            unaffected("queue-all-runs is false, and no run has been queued yet")
-        }
-        (_, Some(tip)) if watch.tags.is_some() => {
-            Ok(Verdict::Affected(format!("the tag {} is new", tip.name.as_str())))
-        }
-        (_, Some(tip)) => {
-            Ok(diffs.verdict(watch, old.tip.as_ref().map(|old| old.sha.as_str()), &tip.sha).await?)
+    for level in levels.values() {
+        let queued: Vec<_> = level
+            .iter()
+            .map(|due| {
+                let is_blocked = !refused.is_empty()
+                    && dependencies.ancestors(due.watch.workspace).iter().any(|id| refused.contains(id));
+                queue_push(context, repository, due, &subjects, is_blocked)
+            })
+            .collect();
+        let results: Vec<_> = futures::stream::iter(queued).buffered(QUEUED_AT_ONCE).collect().await;
+        for (Due { watch, old, .. }, result) in level.iter().zip(results) {
+            let why = match result {
+                Ok(()) => continue,
+                Err(Refusal::Failed(error)) if error.can_pass() => return Err(error.into()),
+                Err(why) => why.to_string(),
+            };
+            // The cursor stays, so the run is queued once the cause is fixed.
+            refused.insert(watch.workspace);
+            if old.refuse(&why) != *old {
+                tracing::warn!(workspace = %watch.name, why, "cannot queue the run of a push");
+                context.store.track(vec![old.refuse(&why).saved(watch.workspace)]).await?;
+            }
         }
     }
+    Ok(())
 }
 
 async fn queue_push(
     context: &Context,
     repository: &Repository,
-    due: Due<'_>,
+    Due { watch, old, new }: &Due<'_>,
     subjects: &HashMap<String, String>,
-) -> Result<(), store::Error> {
-    let Due { watch, old, new, reason } = due;
-    let Some(tip) = new.tip.clone() else { return Ok(()) };
-    let superseded = pending(context, old.run).await?;
-    let previous = match superseded.as_ref().and_then(|run| run.options.commit.as_deref()) {
-        Some(PinnedCommit { cause: Cause::Push { previous }, .. }) => previous.clone(),
-        _ => old.position.tip.as_ref().map(|old| old.sha.clone()),
+    is_blocked: bool,
+) -> Result<(), Refusal> {
+    let (Some(tip), Some(id), Some(revision)) = (new.position.tip.clone(), new.run, new.revision()) else {
+        return Ok(());
     };
-    let id = RunId::generate();
-    let cursor = Cursor {
-        target: old.target.clone(),
-        position: new,
-        decision: format!("queued {id}: {reason}"),
-        run: Some(id),
-    };
-    let mut progress = vec![cursor.saved(watch.workspace)];
-    if repository.forge.is_some() {
-        let pushed = Pushed {
-            workspace: watch.workspace,
-            name: watch.name.clone(),
-            tip: tip.clone(),
-            previous: previous.clone(),
-            at: context.now(),
-            followed: Followed::queued(id),
-        };
-        progress.push(pushed.saved(&repository.key));
+    if is_blocked {
+        return Err(Refusal::Conflict("the run of an upstream workspace could not be queued".to_owned()));
     }
-    let options = RunOptions {
-        message: subjects.get(&tip.sha).map(|subject| one_line(subject)).unwrap_or_default(),
-        commit: Some(repository.pinned(
-            watch,
-            tip,
-            Cause::Push { previous: previous.clone() },
-            previous.as_deref(),
-        )),
-        ..RunOptions::default()
-    };
+    let message = subjects.get(&tip.sha).map(|subject| one_line(subject)).unwrap_or_default();
+    let cause = Cause::Push { previous: revision.previous.clone() };
+    let mut commit = repository.pinned(watch, tip, cause, revision.previous.as_deref());
+    commit.revision = Some(revision);
+    let mut progress = vec![new.saved(watch.workspace)];
+    progress.extend(repository.report(watch, &commit, id, context.now()));
+    let options = RunOptions { message, commit: Some(commit), ..RunOptions::default() };
     let request = RunRequest { options, source: SOURCE.to_owned(), ..RunRequest::default() };
     let workspace = context.store.workspace(watch.workspace).await?;
-    match context.queue(&workspace, Asked { progress, ..Asked::by_daemon(id) }, &request).await {
-        Ok(_) => {}
-        Err(Refusal::Failed(error)) if error.can_pass() => return Err(error),
-        // The cursor stays, so the run is queued once the cause is fixed.
-        Err(why) => {
-            let refused = Cursor { decision: format!("no run: {why}"), ..old.clone() };
-            if refused == old {
-                return Ok(());
-            }
-            tracing::warn!(workspace = %watch.name, %why, "cannot queue the run of a push");
-            return context.store.track(vec![refused.saved(watch.workspace)]).await;
-        }
-    }
-    if let Some(run) = superseded {
-        let why = Some(format!("superseded by {id}, which has a newer commit"));
-        // If it has started meanwhile, it simply goes first.
-        let _ = context.record_decision(&run, Event::Discard, Actor::System, why, RunUpdate::default()).await;
+    context.queue(&workspace, Asked { progress, ..Asked::by_daemon(id) }, &request).await?;
+    if old.run.is_some()
+        && let Ok(entries) = context.store.queue(workspace.id).await
+    {
+        // The workspace's actor repeats this, so a failure only delays it.
+        let _ = context.discard_superseded(workspace.id, &entries).await;
     }
     Ok(())
-}
-
-async fn pending(context: &Context, run: Option<RunId>) -> Result<Option<Run>, store::Error> {
-    let Some(id) = run else { return Ok(None) };
-    Ok(context.store.runs_with(&[id]).await?.remove(&id).filter(|run| run.state == State::Pending))
 }
 
 /// A title or a commit's subject as a run's message.
 pub(super) fn one_line(text: &str) -> String {
     text::escaped(&text.chars().take(200).collect::<String>())
-}
-
-/// Queues a run that a user, a run trigger or a schedule asks for. In a watched workspace it is pinned to the current commit. If the
-/// repository does not answer in time, the run fetches its ref when it starts.
-pub(crate) async fn queue_current(
-    context: &Context,
-    workspace: &Workspace,
-    mut asked: Asked<'_>,
-    request: &RunRequest,
-) -> Result<Run, Refusal> {
-    let settings = context.settings_to_queue(workspace).await?;
-    if request.configuration_version.is_some() || !matches!(settings.source, Some(Source::Git { .. })) {
-        return context.queue_with(workspace, settings, asked, request).await;
-    }
-    let registry = context.registry().await?;
-    let Some((repository, watch)) = registry.watch_of(workspace.id) else {
-        return context.queue_with(workspace, settings, asked, request).await;
-    };
-    let fetched = repository.live.fetches.complete(PIN_TIME_LIMIT).await;
-    if fetched.is_err() && watch.tags.is_none() {
-        return context.queue_with(workspace, settings, asked, request).await;
-    }
-    let _alone = repository.live.cursors.lock().await;
-    let cursor = context
-        .store
-        .tracked::<Cursor>(workspace.id)
-        .await?
-        .pop()
-        .filter(|cursor| cursor.target == repository.target(watch));
-    let mut request = request.clone();
-    if let Some(tags) = &watch.tags {
-        // Its branch may have commits that nobody has released.
-        let missing = || {
-            Refusal::Conflict(
-                fetched.err().unwrap_or_else(|| format!("the repository has no tag that matches {tags}")),
-            )
-        };
-        let tip = cursor.and_then(|cursor| cursor.position.tip).ok_or_else(missing)?;
-        request.options.commit = Some(repository.pinned(watch, tip, Cause::Request, None));
-    } else if let Some((refs, cursor)) = repository.live.refs().zip(cursor) {
-        let tip = refs.resolve(&watch.reference);
-        if let Movement::Blocked(why) = cursor.position.movement(&refs, &watch.reference, None) {
-            if asked.by == DAEMON {
-                return Err(Refusal::Conflict(why));
-            }
-            if tip.is_some() && !request.plan_only && asked.rights.allows(Action::Apply) {
-                let position = Position::at(&refs, &watch.reference, None);
-                let decision = format!("{} accepted the new branch with {}", asked.by, asked.id);
-                asked.progress.push(Cursor { position, decision, ..cursor }.saved(workspace.id));
-            }
-        }
-        request.options.commit = tip.map(|tip| repository.pinned(watch, tip, Cause::Request, None));
-    }
-    context.queue_with(workspace, settings, asked, &request).await
 }

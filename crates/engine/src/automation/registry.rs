@@ -4,11 +4,12 @@ use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
+use automation::Dependencies;
 use config::{Config, DriftConfig, PolicySource};
 use futures::future::BoxFuture;
-use lifecycle::id::OAuthClientId;
+use lifecycle::id::{OAuthClientId, WorkspaceId};
 use schedule::Schedule;
-use store::{ExecutionMode, OAuthClient, Object, Origin, Settings, Workspace};
+use store::{ExecutionMode, OAuthClient, Object, Origin, RunTrigger, Settings, Workspace};
 use vcs::{Connection, Credentials, Root, Secret, Site};
 
 use super::api_settings;
@@ -26,9 +27,15 @@ impl Context {
             if is_stale || built_from.as_ref().is_none_or(|before| !Arc::ptr_eq(before, &config)) {
                 *built_from = None;
                 let before = self.watched.latest();
-                let mut builder = Builder { context: self, before: &before, registry: Registry::default() };
+                let mut builder = Builder {
+                    context: self,
+                    before: &before,
+                    registry: Registry::default(),
+                    edges: Vec::new(),
+                };
                 builder.add_config(&config).await?;
                 builder.add_api().await?;
+                builder.registry.dependencies = Dependencies::new(builder.edges);
                 self.watched.current.send_replace(Arc::new(builder.registry));
                 for repository in self.watched.latest().repositories.values() {
                     let is_same = |old: &Repository| {
@@ -49,6 +56,8 @@ struct Builder<'a> {
     context: &'a Context,
     before: &'a Registry,
     registry: Registry,
+    /// Pairs of a workspace and one that it depends on.
+    edges: Vec<(WorkspaceId, WorkspaceId)>,
 }
 
 impl Builder<'_> {
@@ -59,20 +68,35 @@ impl Builder<'_> {
         let automated: Vec<_> = config
             .workspaces
             .values()
-            .filter(|one| one.vcs.is_some() || one.drift_detection.is_some() || !one.schedules.is_empty())
+            .filter(|one| {
+                one.vcs.is_some()
+                    || one.drift_detection.is_some()
+                    || !one.schedules.is_empty()
+                    || !one.depends_on.is_empty()
+                    || !one.run_triggers.is_empty()
+            })
             .collect();
         let stored = if automated.is_empty() { Vec::new() } else { self.context.store.workspaces().await? };
         let of_file =
             stored.iter().filter(|one| one.origin == Origin::ConfigFile && one.removed_at.is_none());
         let ids: HashMap<_, _> = of_file.map(|one| (one.name.as_str(), one.id)).collect();
-        for workspace in automated {
+        let id_of = |name: &String| {
             // Right after a reload, the store may still have the old name.
-            let old_name =
-                workspace.renamed_from.as_deref().filter(|old| !config.workspaces.contains_key(*old));
-            let Some(&id) = ids.get(workspace.name.as_str()).or_else(|| ids.get(old_name?)) else {
+            let old_name = config
+                .workspaces
+                .get(name)?
+                .renamed_from
+                .as_deref()
+                .filter(|old| !config.workspaces.contains_key(*old));
+            ids.get(name.as_str()).or_else(|| ids.get(old_name?)).copied()
+        };
+        for workspace in automated {
+            let Some(id) = id_of(&workspace.name) else {
                 self.registry.incomplete = true;
                 continue;
             };
+            let upstream = workspace.depends_on.iter().chain(&workspace.run_triggers).filter_map(id_of);
+            self.edges.extend(upstream.map(|upstream| (id, upstream)));
             if workspace.drift_detection.is_some() || !workspace.schedules.is_empty() {
                 let timetable = Timetable {
                     schedules: workspace.schedules.clone(),
@@ -90,6 +114,7 @@ impl Builder<'_> {
                 reference: git.reference.clone(),
                 tags: vcs.tags.clone(),
                 push: if vcs.push { OnPush::Always } else { OnPush::Never },
+                supersede: vcs.supersede,
                 root: Some(Root {
                     directory: workspace.working_directory.clone(),
                     files: workspace.command_options.files(),
@@ -112,6 +137,9 @@ impl Builder<'_> {
     }
 
     async fn add_api(&mut self) -> Result<(), store::Error> {
+        for trigger in self.context.store.readable_objects::<RunTrigger>().await? {
+            self.edges.extend(trigger.parent.parse().ok().map(|id| (id, trigger.data.source)));
+        }
         let mut clients = HashMap::new();
         for client in self.context.store.readable_objects::<OAuthClient>().await? {
             match self.connection(&client).await {

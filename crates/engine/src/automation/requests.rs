@@ -4,7 +4,7 @@ use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use automation::{Entry, Hold, Progress, PullRequest};
+use automation::{Entry, Hold, Merge, Progress, PullRequest};
 use lifecycle::access::Action;
 use lifecycle::id::{OrganizationId, RunId, WorkspaceId};
 use store::{Tracked as _, Workspace};
@@ -129,13 +129,19 @@ impl Engine {
             }));
         };
         let head = &seen.head;
-        let refusal = match (seen.hold(config), commit) {
+        let refusal = match (seen.provenance().hold(config, false), commit) {
             (_, Some(commit)) if commit != head => Some(format!(
                 "the head of pull request {number} is {head}; review that commit, and give its full hash"
             )),
             _ if refs.resolve(&watch.reference).is_none_or(|tip| tip.name.branch() != Some(&seen.base)) => {
                 Some(format!("pull request {number} targets a branch that the workspace does not follow"))
             }
+            _ if seen.merge == Merge::Conflict => Some(format!(
+                "pull request {number} conflicts with its target branch; resolve the conflict first"
+            )),
+            _ if seen.merge == Merge::Unknown => Some(
+                synced.err().unwrap_or_else(|| format!("pull request {number} has just changed; try again")),
+            ),
             (Some(Hold::Untrusted), _) => {
                 Some("this workspace never plans untrusted pull requests (`forks = \"skip\"`)".to_owned())
             }
@@ -148,26 +154,20 @@ impl Engine {
         if let Some(why) = refusal {
             return Err(Refusal::Conflict(why));
         }
-        pull_requests.fetch_head(&seen, &refs).await?;
         let run = RunId::generate();
-        let reason = format!("{user} {}", if approves { "approved this commit" } else { "asked for a plan" });
-        let entry = Entry {
-            workspace: workspace.name.clone(),
-            reason,
-            progress: Progress::Requested { run, by: user.to_owned() },
-        };
         let request = |record: Option<PullRequest>| {
             let mut record = record
                 .filter(|record| (&record.head, &record.base, &record.closed) == (head, &seen.base, &None))?;
-            record.outdated.extend(record.plans.insert(id, entry).and_then(|old| old.progress.active_run()));
-            Some(PullRequest { dormant: false, ..record })
+            record.request(id, run, user, approves && commit.is_some());
+            Some(record)
         };
         pull_requests.change(number, request).await?;
+        Box::pin(pull_requests.reconcile(false)).await?;
         match pull_requests.one(number).await?.and_then(|mut record| record.plans.remove(&id)) {
             Some(Entry { progress: Progress::Held(Hold::Refused), reason, .. }) => {
                 Err(Refusal::Conflict(reason))
             }
-            Some(entry) if entry.progress.run() == Some(run) => Ok(run),
+            Some(Entry { progress: Progress::Started(plan), is_requested: true, .. }) => Ok(plan.run),
             _ => Err(Refusal::Conflict(format!("pull request {number} has just changed; try again"))),
         }
     }

@@ -1,48 +1,36 @@
-//! Compares the plan after a merge with the plan of the pull request.
+//! Compares the plan after a merge with the plans of the merged pull requests.
 
 use std::collections::HashSet;
 use std::time::Duration;
 
-use automation::PullRequest;
+use automation::{Closed, PullRequest};
 use lifecycle::State;
-use review::Fingerprint;
-use store::{Cause, Digest, PinnedCommit, PullRequestLink, ReviewComparison, Run};
+use lifecycle::id::RunId;
+use review::{Difference, Fingerprint};
+use store::{Cause, Digest, PinnedCommit, ReviewComparison, Run};
 
 use super::pull_requests::PullRequests;
 use crate::context::Context;
-use crate::logs::secrets;
 
-/// How long a plan waits for the forge to say which pull request was merged.
+/// How long a plan waits for the forge to say which pull requests were merged.
 const LISTING_TIME_LIMIT: Duration = Duration::from_secs(10);
+const MAX_LISTINGS: usize = 3;
 const MAX_DIFFERENCES: usize = 50;
 
-/// `plan` is the JSON of the run's new plan. `None` unless the run covers the merge of a pull request whose last commit had been planned.
+/// A pull request's plan.
+struct Reviewed {
+    run: RunId,
+    json: Digest,
+    /// Set if the plan contains secrets.
+    masked_json: Option<Digest>,
+}
+
+/// `plan` is the JSON of the run's new plan. `None` unless the run covers merged pull requests whose last commits had been planned.
 pub(crate) async fn compare(
     context: &Context,
     run: &Run,
     plan: Digest,
 ) -> Result<Option<ReviewComparison>, store::Error> {
-    let Some((pull_request, reviewed)) = reviewed_run(context, run).await? else { return Ok(None) };
-    let Some(reviewed_plan) = reviewed.plan.and_then(|plan| plan.plan_json) else { return Ok(None) };
-    let fingerprint = |json| context.read_plan(json, |json| Fingerprint::read(json));
-    let mut differences = match tokio::try_join!(fingerprint(plan), fingerprint(reviewed_plan)) {
-        Ok((now, then)) => now.differences_from(&then),
-        Err(error) if error.can_pass() => return Err(error),
-        Err(_) => return Ok(None),
-    };
-    let difference_count = differences.len();
-    differences.truncate(MAX_DIFFERENCES);
-    if let Some(mask) = secrets::of_run(context, run).await?.and_then(|secrets| secrets.mask()) {
-        for text in differences.iter_mut().flat_map(|one| [&mut one.address, &mut one.detail]) {
-            let mut bytes = std::mem::take(text).into_bytes();
-            mask.apply(&mut bytes);
-            *text = String::from_utf8_lossy(&bytes).into_owned();
-        }
-    }
-    Ok(Some(ReviewComparison { pull_request, run: reviewed.id, difference_count, differences }))
-}
-
-async fn reviewed_run(context: &Context, run: &Run) -> Result<Option<(PullRequestLink, Run)>, store::Error> {
     let Some(PinnedCommit { sha, cause: Cause::Push { previous: Some(previous) }, .. }) =
         run.options.commit.as_deref()
     else {
@@ -59,42 +47,133 @@ async fn reviewed_run(context: &Context, run: &Run) -> Result<Option<(PullReques
     else {
         return Ok(None);
     };
-    let mut records = pull_requests.all().await?;
-    let may_be_merged =
-        |record: &PullRequest| record.closed.is_none() && record.plans.contains_key(&run.workspace);
-    if last_merged(records.values(), &commits, run).is_none() && records.values().any(may_be_merged) {
-        let _ = repository.live.listings.complete(LISTING_TIME_LIMIT).await;
-        records = pull_requests.all().await?;
+    let mut listings = 0;
+    loop {
+        let mut records: Vec<_> = pull_requests.all().await?.into_values().collect();
+        records.retain(|record| record.plans.contains_key(&run.workspace));
+        let comparison =
+            match Box::pin(compare_with(context, run, plan, merged(&records, &commits, run))).await {
+                Err(error) if !error.can_pass() => None,
+                compared => compared?,
+            };
+        // Git can show a merge before the forge's API does.
+        let may_lag = |record: &PullRequest| match &record.closed {
+            Some(closed) => closed.lacks_merge_time() && record.is_merged_in(&commits),
+            None => listings == 0 || commits.contains(&record.head),
+        };
+        if listings == MAX_LISTINGS
+            || comparison.as_ref().is_some_and(ReviewComparison::matches)
+            || !records.iter().any(may_lag)
+        {
+            return Ok(comparison);
+        }
+        listings = match repository.live.listings.complete(LISTING_TIME_LIMIT).await {
+            Ok(()) => listings + 1,
+            Err(_) => MAX_LISTINGS,
+        };
     }
-    let record = last_merged(records.values(), &commits, run)
-        .filter(|record| record.closed.as_ref().is_some_and(|closed| closed.head_was_planned));
-    let Some((record, id)) =
-        record.and_then(|record| Some((record, record.plans.get(&run.workspace)?.progress.run()?)))
-    else {
+}
+
+/// The pull requests that these commits merged into the run's workspace, in order.
+fn merged<'a>(records: &'a [PullRequest], commits: &HashSet<String>, run: &Run) -> Vec<&'a PullRequest> {
+    let affects =
+        |record: &PullRequest| record.plans.get(&run.workspace).is_some_and(automation::Entry::is_affected);
+    let mut merged: Vec<_> =
+        records.iter().filter(|record| record.is_merged_in(commits) && affects(record)).collect();
+    merged.sort_by_key(|record| record.closed.as_ref().map(|closed| closed.merged_at));
+    merged
+}
+
+/// A plan that was repeated while the target branch had unapplied changes includes them, so earlier plans are tried too.
+async fn compare_with(
+    context: &Context,
+    run: &Run,
+    plan: Digest,
+    merged: Vec<&PullRequest>,
+) -> Result<Option<ReviewComparison>, store::Error> {
+    let mut histories = Vec::new();
+    for record in &merged {
+        histories.push(reviewed_plans(context, record, run).await?);
+    }
+    let Some((last, others)) = merged.split_last().filter(|_| !histories.iter().any(Vec::is_empty)) else {
         return Ok(None);
     };
-    // Nobody can have reviewed a plan that ended after the merge. The run's time bounds a forge clock that is ahead.
-    let Some(merged_at) = record.closed.as_ref().and_then(|closed| closed.merged_at) else { return Ok(None) };
-    let was_reviewed = |plan: &Run| {
+    let (now, mut best) = (fingerprint(context, plan).await?, None);
+    for age in 0..histories.iter().map(Vec::len).max().unwrap_or_default() {
+        let plans: Vec<&Reviewed> =
+            histories.iter().filter_map(|plans| plans.get(age).or(plans.last())).collect();
+        let mut then = Vec::new();
+        for plan in &plans {
+            then.push(fingerprint(context, plan.json).await?);
+        }
+        let differences = now.differences_from(&then);
+        if differences.is_empty() {
+            best = Some((differences, plans));
+            break;
+        }
+        best.get_or_insert((differences, plans));
+    }
+    let Some((mut differences, plans)) = best else { return Ok(None) };
+    let difference_count = differences.len();
+    differences.truncate(MAX_DIFFERENCES);
+    hide_secrets(context, run, &plans, &mut differences).await?;
+    Ok(plans.last().map(|plan| ReviewComparison {
+        pull_request: last.link.clone(),
+        others: others.iter().map(|record| record.link.number).collect(),
+        run: plan.run,
+        difference_count,
+        differences,
+    }))
+}
+
+/// The plans of the merged head that reviewers could see, newest first.
+async fn reviewed_plans(
+    context: &Context,
+    record: &PullRequest,
+    run: &Run,
+) -> Result<Vec<Reviewed>, store::Error> {
+    let (Some(Closed { merged_at: Some(merged_at), head_was_planned: true, .. }), Some(entry)) =
+        (&record.closed, record.plans.get(&run.workspace))
+    else {
+        return Ok(Vec::new());
+    };
+    let ids: Vec<_> =
+        entry.progress.run().into_iter().chain(entry.earlier.iter().map(|plan| plan.run)).collect();
+    let runs = context.store.runs_with(&ids).await?;
+    // The run's time bounds a forge clock that is ahead.
+    let was_reviewed = |plan: &&Run| {
         matches!(plan.state, State::PlannedAndFinished | State::NoChanges | State::PolicySoftFailed)
             && plan.state_changed_at <= run.created_at
             && plan.state_changed_at.as_second() <= merged_at.as_second()
     };
-    Ok(context
-        .store
-        .runs_with(&[id])
-        .await?
-        .remove(&id)
-        .filter(was_reviewed)
-        .map(|plan| (record.link.clone(), plan)))
+    let reviewed = ids.iter().filter_map(|id| runs.get(id)).filter(was_reviewed).filter_map(|run| {
+        let plan = run.plan.as_ref()?;
+        Some(Reviewed { run: run.id, json: plan.plan_json?, masked_json: plan.masked_plan_json })
+    });
+    Ok(reviewed.collect())
 }
 
-fn last_merged<'a>(
-    records: impl Iterator<Item = &'a PullRequest>,
-    commits: &HashSet<String>,
+/// The secrets of a finished run are not stored. So if its plan had any, an address keeps its keys only if that plan's masked
+/// copy shows them.
+async fn hide_secrets(
+    context: &Context,
     run: &Run,
-) -> Option<&'a PullRequest> {
-    let merged =
-        records.filter(|record| record.is_merged_in(commits) && record.plans.contains_key(&run.workspace));
-    merged.max_by_key(|record| record.closed.as_ref().map(|closed| closed.at))
+    plans: &[&Reviewed],
+    differences: &mut [Difference],
+) -> Result<(), store::Error> {
+    for plan in plans {
+        let Some(json) = plan.masked_json.filter(|_| !differences.is_empty()) else { continue };
+        let masked = fingerprint(context, json).await?;
+        differences.iter_mut().filter(|one| !masked.contains(&one.address)).for_each(Difference::hide_keys);
+    }
+    context
+        .mask_for_forge(
+            run,
+            differences.iter_mut().flat_map(|one| [&mut one.address, &mut one.detail]).collect(),
+        )
+        .await
+}
+
+async fn fingerprint(context: &Context, json: Digest) -> Result<Fingerprint, store::Error> {
+    context.read_plan(json, |json| Fingerprint::read(json)).await
 }

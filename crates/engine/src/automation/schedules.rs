@@ -13,7 +13,8 @@ use schedule::{Due, Schedule};
 use store::{Digest, RunOptions, Tracked as _};
 
 use super::drift;
-use super::pushes::{QUEUED_AT_ONCE, queue_current};
+use super::pinning::queue_current;
+use super::pushes::QUEUED_AT_ONCE;
 use super::records::{CheckRequested, Fired};
 use super::watched::Registry;
 use crate::context::Context;

@@ -2,6 +2,7 @@
 
 use std::collections::HashMap;
 
+use automation::Impact;
 use vcs::{Changes, Tree, Triggers};
 
 use super::watched::{Repository, Watch};
@@ -14,30 +15,24 @@ pub(super) struct Diffs<'r> {
     changes: HashMap<(String, String), Option<Changes>>,
 }
 
-/// Whether a workspace is affected, and why.
-pub(super) enum Verdict {
-    Affected(String),
-    Unaffected(String),
-}
-
 impl<'r> Diffs<'r> {
     pub(super) fn new(repository: &'r Repository) -> Self {
         Self { repository, trees: HashMap::new(), changes: HashMap::new() }
     }
 
-    pub(super) async fn verdict(
+    pub(super) async fn impact(
         &mut self,
         watch: &Watch,
         from: Option<&str>,
         to: &str,
-    ) -> Result<Verdict, mirror::Error> {
+    ) -> Result<Impact, mirror::Error> {
         let Some(root) = &watch.root else {
-            return Ok(Verdict::Affected(
+            return Ok(Impact::Affected(
                 "every change counts, because file triggers are disabled".to_owned(),
             ));
         };
         let Some(from) = from else {
-            return Ok(Verdict::Affected("there is no earlier commit to compare with".to_owned()));
+            return Ok(Impact::Affected("there is no earlier commit to compare with".to_owned()));
         };
         let range = (from.to_owned(), to.to_owned());
         if !self.changes.contains_key(&range) {
@@ -48,11 +43,11 @@ impl<'r> Diffs<'r> {
             self.changes.insert(range.clone(), changes);
         }
         let (Some(Some(changes)), Some(tree)) = (self.changes.get(&range), self.trees.get(to)) else {
-            return Ok(Verdict::Affected(format!("the commit cannot be compared with {from:.10}")));
+            return Ok(Impact::Affected(format!("the commit cannot be compared with {from:.10}")));
         };
         Ok(match Triggers::of(root, tree).affected_by(changes) {
-            Some(reason) => Verdict::Affected(text::escaped(&reason)),
-            None => Verdict::Unaffected(format!(
+            Some(reason) => Impact::Affected(text::escaped(&reason)),
+            None => Impact::Unaffected(format!(
                 "{} changed since {from:.10}, none in its trigger paths",
                 text::count(changes.count(), "file")
             )),

@@ -1,10 +1,11 @@
 //! The repositories and schedules that the daemon looks after, as data.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, HashMap, HashSet};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
+use automation::Dependencies;
 use config::{Config, DriftConfig, PullRequestConfig, ScheduleConfig};
 use jiff::Timestamp;
 use lifecycle::id::WorkspaceId;
@@ -46,6 +47,7 @@ pub(crate) struct Registry {
     /// The same for policy sets, by name.
     pub(super) policy_sets: HashMap<String, String>,
     pub(super) timetables: HashMap<WorkspaceId, Timetable>,
+    pub(super) dependencies: Dependencies,
     /// Whether something could not be read, so that absence from here proves nothing.
     pub(super) incomplete: bool,
 }
@@ -103,6 +105,8 @@ pub(super) struct Watch {
     pub(super) reference: String,
     pub(super) tags: Option<TagFilter>,
     pub(super) push: OnPush,
+    /// Whether a newer push discards an unconfirmed plan.
+    pub(super) supersede: bool,
     /// `None` if every change affects it.
     pub(super) root: Option<Root>,
     pub(super) pull_requests: Option<PullRequestConfig>,
@@ -118,6 +122,9 @@ pub(super) enum OnPush {
     /// The API's `queue-all-runs = true`: a workspace without runs also gets one for the current commit.
     FromCreation,
 }
+
+/// The commits of each recent push, by its previous and its new commit.
+pub(super) type Ranges = HashMap<(String, String), HashSet<String>>;
 
 /// The state of a repository that outlasts changes of its settings.
 pub(super) struct Live {
@@ -135,7 +142,7 @@ pub(super) struct Live {
     /// Held from reading a cursor until its run is queued, so that runs are queued in the order of their commits.
     pub(super) cursors: Mutex<()>,
     /// Held while pull request records are changed.
-    pub(super) pull_requests: Mutex<()>,
+    pub(super) pull_requests: Mutex<Ranges>,
 }
 
 impl Live {

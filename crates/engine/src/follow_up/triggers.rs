@@ -6,7 +6,7 @@ use store::{
     Digest, JournalEntry, Object, ObjectFilter, Origin, Run, RunOptions, RunTrigger, TriggeredBy, Workspace,
 };
 
-use crate::automation::pushes::queue_current;
+use crate::automation::pinning::queue_current;
 use crate::context::Context;
 use crate::runs::queue::Asked;
 use crate::{Refusal, RunRequest};
@@ -65,7 +65,7 @@ async fn queue(context: &Context, by: &Run, from: &Workspace, target: &Workspace
         Err(store::Error::NotFound(_)) => {}
         found => return Ok(found.map(drop)?),
     }
-    if context.settings(target).await?.is_none() {
+    if context.settings(target).await?.is_none() || has_waiting_run(context, from, target).await? {
         return Ok(());
     }
     let message = format!("Triggered by the apply of {} in {}", by.id, from.name);
@@ -80,4 +80,19 @@ async fn queue(context: &Context, by: &Run, from: &Workspace, target: &Workspace
     };
     // whoever manages the workspace allowed it by the trigger, and by `auto-apply-run-trigger`
     queue_current(context, target, Asked::by_daemon(id), &request).await.map(drop)
+}
+
+/// A pending run of a push or of another workspace's trigger will see this apply's result, so no further run is needed.
+async fn has_waiting_run(
+    context: &Context,
+    from: &Workspace,
+    target: &Workspace,
+) -> Result<bool, store::Error> {
+    let queue = context.store.queue(target.id).await?;
+    let ids: Vec<_> = queue.iter().filter(|entry| entry.is_ordered()).map(|entry| entry.run).collect();
+    let runs = context.store.runs_with(&ids).await?;
+    Ok(runs.values().any(|run| {
+        run.state == State::Pending
+            && (run.is_push() || run.options.triggered_by.is_some_and(|by| by.workspace != from.id))
+    }))
 }

@@ -22,7 +22,7 @@ impl Engine {
         if body.trim().is_empty() {
             return Err(Refusal::Invalid { pointer: BODY, detail: "a comment must not be empty".to_owned() });
         }
-        let comment = Comment { by: who.to_owned(), body };
+        let comment = Comment { by: who.to_owned(), body, waiver: None };
         self.keep(Object::new(workspace.organization, run.id, None, comment, self.now())).await
     }
 }

@@ -56,6 +56,8 @@ impl Engine {
     async fn granted<D: ObjectData>(&self, id: Id<D::Kind>) -> Result<(), Refusal> {
         if D::KIND == Token::KIND {
             self.reload_token(id.sibling()).await?;
+        } else if D::KIND == store::RunTrigger::KIND {
+            self.context.watched.invalidate();
         } else if D::GRANTS {
             self.context.read_directory().await?;
         }

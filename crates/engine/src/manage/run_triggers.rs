@@ -44,7 +44,9 @@ impl Engine {
         }
         let (name, data) = (Some(source.id.to_string()), RunTrigger { source: source.id });
         let new = Object::new(workspace.organization, workspace.id, name, data, self.now());
-        self.context.store.create(new).await.map_err(|error| match taken(error, "run trigger") {
+        let created = self.context.store.create(new).await;
+        self.context.watched.invalidate();
+        created.map_err(|error| match taken(error, "run trigger") {
             Refusal::Invalid { .. } => {
                 invalid(format!("runs of {} trigger this workspace already", source.name))
             }

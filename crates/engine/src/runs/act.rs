@@ -9,7 +9,7 @@ use lifecycle::id::{RunId, WorkspaceId};
 use lifecycle::{Event, WorkspaceRights, step};
 use store::{Actor, Lock, LockError, RecordError, Run, RunUpdate, Workspace};
 
-use crate::automation::pushes::queue_current;
+use crate::automation::pinning::queue_current;
 use crate::runs::queue::Asked;
 use crate::runs::request::check_text;
 use crate::{Engine, Refusal, RunRequest};
@@ -181,6 +181,14 @@ impl Engine {
         if let Some(needed) = Action::of(event) {
             self.authorize_on(user, &current, &workspace, needed)?;
         }
+        if event == Event::Override
+            && self.override_for_pull_request(user, &current, &workspace, comment.clone()).await?
+        {
+            return Ok(Some(current));
+        }
+        let newer = if event == Event::Confirm { self.newer_commit(&current).await? } else { None };
+        let note = newer.map(|newer| format!("(confirmed although commit {newer:.10} is newer)"));
+        let comment = comment.into_iter().chain(note).reduce(|comment, note| format!("{comment} {note}"));
         let force_cancel_from = match action {
             RunAction::Cancel => Some(self.force_cancel_from()),
             _ => is_first.then(|| self.now()),

@@ -28,19 +28,21 @@ impl Decision {
         }
         let workspace = context.store.workspace(run.workspace).await?;
         let settings = context.public_settings(&[&workspace]).await?.remove(&workspace.id);
-        let needs_review = settings.as_ref().is_some_and(|settings| settings.auto_apply_reviewed)
-            && run.options.commit.as_ref().is_some_and(|commit| commit.is_push());
+        let needs_review = settings.as_ref().is_some_and(|settings| settings.auto_apply_reviewed);
         let reviewed = plan.and_then(|plan| plan.reviewed.as_ref()).filter(|reviewed| reviewed.matches());
         let matched = reviewed.map(|reviewed| reviewed.pull_request.number);
         let circumstances = Circumstances {
-            matches_review: needs_review.then_some(matched.is_some()),
+            matches_review: (needs_review && run.is_push()).then_some(matched.is_some()),
             creator_may_apply: facts.queued_with_apply_right
                 && may_apply(context, &run.created_by, &workspace),
             settings: settings.map_or_else(AutoApplySettings::default, |settings| AutoApplySettings {
                 user_runs: settings.auto_apply,
                 triggered_runs: settings.auto_apply_run_trigger,
             }),
-            configuration: origin(context, run, &workspace).await?,
+            configuration: match Box::pin(context.objection(run, needs_review && matched.is_none())).await? {
+                Some(objection) => ConfigurationOrigin::Commit(objection),
+                None => origin(context, run, &workspace).await?,
+            },
             destroys: facts.destroy || plan.is_some_and(|plan| plan.destroys_all),
             restored: workspace.restored_at.is_some(),
             hazard: plan.and_then(|plan| plan.basis.as_ref()?.hazard),

@@ -18,6 +18,12 @@ impl Engine {
     pub async fn make_way(&self, user: &str, run: RunId, comment: Option<String>) -> Result<(), Refusal> {
         check_text("/comment", comment.as_deref().unwrap_or_default())?;
         let (run, workspace) = self.run_for(user, run, Action::Apply).await?;
+        if let Some(wait) = self.upstream_wait(&run).await? {
+            return Err(Refusal::Conflict(format!(
+                "the run is waiting for {wait}; to skip that, use `signalbox run release {}`",
+                run.id
+            )));
+        }
         let queue = self.context.store.queue(workspace.id).await?;
         for other in making_way(&queue, run.id).map_err(no_way)? {
             let why = match &comment {

@@ -4,7 +4,8 @@ use futures::future::BoxFuture;
 use lifecycle::access::{Action, DAEMON};
 use lifecycle::consent::{AutoApplySettings, Requester};
 use lifecycle::id::{ConfigurationVersionId, RunId};
-use lifecycle::{Consent, Facts, TaskStage, TaskStages, WorkspaceRights};
+use lifecycle::{Consent, Facts, Priority, TaskStage, TaskStages, WorkspaceRights};
+use runner::RunDir;
 use store::{
     DRIFT_CHECK, Digest, ExecutionMode, NewRun, Origin, Run, RunOptions, Settings, Source, StateKeeper,
     TrackedWrite, Workspace,
@@ -16,7 +17,6 @@ use crate::runs::request::EXCLUDE;
 use crate::runs::run_variables;
 use crate::workspaces::{settings, sync};
 use crate::{Refusal, RunRequest, run_tasks};
-use runner::RunDir;
 
 /// Who asks for a run, and what they may do in its workspace.
 pub(crate) struct Asked<'a> {
@@ -24,18 +24,25 @@ pub(crate) struct Asked<'a> {
     pub(crate) id: RunId,
     pub(crate) by: &'a str,
     pub(crate) rights: WorkspaceRights,
+    pub(crate) priority: Priority,
     /// Written in the same transaction as the run.
     pub(crate) progress: Vec<TrackedWrite>,
 }
 
 impl<'a> Asked<'a> {
     pub(crate) const fn by_user(id: RunId, by: &'a str, rights: WorkspaceRights) -> Self {
-        Self { id, by, rights, progress: Vec::new() }
+        Self { id, by, rights, priority: Priority::Interactive, progress: Vec::new() }
     }
 
     /// For a run that the workspace's settings call for.
     pub(crate) const fn by_daemon(id: RunId) -> Self {
-        Self::by_user(id, DAEMON, WorkspaceRights::WRITE)
+        Self {
+            id,
+            by: DAEMON,
+            rights: WorkspaceRights::WRITE,
+            priority: Priority::Automatic,
+            progress: Vec::new(),
+        }
     }
 }
 
@@ -286,5 +293,6 @@ fn facts(
         save_plan: request.save_plan,
         tasks,
         on_agent,
+        priority: asked.priority,
     }
 }

@@ -94,7 +94,10 @@ async fn source(context: &Context, run: &Run, settings: &Settings) -> Result<Tak
         }
         Some(Source::Git { url, reference }) => {
             let pinned = run.options.commit.as_ref();
-            let reference = pinned.map_or(reference, |commit| &commit.sha).clone();
+            let reference = match pinned {
+                Some(commit) => context.commit_to_plan(commit).await?,
+                None => reference.clone(),
+            };
             let url = clone_url(context, run.workspace, url, &reference, pinned.is_some()).await?;
             Ok(TakeSource::Workspace(source::Source::Git { url, reference }))
         }
@@ -154,7 +157,8 @@ fn record_commit(commit: &source::Commit, run: &Run, request: Option<&TakeReques
         _ => Default::default(),
     };
     Commit {
-        sha: commit.sha.clone(),
+        // A merge result is not on the forge.
+        sha: run.options.commit.as_ref().map_or(&commit.sha, |pinned| &pinned.sha).clone(),
         reference,
         url: source::without_credentials(&url),
         message: commit.message.clone(),

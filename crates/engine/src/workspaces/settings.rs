@@ -9,9 +9,12 @@ use std::fs::File;
 
 use config::{Config, WorkspaceConfig};
 use lifecycle::CommandOptions;
+use lifecycle::StageError;
 use lifecycle::id::{SshKeyId, WorkspaceId};
+use runner::RunDir;
 use runner::TERRAFORM_WORKSPACE;
 use runner::job::Access;
+use runner::run_files::{read_sealed, write_sealed};
 use runner::variables::literal;
 use serde_json::Value;
 use store::{
@@ -24,9 +27,6 @@ use crate::context::Context;
 use crate::directory::pool_of_file;
 use crate::local::BlobKeys;
 use crate::workspaces::layers::layers;
-use lifecycle::StageError;
-use runner::RunDir;
-use runner::run_files::{read_sealed, write_sealed};
 
 /// What of a workspace's settings everybody sees who may read the workspace.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -344,6 +344,7 @@ fn of_file(config: &Config, name: &str) -> Option<Settings> {
         renamed_from: _,
         adopt: _,
         run_triggers: _,
+        depends_on: _,
         remote_state_consumers: _,
         retention: _,
         vcs: _,

@@ -27,6 +27,9 @@ pub(crate) struct RunShape<'a> {
     is_canceling: bool,
     /// What it waits for in its queue: completes "it waits for …".
     waits_for: Option<&'a str>,
+    /// The commit that has outdated it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    newer_commit: Option<&'a str>,
     message: &'a str,
     /// Why it errored.
     error: Option<&'a str>,
@@ -133,6 +136,7 @@ impl<'a> RunShape<'a> {
             is_final: run.is_final(),
             is_canceling: run.is_canceling(),
             waits_for: run.waits_for(),
+            newer_commit: run.signalbox.newer_commit.as_deref(),
             message: &run.message,
             error: run.error(),
             created_at: run.created_at,
@@ -151,7 +155,7 @@ impl<'a> RunShape<'a> {
                 // also of a run that waits for a person, where the API means nothing but what is at work
                 cancel: !run.is_final() && may.can_cancel,
                 force_cancel: actions.is_force_cancelable && may.can_force_cancel,
-                r#override: run.waits_for_override() && may.can_override_policy_check,
+                r#override: run.can_override(),
             },
             force_cancel_available_at: run.force_cancel_available_at,
             timestamps: &run.status_timestamps,

@@ -18,11 +18,12 @@ pub(crate) fn next_steps(run: &Run) -> Vec<Step> {
             steps.push(Step { command, does });
         }
     };
-    let overridable = run.waits_for_override() && may.can_override_policy_check;
+    let overridable = run.can_override();
     step(overridable, format!("signalbox run override {id}"), "override the failed policies");
     step(can.is_confirmable && may.can_apply, format!("signalbox run confirm {id}"), "apply the plan");
     let works = !run.is_final() && !run.waits_for_person();
     step(works, format!("signalbox logs -f {id}"), "follow its log");
+    step(run.can_release(), format!("signalbox run release {id}"), "start it without waiting");
     step(can.is_discardable && may.can_discard, format!("signalbox run discard {id}"), "discard it");
     step(can.is_cancelable && may.can_cancel, format!("signalbox run cancel {id}"), "cancel it");
     let killable = run.is_canceling() && may.can_force_cancel;

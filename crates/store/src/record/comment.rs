@@ -13,6 +13,19 @@ pub struct Comment {
     pub by: String,
     /// What.
     pub body: String,
+    /// Set if it records a decision that does not change the run's state.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub waiver: Option<Waiver>,
+}
+
+/// A requirement that a user has lifted for one run.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Waiver {
+    /// The run does not wait for upstream workspaces.
+    Order,
+    /// Its soft-mandatory policy failures do not block its pull request.
+    Policies,
 }
 
 impl ObjectData for Comment {

@@ -30,12 +30,12 @@ mod vcs;
 mod workspace;
 
 pub use self::vcs::{
-    Cause, ForgeLinks, OAuthClient, PinnedCommit, PullRequestLink, ReviewComparison, VcsRepo,
+    Cause, ForgeLinks, OAuthClient, PinnedCommit, PlannedMerge, PullRequestLink, ReviewComparison, VcsRepo,
 };
 pub use agent::{Agent, AgentDescription, JobRecord, JobUpdate};
 pub use agent_pool::AgentPool;
 pub use audit::{AuditCursor, AuditEntry, AuditEvent, AuditResource, InvalidAuditCursor};
-pub use comment::Comment;
+pub use comment::{Comment, Waiver};
 pub use configuration::{
     Commit, ConfigurationPurpose, ConfigurationResult, ConfigurationStatus, ConfigurationVersion,
     NewConfigurationVersion, Verdict,

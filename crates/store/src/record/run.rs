@@ -3,6 +3,8 @@ use std::collections::BTreeMap;
 use jiff::Timestamp;
 use lifecycle::baseline::{ApplyEffect, Basis};
 use lifecycle::id::{AgentPoolId, ConfigurationVersionId, RunId, StateVersionId, WorkspaceId};
+use lifecycle::revision::Revision;
+use lifecycle::rollout::{Initiator, OrderedRun};
 use lifecycle::waiting::Stall;
 use lifecycle::{
     Event, Facts, PlanOptions, PolicyOutcome, RunVariable, Stage, State, WorkspaceRights, queue,
@@ -72,7 +74,14 @@ pub(crate) const fn entry(run: RunId, state: State, facts: Facts, has_configurat
         (true, false) => queue::Fetch::Due,
         (true, true) => queue::Fetch::Done,
     };
-    queue::Entry { run, state, beside: facts.is_beside_queue(state), fetch, on_agent: facts.on_agent }
+    queue::Entry {
+        run,
+        state,
+        beside: facts.is_beside_queue(state),
+        fetch,
+        on_agent: facts.on_agent,
+        priority: facts.priority,
+    }
 }
 
 impl Run {
@@ -84,6 +93,26 @@ impl Run {
     /// Whether it is a drift check.
     pub fn is_drift_check(&self) -> bool {
         self.source == DRIFT_CHECK
+    }
+
+    /// Whether a push queued it.
+    pub fn is_push(&self) -> bool {
+        self.options.commit.as_ref().is_some_and(|commit| commit.is_push())
+    }
+
+    /// The revision of its commit, if that is known.
+    pub fn revision(&self) -> Option<&Revision> {
+        self.options.commit.as_ref()?.revision.as_ref()
+    }
+
+    /// The run as dependent workspaces see it.
+    pub fn ordered(&self) -> OrderedRun {
+        let initiator = match self.options.triggered_by {
+            Some(_) => Initiator::Trigger,
+            None if self.is_push() => Initiator::Push,
+            None => Initiator::Other,
+        };
+        OrderedRun { id: self.id, seq: self.seq, initiator, since: self.state_changed_at }
     }
 
     /// What its plan was based on.

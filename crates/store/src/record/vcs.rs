@@ -1,6 +1,7 @@
 //! What runs, configurations and workspaces record about their repository.
 
 use lifecycle::id::{self, OAuthClientId, RunId};
+use lifecycle::revision::Revision;
 use review::Difference;
 use serde::{Deserialize, Serialize};
 use vcs::{ForgeKind, GitName};
@@ -26,6 +27,29 @@ pub struct PinnedCommit {
     pub cause: Cause,
     /// Pages on the forge, if the repository has a connection.
     pub links: Option<ForgeLinks>,
+    /// For a commit of the tracked branch or tags: the last push that affected the workspace.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub revision: Option<Revision>,
+    /// Whether the workspace already had another revision when the run was queued.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub was_outdated: bool,
+    /// For a pull request: what is planned.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub merge: Option<PlannedMerge>,
+}
+
+/// The merge of a pull request, and why its code may run.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub struct PlannedMerge {
+    /// The commit of the target branch.
+    pub base: String,
+    /// The result. Unless it is the head itself, only the mirror has it.
+    pub commit: String,
+    /// Whether the head was the tip of a branch in the repository itself.
+    pub is_on_branch: bool,
+    /// Whether a user approved the head.
+    pub is_approved: bool,
 }
 
 /// Why a run of a commit was queued.
@@ -89,9 +113,12 @@ pub struct ForgeLinks {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub struct ReviewComparison {
-    /// The merged pull request.
+    /// The pull request that was merged last.
     pub pull_request: PullRequestLink,
-    /// Its speculative run.
+    /// The numbers of the others that the run covers.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub others: Vec<u64>,
+    /// The speculative run of the last one.
     pub run: RunId,
     /// How many addresses differ.
     pub difference_count: usize,

@@ -116,6 +116,7 @@ pub(super) async fn update_baseline(
         baseline.record_partial(run.id, run.basis());
     }
     if let Some(effect) = effect {
+        baseline.rollout.last_apply = Some(run.id);
         baseline.record_apply(run.id, run.basis(), effect, started_runs(db, run.workspace, run.id).await?);
     }
     if baseline != before {

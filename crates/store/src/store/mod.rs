@@ -11,6 +11,7 @@ mod objects;
 mod plaintext;
 mod recovery;
 mod retention;
+mod rollout;
 mod run_files;
 mod runs;
 mod state_bindings;

@@ -6,7 +6,7 @@ use lifecycle::id::{RunEventId, RunId, WorkspaceId};
 use lifecycle::waiting::Stall;
 use lifecycle::{Event, Rule, State, queue};
 
-use super::{Change, Records, Store, gate};
+use super::{Change, Records, Store, gate, rollout};
 use crate::record::{
     Actor, JournalEntry, NewRun, Page, PageRequest, Run, RunEvent, RunFilter, RunUpdate, Slice, TrackedWrite,
     Waiting,
@@ -159,6 +159,7 @@ pub(super) async fn record(
         sql::blob_refs::refresh(tx.sql(), sql::blob_refs::Holder::Run, run.id.to_string()).await?;
     }
     gate::update_baseline(tx.sql(), &run, rule, &happened).await?;
+    rollout::update(tx.sql(), &run, &happened).await?;
     // the others change nothing about which run its workspace shows
     if matches!(rule, Rule::T1 | Rule::SavedPlanConfirmed) || run.state.is_final() {
         sql::workspaces::set_current_run(tx.sql(), run.workspace).await?;
@@ -258,7 +259,11 @@ impl Records {
     /// # Errors
     /// [`Error`] of the database.
     pub async fn runs_with(&self, ids: &[RunId]) -> Result<HashMap<RunId, Run>, Error> {
-        let runs = sql::runs::by_ids(&mut self.reader().await?, ids).await?;
+        let mut runs = Vec::new();
+        // A statement can bind only so many values.
+        for batch in ids.chunks(500) {
+            runs.extend(sql::runs::by_ids(&mut self.reader().await?, batch).await?);
+        }
         Ok(runs.into_iter().map(|run| (run.id, run)).collect())
     }
 

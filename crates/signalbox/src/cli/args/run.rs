@@ -70,6 +70,11 @@ pub(crate) enum RunCommand {
         #[command(flatten)]
         action: ActionArgs,
     },
+    /// Start a pending run without waiting for its upstream workspaces
+    Release {
+        #[command(flatten)]
+        action: ActionArgs,
+    },
     /// Override failed soft-mandatory policies; needs an owner or `manage-policy-overrides`
     Override {
         #[command(flatten)]

@@ -46,7 +46,8 @@ enum Waiting {
     /// It does, but may go on by itself.
     Settling(Instant),
     /// Somebody sits before this question.
-    Asked(RunState, Question),
+    /// The last field is the warning that the question included.
+    Asked(RunState, Question, Option<String>),
     /// It was said, or decided here.
     Told(RunState),
 }
@@ -120,7 +121,7 @@ impl<'a> Driver<'a> {
     async fn go_on(&mut self, view: &mut dyn View) -> Result<Option<Exit>, Failure> {
         // what comes after a log is shown after it
         let (Some(run), None) = (self.run.clone(), &self.log) else { return Ok(None) };
-        if matches!(&self.waiting, Waiting::Asked(state, _) if *state != run.signalbox.state) {
+        if matches!(&self.waiting, Waiting::Asked(state, ..) if *state != run.signalbox.state) {
             self.waiting = Waiting::No;
             self.tell_who_decided(view).await;
         }
@@ -154,7 +155,9 @@ impl<'a> Driver<'a> {
             return Ok(());
         }
         match &self.waiting {
-            Waiting::Asked(state, _) | Waiting::Told(state) if *state == run.signalbox.state => return Ok(()),
+            Waiting::Asked(state, ..) | Waiting::Told(state) if *state == run.signalbox.state => {
+                return Ok(());
+            }
             Waiting::Settling(until) if *until > Instant::now() => return Ok(()),
             Waiting::No | Waiting::Told(_) if run.auto_apply && !run.waits_for_override() => {
                 self.waiting = Waiting::Settling(Instant::now() + SETTLING);
@@ -171,7 +174,12 @@ impl<'a> Driver<'a> {
             }
         }
         match (Question::of(run), self.options.answer) {
-            (Some(question), Answer::Yes) => self.decide(question.yes(), run, view).await,
+            (Some(question), Answer::Yes) => {
+                if let Some(warning) = run.outdated_warning() {
+                    view.note(&terminal::line(&warning));
+                }
+                self.decide(question.yes(), run, view).await
+            }
             (Some(question), Answer::Person) if self.context.output.can_ask => {
                 self.ask(question, run, view);
                 Ok(())
@@ -183,7 +191,7 @@ impl<'a> Driver<'a> {
     fn ask(&mut self, question: Question, run: &Run, view: &mut dyn View) {
         self.answers.expect();
         view.ask(&question.text(run, self.review.as_ref()));
-        self.waiting = Waiting::Asked(run.signalbox.state.clone(), question);
+        self.waiting = Waiting::Asked(run.signalbox.state.clone(), question, run.outdated_warning());
     }
 
     /// Somebody else was faster than who sits here.
@@ -199,10 +207,10 @@ impl<'a> Driver<'a> {
     }
 
     async fn answered(&mut self, answer: Option<Typed>, view: &mut dyn View) -> Result<(), Failure> {
-        let (Waiting::Asked(_, question), Some(run)) = (&self.waiting, self.run.clone()) else {
+        let (Waiting::Asked(_, question, warning), Some(run)) = (&self.waiting, self.run.clone()) else {
             return Ok(());
         };
-        let question = *question;
+        let (question, warning) = (*question, warning.clone());
         self.waiting = Waiting::Told(run.signalbox.state.clone());
         let decision = answer.map(|answer| match answer {
             Typed::Line(line) => question.decision(&line),
@@ -215,6 +223,14 @@ impl<'a> Driver<'a> {
                 view.note(&format!("\n{}", question.hint()));
                 self.ask(question, &run, view);
                 Ok(())
+            }
+            Some(Decision::Confirm) => {
+                let now = self.context.client.run(self.id).await?;
+                if now.outdated_warning().is_some_and(|now| Some(now) != warning) {
+                    self.ask(question, &now, view);
+                    return Ok(());
+                }
+                self.decide(Decision::Confirm, &run, view).await
             }
             Some(decision) => self.decide(decision, &run, view).await,
         }

@@ -48,7 +48,9 @@ impl Question {
             Self::Confirm { .. } => format!("Apply this plan to {workspace}{counts}?"),
             Self::Override { .. } => format!("Override the failed policies of {workspace}{counts}?"),
         };
-        format!("{question}\n{}: ", self.choices())
+        let warning =
+            run.outdated_warning().map(|warning| terminal::line(&warning) + "\n").unwrap_or_default();
+        format!("{warning}{question}\n{}: ", self.choices())
     }
 
     /// What is said when an answer decides nothing.

@@ -30,6 +30,12 @@ pub(super) async fn confirm(
         // what can't be confirmed is refused by the daemon, in its words
         if let Some(question @ Question::Confirm { .. }) = Question::of(&shown.run) {
             match ask(question, &shown, context).await {
+                Decision::Confirm
+                    if context.client.run(&args.run.run).await?.outdated_warning()
+                        != shown.run.outdated_warning() =>
+                {
+                    return Box::pin(confirm(args, yes, follow, context)).await;
+                }
                 Decision::Confirm => {}
                 Decision::Discard => return discard(args, context).await,
                 Decision::Override | Decision::Unclear => {
@@ -38,6 +44,8 @@ pub(super) async fn confirm(
                 }
             }
         }
+    } else if let Some(warning) = context.client.run(&args.run.run).await?.outdated_warning() {
+        context.output.note(&terminal::line(&warning));
     }
     act(args, RunAction::Apply, context).await?;
     decided(args, "confirmed", follow, context).await
@@ -80,6 +88,11 @@ pub(super) async fn force_execute(args: &ActionArgs, context: &Context) -> Resul
     done(args, "goes first", context).await
 }
 
+pub(super) async fn release(args: &ActionArgs, context: &Context) -> Result<Exit, Failure> {
+    context.client.release_run(&args.run.run, args.comment.as_deref()).await?;
+    done(args, "released", context).await
+}
+
 pub(super) async fn override_policies(
     args: &ActionArgs,
     follow: bool,
@@ -92,6 +105,8 @@ pub(super) async fn override_policies(
         return Err(Failure::Local(format!("{id} has no policy check that could be overridden")));
     };
     context.client.override_policy_check(&check.id, args.comment.as_deref()).await?;
+    // A pull request's plan has already finished.
+    let follow = follow && !context.client.run(id).await?.plan_only;
     decided(args, "policies overridden", follow, context).await
 }
 

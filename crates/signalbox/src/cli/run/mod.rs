@@ -52,6 +52,10 @@ pub(crate) async fn run(command: RunCommand, context: &Context) -> Result<Exit, 
             action.run.resolve(context).await?;
             act::force_execute(&action, context).await
         }
+        RunCommand::Release { mut action } => {
+            action.run.resolve(context).await?;
+            act::release(&action, context).await
+        }
         RunCommand::Override { mut action, follow } => {
             action.run.resolve(context).await?;
             act::override_policies(&action, follow, context).await

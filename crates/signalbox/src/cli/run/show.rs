@@ -162,6 +162,13 @@ fn fields(
         ("Queued", queued),
         ("Commit", commit(run)),
         (
+            "Base",
+            terminal::line(
+                pinned.and_then(|commit| commit.merged_with.as_ref()?.get(..SHORT_SHA)).unwrap_or_default(),
+            ),
+        ),
+        ("Warning", terminal::line(&run.outdated_warning().unwrap_or_default())),
+        (
             "Link",
             terminal::line(
                 pinned
@@ -207,6 +214,7 @@ fn reviewed(plan: &wire::ReviewedPlan) -> String {
     let verb = if plan.matches { "matches" } else { "differs from" };
     let head =
         format!("{verb} the plan of pull request #{} ({})", plan.pull_request.number, plan.pull_request.url);
+    let head = plan.other_pull_requests.iter().fold(head, |head, number| format!("{head} and #{number}"));
     let differences = plan.differences.iter().map(|one| format!("{}: {}", one.address, one.detail));
     let more = plan
         .difference_count

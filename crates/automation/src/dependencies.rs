@@ -1,0 +1,75 @@
+//! The graph of `depends_on` and run triggers.
+
+use std::collections::{HashMap, HashSet};
+
+use lifecycle::id::WorkspaceId;
+
+/// The upstream workspaces of each workspace. It has no cycle.
+#[derive(Debug, Default)]
+pub struct Dependencies {
+    upstream: HashMap<WorkspaceId, Vec<WorkspaceId>>,
+    depths: HashMap<WorkspaceId, usize>,
+}
+
+impl Dependencies {
+    /// Builds it from pairs of a workspace and one that it depends on. The config file and the API each refuse cycles. If
+    /// they form one together, the pair that closes it is left out, so that no run waits forever.
+    pub fn new(mut edges: Vec<(WorkspaceId, WorkspaceId)>) -> Self {
+        edges.sort_unstable();
+        edges.dedup();
+        let mut graph = Self::default();
+        edges.iter().for_each(|(from, to)| graph.upstream.entry(*from).or_default().push(*to));
+        let mut stack: Vec<_> = edges.iter().map(|(from, _)| (*from, false)).collect();
+        let mut visited = HashSet::new();
+        while let Some((id, is_expanded)) = stack.pop() {
+            let upstream = graph.upstream.entry(id).or_default();
+            if is_expanded {
+                upstream.retain(|parent| graph.depths.contains_key(parent));
+                let depth = upstream
+                    .iter()
+                    .filter_map(|parent| graph.depths.get(parent))
+                    .max()
+                    .map_or(0, |depth| depth + 1);
+                graph.depths.insert(id, depth);
+            } else if visited.insert(id) {
+                stack.push((id, true));
+                stack.extend(upstream.iter().map(|parent| (*parent, false)));
+            }
+        }
+        graph
+    }
+
+    /// The workspaces that it depends on directly.
+    pub fn parents(&self, workspace: WorkspaceId) -> &[WorkspaceId] {
+        self.upstream.get(&workspace).map_or(&[], Vec::as_slice)
+    }
+
+    /// The length of its longest chain of dependencies.
+    pub fn depth(&self, workspace: WorkspaceId) -> usize {
+        self.depths.get(&workspace).copied().unwrap_or_default()
+    }
+
+    /// All workspaces that it depends on, in dependency order.
+    pub fn ancestors(&self, workspace: WorkspaceId) -> Vec<WorkspaceId> {
+        let (mut found, mut next) = (HashSet::new(), vec![workspace]);
+        while let Some(id) = next.pop() {
+            next.extend(self.parents(id).iter().filter(|parent| found.insert(**parent)));
+        }
+        let mut found: Vec<_> = found.into_iter().collect();
+        found.sort_by_key(|id| (self.depth(*id), *id));
+        found
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn ancestors_are_ordered_and_cycles_are_broken() {
+        let [net, db, app] = [1, 2, 3].map(|number| WorkspaceId::from_entropy([number; 16]));
+        assert_eq!(Dependencies::new(vec![(app, db), (app, net), (db, net)]).ancestors(app), [net, db]);
+        let cyclic = Dependencies::new(vec![(app, db), (db, net), (net, app)]);
+        assert!([net, db, app].iter().all(|id| !cyclic.ancestors(*id).contains(id)));
+    }
+}

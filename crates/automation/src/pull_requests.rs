@@ -1,0 +1,247 @@
+//! The plans that a pull request needs.
+
+use std::collections::{BTreeMap, HashMap, HashSet};
+
+use config::PullRequestConfig;
+use lifecycle::access::DAEMON;
+use lifecycle::id::{RunId, WorkspaceId};
+use store::Digest;
+use vcs::{Refs, StatusState};
+
+use crate::dependencies::Dependencies;
+use crate::records::{
+    Closed, Entry, Followed, Hold, Merge, Progress, Provisional, PullRequest, Pushed, Retried,
+};
+
+/// How many earlier plans of a head can count as reviewed.
+const MAX_EARLIER: usize = 3;
+
+/// A workspace that plans pull requests.
+#[derive(Debug)]
+pub struct Reviewer<'a> {
+    /// Its name.
+    pub name: &'a str,
+    /// The branch that it follows.
+    pub branch: String,
+    /// Its settings.
+    pub config: &'a PullRequestConfig,
+    /// Changes with each apply or state version in it, or in a workspace that it depends on directly.
+    pub inputs: Digest,
+    /// Whether its branch has changes for it that are not applied.
+    pub has_unapplied_base: bool,
+}
+
+/// The facts that all pull requests of a repository share.
+#[derive(Debug)]
+pub struct Observed<'a> {
+    /// The workspaces that plan them.
+    pub reviewers: HashMap<WorkspaceId, Reviewer<'a>>,
+    /// Their order.
+    pub dependencies: &'a Dependencies,
+    /// Retries that no record has taken over.
+    pub retries: &'a [Retried],
+}
+
+/// What git says about a pull request and the current commit of its target branch.
+#[derive(Debug, Default)]
+pub struct Analysis {
+    /// The result of merging them.
+    pub merge: Merge,
+    /// The workspaces that the merge changes, each with a reason.
+    pub affected: BTreeMap<WorkspaceId, String>,
+    /// The workspaces whose code differs between this merge and the one that was planned.
+    pub changed: HashSet<WorkspaceId>,
+}
+
+impl PullRequest {
+    /// Requests, holds and outdates the plans of an open pull request. `analysis` is `None` if the last one is still valid.
+    pub fn reconcile(
+        &mut self,
+        observed: &Observed<'_>,
+        analysis: Option<&Analysis>,
+        mut new_id: impl FnMut() -> RunId,
+    ) {
+        let mut plans = std::mem::take(&mut self.plans);
+        if let Some(analysis) = analysis {
+            self.merge = analysis.merge.clone();
+            for (id, reason) in &analysis.affected {
+                let entry =
+                    plans.entry(*id).or_insert_with(|| Entry::new("", Progress::Held(Hold::Unaffected)));
+                if !entry.is_requested {
+                    entry.reason.clone_from(reason);
+                }
+            }
+        }
+        for (id, entry) in &mut plans {
+            let is_affected = entry.is_requested
+                || analysis.map_or(entry.is_affected(), |analysis| analysis.affected.contains_key(id));
+            let Some(reviewer) =
+                observed.reviewers.get(id).filter(|reviewer| is_affected && reviewer.branch == self.base)
+            else {
+                self.outdated.extend(entry.replace(Progress::Held(Hold::Unaffected)));
+                continue;
+            };
+            reviewer.name.clone_into(&mut entry.workspace);
+            entry.has_unapplied_base = reviewer.has_unapplied_base;
+            for retry in observed
+                .retries
+                .iter()
+                .filter(|retry| (retry.number, retry.workspace) == (self.link.number, *id))
+            {
+                entry.take_over(retry);
+            }
+            let is_current = match entry.progress {
+                Progress::Held(hold) => hold == Hold::Refused && analysis.is_none(),
+                // It may be queued with either merge result.
+                Progress::Requested { .. } => entry.commit.is_none() || analysis.is_none(),
+                Progress::Started(_) => analysis.is_none_or(|analysis| !analysis.changed.contains(id)),
+            };
+            let is_current = is_current && *entry.inputs.get_or_insert(reviewer.inputs) == reviewer.inputs;
+            self.reconcile_entry(entry, reviewer, is_current, &mut new_id);
+        }
+        self.plans = plans;
+        self.mark_provisional(observed.dependencies);
+    }
+
+    fn reconcile_entry(
+        &mut self,
+        entry: &mut Entry,
+        reviewer: &Reviewer<'_>,
+        is_current: bool,
+        new_id: impl FnOnce() -> RunId,
+    ) {
+        let untrusted = self.provenance().hold(reviewer.config, entry.is_approved);
+        let progress = match (&self.merge, untrusted) {
+            (Merge::Conflict, _) => Progress::Held(Hold::Conflict),
+            (_, Some(hold)) if !is_current || entry.progress.active_run().is_some() => Progress::Held(hold),
+            (Merge::Unknown | Merge::Skipped, _) => return,
+            _ if is_current => return,
+            _ if self.dormant => Progress::Held(Hold::Dormant),
+            _ if self.draft && !reviewer.config.drafts && !entry.is_requested => Progress::Held(Hold::Draft),
+            (Merge::Clean { commit, .. }, _) => {
+                (entry.commit, entry.inputs) = (Some(commit.clone()), Some(reviewer.inputs));
+                Progress::Requested {
+                    run: new_id(),
+                    by: DAEMON.to_owned(),
+                    is_replan: entry.progress.run().is_some(),
+                }
+            }
+        };
+        // `cancel_outdated = false` keeps a plan for every head, not for every move of the base.
+        self.outdated.extend(entry.replace(progress));
+    }
+
+    /// Notes which plans depend on the plan of an upstream workspace.
+    pub fn mark_provisional(&mut self, dependencies: &Dependencies) {
+        let of_upstream = |entry: &Entry| match &entry.progress {
+            Progress::Started(plan) if plan.ended => plan.has_changes.then_some(Provisional::UpstreamChanges),
+            other => (other.outcome().state == StatusState::Pending).then_some(Provisional::UpstreamPending),
+        };
+        let of = |id: &WorkspaceId| {
+            dependencies.ancestors(*id).iter().filter_map(|id| of_upstream(self.plans.get(id)?)).max()
+        };
+        let marks: Vec<_> = self.plans.keys().map(of).collect();
+        self.plans.values_mut().zip(marks).for_each(|(entry, mark)| entry.provisional = mark);
+    }
+
+    /// Finds its branches in GitHub's merge queue.
+    pub fn find_merge_queue(&mut self, refs: &Refs) {
+        let prefix = format!("gh-readonly-queue/{}/pr-{}-", self.base, self.link.number);
+        let queued = refs.branches.iter().filter(|(name, _)| name.starts_with(&prefix));
+        self.merge_queue = queued.map(|(name, commit)| (name.clone(), commit.clone())).collect();
+    }
+
+    /// Records a user's request for a plan of this head.
+    pub fn request(&mut self, workspace: WorkspaceId, run: RunId, user: &str, approves: bool) {
+        let entry =
+            self.plans.entry(workspace).or_insert_with(|| Entry::new("", Progress::Held(Hold::Unaffected)));
+        self.outdated.extend(entry.replace(Progress::Requested {
+            run,
+            by: user.to_owned(),
+            is_replan: false,
+        }));
+        entry.reason =
+            format!("{user} {}", if approves { "approved this commit" } else { "asked for a plan" });
+        (entry.commit, entry.inputs, entry.is_requested) = (None, None, true);
+        entry.is_approved |= approves;
+        self.dormant = false;
+    }
+
+    /// Replaces an earlier record. Plans of the same head and target are kept; an approval never outlasts its commit.
+    pub fn succeed(mut self, old: Option<Self>, cancels: impl Fn(WorkspaceId) -> bool) -> Self {
+        let Some(old) = old else { return self };
+        self.outdated = old.outdated;
+        for (id, mut entry) in old.plans {
+            if (&old.head, &old.base) != (&self.head, &self.base) {
+                self.outdated.extend(entry.progress.active_run().filter(|_| cancels(id)));
+                entry = Entry::new(&entry.workspace, Progress::Held(Hold::Unaffected));
+            } else if entry.progress.outcome().state == StatusState::Canceled
+                || (old.closed.is_some() && entry.progress.active_run().is_some())
+            {
+                entry.progress = Progress::Held(Hold::Closed);
+            }
+            // The head still shows the workspace's status.
+            if old.head == self.head {
+                self.plans.insert(id, entry);
+            }
+        }
+        self
+    }
+
+    /// Links a merged pull request to the runs that cover its merge, which are given oldest first.
+    pub fn link_applies<'a>(&mut self, covering: impl Iterator<Item = &'a Pushed>) {
+        let is_unplanned = self.closed.as_ref().is_some_and(|closed| !closed.head_was_planned);
+        let mut chosen: BTreeMap<WorkspaceId, &Pushed> = BTreeMap::new();
+        for push in covering.filter(|push| is_unplanned || self.plans.contains_key(&push.workspace)) {
+            if chosen.get(&push.workspace).is_none_or(|earlier| push.replaces(&earlier.followed.outcome)) {
+                chosen.insert(push.workspace, push);
+            }
+        }
+        let entry = |push: &Pushed| Entry::new(&push.name, Progress::Started(push.followed.clone()));
+        self.applies.extend(chosen.into_iter().map(|(id, push)| (id, entry(push))));
+    }
+
+    /// Ends its plans. Git can show a merge before the forge does, which outdates them, so the last complete ones are restored.
+    pub fn close(mut self, closed: Closed) -> Self {
+        for entry in self.plans.values_mut() {
+            self.outdated.extend(entry.progress.active_run());
+            match entry.progress {
+                Progress::Started(Followed { ended: true, .. }) => {}
+                _ if closed.merged_as.is_some() && !entry.earlier.is_empty() => {
+                    (entry.progress, entry.has_unapplied_base) =
+                        (Progress::Started(entry.earlier.remove(0)), false);
+                }
+                Progress::Held(_) if entry.is_affected() => entry.progress = Progress::Held(Hold::Closed),
+                _ => {}
+            }
+        }
+        let merge =
+            if closed.merged_as.is_some() && !self.plans.is_empty() { Merge::Skipped } else { self.merge };
+        Self { closed: Some(closed), merge, ..self }
+    }
+}
+
+impl Entry {
+    /// Returns the run that is no longer needed.
+    fn replace(&mut self, progress: Progress) -> Option<RunId> {
+        match std::mem::replace(&mut self.progress, progress) {
+            Progress::Started(plan)
+                if plan.outcome.state == StatusState::Success || plan.failure.is_some() =>
+            {
+                self.earlier.insert(0, plan);
+                self.earlier.truncate(MAX_EARLIER);
+                None
+            }
+            other => other.active_run(),
+        }
+    }
+
+    /// A retry of an outdated merge result says nothing about the pull request.
+    fn take_over(&mut self, retry: &Retried) {
+        let has_ended =
+            matches!(&self.progress, Progress::Started(plan) if plan.ended && plan.run != retry.run);
+        if has_ended && self.commit.as_ref() == Some(&retry.commit) {
+            self.replace(Progress::Started(Followed::planning(retry.run)));
+        }
+    }
+}

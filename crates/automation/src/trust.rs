@@ -1,0 +1,43 @@
+//! Whether a pull request's code may run.
+
+use config::PullRequestConfig;
+use text::matches_wildcard;
+
+use crate::records::{Hold, PullRequest};
+
+/// Where a pull request's head came from.
+#[derive(Debug, Clone, Copy)]
+pub struct Provenance<'a> {
+    /// Whether it was the tip of a branch in the repository itself.
+    pub is_on_branch: bool,
+    /// The user who opened the pull request.
+    pub author: &'a str,
+    /// The source branch.
+    pub branch: &'a str,
+}
+
+impl Provenance<'_> {
+    /// Why a workspace with these settings may not run the code, if there is a reason.
+    pub fn hold(self, config: &PullRequestConfig, is_approved: bool) -> Option<Hold> {
+        // Forges ignore case in user names.
+        let author = self.author.to_lowercase();
+        let is_trusted = self.is_on_branch
+            && !config
+                .untrusted_authors
+                .iter()
+                .any(|pattern| matches_wildcard(&pattern.to_lowercase(), &author))
+            && !config.untrusted_branches.iter().any(|pattern| matches_wildcard(pattern, self.branch));
+        match (is_trusted, config.approve_forks) {
+            (true, _) => None,
+            (false, true) => (!is_approved).then_some(Hold::NeedsApproval),
+            (false, false) => Some(Hold::Untrusted),
+        }
+    }
+}
+
+impl PullRequest {
+    /// Where its head came from.
+    pub fn provenance(&self) -> Provenance<'_> {
+        Provenance { is_on_branch: self.trusted, author: &self.link.author, branch: &self.head_branch }
+    }
+}

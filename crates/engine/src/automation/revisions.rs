@@ -1,0 +1,100 @@
+//! Checks a run's commit against its workspace's verdicts and newer pushes.
+
+use automation::Cursor;
+use lifecycle::id::WorkspaceId;
+use lifecycle::queue::{Entry, is_applied};
+use lifecycle::revision::{Candidate, Objection};
+use lifecycle::{Event, State};
+use store::{Actor, RecordError, Run, RunUpdate};
+
+use crate::Engine;
+use crate::context::Context;
+
+impl Context {
+    /// Why no workspace setting may apply the run's commit. See [`Candidate::lacks_review`] for the last argument.
+    pub(crate) async fn objection(
+        &self,
+        run: &Run,
+        lacks_review: bool,
+    ) -> Result<Option<Objection>, store::Error> {
+        let Some(sha) = self.store.verdict_key(run).await? else { return Ok(None) };
+        if run.options.commit.as_ref().is_some_and(|commit| commit.was_outdated) {
+            return Ok(Some(Objection::Superseded));
+        }
+        let registry = self.registry().await?;
+        let watch = registry.watch_of(run.workspace).map(|(_, watch)| watch);
+        if watch.is_some_and(|watch| watch.supersede)
+            && run.is_push()
+            && !is_applied(run.state)
+            && self.newer_commit(run).await?.is_some()
+        {
+            return Ok(Some(Objection::Superseded));
+        }
+        Ok(self.store.baseline(run.workspace).await?.verdicts.objection(Candidate {
+            sha: &sha,
+            arrival: run.revision().map(|revision| revision.arrival),
+            is_watched: watch.is_some(),
+            is_indirect: !run.facts.priority.is_interactive() && !run.is_push(),
+            lacks_review,
+        }))
+    }
+
+    async fn newer_commit(&self, run: &Run) -> Result<Option<String>, store::Error> {
+        if run.state.is_final() || run.facts.plan_only || (run.options.commit.is_none() && !run.facts.fetches)
+        {
+            return Ok(None);
+        }
+        let Some(cursor) = self.store.tracked::<Cursor>(run.workspace).await?.pop() else { return Ok(None) };
+        let Some((current, own)) = cursor.revision().zip(self.store.verdict_key(run).await?) else {
+            return Ok(None);
+        };
+        // Without a revision, only the order of the runs shows which commit is newer.
+        let is_behind = run
+            .options
+            .commit
+            .as_ref()
+            .is_some_and(|commit| commit.revision.is_some() || commit.was_outdated)
+            || self.store.runs_with(cursor.run.as_slice()).await?.values().any(|pushed| pushed.seq > run.seq);
+        Ok((is_behind && current.sha != own).then_some(current.sha))
+    }
+
+    /// Discards the runs of pushes that a newer push has replaced. `entries` is the workspace's queue.
+    pub(crate) async fn discard_superseded(
+        &self,
+        workspace: WorkspaceId,
+        entries: &[Entry],
+    ) -> Result<(), store::Error> {
+        let ids: Vec<_> = entries.iter().filter(|entry| !entry.beside).map(|entry| entry.run).collect();
+        if ids.len() < 2 || !entries.iter().any(Entry::is_ordered) {
+            return Ok(());
+        }
+        let mut pushes: Vec<Run> =
+            self.store.runs_with(&ids).await?.into_values().filter(Run::is_push).collect();
+        pushes.sort_by_key(|run| run.seq);
+        let Some(newest) = pushes.pop() else { return Ok(()) };
+        let supersedes_plans =
+            self.registry().await?.watch_of(workspace).is_some_and(|(_, watch)| watch.supersede);
+        for run in pushes.iter().rev() {
+            if run.state == State::Pending || (supersedes_plans && run.state.waits_for_person()) {
+                let why = Some(format!("superseded by {}, which has a newer commit", newest.id));
+                // If it has started or been confirmed meanwhile, it goes first.
+                if let Err(RecordError::Store(error)) =
+                    self.record_decision(run, Event::Discard, Actor::System, why, RunUpdate::default()).await
+                {
+                    return Err(error);
+                }
+            }
+        }
+        Ok(())
+    }
+}
+
+impl Engine {
+    /// The commit that has changed the workspace's code since this unfinished run's, if there is one.
+    ///
+    /// # Errors
+    /// Of the store.
+    pub async fn newer_commit(&self, run: &Run) -> Result<Option<String>, store::Error> {
+        self.context.newer_commit(run).await
+    }
+}

@@ -1,0 +1,113 @@
+//! Decisions that lift a requirement for one run. Each is stored as a comment, so it appears in the run's timeline.
+
+use automation::{PullRequest, Retried};
+use lifecycle::State;
+use lifecycle::access::Action;
+use lifecycle::id::RunId;
+use store::{Comment, Object, ObjectFilter, Run, Waiver, Workspace};
+
+use crate::context::Context;
+use crate::runs::request::check_text;
+use crate::{Engine, Refusal};
+
+/// Whether the failed soft-mandatory policies of a pull request's plan can be overridden.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum PullRequestOverride {
+    /// They can.
+    Possible,
+    /// They have been.
+    Done,
+    /// The pull request is closed, or has a newer plan.
+    Outdated,
+}
+
+impl Context {
+    pub(super) async fn has_waiver(&self, run: RunId, waiver: Waiver) -> Result<bool, store::Error> {
+        let comments: Vec<Object<Comment>> = self.store.all_matching(&ObjectFilter::within(run)).await?;
+        Ok(comments.iter().any(|comment| comment.data.waiver == Some(waiver)))
+    }
+}
+
+impl Engine {
+    /// Lets a pending run start without waiting for its upstream workspaces.
+    ///
+    /// # Errors
+    /// [`Refusal`]: no such run, no permission to apply, or the run waits for no upstream workspace.
+    pub async fn release_run(&self, user: &str, run: RunId, comment: Option<String>) -> Result<(), Refusal> {
+        check_text("/comment", comment.as_deref().unwrap_or_default())?;
+        let (run, workspace) = self.run_for(user, run, Action::Apply).await?;
+        if self.upstream_wait(&run).await?.is_none() {
+            return Err(Refusal::Conflict(format!("{} is not waiting for an upstream workspace", run.id)));
+        }
+        self.waive(user, &run, &workspace, Waiver::Order, comment).await
+    }
+
+    /// `None` unless the run is a pull request's plan that failed soft-mandatory policies.
+    ///
+    /// # Errors
+    /// Of the store.
+    pub async fn pull_request_override(
+        &self,
+        run: &Run,
+    ) -> Result<Option<PullRequestOverride>, store::Error> {
+        let commit = run.options.commit.as_ref().filter(|_| run.state == State::PolicySoftFailed);
+        let Some((key, link)) = commit.and_then(|commit| Some((&commit.repository, commit.pull_request()?)))
+        else {
+            return Ok(None);
+        };
+        if self.context.has_waiver(run.id, Waiver::Policies).await? {
+            return Ok(Some(PullRequestOverride::Done));
+        }
+        let store = &self.context.store;
+        let is_new_retry = store.tracked_named::<Retried>(key, &run.id.to_string()).await?.is_some();
+        let record = store.tracked_named::<PullRequest>(key, &link.number.to_string()).await?;
+        let current = record
+            .filter(|record| record.closed.is_none())
+            .and_then(|record| record.plans.get(&run.workspace)?.progress.run());
+        Ok(Some(if is_new_retry || current == Some(run.id) {
+            PullRequestOverride::Possible
+        } else {
+            PullRequestOverride::Outdated
+        }))
+    }
+
+    /// Overrides the policies of a pull request's plan. Returns `false` for any other run. The caller has checked permissions.
+    pub(crate) async fn override_for_pull_request(
+        &self,
+        user: &str,
+        run: &Run,
+        workspace: &Workspace,
+        comment: Option<String>,
+    ) -> Result<bool, Refusal> {
+        let why = match self.pull_request_override(run).await? {
+            None => return Ok(false),
+            Some(PullRequestOverride::Possible) => {
+                return self.waive(user, run, workspace, Waiver::Policies, comment).await.map(|()| true);
+            }
+            Some(PullRequestOverride::Done) => "the policies have already been overridden",
+            Some(PullRequestOverride::Outdated) => "this is not the current plan of an open pull request",
+        };
+        Err(Refusal::Conflict(why.to_owned()))
+    }
+
+    async fn waive(
+        &self,
+        user: &str,
+        run: &Run,
+        workspace: &Workspace,
+        waiver: Waiver,
+        comment: Option<String>,
+    ) -> Result<(), Refusal> {
+        let action = match waiver {
+            Waiver::Order => "Released the run from its upstream workspaces",
+            Waiver::Policies => "Overrode the failed policies for the pull request",
+        };
+        let body = comment.map_or_else(|| action.to_owned(), |comment| format!("{action}: {comment}"));
+        let comment = Comment { by: user.to_owned(), body, waiver: Some(waiver) };
+        self.keep(Object::new(workspace.organization, run.id, None, comment, self.now())).await?;
+        if let Some((repository, _)) = self.context.watched.latest().watch_of(workspace.id) {
+            repository.live.report.notify_one();
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,131 @@
+//! Whether a run waits for an upstream workspace.
+//!
+//! The runs of one push are recorded in dependency order. So an upstream run is for the same push or an earlier one exactly if
+//! its sequence number is lower. [`Rollout`] is stored as JSON.
+
+use jiff::Timestamp;
+use serde::{Deserialize, Serialize};
+
+use crate::id::RunId;
+
+const MAX_FAILURES: usize = 16;
+
+/// What queued a run.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Initiator {
+    /// A push.
+    Push,
+    /// A run trigger.
+    Trigger,
+    /// A user or a schedule.
+    Other,
+}
+
+/// A run that can apply.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct OrderedRun {
+    /// Its ID.
+    pub id: RunId,
+    /// Its sequence number among all runs.
+    pub seq: i64,
+    /// What queued it.
+    pub initiator: Initiator,
+    /// When it reached its current state.
+    pub since: Timestamp,
+}
+
+/// What a workspace's finished runs mean for other runs. It outlasts their retention.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Rollout {
+    /// Runs of pushes and triggers that did not succeed, and have no successful successor, in queue order.
+    failures: Vec<OrderedRun>,
+    /// The last run that executed an apply.
+    pub last_apply: Option<RunId>,
+}
+
+/// The upstream run that a pending run waits for.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Blocker {
+    /// It has not finished.
+    Unfinished(RunId),
+    /// It finished without success.
+    Failed(RunId),
+}
+
+impl Rollout {
+    /// Records a run that failed, or was discarded or canceled.
+    pub fn record_failure(&mut self, run: OrderedRun) {
+        if run.initiator == Initiator::Other {
+            return;
+        }
+        self.failures.retain(|old| old.initiator == Initiator::Push || run.initiator == Initiator::Push);
+        self.failures.insert(self.failures.partition_point(|old| old.seq < run.seq), run);
+        // The oldest blocks the most runs, and the newest is resolved last.
+        if self.failures.len() > MAX_FAILURES {
+            self.failures.remove(MAX_FAILURES / 2);
+        }
+    }
+
+    /// Records that a run of the whole, current configuration was applied or had no changes.
+    pub fn record_success(&mut self, seq: i64) {
+        self.failures.retain(|failure| failure.seq > seq);
+    }
+
+    /// Whether a push's run has ended, and its code is still not applied.
+    pub fn has_failed_push(&self) -> bool {
+        self.failures.iter().any(|failure| failure.initiator == Initiator::Push)
+    }
+
+    /// What keeps a pending downstream run from starting. `unfinished` are the runs in this workspace's queue.
+    pub fn blocker(&self, unfinished: &[OrderedRun], waiting: OrderedRun) -> Option<Blocker> {
+        let precedes = |run: &&OrderedRun| match run.initiator {
+            Initiator::Push => run.seq < waiting.seq,
+            Initiator::Trigger => true,
+            Initiator::Other => run.seq < waiting.seq && waiting.initiator == Initiator::Push,
+        };
+        if let Some(run) = unfinished.iter().find(precedes) {
+            return Some(Blocker::Unfinished(run.id));
+        }
+        // A triggered run brings no new code, so its failure holds only the runs that waited for it.
+        let holds = |run: &&OrderedRun| match run.initiator {
+            Initiator::Push => run.seq < waiting.seq,
+            Initiator::Trigger | Initiator::Other => run.since >= waiting.since,
+        };
+        let failure = self.failures.iter().rfind(holds)?;
+        Some(unfinished.first().map_or(Blocker::Failed(failure.id), |next| Blocker::Unfinished(next.id)))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::Initiator::{Other, Push, Trigger};
+    use super::*;
+
+    fn run(seq: u8, initiator: Initiator) -> OrderedRun {
+        OrderedRun {
+            id: RunId::from_entropy([seq; 16]),
+            seq: seq.into(),
+            initiator,
+            since: Timestamp::from_second(seq.into()).unwrap(),
+        }
+    }
+
+    #[test]
+    fn later_pushes_do_not_block() {
+        let blocks = |upstream| Rollout::default().blocker(&[upstream], run(5, Push)).is_some();
+        assert_eq!([run(4, Push), run(4, Other), run(6, Trigger)].map(blocks), [true; 3]);
+        assert_eq!([run(6, Push), run(6, Other)].map(blocks), [false; 2]);
+    }
+
+    #[test]
+    fn only_a_later_success_resolves_a_failure() {
+        let mut rollout = Rollout::default();
+        (2..100).step_by(2).for_each(|seq| rollout.record_failure(run(seq, Push)));
+        rollout.record_success(1);
+        assert_eq!(rollout.blocker(&[], run(3, Push)), Some(Blocker::Failed(run(2, Push).id)));
+        rollout.record_success(100);
+        assert_eq!(rollout.blocker(&[], run(3, Push)), None);
+    }
+}

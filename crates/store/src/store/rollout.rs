@@ -1,0 +1,82 @@
+//! Maintains a workspace's verdicts on commits, and the results that downstream workspaces wait for.
+
+use std::collections::HashMap;
+
+use lifecycle::id::{StateVersionId, WorkspaceId};
+use lifecycle::rollout::Rollout;
+use lifecycle::{Consent, Event, State};
+
+use super::Records;
+use crate::db::Db;
+use crate::record::{Run, RunEvent};
+use crate::{Error, sql};
+
+impl Records {
+    /// The hash that verdicts on the run's code are recorded under; `None` if it is not known to come from git.
+    ///
+    /// # Errors
+    /// [`Error`] of the database.
+    pub async fn verdict_key(&self, run: &Run) -> Result<Option<String>, Error> {
+        verdict_key(&mut self.reader().await?, run).await
+    }
+
+    /// The current state version and the rollout of those of the workspaces that exist.
+    ///
+    /// # Errors
+    /// [`Error`] of the database.
+    pub async fn rollouts(
+        &self,
+        workspaces: &[WorkspaceId],
+    ) -> Result<HashMap<WorkspaceId, (Option<StateVersionId>, Rollout)>, Error> {
+        let mut found = HashMap::new();
+        for batch in workspaces.chunks(500) {
+            let rows = sql::baselines::with_states(&mut self.reader().await?, batch).await?;
+            found.extend(rows.into_iter().map(|(id, state, baseline)| (id, (state, baseline.rollout))));
+        }
+        Ok(found)
+    }
+}
+
+async fn verdict_key(db: &mut Db, run: &Run) -> Result<Option<String>, Error> {
+    if let Some(commit) = &run.options.commit {
+        return Ok(Some(run.revision().map_or(&commit.sha, |revision| &revision.sha).clone()));
+    }
+    let Some(id) = run.configuration_version else { return Ok(None) };
+    match sql::configurations::by_id(db, id).await {
+        // Such a run cannot plan, but it must be able to end.
+        Err(Error::NotFound(_) | Error::Damaged { .. }) => Ok(None),
+        found => Ok(found?.commit.map(|commit| commit.sha)),
+    }
+}
+
+/// `run` is the record after the event.
+pub(super) async fn update(db: &mut Db, run: &Run, happened: &RunEvent) -> Result<(), Error> {
+    let is_rejected =
+        run.cancel.is_some() || (happened.event == Event::Discard && happened.by.user().is_some());
+    if run.facts.plan_only || run.facts.destroy || run.is_partial() || !(is_rejected || run.state.is_final())
+    {
+        return Ok(());
+    }
+    let before = sql::baselines::of(db, run.workspace).await?;
+    let mut baseline = before.clone();
+    if let Some(sha) = verdict_key(db, run).await? {
+        let review = run.plan.as_ref().and_then(|plan| plan.reviewed.as_ref());
+        let is_approved = review.is_some_and(|review| review.matches())
+            || (run.facts.consent == Consent::Creator && run.facts.queued_with_apply_right);
+        match run.state {
+            _ if is_rejected => baseline.verdicts.reject(&sha),
+            State::Applied | State::ApplyErrored => baseline.verdicts.accept(&sha),
+            State::NoChanges => baseline.verdicts.record_no_changes(&sha, is_approved),
+            _ => {}
+        }
+    }
+    match run.state {
+        _ if run.options.commit.as_ref().is_some_and(|commit| commit.was_outdated) => {}
+        State::Applied => baseline.rollout.record_success(run.seq),
+        // A user who may only plan could hide the changes with variables or an upload.
+        State::NoChanges if run.facts.queued_with_apply_right => baseline.rollout.record_success(run.seq),
+        state if state.is_final() => baseline.rollout.record_failure(run.ordered()),
+        _ => {}
+    }
+    if baseline == before { Ok(()) } else { sql::baselines::set(db, run.workspace, &baseline).await }
+}
