@@ -103,7 +103,7 @@ def test_a_plan_that_ended_after_the_merge_is_not_a_review(daemon, forge):
 def test_every_page_of_pull_requests_is_handled(daemon, forge):
     _, old = forge.open("old", change("old"))
     start(daemon, forge)
-    _, draft = forge.open("draft", change("draft"), draft=True)
+    _, draft = forge.open("draft", {"envs/prod/draft.tf": "# Draft\n"}, draft=True)
     _, fork = forge.open("fork", change("fork"), fork=True)
     _, docs = forge.open("docs", {"README.md": "Text\n"})
     number, head = forge.open("topic", change("large"))
@@ -457,6 +457,38 @@ def test_a_merge_without_a_named_commit_is_matched(daemon, forge):
     tip = forge.clone.push({"README.md": "Text\n"})
     deliver(daemon, *forge.delivery())
     await_status(forge, tip, "success", APPLY, "matches the reviewed plan")
+
+
+def test_a_late_merge_time_is_read(daemon, gitlab):
+    start(daemon, gitlab, vcs=REVIEWED)
+    number = open_planned(daemon, gitlab)
+    daemon.cli("workspace", "lock", "prod")
+    merged = gitlab.merge(number, merged_at=None)
+    at = datetime.now(UTC)
+    daemon.cli("vcs", "sync")
+    gitlab.pulls[number]["merged_at"] = at.isoformat()
+    daemon.cli("workspace", "unlock", "prod")
+    await_status(gitlab, merged, "success", APPLY, "matches the reviewed plan")
+
+
+def test_a_merge_queue_gets_the_summary(daemon, github):
+    start(daemon, github, vcs="pull_requests {\ncomment = false\n}")
+    broken, _ = github.open("broken", BROKEN)
+    queued = {"success": github.enqueue(open_planned(daemon, github)), "failure": github.enqueue(broken)}
+    deliver(daemon, *github.delivery("merge_group"))
+    for state, sha in queued.items():
+        await_status(github, sha, state)
+        assert list(github.statuses(sha)) == ["signalbox"]
+
+
+def test_a_base_move_withdraws_a_success(daemon, gitlab):
+    start(daemon, gitlab, vcs="pull_requests {}")
+    number = open_planned(daemon, gitlab)
+    for text, state in ((BROKEN["envs/prod/main.tf"], "failed"), ("", "success")):
+        gitlab.clone.reset().push({"envs/prod/outputs.tf": text})
+        deliver(daemon, *gitlab.delivery())
+        await_jobs(gitlab, number, state)
+    assert len(gitlab.pipelines) == 1
 
 
 def test_the_reason_for_a_refusal_is_shown(daemon, forge):
