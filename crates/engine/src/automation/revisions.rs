@@ -30,12 +30,24 @@ impl Context {
         {
             return Ok(Some(Objection::Superseded));
         }
-        Ok(self.store.baseline(run.workspace).await?.verdicts.objection(Candidate {
+        let verdicts = self.store.baseline(run.workspace).await?.verdicts;
+        let candidate = Candidate {
             sha: &sha,
             arrival: run.revision().map(|revision| revision.arrival),
             is_watched: watch.is_some(),
             is_indirect: !run.facts.priority.is_interactive() && !run.is_push(),
             lacks_review,
+        };
+        let objection = verdicts.objection(candidate);
+        if objection.is_some() || candidate.arrival.is_some() || watch.is_none() || verdicts.is_accepted(&sha)
+        {
+            return Ok(objection);
+        }
+        // The run fetched its own commit. Only the cursor can show that this is neither rejected code nor a rollback.
+        let cursor = self.store.tracked::<Cursor>(run.workspace).await?.pop();
+        let cursor = cursor.filter(|cursor| cursor.position.tip.as_ref().is_some_and(|tip| tip.sha == sha));
+        Ok(cursor.and_then(|cursor| cursor.revision()).map_or(Some(Objection::Unverified), |revision| {
+            verdicts.objection(Candidate { sha: &revision.sha, arrival: Some(revision.arrival), ..candidate })
         }))
     }
 
