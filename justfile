@@ -92,9 +92,9 @@ bench *PARTS:
 chaos KILLS="100" SEED="":
     {{ if SEED == "" { "" } else { "SIGNALBOX_CHAOS_SEED=" + SEED } }} SIGNALBOX_CHAOS_KILLS={{KILLS}} cargo test -p signalbox --test blackbox -- chaos --nocapture
 
-# Random histories of user actions, config edits and faults, with a simulated Terraform.
-histories COUNT="1000" SEED="1":
-    SIGNALBOX_HISTORIES={{COUNT}} PROPTEST_RNG_SEED={{SEED}} cargo test --workspace --test history random
+# Random histories with a simulated Terraform. WORLD is `machine` or `git`; by default, both run.
+histories COUNT="1000" SEED="1" WORLD="":
+    SIGNALBOX_HISTORIES={{COUNT}} PROPTEST_RNG_SEED={{SEED}} cargo test --workspace --test history random_{{WORLD}} -- --nocapture
 
 # Saves this release's data for upgrade tests. Run it once per release.
 keep-data:

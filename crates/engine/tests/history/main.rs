@@ -7,6 +7,7 @@
 
 mod actions;
 mod generate;
+mod git;
 mod install;
 mod ledger;
 mod machine;
@@ -21,7 +22,7 @@ mod world;
 use crate::world::World;
 
 #[test]
-fn random_histories_keep_the_guarantee() {
+fn random_machine_histories() {
     search::run(40, &generate::history(), |(setup, actions)| {
         let mut world = World::new(setup);
         world.perform(&actions).recover_and_verify();

@@ -12,9 +12,9 @@ thread_local! {
     static NOW: Cell<Timestamp> = Cell::new(Timestamp::now());
 }
 
-/// The simulated time. All processes run on the test's thread.
+/// The simulated time, which is never the same twice. All processes run on the test's thread.
 pub fn now() -> Timestamp {
-    NOW.get()
+    NOW.replace(NOW.get() + Duration::from_micros(1))
 }
 
 pub fn advance_now(by: Duration) {
@@ -61,6 +61,15 @@ impl Process {
     /// Whether another thread or process has woken one of its tasks.
     pub fn has_work(&self) -> bool {
         self.runtime.metrics().global_queue_depth() > 0
+    }
+
+    /// Whether no other thread is going to wake it. A few short pauses cost less than reading the state of every thread.
+    pub fn stays_idle(&self) -> bool {
+        let is_woken = (0..4).any(|_| {
+            std::thread::sleep(Duration::from_micros(10));
+            self.has_work()
+        });
+        !is_woken && other_threads_sleep() && !self.has_work()
     }
 }
 

@@ -1,0 +1,345 @@
+//! Fixed histories. The oracle checks each of them too, so they assert only that the intended situation arose.
+
+use lifecycle::Stage;
+use lifecycle::State::{
+    self, Applied, ApplyErrored, Discarded, NeedsConfirmation, NoChanges, Pending, PlanErrored,
+};
+use vcs::StatusState::{self, Failure, Success};
+
+use super::actions::Action::{self, *};
+use super::actions::Change::*;
+use super::actions::Operation::*;
+use super::forge::Author::*;
+use super::forge::Fault;
+use super::outside::Command;
+use super::repository::File::*;
+use super::settings::Feature::{self, *};
+use super::settings::Link::{self, *};
+use super::settings::Mode::{self, *};
+use super::settings::Settings;
+use super::settings::Workspace::{self, *};
+use super::world::World;
+
+const PUSH: Action = Git(Push(&[(Net, A)]));
+const PUSH_BOTH: Action = Git(Push(&[(Net, A), (App, NeedsNet)]));
+const PUSH_PROD: Action = Git(Push(&[(Prod, A)]));
+const OPEN: Action = Git(Open(Member, 0, &[(Net, B)]));
+const DISCARDED: State = Discarded(Stage::Plan);
+
+fn world(workspaces: &[(Workspace, Mode)], link: Link, features: &[Feature]) -> World {
+    World::new(Settings {
+        workspaces: workspaces.iter().copied().collect(),
+        link,
+        features: features.to_vec(),
+        rotations: 0,
+    })
+}
+
+fn net(mode: Mode, features: &[Feature]) -> World {
+    world(&[(Net, mode)], Independent, features)
+}
+
+fn prod(mode: Mode) -> World {
+    world(&[(Prod, mode)], Independent, &[])
+}
+
+impl World {
+    fn after(&mut self, actions: &[Action]) -> &mut Self {
+        self.perform(actions).converge()
+    }
+
+    fn expect<T: PartialEq + std::fmt::Debug>(&mut self, found: T, expected: T) -> &mut Self {
+        if found != expected {
+            self.fail(&format!("expected {expected:?}, found {found:?}"));
+        }
+        self
+    }
+
+    /// The states of the workspace's full runs, oldest first.
+    fn expect_runs(&mut self, workspace: Workspace, states: &[State]) -> &mut Self {
+        let found =
+            Vec::from_iter(self.oracle.runs_of(workspace).filter(|run| run.is_full).map(|run| run.state));
+        self.expect(found.as_slice(), states)
+    }
+
+    fn expect_plans(&mut self, count: usize) -> &mut Self {
+        self.expect(self.oracle.runs.iter().filter(|run| !run.is_full).count(), count)
+    }
+
+    /// Of the first pull request.
+    fn expect_summary(&mut self, state: StatusState) -> &mut Self {
+        let head = self.outside.lock().forge.pull_requests[0].head();
+        let found = self.outside.lock().forge.status(head, "signalbox").map(|status| status.state);
+        self.expect(found, Some(state))
+    }
+
+    fn expect_comment(&mut self, text: &str) -> &mut Self {
+        let comment = self.outside.lock().forge.pull_requests[0].comments.concat();
+        assert!(comment.contains(text), "{comment}");
+        self
+    }
+}
+
+#[test]
+fn a_push_runs_only_affected_workspaces() {
+    world(&[(Net, Auto), (App, Auto)], Independent, &[])
+        .after(&[PUSH])
+        .expect_runs(Net, &[Applied])
+        .expect_runs(App, &[]);
+}
+
+#[test]
+fn an_old_branch_destroys_nothing() {
+    net(Auto, &[])
+        .after(&[PUSH, Git(Open(Member, 1, &[(Net, B)]))])
+        .expect_comment("1 to add, 0 to change, 0 to destroy");
+}
+
+#[test]
+fn a_base_move_or_an_apply_plans_again() {
+    net(Manual, &[])
+        .after(&[OPEN, PUSH_PROD])
+        .expect_plans(1)
+        .after(&[PUSH])
+        .expect_plans(2)
+        .after(&[User(Net, Confirm)])
+        .expect_plans(3);
+}
+
+#[test]
+fn a_conflict_is_not_green() {
+    net(Manual, &[])
+        .after(&[OPEN, Git(Push(&[(Net, B)]))])
+        .expect_summary(Failure)
+        .after(&[Git(Revert)])
+        .expect_summary(Success);
+}
+
+#[test]
+fn each_commit_of_a_fork_needs_approval() {
+    net(Manual, &[])
+        .after(&[Git(Open(Fork, 0, &[(Net, B)])), User(Net, Replan)])
+        .expect_plans(0)
+        .after(&[User(Net, Approve)])
+        .expect_summary(Success)
+        .after(&[Git(Update(0, &[(Net, B)]))])
+        .expect_plans(1);
+}
+
+#[test]
+fn an_approval_outlasts_a_base_move() {
+    net(Manual, &[]).after(&[Git(Open(Fork, 0, &[(Net, B)])), User(Net, Approve), PUSH]).expect_plans(2);
+}
+
+#[test]
+fn a_retried_fork_keeps_weak_credentials() {
+    net(Auto, &[])
+        .after(&[
+            Git(Open(Fork, 0, &[(Net, B)])),
+            User(Net, Approve),
+            User(Net, RetryPlan(0)),
+            User(Net, ApplyPlan),
+        ])
+        .expect_plans(2)
+        .expect_runs(Net, &[]);
+}
+
+#[test]
+fn bots_are_treated_like_forks() {
+    net(Manual, &[DistrustBots])
+        .after(&[Git(Open(Dependabot, 0, &[(Net, A)])), Git(Open(Renovate, 0, &[(Net, B)]))])
+        .expect_plans(0)
+        .after(&[User(Net, Approve)])
+        .expect_plans(2);
+}
+
+#[test]
+fn a_trigger_does_not_apply_a_discarded_push() {
+    world(&[(Net, Auto), (App, AutoAndReviewed)], Triggers, &[])
+        .after(&[Git(Push(&[(App, A)])), User(App, Discard), PUSH])
+        .expect_runs(App, &[DISCARDED, NeedsConfirmation]);
+}
+
+#[test]
+fn a_rejection_lasts_until_the_next_revision() {
+    net(Manual, &[])
+        .after(&[
+            PUSH,
+            User(Net, Discard),
+            Configure(Net, Auto),
+            PUSH_PROD,
+            User(Net, Queue),
+            User(Net, Discard),
+            PUSH,
+        ])
+        .expect_runs(Net, &[DISCARDED, DISCARDED, Applied]);
+}
+
+#[test]
+fn only_a_reviewed_merge_is_auto_applied() {
+    net(Reviewed, &[])
+        .after(&[OPEN])
+        .after(&[Git(Squash(0)), PUSH])
+        .expect_runs(Net, &[Applied, NeedsConfirmation]);
+}
+
+#[test]
+fn two_merges_between_polls_are_reviewed() {
+    net(Reviewed, &[])
+        .after(&[User(Net, QueueConfirmed), OPEN, Git(Open(Member, 0, &[(Net, A)]))])
+        .after(&[Inject(Fault::LostWebhooks), Git(Merge(0)), Git(Squash(0)), Heal])
+        .expect_runs(Net, &[Applied, Applied]);
+}
+
+#[test]
+fn a_rotated_secret_stays_masked() {
+    net(Reviewed, &[])
+        .after(&[Git(Open(Member, 0, &[(Net, Keyed)]))])
+        .after(&[RotateSecret, Git(Merge(0))])
+        .expect_comment("no longer planned");
+}
+
+#[test]
+fn a_push_applies_in_order() {
+    for link in [Triggers, DependsOn] {
+        world(&[(Net, Manual), (App, Auto)], link, &[])
+            .after(&[PUSH_BOTH, Restart])
+            .expect_runs(App, &[Pending])
+            .after(&[User(Net, Confirm)])
+            .expect_runs(App, &[Applied]);
+    }
+}
+
+#[test]
+fn a_diamond_runs_each_workspace_once() {
+    world(&[(Net, Auto), (Db, Auto), (App, Auto), (Web, Auto)], Triggers, &[])
+        .after(&[Git(Push(&[(Net, A), (Web, A)]))])
+        .expect_runs(Db, &[Applied])
+        .expect_runs(App, &[Applied])
+        .expect_runs(Web, &[Applied]);
+}
+
+#[test]
+fn a_failed_stage_holds_the_rollout() {
+    for remedy in [User(Net, Retry(0)), User(App, Release)] {
+        world(&[(Net, Auto), (App, Auto)], DependsOn, &[])
+            .after(&[Fail(Net, Command::Apply), Git(Push(&[(Net, A), (App, A)]))])
+            .expect_runs(Net, &[ApplyErrored])
+            .expect_runs(App, &[Pending])
+            .after(&[remedy])
+            .expect_runs(App, &[Applied]);
+    }
+}
+
+#[test]
+fn a_provisional_failure_does_not_block_the_merge() {
+    world(&[(Net, Auto), (App, Auto)], Triggers, &[])
+        .after(&[Git(Open(Member, 0, &[(Net, A), (App, NeedsNet)]))])
+        .expect_summary(Success)
+        .expect_comment("Provisional");
+}
+
+#[test]
+fn a_reverted_plan_is_marked_as_outdated() {
+    net(Manual, &[])
+        .after(&[PUSH, User(Net, Confirm), Git(Revert), Git(Revert)])
+        .expect_runs(Net, &[Applied, NeedsConfirmation, Pending]);
+}
+
+#[test]
+fn supersede_discards_an_unconfirmed_plan() {
+    net(Manual, &[Supersede])
+        .after(&[PUSH, User(Net, Confirm), Git(Revert), Git(Revert)])
+        .expect_runs(Net, &[Applied, DISCARDED, NoChanges]);
+    net(Auto, &[Supersede])
+        .after(&[Slow(Net, Command::Plan), PUSH, PUSH, Resume])
+        .expect_runs(Net, &[DISCARDED, Applied]);
+}
+
+#[test]
+fn a_forgotten_tag_starts_no_run() {
+    prod(Auto)
+        .after(&[PUSH_PROD, PUSH_PROD, Git(Tag(2, 0)), Git(Tag(1, 1)), User(Prod, Queue)])
+        .expect_runs(Prod, &[Applied, NoChanges]);
+}
+
+#[test]
+fn a_deleted_tag_is_not_rolled_back_unattended() {
+    prod(Auto)
+        .after(&[Git(Tag(9, 0)), PUSH_PROD, Git(Tag(10, 0)), Git(DeleteHighestTag), User(Prod, Queue)])
+        .expect_runs(Prod, &[Applied, Applied, NeedsConfirmation]);
+}
+
+#[test]
+fn an_older_commit_needs_confirmation() {
+    for rollback in [Git(Rewind), User(Net, Retry(1))] {
+        net(Auto, &[])
+            .after(&[PUSH, PUSH, rollback])
+            .expect_runs(Net, &[Applied, Applied, NeedsConfirmation]);
+    }
+}
+
+#[test]
+fn a_retry_turns_a_plan_green() {
+    net(Auto, &[])
+        .after(&[Fail(Net, Command::Plan), OPEN])
+        .expect_summary(Failure)
+        .after(&[User(Net, RetryPlan(0))])
+        .expect_summary(Success);
+}
+
+#[test]
+fn a_retry_turns_a_push_green() {
+    net(Auto, &[])
+        .after(&[Fail(Net, Command::Plan), PUSH, User(Net, Retry(0))])
+        .expect_runs(Net, &[PlanErrored(Stage::Plan), Applied]);
+}
+
+#[test]
+fn a_new_workspace_plans_open_pull_requests() {
+    net(Manual, &[])
+        .after(&[Git(Open(Member, 0, &[(App, A)]))])
+        .after(&[Configure(App, Manual)])
+        .expect_plans(1);
+}
+
+#[test]
+fn a_failed_policy_is_named_and_can_be_overridden() {
+    net(Manual, &[Policies])
+        .after(&[Git(Open(Member, 0, &[(Net, Forbidden), (Net, Keyed)]))])
+        .expect_summary(Failure)
+        .expect_comment("allowed-types")
+        .after(&[User(Net, Override)])
+        .expect_summary(Success);
+}
+
+#[test]
+fn a_comment_says_where_a_plan_failed() {
+    net(Manual, &[]).after(&[Git(Open(Member, 0, &[(Net, Broken)]))]).expect_comment("broken.tf");
+}
+
+#[test]
+fn adding_a_connection_loses_no_push() {
+    net(Auto, &[NoConnection]).after(&[Stop, PUSH, Connect]).expect_runs(Net, &[Applied]);
+}
+
+#[test]
+fn lost_replies_leave_one_comment() {
+    net(Manual, &[]).after(&[Inject(Fault::LostReplies), OPEN, Restart, Heal]).expect_summary(Success);
+}
+
+#[test]
+fn an_outage_does_not_hide_a_rejection_or_a_rollback() {
+    let unpinned = [Inject(Fault::GitDown), User(Net, Queue), Heal];
+    net(Manual, &[])
+        .after(&[PUSH, PUSH_PROD, Configure(Net, Auto)])
+        .after(&unpinned)
+        .after(&[User(Net, Discard)])
+        .expect_runs(Net, &[DISCARDED, NeedsConfirmation]);
+    net(Auto, &[])
+        .after(&[PUSH])
+        .perform(&[Slow(Net, Command::Apply), PUSH])
+        .perform(&unpinned)
+        .after(&[Git(Rewind), Resume])
+        .expect_runs(Net, &[Applied, Applied, NeedsConfirmation, Pending]);
+}
