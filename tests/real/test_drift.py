@@ -74,6 +74,20 @@ def test_targeted_repair(daemon, scratch):
     assert proposed(check(daemon)) == ["terraform_data.pair[1]"]
 
 
+@pytest.mark.slow
+@pytest.mark.parametrize("change", [{"working_directory": "other"}, {"terraform_workspace": "other"}])
+def test_unapplied_settings(daemon, change):
+    files = {"main.tf": resource("old", "input = terraform.workspace"), "other/main.tf": resource("new")}
+    source = daemon.workspace("app", files, blocks=RARELY)
+    daemon.start()
+    daemon.apply("app")
+    daemon.workspace("app", source, blocks=RARELY, **change)
+    daemon.restart()
+    result = check(daemon)
+    assert result["status"] == "unknown", result
+    assert "since the last apply" in result["error"]
+
+
 def test_exact_variables(daemon):
     variables = {
         "third": "default = 1/3",

@@ -6,6 +6,7 @@ mod variables;
 use std::collections::HashSet;
 
 use jiff::SignedDuration;
+use lifecycle::baseline::Hazard;
 use lifecycle::id::{RunId, WorkspaceId};
 use lifecycle::queue::is_applied;
 use lifecycle::{Stage, State};
@@ -127,6 +128,9 @@ async fn start(
         Applied::Partly(why) => return Err(Refusal::Conflict(why)),
     };
     let mut settings = context.settings_to_queue(workspace).await?;
+    if applied::has_source_changed(&applied, &settings) {
+        return Err(Refusal::Conflict(needs_apply(Hazard::SourceChanged)));
+    }
     let variables = match applied.plan.as_ref().and_then(|plan| plan.plan_json) {
         Some(json) => variables::restore(context.plan_variables(json).await?, &mut settings),
         None => Vec::new(),
@@ -146,6 +150,10 @@ async fn start(
     let progress = vec![requested.removed(workspace.id), CheckRunning { run, basis }.saved(workspace.id)];
     context.queue_with(workspace, settings, Asked { progress, ..Asked::by_daemon(run) }, &request).await?;
     Ok(true)
+}
+
+fn needs_apply(change: Hazard) -> String {
+    format!("{change} since the last apply; apply a run to resume checks")
 }
 
 /// Records the result of a check that has ended, and requests a check after an apply that may have changed the result. Returns the
@@ -187,6 +195,9 @@ pub(crate) async fn follow(
 pub(super) async fn findings(context: &Context, run: &Run) -> Result<Result<Findings, String>, store::Error> {
     if !matches!(run.state, State::PlannedAndFinished | State::NoChanges) {
         return Ok(Err(run.error.clone().unwrap_or_else(|| "the check was canceled".to_owned())));
+    }
+    if run.basis().is_some_and(|basis| basis.hazard == Some(Hazard::LocationChanged)) {
+        return Ok(Err(needs_apply(Hazard::LocationChanged)));
     }
     let registry = context.registry().await?;
     let config = registry.drift_of(run.workspace);

@@ -6,14 +6,14 @@ use std::path::Path;
 use lifecycle::baseline::{Basis, Fingerprints};
 use lifecycle::{Consent, StageError};
 use runner::run_files::{blocking, open_own};
-use serde::Serialize;
-use store::{Digest, PlanSummary, Run, Source, StateMeta};
+use store::{PlanSummary, Run, StateMeta};
 
 use super::job::settings_of;
 use super::verify::identity;
 use crate::context::Context;
 use crate::state::binding::Target;
 use crate::state::terraform_workspace::is_from_source;
+use crate::workspaces::fingerprints;
 
 /// `target` is the state that the plan read.
 pub(super) async fn of_plan(
@@ -26,13 +26,6 @@ pub(super) async fn of_plan(
     let settings = settings_of(context, run)?;
     // An upload says nothing about the source that it replaces.
     let uses_source = settings.source.is_none() || is_from_source(run);
-    let source = settings.source.map(|source| match source {
-        // A rotated token is no change.
-        Source::Git { url, reference } if url.starts_with("http") => {
-            Source::Git { url: source::without_credentials(&url), reference }
-        }
-        other => other,
-    });
     let meta = match (&target, plan.state) {
         (Some(Target::Daemon(_)), None) => None,
         (Some(Target::Daemon(_)), Some(id)) => {
@@ -45,10 +38,10 @@ pub(super) async fn of_plan(
     };
     let basis = Basis {
         fingerprints: Fingerprints {
-            source: uses_source.then(|| fingerprint(&(source, &settings.working_directory))),
-            var_files: Some(fingerprint(&settings.command_options.var_files)),
+            source: uses_source.then(|| fingerprints::of_source(&settings)),
+            var_files: Some(fingerprints::of_var_files(&settings)),
             location: target.map(|target| match target {
-                Target::Daemon(terraform_workspace) => fingerprint(&terraform_workspace),
+                Target::Daemon(terraform_workspace) => fingerprints::of(&terraform_workspace),
                 Target::Backend(location) => location.fingerprint.to_string(),
             }),
         },
@@ -57,11 +50,6 @@ pub(super) async fn of_plan(
         hazard: None,
     };
     Ok(Basis { hazard: context.store.baseline(run.workspace).await?.hazard(Some(&basis)), ..basis })
-}
-
-/// Fingerprints are stored, so a change to this function or its input makes every workspace look changed.
-fn fingerprint(value: &impl Serialize) -> String {
-    Digest::of(&serde_json::to_vec(value).unwrap_or_default()).to_string()
 }
 
 /// A plan file is a zip archive that contains its prior state. `None` if there was no state, or OpenTofu encrypted the plan.

@@ -83,7 +83,7 @@ pub(super) async fn conclude(context: &Context, run: &Run, ended: &Ended) -> Res
         && let Some(json) = plan.plan_json
     {
         plan.reviewed = reviewed::compare(context, run, json).await?.map(Box::new);
-        if !run.facts.plan_only {
+        if !run.facts.plan_only || run.is_drift_check() {
             plan.basis = Some(Box::new(basis::of_plan(context, run, plan, target, had_resources).await?));
         }
     }
