@@ -9,6 +9,7 @@ use runner::protocol::{self, Grant, News, Poll, Receipt, Report, Ticket};
 use runner::transfer::Outgoing;
 use serde::de::DeserializeOwned;
 use tokio::time::timeout;
+use tokio_util::io::ReaderStream;
 use url::Url;
 
 use crate::daemon::{Daemon, Failure, Reply};
@@ -144,6 +145,9 @@ impl Daemon for HttpDaemon {
     }
 }
 
+/// Each read is a round trip to another thread, which dominates an upload at the default of 4 KiB.
+const UPLOAD_CHUNK_BYTES: usize = 128 << 10;
+
 /// Returns `None` if the upload stalls for `limit`.
 async fn try_upload(
     request: RequestBuilder,
@@ -161,6 +165,7 @@ async fn try_upload(
     file.rewind().map_err(unreadable)?;
     // A clone shares the offset, which shows how much has been sent.
     let body = tokio::fs::File::from_std(file.try_clone().map_err(unreadable)?);
+    let body = reqwest::Body::wrap_stream(ReaderStream::with_capacity(body, UPLOAD_CHUNK_BYTES));
     let offset = || { file }.stream_position().ok();
     stall::watch(limit, offset, send(request.header(CONTENT_LENGTH, length).body(body))).await.transpose()
 }

@@ -44,10 +44,13 @@ pub(super) async fn prepare(
         )));
     }
     let place = runner.places.take(&run_dir, job, owner).await?;
-    restore.snapshot.restore(&run_dir, &place, owner).await?;
+    let (restored, plan) = tokio::join!(
+        restore.snapshot.restore(&run_dir, &place, owner),
+        owner.input(&apply.plan_digest, run_dir.plan())
+    );
+    let plan = restored.and(plan)?;
     let Ready { mut stages, scope, variables, warnings } =
         setup::write(runner, job, &restore.setup, terraform, &place, owner).await?;
-    let plan = owner.input(&apply.plan_digest, run_dir.plan()).await?;
     if plan != run_dir.plan() {
         tokio::fs::copy(&plan, run_dir.plan())
             .await

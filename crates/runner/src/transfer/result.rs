@@ -96,6 +96,23 @@ impl Executed {
         ended: Ended,
         with_snapshot: bool,
     ) -> Result<(Self, Vec<Outgoing>), StageError> {
+        if !with_snapshot || stage == Stage::Apply || ended.never_ran() || ended.failure().is_some() {
+            return Self::open_files(run_dir, stage, ended);
+        }
+        // The plan and the snapshot both contain the state, so each can take seconds.
+        std::thread::scope(|scope| {
+            let packing = std::thread::Builder::new().spawn_scoped(scope, || Snapshot::take(run_dir, false));
+            let packing =
+                packing.map_err(|error| StageError::NotNow(format!("cannot start a thread: {error}")))?;
+            let (mut result, mut uploads) = Self::open_files(run_dir, stage, ended)?;
+            let snapshot = packing.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic))?;
+            uploads.push(Outgoing::File(open_needed(&snapshot.archive.path(run_dir))?));
+            result.snapshot = Some(snapshot.archive);
+            Ok((result, uploads))
+        })
+    }
+
+    fn open_files(run_dir: &RunDir, stage: Stage, ended: Ended) -> Result<(Self, Vec<Outgoing>), StageError> {
         let (mut result, mut uploads) = (Self::bare(ended), Vec::new());
         if result.ended.never_ran() {
             return Ok((result, uploads));
@@ -122,10 +139,6 @@ impl Executed {
         } else if result.ended.failure().is_none() {
             outputs = &[Output::Plan, Output::PlanJson, Output::ProviderSchemas, Output::Generated];
             in_work.extend(root.map(|root| root.join(BACKEND_RECORD)));
-            result.snapshot = with_snapshot
-                .then(|| Snapshot::take(run_dir, false))
-                .transpose()?
-                .map(|snapshot| snapshot.archive);
         }
         for output in outputs {
             let path = output.path(run_dir);
@@ -139,9 +152,6 @@ impl Executed {
             if let Some(file) = open_within(&work, &path)? {
                 result.work_files.insert(relative(&work, &path)?, add(Outgoing::File(file), &path)?);
             }
-        }
-        if let Some(snapshot) = &result.snapshot {
-            uploads.push(Outgoing::File(open_needed(&snapshot.path(run_dir))?));
         }
         Ok((result, uploads))
     }
