@@ -95,11 +95,11 @@ class Repository:
     def api(self, path, *arguments, **options):
         return self.gitea.api(f"repos/acme/{self.name}/{path}", *arguments, **options)
 
-    def send_webhooks(self, url, secret):
+    def send_webhooks(
+        self, url: str, secret: str, events: tuple[str, ...] = ("push", "pull_request")
+    ) -> None:
         config = {"url": url, "content_type": "json", "secret": secret}
-        self.api(
-            "hooks", {"type": "gitea", "active": True, "events": ["push", "pull_request"], "config": config}
-        )
+        self.api("hooks", {"type": "gitea", "active": True, "events": events, "config": config})
 
     def open(self, head, title="Change the configuration", user="maintainer"):
         """Opens a pull request, and returns its number. Gitea learns about a pushed branch asynchronously."""
