@@ -1,15 +1,43 @@
-"""Times a webhook until its run is queued, with many workspaces on one repository, against `git fetch`."""
+"""Measures pushes, pull requests and polls with many workspaces on one repository."""
 
 import argparse
 import time
 from contextlib import closing
+from dataclasses import dataclass
 from pathlib import Path
 from statistics import median
 
 from harness.daemon import Daemon
 from harness.forge_stubs import TOKEN, GitHub
-from harness.util import execute
+from harness.tools import TOOLS
+from harness.util import execute, wait_for
 from harness.workflow import await_status, connect, deliver, monorepo, root, run_of, watch
+
+PULL_REQUESTS, AFFECTED, POLLS = 50, 5, 5
+SLOTS = 4
+# Growth counts as linear up to this multiple of the growth in workspaces.
+TOLERANCE = 1.5
+
+
+@dataclass
+class Result:
+    met: bool
+    # Figures that may grow with the number of workspaces.
+    costs: dict[str, float]
+
+
+def query(daemon: Daemon, statement: str) -> list[str]:
+    """One column from the database. Listing thousands of runs through the API would disturb the daemon."""
+    sqlite = (TOOLS / "sqlite/bin/sqlite3", "-readonly", "-cmd", ".timeout 10000")
+    return execute(*sqlite, daemon.data_dir / "signalbox.db", statement).stdout.splitlines()
+
+
+def count_runs(daemon: Daemon, condition: str) -> int:
+    return int(query(daemon, f"SELECT count(*) FROM runs WHERE {condition}")[0])
+
+
+def report(label: str, value: str) -> None:
+    print(f"  {label:34}{value}")
 
 
 def peak_megabytes(daemon):
@@ -24,6 +52,8 @@ def declare(daemon, forge, names, watches):
         else:
             source = f'source "git" {{\nurl = "{forge.clone_url}"\nref = "main"\n}}\n'
             daemon.workspace(name, blocks=source, working_directory=f"envs/{name}", auto_apply=True)
+    daemon.workspace("manual", {"main.tf": 'resource "terraform_data" "this" {}\n'})
+    daemon.server["max_concurrent_runs"] = SLOTS
     connect(daemon, forge.connection(poll_interval="1h"))
     daemon.start()
 
@@ -37,7 +67,7 @@ def time_until_queued(daemon, forge, name):
     return time.monotonic() - began
 
 
-def measure(directory, forge, count, rounds):
+def measure(directory: Path, forge: GitHub, count: int, rounds: int) -> list[Result]:
     names = [f"app-{number}" for number in range(count)]
     forge.clone.push(monorepo(*names))
     url = forge.clone_url.replace("//", f"//git:{TOKEN}@")
@@ -51,13 +81,25 @@ def measure(directory, forge, count, rounds):
     daemon = Daemon(directory / "daemon")
     declare(daemon, forge, names, watches=True)
     daemon.cli("vcs", "sync")
+    print(f"{count} workspaces")
+    results = [
+        measure_single_pushes(daemon, forge, names[-rounds:], directory / "bare.git", baseline),
+        measure_base_move(daemon, forge, names[:PULL_REQUESTS]),
+        measure_polls(daemon, forge),
+        measure_wide_push(daemon, forge, count, baseline),
+    ]
+    daemon.stop()
+    return results
+
+
+def measure_single_pushes(
+    daemon: Daemon, forge: GitHub, names: list[str], copy: Path, baseline: float
+) -> Result:
     bare, queued, fetches = [], [], []
-    for name in names[-rounds:]:
+    for name in names:
         sha = forge.clone.push({f"envs/{name}/main.tf": root("large")})
         began = time.monotonic()
-        execute(
-            "git", "--git-dir", directory / "bare.git", "fetch", "--quiet", url, "+refs/heads/*:refs/heads/*"
-        )
+        execute("git", "--git-dir", copy, "fetch", "--quiet", "origin", "+refs/heads/*:refs/heads/*")
         bare.append(time.monotonic() - began)
         before = forge.fetches
         queued.append(time_until_queued(daemon, forge, name))
@@ -65,24 +107,112 @@ def measure(directory, forge, count, rounds):
         await_status(forge, sha, "success", f"signalbox/{name} (apply)")
         fetches.append(forge.fetches - before)
     extra = peak_megabytes(daemon) - baseline
-    daemon.stop()
     slowest = max(ours - theirs for ours, theirs in zip(queued, bare, strict=True))
-    print(f"{count} workspaces, {rounds} pushes")
-    print(f"  bare git fetch (median)           {median(bare):.2f} s")
+    report("bare git fetch (median)", f"{median(bare):.2f} s")
     ratio = median(queued) / median(bare)
-    print(f"  webhook to queued run (median)    {median(queued):.2f} s, {ratio:.1f} times as long")
-    print(f"  largest difference                {slowest:.2f} s (target: at most 1 s)")
-    print(f"  fetches per push, run included    {max(fetches)} (target: 1)")
-    print(f"  peak memory above no `vcs` block  {extra:.0f} MB (target: under 100 MB)")
-    return slowest <= 1 and max(fetches) == 1 and extra < 100
+    report("webhook to queued run (median)", f"{median(queued):.2f} s, {ratio:.1f} times as long")
+    report("largest difference", f"{slowest:.2f} s (target: at most 1 s)")
+    report("fetches per push, run included", f"{max(fetches)} (target: 1)")
+    report("peak memory above no `vcs` block", f"{extra:.0f} MB (target: under 100 MB)")
+    return Result(slowest <= 1 and max(fetches) == 1 and extra < 100, {})
+
+
+def time_webhook(daemon: Daemon, forge: GitHub, condition: str, new_runs: int) -> float:
+    """The seconds from a webhook until that many further runs meet the condition."""
+    expected, began = count_runs(daemon, condition) + new_runs, time.monotonic()
+    deliver(daemon, *forge.delivery())
+    wait_for(f"{new_runs} runs", lambda: count_runs(daemon, condition) >= expected)
+    return time.monotonic() - began
+
+
+def settle(daemon: Daemon) -> None:
+    """Waits until no run is left, even after another poll."""
+
+    def is_idle() -> bool:
+        return count_runs(daemon, "final = 0") == 0
+
+    wait_for("the runs to end", lambda: is_idle() and daemon.cli("vcs", "sync") and is_idle())
+
+
+def measure_base_move(daemon: Daemon, forge: GitHub, names: list[str]) -> Result:
+    """Each pull request changes one workspace. Then the base changes a few of them."""
+    for name in names:
+        forge.open(name, {f"envs/{name}/proposed.tf": 'resource "terraform_data" "proposed" {}\n'})
+    opened = time_webhook(daemon, forge, "plan_only = 1", len(names))
+    settle(daemon)
+    (last,) = query(daemon, "SELECT max(seq) FROM runs")
+    forge.clone.reset().push({f"envs/{name}/main.tf": root("moved") for name in names[:AFFECTED]})
+    moved = time_webhook(daemon, forge, "plan_only = 1", AFFECTED)
+    settle(daemon)
+    plans = "SELECT w.name FROM runs r JOIN workspaces w ON w.id = r.workspace WHERE r.plan_only = 1"
+    again = query(daemon, f"{plans} AND r.seq > {last}")
+    report(f"queueing {len(names)} new pull requests", f"{opened:.2f} s")
+    report("base move to queued plans", f"{moved:.2f} s")
+    report("pull requests planned again", f"{len(set(again))} (target: {AFFECTED}), in {len(again)} plans")
+    return Result(set(again) == set(names[:AFFECTED]), {"time for a base move": moved})
+
+
+def measure_polls(daemon: Daemon, forge: GitHub) -> Result:
+    def charged() -> int:
+        # Statuses and comments are paced, so those of earlier plans may still be arriving.
+        with forge.lock:
+            return forge.charged - sum(
+                method != "GET" or path.endswith("/comments") for _, method, path in forge.requests
+            )
+
+    before = charged()
+    for _ in range(POLLS):
+        daemon.cli("vcs", "sync")
+    cost = charged() - before
+    report(f"quota for {POLLS} unchanged polls", f"{cost} (target: 0)")
+    return Result(cost == 0, {})
+
+
+def measure_wide_push(daemon: Daemon, forge: GitHub, count: int, baseline: float) -> Result:
+    """Changes the module that every workspace calls, and leaves most of the runs unfinished."""
+    forge.clone.reset().push({"modules/app/extra.tf": 'resource "terraform_data" "extra" {}\n'})
+    queued = time_webhook(daemon, forge, "plan_only = 0", count)
+    started = "status_timestamps LIKE '%planning-at%'"
+    before, began = count_runs(daemon, started), time.monotonic()
+    run = daemon.queue("manual")
+    wait_for("the user's run", lambda: count_runs(daemon, f"id = '{run.id}' AND {started}"))
+    waited, ahead = time.monotonic() - began, count_runs(daemon, started) - before - 1
+    run.expect("Applied")
+    applied, backlog = time.monotonic() - began, count_runs(daemon, "final = 0")
+    extra = peak_megabytes(daemon) - baseline
+    report("queueing a push that affects all", f"{queued:.2f} s")
+    report("peak memory above no `vcs` block", f"{extra:.0f} MB")
+    report(
+        "a user's run starts after", f"{waited:.2f} s and {ahead} other plans (target: at most {2 * SLOTS})"
+    )
+    report("it is applied after", f"{applied:.2f} s, with {backlog} runs left")
+    return Result(ahead <= 2 * SLOTS, {"time to queue all": queued, "peak memory": extra})
+
+
+def grows_linearly(small: list[Result], large: list[Result], factor: float) -> bool:
+    ratios = {
+        name: after.costs[name] / cost
+        for before, after in zip(small, large, strict=True)
+        for name, cost in before.costs.items()
+    }
+    print(f"With {factor:g} times as many workspaces")
+    for name, ratio in ratios.items():
+        report(name, f"{ratio:.1f} times (target: at most {factor * TOLERANCE:g})")
+    return max(ratios.values()) <= factor * TOLERANCE
 
 
 if __name__ == "__main__":
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--rounds", type=int, default=5)
-    arguments, met = parser.parse_args(), []
-    for count in (300, 3000):
+    parser.add_argument("--workspaces", type=int, nargs="+", default=[300, 3000])
+    arguments, results = parser.parse_args(), {}
+    fewest, most = min(arguments.workspaces), max(arguments.workspaces)
+    if fewest < PULL_REQUESTS + arguments.rounds:
+        parser.error(f"--workspaces must be at least {PULL_REQUESTS + arguments.rounds}")
+    for count in sorted(set(arguments.workspaces)):
         directory = Path.home() / f"vcs-{count}"
         with closing(GitHub(directory / "forge")) as forge:
-            met.append(measure(directory, forge, count, arguments.rounds))
-    raise SystemExit(0 if all(met) else 1)
+            forge.page_size = 100
+            results[count] = measure(directory, forge, count, arguments.rounds)
+    is_linear = fewest == most or grows_linearly(results[fewest], results[most], most / fewest)
+    raise SystemExit(0 if is_linear and all(one.met for each in results.values() for one in each) else 1)
