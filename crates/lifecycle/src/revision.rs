@@ -117,7 +117,9 @@ impl Verdicts {
             }
             Some(Arrival::Rollback) => Some(Objection::Rollback),
             Some(Arrival::Push) if run.lacks_review => Some(Objection::Unreviewed),
-            None if run.is_watched && (run.is_indirect || run.lacks_review) => Some(Objection::Unverified),
+            None if run.is_watched && (run.is_indirect || run.lacks_review || self.has_open_rejection) => {
+                Some(Objection::Unverified)
+            }
             _ => None,
         }
     }

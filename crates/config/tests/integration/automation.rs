@@ -42,6 +42,12 @@ fn settings_that_could_have_no_effect_are_refused() {
         ("workspace \"app\" {\nvcs { push = true }\n}".to_owned(), "needs a git source"),
         (workspace("https://git.example/a/b", "vcs {\npull_requests {}\n}"), "needs a connection"),
         (on_github("vcs {}"), "starts no runs"),
+        (on_github("vcs {\nsupersede = true\npull_requests {}\n}"), "`supersede` needs runs on push"),
+        (on_github("depends_on = [\"missing\"]"), "missing"),
+        (
+            on_github("depends_on = [\"net\"]") + "\nworkspace \"net\" { run_triggers = [\"app\"] }",
+            "would wait for itself",
+        ),
         (
             on_github("vcs {\npush = true\nauto_apply_reviewed = true\n}"),
             "needs runs on push and pull request plans",
