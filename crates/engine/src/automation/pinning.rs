@@ -45,6 +45,9 @@ pub(crate) async fn queue_current(
         Box::new(Draft { context, workspace, watched, settings, asked, request: request.clone() });
     let _alone;
     if let Some(version) = request.configuration_version {
+        if let Some((repository, _)) = watched {
+            _alone = repository.live.cursors.lock().await;
+        }
         draft.inherit(version).await?;
     } else if let Some((repository, watch)) = watched {
         let fetched = repository.live.fetches.complete(PIN_TIME_LIMIT).await;
