@@ -169,8 +169,8 @@ impl World {
                 act(RunAction::Cancel, newest(0, |run| run.is_full && !run.state.is_final())?)
             }
             Operation::Override => {
-                let run =
-                    newest(0, |run| matches!(run.state, State::PolicyOverride | State::PolicySoftFailed))?;
+                let run = newest(0, |run| run.state == State::PolicyOverride)
+                    .or_else(|| newest(0, |run| run.state == State::PolicySoftFailed))?;
                 act(RunAction::OverridePolicies, run)?;
                 self.oracle.overridden.insert(run);
                 self.oracle.count("policy overrides");

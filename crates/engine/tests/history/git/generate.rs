@@ -149,14 +149,13 @@ fn history_of(workspaces: Workspaces) -> impl Strategy<Value = (Settings, Vec<Ac
             Settings { workspaces: modes.into_iter().collect(), link, features, rotations: 0 }
         },
     );
-    (settings, prop::collection::vec(round(workspaces), 1..=3).prop_map(|rounds| rounds.concat()))
+    let rounds = if workspaces.len() == 1 { 1..=3 } else { 1..=2 };
+    (settings, prop::collection::vec(round(workspaces), rounds).prop_map(|rounds| rounds.concat()))
 }
 
 pub fn history() -> impl Strategy<Value = (Settings, Vec<Action>)> {
     prop_oneof![
-        3 => history_of(&[Net]),
-        2 => history_of(&[Prod]),
-        5 => history_of(&[Net, App]),
+        5 => history_of(&[Net]), 3 => history_of(&[Prod]), 8 => history_of(&[Net, App]),
         1 => history_of(&[Net, App, Web]),
         1 => history_of(&[Net, Db, App, Web]),
     ]

@@ -49,6 +49,7 @@ pub struct RunFacts {
     pub state: State,
     /// False until the journal has been read up to its creation.
     exists: bool,
+    queued_at: Timestamp,
     /// Whether the forge was connected when it was queued.
     pub is_reported: bool,
 }
@@ -119,6 +120,7 @@ impl Oracle {
             revision: commit.and_then(|commit| outside.revisions.find(workspace, commit)),
             state: State::Pending,
             exists: false,
+            queued_at: run.created_at,
             is_reported: !outside.settings.has(Feature::NoConnection),
         });
     }
@@ -159,7 +161,7 @@ impl Oracle {
             State::Pending if self.obstacle(outside, &run).is_some() => {
                 self.count("runs that waited for an ancestor")
             }
-            State::NeedsConfirmation => {
+            State::NeedsConfirmation | State::PolicyChecked => {
                 if let Some(objection) = self.objection(outside, &run, entry.at) {
                     self.count(objection);
                 }
@@ -227,7 +229,8 @@ impl Oracle {
         let is_accepted = self.maybe_accepted.contains(&index)
             || accepted
                 .is_some_and(|accepted| revisions.all[accepted].commits.contains(&revision.commits[0]));
-        // A push in the same tick may have come after the decision.
+        // A retry that precedes a push in the queue rolls nothing back. A push in the same tick may have come after the decision.
+        let at = if run.origin == Origin::Retry { run.queued_at } else { at };
         let is_outdated = revisions.after(index).any(|later| later.seen_at + Duration::from_millis(500) < at)
             && revisions.find(run.workspace, run.commit?) != revisions.current(run.workspace);
         let objections = [

@@ -107,16 +107,19 @@ impl World {
                     "names a wrong newer commit",
                 ),
                 None => require(
-                    current.is_none_or(|current| current.commits.contains(&commit)),
+                    current.is_none_or(|current| {
+                        !outside.repository.affects(run.workspace, commit, current.commits[0])
+                    }),
                     "is not marked as outdated",
                 ),
             }?;
             let gives_way = run.origin == Origin::Push
                 && (run.state == State::Pending || outside.settings.has(Feature::Supersede));
-            require(
-                !(gives_way && outside.revisions.after(index).any(|later| later.starts_run)),
-                "was not superseded",
-            )?;
+            // A plan stays if a user cancels the newer push's run before that plan ends.
+            let is_newer = |other: &RunFacts| {
+                other.origin == Origin::Push && other.revision > run.revision && !other.state.is_final()
+            };
+            require(!(gives_way && self.oracle.runs_of(run.workspace).any(is_newer)), "was not superseded")?;
         }
         let first = self.oracle.runs_of(run.workspace).find(|other| other.is_full && !other.state.is_final());
         if run.state != State::Pending || first.is_some_and(|first| first.id != run.id) {
