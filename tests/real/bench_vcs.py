@@ -131,7 +131,12 @@ def settle(daemon: Daemon) -> None:
     def is_idle() -> bool:
         return count_runs(daemon, "final = 0") == 0
 
-    wait_for("the runs to end", lambda: is_idle() and daemon.cli("vcs", "sync") and is_idle())
+    def has_polled() -> bool:
+        result = daemon.cli("vcs", "sync", status=None)
+        assert result.returncode == 0 or "still in progress" in result.stdout + result.stderr, result
+        return result.returncode == 0
+
+    wait_for("the runs to end", lambda: is_idle() and has_polled() and is_idle())
 
 
 def measure_base_move(daemon: Daemon, forge: GitHub, names: list[str]) -> Result:
@@ -140,8 +145,10 @@ def measure_base_move(daemon: Daemon, forge: GitHub, names: list[str]) -> Result
         forge.open(name, {f"envs/{name}/proposed.tf": 'resource "terraform_data" "proposed" {}\n'})
     opened = time_webhook(daemon, forge, "plan_only = 1", len(names))
     settle(daemon)
+    # With the first and the last, the time covers all pull requests in either order.
+    affected = [*names[: AFFECTED - 1], names[-1]]
     (last,) = query(daemon, "SELECT max(seq) FROM runs")
-    forge.clone.reset().push({f"envs/{name}/main.tf": root("moved") for name in names[:AFFECTED]})
+    forge.clone.reset().push({f"envs/{name}/main.tf": root("moved") for name in affected})
     moved = time_webhook(daemon, forge, "plan_only = 1", AFFECTED)
     settle(daemon)
     plans = "SELECT w.name FROM runs r JOIN workspaces w ON w.id = r.workspace WHERE r.plan_only = 1"
@@ -149,7 +156,7 @@ def measure_base_move(daemon: Daemon, forge: GitHub, names: list[str]) -> Result
     report(f"queueing {len(names)} new pull requests", f"{opened:.2f} s")
     report("base move to queued plans", f"{moved:.2f} s")
     report("pull requests planned again", f"{len(set(again))} (target: {AFFECTED}), in {len(again)} plans")
-    return Result(set(again) == set(names[:AFFECTED]), {"time for a base move": moved})
+    return Result(set(again) == set(affected), {"time for a base move": moved})
 
 
 def measure_polls(daemon: Daemon, forge: GitHub) -> Result:
