@@ -775,7 +775,11 @@ pub(crate) const PULL_REQUESTS: Schema = Schema {
 pub(crate) const SCHEDULE: Schema = Schema {
     what: "a schedule",
     attributes: &[
-        entry("cron", "\"0 6 * * MON-FRI\"").doc("five fields", "required", "When a run starts"),
+        entry("cron", "\"0 6 * * MON-FRI\"").doc(
+            "five fields, or a nickname such as `@daily`",
+            "required",
+            "When a run starts",
+        ),
         entry("time_zone", "\"UTC\"").doc("IANA name", "`\"UTC\"`", "Of `cron`"),
         entry("run", "\"plan-and-apply\"").doc(
             "`\"plan-and-apply\"`, `\"plan-only\"`, `\"refresh-only\"`, `\"destroy\"`",
@@ -789,7 +793,11 @@ pub(crate) const SCHEDULE: Schema = Schema {
 pub(crate) const DRIFT_DETECTION: Schema = Schema {
     what: "`drift_detection`",
     attributes: &[
-        entry("cron", "\"0 0 * * *\"").doc("five fields", "`\"0 0 * * *\"`", "When a check starts"),
+        entry("cron", "\"0 0 * * *\"").doc(
+            "five fields, or a nickname such as `@daily`",
+            "`\"0 0 * * *\"`",
+            "When a check starts",
+        ),
         entry("time_zone", "\"UTC\"").doc("IANA name", "`\"UTC\"`", "Of `cron`"),
         entry("ignore", "[\"aws_autoscaling_group.*\"]").doc(
             "address patterns",

@@ -77,7 +77,8 @@ impl Verdicts {
         self.accepted.as_deref() == Some(sha)
     }
 
-    fn is_rejected(&self, sha: &str) -> bool {
+    /// Whether a user has rejected it, and not accepted it since.
+    pub fn is_rejected(&self, sha: &str) -> bool {
         self.rejected.iter().any(|rejected| rejected == sha)
     }
 

@@ -38,7 +38,13 @@ impl Context {
             is_indirect: !run.facts.priority.is_interactive() && !run.is_push(),
             lacks_review,
         };
-        let objection = verdicts.objection(candidate);
+        // A run without a revision was rejected under its commit.
+        let of_commit = run
+            .options
+            .commit
+            .as_ref()
+            .filter(|commit| verdicts.is_rejected(&commit.sha) && !verdicts.is_accepted(&sha));
+        let objection = of_commit.map(|_| Objection::Rejected).or(verdicts.objection(candidate));
         if objection.is_some() || candidate.arrival.is_some() || watch.is_none() || verdicts.is_accepted(&sha)
         {
             return Ok(objection);
@@ -67,7 +73,9 @@ impl Context {
             .as_ref()
             .is_some_and(|commit| commit.revision.is_some() || commit.was_outdated)
             || self.store.runs_with(cursor.run.as_slice()).await?.values().any(|pushed| pushed.seq > run.seq);
-        Ok((is_behind && current.sha != own).then_some(current.sha))
+        let is_own =
+            current.sha == own || run.options.commit.as_ref().is_some_and(|commit| commit.sha == current.sha);
+        Ok((is_behind && !is_own).then_some(current.sha))
     }
 
     /// Discards the runs of pushes that a newer push has replaced. `entries` is the workspace's queue.
@@ -76,19 +84,27 @@ impl Context {
         workspace: WorkspaceId,
         entries: &[Entry],
     ) -> Result<(), store::Error> {
-        let ids: Vec<_> = entries.iter().filter(|entry| !entry.beside).map(|entry| entry.run).collect();
-        if ids.len() < 2 || !entries.iter().any(Entry::is_ordered) {
+        let queued = || entries.iter().filter(|entry| !entry.beside);
+        let is_alone = queued().count() < 2 && !queued().any(|entry| entry.state.waits_for_person());
+        if is_alone || !queued().any(Entry::is_ordered) {
             return Ok(());
         }
-        let mut pushes: Vec<Run> =
-            self.store.runs_with(&ids).await?.into_values().filter(Run::is_push).collect();
-        pushes.sort_by_key(|run| run.seq);
-        let Some(newest) = pushes.pop() else { return Ok(()) };
         let supersedes_plans =
             self.registry().await?.watch_of(workspace).is_some_and(|(_, watch)| watch.supersede);
-        for run in pushes.iter().rev() {
-            if run.state == State::Pending || (supersedes_plans && run.state.waits_for_person()) {
-                let why = Some(format!("superseded by {}, which has a newer commit", newest.id));
+        let can_go = |state: State| state == State::Pending || (supersedes_plans && state.waits_for_person());
+        let mut ids: Vec<_> = queued().filter(|entry| can_go(entry.state)).map(|entry| entry.run).collect();
+        if ids.is_empty() {
+            return Ok(());
+        }
+        let Some(newest) = self.store.tracked::<Cursor>(workspace).await?.pop().and_then(|cursor| cursor.run)
+        else {
+            return Ok(());
+        };
+        ids.retain(|id| *id != newest);
+        let runs = self.store.runs_with(&ids).await?;
+        for run in ids.iter().rev().filter_map(|id| runs.get(id)) {
+            if run.is_push() && can_go(run.state) {
+                let why = Some(format!("superseded by {newest}, which has a newer commit"));
                 // If it has started or been confirmed meanwhile, it goes first.
                 if let Err(RecordError::Store(error)) =
                     self.record_decision(run, Event::Discard, Actor::System, why, RunUpdate::default()).await

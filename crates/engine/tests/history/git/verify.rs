@@ -115,11 +115,10 @@ impl World {
             }?;
             let gives_way = run.origin == Origin::Push
                 && (run.state == State::Pending || outside.settings.has(Feature::Supersede));
-            // A plan stays if a user cancels the newer push's run before that plan ends.
-            let is_newer = |other: &RunFacts| {
-                other.origin == Origin::Push && other.revision > run.revision && !other.state.is_final()
-            };
-            require(!(gives_way && self.oracle.runs_of(run.workspace).any(is_newer)), "was not superseded")?;
+            require(
+                !(gives_way && outside.revisions.after(index).any(|later| later.starts_run)),
+                "was not superseded",
+            )?;
         }
         let first = self.oracle.runs_of(run.workspace).find(|other| other.is_full && !other.state.is_final());
         if run.state != State::Pending || first.is_some_and(|first| first.id != run.id) {
