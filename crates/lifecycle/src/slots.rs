@@ -160,9 +160,16 @@ impl Slots {
     /// A run keeps its slot, or its place in line, as long as it is among the demands with the same pool.
     pub fn set(&mut self, workspace: WorkspaceId, demands: &[Demand]) -> BTreeSet<WorkspaceId> {
         let mut granted = BTreeSet::new();
+        let mut backlog = None;
         for (pool, line) in &mut self.0 {
+            if *pool == Pool::Fetch {
+                line.paused_from = backlog;
+            }
             let own: Vec<Demand> = demands.iter().filter(|demand| demand.pool == *pool).copied().collect();
             granted.extend(line.set(workspace, &own));
+            if *pool == Pool::Terraform {
+                backlog = line.backlog();
+            }
         }
         granted
     }
@@ -206,7 +213,10 @@ impl Slots {
 
     /// How the slots look to this run: those that it needs, or would need for terraform.
     pub fn beside(&self, run: RunId) -> SlotFacts {
-        let needed = self.0.iter().find(|(_, line)| line.runs.contains_key(&run));
+        let needed = self
+            .0
+            .iter()
+            .find(|(_, line)| line.runs.get(&run).is_some_and(|(_, place)| !line.is_paused(place)));
         match needed.or_else(|| self.0.get_key_value(&Pool::Terraform)) {
             Some((pool, line)) => line.beside(run, *pool),
             None => SlotFacts { pool: Pool::Terraform, held: 0, limit: 0, waits: false },
@@ -236,6 +246,8 @@ struct Line {
     runs: HashMap<RunId, (WorkspaceId, Place)>,
     workspaces: HashMap<WorkspaceId, Vec<RunId>>,
     arrivals: u64,
+    /// Runs of this urgency or a lower one get no slot. Otherwise a wide push would check out every run long before its plan.
+    paused_from: Option<Urgency>,
 }
 
 /// A place in line: by urgency, then by arrival.
@@ -251,6 +263,7 @@ impl Line {
             runs: HashMap::new(),
             workspaces: HashMap::new(),
             arrivals: 0,
+            paused_from: None,
         }
     }
 
@@ -302,6 +315,15 @@ impl Line {
         self.grant()
     }
 
+    /// From which urgency on the daemon's runs have a full round of others waiting ahead of them.
+    fn backlog(&self) -> Option<Urgency> {
+        self.line.keys().nth(self.limit).map(|(urgency, _)| Urgency::AutomaticPlan.max(*urgency))
+    }
+
+    fn is_paused(&self, place: &Place) -> bool {
+        self.paused_from.is_some_and(|from| place.0 >= from) && self.line.contains_key(place)
+    }
+
     fn in_use(&self) -> usize {
         self.held.len() - self.lent.len()
     }
@@ -314,6 +336,9 @@ impl Line {
     fn grant(&mut self) -> BTreeSet<WorkspaceId> {
         let mut granted = BTreeSet::new();
         while self.held.len() < self.limit || self.apply_waits() && self.in_use() < self.limit {
+            if self.line.keys().next().is_some_and(|place| self.is_paused(place)) {
+                break;
+            }
             let Some((_, run)) = self.line.pop_first() else { break };
             self.held.insert(run, false);
             granted.extend(self.runs.get(&run).map(|(workspace, _)| *workspace));
@@ -369,6 +394,23 @@ mod tests {
     /// Says that it needs none any more, and who got its slot.
     fn ends(slots: &mut Line, n: u8) -> Vec<WorkspaceId> {
         slots.set(home(n), &[]).into_iter().collect()
+    }
+
+    #[test]
+    fn a_backlog_pauses_only_automatic_fetches() {
+        let mut slots = Slots::new(SlotLimits::all(1));
+        let id = |number| WorkspaceId::from_entropy([number; 16]);
+        let mut demand = |number, pool, urgency| {
+            slots.set(id(number), &[Demand { run: run(number), pool, urgency, executing: false }])
+        };
+        for number in 1..=3 {
+            demand(number, Pool::Terraform, Urgency::AutomaticPlan);
+        }
+        assert!(demand(4, Pool::Fetch, Urgency::AutomaticPlan).is_empty());
+        assert!(demand(5, Pool::Fetch, Urgency::PlanOnly).contains(&id(5)));
+        assert_eq!(slots.beside(run(4)).pool, Pool::Terraform);
+        assert!(slots.set(id(5), &[]).is_empty());
+        assert_eq!(slots.set(id(1), &[]), [id(2), id(4)].into());
     }
 
     #[test]
