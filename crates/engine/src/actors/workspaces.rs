@@ -57,6 +57,8 @@ const POLICY: Policy = Policy {
 };
 
 const RECONCILE_EVERY: Duration = Duration::from_secs(2);
+/// With a long backlog the interval grows, so that the load on the database does not.
+const RECONCILE_PER_WORKSPACE: Duration = Duration::from_millis(5);
 
 /// How often it is tried to remove what could not be removed.
 const CLEAN_UP_EVERY: Duration = Duration::from_secs(5 * 60);
@@ -214,7 +216,9 @@ impl WorkspacesState {
                 }
             });
         }
-        myself.send_after(RECONCILE_EVERY, || WorkspacesMessage::Reconcile);
+        let busy = u32::try_from(self.children.alive().count()).unwrap_or(u32::MAX);
+        myself
+            .send_after(RECONCILE_EVERY.max(RECONCILE_PER_WORKSPACE * busy), || WorkspacesMessage::Reconcile);
         Ok(())
     }
 

@@ -130,9 +130,13 @@ async fn reconcile_for_ever(context: &Context, key: &str, live: &Live, publish: 
             failures += 1;
             retry_at = Some(Instant::now() + retry_pause(failures));
         }
+        let pushes = settled
+            .as_ref()
+            .map_or(0, |settled| settled.pushes.iter().filter(|push| !push.followed.ended).count());
         publish.send_replace(Some(settled));
         drop(registry);
-        sleep(RECONCILE_GAP).await;
+        // Each pass reads all unfinished runs, so a backlog gets a millisecond for each.
+        sleep(RECONCILE_GAP.max(Duration::from_millis(pushes as u64))).await;
     }
 }
 
