@@ -128,6 +128,7 @@ pub(crate) async fn what_goes_on_or_is_needed_stays_however_old_it_is(store: Sto
         assert_eq!(store.run(run.id).await.unwrap().id, run.id);
     }
     assert_eq!(store.current_state(network.id).await.unwrap().unwrap().id, current);
+    assert_eq!(store.rollouts(&[network.id]).await.unwrap()[&network.id].0, Some(current));
     store.sweep_blobs(later()).await.unwrap();
     assert!(store.blobs().read(log).await.is_err());
     store.blobs().read(store.current_state(network.id).await.unwrap().unwrap().digest).await.unwrap();
