@@ -34,7 +34,7 @@ pub(crate) async fn run(command: RunCommand, context: &Context) -> Result<Exit, 
                     format!("name the run: signalbox run confirm {}; or add --yes", action.run.run),
                 ));
             }
-            act::confirm(&action, yes, follow, context).await
+            Box::pin(act::confirm(&action, yes, follow, context)).await
         }
         RunCommand::Discard { mut action } => {
             action.run.resolve(context).await?;
