@@ -111,18 +111,12 @@ fn a_copied_agent_neither_repeats_nor_ends_an_apply() {
 fn a_printed_state_becomes_current() {
     for (agents, ticks) in [(0, 0), (0, 1), (1, 0), (1, 1)] {
         let mut world = with_agents(agents);
-        world
-            .perform(&[
-                RUN,
-                Ticks(ticks),
-                Inject(Worker, Fault::DiskFull),
-                Ticks(1),
-                Heal,
-                Ticks(5),
-                RUN,
-                Confirm,
-            ])
-            .recover_and_verify();
+        world.perform(&[RUN, Ticks(ticks), Inject(Worker, Fault::DiskFull), Ticks(1), Heal, Ticks(5), RUN]);
+        let is_planned = (0..60).any(|_| {
+            world.perform(&[Ticks(1)]).unfinished_runs().iter().all(|run| run.state.waits_for_person())
+        });
+        assert!(is_planned, "{:?}", world.unfinished_runs());
+        world.perform(&[Confirm]).recover_and_verify();
         assert_eq!(world.ledger().objects.len(), 3);
     }
 }
