@@ -1,6 +1,8 @@
 //! Simulated processes: runtimes with a paused clock, which run only when the test lets them.
 
 use std::cell::Cell;
+use std::ffi::OsString;
+
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, mpsc};
 use std::time::Duration;
 
@@ -73,11 +75,27 @@ impl Process {
     }
 }
 
-/// Whether SQLite's threads and the blocking pools all sleep. They wake tasks, but not each other.
+/// Whether SQLite's threads and the blocking pools all sleep at once.
+///
+/// One scan cannot show that: a thread may wake one that was already read, and then sleep or exit. Two equal scans can.
 pub fn other_threads_sleep() -> bool {
+    sleeping_threads().is_some_and(|first| sleeping_threads() == Some(first))
+}
+
+/// Each other thread, with how often it has gone to sleep. `None` if one is awake or exiting.
+fn sleeping_threads() -> Option<Vec<(OsString, u64)>> {
+    let own = std::fs::read_link("/proc/thread-self").unwrap();
     let threads = std::fs::read_dir("/proc/self/task").unwrap().flatten();
-    let stats = threads.filter_map(|thread| std::fs::read_to_string(thread.path().join("stat")).ok());
-    stats.filter(|stat| !stat.contains(") S ")).nth(1).is_none()
+    threads
+        .filter(|thread| !own.ends_with(thread.file_name()))
+        .map(|thread| {
+            let status = std::fs::read_to_string(thread.path().join("status")).ok()?;
+            let (_, rest) = status.split_once("\nState:\tS")?;
+            let sleeps =
+                rest.lines().rev().find_map(|line| line.strip_prefix("voluntary_ctxt_switches:\t"))?;
+            Some((thread.file_name(), sleeps.parse().unwrap()))
+        })
+        .collect()
 }
 
 /// Keeps other tests asleep.
