@@ -433,17 +433,30 @@ def test_a_limited_app_still_fetches(daemon, github):
     run_of(daemon, "prod", sha)
 
 
-def test_an_app_fetches_private_submodules(daemon, github):
+def start_with_private_submodule(daemon, github):
+    """Returns the files that add it."""
     shared = github.add_repository("shared")
     shared.push({"main.tf": 'resource "terraform_data" "shared" {}\n'})
     start(daemon, github, connection=github.app())
     github.clone.git("clone", "--quiet", shared.url, "envs/prod/shared")
     mapping = '[submodule "shared"]\npath = envs/prod/shared\nurl = ../shared.git\n'
-    sha = github.clone.push(
-        {".gitmodules": mapping, "envs/prod/main.tf": 'module "m" { source = "./shared" }\n'}
-    )
+    return {".gitmodules": mapping, "envs/prod/main.tf": 'module "m" { source = "./shared" }\n'}
+
+
+def test_a_pull_request_cannot_add_a_private_submodule(daemon, github):
+    _, head = github.open("topic", start_with_private_submodule(daemon, github))
+    deliver(daemon, *github.delivery())
+    run_of(daemon, "prod", head).expect("Plan Errored")
+    assert all("repositories" in one for one in github.issued)
+
+
+def test_an_app_fetches_private_submodules(daemon, github):
+    sha = github.clone.push(start_with_private_submodule(daemon, github))
     deliver(daemon, *github.delivery())
     run_of(daemon, "prod", sha).expect("Needs Confirmation")
+    _, head = github.open("topic", {"envs/prod/more.tf": 'resource "terraform_data" "more" {}\n'})
+    deliver(daemon, *github.delivery())
+    await_status(github, head, "success")
     assert [one for one in github.issued if "repositories" not in one] == [
         {"permissions": {"contents": "read"}}
     ]

@@ -4,8 +4,10 @@ use std::time::Duration;
 
 use lifecycle::StageError;
 use lifecycle::id::WorkspaceId;
+use store::PinnedCommit;
 use vcs::Credentials;
 
+use super::ports::Git;
 use super::remote::Link;
 use crate::context::Context;
 
@@ -17,19 +19,30 @@ pub(crate) async fn clone_url(
     workspace: WorkspaceId,
     url: &str,
     revision: &str,
-    is_mirrored: bool,
+    pinned: Option<&PinnedCommit>,
 ) -> Result<String, StageError> {
     let registry = context.registry().await?;
     let Some((repository, _)) = registry.watch_of(workspace) else { return Ok(url.to_owned()) };
-    // Only a GitHub App has narrow tokens. A revision that the mirror lacks may have submodules too.
+    // Only a GitHub App has narrow tokens.
     let is_app = |link: &Link| matches!(link.connection.credentials, Credentials::App(_));
     let with_submodules = repository.remote.link.as_ref().is_some_and(is_app)
-        && repository.live.mirror.has_submodules(revision).await.unwrap_or(true);
+        && has_trusted_submodules(&*repository.live.mirror, revision, pinned).await;
     match repository.remote.with_token(url, repository.forge.as_deref(), with_submodules).await {
         // Only submodules and large files would need it.
-        Err(_) if is_mirrored => Ok(url.to_owned()),
+        Err(_) if pinned.is_some() => Ok(url.to_owned()),
         with_token => with_token.map_err(|error| StageError::NotNow(error.to_string())),
     }
+}
+
+/// A pull request must not choose which private repositories its plan reads, so only its target branch's submodules count.
+async fn has_trusted_submodules(mirror: &dyn Git, revision: &str, pinned: Option<&PinnedCommit>) -> bool {
+    let Some(proposed) = pinned.filter(|commit| commit.pull_request().is_some()) else {
+        // A revision that the mirror lacks may have submodules too.
+        return mirror.has_submodules(revision).await.unwrap_or(true);
+    };
+    let Some(merge) = &proposed.merge else { return false };
+    mirror.has_submodules(&merge.base).await.unwrap_or(false)
+        && mirror.changed_paths(&merge.base, revision).await.is_ok_and(|paths| !paths.contains(".gitmodules"))
 }
 
 /// The current commit of a policy set, and its directory as a `.tar.gz`. Policies that may be outdated are never used.

@@ -98,7 +98,7 @@ async fn source(context: &Context, run: &Run, settings: &Settings) -> Result<Tak
                 Some(commit) => context.commit_to_plan(commit).await?,
                 None => reference.clone(),
             };
-            let url = clone_url(context, run.workspace, url, &reference, pinned.is_some()).await?;
+            let url = clone_url(context, run.workspace, url, &reference, pinned.map(Box::as_ref)).await?;
             Ok(TakeSource::Workspace(source::Source::Git { url, reference }))
         }
         None => Err(StageError::Impossible(
