@@ -50,8 +50,18 @@ impl PullRequests<'_> {
             store.track((settled != record).then(|| settled.saved(key)).into_iter().collect()).await?;
             records.push(settled);
         }
-        if !retries.is_empty() && (refs.is_some() || records.iter().all(|record| record.closed.is_some())) {
-            store.track(retries.iter().map(|retry| retry.removed(key)).collect()).await?;
+        let is_undecided = |record: &&PullRequest| {
+            record.closed.is_none() && (refs.is_none() || record.merge == Merge::Unknown)
+        };
+        let undecided: HashSet<_> =
+            records.iter().filter(is_undecided).map(|record| record.link.number).collect();
+        let handled: Vec<_> = retries
+            .iter()
+            .filter(|retry| !undecided.contains(&retry.number))
+            .map(|retry| retry.removed(key))
+            .collect();
+        if !handled.is_empty() {
+            store.track(handled).await?;
             // They may have finished already.
             self.repository.live.report.notify_one();
         }
