@@ -193,6 +193,11 @@ def measure_wide_push(daemon: Daemon, forge: GitHub, count: int, baseline: float
         "a user's run starts after", f"{waited:.2f} s and {ahead} other plans (target: at most {2 * SLOTS})"
     )
     report("it is applied after", f"{applied:.2f} s, with {backlog} runs left")
+    pending = "SELECT w.name FROM runs r JOIN workspaces w ON w.id = r.workspace ORDER BY r.seq DESC LIMIT 2"
+    began = time.monotonic()
+    daemon.queue(query(daemon, pending)[-1]).expect("No Changes")
+    ended, backlog = time.monotonic() - began, count_runs(daemon, "final = 0")
+    report("one in the last workspace takes", f" {ended:.2f} s, with {backlog} runs left")
     return Result(ahead <= 2 * SLOTS, {"time to queue all": queued, "peak memory": extra})
 
 

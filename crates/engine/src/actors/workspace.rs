@@ -135,7 +135,9 @@ impl WorkspaceState {
         let mut startable = queue::startable(&entries, workspace.lock.is_some());
         startable.retain(|run| !is_full && !stranded.contains(run));
         if let Some(first) = entries.iter().find(|entry| entry.is_ordered() && startable.contains(&entry.run))
-            && Box::pin(self.context.upstream_blocker(self.workspace, first.run)).await?.is_some()
+            && (entries.iter().all(|entry| !entry.priority.is_interactive())
+                && self.context.watched.is_recording_wide_push(self.workspace)
+                || Box::pin(self.context.upstream_blocker(self.workspace, first.run)).await?.is_some())
         {
             startable.retain(|run| *run != first.run);
         }

@@ -24,6 +24,9 @@ pub(super) const SOURCE: &str = "tfe-configuration-version";
 /// Runs that are queued side by side share their disk syncs.
 pub(super) const QUEUED_AT_ONCE: usize = 16;
 
+/// A push with more runs than this is recorded completely before any of them starts.
+const WIDE_PUSH: usize = 100;
+
 /// A cursor that is to move together with a new run.
 struct Due<'r> {
     watch: &'r Watch,
@@ -119,6 +122,7 @@ pub(super) async fn follow(context: &Context, repository: &Repository, refs: Arc
         tokio::task::coop::consume_budget().await;
     }
     context.store.track(writes).await?;
+    let _wide = if due.len() > WIDE_PUSH { Some(repository.live.wide_push.write().await) } else { None };
     if due.is_empty() { Ok(()) } else { queue_in_order(context, repository, due).await }
 }
 

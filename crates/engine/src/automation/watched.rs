@@ -9,7 +9,7 @@ use automation::Dependencies;
 use config::{Config, DriftConfig, PullRequestConfig, ScheduleConfig};
 use jiff::Timestamp;
 use lifecycle::id::WorkspaceId;
-use tokio::sync::{Mutex, Notify, watch};
+use tokio::sync::{Mutex, Notify, RwLock, watch};
 use vcs::{Connection, Refs, Root, TagFilter};
 
 use super::ports::{ForgeApi, Git};
@@ -28,6 +28,13 @@ impl Watched {
     /// Notes that workspaces or connections have changed.
     pub(crate) fn invalidate(&self) {
         self.stale.store(true, Ordering::SeqCst);
+    }
+
+    /// Whether the daemon's pending runs must wait, because their checkouts would slow the disk syncs that record a wide push.
+    pub(crate) fn is_recording_wide_push(&self, workspace: WorkspaceId) -> bool {
+        self.latest()
+            .watch_of(workspace)
+            .is_some_and(|(repository, _)| repository.live.wide_push.try_read().is_err())
     }
 
     pub(super) fn latest(&self) -> Arc<Registry> {
@@ -141,6 +148,8 @@ pub(super) struct Live {
     pub(super) report_error: watch::Sender<Option<String>>,
     /// Held from reading a cursor until its run is queued, so that runs are queued in the order of their commits.
     pub(super) cursors: Mutex<()>,
+    /// Held while the runs of a push to many workspaces are recorded.
+    pub(super) wide_push: RwLock<()>,
     /// Held while pull request records are changed.
     pub(super) pull_requests: Mutex<Ranges>,
 }
@@ -155,6 +164,7 @@ impl Live {
             report: Notify::new(),
             report_error: watch::Sender::default(),
             cursors: Mutex::default(),
+            wide_push: RwLock::default(),
             pull_requests: Mutex::default(),
         }
     }
