@@ -94,6 +94,12 @@ impl Action {
         matches!(self, Self::Destroy | Self::Replace | Self::CreateThenDestroy)
     }
 
+    /// Whether it destroys or forgets a resource, or is unknown and may do so.
+    #[must_use]
+    pub const fn is_destructive(&self) -> bool {
+        self.destroys() || matches!(self, Self::Forget | Self::CreateThenForget | Self::Other(_))
+    }
+
     /// Whether there is something before and after that can be compared.
     pub(crate) const fn has_both_sides(&self) -> bool {
         matches!(self, Self::Update | Self::Replace | Self::CreateThenDestroy | Self::CreateThenForget)

@@ -21,6 +21,7 @@ mod counts;
 mod diff;
 mod drift;
 mod fingerprint;
+pub mod group;
 mod ignore;
 mod invocation;
 mod json;
@@ -28,6 +29,7 @@ mod masked;
 mod read;
 mod seen;
 mod sensitive;
+mod steps;
 mod summary;
 mod values;
 
@@ -46,6 +48,7 @@ pub use json::Json;
 pub use masked::MaskedPlan;
 pub use seen::{Seen, ValueChange};
 pub use sensitive::complete_marks;
+pub use steps::{PlanSteps, Step, StepKind};
 pub use summary::Summary;
 pub use values::Values;
 

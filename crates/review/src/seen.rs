@@ -24,6 +24,18 @@ pub struct ValueChange {
     pub only_sensitivity: bool,
 }
 
+impl ValueChange {
+    /// Whether a side is wholly or partly hidden. Two such changes may differ although they look the same.
+    #[must_use]
+    pub fn has_sensitive_part(&self) -> bool {
+        [&self.before, &self.after].into_iter().any(|side| match side {
+            Seen::Sensitive => true,
+            Seen::Known(value) => value.to_string().contains(SENSITIVE),
+            Seen::Unset | Seen::Unknown => false,
+        })
+    }
+}
+
 /// What can be seen of a value.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case", tag = "kind", content = "value")]
