@@ -35,14 +35,29 @@ pub struct Row<'a> {
     pub url: Option<String>,
     /// How it went.
     pub outcome: Outcome,
-    /// Actions and addresses, destructive ones first.
-    pub lines: &'a [Line],
-    /// How many further lines there are.
-    pub more: usize,
+    /// What its plan does, if that has been read.
+    pub details: Option<&'a Details>,
     /// The `signalbox vcs` subcommand that starts the plan, if it waits for one.
     pub command: Option<&'static str>,
     /// Whether the target branch has changes for the workspace that are not applied.
     pub has_unapplied_base: bool,
+}
+
+impl Row<'_> {
+    fn lines(&self) -> &[Line] {
+        self.details.map_or(&[], |details| &details.lines)
+    }
+}
+
+/// What a run does. Workspaces with equal details are shown as one group.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Details {
+    /// Actions and addresses, destructive ones first.
+    pub lines: Vec<Line>,
+    /// How many further lines there are.
+    pub more: usize,
+    /// A digest of all steps of the plan, including those that the lines leave out.
+    pub signature: [u8; 32],
 }
 
 /// A planned action, a failure, or a difference from the reviewed plan.
@@ -64,10 +79,9 @@ pub fn marker(nonce: &str) -> String {
 impl Comment<'_> {
     /// Renders it within the forges' size limit. Workspaces that destroy something come first, then failures.
     pub fn render(mut self) -> String {
-        let destroys = |row: &Row<'_>| row.lines.iter().any(|line| line.mark == '-');
         for rows in [&mut self.plans, &mut self.applies] {
             rows.sort_by_key(|row| {
-                (!destroys(row), std::cmp::Reverse(row.outcome.state), row.lines.is_empty(), row.workspace)
+                (!destroys(row), std::cmp::Reverse(row.outcome.state), row.lines().is_empty(), row.workspace)
             });
         }
         let mut text =
@@ -110,28 +124,45 @@ impl Comment<'_> {
         if rows.len() > listed {
             let _ = writeln!(text, "\nNot listed: {}.", text::count(rows.len() - listed, "more workspace"));
         }
+        let mut groups: Vec<Vec<&Row<'_>>> = Vec::new();
         for row in &rows[..listed] {
+            let is_same = |other: &Row<'_>| {
+                row.command.or(other.command).is_none()
+                    && (other.details, other.has_unapplied_base) == (row.details, row.has_unapplied_base)
+            };
+            match groups.iter_mut().find(|group| is_same(group[0])) {
+                Some(group) => group.push(row),
+                None => groups.push(vec![row]),
+            }
+        }
+        groups.sort_by_key(|group| (!destroys(group[0]), group.len()));
+        for group in groups {
             if text.len() > limit {
                 *text += "\nFurther changes are not listed. See the runs.\n";
                 break;
             }
-            self.details(text, row, limit);
+            self.details(text, &group, limit);
         }
     }
 
-    fn details(&self, text: &mut String, row: &Row<'_>, limit: usize) {
+    fn details(&self, text: &mut String, group: &[&Row<'_>], limit: usize) {
+        let [row, others @ ..] = group else { return };
         if let Some(command) = row.command {
             let command =
                 format!("signalbox vcs {command} {} {} --commit {}", row.workspace, self.number, self.head);
             let _ = writeln!(text, "\nTo plan this commit, run {}.", code(&command));
         }
-        if row.lines.is_empty() {
-            return;
-        }
+        let Some(details) = row.details.filter(|details| !details.lines.is_empty()) else { return };
+        let names = group.iter().map(|row| code(row.workspace)).collect::<Vec<_>>().join(", ");
+        let heading = match others {
+            [] => format!("**{names}**"),
+            _ if text.len() + names.len() > limit => format!("**{} further workspaces**", group.len()),
+            _ => format!("**{} workspaces:** {names}", group.len()),
+        };
         // Each line begins with its mark, so no address can close the fence or be read as a GitLab quick action.
-        let _ = writeln!(text, "\n**{}**\n\n```diff", code(row.workspace));
-        let mut omitted = row.more;
-        for Line { mark, action, address } in row.lines {
+        let _ = writeln!(text, "\n{heading}\n\n```diff");
+        let mut omitted = details.more;
+        for Line { mark, action, address } in &details.lines {
             if text.len() > limit {
                 omitted += 1;
             } else {
@@ -152,6 +183,10 @@ impl Comment<'_> {
     }
 }
 
+fn destroys(row: &Row<'_>) -> bool {
+    row.lines().iter().any(|line| line.mark == '-')
+}
+
 fn one_line(text: &str) -> String {
     let short: String = text.chars().take(MAX_ADDRESS_CHARS).collect();
     text::escaped(&short) + if short.len() < text.len() { "…" } else { "" }
@@ -170,26 +205,39 @@ fn code(text: &str) -> String {
 mod tests {
     use super::*;
 
-    fn row<'a>(workspace: &'a str, lines: &'a [Line]) -> Row<'a> {
+    fn row<'a>(workspace: &'a str, details: &'a Details) -> Row<'a> {
         let outcome = Outcome::new(StatusState::Success, "Planned");
         Row {
             workspace,
             url: Some("https://signalbox.example/run".into()),
             outcome,
-            lines,
-            more: 0,
+            details: Some(details),
             command: None,
             has_unapplied_base: false,
         }
     }
 
-    fn line(mark: char, address: &str) -> Line {
-        Line { mark, action: "action".into(), address: address.into() }
+    fn lines(mark: char, address: &str, count: usize) -> Details {
+        Details {
+            lines: vec![Line { mark, action: "action".into(), address: address.into() }; count],
+            ..Details::default()
+        }
+    }
+
+    #[test]
+    fn equal_plans_are_listed_once() {
+        let (image, db) = (lines('!', "app.image", 1), lines('-', "db.main", 1));
+        let other_attribute = Details { signature: [1; 32], ..image.clone() };
+        let plans = vec![row("a", &image), row("b", &other_attribute), row("c", &image), row("d", &db)];
+        let text =
+            Comment { head: "abc", base: "main", obstacle: None, number: 1, plans, applies: vec![] }.render();
+        let headings: Vec<_> = text.lines().filter(|line| line.starts_with("**")).collect();
+        assert_eq!(headings, ["**`d`**", "**`b`**", "**2 workspaces:** `a`, `c`"]);
     }
 
     #[test]
     fn text_from_users_cannot_become_markup() {
-        let lines = [line('+', "a.b[\"\n```\n/merge\r<img>\"]")];
+        let lines = lines('+', "a.b[\"\n```\n/merge\r<img>\"]", 1);
         let text = Comment {
             head: "abc",
             base: "x``@all`",
@@ -207,7 +255,7 @@ mod tests {
     #[test]
     fn a_long_comment_fits_and_keeps_what_is_destroyed() {
         let (created, destroyed) =
-            (vec![line('+', &"\u{1}".repeat(1000)); 200], [line('-', "aws_db_instance.main")]);
+            (lines('+', &"\u{1}".repeat(1000), 200), lines('-', "aws_db_instance.main", 1));
         let names: Vec<String> = (0..3000).map(|number| format!("{number:090}")).collect();
         let rows = || names.iter().map(|name| row(name, &created)).chain([row("z", &destroyed)]).collect();
         let text =

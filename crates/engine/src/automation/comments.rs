@@ -11,7 +11,7 @@ use policy::PolicyReport;
 use review::{Action, OutputAction, Review};
 use runner::Mask;
 use store::Run;
-use vcs::comment::{Comment, Line, Row};
+use vcs::comment::{Comment, Details, Line, Row};
 
 use super::watched::Repository;
 use crate::context::Context;
@@ -26,8 +26,8 @@ const MAX_CACHED: usize = 500;
 /// Renders comments, and remembers the plans that it has read.
 #[derive(Default)]
 pub(super) struct Comments {
-    /// For each run: its state, its first lines in that state, and how many more there are.
-    lines: HashMap<RunId, (State, Vec<Line>, usize)>,
+    /// For each run: its state, and its details in that state.
+    details: HashMap<RunId, (State, Details)>,
 }
 
 /// The entries whose workspaces allow comments.
@@ -48,8 +48,8 @@ impl Comments {
         record: &PullRequest,
         pages: &Pages<'_>,
     ) -> Result<String, store::Error> {
-        if self.lines.len() > MAX_CACHED {
-            self.lines.clear();
+        if self.details.len() > MAX_CACHED {
+            self.details.clear();
         }
         let ids: Vec<RunId> = shown(repository, &record.plans)
             .chain(shown(repository, &record.applies))
@@ -66,27 +66,32 @@ impl Comments {
             (std::cmp::Reverse(run.plan.as_ref().map(|plan| (plan.destructions, plan.has_changes))), run.seq)
         });
         for run in runs.iter().take(MAX_PLANS) {
-            if self.lines.get(&run.id).is_none_or(|(state, ..)| *state != run.state) {
-                let (changes, more) = lines(context, run).await?;
-                let mut all = [failures(context, run).await?, changes].concat();
-                context.mask_for_forge(run, all.iter_mut().map(|line| &mut line.address).collect()).await?;
-                self.lines.insert(run.id, (run.state, all, more));
+            if self.details.get(&run.id).is_none_or(|(state, ..)| *state != run.state) {
+                let mut details = details(context, run).await?;
+                details.lines.splice(..0, failures(context, run).await?);
+                context
+                    .mask_for_forge(run, details.lines.iter_mut().map(|line| &mut line.address).collect())
+                    .await?;
+                for line in &mut details.lines {
+                    // A mask's length would tell secrets apart.
+                    while line.address.contains("*****") {
+                        line.address = line.address.replace("*****", "****");
+                    }
+                }
+                self.details.insert(run.id, (run.state, details));
             }
         }
         let rows = |entries| {
             let rows = shown(repository, entries).map(|(id, entry)| {
                 let run = entry.progress.run();
-                let (lines, more) = run
-                    .and_then(|run| self.lines.get(&run))
-                    .map_or((&[][..], 0), |(_, lines, more)| (lines, *more));
+                let details = run.and_then(|run| self.details.get(&run)).map(|(_, details)| details);
                 let url = run.map(|run| pages(*id, &entry.workspace, Some(run)));
                 Row {
                     workspace: &entry.workspace,
                     url,
                     outcome: entry.outcome(),
                     has_unapplied_base: entry.has_unapplied_base,
-                    lines,
-                    more,
+                    details,
                     command: entry.progress.command(),
                 }
             });
@@ -132,22 +137,31 @@ async fn failures(context: &Context, run: &Run) -> Result<Vec<Line>, store::Erro
 }
 
 /// The planned actions of a pull request's run, or how a later run differs from them.
-async fn lines(context: &Context, run: &Run) -> Result<(Vec<Line>, usize), store::Error> {
+async fn details(context: &Context, run: &Run) -> Result<Details, store::Error> {
     let line = |mark, action: &str, address| Line { mark, action: action.to_owned(), address };
     if let Some(reviewed) = run.plan.as_ref().and_then(|plan| plan.reviewed.as_deref()) {
         let lines = reviewed
             .differences
             .iter()
             .map(|one| line('!', "differs", format!("{}: {}", one.address, one.detail)));
-        return Ok((lines.collect(), reviewed.difference_count.saturating_sub(reviewed.differences.len())));
+        let more = reviewed.difference_count.saturating_sub(reviewed.differences.len());
+        // Differences that are not listed cannot be compared.
+        return Ok(Details {
+            lines: lines.collect(),
+            more,
+            signature: signature(&(more > 0).then_some(run.id)),
+        });
     }
-    let Review { changes, outputs, invocations, .. } = match context.masked_review(run).await {
+    let review = match context.masked_review(run).await {
         Err(error) if error.can_pass() => return Err(error),
         review => review.ok().flatten().unwrap_or_default(),
     };
+    let signature =
+        signature(&review.steps(run.plan.as_ref().is_some_and(|plan| plan.masked_plan_json.is_some())));
+    let Review { changes, outputs, invocations, .. } = review;
     let mark = |action: &Action| match action {
         Action::Create => '+',
-        action if action.destroys() => '-',
+        action if action.is_destructive() => '-',
         _ => '!',
     };
     let changes =
@@ -163,7 +177,11 @@ async fn lines(context: &Context, run: &Run) -> Result<(Vec<Line>, usize), store
     let mut all = changes
         .chain(invocations.into_iter().map(|invoked| line('!', "invoke", invoked.address)))
         .chain(outputs);
-    Ok((all.by_ref().take(MAX_LINES).collect(), all.count()))
+    Ok(Details { lines: all.by_ref().take(MAX_LINES).collect(), more: all.count(), signature })
+}
+
+fn signature(of: &impl std::fmt::Debug) -> [u8; 32] {
+    *store::Digest::of(format!("{of:?}").as_bytes()).as_bytes()
 }
 
 impl Context {
