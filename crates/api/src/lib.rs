@@ -55,6 +55,7 @@ mod routes;
 mod serve;
 mod spool;
 mod state;
+mod steps_cache;
 mod tls;
 mod unread;
 mod until_written;

@@ -17,6 +17,7 @@ use crate::jsonapi::{AddressKey, AddressKeyError, Subject};
 use crate::org_queue::OrgQueue;
 use crate::resource_counts::ResourceCounts;
 use crate::reviews::Reviews;
+use crate::steps_cache::StepsCache;
 use crate::until_written::UntilWritten;
 
 /// What the endpoints work with. Clones are cheap and share everything.
@@ -30,6 +31,7 @@ struct Inner {
     budget: Budget,
     applies_read: AppliesRead,
     reviews: Reviews,
+    steps: StepsCache,
     followers: Followers,
     queue: UntilWritten<(), OrgQueue>,
     runs: UntilWritten<RunId, (Run, Workspace)>,
@@ -55,6 +57,7 @@ impl ApiState {
             budget: Budget::default(),
             applies_read: AppliesRead::default(),
             reviews: Reviews::default(),
+            steps: StepsCache::default(),
             followers: Followers::default(),
             queue: UntilWritten::default(),
             runs: UntilWritten::default(),
@@ -67,6 +70,10 @@ impl ApiState {
     /// Why the config file was not reloaded. The daemon sets it, and owners read it.
     pub fn rejected_reload(&self) -> &watch::Sender<Option<RejectedReload>> {
         &self.0.rejected_reload
+    }
+
+    pub(crate) fn steps(&self) -> &StepsCache {
+        &self.0.steps
     }
 
     pub(crate) fn engine(&self) -> &Engine {

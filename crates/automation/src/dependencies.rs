@@ -49,6 +49,22 @@ impl Dependencies {
         self.depths.get(&workspace).copied().unwrap_or_default()
     }
 
+    /// The members in dependency order, each with the nearest members that it depends on.
+    pub fn among(&self, members: &HashSet<WorkspaceId>) -> Vec<(WorkspaceId, Vec<WorkspaceId>)> {
+        let nearest = |member| {
+            let (mut seen, mut next, mut found) = (HashSet::new(), vec![member], Vec::new());
+            while let Some(id) = next.pop() {
+                for parent in self.parents(id).iter().filter(|parent| seen.insert(**parent)) {
+                    if members.contains(parent) { &mut found } else { &mut next }.push(*parent);
+                }
+            }
+            (member, found)
+        };
+        let mut all: Vec<_> = members.iter().copied().map(nearest).collect();
+        all.sort_by_key(|(id, _)| (self.depth(*id), *id));
+        all
+    }
+
     /// All workspaces that it depends on, in dependency order.
     pub fn ancestors(&self, workspace: WorkspaceId) -> Vec<WorkspaceId> {
         let (mut found, mut next) = (HashSet::new(), vec![workspace]);

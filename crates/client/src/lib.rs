@@ -18,6 +18,7 @@
 //! [`Client::with_patience`] allows. A run that is followed goes on in the daemon whatever becomes of the client.
 
 mod audit;
+mod changes;
 mod config;
 mod document;
 mod error;
@@ -43,6 +44,7 @@ mod workspace;
 mod workspace_settings;
 mod workspaces;
 
+pub use changes::{Decision, Shown};
 pub use error::{ClientError, Problem, Problems};
 pub use http::Client;
 pub use labels::LabeledWorkspace;

@@ -174,17 +174,38 @@ pub enum Tone {
     Plain,
 }
 
+impl Tone {
+    /// The tone of a state.
+    pub fn of(state: &wire::RunState) -> Self {
+        match state.known() {
+            Some(State::PlanErrored(_) | State::ApplyErrored | State::PolicySoftFailed) => Self::Bad,
+            Some(State::Discarded(_) | State::Canceled(_)) => Self::Faint,
+            Some(state) if state.is_final() => Self::Good,
+            Some(state) if state.waits_for_person() => Self::Waits,
+            Some(State::Pending) => Self::Plain,
+            _ => Self::Works,
+        }
+    }
+}
+
 impl Run {
     /// What its state means.
     pub fn tone(&self) -> Tone {
         match self.state() {
-            Some(State::PlanErrored(_) | State::ApplyErrored | State::PolicySoftFailed) => Tone::Bad,
-            Some(State::Discarded(_) | State::Canceled(_)) => Tone::Faint,
-            _ if self.is_final() => Tone::Good,
-            _ if self.waits_for_person() => Tone::Waits,
-            Some(State::Pending) => Tone::Plain,
-            _ => Tone::Works,
+            None if self.is_final() => Tone::Good,
+            None if self.waits_for_person() => Tone::Waits,
+            _ => Tone::of(&self.signalbox.state),
         }
+    }
+
+    /// The resources that its plan changes, once that is known.
+    pub fn plan_counts(&self) -> Option<wire::PlanCounts> {
+        let counts = &self.plan.as_ref()?.resources;
+        Some(wire::PlanCounts {
+            add: counts.additions?,
+            change: counts.changes?,
+            destroy: counts.destructions?,
+        })
     }
 }
 

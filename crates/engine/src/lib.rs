@@ -71,6 +71,7 @@ pub use refusal::Refusal;
 pub use runner::{HostEnvironment, Log, Mask, RunDir};
 pub use runs::act::RunAction;
 pub use runs::request::RunRequest;
+pub use runs::selection::{Selected, Standing};
 pub use stage::set_settings;
 pub use start::{Ended, StartError};
 pub use state::push::{StateAnnouncement, StatePush};

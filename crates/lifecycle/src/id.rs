@@ -36,6 +36,8 @@ kinds! {
     Workspace WorkspaceId "ws-" "workspace";
     /// A run.
     Run RunId "run-" "run";
+    /// The runs of one push, pull request or command.
+    Change ChangeId "chg-" "change";
     /// The plan of a run.
     Plan PlanId "plan-" "plan";
     /// The apply of a run.

@@ -6,7 +6,7 @@
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
-use crate::id::RunId;
+use crate::id::{ChangeId, RunId};
 
 const MAX_FAILURES: usize = 16;
 
@@ -18,6 +18,8 @@ pub enum Initiator {
     Push,
     /// A run trigger.
     Trigger,
+    /// A command that started runs in several workspaces.
+    Command(ChangeId),
     /// A user or a schedule.
     Other,
 }
@@ -39,7 +41,7 @@ pub struct OrderedRun {
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Rollout {
-    /// Runs of pushes and triggers that did not succeed, and have no successful successor, in queue order.
+    /// Runs of pushes, triggers and commands that did not succeed, and have no successful successor, in queue order.
     failures: Vec<OrderedRun>,
     /// The last run that executed an apply.
     pub last_apply: Option<RunId>,
@@ -60,11 +62,13 @@ impl Rollout {
         if run.initiator == Initiator::Other {
             return;
         }
-        self.failures.retain(|old| old.initiator == Initiator::Push || run.initiator == Initiator::Push);
+        self.failures.retain(|old| old.initiator == Initiator::Push || old.initiator != run.initiator);
         self.failures.insert(self.failures.partition_point(|old| old.seq < run.seq), run);
         // The oldest blocks the most runs, and the newest is resolved last.
         if self.failures.len() > MAX_FAILURES {
-            self.failures.remove(MAX_FAILURES / 2);
+            let of_command =
+                self.failures.iter().position(|old| matches!(old.initiator, Initiator::Command(_)));
+            self.failures.remove(of_command.unwrap_or(MAX_FAILURES / 2));
         }
     }
 
@@ -83,7 +87,10 @@ impl Rollout {
         let precedes = |run: &&OrderedRun| match run.initiator {
             Initiator::Push => run.seq < waiting.seq,
             Initiator::Trigger => true,
-            Initiator::Other => run.seq < waiting.seq && waiting.initiator == Initiator::Push,
+            Initiator::Command(_) if run.initiator == waiting.initiator => true,
+            Initiator::Command(_) | Initiator::Other => {
+                run.seq < waiting.seq && waiting.initiator == Initiator::Push
+            }
         };
         if let Some(run) = unfinished.iter().find(precedes) {
             return Some(Blocker::Unfinished(run.id));
@@ -91,6 +98,7 @@ impl Rollout {
         // A triggered run brings no new code, so its failure holds only the runs that waited for it.
         let holds = |run: &&OrderedRun| match run.initiator {
             Initiator::Push => run.seq < waiting.seq,
+            Initiator::Command(_) => run.initiator == waiting.initiator,
             Initiator::Trigger | Initiator::Other => run.since >= waiting.since,
         };
         let failure = self.failures.iter().rfind(holds)?;

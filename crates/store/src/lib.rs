@@ -77,18 +77,18 @@ pub use examine::{Examined, Problem, examine, held_or_orphaned, stalled_runs};
 pub use outage::Outage;
 pub use record::{
     Access, Actor, Agent, AgentDescription, AgentPool, AppliedSet, AskedStage, BackendLocation, Cancel,
-    Cause, ChosenPool, Comment, Commit, ConfigurationPurpose, ConfigurationResult, ConfigurationStatus,
-    ConfigurationVersion, DRIFT_CHECK, Declared, Delivery, Destination, ExecutionMode, FileInventory,
-    ForgeLinks, JobRecord, JobUpdate, JournalEntry, Labels, Link, Lock, Membership, NamePattern,
-    NewConfigurationVersion, NewRun, NewStateVersion, NewWorkspace, Notification, OAuthClient, Object,
-    ObjectData, ObjectFilter, Operation, Organization, Origin, Page, PageRequest, PinnedCommit, PlanSummary,
-    PlannedMerge, Policy, PolicyCheckRecord, PolicyCounts, PolicyKind, PolicySet, PolicySetVersion, Project,
-    PullRequestLink, Reach, RecordedOutputs, Relink, ReservedTagKey, ReviewComparison, Run, RunEvent,
-    RunFilter, RunOptions, RunTask, RunTrigger, RunUpdate, SALT, Settings, SignIn, SigningKey, Slice, Source,
-    SshKey, StateBinding, StateKeeper, StateUpload, StateVersion, TagKind, TaskResult, TaskStatus, TaskTerms,
-    Team, TeamAccess, TeamProjectAccess, Token, Tracked, TrackedWrite, TriggeredBy, Variable,
-    VariableCategory, VariableSet, VariableValue, VcsRepo, Verdict, Visibility, Waiting, Waiver, Workspace,
-    WorkspaceFilter, WorkspaceOrder, WorkspaceTask,
+    Cause, ChangeOutline, ChosenPool, Comment, Commit, ConfigurationPurpose, ConfigurationResult,
+    ConfigurationStatus, ConfigurationVersion, DRIFT_CHECK, Declared, Delivery, Destination, ExecutionMode,
+    FileInventory, ForgeLinks, JobRecord, JobUpdate, JournalEntry, Labels, Link, Lock, Membership,
+    NamePattern, NewConfigurationVersion, NewRun, NewStateVersion, NewWorkspace, Notification, OAuthClient,
+    Object, ObjectData, ObjectFilter, Operation, Organization, Origin, Page, PageRequest, PinnedCommit,
+    PlanSummary, PlannedMerge, Policy, PolicyCheckRecord, PolicyCounts, PolicyKind, PolicySet,
+    PolicySetVersion, Project, PullRequestLink, Reach, RecordedOutputs, Relink, ReservedTagKey,
+    ReviewComparison, Run, RunEvent, RunFilter, RunOptions, RunTask, RunTrigger, RunUpdate, SALT, Settings,
+    SignIn, SigningKey, Slice, Source, SshKey, StateBinding, StateKeeper, StateUpload, StateVersion, TagKind,
+    TaskResult, TaskStatus, TaskTerms, Team, TeamAccess, TeamProjectAccess, Token, Tracked, TrackedWrite,
+    TriggeredBy, Variable, VariableCategory, VariableSet, VariableValue, VcsRepo, Verdict, Visibility,
+    Waiting, Waiver, Workspace, WorkspaceFilter, WorkspaceOrder, WorkspaceTask, change_id,
 };
 pub use record::{AuditCursor, AuditEntry, AuditEvent, AuditResource, InvalidAuditCursor, Resources};
 pub use restore::{Restoring, restore};

@@ -27,6 +27,7 @@ mod agent_pool;
 mod assessment;
 mod audit;
 mod body;
+mod change;
 mod config;
 mod configuration_version;
 mod discovery;
@@ -77,6 +78,10 @@ pub use agent_pool::{AgentPool, AgentPoolAttributes, AgentPoolRelationships, Age
 pub use assessment::{Assessment, AssessmentAttributes, AssessmentRelationships, Drift, DriftStatus};
 pub use audit::{AuditEntry, AuditResource};
 pub use body::{Body, Comment, Data, Linked, LockReason, Misfit, Patch, Related, RelatedTo, read};
+pub use change::{
+    ChangeCause, ChangeDecision, ChangeList, ChangeReview, ChangeRun, ChangeSummary, DecisionResult,
+    Dependency, PlanCounts, SelectedRun, StateCount,
+};
 pub use config::{
     ConfigAction, ConfigBlockChange, ConfigDiff, ConfigDiffRequest, ConfigPreview, ConfigSettingChange,
     ConfigStatus, FileDefinition, RejectedReload, WorkspaceEffect, WorkspaceEffectKind, WorkspaceNotice,

@@ -64,6 +64,9 @@ pub struct RunExtras {
     /// The text is the content of the value if that is a string, and otherwise the value as written.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub command_line_variables: Vec<String>,
+    /// The runs that one user queues with the same key form a change, and wait for their upstream workspaces.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub change_key: Option<String>,
 }
 
 /// The body that asks for a run.

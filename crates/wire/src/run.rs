@@ -154,6 +154,9 @@ pub struct RunExtension {
     /// Whether it is a pull request's current plan, with failed policies that can be overridden.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_overridable: bool,
+    /// The ID of the change that it belongs to.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub change: Option<String>,
 }
 
 /// The state of a run.

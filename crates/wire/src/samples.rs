@@ -102,6 +102,7 @@ fn attributes() -> RunAttributes {
             waits_for: None,
             newer_commit: None,
             is_releasable: false,
+            change: None,
             is_overridable: false,
             exclude_addrs: Vec::new(),
             error: None,

@@ -106,6 +106,7 @@ pub(crate) fn planned_run() -> Run {
         plan: Some(plan()),
         configuration_version: Some(ConfigurationVersionId::from_entropy([4; 16])),
         options: RunOptions {
+            change: None,
             agent_pool: None,
             commit: None,
             exclude_addrs: Vec::new(),

@@ -165,6 +165,7 @@ fn attributes(run: &Run, view: &View) -> RunAttributes {
             newer_commit: view.workflow.newer_commit.clone(),
             is_releasable: view.workflow.upstream_wait.is_some(),
             is_overridable: view.workflow.is_overridable,
+            change: run.options.change.map(|id| id.to_string()),
         },
     }
 }

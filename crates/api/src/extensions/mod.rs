@@ -7,6 +7,7 @@ mod agent_pools;
 mod audit_log;
 mod changes;
 mod config_file;
+mod events;
 mod execution;
 mod limits;
 mod log;
@@ -53,7 +54,7 @@ pub(crate) fn operations() -> Vec<Operation> {
         get("/api/signalbox/v1/events", Visible)
             .says("Follows all changes: change events.")
             .parameters(&AFTER)
-            .to(changes::stream),
+            .to(events::stream),
         get("/api/signalbox/v1/runs/{run}/review", Action::Read)
             .says("Reads a run's planned changes, most destructive first, without values.")
             .to(review::show),
@@ -114,5 +115,9 @@ pub(crate) fn operations() -> Vec<Operation> {
             .conflicts()
             .to(audit_log::export),
     ];
-    all.into_iter().chain(agent::operations()).map(|operation| operation.of_group("Extensions")).collect()
+    all.into_iter()
+        .chain(changes::operations())
+        .chain(agent::operations())
+        .map(|operation| operation.of_group("Extensions"))
+        .collect()
 }

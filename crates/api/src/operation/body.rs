@@ -254,7 +254,13 @@ impl JsonBody for wire::LockReason {
     }
 }
 
-impl JsonBody for wire::PullRequestPlanRequest {
+/// A required body of plain JSON.
+trait PlainBody: serde::de::DeserializeOwned + JsonSchema + Send + 'static {}
+
+impl PlainBody for wire::PullRequestPlanRequest {}
+impl PlainBody for wire::ChangeDecision {}
+
+impl<T: PlainBody> JsonBody for T {
     fn info() -> BodyInfo {
         BodyInfo { required: true, schema: Some(SchemaGenerator::subschema_for::<Self>) }
     }

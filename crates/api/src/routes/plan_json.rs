@@ -51,6 +51,10 @@ impl Reviewed {
         Ok(Self { shown, original })
     }
 
+    pub(crate) const fn size(&self) -> u64 {
+        self.shown.len()
+    }
+
     /// Blocks.
     pub(crate) fn reader(&self) -> BufReader<Box<dyn Read + '_>> {
         let plan: Box<dyn Read + '_> = match &self.original {

@@ -4,7 +4,7 @@
 use axum::http::HeaderMap;
 use axum::http::header::USER_AGENT;
 use engine::RunRequest;
-use lifecycle::id::{ConfigurationVersionId, WorkspaceId};
+use lifecycle::id::{ChangeId, ConfigurationVersionId, WorkspaceId};
 use store::{ConfigurationStatus, ConfigurationVersion, RunOptions};
 use versions::Constraint;
 use wire::{CreateRun, NewRun, RunExtras};
@@ -80,6 +80,11 @@ fn unsupported(run: &NewRun) -> Vec<Fault> {
 }
 
 impl Wanted {
+    /// The user's name is part of the ID, so that no one can add a run to another's change.
+    pub(super) fn change(&self, user: &str) -> Option<ChangeId> {
+        self.extras.change_key.as_ref().map(|key| store::change_id(&["command", user, key]))
+    }
+
     /// The request to the engine. `version` is the configuration version that was named.
     ///
     /// # Errors
@@ -137,6 +142,7 @@ impl Wanted {
                 triggered_by: None,
                 commit: None,
                 agent_pool: None,
+                change: None,
                 exclude_addrs: self.extras.exclude_addrs,
                 force_unlock: self.extras.force_unlock,
             },

@@ -67,7 +67,9 @@ async fn create(on: OnNamedWorkspace, ask: Ask<CreateRun>) -> Result<Created<One
         Some(id) => Some(configuration_versions::named(&reader.api, id, workspace.id).await?),
         None => None,
     };
-    let request = wanted.request(version.as_ref(), source(&ask.headers))?;
+    let change = wanted.change(&reader.user.name);
+    let mut request = wanted.request(version.as_ref(), source(&ask.headers))?;
+    request.options.change = change;
     let run = reader.api.engine().queue_run(&reader.user.name, workspace.id, &request).await?;
     Ok(Created(reader.run_document(&run, &workspace, &ask.include).await?))
 }

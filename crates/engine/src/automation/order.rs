@@ -1,5 +1,7 @@
 //! Keeps the daemon's runs pending until their upstream workspaces are applied. Every wait is derived from stored runs.
 
+use std::collections::HashSet;
+
 use lifecycle::State;
 use lifecycle::id::{RunId, WorkspaceId};
 use lifecycle::rollout::{Blocker, OrderedRun};
@@ -61,6 +63,17 @@ impl Context {
 }
 
 impl Engine {
+    /// The workspaces in dependency order, each with the nearest of them that it depends on.
+    ///
+    /// # Errors
+    /// Of the store.
+    pub async fn dependencies_among(
+        &self,
+        workspaces: &HashSet<WorkspaceId>,
+    ) -> Result<Vec<(WorkspaceId, Vec<WorkspaceId>)>, store::Error> {
+        Ok(self.context.registry().await?.dependencies.among(workspaces))
+    }
+
     /// Completes "it waits for …" if the run waits for an upstream workspace.
     ///
     /// # Errors

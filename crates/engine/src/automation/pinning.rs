@@ -49,6 +49,7 @@ pub(crate) async fn queue_current(
             _alone = repository.live.cursors.lock().await;
         }
         draft.inherit(version).await?;
+        draft.join_change(version.sibling()).await?;
     } else if let Some((repository, watch)) = watched {
         let fetched = repository.live.fetches.complete(PIN_TIME_LIMIT).await;
         if fetched.is_ok() || watch.tags.is_some() {
@@ -132,6 +133,23 @@ impl Draft<'_> {
             commit.cause = Cause::Request;
         }
         self.request.options.commit = Some(commit);
+        Ok(())
+    }
+
+    /// A retry takes the place of the original in its change, unless it plans something else.
+    async fn join_change(&mut self, original: RunId) -> Result<(), store::Error> {
+        let Some(original) = self.context.store.runs_with(&[original]).await?.remove(&original) else {
+            return Ok(());
+        };
+        let RunRequest { options, destroy, plan_only, save_plan, terraform_version, .. } = &mut self.request;
+        let Run { facts, options: old, .. } = original;
+        let is_same = (*destroy, *plan_only, *save_plan) == (facts.destroy, facts.plan_only, facts.save_plan)
+            && (&options.plan, &options.exclude_addrs) == (&old.plan, &old.exclude_addrs)
+            && (options.variables.is_empty() && old.variable_names.is_empty() && terraform_version.is_none()
+                || original.created_by == self.asked.by);
+        if is_same {
+            options.change = options.change.or(old.change);
+        }
         Ok(())
     }
 

@@ -102,7 +102,8 @@ impl PullRequests<'_> {
             self.repository.pinned(watch, tip, Cause::PullRequest(record.link.clone()), Some(&merge.base));
         commit.merge = Some(merge);
         let message = format!("Pull request #{}: {}", record.link.number, record.link.title);
-        let options = RunOptions { message, commit: Some(commit), ..RunOptions::default() };
+        let change = Some(store::change_id(&["pull request", &record.link.url, &record.head]));
+        let options = RunOptions { message, commit: Some(commit), change, ..RunOptions::default() };
         let request =
             RunRequest { options, source: SOURCE.to_owned(), plan_only: true, ..RunRequest::default() };
         self.context.queue_with(&workspace, settings, asked, &request).await

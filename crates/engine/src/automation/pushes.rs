@@ -296,7 +296,8 @@ async fn queue_push(
     commit.revision = Some(revision);
     let mut progress = vec![new.saved(watch.workspace)];
     progress.extend(repository.report(watch, &commit, id, context.now()));
-    let options = RunOptions { message, commit: Some(commit), ..RunOptions::default() };
+    let change = Some(store::change_id(&["push", &commit.url, commit.reference.as_str(), &commit.sha]));
+    let options = RunOptions { message, commit: Some(commit), change, ..RunOptions::default() };
     let request = RunRequest { options, source: SOURCE.to_owned(), ..RunRequest::default() };
     let workspace = context.store.workspace(watch.workspace).await?;
     context.queue(&workspace, Asked { progress, ..Asked::by_daemon(id) }, &request).await?;

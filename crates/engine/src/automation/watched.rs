@@ -37,6 +37,13 @@ impl Watched {
             .is_some_and(|(repository, _)| repository.live.wide_push.try_read().is_err())
     }
 
+    /// Whether further runs of a push to the workspace's repository may be about to be queued.
+    pub(crate) fn is_queueing(&self, workspace: WorkspaceId) -> bool {
+        self.latest()
+            .watch_of(workspace)
+            .is_some_and(|(repository, _)| repository.live.cursors.try_lock().is_err())
+    }
+
     pub(super) fn latest(&self) -> Arc<Registry> {
         self.current.borrow().clone()
     }

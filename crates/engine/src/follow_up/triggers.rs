@@ -2,6 +2,7 @@
 
 use lifecycle::State;
 use lifecycle::id::{RunId, WorkspaceId};
+use lifecycle::rollout::Initiator;
 use store::{
     Digest, JournalEntry, Object, ObjectFilter, Origin, Run, RunOptions, RunTrigger, TriggeredBy, Workspace,
 };
@@ -65,7 +66,7 @@ async fn queue(context: &Context, by: &Run, from: &Workspace, target: &Workspace
         Err(store::Error::NotFound(_)) => {}
         found => return Ok(found.map(drop)?),
     }
-    if context.settings(target).await?.is_none() || has_waiting_run(context, from, target).await? {
+    if context.settings(target).await?.is_none() || has_waiting_run(context, by, target).await? {
         return Ok(());
     }
     let message = format!("Triggered by the apply of {} in {}", by.id, from.name);
@@ -73,6 +74,7 @@ async fn queue(context: &Context, by: &Run, from: &Workspace, target: &Workspace
         options: RunOptions {
             message,
             triggered_by: Some(TriggeredBy { run: by.id, workspace: from.id }),
+            change: by.options.change,
             ..RunOptions::default()
         },
         source: SOURCE.to_owned(),
@@ -82,17 +84,16 @@ async fn queue(context: &Context, by: &Run, from: &Workspace, target: &Workspace
     queue_current(context, target, Asked::by_daemon(id), &request).await.map(drop)
 }
 
-/// A pending run of a push or of another workspace's trigger will see this apply's result, so no further run is needed.
-async fn has_waiting_run(
-    context: &Context,
-    from: &Workspace,
-    target: &Workspace,
-) -> Result<bool, store::Error> {
+/// A pending run of a push, of the same command, or of another workspace's trigger will see this apply's result, so no further run is needed.
+async fn has_waiting_run(context: &Context, applied: &Run, target: &Workspace) -> Result<bool, store::Error> {
     let queue = context.store.queue(target.id).await?;
     let ids: Vec<_> = queue.iter().filter(|entry| entry.is_ordered()).map(|entry| entry.run).collect();
     let runs = context.store.runs_with(&ids).await?;
     Ok(runs.values().any(|run| {
         run.state == State::Pending
-            && (run.is_push() || run.options.triggered_by.is_some_and(|by| by.workspace != from.id))
+            && (run.is_push()
+                || run.options.triggered_by.is_some_and(|by| by.workspace != applied.workspace)
+                || !run.is_partial()
+                    && Some(run.ordered().initiator) == applied.options.change.map(Initiator::Command))
     }))
 }

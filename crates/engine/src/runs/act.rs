@@ -6,7 +6,7 @@
 use jiff::SignedDuration;
 use lifecycle::access::Action;
 use lifecycle::id::{RunId, WorkspaceId};
-use lifecycle::{Event, WorkspaceRights, step};
+use lifecycle::{Event, Priority, WorkspaceRights, step};
 use store::{Actor, Lock, LockError, RecordError, Run, RunUpdate, Workspace};
 
 use crate::automation::pinning::queue_current;
@@ -133,7 +133,11 @@ impl Engine {
         if request.options.force_unlock.is_some() {
             self.workspace_for(user, workspace.id, Action::ForceUnlock).await?;
         }
-        let asked = Asked::by_user(RunId::generate(), user, self.access(user, &workspace));
+        let mut asked = Asked::by_user(RunId::generate(), user, self.access(user, &workspace));
+        // A command's runs follow the dependencies, as a push's do. That order would be wrong for a destroy.
+        if request.options.change.is_some() && !request.destroy {
+            asked.priority = Priority::Automatic;
+        }
         if workspace.orphaned.is_some() {
             self.workspace_for(user, workspace.id, Action::Delete).await?;
             let (settings, request) = self.context.prepare_destroy(&workspace, request).await?;

@@ -7,6 +7,8 @@ pub(crate) mod queue;
 mod record;
 pub(crate) mod request;
 pub(crate) mod run_variables;
+pub(crate) mod selection;
+mod settled;
 pub(crate) mod shared_files;
 pub(crate) mod stored_plan;
 pub(crate) mod tokens;

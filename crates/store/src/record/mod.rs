@@ -3,6 +3,7 @@
 mod agent;
 mod agent_pool;
 mod audit;
+mod change;
 mod comment;
 mod configuration;
 mod declared;
@@ -35,6 +36,7 @@ pub use self::vcs::{
 pub use agent::{Agent, AgentDescription, JobRecord, JobUpdate};
 pub use agent_pool::AgentPool;
 pub use audit::{AuditCursor, AuditEntry, AuditEvent, AuditResource, InvalidAuditCursor};
+pub use change::{ChangeOutline, change_id};
 pub use comment::{Comment, Waiver};
 pub use configuration::{
     Commit, ConfigurationPurpose, ConfigurationResult, ConfigurationStatus, ConfigurationVersion,

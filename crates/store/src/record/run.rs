@@ -2,7 +2,7 @@ use std::collections::BTreeMap;
 
 use jiff::Timestamp;
 use lifecycle::baseline::{ApplyEffect, Basis};
-use lifecycle::id::{AgentPoolId, ConfigurationVersionId, RunId, StateVersionId, WorkspaceId};
+use lifecycle::id::{AgentPoolId, ChangeId, ConfigurationVersionId, RunId, StateVersionId, WorkspaceId};
 use lifecycle::revision::Revision;
 use lifecycle::rollout::{Initiator, OrderedRun};
 use lifecycle::waiting::Stall;
@@ -110,7 +110,8 @@ impl Run {
         let initiator = match self.options.triggered_by {
             Some(_) => Initiator::Trigger,
             None if self.is_push() => Initiator::Push,
-            None => Initiator::Other,
+            None if self.facts.priority.is_interactive() => Initiator::Other,
+            None => self.options.change.map_or(Initiator::Other, Initiator::Command),
         };
         OrderedRun { id: self.id, seq: self.seq, initiator, since: self.state_changed_at }
     }
@@ -184,6 +185,9 @@ pub struct RunOptions {
     /// The pool whose agents execute it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub agent_pool: Option<Box<ChosenPool>>,
+    /// The push, pull request or command that it belongs to.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub change: Option<ChangeId>,
 }
 
 /// An agent pool, with the name that it had when a run was queued.

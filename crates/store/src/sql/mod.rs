@@ -5,6 +5,7 @@ pub(crate) mod audit;
 pub(crate) mod backing;
 pub(crate) mod baselines;
 pub(crate) mod blob_refs;
+pub(crate) mod changes;
 pub(crate) mod configurations;
 pub(crate) mod copy;
 pub(crate) mod declared;

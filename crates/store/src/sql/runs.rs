@@ -154,8 +154,8 @@ pub(crate) async fn insert(db: &mut Db, run: &Run) -> Result<Run, Error> {
         "INSERT INTO runs (version, state, final, holds, confirmed_by, updated_at, state_changed_at, \
          status_timestamps, cancel, plan, configuration_version, error, policy_outcome, policy_report, \
          policy_counts, logs, id, workspace, plan_only, operation, facts, message, options, source, \
-         created_by, created_at) \
-         VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15, $16, $17, $18, $19, $20, $21, $22, $23, $24, $25, $26) RETURNING seq",
+         created_by, created_at, change_id) \
+         VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15, $16, $17, $18, $19, $20, $21, $22, $23, $24, $25, $26, $27) RETURNING seq",
     );
     let row = bind_changing(statement, run)?
         .bind(run.id.to_string())
@@ -168,6 +168,7 @@ pub(crate) async fn insert(db: &mut Db, run: &Run) -> Result<Run, Error> {
         .bind(&run.source)
         .bind(&run.created_by)
         .bind(time(run.created_at))
+        .bind(run.options.change.map(|id| id.to_string()))
         .fetch_one(db)
         .await
         .map_err(|error| exists(error, run.id))?;

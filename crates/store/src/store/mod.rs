@@ -3,6 +3,7 @@
 mod agents;
 mod audit;
 mod backing;
+mod changes;
 mod config_file;
 mod configurations;
 mod follow_up;

@@ -53,13 +53,12 @@ async fn verdict_key(db: &mut Db, run: &Run) -> Result<Option<String>, Error> {
 pub(super) async fn update(db: &mut Db, run: &Run, happened: &RunEvent) -> Result<(), Error> {
     let is_rejected =
         run.cancel.is_some() || (happened.event == Event::Discard && happened.by.user().is_some());
-    if run.facts.plan_only || run.facts.destroy || run.is_partial() || !(is_rejected || run.state.is_final())
-    {
+    if run.facts.plan_only || run.facts.destroy || !(is_rejected || run.state.is_final()) {
         return Ok(());
     }
     let before = sql::baselines::of(db, run.workspace).await?;
     let mut baseline = before.clone();
-    if let Some(sha) = verdict_key(db, run).await? {
+    if let Some(sha) = verdict_key(db, run).await?.filter(|_| !run.is_partial()) {
         let review = run.plan.as_ref().and_then(|plan| plan.reviewed.as_ref());
         let is_approved = review.is_some_and(|review| review.matches())
             || (run.facts.consent == Consent::Creator && run.facts.queued_with_apply_right);
@@ -72,9 +71,11 @@ pub(super) async fn update(db: &mut Db, run: &Run, happened: &RunEvent) -> Resul
     }
     match run.state {
         _ if run.options.commit.as_ref().is_some_and(|commit| commit.was_outdated) => {}
+        State::Applied | State::NoChanges if run.is_partial() => {}
         State::Applied => baseline.rollout.record_success(run.seq),
         // A user who may only plan could hide the changes with variables or an upload.
         State::NoChanges if run.facts.queued_with_apply_right => baseline.rollout.record_success(run.seq),
+        State::NoChanges => {}
         state if state.is_final() => baseline.rollout.record_failure(run.ordered()),
         _ => {}
     }

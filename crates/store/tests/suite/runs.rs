@@ -26,6 +26,7 @@ pub(crate) async fn a_run_is_kept_with_everything_that_was_asked_for(store: Stor
             ..Facts::default()
         },
         options: RunOptions {
+            change: Some(store::change_id(&["push"])),
             agent_pool: None,
             commit: None,
             exclude_addrs: Vec::new(),

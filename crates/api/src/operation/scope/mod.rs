@@ -25,7 +25,7 @@ use crate::reader::Reader;
 pub(crate) use agent::OnAgent;
 pub(crate) use beside::{OnAgentPool, OnComment, OnNotification, OnReservedTagKey, OnRunTrigger, OnSshKey};
 pub(crate) use organization::{
-    InOrganization, OnDaemon, OnNamedProject, OnOrganization, OnProject, OnWhatIsVisible,
+    InChange, InOrganization, OnDaemon, OnNamedProject, OnOrganization, OnProject, OnWhatIsVisible,
 };
 pub(crate) use policy::{OnParameter, OnPolicy, OnPolicySet, OnPolicySetUpload, OnPolicySetVersion};
 pub(crate) use run::{OnLogAddress, OnRun, OnRunEvent, OnRunPart, OnStage};

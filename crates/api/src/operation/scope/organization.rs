@@ -2,7 +2,7 @@
 
 use lifecycle::OrganizationRights;
 use lifecycle::access::ProjectRights;
-use lifecycle::id::{OrganizationId, ProjectId};
+use lifecycle::id::{ChangeId, OrganizationId, ProjectId};
 use store::{Object, Project};
 
 use super::super::right::Visible;
@@ -116,6 +116,28 @@ impl Scope for InOrganization {
     async fn resolve(reader: Reader, mut names: Names, _: Visible) -> Result<Self> {
         let id = reader.user.organization(&names.name()?)?;
         Ok(Self { reader, id, _checked: () })
+    }
+}
+
+/// The part of a change that the caller may read, which may be empty.
+pub(crate) struct InChange {
+    pub(crate) reader: Reader,
+    pub(crate) organization: OrganizationId,
+    pub(crate) id: ChangeId,
+    _checked: (),
+}
+
+impl Scope for InChange {
+    type Right = Visible;
+    const NAME: &'static str = "runs of change";
+
+    fn variables() -> Vec<Variable> {
+        vec![organization_variable(), id_variable::<ChangeId>()]
+    }
+
+    async fn resolve(reader: Reader, mut names: Names, _: Visible) -> Result<Self> {
+        let organization = reader.user.organization(&names.name()?)?;
+        Ok(Self { reader, organization, id: names.id()?, _checked: () })
     }
 }
 

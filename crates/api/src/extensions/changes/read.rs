@@ -1,0 +1,177 @@
+//! Lists and reads changes.
+
+use std::collections::HashMap;
+
+use engine::Standing;
+use lifecycle::{State, wire as status};
+use store::{ChangeOutline, PolicyCounts, Run, Workspace};
+use wire::{
+    ChangeCause, ChangeList, ChangeReview, ChangeRun, ChangeSummary, Dependency, PlanCounts, RunState,
+    StateCount,
+};
+
+use super::groups::group;
+use crate::document::commit::pull_request;
+use crate::jsonapi::{ApiError, Parameter, Result, User};
+use crate::operation::{Action, Ask, InChange, InOrganization, Plain};
+
+pub(super) const OF_LIST: [Parameter; 2] = [
+    Parameter::new("page[number]", "The page, from 1."),
+    Parameter::new("page[size]", "The number of changes on a page, up to 100."),
+];
+
+pub(super) const OF_REVIEW: [Parameter; 1] =
+    [Parameter::new("groups", "With false, the plans are not read. Use it to poll for progress.")];
+
+pub(super) async fn list(
+    InOrganization { reader, id, .. }: InOrganization,
+    ask: Ask,
+) -> Result<Plain<ChangeList>> {
+    let found = reader.api.store().newest_changes(&reader.user.visible(id), ask.query.page()?).await?;
+    let visible = reader.visible_of(found.items.iter().map(|change| change.first.workspace)).await?;
+    let changes = found
+        .items
+        .iter()
+        .filter(|change| visible.contains_key(&change.first.workspace))
+        .map(summary)
+        .collect();
+    Ok(Plain(ChangeList { changes, has_more: found.more }))
+}
+
+pub(super) async fn review(
+    InChange { reader, organization, id, .. }: InChange,
+    ask: Ask,
+) -> Result<Plain<ChangeReview>> {
+    let with_groups = ask.query.get("groups").map_or(Ok(true), str::parse);
+    let with_groups =
+        with_groups.map_err(|_| ApiError::bad_parameter("groups", "groups must be true or false"))?;
+    let (engine, not_found) = (reader.api.engine(), || ApiError::not_found(id.described()));
+    let followed_up = reader.api.store().followed_up().await?;
+    let found = reader.api.store().change_with_runs(id, &reader.user.visible(organization)).await?;
+    let (outline, runs) = found.ok_or_else(not_found)?;
+    let workspaces = reader.visible_of(runs.iter().map(|run| run.workspace)).await?;
+    workspaces.get(&outline.first.workspace).ok_or_else(not_found)?;
+
+    let mut graph = HashMap::<_, (usize, Vec<String>)>::new();
+    for (id, parents) in engine.dependencies_among(&workspaces.keys().copied().collect()).await? {
+        let level = parents.iter().filter_map(|parent| graph.get(parent)).map(|(level, _)| level + 1).max();
+        graph.insert(
+            id,
+            (level.unwrap_or(0), parents.iter().map(|parent| workspaces[parent].name.clone()).collect()),
+        );
+    }
+    let mut runs: Vec<_> =
+        runs.iter().filter_map(|run| Some((run, workspaces.get(&run.workspace)?))).collect();
+    runs.sort_by_key(|(run, workspace)| (graph[&workspace.id].0, &workspace.name, run.seq));
+    let standings = Box::pin(engine.standings(&runs)).await?;
+    let mut rows: Vec<_> = runs
+        .iter()
+        .zip(standings)
+        .map(|((run, workspace), standing)| {
+            row(&reader.user, run, workspace, standing, graph[&workspace.id].clone())
+        })
+        .collect();
+    let is_settled = Box::pin(engine.are_settled(&runs, followed_up)).await?;
+    let groups = if with_groups { group(&reader.api, &runs, &mut rows).await } else { Vec::new() };
+    Ok(Plain(ChangeReview { summary: summary(&outline), runs: rows, groups, is_settled }))
+}
+
+pub(super) async fn dependencies(
+    InOrganization { reader, id, .. }: InOrganization,
+    _: Ask,
+) -> Result<Plain<Vec<Dependency>>> {
+    let mut all = reader.api.store().workspaces().await?;
+    all.retain(|one| {
+        one.organization == id && one.removed_at.is_none() && reader.user.access(one).allows(Action::Read)
+    });
+    let names: HashMap<_, _> = all.into_iter().map(|workspace| (workspace.id, workspace.name)).collect();
+    let ordered = reader.api.engine().dependencies_among(&names.keys().copied().collect()).await?;
+    let name = |id| names[&id].clone();
+    let named = ordered.into_iter().map(|(id, parents)| Dependency {
+        workspace: name(id),
+        depends_on: parents.into_iter().map(name).collect(),
+    });
+    Ok(Plain(named.collect()))
+}
+
+fn summary(ChangeOutline { id, first, states }: &ChangeOutline) -> ChangeSummary {
+    let commit = first.options.commit.as_ref().filter(|commit| commit.cause != store::Cause::Request);
+    let link = commit.and_then(|commit| commit.pull_request());
+    let mut counts: Vec<StateCount> = Vec::new();
+    for (state, runs) in
+        State::all().into_iter().filter_map(|state| states.iter().copied().find(|one| one.0 == state))
+    {
+        match counts.iter_mut().find(|count| count.name == state.name()) {
+            Some(count) => count.runs += runs,
+            None => {
+                counts.push(StateCount { state: RunState::Known(state), name: state.name().to_owned(), runs })
+            }
+        }
+    }
+    ChangeSummary {
+        id: id.to_string(),
+        cause: match (commit, link, first.options.triggered_by) {
+            (_, Some(_), _) => ChangeCause::PullRequest,
+            (Some(_), ..) => ChangeCause::Push,
+            (.., Some(_)) => ChangeCause::Other,
+            _ => ChangeCause::Command,
+        },
+        title: first_line(&first.options.message),
+        created_by: first.created_by.clone(),
+        created_at: first.created_at,
+        commit: commit.map(|commit| commit.sha.clone()),
+        pull_request: link.map(pull_request),
+        states: counts,
+    }
+}
+
+fn row(
+    user: &User,
+    run: &Run,
+    workspace: &Workspace,
+    standing: Standing,
+    (level, depends_on): (usize, Vec<String>),
+) -> ChangeRun {
+    let access = user.access(workspace).on_run(user.name == run.created_by, run.state);
+    let actions = status::actions(run.state, false);
+    let counts = run.plan.as_ref().map(|plan| PlanCounts {
+        add: plan.additions,
+        change: plan.changes,
+        destroy: plan.destructions,
+    });
+    ChangeRun {
+        id: run.id.to_string(),
+        workspace: workspace.name.clone(),
+        state: RunState::Known(run.state),
+        state_name: run.state.name().to_owned(),
+        since: run.state_changed_at,
+        counts,
+        policies: run.policy.as_ref().and_then(|check| failed_policies(check.counts)),
+        error: run.error.as_deref().map(first_line),
+        depends_on,
+        level,
+        destructive: counts.is_some_and(|counts| counts.destroy > 0),
+        warnings: standing.warnings,
+        token: standing.token,
+        can_confirm: actions.is_confirmable && access.allows(Action::Apply),
+        can_discard: actions.is_discardable && access.allows(Action::Discard),
+    }
+}
+
+fn failed_policies(counts: PolicyCounts) -> Option<String> {
+    let levels = [
+        (counts.hard_failed, "hard-mandatory"),
+        (counts.soft_failed, "soft-mandatory"),
+        (counts.advisory_failed, "advisory"),
+    ];
+    let failed: Vec<_> = levels
+        .iter()
+        .filter(|(count, _)| *count > 0)
+        .map(|(count, level)| format!("{count} {level}"))
+        .collect();
+    (!failed.is_empty()).then(|| format!("failed policies: {}", failed.join(", ")))
+}
+
+fn first_line(text: &str) -> String {
+    text.trim().lines().next().unwrap_or_default().chars().take(300).collect()
+}

@@ -1,0 +1,142 @@
+//! Changes across workspaces.
+
+use std::fmt;
+use std::str::FromStr;
+
+use md5::{Digest as _, Md5};
+use wire::{ChangeDecision, ChangeList, ChangeReview, ChangeRun, DecisionResult, Dependency, SelectedRun};
+
+use crate::{Client, ClientError};
+
+/// What to do with the selected runs of a change.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Decision {
+    /// Apply their plans.
+    Confirm,
+    /// Discard them.
+    Discard,
+}
+
+impl Decision {
+    /// `confirm` or `discard`.
+    pub const fn as_str(self) -> &'static str {
+        match self {
+            Self::Confirm => "confirm",
+            Self::Discard => "discard",
+        }
+    }
+}
+
+/// Identifies the plans that were waiting when a change was shown, in a few characters.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Shown {
+    /// When the last of them became ready, in microseconds.
+    until: i64,
+    checksum: u64,
+}
+
+impl Shown {
+    /// Of the plans that can be confirmed now.
+    pub fn of<'r>(runs: impl IntoIterator<Item = &'r ChangeRun>) -> Self {
+        let (mut until, mut digest) = (0, Md5::new());
+        for run in runs.into_iter().filter(|run| run.can_confirm) {
+            until = until.max(run.since.as_microsecond());
+            digest.update(format!("{} {}\n", run.token, run.needs_explicit_selection()));
+        }
+        Self {
+            until,
+            checksum: digest.finalize().iter().take(6).fold(0, |sum, byte| sum << 8 | u64::from(*byte)),
+        }
+    }
+
+    /// The same plans among the current runs. `None` if one of them has changed or no longer waits.
+    pub fn find(self, runs: &[ChangeRun]) -> Option<Vec<&ChangeRun>> {
+        let found: Vec<_> =
+            runs.iter().filter(|run| run.can_confirm && run.since.as_microsecond() <= self.until).collect();
+        (Self::of(found.iter().copied()) == self).then_some(found)
+    }
+}
+
+impl fmt::Display for Shown {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{:x}-{:x}", self.until, self.checksum)
+    }
+}
+
+impl FromStr for Shown {
+    type Err = &'static str;
+
+    fn from_str(text: &str) -> Result<Self, Self::Err> {
+        let parsed = text.split_once('-').and_then(|(until, checksum)| {
+            Some(Self {
+                until: i64::from_str_radix(until, 16).ok()?,
+                checksum: u64::from_str_radix(checksum, 16).ok()?,
+            })
+        });
+        parsed.ok_or("use the value that `signalbox change show` printed")
+    }
+}
+
+impl Client {
+    /// A page of changes, newest first.
+    ///
+    /// # Errors
+    /// [`ClientError`].
+    pub async fn list_changes(&self, page: u32, size: u32) -> Result<ChangeList, ClientError> {
+        let query = [("page[number]", page.to_string()), ("page[size]", size.to_string())];
+        self.plain(self.own(["organizations", self.organization().await?, "changes"]), &query).await
+    }
+
+    /// The runs of a change. Their plans are read only `with_groups`.
+    ///
+    /// # Errors
+    /// [`ClientError::NotFound`], and the others.
+    pub async fn change(&self, id: &str, with_groups: bool) -> Result<ChangeReview, ClientError> {
+        let url = self.own(["organizations", self.organization().await?, "changes", id]);
+        self.plain(url, &[("groups", with_groups.to_string())]).await
+    }
+
+    /// Confirms or discards runs of a change, and returns a result for each. After a failed request, it sends no further one.
+    ///
+    /// # Errors
+    /// [`ClientError`] if the organization is unknown.
+    pub async fn decide_change(
+        &self,
+        id: &str,
+        decision: Decision,
+        runs: &[SelectedRun],
+        comment: Option<&str>,
+    ) -> Result<Vec<DecisionResult>, ClientError> {
+        let url = self.own([
+            "organizations",
+            self.organization().await?,
+            "changes",
+            id,
+            "actions",
+            decision.as_str(),
+        ]);
+        let mut results: Vec<DecisionResult> = Vec::new();
+        for batch in runs.chunks(ChangeDecision::MAX_RUNS) {
+            let body = ChangeDecision { runs: batch.to_vec(), comment: comment.map(str::to_owned) };
+            match self.post_patiently::<Vec<_>>(url.clone(), &body).await {
+                Ok(decided) => results.extend(decided),
+                Err(error) => {
+                    let error = Some(format!("the request failed, so check the run's state: {error}"));
+                    let rest = runs.iter().skip(results.len());
+                    results
+                        .extend(rest.map(|run| DecisionResult { id: run.id.clone(), error: error.clone() }));
+                    break;
+                }
+            }
+        }
+        Ok(results)
+    }
+
+    /// The visible workspaces in dependency order.
+    ///
+    /// # Errors
+    /// [`ClientError`].
+    pub async fn dependencies(&self) -> Result<Vec<Dependency>, ClientError> {
+        self.plain(self.own(["organizations", self.organization().await?, "dependencies"]), &[]).await
+    }
+}

@@ -1,0 +1,60 @@
+//! Finds runs by their change.
+
+use lifecycle::State;
+use lifecycle::id::ChangeId;
+
+use super::read::Record;
+use super::visibility::push_visible;
+use super::{all, readable, runs};
+use crate::Error;
+use crate::db::{Db, Statement};
+use crate::record::{ChangeOutline, PageRequest, Run, Visibility};
+
+fn select(columns: &str, id: ChangeId, visible: &Visibility) -> Statement {
+    let mut select = Statement::new(format!("SELECT {columns} FROM runs r WHERE r.change_id = "));
+    push_visible(select.push_bind(id.to_string()), visible, " AND ", "r.workspace");
+    select
+}
+
+/// A newer run in the same workspace replaces one that has finished without being applied.
+fn select_current(columns: &str, id: ChangeId, visible: &Visibility) -> Statement {
+    let mut select = select(columns, id, visible);
+    select.push(" AND (r.final = 0 OR r.state = ").push_bind(State::Applied.as_str());
+    select.push(" OR NOT EXISTS (SELECT 1 FROM runs n WHERE n.change_id = r.change_id AND n.workspace = r.workspace AND n.seq > r.seq))");
+    select
+}
+
+pub(crate) async fn current_runs(db: &mut Db, id: ChangeId, visible: &Visibility) -> Result<Vec<Run>, Error> {
+    Ok(readable(&select_current("r.*", id, visible).fetch_all(db).await?, runs::read))
+}
+
+pub(crate) async fn outline(
+    db: &mut Db,
+    id: ChangeId,
+    visible: &Visibility,
+) -> Result<Option<ChangeOutline>, Error> {
+    let first = select("r.*", id, visible).push(" ORDER BY r.seq LIMIT 1").fetch_all(db).await?;
+    let Some(first) = readable(&first, runs::read).pop() else { return Ok(None) };
+    let rows = select_current("r.state AS id, count(*) AS runs", id, visible)
+        .push(" GROUP BY r.state")
+        .fetch_all(db)
+        .await?;
+    let states = readable(&rows, |row| {
+        let record = Record::new(row)?;
+        Ok((record.parse("id")?, record.count("runs")?))
+    });
+    Ok(Some(ChangeOutline { id, first, states }))
+}
+
+/// Returns one more than the page holds, if there is one.
+pub(crate) async fn newest(
+    db: &mut Db,
+    visible: &Visibility,
+    page: PageRequest,
+) -> Result<Vec<ChangeId>, Error> {
+    let mut select = Statement::new("SELECT change_id AS id FROM runs WHERE change_id IS NOT NULL");
+    push_visible(&mut select, visible, " AND ", "workspace");
+    select.push(" GROUP BY change_id ORDER BY max(seq) DESC LIMIT ").push_bind(page.limit() + 1);
+    let rows = select.push(" OFFSET ").push_bind(page.offset()).fetch_all(db).await?;
+    all(&rows, |row| Record::new(row)?.parse("id"))
+}

@@ -1,0 +1,41 @@
+//! Reads changes. Runs in workspaces that are not `visible` are left out.
+
+use lifecycle::id::ChangeId;
+
+use super::Records;
+use crate::Error;
+use crate::record::{ChangeOutline, PageRequest, Run, Slice, Visibility};
+use crate::sql::changes as sql;
+
+impl Records {
+    /// A page of changes, ordered by their newest runs.
+    ///
+    /// # Errors
+    /// [`Error`] of the database.
+    pub async fn newest_changes(
+        &self,
+        visible: &Visibility,
+        page: PageRequest,
+    ) -> Result<Slice<ChangeOutline>, Error> {
+        let db = &mut self.snapshot().await?;
+        let (ids, mut items) = (sql::newest(db, visible, page).await?, Vec::new());
+        for id in ids.iter().take(page.size as usize) {
+            items.extend(sql::outline(db, *id, visible).await?);
+        }
+        Ok(Slice { items, more: ids.len() > page.size as usize })
+    }
+
+    /// A change and its current runs.
+    ///
+    /// # Errors
+    /// [`Error`] of the database.
+    pub async fn change_with_runs(
+        &self,
+        id: ChangeId,
+        visible: &Visibility,
+    ) -> Result<Option<(ChangeOutline, Vec<Run>)>, Error> {
+        let db = &mut self.snapshot().await?;
+        let Some(outline) = sql::outline(db, id, visible).await? else { return Ok(None) };
+        Ok(Some((outline, sql::current_runs(db, id, visible).await?)))
+    }
+}

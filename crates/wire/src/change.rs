@@ -1,0 +1,251 @@
+//! Changes: the runs of one push, pull request or command.
+
+use std::collections::HashSet;
+
+use jiff::Timestamp;
+
+use review::group::{Group, Variant};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use crate::{PullRequest, RunState};
+
+/// What started a change.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+pub enum ChangeCause {
+    /// A push to a branch, or a new tag.
+    Push,
+    /// One commit of a pull request.
+    PullRequest,
+    /// A user's command.
+    Command,
+    /// An apply in a workspace that the reader cannot see.
+    #[serde(other)]
+    Other,
+}
+
+/// A change. It covers only the workspaces that the reader may see.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+pub struct ChangeSummary {
+    /// Such as `chg-CZcmD7eagjhyX1vN`.
+    pub id: String,
+    /// What started it.
+    pub cause: ChangeCause,
+    /// The first line of its first run's message.
+    pub title: String,
+    /// Who queued that run.
+    pub created_by: String,
+    /// When that run was queued.
+    pub created_at: Timestamp,
+    /// The commit of a push or a pull request.
+    pub commit: Option<String>,
+    /// The pull request.
+    pub pull_request: Option<PullRequest>,
+    /// Its current runs by state.
+    pub states: Vec<StateCount>,
+}
+
+impl ChangeSummary {
+    /// Such as `push 1a2b3c4d5e`.
+    pub fn origin(&self) -> String {
+        let commit = self.commit.as_deref().unwrap_or_default();
+        match (self.cause, &self.pull_request) {
+            (_, Some(link)) => format!("pull request #{} at {commit:.10}", link.number),
+            (ChangeCause::Push, _) => format!("push {commit:.10}"),
+            (ChangeCause::Command, _) => format!("command by {}", self.created_by),
+            _ => "run trigger".to_owned(),
+        }
+    }
+}
+
+/// How many runs are in a state.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+pub struct StateCount {
+    /// The state.
+    pub state: RunState,
+    /// Its display name.
+    pub name: String,
+    /// The number of runs.
+    pub runs: u64,
+}
+
+/// A page of changes.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+pub struct ChangeList {
+    /// The change with the newest run comes first.
+    pub changes: Vec<ChangeSummary>,
+    /// Whether there is a further page.
+    pub has_more: bool,
+}
+
+/// A change with its runs and their grouped plans.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+pub struct ChangeReview {
+    /// The change.
+    #[serde(flatten)]
+    pub summary: ChangeSummary,
+    /// Its current runs, by dependency level and workspace name.
+    pub runs: Vec<ChangeRun>,
+    /// Destructive groups first, and then the smallest. They refer to `runs` by index.
+    pub groups: Vec<Group>,
+    /// Whether every run has finished, waits for a user, or is behind a run or a lock that does.
+    pub is_settled: bool,
+}
+
+impl ChangeReview {
+    /// The workspaces of these runs, separated by commas.
+    pub fn names(&self, runs: &[usize]) -> String {
+        runs.iter()
+            .filter_map(|index| Some(self.runs.get(*index)?.workspace.as_str()))
+            .collect::<Vec<_>>()
+            .join(", ")
+    }
+
+    /// Where a value applies, unless it is the same in the whole group.
+    pub fn scope(&self, group: &Group, value: &Variant) -> Option<String> {
+        let is_shared = value.plans.as_ref().unwrap_or(&group.plans).len() > 1;
+        let hidden = (is_shared && value.change.has_sensitive_part())
+            .then(|| "sensitive values are not compared".to_owned());
+        let only = value.plans.as_ref().map(|plans| format!("in {}", self.names(plans)));
+        only.into_iter().chain(hidden).reduce(|only, hidden| format!("{only}; {hidden}"))
+    }
+
+    /// The runs that are in no group, because they have no plan, no changes, or a plan that cannot be shown.
+    pub fn ungrouped(&self) -> Vec<&ChangeRun> {
+        let grouped: HashSet<_> = self.groups.iter().flat_map(|group| &group.plans).collect();
+        self.runs
+            .iter()
+            .enumerate()
+            .filter(|(index, _)| !grouped.contains(index))
+            .map(|(_, run)| run)
+            .collect()
+    }
+}
+
+/// How many resources a plan changes. The most destructive plan is the greatest.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
+pub struct PlanCounts {
+    /// To destroy, including replacements.
+    pub destroy: u64,
+    /// To update in place.
+    pub change: u64,
+    /// To create, including replacements.
+    pub add: u64,
+}
+
+impl std::fmt::Display for PlanCounts {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "+{} ~{} -{}", self.add, self.change, self.destroy)
+    }
+}
+
+/// One run of a change.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+pub struct ChangeRun {
+    /// The run's ID.
+    pub id: String,
+    /// The name of its workspace.
+    pub workspace: String,
+    /// Its state.
+    pub state: RunState,
+    /// The state's display name.
+    pub state_name: String,
+    /// When it reached that state.
+    pub since: Timestamp,
+    /// The resources that its plan changes.
+    pub counts: Option<PlanCounts>,
+    /// How many policies failed at each level, if any did.
+    pub policies: Option<String>,
+    /// The first line of its error.
+    pub error: Option<String>,
+    /// The nearest workspaces of the change that it depends on.
+    pub depends_on: Vec<String>,
+    /// The length of its longest chain of those dependencies.
+    pub level: usize,
+    /// Whether its plan destroys or forgets a resource.
+    pub destructive: bool,
+    /// Further reasons why the plan must be selected explicitly.
+    pub warnings: Vec<String>,
+    /// Identifies the waiting plan and its warnings. A confirmation must send it back.
+    pub token: String,
+    /// Whether the reader can confirm it now.
+    pub can_confirm: bool,
+    /// Whether the reader can discard it now.
+    pub can_discard: bool,
+}
+
+impl ChangeRun {
+    /// Whether a selection includes it only if the user names it.
+    pub fn needs_explicit_selection(&self) -> bool {
+        self.destructive || !self.warnings.is_empty()
+    }
+
+    /// Its warnings, failed policies and error.
+    pub fn remarks(&self) -> Vec<&str> {
+        self.warnings.iter().chain(&self.policies).chain(&self.error).map(String::as_str).collect()
+    }
+
+    /// Selects it as it is shown here.
+    pub fn select(&self) -> SelectedRun {
+        SelectedRun {
+            id: self.id.clone(),
+            token: self.token.clone(),
+            explicit: self.needs_explicit_selection(),
+        }
+    }
+}
+
+/// Confirms or discards runs of a change, one by one.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct ChangeDecision {
+    /// At most 100 runs.
+    pub runs: Vec<SelectedRun>,
+    /// A comment for each run's history.
+    pub comment: Option<String>,
+}
+
+impl ChangeDecision {
+    /// The most runs in one request.
+    pub const MAX_RUNS: usize = 100;
+}
+
+/// A run to confirm or discard.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct SelectedRun {
+    /// The run's ID.
+    pub id: String,
+    /// To confirm it: the token that it was shown with.
+    #[serde(default)]
+    pub token: String,
+    /// Must be true to confirm a plan that is destructive or has warnings.
+    #[serde(default)]
+    pub explicit: bool,
+}
+
+/// What became of one selected run.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+pub struct DecisionResult {
+    /// The run's ID.
+    pub id: String,
+    /// Why it was refused; `null` on success.
+    pub error: Option<String>,
+}
+
+/// A workspace in the graph of `depends_on` and run triggers.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+pub struct Dependency {
+    /// Its name.
+    pub workspace: String,
+    /// The nearest visible workspaces that it depends on.
+    pub depends_on: Vec<String>,
+}
