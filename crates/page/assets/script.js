@@ -42,6 +42,28 @@ const putBack = (part, was) => {
   }
 };
 
+// The form of a change keeps its plans. Newer ones are only announced.
+const plansIn = (page) => page.querySelector("[data-plans]")?.dataset.plans.match(/\S+/g) ?? [];
+const plans = new Set(plansIn(document)), selection = document.getElementById("selection");
+if (selection) {
+  const count = () => {
+    for (const label of selection.querySelectorAll("[data-selected]")) label.textContent = selection.querySelectorAll(":checked").length;
+  };
+  for (const group of selection.querySelectorAll(".group")) {
+    const boxes = [...group.querySelectorAll("input")], plain = boxes.filter((box) => !box.closest(".remarked"));
+    if (plain.length < 2) continue;
+    const toggle = Object.assign(document.createElement("button"), { type: "button", textContent: "Select all or none" });
+    toggle.onclick = () => {
+      const selects = !boxes.some((box) => box.checked);
+      for (const box of selects ? plain : boxes) box.checked = selects;
+      count();
+    };
+    group.querySelector("h2").append(toggle);
+  }
+  selection.addEventListener("change", count);
+  count();
+}
+
 const connection = document.getElementById("connection");
 let reading = false, again = false;
 const refresh = async () => {
@@ -50,12 +72,13 @@ const refresh = async () => {
   try {
     do {
       again = false;
-      const answer = await fetch(location.href, { headers: { accept: "text/html" } });
+      const answer = await fetch(document.body.dataset.refresh ?? location.href, { headers: { accept: "text/html" } });
       if (answer.redirected && new URL(answer.url).pathname === "/app/sign-in") return location.reload();
       if (!claimed) connection.hidden = answer.status < 500;
       if (!answer.ok) break;
       const page = new DOMParser().parseFromString(await answer.text(), "text/html");
       document.title = page.title;
+      if (plansIn(page).some((plan) => !plans.has(plan))) document.getElementById("newer-plans").hidden = false;
       for (const [id, html] of shown) {
         const now = page.getElementById(id)?.innerHTML;
         if (now === undefined || now === html) continue;

@@ -1,62 +1,197 @@
-//! What would change inside of one resource: a page of its own, and what the script folds out.
+//! The list of changes, and the review of one.
+//!
+//! Only the progress follows the daemon. The form keeps the plans that were rendered, so it never confirms a later one.
 
 use askama::Template;
-use axum::extract::Path;
+use axum::extract::{Form, Path, Query};
+use axum::http::StatusCode;
 use axum::response::Html;
+use client::Decision;
+use review::group::{Group, GroupStep};
+use review::{Action, StepKind};
 use serde::Deserialize;
+use wire::{ChangeReview, ChangeRun, ChangeSummary, SelectedRun};
 
 use crate::frame::{Frame, page};
-use crate::plan::Row;
+use crate::graph::Graph;
+use crate::parts::Pages;
 use crate::problem::{Problem, Result};
-use crate::run::Place;
 use crate::session::Visitor;
 use crate::values::ValueRows;
 
+const PAGE: u32 = 25;
+/// A step with more values is folded.
+const OPEN_VALUES: usize = 12;
+
+#[derive(Template)]
+#[template(path = "change_list.html")]
+struct ListPage {
+    frame: Frame,
+    changes: Vec<ChangeSummary>,
+    pages: Pages,
+}
+
 #[derive(Deserialize)]
-pub(crate) struct OfChange {
-    organization: String,
-    workspace: String,
-    run: String,
-    /// `changes`, `drift` or `outputs`.
-    list: String,
-    place: usize,
+pub(crate) struct ListQuery {
+    #[serde(default)]
+    page: String,
+}
+
+pub(crate) async fn list(
+    visitor: Visitor,
+    Path(organization): Path<String>,
+    Query(query): Query<ListQuery>,
+) -> Result<Html<String>> {
+    let number: u32 = query.page.parse().unwrap_or(1).max(1);
+    let found = visitor.client.in_organization(&organization).list_changes(number, PAGE).await?;
+    let pages = Pages {
+        total: None,
+        previous: (number > 1).then(|| format!("?page={}", number - 1)),
+        next: found.has_more.then(|| format!("?page={}", number + 1)),
+    };
+    page(&ListPage { frame: Frame::new(&visitor, &organization, "changes"), changes: found.changes, pages })
 }
 
 #[derive(Template)]
 #[template(path = "change.html")]
-struct ChangePage {
+struct ChangePage<'a> {
     frame: Frame,
-    place: Place,
-    row: Row,
+    organization: &'a str,
+    change: &'a ChangeReview,
+    graph: Graph<'a>,
+    /// False when the script polls for progress.
+    with_plans: bool,
+    /// What the last decision did.
+    notices: Vec<Notice>,
 }
 
-impl ChangePage {
-    fn values(&self) -> &ValueRows {
-        const NONE: &ValueRows = &ValueRows { rows: Vec::new(), has_before: false };
-        self.row.values.as_ref().unwrap_or(NONE)
+struct Notice {
+    is_error: bool,
+    text: String,
+}
+
+impl<'a> ChangePage<'a> {
+    fn new(visitor: &Visitor, organization: &'a str, change: &'a ChangeReview) -> Self {
+        let (frame, graph) = (Frame::new(visitor, organization, "changes"), Graph::of(&change.runs));
+        Self { frame, organization, change, graph, with_plans: true, notices: Vec::new() }
+    }
+
+    fn link(&self, run: &ChangeRun) -> String {
+        format!("/app/{}/workspaces/{}/runs/{}", self.organization, run.workspace, run.id)
+    }
+
+    /// Runs with remarks come first.
+    fn members(&self, group: &Group) -> Vec<&ChangeRun> {
+        let mut runs: Vec<_> = group.plans.iter().filter_map(|index| self.change.runs.get(*index)).collect();
+        runs.sort_by_key(|run| run.remarks().is_empty());
+        runs
+    }
+
+    /// The runs outside the groups that have remarks, or the others.
+    fn ungrouped(&self, with_remarks: bool) -> Vec<&ChangeRun> {
+        self.change.ungrouped().into_iter().filter(|run| run.remarks().is_empty() != with_remarks).collect()
+    }
+
+    fn values(&self, group: &Group, step: &GroupStep) -> ValueRows {
+        ValueRows::of_group(self.change, group, &step.values)
+    }
+
+    fn can_confirm(&self) -> bool {
+        self.change.runs.iter().any(|run| run.can_confirm)
+    }
+
+    fn can_discard(&self) -> bool {
+        self.change.runs.iter().any(|run| run.can_discard)
+    }
+
+    /// A word for each plan and each token. The script offers a reload when a new one appears.
+    fn plan_marks(&self) -> String {
+        let planned = self.change.runs.iter().filter(|run| run.counts.is_some() || run.error.is_some());
+        planned
+            .flat_map(|run| [run.id.as_str(), &run.token])
+            .filter(|mark| !mark.is_empty())
+            .collect::<Vec<_>>()
+            .join(" ")
     }
 }
 
-pub(crate) async fn show(visitor: Visitor, Path(of): Path<OfChange>) -> Result<Html<String>> {
-    let gone = || Problem::not_found("The plan has no such change.");
-    let review = visitor.client.review(&of.run).await?.ok_or_else(gone)?;
-    let row = if of.list == "outputs" {
-        let output = review.outputs.get(of.place).ok_or_else(gone)?;
-        Row::of_output(
-            of.place,
-            output,
-            visitor.client.review_output_values(&of.run, of.place, 1).await?.pop(),
-        )
-    } else {
-        let of_drift = of.list == "drift";
-        let list = if of_drift { &review.drift } else { &review.changes };
-        let change = list.get(of.place).ok_or_else(gone)?;
-        Row::new(of.place, change, visitor.client.review_values(&of.run, of_drift, of.place, 1).await?.pop())
+fn is_open(GroupStep { step, values }: &GroupStep) -> bool {
+    step.kind == StepKind::Resource
+        && step.action != Action::Destroy
+        && (1..=OPEN_VALUES).contains(&values.len())
+}
+
+/// The paths whose values differ within the group.
+fn varying(step: &GroupStep) -> String {
+    let mut paths: Vec<_> =
+        step.values.iter().filter(|value| value.plans.is_some()).map(|value| &*value.change.path).collect();
+    paths.dedup();
+    paths.join(", ")
+}
+
+/// The value of a run's checkbox.
+fn field(run: &ChangeRun) -> String {
+    let SelectedRun { id, token, explicit } = run.select();
+    format!("{id} {token} {explicit}")
+}
+
+fn parse_field(field: &str) -> Option<SelectedRun> {
+    let [id, token, explicit] = field.split(' ').collect::<Vec<_>>()[..] else { return None };
+    Some(SelectedRun { id: id.to_owned(), token: token.to_owned(), explicit: explicit.parse().ok()? })
+}
+
+pub(crate) async fn show(
+    visitor: Visitor,
+    Path((organization, id)): Path<(String, String)>,
+) -> Result<Html<String>> {
+    let change = visitor.client.in_organization(&organization).change(&id, true).await?;
+    page(&ChangePage::new(&visitor, &organization, &change))
+}
+
+pub(crate) async fn progress(
+    visitor: Visitor,
+    Path((organization, id)): Path<(String, String)>,
+) -> Result<Html<String>> {
+    let change = visitor.client.in_organization(&organization).change(&id, false).await?;
+    page(&ChangePage { with_plans: false, ..ChangePage::new(&visitor, &organization, &change) })
+}
+
+pub(crate) async fn decide(
+    visitor: Visitor,
+    Path((organization, id)): Path<(String, String)>,
+    Form(fields): Form<Vec<(String, String)>>,
+) -> Result<Html<String>> {
+    let all = |wanted: &'static str| {
+        fields.iter().filter(move |(name, _)| name == wanted).map(|(_, value)| value.as_str())
     };
-    let frame = Frame::new(&visitor, &of.organization, "workspaces");
-    page(&ChangePage {
-        frame,
-        place: Place { organization: of.organization, workspace: of.workspace, run: of.run },
-        row,
-    })
+    let decision =
+        [Decision::Confirm, Decision::Discard].into_iter().find(|one| all("decision").eq([one.as_str()]));
+    let (Some(decision), Some(selected)) =
+        (decision, all("run").map(parse_field).collect::<Option<Vec<_>>>())
+    else {
+        return Err(Problem::new(StatusCode::BAD_REQUEST, "The form is invalid. Reload the page."));
+    };
+    let comment = all(decision.as_str()).map(str::trim).find(|comment| !comment.is_empty());
+    let client = visitor.client.in_organization(&organization);
+    let results = client.decide_change(&id, decision, &selected, comment).await?;
+    let change = client.change(&id, true).await?;
+
+    let (mut notices, mut done, verb) = (Vec::new(), Vec::new(), decision.as_str());
+    for result in &results {
+        let name =
+            change.runs.iter().find(|run| run.id == result.id).map_or(&result.id, |run| &run.workspace);
+        match &result.error {
+            Some(error) => {
+                notices.push(Notice { is_error: true, text: format!("{name} was not {verb}ed: {error}.") })
+            }
+            None => done.push(name.as_str()),
+        }
+    }
+    if results.is_empty() {
+        notices.push(Notice { is_error: true, text: "No run was selected.".to_owned() });
+    } else if !done.is_empty() {
+        let text = format!("You {verb}ed {}: {}.", text::count(done.len(), "run"), done.join(", "));
+        notices.push(Notice { is_error: false, text });
+    }
+    page(&ChangePage { notices, ..ChangePage::new(&visitor, &organization, &change) })
 }

@@ -36,6 +36,7 @@ mod codes;
 mod decide;
 mod form;
 mod frame;
+mod graph;
 mod guard;
 mod live;
 mod log;
@@ -46,6 +47,7 @@ mod organization;
 mod parts;
 mod plan;
 mod problem;
+mod resource_change;
 mod run;
 mod run_filter;
 mod session;
@@ -87,6 +89,9 @@ pub fn router(site: Site) -> Router {
         .route("/app/assets/{version}/{name}", get(assets::show))
         .route("/app/{organization}", get(workspaces::of_organization))
         .route("/app/{organization}/workspaces", get(workspaces::list))
+        .route("/app/{organization}/changes", get(changes::list))
+        .route("/app/{organization}/changes/{change}", get(changes::show).post(changes::decide))
+        .route("/app/{organization}/changes/{change}/progress", get(changes::progress))
         .route("/app/{organization}/agents", get(agents::show))
         .route("/app/{organization}/people", get(organization::people))
         .route("/app/{organization}/policies", get(organization::policies))
@@ -101,7 +106,7 @@ pub fn router(site: Site) -> Router {
         .route(RUN, get(run::show))
         // as terraform prints it
         .route("/app/{organization}/{workspace}/runs/{run}", get(run::as_terraform_prints_it))
-        .route(&of_run("/changes/{list}/{place}"), get(changes::show))
+        .route(&of_run("/changes/{list}/{place}"), get(resource_change::show))
         .route(&of_run("/logs/{stage}"), get(log::show))
         .route(&of_run("/logs/{stage}/raw"), get(log::raw))
         .route(&of_run("/logs/{stage}/part"), get(log::part))

@@ -7,7 +7,7 @@ use askama::Template;
 use askama::filters::HtmlSafe;
 use client::{Run, Stage, Tone};
 use jiff::Timestamp;
-use wire::ExecutedStep;
+use wire::{ExecutedStep, PlanCounts, RunState};
 
 /// A moment. The script shows how long ago it was.
 pub(crate) struct When(Timestamp);
@@ -48,6 +48,38 @@ impl HtmlSafe for StateOf<'_> {}
 
 pub(crate) fn state(run: &Run) -> StateOf<'_> {
     StateOf { tone: tone(run.tone()), name: run.state_name() }
+}
+
+pub(crate) fn named_state<'n>(state: &RunState, name: &'n str) -> StateOf<'n> {
+    StateOf { tone: tone(Tone::of(state)), name }
+}
+
+/// A plan's counts, in which all but zeros are colored.
+pub(crate) struct Counts(Option<PlanCounts>);
+
+impl fmt::Display for Counts {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Some(PlanCounts { add, change, destroy }) = self.0 else { return Ok(()) };
+        write!(
+            f,
+            r#"<span class="counts" role="img" aria-label="{add} to add, {change} to change, {destroy} to destroy">"#
+        )?;
+        for (count, mark, class) in
+            [(add, "+", "create"), (change, " ~", "update"), (destroy, " −", "destroy")]
+        {
+            match count {
+                0 => write!(f, "{mark}0")?,
+                _ => write!(f, r#"<strong class="{class}">{mark}{count}</strong>"#)?,
+            }
+        }
+        f.write_str("</span>")
+    }
+}
+
+impl HtmlSafe for Counts {}
+
+pub(crate) fn counts(counts: impl Borrow<Option<PlanCounts>>) -> Counts {
+    Counts(*counts.borrow())
 }
 
 /// The class that gives something its colour.

@@ -1,7 +1,9 @@
 //! Prepares the values of a plan or a state for display. Nothing is truncated.
 
+use review::group::{Group, Variant};
 use review::{Diff, Json, Line, LineKind, Section, Seen, ValueChange, Values};
 use serde_json::value::RawValue;
+use wire::ChangeReview;
 
 /// The changed values of a resource or an output.
 pub(crate) struct ValueRows {
@@ -16,6 +18,8 @@ pub(crate) struct ValueRow {
     pub(crate) body: Body,
     pub(crate) forces_replacement: bool,
     pub(crate) note: Option<&'static str>,
+    /// In a group of plans: the workspaces that have this value.
+    pub(crate) scope: Option<String>,
 }
 
 /// Short values stand side by side; long ones are diffed.
@@ -37,6 +41,15 @@ impl ValueRows {
         Self { rows: changes.iter().map(ValueRow::of).collect(), has_before }
     }
 
+    pub(crate) fn of_group(change: &ChangeReview, group: &Group, values: &[Variant]) -> Self {
+        let row =
+            |value: &Variant| ValueRow { scope: change.scope(group, value), ..ValueRow::of(&value.change) };
+        Self {
+            rows: values.iter().map(row).collect(),
+            has_before: values.iter().any(|value| value.change.before != Seen::Unset),
+        }
+    }
+
     /// Whether the table has a column for each side.
     pub(crate) fn has_columns(&self) -> bool {
         self.has_before && self.rows.iter().any(|row| matches!(row.body, Body::Cells { .. }))
@@ -54,7 +67,13 @@ impl ValueRow {
                 change.only_sensitivity.then_some("only sensitivity changes"),
             ),
         };
-        Self { path: visible(&change.path), body, forces_replacement: change.forces_replacement, note }
+        Self {
+            path: visible(&change.path),
+            body,
+            forces_replacement: change.forces_replacement,
+            note,
+            scope: None,
+        }
     }
 }
 
