@@ -1,4 +1,4 @@
-# The config file for `signalbox demo`: one workspace and one policy set, with no cloud access.
+# The config file for `signalbox demo`: four workspaces and one policy set, with no cloud access.
 
 server {
   listen   = "127.0.0.1:0" # a free port
@@ -29,4 +29,28 @@ workspace "harbour" {
   variables = {
     berths = 2
   }
+}
+
+workspace "pier-east" {
+  source "directory" {
+    path = "./pier"
+  }
+
+  variables = { name = "east" }
+}
+
+workspace "pier-west" {
+  source "directory" {
+    path = "./pier"
+  }
+
+  variables = { name = "west" }
+}
+
+workspace "pier-old" {
+  source "directory" {
+    path = "./pier"
+  }
+
+  variables = { name = "old" }
 }

@@ -1,4 +1,4 @@
-//! `signalbox demo`: from nothing to three runs, and nothing left behind.
+//! `signalbox demo`: three runs and a change across workspaces, and nothing left behind.
 
 use std::ffi::OsString;
 use std::path::Path;
@@ -6,7 +6,7 @@ use std::process::ExitCode;
 use std::time::Duration;
 
 use anyhow::Context as _;
-use client::{Client, NewRun, RunVariable};
+use client::{Client, Decision, NewRun, RunExtras, RunVariable};
 use config::{Config, Host, SystemHost, TokenDigest};
 use page::Site;
 use tempfile::TempDir;
@@ -17,11 +17,12 @@ use crate::cli::context::Context;
 use crate::cli::failure::Exit;
 use crate::cli::follow::{self, Answer};
 use crate::cli::output::Output;
-use crate::cli::{paint, terraform, token};
+use crate::cli::{change, paint, terraform, token};
 use crate::daemon::Daemon;
 
 /// The files of `config/demo`, which are part of the binary.
-const FILES: [(&str, &str); 4] = [
+const FILES: [(&str, &str); 5] = [
+    ("pier/main.tf", include_str!("../../../config/demo/pier/main.tf")),
     ("signalbox.hcl", include_str!("../../../config/demo/signalbox.hcl")),
     ("harbour/main.tf", include_str!("../../../config/demo/harbour/main.tf")),
     ("policies/policies.hcl", include_str!("../../../config/demo/policies/policies.hcl")),
@@ -66,7 +67,7 @@ pub(crate) async fn run(args: &DemoArgs, output: Output) -> anyhow::Result<ExitC
         show.page(daemon.site(), token, told_to_end).await
     } else {
         tokio::select! {
-            shown = show.three_runs() => shown,
+            shown = show.tour() => shown,
             () = told_to_end => Ok(Exit::Interrupted),
         }
     };
@@ -87,7 +88,7 @@ struct Show {
 }
 
 impl Show {
-    async fn three_runs(&self) -> anyhow::Result<Exit> {
+    async fn tour(&self) -> anyhow::Result<Exit> {
         let runs = [
             (
                 "First run: two berths. Terraform plans them, two policies check the plan, and you confirm it.",
@@ -117,7 +118,45 @@ impl Show {
                 return Ok(exit);
             }
         }
-        Ok(Exit::Success)
+        Box::pin(self.review_change()).await
+    }
+
+    /// Builds three piers, plans new lamps for them, and returns the ID of that change.
+    async fn plan_change(&self) -> anyhow::Result<String> {
+        let piers = change::start::select("pier-*", &[], None, &self.context).await?;
+        let settle = async |run: NewRun| {
+            let (id, _) = change::start::queue(&piers, &run, RunExtras::default(), &self.context).await?;
+            let id = id.context("cannot queue the runs of the piers")?;
+            change::follow::until_settled(&id, None, false, &self.context).await?;
+            Ok::<_, anyhow::Error>(id)
+        };
+        self.say("Three piers, each a workspace, are built with auto-apply.");
+        settle(NewRun {
+            message: Some("Build the piers".into()),
+            auto_apply: Some(true),
+            ..NewRun::default()
+        })
+        .await?;
+        self.say(
+            "One change gives them new lamps. Their plans are grouped, and the destructive one comes first.",
+        );
+        let variables = vec![RunVariable { key: "lamp".into(), value: "\"led\"".into() }];
+        settle(NewRun { message: Some("Fit LED lamps".into()), variables, ..NewRun::default() }).await
+    }
+
+    async fn review_change(&self) -> anyhow::Result<Exit> {
+        let output = self.context.output;
+        let id = tokio::select! {
+        id = Box::pin(self.plan_change()) => id?,
+        _ = tokio::signal::ctrl_c() => return Ok(Exit::Interrupted),
+        };
+        let review = self.context.client.change(&id, true).await?;
+        output.note(&format!("\n{}", change::show::text(&review, output.notes)));
+        let selected = change::decide::plans_to_confirm(&review, &[], &[], None, output)?;
+        self.say("The demo confirms the other two together, as `signalbox change confirm` would.");
+        let confirmed =
+            change::decide::send(&review, Decision::Confirm, &selected, None, true, &self.context).await?;
+        Ok(change::follow::until_settled(&id, Some(&confirmed), false, &self.context).await?)
     }
 
     /// Shows the page until somebody ends it.
@@ -131,7 +170,8 @@ impl Show {
         let workspace = self.context.client.workspace(WORKSPACE).await?;
         let run = NewRun { message: Some("Build the harbour".into()), ..NewRun::default() };
         self.context.client.create_run(&workspace.id, &run).await?;
-        self.say("A run is planned, and needs your confirmation. Open this single-use sign-in link:");
+        Box::pin(self.plan_change()).await?;
+        self.say("A run and a change need your confirmation. Open this single-use sign-in link:");
         self.context.output.print(&format!("{}\n", site.invite(token)?))?;
         self.say("Ctrl-C stops the daemon, and deletes its data.");
         tokio::select! {
@@ -167,7 +207,7 @@ impl Show {
     }
 
     fn say_what_was_shown(&self) {
-        self.say("The three runs went through these states:");
+        self.say("The first three runs went through these states:");
         self.context.output.note(
             "  Pending, Planning, Policy Check, Policy Checked, Applying, Applied\n  Pending, Planning, No \
              Changes\n  Pending, Planning, Policy Check, Policy Override, Policy Checked, Applying, Applied\n\nEach \

@@ -18,6 +18,8 @@ pub(crate) enum Exit {
     Usage,
     /// A followed run was discarded or canceled.
     Declined,
+    /// A followed change has runs that wait for a user.
+    Waiting,
     /// `sentinel apply`: `main` is undefined. This and the next two are the statuses of the reference.
     Undefined,
     /// `sentinel apply`: the policy could not be evaluated to its end.
@@ -37,6 +39,7 @@ impl Exit {
             Self::Errored => 1,
             Self::Usage | Self::Undefined => 2,
             Self::Declined | Self::Unfinished => 3,
+            Self::Waiting => 4,
             Self::NotEvaluated => 9,
             // what a shell reports for SIGINT and SIGPIPE
             Self::Interrupted => 130,

@@ -30,6 +30,9 @@ pub(crate) struct RunShape<'a> {
     /// The commit that has outdated it.
     #[serde(skip_serializing_if = "Option::is_none")]
     newer_commit: Option<&'a str>,
+    /// The ID of its change.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    change: Option<&'a str>,
     message: &'a str,
     /// Why it errored.
     error: Option<&'a str>,
@@ -56,19 +59,26 @@ pub(crate) struct RunShape<'a> {
     variables: Vec<VariableShape<'a>>,
 }
 
+/// An API document with its members spelled like all others here. What is under `value` is the user's, and stays as it is.
+pub(crate) fn snake_case(document: &impl Serialize) -> Value {
+    renamed(serde_json::json!(document))
+}
+
+fn renamed(value: Value) -> Value {
+    match value {
+        Value::Object(members) => members
+            .into_iter()
+            .map(|(name, value)| {
+                (name.replace('-', "_"), if name == "value" { value } else { renamed(value) })
+            })
+            .collect(),
+        Value::Array(all) => all.into_iter().map(renamed).collect(),
+        other => other,
+    }
+}
+
 /// A struct of the API, its members spelled like all others here.
 fn in_snake_case<S: Serializer>(of_api: &impl Serialize, serializer: S) -> Result<S::Ok, S::Error> {
-    fn renamed(value: Value) -> Value {
-        match value {
-            Value::Object(members) => {
-                let renamed =
-                    members.into_iter().map(|(name, value)| (name.replace('-', "_"), renamed(value)));
-                Value::Object(renamed.collect())
-            }
-            Value::Array(all) => Value::Array(all.into_iter().map(renamed).collect()),
-            other => other,
-        }
-    }
     renamed(serde_json::to_value(of_api).map_err(serde::ser::Error::custom)?).serialize(serializer)
 }
 
@@ -136,6 +146,7 @@ impl<'a> RunShape<'a> {
             is_final: run.is_final(),
             is_canceling: run.is_canceling(),
             waits_for: run.waits_for(),
+            change: run.signalbox.change.as_deref(),
             newer_commit: run.signalbox.newer_commit.as_deref(),
             message: &run.message,
             error: run.error(),

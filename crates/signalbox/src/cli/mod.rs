@@ -14,6 +14,7 @@ pub(crate) mod args;
 mod audit;
 #[cfg(daemon)]
 mod backup;
+pub(crate) mod change;
 #[cfg(daemon)]
 pub(crate) mod check;
 mod complete;
@@ -171,6 +172,9 @@ pub(crate) fn main(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
         Command::Version => output
             .print(concat!("signalbox ", env!("CARGO_PKG_VERSION"), "\n"))
             .map(|()| Exit::Success.into()),
+        Command::Change(command) => {
+            with_daemon(&global, output, async |context| Box::pin(change::run(command, context)).await)
+        }
         Command::Run(command) => {
             with_daemon(&global, output, async |context| run::run(command, context).await)
         }

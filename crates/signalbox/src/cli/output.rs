@@ -74,6 +74,15 @@ impl Output {
         let _ = stderr.flush();
     }
 
+    /// Asks a question that only `yes` affirms.
+    pub(crate) fn is_affirmed(self, question: &str) -> Result<bool, Failure> {
+        terminal::forget_typed();
+        self.ask(&format!("{question} Type yes to confirm: "));
+        let mut answer = String::new();
+        io::stdin().read_line(&mut answer)?;
+        Ok(answer.trim() == "yes")
+    }
+
     /// Says why it failed.
     pub(crate) fn failure(self, failure: &Failure) {
         if self.json {

@@ -42,7 +42,11 @@ impl Paint {
 
 /// The colour of a run's state.
 pub(crate) fn state(run: &Run) -> Style {
-    match run.tone() {
+    tone(run.tone())
+}
+
+pub(crate) const fn tone(tone: Tone) -> Style {
+    match tone {
         Tone::Bad => BAD,
         Tone::Waits => WAITS,
         Tone::Works => WORKS,

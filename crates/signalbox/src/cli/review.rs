@@ -3,7 +3,7 @@
 use std::fmt::Write as _;
 
 use anstyle::{AnsiColor, Style};
-use review::{Action, Change, OutputAction, Review};
+use review::{Action, Change, OutputAction, Review, Seen};
 
 use super::paint::{self, Paint};
 use super::terminal;
@@ -43,6 +43,16 @@ pub(crate) fn sections(review: &Review, most: usize, all: &str, paint: Paint) ->
     text
 }
 
+/// One side of a changed value.
+pub(crate) fn side(value: &Seen) -> String {
+    match value {
+        Seen::Known(value) => value.to_string(),
+        Seen::Unset => "(not set)".to_owned(),
+        Seen::Sensitive => "(sensitive value)".to_owned(),
+        Seen::Unknown => "(known after apply)".to_owned(),
+    }
+}
+
 fn heading(name: &str, paint: Paint, text: &mut String) {
     let _ = writeln!(text, "\n{}", paint.with(paint::HEADING, name));
 }
@@ -66,7 +76,7 @@ fn changes(name: &str, changes: &[Change], most: usize, all: &str, paint: Paint,
     }
 }
 
-const fn style(action: &Action) -> Style {
+pub(crate) const fn style(action: &Action) -> Style {
     match action {
         Action::Destroy | Action::Replace | Action::CreateThenDestroy | Action::Other(_) => paint::BAD,
         Action::Forget | Action::CreateThenForget | Action::Update => paint::WAITS,

@@ -1,11 +1,11 @@
 //! `signalbox state diff`.
 
 use client::StateDiff;
-use review::Seen;
 use serde_json::{Value, json};
 
 use super::failure::Failure;
 use super::output::Output;
+use super::review::side;
 use super::{paint, terminal};
 
 pub(super) fn print(diff: &StateDiff, output: Output) -> Result<(), Failure> {
@@ -25,9 +25,9 @@ pub(super) fn print(diff: &StateDiff, output: Output) -> Result<(), Failure> {
         text += &(output.paint.with(style, &format!("{mark} {}", terminal::line(&change.address))) + "\n");
         for value in &change.values {
             let sides = match mark {
-                '+' => shown(&value.after),
-                '-' => shown(&value.before),
-                _ => format!("{} -> {}", shown(&value.before), shown(&value.after)),
+                '+' => side(&value.after),
+                '-' => side(&value.before),
+                _ => format!("{} -> {}", side(&value.before), side(&value.after)),
             };
             text += &format!("    {}\n", terminal::line(&format!("{}: {sides}", value.path)));
         }
@@ -39,14 +39,6 @@ pub(super) fn print(diff: &StateDiff, output: Output) -> Result<(), Failure> {
         );
     }
     output.print(&text)
-}
-
-fn shown(side: &Seen) -> String {
-    match side {
-        Seen::Known(value) => value.to_string(),
-        Seen::Unset => "(not set)".to_owned(),
-        Seen::Sensitive | Seen::Unknown => "(sensitive value)".to_owned(),
-    }
 }
 
 fn shape(diff: &StateDiff) -> Value {

@@ -14,6 +14,12 @@ pub(crate) struct Cell {
 }
 
 impl Cell {
+    /// A plan's counts, highlighted if it destroys something.
+    pub(crate) fn counts(counts: Option<wire::PlanCounts>) -> Self {
+        let style = if counts.is_some_and(|counts| counts.destroy > 0) { paint::BAD } else { Style::new() };
+        Self::styled(counts.map(|counts| counts.to_string()).unwrap_or_default(), style)
+    }
+
     pub(crate) fn styled(text: impl Into<String>, style: Style) -> Self {
         Self { text: text.into(), style }
     }

@@ -79,7 +79,7 @@ async fn done(workspace: &Workspace, what: &str, context: &Context) -> Result<()
     context.output.print(&format!("{}: {what}\n", terminal::line(&workspace.name)))
 }
 
-async fn find(
+pub(super) async fn find(
     filter: &WorkspaceFilter,
     project: Option<&str>,
     context: &Context,

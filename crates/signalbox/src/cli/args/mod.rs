@@ -4,6 +4,7 @@
 pub(crate) mod admin;
 pub(crate) mod api;
 pub(crate) mod audit;
+pub(crate) mod change;
 pub(crate) mod manage;
 #[cfg(all(test, daemon))]
 mod reference;
@@ -41,6 +42,7 @@ Exit status:
   1    failure: the run errored, or the daemon refused the request or is unreachable
   2    invalid usage or configuration
   3    the run was discarded or canceled
+  4    a followed change has runs that wait for a user
   130  Ctrl-C stopped --follow; the run continues
   141  a closed pipe stopped --follow; the run continues
 
@@ -179,6 +181,9 @@ pub(crate) enum Command {
     /// Start, review, confirm and cancel runs
     #[command(subcommand)]
     Run(RunCommand),
+    /// Review and confirm the plans of one push, pull request or command
+    #[command(subcommand)]
+    Change(change::ChangeCommand),
     /// Print the log of a run
     ///
     /// Prints the log so far. With --follow, streams it until the run finishes; the exit status reports the result.
@@ -461,6 +466,6 @@ mod tests {
         else {
             panic!("not understood");
         };
-        assert_eq!((start.auto_apply, start.workspace.workspace.as_str()), (Some(true), "w"));
+        assert_eq!((start.auto_apply, start.workspace.as_deref()), (Some(true), Some("w")));
     }
 }

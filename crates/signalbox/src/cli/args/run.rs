@@ -11,7 +11,6 @@ use super::super::context::Context;
 use super::super::failure::Failure;
 use super::super::run::StateFilter;
 use super::super::{complete, names, variable};
-use super::WorkspaceArg;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum RunCommand {
@@ -19,6 +18,9 @@ pub(crate) enum RunCommand {
     ///
     /// With --follow, streams the log and prompts for confirmation when the plan is ready. Without a terminal, it waits until
     /// the run is confirmed or discarded elsewhere.
+    ///
+    /// A pattern, --tag or --project starts a change: one run in each workspace that matches all of them. --follow then shows their
+    /// progress; confirm them with `signalbox change confirm`.
     Start(Box<StartArgs>),
     /// Run the configuration of a finished run again, with the same options
     ///
@@ -87,8 +89,15 @@ pub(crate) enum RunCommand {
 
 #[derive(Debug, Clone, Args)]
 pub(crate) struct StartArgs {
-    #[command(flatten)]
-    pub(crate) workspace: WorkspaceArg,
+    /// Name of the workspace, or a pattern such as 'app-*'
+    #[arg(value_name = "WORKSPACE", required_unless_present_any = ["tag", "project"], add = ArgValueCompleter::new(complete::workspaces))]
+    pub(crate) workspace: Option<String>,
+    /// Select the workspaces with this tag, NAME or KEY=VALUE; repeatable
+    #[arg(long, value_name = "TAG", value_parser = not_blank)]
+    pub(crate) tag: Vec<String>,
+    /// Select the workspaces of this project
+    #[arg(long, value_name = "PROJECT")]
+    pub(crate) project: Option<String>,
     /// Reason for the run, shown to reviewers
     #[arg(long, short, value_name = "TEXT")]
     pub(crate) message: Option<String>,
@@ -283,4 +292,13 @@ impl From<StageArg> for client::Stage {
 
 fn at_least_one(text: &str) -> Result<NonZeroUsize, String> {
     text.parse().map_err(|_| "must be a number, at least 1".to_owned())
+}
+
+/// A blank tag, as from an unset shell variable, would select every workspace.
+fn not_blank(text: &str) -> Result<String, &'static str> {
+    text.split([',', '='])
+        .next()
+        .filter(|key| !key.trim().is_empty())
+        .map(|_| text.to_owned())
+        .ok_or("the tag is empty")
 }

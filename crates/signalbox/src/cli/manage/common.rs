@@ -65,11 +65,12 @@ pub(super) fn confirm_deletion(what: &str, yes: bool, output: Output) -> Result<
     if !output.can_ask {
         return Err(Failure::usage(format!("deleting {what} needs confirmation"), "add --yes"));
     }
-    terminal::forget_typed();
-    output.ask(&format!("Delete {}? This cannot be undone. Type yes to confirm: ", terminal::line(what)));
-    let mut answer = String::new();
-    std::io::stdin().read_line(&mut answer)?;
-    if answer.trim() == "yes" { Ok(()) } else { Err(Failure::Local("nothing was deleted".to_owned())) }
+    let question = format!("Delete {}? This cannot be undone.", terminal::line(what));
+    if output.is_affirmed(&question)? {
+        Ok(())
+    } else {
+        Err(Failure::Local("nothing was deleted".to_owned()))
+    }
 }
 
 /// Prints the object with --json, and otherwise a line of text.

@@ -5,7 +5,7 @@ use super::super::context::Context;
 use super::super::failure::{Exit, Failure};
 use super::super::follow::{self, Options};
 use super::super::json_output::RunShape;
-use super::super::{names, paint, rejected_reload, terminal, variable};
+use super::super::{change, names, paint, rejected_reload, terminal, variable};
 
 /// What may surprise who queued it.
 fn remarks(auto_apply: Option<bool>, workspace: &Workspace, run: &Run) -> Vec<String> {
@@ -28,11 +28,21 @@ fn remarks(auto_apply: Option<bool>, workspace: &Workspace, run: &Run) -> Vec<St
 pub(super) async fn run(args: &StartArgs, context: &Context) -> Result<Exit, Failure> {
     let variables = variable::together(&args.var_file, &args.var)?;
     rejected_reload::warn(context).await;
-    let workspace = names::workspace(&args.workspace.workspace, context).await?;
+
     let mut extras = RunExtras::default();
     extras.exclude_addrs.clone_from(&args.exclude);
     extras.command_line_variables = variables.command_line;
     let new = NewRun { variables: variables.values, ..args.new_run() };
+    let name = args.workspace.as_deref().unwrap_or("*");
+    if name.contains('*') || !args.tag.is_empty() || args.project.is_some() {
+        variables
+            .remarks
+            .iter()
+            .for_each(|remark| context.output.note(&format!("note: {}", terminal::line(remark))));
+        let selected = change::start::select(name, &args.tag, args.project.as_deref(), context).await?;
+        return Box::pin(change::start::run(&selected, &new, extras, args.follow, context)).await;
+    }
+    let workspace = names::workspace(name, context).await?;
     let run = context.client.create_run_with(&workspace.id, &new, &extras).await?;
     let remarks = [remarks(args.auto_apply, &workspace, &run), variables.remarks].concat();
     report(&run, &workspace, remarks, args.follow, context).await

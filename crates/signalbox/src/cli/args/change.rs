@@ -1,0 +1,78 @@
+//! The arguments of `signalbox change`.
+
+use clap::{Args, Subcommand};
+use client::Shown;
+
+#[derive(Debug, Subcommand)]
+pub(crate) enum ChangeCommand {
+    /// List changes, newest first
+    #[command(alias = "ls")]
+    List {
+        /// How many changes to list
+        #[arg(long, short = 'n', value_name = "NUMBER", default_value = "20", value_parser = clap::value_parser!(u32).range(1..=100))]
+        limit: u32,
+    },
+    /// Show the plans of a change in groups, destructive ones first
+    ///
+    /// With --follow, waits until every run has finished or needs a user. The exit status is then 1 if a run failed, 3 if one was
+    /// discarded or canceled, 4 if one still waits, and otherwise 0.
+    Show {
+        #[command(flatten)]
+        change: ChangeArg,
+        #[command(flatten)]
+        follow: FollowArgs,
+    },
+    /// Confirm the waiting plans of a change
+    ///
+    /// Shows the plans and prompts first. Plans that are destructive or have warnings are left out, unless --include names them.
+    /// The exit status is 1 if a confirmation was refused. With --follow, it also reports the results of the confirmed runs.
+    Confirm {
+        #[command(flatten)]
+        decision: DecisionArgs,
+        /// Also confirm this workspace's plan, although it is destructive or has warnings; repeatable
+        #[arg(long, value_name = "WORKSPACE")]
+        include: Vec<String>,
+        /// Confirm only the plans that `change show` printed with this token, without a prompt
+        #[arg(long, value_name = "TOKEN")]
+        shown: Option<Shown>,
+        #[command(flatten)]
+        follow: FollowArgs,
+    },
+    /// Discard the waiting plans and pending runs of a change
+    Discard {
+        #[command(flatten)]
+        decision: DecisionArgs,
+    },
+}
+
+#[derive(Debug, Clone, Args)]
+pub(crate) struct ChangeArg {
+    /// A change ID, `latest`, or the ID prefix or commit of one of the last 100 changes
+    #[arg(value_name = "CHANGE", value_parser = clap::builder::NonEmptyStringValueParser::new())]
+    pub(crate) change: String,
+}
+
+#[derive(Debug, Clone, Copy, Args)]
+pub(crate) struct FollowArgs {
+    /// Show the progress of the runs
+    #[arg(long, short)]
+    pub(crate) follow: bool,
+    /// Also print their logs, with the workspace before each line
+    #[arg(long, requires = "follow")]
+    pub(crate) logs: bool,
+}
+
+#[derive(Debug, Clone, Args)]
+pub(crate) struct DecisionArgs {
+    #[command(flatten)]
+    pub(crate) change: ChangeArg,
+    /// Only workspaces with this name or pattern; repeatable
+    #[arg(long, value_name = "PATTERN")]
+    pub(crate) only: Vec<String>,
+    /// Comment for each run's history
+    #[arg(long, value_name = "TEXT")]
+    pub(crate) comment: Option<String>,
+    /// Skip the prompt
+    #[arg(long, short)]
+    pub(crate) yes: bool,
+}

@@ -1,0 +1,143 @@
+//! Follows the runs of a change, and their logs.
+
+use std::collections::{HashMap, HashSet};
+use std::time::Duration;
+
+use client::{ClientError, Progress, Stage, Tone, Update};
+use futures::{StreamExt as _, TryStreamExt as _};
+use lifecycle::State;
+use serde_json::json;
+use tokio::time::{Instant, sleep};
+use wire::{ChangeReview, ChangeRun};
+
+use super::show;
+use crate::cli::context::Context;
+use crate::cli::failure::{Exit, Failure};
+use crate::cli::{paint, terminal};
+
+const POLL: Duration = Duration::from_millis(300);
+/// How long the daemon may be unreachable.
+const MAX_OUTAGE: Duration = Duration::from_secs(300);
+const LOGS_AT_ONCE: usize = 32;
+
+pub(super) async fn and_show(id: &str, with_logs: bool, context: &Context) -> Result<Exit, Failure> {
+    let exit = until_settled(id, None, with_logs, context).await?;
+    if exit != Exit::OutputClosed {
+        show::print(&read(id, true, context).await?, true, context.output)?;
+    }
+    Ok(exit)
+}
+
+/// Follows all runs, or the applies of the `confirmed` ones, until they have finished or need a user.
+pub(crate) async fn until_settled(
+    id: &str,
+    confirmed: Option<&HashSet<String>>,
+    with_logs: bool,
+    context: &Context,
+) -> Result<Exit, Failure> {
+    let (begun, to_tail) = futures::channel::mpsc::unbounded();
+    let tailing =
+        to_tail.map(Ok).try_for_each_concurrent(LOGS_AT_ONCE, |(run, stage)| tail(run, stage, context));
+    let polling = async move {
+        let (mut states, mut tailed) = (HashMap::new(), HashSet::new());
+        loop {
+            let ChangeReview { mut runs, is_settled, .. } = read(id, false, context).await?;
+            runs.retain(|run| confirmed.is_none_or(|confirmed| confirmed.contains(&run.id)));
+            let finished = runs.iter().filter(|run| run.state.known().is_some_and(State::is_final)).count();
+            for run in &runs {
+                if states.insert(run.id.clone(), run.state_name.clone()).as_ref() != Some(&run.state_name) {
+                    report(run, finished, runs.len(), context)?;
+                }
+                for stage in [Stage::Plan, Stage::Apply].into_iter().skip(usize::from(confirmed.is_some())) {
+                    if with_logs && has_log(run, stage) && tailed.insert((run.id.clone(), stage)) {
+                        // The receiver is gone only if it has failed, which ends this loop too.
+                        let _ = begun.unbounded_send((run.clone(), stage));
+                    }
+                }
+            }
+            if is_settled || confirmed.is_some() && finished == runs.len() {
+                return Ok::<_, Failure>(exit_status(&runs));
+            }
+            sleep(POLL.max(Duration::from_millis(runs.len() as u64))).await;
+        }
+    };
+    match futures::future::try_join(Box::pin(polling), tailing).await {
+        Err(failure) if failure.is_closed_output() => Ok(Exit::OutputClosed),
+        result => result.map(|(exit, ())| exit),
+    }
+}
+
+fn has_log(run: &ChangeRun, stage: Stage) -> bool {
+    run.state.known().is_some_and(|state| state.progress(stage, false, false) == Progress::Begun)
+}
+
+fn exit_status(runs: &[ChangeRun]) -> Exit {
+    let any = |tone| runs.iter().any(|run| Tone::of(&run.state) == tone);
+    let ranked = [
+        (Tone::Bad, Exit::Errored),
+        (Tone::Faint, Exit::Declined),
+        (Tone::Waits, Exit::Waiting),
+        (Tone::Plain, Exit::Waiting),
+    ];
+    ranked.into_iter().find(|(tone, _)| any(*tone)).map_or(Exit::Success, |(_, exit)| exit)
+}
+
+/// Waits for a daemon that restarts.
+async fn read(id: &str, with_groups: bool, context: &Context) -> Result<ChangeReview, Failure> {
+    let mut since = None;
+    loop {
+        match context.client.change(id, with_groups).await {
+            Err(
+                error @ (ClientError::Unreachable { .. } | ClientError::Server { status: 502..=504, .. }),
+            ) => {
+                let since = since.get_or_insert_with(|| {
+                    context.output.note(&crate::cli::follow::lost(&error));
+                    Instant::now()
+                });
+                if since.elapsed() > MAX_OUTAGE {
+                    return Err(error.into());
+                }
+                sleep(POLL).await;
+            }
+            read => return Ok(read?),
+        }
+    }
+}
+
+fn report(
+    run: &ChangeRun,
+    finished: usize,
+    all: usize,
+    Context { output, .. }: &Context,
+) -> Result<(), Failure> {
+    if output.json {
+        return output.document(
+            &json!({ "event": "state", "run": run.id, "workspace": run.workspace, "state": run.state_name }),
+            true,
+        );
+    }
+    let state = output.notes.with(paint::tone(Tone::of(&run.state)), &terminal::line(&run.state_name));
+    output.note(&format!("[{finished}/{all} finished] {}: {state}", terminal::line(&run.workspace)));
+    Ok(())
+}
+
+/// Prints whole lines, so that those of different workspaces never mix.
+async fn tail(run: ChangeRun, stage: Stage, Context { client, output }: &Context) -> Result<(), Failure> {
+    let prefix = output.paint.with(paint::FAINT, &format!("{} |", terminal::line(&run.workspace)));
+    let print = |text: &str| {
+        text.lines().try_for_each(|line| match output.json {
+true => output.document(&json!({ "event": "log", "run": run.id, "workspace": run.workspace, "stage": stage.as_str(), "text": line }), true),
+false => output.print(&format!("{prefix} {line}\n")),
+})
+    };
+    let (mut log, mut filter, mut text) =
+        (client.follow_log(&run.id, stage, 0), terminal::Filter::new(false), String::new());
+    while let Some(update) = log.next().await {
+        if let Update::New(chunk) = update? {
+            text += &filter.push(&chunk.bytes);
+            let end = text.rfind('\n').map_or(0, |end| end + 1);
+            print(text.drain(..end).as_str())?;
+        }
+    }
+    print(&(text + &filter.finish()))
+}

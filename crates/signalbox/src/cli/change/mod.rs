@@ -1,0 +1,92 @@
+//! `signalbox change …`.
+
+pub(crate) mod decide;
+pub(crate) mod follow;
+pub(crate) mod show;
+pub(crate) mod start;
+
+use client::Decision;
+use lifecycle::id::ChangeId;
+
+use crate::cli::args::change::{ChangeArg, ChangeCommand};
+use crate::cli::context::Context;
+use crate::cli::failure::{Exit, Failure};
+
+pub(crate) async fn run(command: ChangeCommand, context: &Context) -> Result<Exit, Failure> {
+    match command {
+        ChangeCommand::List { limit } => show::list(limit, context).await,
+        ChangeCommand::Show { change, follow } if follow.follow => {
+            follow::and_show(&resolve(&change, context).await?, follow.logs, context).await
+        }
+        ChangeCommand::Show { change, .. } => {
+            let change = context.client.change(&resolve(&change, context).await?, true).await?;
+            show::print(&change, false, context.output).map(|()| Exit::Success)
+        }
+        ChangeCommand::Confirm { decision, include, shown, follow } => {
+            let change = context.client.change(&resolve(&decision.change, context).await?, true).await?;
+            let selected =
+                decide::plans_to_confirm(&change, &decision.only, &include, shown, context.output)?;
+            if shown.is_none()
+                && !decide::is_approved(&change, Decision::Confirm, &selected, decision.yes, context.output)?
+            {
+                return Ok(Exit::Declined);
+            }
+            let confirmed = decide::send(
+                &change,
+                Decision::Confirm,
+                &selected,
+                decision.comment.as_deref(),
+                follow.follow,
+                context,
+            )
+            .await?;
+            let exit = match follow.follow {
+                true => {
+                    follow::until_settled(&change.summary.id, Some(&confirmed), follow.logs, context).await?
+                }
+                false => Exit::Success,
+            };
+            Ok(if confirmed.len() < selected.len() { Exit::Errored } else { exit })
+        }
+        ChangeCommand::Discard { decision } => {
+            let change = context.client.change(&resolve(&decision.change, context).await?, false).await?;
+            let selected = decide::runs_to_discard(&change, &decision.only)?;
+            if !decide::is_approved(&change, Decision::Discard, &selected, decision.yes, context.output)? {
+                return Ok(Exit::Declined);
+            }
+            let discarded = decide::send(
+                &change,
+                Decision::Discard,
+                &selected,
+                decision.comment.as_deref(),
+                false,
+                context,
+            )
+            .await?;
+            Ok(if discarded.len() < selected.len() { Exit::Errored } else { Exit::Success })
+        }
+    }
+}
+
+async fn resolve(ChangeArg { change: name }: &ChangeArg, context: &Context) -> Result<String, Failure> {
+    if name.parse::<ChangeId>().is_ok() {
+        return Ok(name.clone());
+    }
+    let is_latest = name == "latest";
+    let mut found = context.client.list_changes(1, if is_latest { 1 } else { 100 }).await?.changes;
+    // A shorter prefix could be a pull request's number.
+    let is_commit = |sha: &String| name.len() >= 7 && sha.starts_with(name);
+    found.retain(|change| {
+        is_latest || change.id.starts_with(name) || change.commit.as_ref().is_some_and(is_commit)
+    });
+    match &found[..] {
+        [change] => Ok(change.id.clone()),
+        [] => {
+            Err(Failure::refused(format!("no change matches {name}"), "`signalbox change list` lists them"))
+        }
+        many => Err(Failure::usage(
+            format!("{} changes match {name}", many.len()),
+            "use an ID from `signalbox change list`",
+        )),
+    }
+}
