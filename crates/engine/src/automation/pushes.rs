@@ -202,11 +202,12 @@ impl Observer<'_> {
         {
             earlier = None;
         }
-        for newer in earlier.into_iter().chain(&old.position.tip).filter(|newer| newer.sha != tip.sha) {
-            let rewinds = match self.rewinds(&newer.sha, &tip.sha).await? {
-                Some(rewinds) => rewinds,
-                None => self.was_current(watch, old, &tip.sha).await?,
-            };
+        for newer in earlier.into_iter().chain(&old.position.tip) {
+            let rewinds = newer.sha != tip.sha
+                && match self.rewinds(&newer.sha, &tip.sha).await? {
+                    Some(rewinds) => rewinds,
+                    None => self.was_current(watch, old, &tip.sha).await?,
+                };
             if rewinds || vcs::is_lower_version(tip.name.as_str(), newer.name.as_str()) {
                 return Ok(Some(newer.clone()));
             }

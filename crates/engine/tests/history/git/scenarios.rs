@@ -343,3 +343,11 @@ fn an_outage_does_not_hide_a_rejection_or_a_rollback() {
         .after(&[Git(Rewind), Resume])
         .expect_runs(Net, &[Applied, Applied, NeedsConfirmation, Pending]);
 }
+
+#[test]
+fn a_lower_tag_of_the_same_commit_does_not_undo_a_retry() {
+    prod(Auto)
+        .after(&[Git(Tag(2, 0)), PUSH_PROD, Git(Tag(2, 0)), User(Prod, Retry(1)), User(Prod, Confirm)])
+        .after(&[Stop, Git(Tag(1, 0)), Git(DeleteHighestTag), Heal])
+        .expect_runs(Prod, &[Applied, Applied, Applied, NeedsConfirmation]);
+}
