@@ -76,6 +76,15 @@ impl Client {
         self.plain(self.own(["organizations", self.organization().await?, "workspace-counts"]), &[]).await
     }
 
+    /// The workspaces that hold a resource or use a provider, module or engine version, each with up to `limit` matches.
+    ///
+    /// # Errors
+    /// [`ClientError`].
+    pub async fn search(&self, text: &str, limit: usize) -> Result<wire::SearchResult, ClientError> {
+        let query = [("q", text.to_owned()), ("limit", limit.to_string())];
+        self.plain(self.own(["organizations", self.organization().await?, "search"]), &query).await
+    }
+
     /// All workspaces that the user may see, by name.
     ///
     /// # Errors

@@ -102,6 +102,8 @@ pub(crate) struct Context {
     pub(crate) sweeps: bool,
     /// Held by who removes what is not kept any more.
     pub(crate) sweeping: tokio::sync::Mutex<()>,
+    /// Held while the search index is updated.
+    pub(crate) indexing: tokio::sync::Mutex<()>,
     /// The free space where the data lies, when it is too little for new runs.
     pub(crate) low_space: watch::Sender<Option<LowSpace>>,
     /// Owned by the workspaces' supervisor; here to be looked at.
@@ -176,6 +178,7 @@ impl Context {
             unclean: Unclean::default(),
             sweeps,
             sweeping: tokio::sync::Mutex::default(),
+            indexing: tokio::sync::Mutex::default(),
             low_space: watch::Sender::new(None),
         }
     }

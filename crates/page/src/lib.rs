@@ -50,6 +50,7 @@ mod problem;
 mod resource_change;
 mod run;
 mod run_filter;
+mod search;
 mod session;
 mod site;
 mod stages;
@@ -92,6 +93,7 @@ pub fn router(site: Site) -> Router {
         .route("/app/{organization}/changes", get(changes::list))
         .route("/app/{organization}/changes/{change}", get(changes::show).post(changes::decide))
         .route("/app/{organization}/changes/{change}/progress", get(changes::progress))
+        .route("/app/{organization}/search", get(search::show))
         .route("/app/{organization}/agents", get(agents::show))
         .route("/app/{organization}/people", get(organization::people))
         .route("/app/{organization}/policies", get(organization::policies))

@@ -52,6 +52,7 @@ mod run_task;
 mod run_trigger;
 #[cfg(feature = "samples")]
 pub mod samples;
+mod search;
 mod settings;
 mod ssh_key;
 mod stage;
@@ -140,6 +141,7 @@ pub use run_task::{
     WorkspaceTask, WorkspaceTaskAttributes, WorkspaceTaskRelationships, WorkspaceTaskSettings,
 };
 pub use run_trigger::{RunTrigger, RunTriggerAttributes, RunTriggerRelationships};
+pub use search::{SearchMatch, SearchResult};
 pub use settings::{OrganizationSettings, OverwritePatch, WorkspaceSettings};
 pub use ssh_key::{SshKey, SshKeyAttributes, SshKeyChoice, SshKeySettings};
 pub use stage::{

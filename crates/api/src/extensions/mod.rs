@@ -14,6 +14,7 @@ mod log;
 mod policy_sets;
 mod review;
 mod run;
+mod search;
 mod sse;
 mod tfrun;
 mod vcs;
@@ -74,7 +75,11 @@ pub(crate) fn operations() -> Vec<Operation> {
         get("/api/signalbox/v1/organizations/{organization}/workspace-notices", Visible)
             .says("Lists the workspaces that are held, or were removed and still have resources.")
             .to(workspace_notices::list),
-        get("/api/signalbox/v1/workspaces/{workspace}/addresses", Action::ReadState)
+        get("/api/signalbox/v1/organizations/{organization}/search", Visible)
+.says("Finds the workspaces that hold a resource, or use a provider, a module or an engine version.")
+.parameters(&search::PARAMETERS)
+.to(search::search),
+get("/api/signalbox/v1/workspaces/{workspace}/addresses", Action::ReadState)
             .says("Lists the addresses of all resources in the current state.")
             .conflicts()
             .unaudited(NO_STATE_VALUES)

@@ -22,6 +22,7 @@ use crate::directory::Directory;
 use crate::fault;
 use crate::upkeep::leftovers::{clean_up_after_final_runs, clean_up_again};
 use crate::upkeep::retention::sweep;
+use crate::upkeep::search_index;
 use crate::workspaces::sync::{revisit, sync};
 
 /// Supervises the actors of the workspaces: one for each that has a run which is not over, from the moment at which it has
@@ -60,7 +61,7 @@ const RECONCILE_EVERY: Duration = Duration::from_secs(2);
 /// With a long backlog the interval grows, so that the load on the database does not.
 const RECONCILE_PER_WORKSPACE: Duration = Duration::from_millis(5);
 
-/// How often it is tried to remove what could not be removed.
+/// How often failed removals are retried, and the search index is updated.
 const CLEAN_UP_EVERY: Duration = Duration::from_secs(5 * 60);
 
 /// How often what is not kept any more is removed, and how long after the start that begins: there is more to do then.
@@ -200,6 +201,10 @@ impl WorkspacesState {
         self.wake_all(myself).await?;
         if self.cleaned_up_at.elapsed() >= CLEAN_UP_EVERY {
             self.cleaned_up_at = Instant::now();
+            if self.context.sweeps {
+                let context = self.context.clone();
+                tasks::spawn(async move { search_index::update(&context).await });
+            }
             if !self.context.unclean.is_empty() {
                 tasks::spawn(clean_up_again(self.context.clone()));
             }

@@ -4,3 +4,4 @@ pub(crate) mod clean_up;
 pub(crate) mod leftovers;
 pub(crate) mod restored;
 pub(crate) mod retention;
+pub(crate) mod search_index;

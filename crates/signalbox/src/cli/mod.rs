@@ -48,6 +48,7 @@ mod review;
 mod run;
 #[cfg(test)]
 mod sample;
+mod search;
 mod secret;
 mod sentinel;
 mod state;
@@ -174,6 +175,9 @@ pub(crate) fn main(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
             .map(|()| Exit::Success.into()),
         Command::Change(command) => {
             with_daemon(&global, output, async |context| Box::pin(change::run(command, context)).await)
+        }
+        Command::Search { text, limit } => {
+            with_daemon(&global, output, async |context| search::run(&text.join(" "), limit, context).await)
         }
         Command::Run(command) => {
             with_daemon(&global, output, async |context| run::run(command, context).await)

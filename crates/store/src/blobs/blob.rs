@@ -1,5 +1,5 @@
 use std::fs::File;
-use std::io::{self, Read};
+use std::io::{self, Read, Seek, SeekFrom};
 use std::os::unix::fs::FileExt as _;
 use std::path::Path;
 
@@ -107,7 +107,7 @@ impl Blob {
     }
 
     /// Reads it from its beginning to its end. Blocks.
-    pub const fn reader(&self) -> impl Read {
+    pub const fn reader(&self) -> impl Read + Seek {
         Reader { blob: self, offset: 0 }
     }
 }
@@ -115,6 +115,18 @@ impl Blob {
 struct Reader<'a> {
     blob: &'a Blob,
     offset: u64,
+}
+
+impl Seek for Reader<'_> {
+    fn seek(&mut self, to: SeekFrom) -> io::Result<u64> {
+        let offset = match to {
+            SeekFrom::Start(offset) => Some(offset),
+            SeekFrom::End(by) => self.blob.len().checked_add_signed(by),
+            SeekFrom::Current(by) => self.offset.checked_add_signed(by),
+        };
+        self.offset = offset.ok_or(io::ErrorKind::InvalidInput)?;
+        Ok(self.offset)
+    }
 }
 
 impl Read for Reader<'_> {

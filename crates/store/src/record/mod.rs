@@ -7,6 +7,7 @@ mod change;
 mod comment;
 mod configuration;
 mod declared;
+mod inventory;
 mod journal;
 pub(crate) mod lock;
 mod notification;
@@ -43,6 +44,7 @@ pub use configuration::{
     NewConfigurationVersion, Verdict,
 };
 pub use declared::{Declared, FileInventory, Labels};
+pub use inventory::{Inventory, InventorySources};
 pub use journal::{Actor, JournalEntry};
 pub use lifecycle::integration::{Destination, TaskTerms};
 pub use lock::Lock;

@@ -7,7 +7,7 @@ use crate::Error;
 use crate::db::{Db, Row, Statement, Value, query};
 
 /// Each comes after those that it refers to.
-const TABLES: [&str; 22] = [
+const TABLES: [&str; 23] = [
     "workspaces",
     "objects",
     "workspace_access",
@@ -30,6 +30,7 @@ const TABLES: [&str; 22] = [
     "jobs",
     "audit_log",
     "audit_baseline",
+    "inventories",
 ];
 
 /// The tables that count `seq` up, and never reuse a number.

@@ -12,6 +12,7 @@ pub(crate) mod declared;
 pub(crate) mod follow_up;
 pub(crate) mod identity;
 pub(crate) mod integrity;
+pub(crate) mod inventories;
 pub(crate) mod jobs;
 pub(crate) mod journal;
 pub(crate) mod mend;

@@ -8,6 +8,7 @@ mod config_file;
 mod configurations;
 mod follow_up;
 mod gate;
+mod inventories;
 mod objects;
 mod plaintext;
 mod recovery;

@@ -184,6 +184,17 @@ pub(crate) enum Command {
     /// Review and confirm the plans of one push, pull request or command
     #[command(subcommand)]
     Change(change::ChangeCommand),
+    /// Find workspaces by resource, provider, module or engine version
+    ///
+    /// All words must occur in one entry. Attribute values are not searched. The exit status is 1 if the result may be incomplete.
+    Search {
+        /// Such as `aws_db_instance`, `hashicorp/aws 5.` or `engine 1.5`
+        #[arg(value_name = "TEXT", required = true)]
+        text: Vec<String>,
+        /// How many matches to list for each workspace
+        #[arg(long, short = 'n', value_name = "NUMBER", default_value = "10")]
+        limit: usize,
+    },
     /// Print the log of a run
     ///
     /// Prints the log so far. With --follow, streams it until the run finishes; the exit status reports the result.

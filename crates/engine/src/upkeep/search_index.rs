@@ -1,0 +1,109 @@
+//! Updates the search index from stored states and plans. No run waits for it.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use inventory::{Applied, Components};
+use lifecycle::State;
+use lifecycle::id::WorkspaceId;
+use store::{Inventory, InventorySources, ReadStateError, Run, StateKeeper, Visibility};
+
+use crate::Engine;
+use crate::context::Context;
+use crate::logs::secrets;
+
+impl Engine {
+    /// Updates the inventories for up to this long, and returns the workspaces whose inventories are still outdated.
+    ///
+    /// # Errors
+    /// Of the store.
+    pub async fn update_search_index(
+        &self,
+        visible: &Visibility,
+        time_limit: Duration,
+    ) -> Result<Vec<WorkspaceId>, store::Error> {
+        let mut outdated = self.context.store.outdated_inventories(visible).await?;
+        if !outdated.is_empty() {
+            let context = self.context.clone();
+            // It continues after the time limit, so that even the largest state is indexed eventually.
+            let updating = tasks::spawn(async move { update(&context).await });
+            let _ = tokio::time::timeout(time_limit, updating).await;
+            outdated = self.context.store.outdated_inventories(visible).await?;
+        }
+        Ok(outdated.into_iter().map(|sources| sources.workspace).collect())
+    }
+}
+
+/// A workspace that fails stays outdated, which searches report.
+pub(crate) async fn update(context: &Context) {
+    let _alone = context.indexing.lock().await;
+    let outdated = context.store.outdated_inventories(&Visibility::All).await;
+    for sources in outdated
+        .inspect_err(|error| tracing::warn!(%error, "cannot read the search index"))
+        .unwrap_or_default()
+    {
+        if let Err(error) = Box::pin(index(context, sources)).await {
+            tracing::warn!(%error, workspace = %sources.workspace, "cannot index the workspace for search");
+        }
+    }
+}
+
+async fn index(context: &Context, sources: InventorySources) -> Result<(), ReadStateError> {
+    let store = &context.store;
+    let workspace = store.workspace(sources.workspace).await?;
+    let runs = store.runs_with(&Vec::from_iter(sources.planned.into_iter().chain(sources.succeeded))).await?;
+    let plan = sources.succeeded.and_then(|id| runs.get(&id)?.plan.as_ref());
+    let mut components = Components::default();
+    if let Some(plan) = plan {
+        let file = store.blobs().open(plan.plan_digest).await?;
+        let installed = tasks::spawn_blocking(move || Components::of_plan_file(file.reader())).await;
+        components = match (installed.ok().flatten(), plan.masked_plan_json.or(plan.plan_json)) {
+            (None, Some(json)) => {
+                context.read_plan(json, |mut json| Components::of_plan_json(&mut json)).await?
+            }
+            (installed, _) => installed.unwrap_or_default(),
+        };
+    }
+    let is_external = matches!(workspace.state_keeper, Some(StateKeeper::Backend(_)));
+    let state =
+        store.current_state(workspace.id).await?.filter(|state| !is_external && !state.meta.is_encrypted());
+    let addresses = match (&state, sources.planned.and_then(|id| runs.get(&id))) {
+        (Some(state), _) => {
+            let resources = store.blobs().state_resources(state.digest).await?;
+            resources.iter().for_each(|resource| components.add_state_provider(&resource.provider));
+            resources.into_iter().map(|resource| resource.address).collect()
+        }
+        (None, Some(run)) => addresses_after(context, run).await?,
+        (None, None) => BTreeSet::new(),
+    };
+    let settings = context.settings(&workspace).await?.unwrap_or_default();
+    let engine = context.runner.programs().engine(&settings.engine, context.runner.host());
+    let version =
+        plan.map(|plan| plan.terraform_version.clone()).or(state.map(|state| state.meta.terraform_version));
+    let components =
+        version.map(|version| format!("engine {engine} {version}")).into_iter().chain(components.lines());
+    // The key in an address can be a secret.
+    let mask = secrets::of_workspace(context, &workspace).await?;
+    let text = |lines: Vec<String>| {
+        let mut bytes = lines.iter().map(|line| text::escaped(line) + "\n").collect::<String>().into_bytes();
+        if let Some(mask) = &mask {
+            mask.apply(&mut bytes);
+        }
+        String::from_utf8_lossy(&bytes).into_owned()
+    };
+    let inventory =
+        Inventory { components: text(components.collect()), resources: text(Vec::from_iter(addresses)) };
+    Ok(store.set_inventory(sources, inventory).await?)
+}
+
+async fn addresses_after(context: &Context, run: &Run) -> Result<BTreeSet<String>, store::Error> {
+    let Some(json) = run.plan.as_ref().and_then(|plan| plan.masked_plan_json.or(plan.plan_json)) else {
+        return Ok(BTreeSet::new());
+    };
+    let applied = match run.state {
+        State::Applied => Applied::Completely,
+        _ if run.has_launched_apply() => Applied::Partly,
+        _ => Applied::Nothing,
+    };
+    context.read_plan(json, move |mut json| inventory::resources_after(&mut json, applied)).await
+}

@@ -1,0 +1,134 @@
+//! The providers and modules of a configuration.
+
+use std::collections::BTreeMap;
+use std::io::{BufReader, Read, Seek};
+
+use serde::Deserialize;
+
+/// The most that is unpacked of a lock file or a module manifest.
+const MAX_FILE_BYTES: u64 = 8 << 20;
+
+/// Providers and modules, with their versions as far as those are known.
+#[derive(Debug, Default)]
+pub struct Components {
+    providers: BTreeMap<String, String>,
+    modules: Vec<Module>,
+}
+
+/// An entry of a plan file's module manifest.
+#[derive(Debug, Default, Deserialize)]
+#[serde(default, rename_all = "PascalCase")]
+struct Module {
+    key: String,
+    source: String,
+    version: String,
+}
+
+/// A plan's JSON, or any level of its configuration.
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct Node {
+    #[serde(alias = "configuration", alias = "root_module")]
+    module: Option<Box<Node>>,
+    provider_config: BTreeMap<String, Node>,
+    module_calls: BTreeMap<String, Node>,
+    #[serde(alias = "full_name")]
+    source: String,
+    version_constraint: String,
+}
+
+impl Components {
+    /// Reads the installed versions from a saved plan. `None` if OpenTofu has encrypted it.
+    pub fn of_plan_file(file: impl Read + Seek) -> Option<Self> {
+        let mut archive = zip::ZipArchive::new(BufReader::new(file)).ok()?;
+        let mut read = |name| std::io::read_to_string(archive.by_name(name).ok()?.take(MAX_FILE_BYTES)).ok();
+        let modules = serde_json::from_str(&read("tfconfig/modules.json")?).ok()?;
+        let (mut providers, mut provider) = (BTreeMap::new(), "");
+        // The engine writes this copy itself, so its layout is fixed.
+        let locks = read(".terraform.lock.hcl").unwrap_or_default();
+        for line in locks.lines() {
+            match (line.split_whitespace().next(), line.split('"').nth(1)) {
+                (Some("provider"), Some(name)) => provider = name,
+                (Some("version"), Some(version)) => {
+                    drop(providers.insert(provider.to_owned(), version.to_owned()))
+                }
+                _ => {}
+            }
+        }
+        Some(Self { providers, modules })
+    }
+
+    /// Reads the version constraints from the JSON of a plan.
+    ///
+    /// # Errors
+    /// If it is not a plan.
+    pub fn of_plan_json(json: &mut dyn Read) -> serde_json::Result<Self> {
+        let (mut found, mut nodes) = (
+            Self::default(),
+            vec![(String::new(), serde_json::from_reader::<_, Node>(BufReader::new(json))?)],
+        );
+        while let Some((key, node)) = nodes.pop() {
+            found
+                .providers
+                .extend(node.provider_config.into_values().map(|one| (one.source, one.version_constraint)));
+            let prefix = if key.is_empty() { String::new() } else { format!("{key}.") };
+            nodes.extend(node.module_calls.into_iter().map(|(name, call)| (format!("{prefix}{name}"), call)));
+            nodes.extend(node.module.map(|inner| (key.clone(), *inner)));
+            found.modules.push(Module { key, source: node.source, version: node.version_constraint });
+        }
+        Ok(found)
+    }
+
+    /// Adds a provider as a state names it: `provider["registry.terraform.io/hashicorp/aws"].east`.
+    pub fn add_state_provider(&mut self, address: &str) {
+        if let Some(name) = address.rsplit('"').nth(1).filter(|name| !self.providers.contains_key(*name)) {
+            self.providers.insert(name.to_owned(), String::new());
+        }
+    }
+
+    /// Such as `provider registry.terraform.io/hashicorp/aws 5.1.0` and `module vpc ./modules/vpc`.
+    pub fn lines(&self) -> Vec<String> {
+        let providers = self.providers.iter().filter(|(name, _)| !name.is_empty());
+        let providers = providers.map(|(name, version)| format!("provider {name} {version}"));
+        let modules = self.modules.iter().filter(|module| !module.source.is_empty());
+        let modules = modules.map(|Module { key, source, version }| {
+            format!("module {key} {} {version}", public_source(source))
+        });
+        providers.chain(modules).map(|line| line.trim_end().to_owned()).collect()
+    }
+}
+
+/// Drops a URL's user and password, and every parameter but `ref`, because those can hold credentials.
+fn public_source(source: &str) -> String {
+    let (location, query) = source.split_once('?').unwrap_or((source, ""));
+    let reference = query
+        .split('&')
+        .find(|pair| pair.starts_with("ref="))
+        .map(|pair| format!("?{pair}"))
+        .unwrap_or_default();
+    match location.split_once("://").and_then(|(scheme, rest)| Some((scheme, rest.rsplit_once('@')?.1))) {
+        Some((scheme, rest)) => format!("{scheme}://{rest}{reference}"),
+        None => format!("{location}{reference}"),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn nested_modules_are_listed_without_credentials() {
+        let plan = r#"{"configuration": {
+            "provider_config": {"aws": {"full_name": "example.com/x/aws", "version_constraint": "~> 5.0"}},
+            "root_module": {"module_calls": {"app": {"source": "./app", "module": {"module_calls": {
+                "db": {"source": "git::https://ci:secret@example.com/db.git?sshkey=secret&ref=v2"}}}}}}}}"#;
+        assert_eq!(
+            Components::of_plan_json(&mut plan.as_bytes()).unwrap().lines(),
+            [
+                "provider example.com/x/aws ~> 5.0",
+                "module app ./app",
+                "module app.db git::https://example.com/db.git?ref=v2"
+            ]
+        );
+    }
+}

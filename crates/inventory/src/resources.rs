@@ -1,0 +1,93 @@
+//! Derives the addresses in a state that the daemon cannot read.
+
+use std::collections::BTreeSet;
+use std::io::Read;
+
+use serde::Deserialize;
+use serde::de::IgnoredAny;
+
+/// How much of a plan was applied.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Applied {
+    /// None of it.
+    Nothing,
+    /// An unknown part, so every resource from before or after it may exist.
+    Partly,
+    /// All of it.
+    Completely,
+}
+
+/// A plan, or any level of its prior state.
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct Node {
+    #[serde(alias = "prior_state", alias = "root_module")]
+    values: Option<Box<Node>>,
+    child_modules: Vec<Node>,
+    resources: Vec<Resource>,
+    resource_changes: Vec<Resource>,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct Resource {
+    address: String,
+    previous_address: Option<String>,
+    deposed: Option<IgnoredAny>,
+    change: Change,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct Change {
+    actions: Vec<String>,
+    importing: Option<IgnoredAny>,
+}
+
+/// The addresses in the state after a run, from the JSON of its plan.
+///
+/// # Errors
+/// If it is not a plan.
+pub fn resources_after(json: &mut dyn Read, applied: Applied) -> serde_json::Result<BTreeSet<String>> {
+    let plan: Node = serde_json::from_reader(std::io::BufReader::new(json))?;
+    let (mut addresses, mut nodes) = (BTreeSet::new(), Vec::from_iter(plan.values.map(|state| *state)));
+    while let Some(node) = nodes.pop() {
+        addresses.extend(node.resources.into_iter().map(|resource| resource.address));
+        nodes.extend(node.values.map(|inner| *inner).into_iter().chain(node.child_modules));
+    }
+    for Resource { address, previous_address, deposed, change } in plan.resource_changes {
+        let is_removed = change.actions == ["delete"] || change.actions == ["forget"];
+        match applied {
+            _ if deposed.is_some() => {}
+            // The prior state already has the plan's moves and imports.
+            Applied::Nothing if previous_address.is_some() || change.importing.is_some() => {
+                addresses.remove(&address);
+                addresses.extend(previous_address);
+            }
+            Applied::Nothing => {}
+            Applied::Completely if is_removed => drop(addresses.remove(&address)),
+            Applied::Completely | Applied::Partly => drop(addresses.insert(address)),
+        }
+    }
+    Ok(addresses)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_applied_changes_count() {
+        let plan = r#"{
+            "prior_state": {"values": {"root_module": {"resources": [{"address": "gone"}], "child_modules": [{"resources": [{"address": "to"}]}]}}},
+            "resource_changes": [
+                {"address": "gone", "change": {"actions": ["delete"]}},
+                {"address": "new", "change": {"actions": ["create"]}},
+                {"address": "to", "previous_address": "from", "change": {"actions": ["no-op"]}},
+                {"address": "to", "deposed": "1", "change": {"actions": ["delete"]}}]}"#;
+        let after = |applied| Vec::from_iter(resources_after(&mut plan.as_bytes(), applied).unwrap());
+        assert_eq!(after(Applied::Nothing), ["from", "gone"]);
+        assert_eq!(after(Applied::Partly), ["gone", "new", "to"]);
+        assert_eq!(after(Applied::Completely), ["new", "to"]);
+    }
+}

@@ -1,0 +1,38 @@
+//! The search across workspaces.
+
+use askama::Template;
+use axum::extract::{Path, Query};
+use axum::response::Html;
+use serde::Deserialize;
+use wire::SearchResult;
+
+use crate::frame::{Frame, page};
+use crate::problem::Result;
+use crate::session::Visitor;
+
+/// For each workspace.
+const MATCHES: usize = 5;
+
+#[derive(Template)]
+#[template(path = "search.html")]
+struct SearchPage {
+    frame: Frame,
+    q: String,
+    result: Option<SearchResult>,
+}
+
+#[derive(Deserialize)]
+pub(crate) struct SearchQuery {
+    #[serde(default)]
+    q: String,
+}
+
+pub(crate) async fn show(
+    visitor: Visitor,
+    Path(organization): Path<String>,
+    Query(SearchQuery { q }): Query<SearchQuery>,
+) -> Result<Html<String>> {
+    let client = visitor.client.in_organization(&organization);
+    let result = if q.trim().is_empty() { None } else { Some(client.search(&q, MATCHES).await?) };
+    page(&SearchPage { frame: Frame::new(&visitor, &organization, "search"), q, result })
+}

@@ -1,0 +1,25 @@
+//! The search index of a workspace.
+
+use lifecycle::id::{RunId, StateVersionId, WorkspaceId};
+
+/// What a workspace uses and holds, as lines of text.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Inventory {
+    /// Its engine, providers and modules.
+    pub components: String,
+    /// Its resource addresses.
+    pub resources: String,
+}
+
+/// The records that an [`Inventory`] is derived from.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct InventorySources {
+    /// The workspace.
+    pub workspace: WorkspaceId,
+    /// Its current state version.
+    pub state: Option<StateVersionId>,
+    /// Its last finished run that had a plan and could apply it.
+    pub planned: Option<RunId>,
+    /// The last of those that was applied or had no changes.
+    pub succeeded: Option<RunId>,
+}

@@ -1,0 +1,47 @@
+//! The search index.
+
+use lifecycle::id::WorkspaceId;
+
+use super::{Records, Store};
+use crate::Error;
+use crate::record::{Inventory, InventorySources, Visibility};
+use crate::sql::inventories as sql;
+
+impl Records {
+    /// The workspaces whose inventories are missing or were derived from older records.
+    ///
+    /// # Errors
+    /// [`Error`] of the database.
+    pub async fn outdated_inventories(&self, visible: &Visibility) -> Result<Vec<InventorySources>, Error> {
+        sql::outdated(&mut self.reader().await?, visible).await
+    }
+
+    /// Passes one inventory at a time to `each`. Its resources may be left out if none contains `term`.
+    ///
+    /// # Errors
+    /// [`Error`] of the database.
+    pub async fn scan_inventories(
+        &self,
+        visible: &Visibility,
+        term: &str,
+        each: &mut (dyn FnMut(WorkspaceId, Inventory) + Send),
+    ) -> Result<(), Error> {
+        sql::scan(&mut self.reader().await?, visible, term, each).await
+    }
+}
+
+impl Store {
+    /// Replaces a workspace's inventory.
+    ///
+    /// # Errors
+    /// [`Error`] of the database.
+    pub async fn set_inventory(&self, sources: InventorySources, inventory: Inventory) -> Result<(), Error> {
+        self.write(move |tx| {
+            Box::pin(async move {
+                tx.stays_within(sources.workspace);
+                sql::set(tx.sql(), &sources, inventory).await
+            })
+        })
+        .await
+    }
+}
