@@ -1,6 +1,6 @@
 //! `workspace_defaults` blocks, and how a workspace inherits from them.
 
-use std::collections::{BTreeMap, HashSet};
+use std::collections::{BTreeMap, HashMap, HashSet};
 
 use hcl_reader::Block;
 
@@ -104,17 +104,24 @@ fn inherit<'a>(mut own: Fields<'a>, mut defaults: Fields<'a>) -> Fields<'a> {
             *map = entries.into();
         }
     }
+    defaults.blocks.retain(|block| !own.removed.contains(&block.kind.as_str()));
+    own.blocks = override_blocks(&own.blocks, &defaults.blocks);
+    own.attempted.extend(defaults.attempted);
+    own
+}
+
+/// A block takes the position of the one that it replaces. New blocks follow the inherited ones.
+fn override_blocks<'a>(own: &[&'a Block<'a>], inherited: &[&'a Block<'a>]) -> Vec<&'a Block<'a>> {
     let identity = |block: &'a Block<'a>| match block.kind.as_str() {
         kind if NAMED.contains(&kind) => (kind, block.labels.first().map(hcl_reader::Word::as_str)),
         kind => (kind, None),
     };
-    let replaced: HashSet<_> = own.blocks.iter().copied().map(identity).collect();
-    defaults
-        .blocks
-        .retain(|block| !replaced.contains(&identity(block)) && !own.removed.contains(&block.kind.as_str()));
-    own.blocks.splice(..0, defaults.blocks);
-    own.attempted.extend(defaults.attempted);
-    own
+    let positions: HashMap<_, usize> = inherited.iter().copied().map(identity).zip(0..).collect();
+    let replaced: HashSet<_> = own.iter().copied().map(identity).collect();
+    let retained = inherited.iter().filter(|block| !replaced.contains(&identity(block)));
+    let mut blocks: Vec<_> = retained.chain(own).copied().collect();
+    blocks.sort_by_key(|block| positions.get(&identity(block)).copied().unwrap_or(usize::MAX));
+    blocks
 }
 
 /// Drops the inherited entries that are set again, and the `null` entries that only remove one.

@@ -138,6 +138,26 @@ fn maps_merge_by_key_and_blocks_are_replaced() {
 }
 
 #[test]
+fn a_replaced_block_keeps_its_position() {
+    for template in [
+        "hook \"NAME\" {\nwhen = \"before_plan\"\ncommand = \"echo VALUE\"\n}\n",
+        "schedule \"NAME\" { cron = \"0 VALUE * * *\" }\n",
+        "notification \"NAME\" {\ntype = \"slack\"\nurl = \"https://example.com/VALUE\"\n}\n",
+    ] {
+        let blocks = |list: &[(&str, &str)]| -> String {
+            list.iter().map(|(name, value)| template.replace("NAME", name).replace("VALUE", value)).collect()
+        };
+        let inherited = blocks(&[("a", "1"), ("b", "1"), ("c", "1")]);
+        let own = blocks(&[("e", "2"), ("b", "2"), ("d", "2"), ("a", "2")]);
+        let merged = blocks(&[("a", "2"), ("b", "2"), ("c", "1"), ("e", "2"), ("d", "2")]);
+        assert_eq!(
+            valid(&format!("workspace_defaults {{\n{inherited}}}\nworkspace \"w\" {{\n{own}}}")),
+            valid(&format!("workspace \"w\" {{\n{merged}}}"))
+        );
+    }
+}
+
+#[test]
 fn null_removes_an_inherited_setting_key_or_block() {
     let own = r#"workspace "net" {
   auto_apply        = null
