@@ -9,6 +9,7 @@ use indexmap::IndexMap;
 use crate::diagnostic::{Code, Diagnostics};
 use crate::exposed;
 use crate::findings::Findings;
+use crate::functions::Patterns;
 use crate::host::Host;
 use crate::node::Node;
 use crate::source::{DefinedAt, SourceFile};
@@ -68,6 +69,9 @@ pub(crate) struct Context<'a> {
     pub(crate) included: Vec<PathBuf>,
     /// What `file` has read, so that all workspaces see the same content.
     pub(crate) contents: HashMap<PathBuf, Rc<[u8]>>,
+    pub(crate) patterns: Patterns,
+    /// How many errors the innermost `try` or `can` has caught; `None` outside them.
+    pub(crate) caught: Option<usize>,
     sources: Sources,
     findings: Findings,
     hidden: Spans,
@@ -95,6 +99,8 @@ impl<'a> Context<'a> {
             scope: Scope::default(),
             included: Vec::new(),
             contents: HashMap::new(),
+            patterns: Patterns::default(),
+            caught: None,
             sources,
             findings: Findings::default(),
             hidden,
@@ -123,6 +129,10 @@ impl<'a> Context<'a> {
     }
 
     pub(crate) fn report(&mut self, mut issue: Issue) {
+        if let Some(caught) = self.caught.as_mut().filter(|_| issue.catchable) {
+            *caught += 1;
+            return;
+        }
         if self.withheld.touch(&issue.span) {
             issue.withhold_details();
         }
@@ -141,8 +151,8 @@ impl<'a> Context<'a> {
     }
 
     /// Grows with each failure. Compare it before and after a step to learn whether that failed.
-    pub(crate) const fn errors(&self) -> usize {
-        self.findings.failures()
+    pub(crate) fn errors(&self) -> usize {
+        self.findings.failures() + self.caught.unwrap_or(0)
     }
 
     /// Counts computed bytes towards the limit, and reports an error once it is exceeded.
@@ -154,9 +164,14 @@ impl<'a> Context<'a> {
                 "the expressions compute more than {MAX_COMPUTED_MIB} MiB plus {COMPUTED_KIB_PER_WORKSPACE} KiB per workspace"
             );
             let issue = Issue::error(Code::InvalidExpression, span, message);
-            self.report(issue.help("use fewer or smaller loops and shared values"));
+            self.report(issue.help("use fewer or smaller loops and shared values").uncatchable());
         }
         self.budget.map(drop)
+    }
+
+    /// How many more bytes may be computed.
+    pub(crate) fn budget(&self) -> usize {
+        self.budget.unwrap_or(0)
     }
 
     /// Raises the limit for that many workspaces.

@@ -25,6 +25,8 @@ pub(crate) struct Issue {
     label: String,
     help: Option<String>,
     related: Vec<(Span, String)>,
+    /// Whether `try` and `can` suppress it.
+    pub(crate) catchable: bool,
 }
 
 impl Issue {
@@ -37,11 +39,20 @@ impl Issue {
             label: String::new(),
             help: None,
             related: Vec::new(),
+            catchable: !matches!(
+                code,
+                Code::UndefinedVariable | Code::UnknownFunction | Code::NumberPrecision | Code::Duplicate
+            ),
         }
     }
 
     pub(crate) fn warning(code: Code, span: &Span, message: impl Into<String>) -> Self {
-        Self { severity: Severity::Warning, ..Self::error(code, span, message) }
+        Self { severity: Severity::Warning, catchable: false, ..Self::error(code, span, message) }
+    }
+
+    pub(crate) fn uncatchable(mut self) -> Self {
+        self.catchable = false;
+        self
     }
 
     pub(crate) fn label(mut self, label: impl Into<String>) -> Self {

@@ -31,7 +31,7 @@
 //!   and the line break is not part of them.
 //!
 //! Comparisons, logical operators, conditionals, `for`, indexing, splats and template directives are evaluated within a
-//! size limit. So are `local.NAME`, `each`, `workspace.name` and a few of Terraform's collection functions. There is no
+//! size limit. So are `local.NAME`, `each`, `workspace.name` and the functions in `docs/reference/functions.md`. There is no
 //! arithmetic. Numbers are 64 bits; one that would be rounded is refused.
 //!
 //! # Invariants
@@ -40,7 +40,7 @@
 //!   thousands one thousand is told and the rest counted.
 //! - A mistake is reported once: what depends on something that was reported stays silent. One that many workspaces get from
 //!   `for_each` or defaults names the first of them.
-//! - Each string knows whether it contains text from `env` or `file`. Such text never becomes a workspace's name, and a file is
+//! - Each string, number and boolean knows whether it contains text from `env` or `file`. Such text never becomes a workspace's name, and a file is
 //!   secret if its text reaches a sensitive attribute by any route.
 //! - No message holds a sensitive value or one that came from the environment or a file. [`Diagnostics::render`] shows
 //!   lines of the file, with literals of sensitive attributes starred out (after a syntax error nobody can tell which
@@ -64,6 +64,7 @@ mod exposed;
 mod expression;
 mod fields;
 mod findings;
+mod functions;
 mod git;
 mod glob;
 mod host;

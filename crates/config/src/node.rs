@@ -19,11 +19,11 @@ pub(crate) struct Node {
     /// Whether the value itself stands in the file. One that was computed may come from the environment or a file:
     /// no message may quote it.
     pub(crate) literal: bool,
-    /// Only strings have an origin. The elements of a collection have their own.
+    /// Only primitive values have an origin. The elements of a collection have their own.
     pub(crate) origin: Origin,
 }
 
-/// Whether a string contains text from `env` or `file`, which may be a secret, and the files that it came from.
+/// Whether a value contains text from `env` or `file`, which may be a secret, and the files that it came from.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Origin(Option<Rc<BTreeSet<PathBuf>>>);
 
@@ -40,10 +40,22 @@ impl Origin {
         self.0.iter().flat_map(|files| files.iter())
     }
 
+    /// Adds the origins of a value, its keys and its elements.
+    pub(crate) fn add_nested(&mut self, node: &Node) {
+        self.add(&node.origin);
+        node.items().unwrap_or_default().iter().for_each(|item| self.add_nested(item));
+        let Value::Map(map) = &node.value else { return };
+        for entry in map.iter() {
+            self.add(&entry.key_origin);
+            self.add_nested(&entry.value);
+        }
+    }
+
     pub(crate) fn add(&mut self, other: &Self) {
         match (&mut self.0, &other.0) {
             (_, None) => {}
             (None, other) => self.0.clone_from(other),
+            (Some(files), Some(other)) if Rc::ptr_eq(files, other) => {}
             (Some(files), Some(other)) => Rc::make_mut(files).extend(other.iter().cloned()),
         }
     }
@@ -88,6 +100,10 @@ impl Map {
         let keys = self.entries.iter().map(|entry| entry.key.clone());
         let index = self.index.get_or_init(|| Rc::new(keys.zip(0..).collect()));
         self.entries.get(*index.get(key)?).map(|entry| &entry.value)
+    }
+
+    pub(crate) fn pairs_mut(&mut self) -> impl Iterator<Item = (&str, &mut Node)> {
+        self.entries.iter_mut().map(|entry| (entry.key.as_str(), &mut entry.value))
     }
 
     pub(crate) fn into_entries(self) -> Vec<Entry> {

@@ -38,6 +38,9 @@ pub(super) fn call(
     } else {
         file(&argument, span, context)
     };
+    if metered && name == "file" && value.is_err() && context.caught.is_some() {
+        context.charge(OPEN_BYTES, span)?;
+    }
     let (text, origin) = value.map_err(|issue| context.report(issue)).ok()?;
     if metered {
         context.charge(text.len() + (context.contents.len() - opened) * OPEN_BYTES, span)?;
@@ -81,7 +84,9 @@ fn env(Argument { text, quotable }: &Argument, span: &Span, context: &Context<'_
     };
     match value.map(std::ffi::OsString::into_string) {
         Some(Ok(value)) => Ok(value),
-        Some(Err(_)) => Err(issue("not UTF-8").help("encode its value, in base64 for instance")),
+        Some(Err(_)) => {
+            Err(issue("not UTF-8").help("encode its value, in base64 for instance").uncatchable())
+        }
         None => Err(issue("not set").label("not set").help("set it in the environment of the daemon")),
     }
 }
@@ -98,7 +103,8 @@ fn file(
     let content = read_once(&path, context).map_err(|error| {
         let help =
             "the path is relative to the config file's directory, and the daemon must be able to read it";
-        issue(format!("can't read {shown}: {error}")).help(help)
+        let issue = issue(format!("can't read {shown}: {error}")).help(help);
+        if error.kind() == std::io::ErrorKind::NotFound { issue } else { issue.uncatchable() }
     })?;
     context.has_read(span, path.clone());
     match files::text::decode(&content) {
@@ -117,7 +123,7 @@ fn file(
         }
         Err(error) => {
             let help = format!("{}, or encode binary content in base64", error.fix());
-            Err(issue(format!("can't read {shown}: {}", error.problem())).help(help))
+            Err(issue(format!("can't read {shown}: {}", error.problem())).help(help).uncatchable())
         }
     }
 }

@@ -2,7 +2,6 @@
 
 mod access;
 mod calls;
-mod collections;
 mod host_calls;
 mod loops;
 mod operators;
@@ -134,7 +133,7 @@ impl Evaluator<'_, '_> {
                 let issue = Issue::error(Code::NumberPrecision, span, kind.to_string());
                 return self.fail(issue.label("would be rounded").help(kind.help()));
             }
-            Err(error) => return self.invalid(span, error.kind.to_string(), error.kind.help()),
+            Err(error) => return self.refuse(span, error.kind.to_string(), error.kind.help()),
         })
     }
 
@@ -192,7 +191,7 @@ impl Evaluator<'_, '_> {
     fn check_depth(&mut self, node: &Node) -> Option<()> {
         match node.depth() <= MAX_DEPTH {
             true => Some(()),
-            false => self.invalid(&node.span, ErrorKind::TooDeep.to_string(), ErrorKind::TooDeep.help()),
+            false => self.refuse(&node.span, ErrorKind::TooDeep.to_string(), ErrorKind::TooDeep.help()),
         }
     }
 
@@ -208,6 +207,11 @@ impl Evaluator<'_, '_> {
 
     fn invalid<T>(&mut self, span: &Span, message: impl Into<String>, help: &str) -> Option<T> {
         self.fail(Issue::error(Code::InvalidExpression, span, message).help(help))
+    }
+
+    /// Reports a limit or unsupported syntax, which `try` does not catch.
+    fn refuse<T>(&mut self, span: &Span, message: impl Into<String>, help: &str) -> Option<T> {
+        self.fail(Issue::error(Code::InvalidExpression, span, message).help(help).uncatchable())
     }
 
     fn fail<T>(&mut self, issue: Issue) -> Option<T> {

@@ -41,7 +41,22 @@ impl Evaluator<'_, '_> {
 
     /// Terraform computes with 512 bits, so a 64-bit result could differ from the one that users expect.
     pub(super) fn refuse_arithmetic(&mut self, sign: char, span: &Span) -> Option<Value> {
-        self.invalid(span, format!("`{sign}` is not part of this language"), "write the result")
+        self.refuse(span, format!("`{sign}` is not part of this language"), "write the result")
+    }
+
+    /// Terraform would convert a string, so `try` must not replace the result with its fallback.
+    fn wrong_operands<T>(
+        &mut self,
+        operands: &[&Node],
+        span: &Span,
+        message: String,
+        help: &str,
+    ) -> Option<T> {
+        if operands.iter().any(|operand| matches!(operand.value, Value::String(_))) {
+            self.refuse(span, message, help)
+        } else {
+            self.invalid(span, message, help)
+        }
     }
 
     fn boolean(&mut self, node: &Node) -> Option<bool> {
@@ -49,7 +64,7 @@ impl Evaluator<'_, '_> {
             Value::Bool(value) => Some(value),
             _ => {
                 let message = format!("expected true or false, found {}", node.kind());
-                self.invalid(&node.span, message, "compare it with `==`")
+                self.wrong_operands(&[node], &node.span, message, "compare it with `==`")
             }
         }
     }
@@ -62,7 +77,7 @@ impl Evaluator<'_, '_> {
         };
         order.or_else(|| {
             let message = format!("cannot compare {} with {}", left.kind(), right.kind());
-            self.invalid(span, message, "`<`, `<=`, `>` and `>=` need two numbers")
+            self.wrong_operands(&[left, &right], span, message, "`<`, `<=`, `>` and `>=` need two numbers")
         })
     }
 }

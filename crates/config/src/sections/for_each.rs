@@ -104,8 +104,11 @@ fn elements(expression: &Expression<'_>, context: &mut Context<'_>) -> Option<El
                 .map(|item| Some((public(item.to_text()?, &item.origin, span, context)?, item)))
                 .collect();
         }
-        Value::Set(_) => {
+        Value::Set(items) if items.iter().all(|item| item.items().is_some()) => {
             ("a set of lists", "give each element a key: `{ for pair in … : join(\"-\", pair) => pair }`")
+        }
+        Value::Set(_) => {
+            ("a set with other values", "convert numbers with `tostring`, and remove nulls with `compact`")
         }
         Value::List(_) => {
             (kind, "write `toset(…)` for strings, or give each element a key: `{ for x in … : x.name => x }`")

@@ -2,6 +2,7 @@
 
 mod diff;
 mod for_each;
+mod functions;
 mod includes;
 mod objects;
 mod secrets;

@@ -7,7 +7,7 @@ use config::Code;
 use super::{valid, with_head};
 
 /// Ways to pass on the value of `local.secret`.
-const ROUTES: [&str; 12] = [
+const ROUTES: &[&str] = &[
     "local.secret",
     "\"a${local.secret}\"",
     "\"%{ for x in [local.secret] }${x}%{ endfor }\"",
@@ -20,6 +20,20 @@ const ROUTES: [&str; 12] = [
     "lookup(merge({ a = local.secret }), \"a\", \"\")",
     "lookup({}, \"a\", local.secret)",
     "flatten(concat(setproduct([local.secret], [1])[*][0]))[0]",
+    "try({}.a, upper(local.secret))",
+    r#"format("%v", { (local.secret) = 1 })"#,
+    r#"formatlist("%s", [local.secret])[0]"#,
+    r#"replace("a", "/a/", local.secret)"#,
+    r#"regex("(?P<a>.+)", local.secret).a"#,
+    r#"element(sort(split(",", local.secret)), 0)"#,
+    r#"keys(yamldecode("${local.secret}: 1"))[0]"#,
+    "jsondecode(jsonencode([local.secret]))[0]",
+    r#""n${max(parseint(substr(local.secret, 0, 4), 36), 1)}""#,
+    r#"tolist([yamldecode("1 # ${local.secret}"), "a"])[0]"#,
+    "keys(zipmap([local.secret], [1]))[0]",
+    "keys(transpose({ a = [local.secret] }))[0]",
+    r#"transpose({ (local.secret) = ["a"] }).a[0]"#,
+    r#"one(setunion(compact([coalesce("", local.secret)])))"#,
 ];
 
 #[test]
@@ -62,6 +76,12 @@ fn a_file_is_secret_if_it_reaches_a_sensitive_attribute() {
 }
 
 #[test]
+fn a_name_next_to_a_secret_stays_public() {
+    let names = r#"toset([reverse(values({ a = env("DB_PASSWORD"), b = "x" }))[0]])"#;
+    assert!(valid(&format!("workspace \"w\" {{ for_each = {names} }}")).workspaces.contains_key("w-x"));
+}
+
+#[test]
 fn no_diagnostic_shows_a_secret() {
     let from_env = "locals { secret = env(\"DB_PASSWORD\") }\n";
     for text in [
@@ -82,6 +102,11 @@ fn no_diagnostic_shows_a_secret() {
         "vcs \"github\" { token = join(\"\", \"hunter2\") }".to_owned(),
         "locals { a = { b = [\"hunter2\"] } }\nworkspace \"w\" { sensitive_environment = local.a }"
             .to_owned(),
+        format!("{from_env}locals {{ a = regex(\"(${{local.secret}}\", \"\") }}"),
+        format!("{from_env}locals {{ a = [yamldecode(\"*${{local.secret}}\"), jsondecode(local.secret)] }}"),
+        format!("{from_env}locals {{ a = [format(local.secret, 1), tonumber(local.secret)] }}"),
+        format!("{from_env}workspace \"w\" {{ access = yamldecode(\"${{local.secret}}: read\") }}"),
+        format!("{from_env}workspace \"w\" {{ depends_on = split(\",\", local.secret) }}"),
         format!("{from_env}team \"t\" {{ members = [local.secret] }}"),
         format!("{from_env}workspace \"w\" {{ run_triggers = [local.secret] }}"),
         format!("{from_env}workspace \"w\" {{ agent_pool = local.secret }}"),
