@@ -15,13 +15,24 @@ pub(super) fn yamldecode(call: &mut Call, arguments: Vec<Node>) -> Outcome {
     let parser = Parser::new_from_str_with_options(&text, options);
     let mut reader = Reader { call, parser, anchors: HashMap::new(), line: 1 };
     reader.document().map_err(|failure| {
-        let locate = |problem| format!("line {} of the YAML: {problem}", reader.line);
+        let hint = hint(&text, reader.line);
+        let locate = |problem| format!("line {} of the YAML: {problem}{hint}", reader.line);
         match failure {
             Failure::Invalid(problem) => Failure::Invalid(locate(problem)),
             Failure::Unsupported(problem, fix) => Failure::Unsupported(locate(problem), fix),
             other => other,
         }
     })
+}
+
+/// Names the traces of pasted text near an error. The parser may notice them one line late.
+fn hint(text: &str, line: usize) -> &'static str {
+    let found = text.lines().take(line).skip(line.saturating_sub(2)).find_map(|line| match line {
+        _ if line.starts_with("```") => Some(" (remove the Markdown fence)"),
+        _ if line.contains('\u{a0}') => Some(" (this line or the previous one has a no-break space)"),
+        _ => None,
+    });
+    found.unwrap_or_default()
 }
 
 struct Reader<'c, 't> {

@@ -108,13 +108,26 @@ fn pull_requests(vcs: &Fields<'_>, context: &mut Context<'_>) -> Option<PullRequ
         approve_forks: fields
             .optional("forks", context)
             .map_or(default.approve_forks, |Forks { approve }| approve),
-        untrusted_authors: texts(&fields, "untrusted_authors", context),
-        untrusted_branches: texts(&fields, "untrusted_branches", context),
+        untrusted_authors: untrusted(&fields, "untrusted_authors", context),
+        untrusted_branches: untrusted(&fields, "untrusted_branches", context),
         comment: fields.optional("comment", context).unwrap_or(default.comment),
         cancel_outdated: fields.optional("cancel_outdated", context).unwrap_or(default.cancel_outdated),
         environment: has_environment.then(|| environment(&fields, context)),
     };
     fields.optional("plan", context).unwrap_or(true).then_some(config)
+}
+
+/// A pattern with a stray space, as from `split(",", "a, b")`, would leave its pull requests trusted.
+fn untrusted(fields: &Fields<'_>, name: &str, context: &mut Context<'_>) -> Vec<String> {
+    let patterns = texts(fields, name, context);
+    if let Some(node) = fields.node(name).filter(|_| patterns.iter().any(|pattern| pattern.trim() != pattern))
+    {
+        let message = format!("a pattern in `{name}` starts or ends with a space, so it matches nothing");
+        context.report(
+            Issue::warning(Code::NoEffect, &node.span, message).help("remove the space, or use `trimspace`"),
+        );
+    }
+    patterns
 }
 
 struct Forks {

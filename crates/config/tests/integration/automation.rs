@@ -66,3 +66,15 @@ fn settings_that_could_have_no_effect_are_refused() {
         assert!(!findings.contains("secret-token"), "{findings}");
     }
 }
+
+#[test]
+fn stray_whitespace_in_untrusted_patterns_is_reported() {
+    for (setting, expected) in [
+        (r#"untrusted_authors = split(",", "a, b")"#, "matches nothing"),
+        (r#"untrusted_branches = split("\n", "a\r\nb")"#, "control characters"),
+    ] {
+        let blocks = format!("vcs {{\npull_requests {{ {setting} }}\n}}");
+        let findings = check(&workspace("https://github.com/acme/infra", &blocks)).findings.to_string();
+        assert!(findings.contains(expected), "{findings}");
+    }
+}

@@ -1,5 +1,7 @@
 //! Functions: their results, their limits, and the errors that `try` catches.
 
+#![cfg(test)]
+
 use std::fs::File;
 use std::process::Command;
 
@@ -127,4 +129,18 @@ workspace "w" {
 }"#,
     );
     assert!(config.workspaces["app-1023"].auto_apply);
+}
+
+#[test]
+fn errors_name_their_cause() {
+    for (expression, message) in [
+        (r#"yamldecode("```yaml\na: 1\n```")"#, "Markdown fence"),
+        (r#"yamldecode("a:\u00a01\nb: 2")"#, "no-break space"),
+        ("yamldecode(<<-EOT \n  a: 1\n  EOT\n)", "whitespace follows the heredoc"),
+        (r#"jsondecode("[\n1,,]")"#, "at line 2"),
+        (r#"format("%s %s", 1, [])"#, "value 2 is a list"),
+    ] {
+        let error = evaluate(expression).unwrap_err();
+        assert!(error.contains(message), "{error}");
+    }
 }
