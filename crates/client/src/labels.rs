@@ -81,8 +81,24 @@ impl Client {
         page: u32,
         size: u32,
     ) -> Result<Page<LabeledWorkspace>, ClientError> {
+        self.sorted_workspaces(filter, project_id, None, page, size).await
+    }
+
+    /// The same, in an order of the API such as `-plan`.
+    ///
+    /// # Errors
+    /// [`ClientError`].
+    pub async fn sorted_workspaces(
+        &self,
+        filter: &WorkspaceFilter,
+        project_id: Option<&str>,
+        sort: Option<&str>,
+        page: u32,
+        size: u32,
+    ) -> Result<Page<LabeledWorkspace>, ClientError> {
         let mut url = self.v2(["organizations", self.organization().await?, "workspaces"]);
         let mut pairs = vec![include()];
+        pairs.extend(sort.map(|sort| ("sort".to_owned(), sort.to_owned())));
         pairs.extend(project_id.map(|id| ("filter[project][id]".to_owned(), id.to_owned())));
         for (index, (key, value)) in filter.tags.iter().filter_map(|tag| tag.split_once('=')).enumerate() {
             pairs.push((format!("filter[tagged][{index}][key]"), key.to_owned()));
@@ -90,6 +106,7 @@ impl Client {
         }
         url.query_pairs_mut().extend_pairs(pairs);
         let mut filter = filter.clone();
+        filter.by_attention &= sort.is_none();
         filter.tags.retain(|tag| !tag.contains('='));
         self.list(url, &filter.query(page, size)).await
     }

@@ -53,6 +53,7 @@ mod run_filter;
 mod search;
 mod session;
 mod site;
+mod sorting;
 mod stages;
 mod state;
 mod tokens;

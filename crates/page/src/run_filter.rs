@@ -1,9 +1,11 @@
 //! The filters of a workspace's list of runs.
 
-use client::{RunFilter, RunSearch};
+use client::{Run, RunFilter, RunSearch};
 use lifecycle::State;
 use lifecycle::wire::run_status;
 use serde::Deserialize;
+
+use crate::sorting::Heading;
 
 /// The query of the page.
 #[derive(Default, Deserialize)]
@@ -14,6 +16,7 @@ pub(crate) struct RunQuery {
     pub(crate) user: String,
     pub(crate) q: String,
     pub(crate) page: String,
+    pub(crate) sort: String,
 }
 
 /// An option of a menu.
@@ -40,9 +43,37 @@ impl RunQuery {
     }
 
     /// The query string of another page with the same filters.
-    pub(crate) fn for_page(&self, page: u32) -> String {
+    pub(crate) fn for_page(&self, page: u32, sort: &str) -> String {
         let mut query = url::form_urlencoded::Serializer::new(String::new());
-        query.extend_pairs(self.pairs()).append_pair("page", &page.to_string()).finish()
+        query.extend_pairs(self.pairs()).extend_pairs((!sort.is_empty()).then_some(("sort", sort)));
+        query.append_pair("page", &page.to_string()).finish()
+    }
+
+    pub(crate) fn page_number(&self) -> u32 {
+        self.page.parse().unwrap_or(1).max(1)
+    }
+
+    fn order(&self) -> &str {
+        if self.sort.is_empty() { "-time" } else { &self.sort }
+    }
+
+    pub(crate) fn heading<'a>(&self, label: &'a str, order: &str) -> Heading<'a> {
+        Heading::new(label, order, self.order(), |sort| {
+            format!("?{}", self.for_page(self.page_number(), &sort))
+        })
+    }
+
+    /// Sorts the runs of one page.
+    pub(crate) fn sort(&self, runs: &mut [Run]) {
+        runs.sort_by(|one, other| {
+            let order = match self.order().trim_start_matches('-') {
+                "state" => one.state_name().cmp(other.state_name()),
+                "plan" => one.plan_counts().cmp(&other.plan_counts()),
+                "user" => one.created_by.cmp(&other.created_by),
+                _ => one.created_at.cmp(&other.created_at),
+            };
+            if self.order().starts_with('-') { order.reverse() } else { order }
+        });
     }
 
     pub(crate) fn criteria(&self, workspace_id: &str) -> (RunFilter, RunSearch) {

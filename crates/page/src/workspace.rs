@@ -56,11 +56,13 @@ pub(crate) async fn show(
 ) -> Result<Html<String>> {
     let (client, frame, head) = Head::of(&visitor, &place, "runs").await?;
     let (filter, search) = query.criteria(&head.workspace.id);
-    let found = client.search_runs(&filter, &search, query.page.parse().unwrap_or(1).max(1), PAGE).await?;
-    let pages = Pages::of(&found, |page| format!("{}/runs?{}", place.address(), query.for_page(page)));
-    let (history, mut queue): (Vec<_>, Vec<_>) = found.items.into_iter().partition(Run::is_final);
+    let found = client.search_runs(&filter, &search, query.page_number(), PAGE).await?;
+    let pages =
+        Pages::of(&found, |page| format!("{}/runs?{}", place.address(), query.for_page(page, &query.sort)));
+    let (mut history, mut queue): (Vec<_>, Vec<_>) = found.items.into_iter().partition(Run::is_final);
     queue.reverse();
     let bars = bars(&history, Timestamp::now());
+    query.sort(&mut history);
     page(&WorkspacePage { frame, head, queue, history, bars, pages, query })
 }
 

@@ -14,6 +14,7 @@ use crate::frame::{Frame, page};
 use crate::parts::Pages;
 use crate::problem::Result;
 use crate::session::{Visitor, frame_of};
+use crate::sorting::Heading;
 use crate::workspace_head::can_create_in;
 
 const PAGE: u32 = 50;
@@ -111,10 +112,24 @@ pub(crate) struct Wanted {
     #[serde(default)]
     show: String,
     #[serde(default)]
+    sort: String,
+    #[serde(default)]
     page: String,
 }
 
+impl WorkspacesPage {
+    fn heading<'a>(&self, label: &'a str, order: &str) -> Heading<'a> {
+        let link =
+            |sort| Wanted { sort, ..self.wanted.clone() }.address(&self.organization, &self.wanted.show, 1);
+        Heading::new(label, order, self.wanted.order(), link)
+    }
+}
+
 impl Wanted {
+    fn order(&self) -> &str {
+        if self.sort.is_empty() { "attention" } else { &self.sort }
+    }
+
     fn address(&self, organization: &str, show: &str, page: u32) -> String {
         let mut query = url::form_urlencoded::Serializer::new(String::new());
         let page = if page > 1 { page.to_string() } else { String::new() };
@@ -123,6 +138,7 @@ impl Wanted {
             ("tag", &*self.tag),
             ("project", &*self.project),
             ("show", show),
+            ("sort", &*self.sort),
             ("page", &*page),
         ] {
             if !value.is_empty() {
@@ -179,7 +195,7 @@ pub(crate) async fn list(
     let number = wanted.page.parse().unwrap_or(1).max(1);
     let project = text(&wanted.project);
     let (found, counts, notices, projects) = futures::try_join!(
-        client.labeled_workspaces(&filter, project.as_deref(), number, PAGE),
+        client.sorted_workspaces(&filter, project.as_deref(), Some(wanted.order()), number, PAGE),
         client.workspace_counts(),
         client.workspace_notices(),
         client.projects()

@@ -20,7 +20,7 @@ pub(super) const PARAMETERS: [Parameter; 10] = [
     Parameter::new("filter[organization][name]", "The name of the organization, as in the path."),
     Parameter::new(
         "sort",
-        "name, current-run.created-at, latest-change-at or attention. A leading - reverses the order.",
+        "name, current-run.created-at, latest-change-at, attention or plan. A leading - reverses the order.",
     ),
 ];
 
@@ -40,10 +40,11 @@ impl List {
             "name" => WorkspaceOrder::Name,
             "current-run.created-at" => WorkspaceOrder::CurrentRunCreatedAt,
             "latest-change-at" => WorkspaceOrder::LatestChange,
+            "plan" => WorkspaceOrder::Plan,
             "attention" => WorkspaceOrder::Attention,
             _ => {
                 let detail = format!(
-                    "{by:?} is not an order; use name, current-run.created-at, latest-change-at or attention"
+                    "{by:?} is not an order; use name, current-run.created-at, latest-change-at, attention or plan"
                 );
                 return Err(ApiError::bad_parameter("sort", detail));
             }

@@ -51,6 +51,7 @@ mod sample;
 mod search;
 mod secret;
 mod sentinel;
+mod sort;
 mod state;
 mod state_diff;
 #[cfg(daemon)]

@@ -20,15 +20,16 @@ pub(crate) async fn run(command: WorkspaceCommand, context: &Context) -> Result<
     let client = &context.client;
     super::rejected_reload::warn(context).await;
     match command {
-        WorkspaceCommand::List { search, project, tag } => {
+        WorkspaceCommand::List { search, project, tag, sort } => {
             let filter = WorkspaceFilter { search, tags: tag, ..WorkspaceFilter::default() };
             let is_filtered = project.is_some() || filter != WorkspaceFilter::default();
-            list(
-                &find(&filter, project.as_deref(), context).await?,
-                &client.workspace_notices().await?,
-                is_filtered,
-                context,
-            )
+            let mut found = find(&filter, project.as_deref(), context).await?;
+            found.sort_by(|one, other| {
+                let [one, other] = [&one.workspace, &other.workspace]
+                    .map(|row| (row.name.as_str(), row.current_run.as_deref()));
+                sort.compare(one, other)
+            });
+            list(&found, &client.workspace_notices().await?, is_filtered, context)
         }
         WorkspaceCommand::Show { workspace } => {
             let found = names::workspace(&workspace.workspace, context).await?;
@@ -139,6 +140,7 @@ fn list_text(
     let mut table = Table::new([
         "NAME",
         "STATE",
+        "PLAN",
         "RUN",
         "CHANGED",
         "LOCKED BY",
@@ -161,6 +163,7 @@ fn list_text(
                 || Cell::styled("no runs yet", paint::FAINT),
                 |run| Cell::styled(terminal::line(run.state_name()), paint::state(run)),
             ),
+            Cell::counts(run.and_then(client::Run::plan_counts)),
             run.map(|run| terminal::line(&run.id)).unwrap_or_default().into(),
             time::ago(workspace.latest_change_at, now).into(),
             Cell::styled(locked_by, paint::WAITS),

@@ -100,6 +100,14 @@ impl Statement {
         )
     }
 
+    /// A whole number in a JSON column, in which no other member has that name; null if it is absent or the column is damaged.
+    pub(crate) fn push_json_count(&mut self, column: &'static str, name: &'static str) -> &mut Self {
+        self.push_either(
+            &format!("CASE WHEN json_valid({column}) THEN {column} ->> '{name}' END"),
+            Replacement::Text(format!(r#"CAST(substring({column} FROM '"{name}":([0-9]+)') AS NUMERIC)"#)),
+        )
+    }
+
     fn text_for(&self, db: &Db) -> SqlStr {
         if db.is_postgres() && !self.replacements.is_empty() {
             return AssertSqlSafe(self.for_postgres()).into_sql_str();

@@ -234,4 +234,6 @@ pub enum WorkspaceOrder {
     LatestChange,
     /// First those whose run waits for a person, then those whose run is under way; the latest change first among equals.
     Attention,
+    /// By how many resources the current run plans to destroy, then to change, then to add. Those without a plan are the least.
+    Plan,
 }

@@ -62,6 +62,11 @@ pub(crate) async fn page(
         WorkspaceOrder::LatestChange => {
             select.push(LATEST_CHANGE).push(way).push(", ");
         }
+        WorkspaceOrder::Plan => {
+            for count in ["destructions", "changes", "additions"] {
+                select.push("coalesce(").push_json_count("r.plan", count).push(", -1)").push(way).push(", ");
+            }
+        }
         WorkspaceOrder::Attention => {
             let waiting = State::all().into_iter().filter(|state| state.waits_for_person());
             push_in(select.push("CASE WHEN r.state"), waiting.map(|state| state.as_str()));

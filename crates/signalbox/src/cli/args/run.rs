@@ -10,6 +10,7 @@ use client::{NewRun, PlanOptions, RunSearch};
 use super::super::context::Context;
 use super::super::failure::Failure;
 use super::super::run::StateFilter;
+use super::super::sort::Sort;
 use super::super::{complete, names, variable};
 
 #[derive(Debug, Subcommand)]
@@ -219,6 +220,9 @@ pub(crate) struct ListArgs {
     /// How many runs to list
     #[arg(long, short = 'n', value_name = "NUMBER", default_value = "20", value_parser = at_least_one)]
     pub(crate) limit: NonZeroUsize,
+    /// Reorder the listed runs
+    #[arg(long, value_name = "ORDER", value_enum)]
+    pub(crate) sort: Option<Sort>,
 }
 
 impl ListArgs {

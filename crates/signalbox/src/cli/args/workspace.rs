@@ -3,6 +3,7 @@
 use clap::{Args, Subcommand};
 
 use super::WorkspaceArg;
+use crate::cli::sort::Sort;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum WorkspaceCommand {
@@ -18,6 +19,9 @@ pub(crate) enum WorkspaceCommand {
         /// Only workspaces with this tag, NAME or KEY=VALUE; repeatable
         #[arg(long, value_name = "TAG")]
         tag: Vec<String>,
+        /// The order of the list
+        #[arg(long, value_name = "ORDER", value_enum, default_value = "name")]
+        sort: Sort,
     },
     /// Show a workspace
     Show {

@@ -50,7 +50,14 @@ impl StateFilter {
 }
 
 pub(super) async fn run(args: &ListArgs, context: &Context) -> Result<Exit, Failure> {
-    let (runs, more) = find(args, context).await?;
+    let (mut runs, more) = find(args, context).await?;
+    if let Some(sort) = args.sort {
+        runs.sort_by(|one, other| {
+            let [one, other] =
+                [one, other].map(|run| (run.workspace_name.as_deref().unwrap_or_default(), Some(run)));
+            sort.compare(one, other)
+        });
+    }
     let output = context.output;
     if output.json {
         let shapes: Vec<_> = runs.iter().map(RunShape::new).collect();
@@ -103,7 +110,7 @@ async fn find(args: &ListArgs, context: &Context) -> Result<(Vec<Run>, bool), Fa
 }
 
 fn text(runs: &[Run], now: Timestamp, width: Option<usize>, paint: Paint) -> String {
-    let mut table = Table::new(["RUN", "WORKSPACE", "STATE", "QUEUED", "BY", "MESSAGE"]);
+    let mut table = Table::new(["RUN", "WORKSPACE", "STATE", "PLAN", "QUEUED", "BY", "MESSAGE"]);
     let mut waiting = String::new();
     for run in runs {
         if let Some(what) = run.waits_for() {
@@ -113,6 +120,7 @@ fn text(runs: &[Run], now: Timestamp, width: Option<usize>, paint: Paint) -> Str
             terminal::line(&run.id).into(),
             terminal::line(run.workspace_name.as_deref().unwrap_or_default()).into(),
             Cell::styled(terminal::line(run.state_name()), paint::state(run)),
+            Cell::counts(run.plan_counts()),
             time::ago(run.created_at, now).into(),
             terminal::line(run.created_by.as_deref().unwrap_or_default()).into(),
             terminal::line(&run.message).into(),
