@@ -11,6 +11,7 @@ use std::time::Duration;
 
 use axum::Router;
 use axum::extract::{Request, State};
+use axum::http::StatusCode;
 use axum::middleware::{Next, from_fn, from_fn_with_state};
 use axum::response::{IntoResponse as _, Response};
 use hyper::server::conn::http1;
@@ -174,7 +175,7 @@ async fn serve_within(
     silence: Silence,
 ) {
     let router = router.layer(from_fn(unread::look_after)).layer(RequestBodyTimeoutLayer::new(silence.body));
-    let service = TowerToHyperService::new(router);
+    let service = TowerToHyperService::new(router.layer(from_fn(limit_head)));
     let slots = Arc::new(Semaphore::new(most.of_all));
     let addresses = Addresses::default();
     let told = Arc::new(Semaphore::new(TOLD));
@@ -232,6 +233,23 @@ async fn serve_within(
     if tokio::time::timeout(DRAIN, graceful.shutdown()).await.is_err() {
         tracing::warn!("unfinished requests were closed");
     }
+}
+
+/// Hyper checks its buffer's size only while the head is incomplete, so one large read gets past it.
+async fn limit_head(request: Request, next: Next) -> Response {
+    let headers: usize = request
+        .headers()
+        .iter()
+        .map(|(name, value)| name.as_str().len() + value.len() + ": \r\n".len())
+        .sum();
+    if headers + request.uri().path_and_query().map_or(0, |path| path.as_str().len()) > BUFFER {
+        return (
+            StatusCode::REQUEST_HEADER_FIELDS_TOO_LARGE,
+            "The request's URL and headers exceed 64 KiB.\n",
+        )
+            .into_response();
+    }
+    next.run(request).await
 }
 
 /// Waits for the first byte of a connection: none when it has ended.
@@ -346,6 +364,18 @@ mod tests {
         let answer = served.answer("GET / HTTP/1.1\r\nhost: x\r\nconnection: close\r\n\r\n").await;
         assert!(answer.ends_with("hello"), "{answer}");
         drop(deaf);
+    }
+
+    #[tokio::test]
+    async fn a_complete_head_has_the_same_limit() {
+        let served = served(8, silence()).await;
+        for length in [BUFFER - 100, BUFFER, 100_000] {
+            let head = format!(
+                "GET / HTTP/1.1\r\nhost: x\r\nconnection: close\r\na: {}\r\n\r\n",
+                "a".repeat(length)
+            );
+            assert_eq!(served.answer(&head).await.starts_with("HTTP/1.1 431"), length >= BUFFER, "{length}");
+        }
     }
 
     #[tokio::test]
