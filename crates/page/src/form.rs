@@ -7,12 +7,13 @@ use std::collections::HashMap;
 
 use askama::Template;
 use axum::http::StatusCode;
-use axum::response::{IntoResponse as _, Redirect, Response};
+use axum::response::{Html, IntoResponse as _, Redirect, Response};
 use client::ClientError;
 use serde::Deserialize;
 use wire::Patch;
 
-use crate::frame::{Frame, page};
+use crate::bidi::neutralized;
+use crate::frame::Frame;
 use crate::problem::{Problem, Result};
 
 /// The fields of a submitted form.
@@ -108,8 +109,10 @@ impl Field {
         value: &str,
         options: impl IntoIterator<Item = (&'o str, &'o str)>,
     ) -> Self {
-        let mut options: Vec<_> =
-            options.into_iter().map(|(value, label)| (value.to_owned(), label.to_owned())).collect();
+        let mut options: Vec<_> = options
+            .into_iter()
+            .map(|(value, label)| (value.to_owned(), neutralized(label.to_owned())))
+            .collect();
         // otherwise the browser would pick the first option, and saving would change the setting
         if !value.is_empty() && options.iter().all(|(known, _)| known != value) {
             options.push((value.to_owned(), value.to_owned()));
@@ -164,7 +167,7 @@ impl FormPage {
         parent: (String, String),
         fields: Vec<Field>,
     ) -> Self {
-        let title = title.into();
+        let (title, parent) = (neutralized(title.into()), (neutralized(parent.0), parent.1));
         Self {
             frame,
             title,
@@ -190,8 +193,9 @@ impl FormPage {
         Self { deletion, ..self }
     }
 
+    /// Unlike on other pages, values are not [`neutralized`], because they are submitted again.
     pub(crate) fn show(&self) -> Result<Response> {
-        Ok(page(self)?.into_response())
+        Ok(Html(self.render()?).into_response())
     }
 
     /// Redirects to the path in `saved`, or shows the form again with the error.
@@ -237,8 +241,8 @@ impl FormPage {
                 }
             }
         }
-        self.error = Some(error.into());
-        Ok((StatusCode::UNPROCESSABLE_ENTITY, page(&self)?).into_response())
+        self.error = Some(neutralized(error.into()));
+        Ok((StatusCode::UNPROCESSABLE_ENTITY, self.show()?).into_response())
     }
 }
 

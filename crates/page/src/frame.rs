@@ -4,6 +4,7 @@ use askama::Template;
 use axum::response::Html;
 
 use crate::assets;
+use crate::bidi::neutralized;
 use crate::problem::Result;
 use crate::session::{Visitor, frame_of};
 
@@ -33,5 +34,5 @@ impl Frame {
 
 /// The page as it is sent.
 pub(crate) fn page(template: &impl Template) -> Result<Html<String>> {
-    Ok(Html(template.render()?))
+    Ok(Html(neutralized(template.render()?)))
 }

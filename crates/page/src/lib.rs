@@ -29,6 +29,7 @@
 mod account;
 mod agents;
 mod assets;
+mod bidi;
 mod changes;
 #[cfg(feature = "oidc")]
 mod claims;

@@ -6,6 +6,7 @@ use axum::response::{Html, IntoResponse, Redirect, Response};
 use client::ClientError;
 
 use crate::assets;
+use crate::bidi::neutralized;
 
 /// The result of a page.
 pub(crate) type Result<T, E = Problem> = std::result::Result<T, E>;
@@ -86,6 +87,6 @@ impl IntoResponse for Problem {
         }
         let status = self.status;
         let page = self.render().unwrap_or_else(|_| self.words.clone());
-        (status, Html(page)).into_response()
+        (status, Html(neutralized(page))).into_response()
     }
 }
