@@ -40,6 +40,7 @@ mod frame;
 mod graph;
 mod guard;
 mod live;
+mod lock;
 mod log;
 mod log_lines;
 mod login;
@@ -56,6 +57,7 @@ mod session;
 mod site;
 mod sorting;
 mod stages;
+mod start_form;
 mod state;
 mod tokens;
 mod values;
@@ -105,8 +107,9 @@ pub fn router(site: Site) -> Router {
         .route("/app/{organization}/workspaces/{workspace}/state/diff", get(state::diff))
         .route("/app/{organization}/workspaces/{workspace}/state/{id}/download", get(state::download))
         .route("/app/{organization}/workspaces/{workspace}/variables", get(workspace::variables))
-        .route("/app/{organization}/workspaces/{workspace}/lock", post(workspace::lock))
-        .route("/app/{organization}/workspaces/{workspace}/unlock", post(workspace::unlock))
+        .route("/app/{organization}/workspaces/{workspace}/lock", post(lock::lock))
+        .route("/app/{organization}/workspaces/{workspace}/unlock", post(lock::unlock))
+        .route("/app/{organization}/workspaces/{workspace}/force-unlock", post(lock::force_unlock))
         .route(RUN, get(run::show))
         // as terraform prints it
         .route("/app/{organization}/{workspace}/runs/{run}", get(run::as_terraform_prints_it))

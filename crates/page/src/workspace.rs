@@ -2,19 +2,20 @@
 
 use askama::Template;
 use axum::extract::{Form, Path, Query};
-use axum::response::{Html, Redirect};
-use client::{LockedBy, NewRun, PlanOptions, Run};
+use axum::http::StatusCode;
+use axum::response::{Html, IntoResponse as _, Redirect, Response};
+use client::{ClientError, Run};
 use jiff::Timestamp;
-use serde::Deserialize;
+
 use wire::{Variable, VariableSet};
 
-use crate::form::lines;
 use crate::frame::{Frame, page};
 use crate::parts::Pages;
 use crate::problem::{Result, unless_hidden};
 use crate::run_filter::RunQuery;
 use crate::session::Visitor;
 use crate::stages::{Part, spans};
+use crate::start_form::Start;
 use crate::workspace_head::{Head, Place};
 
 /// So many runs are on a page.
@@ -47,6 +48,7 @@ struct WorkspacePage {
     bars: Vec<Bar>,
     pages: Pages,
     query: RunQuery,
+    start: Start,
 }
 
 pub(crate) async fn show(
@@ -54,7 +56,11 @@ pub(crate) async fn show(
     Path(place): Path<Place>,
     Query(query): Query<RunQuery>,
 ) -> Result<Html<String>> {
-    let (client, frame, head) = Head::of(&visitor, &place, "runs").await?;
+    render(&visitor, &place, query, Start::default()).await
+}
+
+async fn render(visitor: &Visitor, place: &Place, query: RunQuery, start: Start) -> Result<Html<String>> {
+    let (client, frame, head) = Head::of(visitor, place, "runs").await?;
     let (filter, search) = query.criteria(&head.workspace.id);
     let found = client.search_runs(&filter, &search, query.page_number(), PAGE).await?;
     let pages =
@@ -63,7 +69,7 @@ pub(crate) async fn show(
     queue.reverse();
     let bars = bars(&history, Timestamp::now());
     query.sort(&mut history);
-    page(&WorkspacePage { frame, head, queue, history, bars, pages, query })
+    page(&WorkspacePage { frame, head, queue, history, bars, pages, query, start })
 }
 
 /// The height of the chart, in pixels.
@@ -105,77 +111,26 @@ fn bars(history: &[Run], now: Timestamp) -> Vec<Bar> {
     spans.iter().enumerate().map(bar).collect()
 }
 
-/// What somebody asks of a new run.
-#[derive(Deserialize)]
-pub(crate) struct Start {
-    #[serde(default)]
-    message: String,
-    /// `apply`, `auto-apply`, `plan-only`, `destroy` or `refresh-only`.
-    #[serde(default)]
-    kind: String,
-    #[serde(default)]
-    targets: String,
-    #[serde(default)]
-    replace: String,
-}
-
-impl Start {
-    fn run(self) -> NewRun {
-        NewRun {
-            message: Some(self.message.trim().to_owned()).filter(|message| !message.is_empty()),
-            is_destroy: self.kind == "destroy",
-            plan_only: (self.kind == "plan-only").then_some(true),
-            // the workspace's setting counts only where the user chose it
-            auto_apply: (self.kind != "auto-apply").then_some(false),
-            options: PlanOptions {
-                refresh_only: self.kind == "refresh-only",
-                target_addrs: lines(&self.targets),
-                replace_addrs: lines(&self.replace),
-                ..PlanOptions::default()
-            },
-            ..NewRun::default()
-        }
-    }
-}
-
 pub(crate) async fn start(
     visitor: Visitor,
     Path(place): Path<Place>,
     Form(start): Form<Start>,
-) -> Result<Redirect> {
+) -> Result<Response> {
     let client = visitor.client.in_organization(&place.organization);
     let workspace = client.workspace(&place.workspace).await?;
-    let run = client.create_run(&workspace.id, &start.run()).await?;
-    Ok(Redirect::to(&format!("{}/runs/{}", place.address(), run.id)))
-}
-
-#[derive(Deserialize)]
-pub(crate) struct Locking {
-    #[serde(default)]
-    reason: String,
-}
-
-pub(crate) async fn lock(
-    visitor: Visitor,
-    Path(place): Path<Place>,
-    Form(locking): Form<Locking>,
-) -> Result<Redirect> {
-    let client = visitor.client.in_organization(&place.organization);
-    let workspace = client.workspace(&place.workspace).await?;
-    client.lock_workspace(&workspace.id, locking.reason.trim()).await?;
-    Ok(Redirect::to(&place.address()))
-}
-
-/// Releases the visitor's lock, or that of another for who may do that.
-pub(crate) async fn unlock(visitor: Visitor, Path(place): Path<Place>) -> Result<Redirect> {
-    let client = visitor.client.in_organization(&place.organization);
-    let workspace = client.workspace(&place.workspace).await?;
-    if workspace.locked_by == Some(LockedBy::User(visitor.name.clone())) {
-        client.unlock_workspace(&workspace.id).await?;
-    } else {
-        client.force_unlock_workspace(&workspace.id).await?;
+    match client.create_run(&workspace.id, &start.run()).await {
+        Ok(run) => Ok(Redirect::to(&format!("{}/runs/{}", place.address(), run.id)).into_response()),
+        Err(error @ (ClientError::Invalid(_) | ClientError::Conflict(_) | ClientError::Server { .. })) => {
+            let start = Start { refusal: Some(error.to_string()), ..start };
+            let status = if matches!(error, ClientError::Conflict(_)) {
+                StatusCode::CONFLICT
+            } else {
+                StatusCode::UNPROCESSABLE_ENTITY
+            };
+            Ok((status, render(&visitor, &place, RunQuery::default(), start).await?).into_response())
+        }
+        Err(error) => Err(error.into()),
     }
-    Ok(Redirect::to(&place.address()))
 }
 
 #[derive(Template)]
@@ -196,24 +151,4 @@ pub(crate) async fn variables(visitor: Visitor, Path(place): Path<Place>) -> Res
     let sets = unless_hidden(client.variable_sets_of(&head.workspace.id).await)?.unwrap_or_default();
     let (address, can_edit) = (place.address(), head.workspace.permissions.can_update_variable);
     page(&VariablesPage { frame, head, variables, sets, address, can_edit })
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_form_asks_for_what_it_says() {
-        let start = |kind: &str| Start {
-            message: " why ".into(),
-            kind: kind.into(),
-            targets: "a.b\n\n c.d \r\n".into(),
-            replace: String::new(),
-        };
-        let run = start("apply").run();
-        assert_eq!((run.message.as_deref(), run.is_destroy, run.plan_only), (Some("why"), false, None));
-        assert_eq!(run.options.target_addrs, ["a.b", "c.d"]);
-        assert!(start("destroy").run().is_destroy && start("refresh-only").run().options.refresh_only);
-        assert_eq!(start("plan-only").run().plan_only, Some(true));
-    }
 }

@@ -93,6 +93,12 @@ impl Head {
         }
     }
 
+    /// Whether the user can release the lock without force.
+    pub(crate) fn can_unlock(&self, user: &str) -> bool {
+        self.workspace.permissions.can_unlock
+            && self.locked_by().is_some_and(|by| by == user || by == lifecycle::access::DAEMON)
+    }
+
     pub(crate) fn source(&self) -> String {
         let directory = self.workspace.working_directory.as_str();
         let within = if directory.is_empty() { String::new() } else { format!(", in {directory}") };
