@@ -203,9 +203,7 @@ impl Context {
             }
         }
         let fixed = layers.above.iter().filter(|above| above.data.category == VariableCategory::Terraform);
-        let fixed = fixed.map(|above| above.data.key.clone());
-        settings.fixed_variables =
-            fixed.filter(|key| !has(&of_file, VariableCategory::Terraform, key)).collect();
+        settings.fixed_variables = fixed.map(|above| above.data.key.clone()).collect();
         Ok(())
     }
 
