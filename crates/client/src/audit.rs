@@ -1,7 +1,7 @@
 //! The audit log.
 
 use jiff::Timestamp;
-use wire::AuditEntry;
+use wire::{AuditEntry, AuditLine};
 
 use crate::http::unexpected;
 use crate::{Client, ClientError};
@@ -16,6 +16,18 @@ impl Client {
         after: Option<&str>,
         since: Option<Timestamp>,
     ) -> Result<Vec<AuditEntry>, ClientError> {
+        Ok(self.audit_lines(after, since).await?.into_iter().map(|line| line.entry).collect())
+    }
+
+    /// The same, with the facts of each entry.
+    ///
+    /// # Errors
+    /// As [`Client::audit_log`].
+    pub async fn audit_lines(
+        &self,
+        after: Option<&str>,
+        since: Option<Timestamp>,
+    ) -> Result<Vec<AuditLine>, ClientError> {
         let url = self.own(["audit-log"]);
         let query = [("after", after.map(str::to_owned)), ("since", since.map(|since| since.to_string()))];
         let query: Vec<_> = query.into_iter().filter_map(|(name, value)| Some((name, value?))).collect();

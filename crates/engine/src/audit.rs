@@ -1,7 +1,7 @@
 //! The audit log's entries for the config file (docs/security/audit-log.md).
 
 use config::Config;
-use config::diff::{Action, BlockChange, Checksums};
+use config::diff::{Action, BlockChange, Checksums, SettingChange};
 use store::{AuditEvent, Store};
 
 use crate::Engine;
@@ -73,10 +73,21 @@ async fn record(
             Action::Change => "config.change",
             Action::Remove => "config.remove",
         };
-        event(action, address, settings.into_iter().map(|setting| setting.name).collect())
+        let facts = settings.iter().filter_map(fact).collect();
+        AuditEvent {
+            facts,
+            ..event(action, address, settings.into_iter().map(|setting| setting.name).collect())
+        }
     });
     let events = std::iter::once(whole).chain(blocks).collect();
     store.record_config_audit(events, baseline.0).await
+}
+
+/// The new value of a flag or an access level.
+fn fact(SettingChange { name, after, .. }: &SettingChange) -> Option<(String, serde_json::Value)> {
+    let value: serde_json::Value = serde_json::from_str(after.as_ref()?).ok()?;
+    let is_flag = value.is_boolean() && (!name.contains('.') || name.starts_with("vcs."));
+    (is_flag || name.starts_with("access.")).then(|| (name.clone(), value))
 }
 
 fn event(action: &str, target: String, attributes: Vec<String>) -> AuditEvent {

@@ -1,10 +1,24 @@
 //! The audit log.
 
+use std::collections::BTreeMap;
+
 use jiff::Timestamp;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 /// One line of the audit log.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[schemars(rename = "AuditEntry")]
+pub struct AuditLine {
+    /// Who did what.
+    #[serde(flatten)]
+    pub entry: AuditEntry,
+    /// The flags, levels and modes that were set.
+    #[serde(default)]
+    pub facts: BTreeMap<String, serde_json::Value>,
+}
+
+/// An entry of the audit log, without its facts.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct AuditEntry {
     /// Pass it as `after` to read the entries that follow.

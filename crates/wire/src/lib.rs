@@ -77,7 +77,7 @@ pub type Permissions = std::collections::BTreeMap<Text, bool>;
 pub use agent::{Agent, AgentAttributes, AgentPoolStatus, AgentStatus};
 pub use agent_pool::{AgentPool, AgentPoolAttributes, AgentPoolRelationships, AgentPoolSettings};
 pub use assessment::{Assessment, AssessmentAttributes, AssessmentRelationships, Drift, DriftStatus};
-pub use audit::{AuditEntry, AuditResource};
+pub use audit::{AuditEntry, AuditLine, AuditResource};
 pub use body::{Body, Comment, Data, Linked, LockReason, Misfit, Patch, Related, RelatedTo, read};
 pub use change::{
     ChangeCause, ChangeDecision, ChangeList, ChangeReview, ChangeRun, ChangeSummary, DecisionResult,

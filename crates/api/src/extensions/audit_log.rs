@@ -18,7 +18,7 @@ pub(super) const PARAMETERS: [Parameter; 2] = [
 
 const PAGE_SIZE: u32 = 1000;
 
-pub(super) async fn export(on: OnDaemon, ask: Ask) -> Result<Raw<JsonLines<wire::AuditEntry>>> {
+pub(super) async fn export(on: OnDaemon, ask: Ask) -> Result<Raw<JsonLines<wire::AuditLine>>> {
     let Reader { api, user } = &on.reader;
     let (after, since) = (parameter(&ask.query, "after")?, parameter(&ask.query, "since")?);
     let entries = api.store().audit_log(after, since, PAGE_SIZE).await.map_err(|error| match error {
@@ -38,8 +38,8 @@ fn parameter<T: FromStr<Err: Display>>(query: &Query, name: &str) -> Result<Opti
     query.get(name).map(str::parse).transpose().map_err(invalid)
 }
 
-fn line(AuditEntry { cursor, event }: AuditEntry, directory: &Directory) -> wire::AuditEntry {
-    let AuditEvent { actor, token, action, target, attributes, resources } = event;
+fn line(AuditEntry { cursor, event }: AuditEntry, directory: &Directory) -> wire::AuditLine {
+    let AuditEvent { actor, token, action, target, attributes, facts, resources } = event;
     let resource = |AuditResource { id, name }| {
         // The store does not know the teams of the config file, whose IDs derive from their names.
         let name = name.or_else(|| Some(directory.team(id.parse().ok()?)?.name));
@@ -47,5 +47,8 @@ fn line(AuditEntry { cursor, event }: AuditEntry, directory: &Directory) -> wire
     };
     let resources = resources.into_iter().map(resource).collect();
     let (cursor, time) = (cursor.to_string(), cursor.at);
-    wire::AuditEntry { cursor, time, actor, token, action, target, attributes, resources }
+    wire::AuditLine {
+        entry: wire::AuditEntry { cursor, time, actor, token, action, target, attributes, resources },
+        facts,
+    }
 }

@@ -77,6 +77,7 @@ impl Auditor {
             action: format!("{} {}", self.method, self.path),
             target,
             attributes: body.names(known),
+            facts: body.facts(known),
             resources: in_path.chain(subjects).chain(body.related).map(AuditResource::new).collect(),
         }
     }

@@ -1,6 +1,6 @@
-//! What the audit log takes from a request body: the names of attributes and the IDs of related records, never a value.
+//! What the audit log takes from a request body: names of attributes, IDs of related records, and values that cannot be secret.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use schemars::SchemaGenerator;
 use serde_json::Value;
@@ -10,12 +10,37 @@ use super::answer::SchemaOf;
 /// No ID, user name or relationship name is longer.
 const LONGEST: usize = 256;
 
+/// The attributes whose text is a level, a mode, a version or a date.
+const PUBLIC_TEXTS: [&str; 20] = [
+    "access",
+    "category",
+    "default-execution-mode",
+    "destination-type",
+    "enforcement-level",
+    "engine",
+    "execution-mode",
+    "expired-at",
+    "kind",
+    "runs",
+    "sentinel-mocks",
+    "service-provider",
+    "settings",
+    "stage",
+    "state-versions",
+    "teams",
+    "terraform-version",
+    "variable-sets",
+    "variables",
+    "visibility",
+];
+
 /// The names and IDs in a body.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(crate) struct Outline {
     attributes: Vec<String>,
     relationships: Vec<String>,
     pub(super) related: Vec<String>,
+    facts: BTreeMap<String, Value>,
 }
 
 impl Outline {
@@ -26,6 +51,7 @@ impl Outline {
             return Self { attributes: keys(body), ..Self::default() };
         };
         let mut outline = Self { attributes: keys(&data["attributes"]), ..Self::default() };
+        outline.add_facts("", &data["attributes"]);
         if data.is_array() {
             outline.relate(data);
         }
@@ -34,6 +60,30 @@ impl Outline {
             outline.relate(&relationship["data"]);
         }
         outline
+    }
+
+    fn add_facts(&mut self, prefix: &str, attributes: &Value) {
+        for (name, value) in attributes.as_object().into_iter().flatten() {
+            let is_public = match value {
+                Value::Bool(_) => name != "value",
+                Value::String(text) => PUBLIC_TEXTS.contains(&name.as_str()) && is_printable(text),
+                _ => false,
+            };
+            if is_public {
+                self.facts.insert(format!("{prefix}{name}"), value.clone());
+            } else if prefix.is_empty() && name.ends_with("-access") {
+                self.add_facts(&format!("{name}."), value);
+            }
+        }
+    }
+
+    /// The flags and levels among the attributes that the operation knows.
+    pub(super) fn facts(&self, known: &BTreeSet<String>) -> BTreeMap<String, Value> {
+        let mut facts = self.facts.clone();
+        facts.retain(|path, _| {
+            is_printable(path) && path.split('.').next().is_some_and(|name| known.contains(name))
+        });
+        facts
     }
 
     fn relate(&mut self, data: &Value) {

@@ -28,6 +28,7 @@ impl Engine {
         AuditEvent {
             actor: user.to_owned(),
             token: None,
+            facts: [].into(),
             action: "oidc.teams".to_owned(),
             target: format!("user.{user}"),
             attributes: before.symmetric_difference(&after).map(|name| (*name).to_owned()).collect(),

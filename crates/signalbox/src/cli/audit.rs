@@ -6,9 +6,9 @@ use super::failure::Failure;
 
 pub(super) async fn run(AuditArgs { since, mut after }: AuditArgs, context: &Context) -> Result<(), Failure> {
     loop {
-        let mut entries = context.client.audit_log(after.as_deref(), since).await?;
+        let mut entries = context.client.audit_lines(after.as_deref(), since).await?;
         entries.iter().try_for_each(|entry| context.output.document(entry, true))?;
         let Some(last) = entries.pop() else { return Ok(()) };
-        after = Some(last.cursor);
+        after = Some(last.entry.cursor);
     }
 }

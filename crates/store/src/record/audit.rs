@@ -1,12 +1,13 @@
 //! Entries of the audit log.
 
+use std::collections::BTreeMap;
 use std::fmt;
 use std::str::FromStr;
 
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
-/// Who did what. It holds names and IDs, and never a value.
+/// Who did what. It never holds a secret or free text.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AuditEvent {
     /// The principal.
@@ -19,6 +20,9 @@ pub struct AuditEvent {
     pub target: String,
     /// The names of the attributes that were set.
     pub attributes: Vec<String>,
+    /// The values of those that cannot be secret, such as an access level.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub facts: BTreeMap<String, serde_json::Value>,
     /// The records involved. The store adds their names, their parents, and the records that the write creates.
     pub resources: Vec<AuditResource>,
 }
