@@ -57,7 +57,7 @@ pub use raw::{RawRequest, RawResponse};
 pub use run::{Run, RunEvent, TaskStage, Tone};
 pub use runs::{RUN_OPERATIONS, RunAction, RunFilter, RunSearch};
 pub use state_diff::StateChange;
-pub use state_history::StateDiff;
+pub use state_history::{StateDiff, StateHistoryEntry};
 pub use stream::{LogChunk, Update};
 pub use variables::{AttachedSet, Scope, VariableOwner};
 pub use wire::{

@@ -3,8 +3,10 @@
 use review::Seen;
 use wire::{StateVersion, Variable};
 
+use crate::document::{FromDocument, linked};
+use crate::run::user_name;
 use crate::state_diff::{StateChange, compare};
-use crate::{Client, ClientError, Problems};
+use crate::{Client, ClientError, Page, Problems};
 
 /// The differences between two state versions.
 #[derive(Debug, Clone, PartialEq)]
@@ -18,6 +20,39 @@ pub struct StateDiff {
     pub changes: Vec<StateChange>,
     /// All values are hidden, because the workspace may have sensitive variables that the state does not mark.
     pub hides_all_values: bool,
+}
+
+/// A state version with its origin. It dereferences to the version.
+#[derive(Debug, Clone, PartialEq)]
+#[non_exhaustive]
+pub struct StateHistoryEntry {
+    /// The version.
+    pub version: StateVersion,
+    /// Who pushed it, or queued its run.
+    pub user: Option<String>,
+    /// The ID of the run that wrote it.
+    pub run: Option<String>,
+}
+
+impl std::ops::Deref for StateHistoryEntry {
+    type Target = StateVersion;
+
+    fn deref(&self) -> &StateVersion {
+        &self.version
+    }
+}
+
+impl FromDocument for StateHistoryEntry {
+    type Attributes = wire::StateVersionAttributes;
+
+    fn from_document_of(version: StateVersion, included: &wire::Included) -> Result<Self, String> {
+        let links = &version.relationships;
+        Ok(Self {
+            user: user_name(linked(&links.created_by), included)?,
+            run: linked(&links.run).map(str::to_owned),
+            version,
+        })
+    }
 }
 
 /// The index of the newest version with this ID or serial, or of the newest of all.
@@ -36,6 +71,18 @@ fn position(versions: &[StateVersion], wanted: Option<&str>) -> Result<usize, Cl
 }
 
 impl Client {
+    /// The newest state versions of a workspace.
+    ///
+    /// # Errors
+    /// [`ClientError`].
+    pub async fn state_history(&self, workspace_id: &str) -> Result<Page<StateHistoryEntry>, ClientError> {
+        self.list(
+            self.v2(["workspaces", workspace_id, "state-versions"]),
+            &[("include", "created_by".to_owned())],
+        )
+        .await
+    }
+
     async fn all_state_versions(&self, workspace_id: &str) -> Result<Vec<StateVersion>, ClientError> {
         self.all(self.v2(["workspaces", workspace_id, "state-versions"]), &[]).await
     }

@@ -4,7 +4,7 @@ use askama::Template;
 use axum::extract::{Form, Path, Query};
 use axum::http::{StatusCode, header};
 use axum::response::{Html, IntoResponse as _, Redirect, Response};
-use client::{ClientError, LockedBy, StateChange, StateDiff, StateOutput, StateVersion};
+use client::{ClientError, LockedBy, StateChange, StateDiff, StateHistoryEntry, StateOutput, StateVersion};
 use review::Values;
 use serde::Deserialize;
 
@@ -23,7 +23,7 @@ struct StatePage {
     frame: Frame,
     head: Head,
     outputs: Vec<Output>,
-    versions: Vec<StateVersion>,
+    versions: Vec<StateHistoryEntry>,
     /// What is in the current one.
     addresses: Option<Vec<String>>,
     /// Why the current one cannot be read.
@@ -61,7 +61,7 @@ pub(crate) async fn show(visitor: Visitor, Path(place): Path<Place>) -> Result<H
     let (client, frame, head) = Head::of(&visitor, &place, "state").await?;
     let mut invalid = None;
     let outputs = unless_invalid(client.current_outputs(&head.workspace.id).await, &mut invalid)?;
-    let versions = unless_hidden(client.state_versions(&head.workspace.id).await)?;
+    let versions = unless_hidden(client.state_history(&head.workspace.id).await)?;
     let addresses = unless_invalid(client.current_addresses(&head.workspace.id).await, &mut invalid)?;
     page(&StatePage {
         invalid,

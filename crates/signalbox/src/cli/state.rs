@@ -219,12 +219,15 @@ async fn locked(
 
 async fn history(name: &str, context: &Context) -> Result<(), Failure> {
     let workspace = names::workspace(name, context).await?;
-    let found = context.client.state_versions(&workspace.id).await?;
+    let found = context.client.state_history(&workspace.id).await?;
     if context.output.json {
-        let shape = |version: &StateVersion| {
+        let shape = |version: &client::StateHistoryEntry| {
             let StateVersionAttributes { serial, created_at, terraform_version, size, .. } =
                 &version.attributes;
-            json!({ "id": version.id, "serial": serial, "created_at": created_at, "terraform_version": terraform_version, "size": size })
+            json!({
+                "id": version.id, "serial": serial, "created_at": created_at, "terraform_version": terraform_version,
+                "size": size, "created_by": version.user, "run": version.run,
+            })
         };
         let states: Vec<_> = found.items.iter().map(shape).collect();
         return context.output.document(&json!({ "states": states }), false);
@@ -233,7 +236,7 @@ async fn history(name: &str, context: &Context) -> Result<(), Failure> {
         return Err(no_state(&workspace));
     }
     let now = Timestamp::now();
-    let mut table = Table::new(["SERIAL", "MADE", "TERRAFORM", "SIZE", "ID"]);
+    let mut table = Table::new(["SERIAL", "MADE", "TERRAFORM", "SIZE", "ID", "BY", "RUN"]);
     for version in &found.items {
         let of = &version.attributes;
         table.row([
@@ -242,6 +245,8 @@ async fn history(name: &str, context: &Context) -> Result<(), Failure> {
             terminal::line(&of.terraform_version).into(),
             text::bytes(of.size).into(),
             terminal::line(&version.id).into(),
+            terminal::line(version.user.as_deref().unwrap_or_default()).into(),
+            terminal::line(version.run.as_deref().unwrap_or_default()).into(),
         ]);
     }
     context.output.print(&table.render(context.output.width, context.output.paint))
