@@ -27,6 +27,7 @@ mod gzip;
 mod ignore;
 mod link;
 mod long_names;
+mod module_calls;
 mod module_files;
 mod pack;
 mod record;

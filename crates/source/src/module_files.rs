@@ -61,31 +61,9 @@ pub fn terraform_files(root: &Path, dialect: Dialect) -> io::Result<Vec<OsString
     Ok(files)
 }
 
-/// False only if the files certainly have no `module` block.
-pub(crate) fn may_call_modules(root: &Path, files: &[OsString]) -> bool {
-    files.iter().any(|name| {
-        let Ok(text) = fs::read_to_string(root.join(name)) else { return true };
-        name.as_encoded_bytes().ends_with(b".json")
-            || !hcl_reader::cut_labelled_blocks(&text, "module").is_empty()
-    })
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn module_calls_are_found() {
-        let root = tempfile::tempdir().unwrap();
-        for (text, calls) in [
-            ("module \"a\" {\n}", true),
-            ("module a {}", true),
-            ("# module \"a\" {}\nlocals { module = 1 }", false),
-        ] {
-            fs::write(root.path().join("main.tf"), text).unwrap();
-            assert_eq!(may_call_modules(root.path(), &["main.tf".into()]), calls, "{text}");
-        }
-    }
 
     #[test]
     fn a_tofu_file_shadows_the_terraform_file_of_the_same_syntax() {

@@ -13,7 +13,8 @@ use crate::error::Error;
 use crate::estate::{self, Advice};
 use crate::evidence::{self, FoundState};
 use crate::git::GitSource;
-use crate::module_files::{Dialect, may_call_modules, terraform_files};
+use crate::module_calls::may_download_modules;
+use crate::module_files::{Dialect, terraform_files};
 use crate::pack::pack;
 use crate::record;
 use crate::report::{Commit, GitRef, StateKept, TakeReport};
@@ -71,7 +72,10 @@ pub fn take(request: &TakeRequest, log: &mut dyn Write) -> Result<TakeReport, Er
     );
 
     let name = root_module::terraform_workspace(&request, &keeping);
-    mark(invocation.no_modules_marker.as_deref(), !may_call_modules(&place, &files))?;
+    mark(
+        invocation.no_modules_marker.as_deref(),
+        !may_download_modules(&taken.work, &place, invocation.dialect),
+    )?;
     mark(invocation.no_backend_marker.as_deref(), !matches!(keeping, Keeping::Backend(_)))?;
     let has_backend = matches!(keeping, Keeping::DaemonInstead { .. });
     // before anything of ours is added: the record holds what the user wrote
