@@ -18,7 +18,8 @@ pub fn show_environment_file(packages_dir: &Path) -> PathBuf {
 
 pub(crate) fn write(packages_dir: &Path, selections: &[Selection]) -> io::Result<()> {
     let config = packages_dir.join("show.tfrc");
-    let overrides = selections.iter().map(|one| (one.address.to_string(), &*one.package));
+    let overrides =
+        selections.iter().filter_map(|one| Some((one.address.to_string(), one.package.as_deref()?)));
     fs::write(&config, cli_config::with_dev_overrides(overrides))?;
     let environment = json!({ "TF_CLI_CONFIG_FILE": config.display().to_string() });
     fs::write(show_environment_file(packages_dir), environment.to_string())

@@ -132,6 +132,18 @@ impl<'r> Installer<'r> {
         let sources = self.sources.of(address)?;
         let version = self.select_version(address, constraints, &sources)?;
         let platform = toolchain::platform();
+        let link = self.request.data_dir().join(format!("providers/{address}/{version}/{platform}"));
+        // `plan` and `apply` verify a package that is used in place against the lock file's hashes.
+        if let Some(directory) = sources.first().and_then(|source| source.unpacked(&version))
+            && let Some(h1) = self
+                .lock_file
+                .get(address)
+                .and_then(|locked| locked.hashes.iter().find(|hash| hash.starts_with("h1:")))
+        {
+            workdir::link(working_dir, &link, &directory).map_err(Error::file("create", &link))?;
+            (self.log)(&format!("- Using {address} v{version} in {}", directory.display()));
+            return Ok(Selection { address: address.clone(), version, h1: h1.clone(), package: None });
+        }
         let offer = sources.iter().find_map(|source| source.offer(&version).transpose());
         let offer =
             offer.ok_or_else(|| Bypass::new(format!("v{version} has no package for {platform}")))??;
@@ -144,12 +156,11 @@ impl<'r> Installer<'r> {
             return Err(Bypass::new("the package has no provider executable"));
         }
         let linked = entry.link(packages_dir).map_err(Error::file("write", packages_dir))?;
-        let link = self.request.data_dir().join(format!("providers/{address}/{version}/{platform}"));
         let package = packages_dir.join(&entry.digest);
         workdir::link(working_dir, &link, &package).map_err(Error::file("create", &link))?;
         let note = if linked { "" } else { " (copied, because a hard link could not be created)" };
         (self.log)(&format!("- Using {title} from the provider cache{note}"));
-        Ok(Selection { address: address.clone(), version, h1: entry.h1(), package })
+        Ok(Selection { address: address.clone(), version, h1: entry.h1(), package: Some(package) })
     }
 
     fn select_version(

@@ -34,8 +34,8 @@ pub(crate) struct Selection {
     pub(crate) address: Address,
     pub(crate) version: Version,
     pub(crate) h1: String,
-    /// The run's copy of the package.
-    pub(crate) package: PathBuf,
+    /// The run's copy of the package; `None` if it is used in place, where it could still change.
+    pub(crate) package: Option<PathBuf>,
 }
 
 impl LockFile {

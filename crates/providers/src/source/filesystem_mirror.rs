@@ -26,8 +26,8 @@ pub(super) struct FilesystemMirror<'s> {
 struct Package {
     version: Version,
     platform: String,
-    /// `None` for the unpacked layout.
-    archive: Option<PathBuf>,
+    path: PathBuf,
+    is_archive: bool,
 }
 
 impl<'s> FilesystemMirror<'s> {
@@ -50,17 +50,23 @@ impl<'s> FilesystemMirror<'s> {
                     let platforms = platforms.filter(|name| is_platform(name) && path.join(name).is_dir());
                     packages.extend(platforms.map(|platform| Package {
                         version: version.clone(),
+                        path: path.join(&platform),
                         platform,
-                        archive: None,
+                        is_archive: false,
                     }));
                 } else if let Some((version, platform)) =
                     parse_archive_name(&name, address).filter(|_| path.is_file())
                 {
-                    packages.push(Package { version, platform, archive: Some(path) });
+                    packages.push(Package { version, platform, path, is_archive: true });
                 }
             }
         }
         Ok(Self { request, root: root.to_owned(), packages })
+    }
+
+    fn package(&self, version: &Version) -> Option<&Package> {
+        let platform = toolchain::platform();
+        self.packages.iter().find(|package| package.version == *version && package.platform == platform)
     }
 
     pub(super) fn is_empty(&self) -> bool {
@@ -84,16 +90,18 @@ impl Source for FilesystemMirror<'_> {
         Ok(self.packages.iter().map(|package| package.version.clone()).collect())
     }
 
+    fn unpacked(&self, version: &Version) -> Option<PathBuf> {
+        self.package(version)
+            .filter(|package| !package.is_archive && self.root.is_absolute())
+            .map(|package| package.path.clone())
+    }
+
     fn offer(&self, version: &Version) -> Result<Option<Offer<'_>>, Bypass> {
-        let platform = toolchain::platform();
-        let found =
-            self.packages.iter().find(|package| package.version == *version && package.platform == platform);
-        let Some(package) = found else { return Ok(None) };
+        let Some(Package { path, is_archive, .. }) = self.package(version) else { return Ok(None) };
         let origin = self.root.display().to_string();
-        let path = package
-            .archive
-            .as_ref()
-            .ok_or_else(|| Bypass::new(format!("it is already unpacked in {origin}")))?;
+        if !is_archive {
+            return Err(Bypass::new(format!("it is already unpacked in {origin}")));
+        }
         let file = self.request.scope.open(path).map_err(Error::file("read", path))?;
         let stat = file.metadata().map_err(Error::file("read", path))?;
         if stat.len() > MAX_ARCHIVE_BYTES {

@@ -1,6 +1,6 @@
 //! What every installation method provides.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use versions::Version;
 
@@ -13,6 +13,11 @@ pub(crate) trait Source {
 
     /// The package for this platform, if the source has one.
     fn offer(&self, version: &Version) -> Result<Option<Offer<'_>>, Bypass>;
+
+    /// The absolute directory of that package, if the source has it unpacked.
+    fn unpacked(&self, _: &Version) -> Option<PathBuf> {
+        None
+    }
 }
 
 /// Writes a package's archive to a new file.
