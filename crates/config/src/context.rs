@@ -221,7 +221,7 @@ impl<'a> Context<'a> {
         self.external.add(span);
     }
 
-    /// Whether the value at the span contains text from `env` or `file`.
+    /// Whether the value at the span contains possibly secret text from `env` or `file`.
     pub(crate) fn is_external(&self, span: &Span) -> bool {
         self.external.touch(span)
     }

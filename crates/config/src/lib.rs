@@ -40,9 +40,10 @@
 //!   thousands one thousand is told and the rest counted.
 //! - A mistake is reported once: what depends on something that was reported stays silent. One that many workspaces get from
 //!   `for_each` or defaults names the first of them.
-//! - Each string, number and boolean knows whether it contains text from `env` or `file`. Such text never becomes a workspace's name, and a file is
-//!   secret if its text reaches a sensitive attribute by any route.
-//! - No message holds a sensitive value or one that came from the environment or a file. [`Diagnostics::render`] shows
+//! - Each string, number and boolean knows whether it contains text from `env` or `file`. Such text becomes a workspace's name
+//!   only through `nonsensitive`, and a file is secret if its text reaches a sensitive attribute by any route.
+//! - No message holds a sensitive value or, without `nonsensitive`, one that came from the environment or a file.
+//!   [`Diagnostics::render`] shows
 //!   lines of the file, with literals of sensitive attributes starred out (after a syntax error nobody can tell which
 //!   those are); the one-line forms (`Display`) quote no line at all, and are the ones for logs.
 //! - Two [`WorkspaceConfig`]s are equal if they say the same, wherever they stand: a reload compares them.

@@ -25,19 +25,23 @@ pub(crate) struct Node {
 
 /// Whether a value contains text from `env` or `file`, which may be a secret, and the files that it came from.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Origin(Option<Rc<BTreeSet<PathBuf>>>);
+pub(crate) struct Origin {
+    is_secret: bool,
+    /// Retained by `nonsensitive`, so that a file that also feeds a sensitive attribute stays hidden from runs.
+    files: Option<Rc<BTreeSet<PathBuf>>>,
+}
 
 impl Origin {
     pub(crate) fn external(file: Option<PathBuf>) -> Self {
-        Self(Some(Rc::new(file.into_iter().collect())))
+        Self { is_secret: true, files: file.map(|file| Rc::new([file].into())) }
     }
 
-    pub(crate) fn is_external(&self) -> bool {
-        self.0.is_some()
+    pub(crate) const fn is_secret(&self) -> bool {
+        self.is_secret
     }
 
     pub(crate) fn files(&self) -> impl Iterator<Item = &PathBuf> {
-        self.0.iter().flat_map(|files| files.iter())
+        self.files.iter().flat_map(|files| files.iter())
     }
 
     /// Adds the origins of a value, its keys and its elements.
@@ -52,9 +56,10 @@ impl Origin {
     }
 
     pub(crate) fn add(&mut self, other: &Self) {
-        match (&mut self.0, &other.0) {
+        self.is_secret |= other.is_secret;
+        match (&mut self.files, &other.files) {
             (_, None) => {}
-            (None, other) => self.0.clone_from(other),
+            (None, other) => self.files.clone_from(other),
             (Some(files), Some(other)) if Rc::ptr_eq(files, other) => {}
             (Some(files), Some(other)) => Rc::make_mut(files).extend(other.iter().cloned()),
         }
@@ -165,6 +170,19 @@ impl Node {
             Value::Map(map) => map.entries.iter_mut().for_each(|entry| {
                 entry.key_span = self.span.clone();
                 mark(&mut entry.value);
+            }),
+            _ => {}
+        }
+    }
+
+    /// Declares that the value, its keys and its elements are not secret.
+    pub(crate) fn mark_nonsensitive(&mut self) {
+        self.origin.is_secret = false;
+        match &mut self.value {
+            Value::List(items) | Value::Set(items) => items.iter_mut().for_each(Self::mark_nonsensitive),
+            Value::Map(map) => map.entries.iter_mut().for_each(|entry| {
+                entry.key_origin.is_secret = false;
+                entry.value.mark_nonsensitive();
             }),
             _ => {}
         }

@@ -45,17 +45,17 @@ pub(crate) fn evaluate(expression: &Expression<'_>, mode: Mode, context: &mut Co
 
 /// Records where text from `env` and `file` is used in an attribute, which may be far from the call.
 fn record_origins(node: &Node, attribute: &Span, context: &mut Context<'_>) {
-    if node.origin.is_external() {
+    if node.origin.is_secret() {
         context.mark_external(&node.span);
-        node.origin.files().for_each(|file| context.has_read(&node.span, file.clone()));
     }
+    node.origin.files().for_each(|file| context.has_read(&node.span, file.clone()));
     node.items().unwrap_or_default().iter().for_each(|item| record_origins(item, attribute, context));
     let Value::Map(map) = &node.value else { return };
     for entry in map.iter() {
-        if entry.key_origin.is_external() {
+        if entry.key_origin.is_secret() {
             context.withhold_details(attribute);
-            entry.key_origin.files().for_each(|file| context.has_read(&entry.key_span, file.clone()));
         }
+        entry.key_origin.files().for_each(|file| context.has_read(&entry.key_span, file.clone()));
         record_origins(&entry.value, attribute, context);
     }
 }

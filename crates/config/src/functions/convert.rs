@@ -84,3 +84,9 @@ pub(super) fn tomap(_: &mut Call, arguments: Vec<Node>) -> Outcome {
         unify(map.pairs_mut().map(|(_, value)| value).collect()).map(|()| node)
     })
 }
+
+pub(super) fn nonsensitive(_: &mut Call, arguments: Vec<Node>) -> Outcome {
+    let mut node = only(arguments)?;
+    node.mark_nonsensitive();
+    Ok(node)
+}

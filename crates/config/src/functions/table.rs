@@ -82,6 +82,7 @@ pub(crate) const FUNCTIONS: &[Function] = &[
     function("max", General(numbers::max), "one or more numbers", "1, 2"),
     function("merge", General(maps::merge), "maps", "{ a = 1 }, { b = 2 }"),
     function("min", General(numbers::min), "one or more numbers", "1, 2"),
+    function("nonsensitive", General(convert::nonsensitive), "one value", r#"file("a.yaml")"#),
     function("one", General(lists::one), "a list of at most one element", r#"["a"]"#),
     function("parseint", General(numbers::parseint), "a string and a base", r#""ff", 16"#),
     function("range", General(numbers::range), "an end, or a start, an end and a step", "1, 4, 1"),

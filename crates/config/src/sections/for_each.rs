@@ -122,9 +122,9 @@ fn elements(expression: &Expression<'_>, context: &mut Context<'_>) -> Option<El
 
 /// Refuses a key or a name that may contain a secret.
 fn public(text: String, origin: &Origin, span: &Span, context: &mut Context<'_>) -> Option<String> {
-    if origin.is_external() {
+    if origin.is_secret() {
         let message = "workspace names and `for_each` keys cannot come from `env` or `file`";
-        let help = "names are public: write them in the config file, and keep secrets in the values of a map";
+        let help = "names are public: if the value is not secret, wrap it in `nonsensitive(…)`";
         context.report(Issue::error(Code::ExposedSecret, span, message).help(help));
         return None;
     }

@@ -215,3 +215,18 @@ fn a_candidate_is_read_as_if_it_were_installed() {
     assert_eq!(Path::new(&found.iter().last().unwrap().file), copy.path().join("d/c.hcl"));
     assert!(Config::load_candidate(&copy.path().join("missing.hcl"), &file, &SystemHost).is_err());
 }
+
+#[test]
+fn the_documented_yaml_file_generates_workspaces() {
+    let manual = include_str!("../../../../../docs/reference/functions.md");
+    let (_, section) = manual.split_once("## Workspaces from a YAML file").unwrap();
+    let example = |fence| section.split_once(fence).unwrap().1.split_once("```").unwrap().0;
+    let documented = example("```hcl");
+    let swapped = documented.replace("nonsensitive(yamldecode(", "yamldecode(nonsensitive(");
+    assert_ne!(documented, swapped);
+    for main in [documented, &swapped] {
+        let files = Files::new(main, &[("workspaces.yaml", example("```yaml"))]);
+        assert_eq!(files.names(), ["network", "shop"]);
+        assert_eq!(files.findings(), "");
+    }
+}

@@ -121,3 +121,25 @@ fn no_diagnostic_shows_a_secret() {
         assert!(!shown.contains("hunter2"), "{text}\n{shown}");
     }
 }
+
+#[test]
+fn nonsensitive_applies_only_to_its_result() {
+    let named = |name: &str| {
+        let locals = r#"locals { a = env("DB_PASSWORD") }"#;
+        with_head(&format!("{locals}\nworkspace \"w\" {{ for_each = toset([{name}]) }}"))
+    };
+    let loaded = named("one(nonsensitive({ b = [toset([local.a])] }).b[0])").unwrap();
+    assert!(loaded.config.workspaces.contains_key("w-hunter2"));
+    for name in [r#""${nonsensitive(local.a)}${local.a}""#, r#"join("", [local.a, nonsensitive(local.a)])"#] {
+        assert!(named(name).unwrap_err().render(false).contains("wrap it in `nonsensitive(…)`"), "{name}");
+    }
+}
+
+#[test]
+fn a_nonsensitive_file_is_secret_if_it_reaches_a_sensitive_attribute() {
+    let config = valid(
+        r#"locals { a = upper(nonsensitive(file("secret"))) }
+workspace "w" { sensitive_variables = { a = local.a } }"#,
+    );
+    assert_eq!(config.secret_files, [PathBuf::from("/etc/signalbox/secret")].into());
+}
