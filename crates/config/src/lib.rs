@@ -101,7 +101,7 @@ pub use isolation::IsolationMode;
 pub use load::{Checked, Loaded};
 pub use model::{
     Config, EngineChoice, EngineConfig, GitSource, OidcConfig, PolicySetConfig, PolicySource, ServerConfig,
-    Source, TlsConfig, WorkspaceConfig,
+    Source, TlsConfig, VariableOrigin, WorkspaceConfig,
 };
 pub use objects::{AttachedTask, NotificationConfig, ProjectConfig, RunTaskConfig, VariableSetConfig};
 pub use sections::{check_environment_size, forbidden_environment};

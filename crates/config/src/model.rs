@@ -198,7 +198,7 @@ pub enum PolicySource {
 }
 
 /// A `workspace` block.
-#[derive(Debug, Clone, PartialEq)]
+#[derive(Debug, Clone)]
 pub struct WorkspaceConfig {
     /// Unique.
     pub name: String,
@@ -223,6 +223,9 @@ pub struct WorkspaceConfig {
     pub environment: IndexMap<String, String>,
     /// Environment variables that must not be seen. No name is in both maps.
     pub sensitive_environment: IndexMap<String, Sensitive<String>>,
+    /// The definitions of each variable, sensitive or not, by `(is_environment, name)`: the effective one, then the defaults
+    /// that it overrides. A variable that only the workspace's own block defines is omitted; use `defined_at` for it.
+    pub variable_origins: BTreeMap<(bool, String), Vec<VariableOrigin>>,
     /// Options of terraform commands.
     pub command_options: CommandOptions,
     /// Secret backend arguments.
@@ -261,6 +264,35 @@ pub struct WorkspaceConfig {
     pub run_tasks: Vec<AttachedTask>,
     /// Its hooks, inherited ones first.
     pub hooks: Vec<Hook>,
+    /// The block's header.
+    pub defined_at: DefinedAt,
+}
+
+/// Ignores where settings are defined, so an inherited variable equals one in the workspace's own block.
+impl PartialEq for WorkspaceConfig {
+    fn eq(&self, other: &Self) -> bool {
+        // The pattern is exhaustive, so a new field must be added to the list.
+        macro_rules! equal {
+            ($($field:ident),*) => {{
+                let Self { $($field,)* variable_origins: _, defined_at: _ } = self;
+                $(*$field == other.$field)&&*
+            }};
+        }
+        equal! {
+            name, description, source, working_directory, engine, agent_pool, auto_apply, variables,
+            sensitive_variables, environment, sensitive_environment, command_options,
+            sensitive_backend_config, access, renamed_from, adopt, run_triggers, depends_on,
+            remote_state_consumers, retention, vcs, schedules, drift_detection, project, tags, tag_names,
+            variable_sets, notifications, run_tasks, hooks
+        }
+    }
+}
+
+/// One definition of a workspace's Terraform variable or environment variable.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct VariableOrigin {
+    /// Whether it is in a `workspace_defaults` block.
+    pub is_default: bool,
     /// The block's header.
     pub defined_at: DefinedAt,
 }

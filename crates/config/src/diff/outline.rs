@@ -126,6 +126,7 @@ impl Block<'_> {
             name: self.name.to_owned(),
             defined_at: self.defined_at(),
             renamed_from: self.value("renamed_from"),
+            variable_origins: BTreeMap::new(),
             adopt: self.value("adopt"),
             variables: self.blank("variables"),
             environment: self.blank("environment"),

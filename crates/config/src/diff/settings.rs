@@ -462,6 +462,7 @@ fn run_task(task: &RunTaskConfig, block: &mut Block) {
 fn workspace(workspace: &WorkspaceConfig, default_retention: &Retention, block: &mut Block) {
     let WorkspaceConfig {
         name: _,
+        variable_origins: _,
         defined_at: _,
         description,
         source,

@@ -5,20 +5,22 @@ use std::collections::{BTreeMap, HashMap, HashSet};
 use hcl_reader::Block;
 
 use super::settings::hide_sensitive_literals;
-use crate::context::{Context, Issue};
+use crate::context::{Context, Issue, Span};
 use crate::diagnostic::Code;
 use crate::fields::Fields;
+use crate::model::VariableOrigin;
 use crate::node::{Entry, Node, Value};
 use crate::schema::WORKSPACE_DEFAULTS;
 
+/// The definitions of each inherited variable by `(is_environment, name)`, the strongest first.
+pub(super) type VariableOrigins = BTreeMap<(bool, String), Vec<VariableOrigin>>;
+
+const VARIABLES: &[&str] = &["variables", "sensitive_variables"];
+const ENVIRONMENT: &[&str] = &["environment", "sensitive_environment"];
+
 /// Maps that are merged by key. The maps of one group share their keys.
-const MERGED: [&[&str]; 5] = [
-    &["variables", "sensitive_variables"],
-    &["environment", "sensitive_environment"],
-    &["backend_config", "sensitive_backend_config"],
-    &["access"],
-    &["tags"],
-];
+const MERGED: [&[&str]; 5] =
+    [VARIABLES, ENVIRONMENT, &["backend_config", "sensitive_backend_config"], &["access"], &["tags"]];
 
 /// Blocks that replace only the inherited block of the same name.
 const NAMED: [&str; 4] = ["schedule", "notification", "run_task", "hook"];
@@ -74,16 +76,55 @@ fn file_of(block: &Block<'_>, context: &Context<'_>) -> usize {
 /// Adds what the workspace does not set. The defaults are evaluated for each workspace, because they may use its name.
 pub(super) fn with_defaults<'a>(
     own: Fields<'a>,
+    header: &Span,
     defaults: &[&'a Block<'a>],
     context: &mut Context<'_>,
-) -> Fields<'a> {
-    let layers = defaults
-        .iter()
-        .map(|block| Fields::read(&block.body, String::new(), &block.header(), &WORKSPACE_DEFAULTS, context));
-    match layers.reduce(|weaker, stronger| inherit(stronger, weaker)) {
-        Some(defaults) => inherit(own, defaults),
-        None => own,
+) -> (Fields<'a>, VariableOrigins) {
+    let (mut inherited, mut origins) = (None, VariableOrigins::new());
+    for block in defaults {
+        let layer = Fields::read(&block.body, String::new(), &block.header(), &WORKSPACE_DEFAULTS, context);
+        let origin = VariableOrigin { is_default: true, defined_at: context.defined_at(&block.header()) };
+        inherited = Some(add_layer(layer, inherited, &origin, &mut origins));
     }
+    if inherited.is_none() {
+        return (own, origins);
+    }
+    let origin = VariableOrigin { is_default: false, defined_at: context.defined_at(header) };
+    (add_layer(own, inherited, &origin, &mut origins), origins)
+}
+
+/// Merges a block over the weaker ones, and records which variables it defines or removes.
+fn add_layer<'a>(
+    layer: Fields<'a>,
+    weaker: Option<Fields<'a>>,
+    origin: &VariableOrigin,
+    origins: &mut VariableOrigins,
+) -> Fields<'a> {
+    for (is_environment, name) in variable_keys(&layer) {
+        let key = (is_environment, name.to_owned());
+        if let Some(overridden) = origins.get_mut(&key) {
+            overridden.insert(0, origin.clone());
+        } else if origin.is_default {
+            origins.insert(key, vec![origin.clone()]);
+        }
+    }
+    let Some(weaker) = weaker else { return layer };
+    let merged = inherit(layer, weaker);
+    let remaining = variable_keys(&merged);
+    origins.retain(|(is_environment, name), _| remaining.contains(&(*is_environment, name.as_str())));
+    merged
+}
+
+fn variable_keys<'f>(fields: &'f Fields<'_>) -> HashSet<(bool, &'f str)> {
+    let mut keys = HashSet::new();
+    for (name, node) in &fields.attributes {
+        let Value::Map(map) = &node.value else { continue };
+        let is_environment = ENVIRONMENT.contains(name);
+        if is_environment || VARIABLES.contains(name) {
+            keys.extend(map.iter().map(|entry| (is_environment, entry.key.as_str())));
+        }
+    }
+    keys
 }
 
 fn inherit<'a>(mut own: Fields<'a>, mut defaults: Fields<'a>) -> Fields<'a> {

@@ -8,7 +8,7 @@ use lifecycle::retention::Retention;
 use super::agent_pool::selected_pool;
 use super::command_options::command_options;
 use super::connection::Connections;
-use super::defaults::{Defaults, with_defaults};
+use super::defaults::{Defaults, VariableOrigins, with_defaults};
 use super::engine::choice;
 use super::for_each::{Instance, expand};
 use super::hook::hooks;
@@ -87,8 +87,9 @@ impl<'a> Workspaces<'a> {
             let subject = format!("the workspace {}", quoted(&name));
             let is_setting = |name: &str| !matches!(name, "for_each" | "name");
             let fields = Fields::read_some(&block.body, subject, &span, &WORKSPACE, is_setting, context);
-            let fields = with_defaults(fields, &defaults, context);
-            if let Some(workspace) = workspace(&name, &span, &fields, shared, &mut triggers, context) {
+            let (fields, origins) = with_defaults(fields, &span, &defaults, context);
+            if let Some(workspace) = workspace(&name, &span, &fields, origins, shared, &mut triggers, context)
+            {
                 all.entry(name).or_insert(workspace);
             }
             if is_shared {
@@ -105,6 +106,7 @@ fn workspace(
     name: &str,
     span: &Span,
     fields: &Fields<'_>,
+    variable_origins: VariableOrigins,
     shared: &Shared<'_>,
     triggers: &mut Vec<Trigger>,
     context: &mut Context<'_>,
@@ -152,6 +154,7 @@ fn workspace(
         sensitive_variables,
         environment,
         sensitive_environment,
+        variable_origins,
         command_options,
         sensitive_backend_config,
         retention,

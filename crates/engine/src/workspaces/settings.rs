@@ -355,6 +355,7 @@ fn of_file(config: &Config, name: &str) -> Option<Settings> {
         notifications: _,
         run_tasks: _,
         hooks,
+        variable_origins: _,
         defined_at: _,
     } = workspace;
     let exposed = sensitive_variables.iter().map(|(name, value)| (name.clone(), value.expose().clone()));

@@ -115,3 +115,14 @@ fn stored_checksums_keep_their_format_and_omit_hidden_values() {
     assert_eq!(Vec::from_iter(settings), [("workspace.a", "auto_apply")]);
     assert!(Checksums("{".to_owned()).changes(&stored).is_err());
 }
+
+#[test]
+fn moving_blocks_that_define_variables_changes_nothing() {
+    let defaults = "workspace_defaults { variables = { a = 1, b = 1 } }";
+    let workspace = "workspace \"w\" { variables = { a = 2 } }";
+    let old = valid(&format!("{defaults}\n{workspace}"));
+    let new = valid(&format!("{workspace}\n\n{defaults}"));
+    assert_eq!(old, new);
+    assert!(old.changes(&new).is_empty());
+    assert_eq!(Checksums::of(&old).0, Checksums::of(&new).0);
+}

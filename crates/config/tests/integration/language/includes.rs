@@ -230,3 +230,37 @@ fn the_documented_yaml_file_generates_workspaces() {
         assert_eq!(files.findings(), "");
     }
 }
+
+#[test]
+fn variable_origins_list_the_strongest_definition_first() {
+    let main = r#"include = "a.hcl"
+workspace_defaults {
+  variables             = { all = 1, shared = 1, removed = 1, restored = 1 }
+  environment           = { CLEARED = "x" }
+  sensitive_environment = { all = "x" }
+}"#;
+    let included = r#"workspace_defaults { variables = { all = 2, shared = 2, restored = null } }
+workspace "w" {
+  variables           = { own = 3, removed = null, restored = 3 }
+  sensitive_variables = { all = 3 }
+  environment         = null
+}"#;
+    let config = Files::new(main, &[("a.hcl", included)]).load().unwrap().config;
+    let mut found = Vec::new();
+    for ((is_environment, name), origins) in &config.workspaces["w"].variable_origins {
+        for config::VariableOrigin { is_default, defined_at } in origins {
+            found.push((*is_environment, name.as_str(), *is_default, config.short_place(defined_at)));
+        }
+    }
+    assert_eq!(
+        found,
+        [
+            (false, "all", false, "a.hcl:2".into()),
+            (false, "all", true, "a.hcl:1".into()),
+            (false, "all", true, "signalbox.hcl:2".into()),
+            (false, "shared", true, "a.hcl:1".into()),
+            (false, "shared", true, "signalbox.hcl:2".into()),
+            (true, "all", true, "signalbox.hcl:2".into()),
+        ]
+    );
+}
