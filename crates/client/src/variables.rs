@@ -67,6 +67,17 @@ impl FromDocument for AttachedSet {
 }
 
 impl Client {
+    /// The variables of a workspace's next run, with their sources.
+    ///
+    /// # Errors
+    /// [`ClientError`].
+    pub async fn effective_variables(
+        &self,
+        workspace_id: &str,
+    ) -> Result<wire::EffectiveVariables, ClientError> {
+        self.plain(self.own(["workspaces", workspace_id, "effective-variables"]), &[]).await
+    }
+
     fn variables_url(&self, owner: &VariableOwner, id: Option<&str>) -> Url {
         match owner {
             VariableOwner::Workspace(owner) => self.v2(["workspaces", owner, "vars"].into_iter().chain(id)),

@@ -73,6 +73,17 @@ impl Client {
         self.act(self.v2(["workspaces", id, "actions", "safe-delete"]), &json!({})).await
     }
 
+    /// The teams, hooks, VCS settings and schedules that the config file gives a workspace. An older daemon reports none.
+    ///
+    /// # Errors
+    /// [`ClientError`].
+    pub async fn file_settings(&self, id: &str) -> Result<wire::FileSettings, ClientError> {
+        match self.plain(self.own(["workspaces", id, "file-settings"]), &[]).await {
+            Err(ClientError::NotFound(_)) => Ok(wire::FileSettings::default()),
+            read => read,
+        }
+    }
+
     /// All teams that the user can see.
     ///
     /// # Errors

@@ -78,5 +78,6 @@ pub use state::push::{StateAnnouncement, StatePush};
 pub use upkeep::leftovers::discard_run_files;
 pub use upkeep::restored::{Recovery, end_what_was_under_way};
 pub use upkeep::retention::Removed;
+pub use workspaces::layers::{Layers, layers};
 pub use workspaces::settings::PublicSettings;
 pub use workspaces::sync::SyncError;

@@ -141,6 +141,7 @@ struct VariablesPage {
     /// None for who may not see them.
     variables: Option<Vec<Variable>>,
     sets: Vec<VariableSet>,
+    effective: Vec<wire::EffectiveVariable>,
     address: String,
     can_edit: bool,
 }
@@ -149,6 +150,8 @@ pub(crate) async fn variables(visitor: Visitor, Path(place): Path<Place>) -> Res
     let (client, frame, head) = Head::of(&visitor, &place, "variables").await?;
     let variables = unless_hidden(client.variables(&head.workspace.id).await)?;
     let sets = unless_hidden(client.variable_sets_of(&head.workspace.id).await)?.unwrap_or_default();
+    let effective =
+        unless_hidden(client.effective_variables(&head.workspace.id).await)?.unwrap_or_default().variables;
     let (address, can_edit) = (place.address(), head.workspace.permissions.can_update_variable);
-    page(&VariablesPage { frame, head, variables, sets, address, can_edit })
+    page(&VariablesPage { frame, head, variables, sets, effective, address, can_edit })
 }

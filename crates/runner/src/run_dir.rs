@@ -170,7 +170,7 @@ impl RunDir {
         self.root.join("tmp")
     }
 
-    /// Exists if the root module calls no modules.
+    /// Exists if the configuration has no modules to download.
     pub fn no_modules_marker(&self) -> PathBuf {
         self.root.join("no-modules")
     }

@@ -71,7 +71,7 @@ pub struct Invocation {
     pub has_backend_config: bool,
     /// Whether their `path` argument is absolute; `None` without one.
     pub backend_path_is_absolute: Option<bool>,
-    /// A file to create if the root module calls no modules.
+    /// A file to create if the configuration has no modules to download.
     pub no_modules_marker: Option<PathBuf>,
     /// A file to create if the daemon stores the state.
     pub no_backend_marker: Option<PathBuf>,

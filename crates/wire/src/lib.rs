@@ -32,6 +32,7 @@ mod config;
 mod configuration_version;
 mod discovery;
 mod document;
+mod effective;
 mod error;
 mod limits;
 mod new_run;
@@ -93,6 +94,7 @@ pub use configuration_version::{
 };
 pub use discovery::{LOGIN, LoginService, Service};
 pub use document::{Document, Included, Many, One, Primary};
+pub use effective::{EffectiveVariable, EffectiveVariables, FileSetting, FileSettings};
 pub use error::{ErrorEntry, ErrorSource, Errors};
 pub use limits::WorkspaceLimits;
 pub use new_run::{CreateRun, NewRun, RunExtras};

@@ -7,8 +7,10 @@ mod agent_pools;
 mod audit_log;
 mod changes;
 mod config_file;
+mod effective_variables;
 mod events;
 mod execution;
+mod file_settings;
 mod limits;
 mod log;
 mod policy_sets;
@@ -84,7 +86,13 @@ get("/api/signalbox/v1/workspaces/{workspace}/addresses", Action::ReadState)
             .conflicts()
             .unaudited(NO_STATE_VALUES)
             .to(addresses::list),
-        get("/api/signalbox/v1/workspaces/{workspace}/limits", Action::Read)
+        get("/api/signalbox/v1/workspaces/{workspace}/effective-variables", Action::ReadVariables)
+.says("Lists the variables of the next run, each with its source and what it overrides.")
+.to(effective_variables::list),
+get("/api/signalbox/v1/workspaces/{workspace}/file-settings", Action::Read)
+.says("Reads the teams, hooks, VCS settings and schedules that the config file gives a workspace.")
+.to(file_settings::show),
+get("/api/signalbox/v1/workspaces/{workspace}/limits", Action::Read)
             .says("Reads the size limit for states.")
             .to(limits::show),
         get("/api/signalbox/v1/runs/{run}/tfrun", Action::ReadPlanJson)

@@ -1,21 +1,35 @@
 //! Which value of a variable counts, where several places have one: pure (docs/guides/variables.md).
 
 use std::cmp::Reverse;
+use std::collections::BTreeSet;
 
-use store::{AppliedSet, Object, Reach, Variable};
+use store::{AppliedSet, Object, Reach, Variable, VariableCategory};
 
 /// The variables of sets that reach a workspace, in the order in which they are laid over each other: what comes later wins.
 #[derive(Debug, PartialEq)]
-pub(crate) struct Layers<'a> {
+pub struct Layers<'a> {
     /// Below what the workspace itself says.
     pub(crate) below: Vec<&'a Object<Variable>>,
     /// Above that, and above what a run brings.
     pub(crate) above: Vec<&'a Object<Variable>>,
 }
 
+impl<'a> Layers<'a> {
+    /// All stored variables with the workspace's `own`, weakest first.
+    pub fn around(&self, own: &'a [Object<Variable>]) -> Vec<&'a Object<Variable>> {
+        self.below.iter().copied().chain(own).chain(self.above.iter().copied()).collect()
+    }
+
+    /// The Terraform variables that a run cannot override.
+    pub fn fixed_keys(&self) -> BTreeSet<String> {
+        let fixed = self.above.iter().filter(|above| above.data.category == VariableCategory::Terraform);
+        fixed.map(|above| above.data.key.clone()).collect()
+    }
+}
+
 /// The nearer a set is to the workspace, the stronger it is; one with priority is the stronger the wider it is. Of two that are
 /// equally near, the one whose name sorts first wins.
-pub(crate) fn layers(sets: &[AppliedSet]) -> Layers<'_> {
+pub fn layers(sets: &[AppliedSet]) -> Layers<'_> {
     let (mut above, mut below): (Vec<_>, Vec<_>) = sets.iter().partition(|applied| applied.set.data.priority);
     below.sort_by_key(|applied| (Reverse(distance(applied)), Reverse(applied.set.name().to_owned())));
     above.sort_by_key(|applied| (distance(applied), Reverse(applied.set.name().to_owned())));

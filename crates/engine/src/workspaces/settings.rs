@@ -195,15 +195,14 @@ impl Context {
         };
         let sets = self.store.variable_sets_of(workspace).await?;
         let layers = layers(&sets);
-        for variable in layers.below.into_iter().chain(&own).chain(layers.above.iter().copied()) {
+        for variable in layers.around(&own) {
             if !has(&of_file, variable.data.category, &variable.data.key) {
                 let text = self.value_of(&variable.data).await?;
                 let is_operators = self.file_managed.borrow().objects.contains_key(&variable.parent);
                 put(settings, variable, text, is_operators)?;
             }
         }
-        let fixed = layers.above.iter().filter(|above| above.data.category == VariableCategory::Terraform);
-        settings.fixed_variables = fixed.map(|above| above.data.key.clone()).collect();
+        settings.fixed_variables = layers.fixed_keys();
         Ok(())
     }
 

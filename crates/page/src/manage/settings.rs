@@ -22,6 +22,7 @@ struct SettingsPage {
     /// `None` without admin access.
     notifications: Option<Vec<Notification>>,
     grants: Vec<Grant>,
+    of_file: wire::FileSettings,
 }
 
 pub(super) async fn show(visitor: Visitor, Path(place): Path<Place>) -> Result<Html<String>> {
@@ -30,7 +31,8 @@ pub(super) async fn show(visitor: Visitor, Path(place): Path<Place>) -> Result<H
     let LabeledWorkspace { project, tags, .. } = client.labeled_workspace(id).await?;
     let notifications = unless_hidden(client.notifications(&Scope::Workspace(id.clone())).await)?;
     let grants = client.grants(id).await?;
-    page(&SettingsPage { frame, head, project, tags, notifications, grants })
+    let of_file = client.file_settings(id).await?;
+    page(&SettingsPage { frame, head, project, tags, notifications, grants, of_file })
 }
 
 async fn tags_form(visitor: &Visitor, place: &Place) -> Result<(Client, Head, FormPage)> {

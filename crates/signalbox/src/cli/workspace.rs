@@ -34,6 +34,7 @@ pub(crate) async fn run(command: WorkspaceCommand, context: &Context) -> Result<
         WorkspaceCommand::Show { workspace } => {
             let found = names::workspace(&workspace.workspace, context).await?;
             show(&client.labeled_workspace(&found.id).await?, &client.workspace_notices().await?, context)
+                .await
         }
         WorkspaceCommand::Create { name, options } => {
             done(&workspaces::create(name, &options, context).await?, "created", context).await
@@ -178,12 +179,26 @@ fn list_text(
     table.render(width, paint)
 }
 
-fn show(workspace: &LabeledWorkspace, notices: &[WorkspaceNotice], context: &Context) -> Result<(), Failure> {
-    let output = context.output;
+async fn show(
+    workspace: &LabeledWorkspace,
+    notices: &[WorkspaceNotice],
+    context: &Context,
+) -> Result<(), Failure> {
+    let (output, settings) = (context.output, context.client.file_settings(&workspace.workspace.id).await?);
     if output.json {
-        return output.document(&WorkspaceShape::new(workspace, notices), false);
+        let mut shape = json!(WorkspaceShape::new(workspace, notices));
+        shape["file_settings"] = json!(settings);
+        return output.document(&shape, false);
     }
-    output.print(&show_text(workspace, notices, Timestamp::now(), output.paint))
+    let mut text = show_text(workspace, notices, Timestamp::now(), output.paint);
+    for (title, settings) in settings.sections() {
+        let mut table = Table::new([title, ""]);
+        settings
+            .iter()
+            .for_each(|one| table.row([&one.name, &one.value].map(|text| terminal::line(text).into())));
+        let _ = write!(text, "\n{}", table.render(None, output.paint));
+    }
+    output.print(&text)
 }
 
 fn show_text(

@@ -12,7 +12,7 @@ use crate::Error;
 type Step = (i64, &'static str, &'static str);
 
 /// In their order; a migration that was released never changes.
-pub(super) const SQLITE: [Step; 24] = [
+pub(super) const SQLITE: [Step; 25] = [
     (1, "records", include_str!("../../migrations/0001_records.sql")),
     (2, "state keeper", include_str!("../../migrations/0002_state_keeper.sql")),
     (3, "state uploads", include_str!("../../migrations/0003_state_uploads.sql")),
@@ -37,6 +37,7 @@ pub(super) const SQLITE: [Step; 24] = [
     (22, "workspace identity", include_str!("../../migrations/0022_workspace_identity.sql")),
     (23, "changes", include_str!("../../migrations/0023_changes.sql")),
     (24, "inventories", include_str!("../../migrations/0024_inventories.sql")),
+    (25, "former secrets", include_str!("../../migrations/0025_former_secrets.sql")),
 ];
 
 /// The newest that this release knows.
@@ -46,7 +47,7 @@ pub(crate) fn newest_migration() -> i64 {
 
 /// The first creates the schema that SQLite has at the same version.
 #[cfg(any(test, feature = "postgres"))]
-pub(super) const POSTGRES: [Step; 7] = [
+pub(super) const POSTGRES: [Step; 8] = [
     (18, "schema", include_str!("../../migrations/postgres/0018_schema.sql")),
     (19, "cluster", include_str!("../../migrations/postgres/0019_cluster.sql")),
     (20, "audit", include_str!("../../migrations/postgres/0020_audit.sql")),
@@ -54,6 +55,7 @@ pub(super) const POSTGRES: [Step; 7] = [
     (22, "workspace identity", include_str!("../../migrations/postgres/0022_workspace_identity.sql")),
     (23, "changes", include_str!("../../migrations/postgres/0023_changes.sql")),
     (24, "inventories", include_str!("../../migrations/postgres/0024_inventories.sql")),
+    (25, "former secrets", include_str!("../../migrations/postgres/0025_former_secrets.sql")),
 ];
 
 pub(super) fn migrator(steps: &[Step]) -> Migrator {

@@ -7,8 +7,8 @@ use crate::record::{BackendLocation, RecordedOutputs, StateBinding};
 use crate::{Digest, Error};
 
 pub(crate) async fn of(db: &mut Db, id: WorkspaceId) -> Result<StateBinding, Error> {
-    let select = "SELECT id, terraform_workspace, backend_fingerprint, backend_description, outputs, outputs_state, state_secrets \
-        FROM workspaces WHERE id = $1";
+    let select = "SELECT id, terraform_workspace, backend_fingerprint, backend_description, outputs, outputs_state, state_secrets, \
+        had_state_secrets FROM workspaces WHERE id = $1";
     let row = query(select).bind(id.to_string()).fetch_optional(db).await?;
     let row = row.ok_or_else(|| Error::not_found(id))?;
     let record = Record::new(&row)?;
@@ -21,6 +21,7 @@ pub(crate) async fn of(db: &mut Db, id: WorkspaceId) -> Result<StateBinding, Err
             .map(|fingerprint| BackendLocation { fingerprint, description }),
         outputs: record.parse_some("outputs")?.map(|blob| RecordedOutputs { blob, state }),
         secrets: record.parse_some("state_secrets")?,
+        had_secrets: record.get::<i64>("had_state_secrets")? > 0,
     })
 }
 
@@ -72,7 +73,7 @@ pub(crate) async fn set_outputs(db: &mut Db, id: WorkspaceId, outputs: RecordedO
 }
 
 pub(crate) async fn set_secrets(db: &mut Db, id: WorkspaceId, blob: Option<Digest>) -> Result<(), Error> {
-    let update = query("UPDATE workspaces SET state_secrets = $2 WHERE id = $1");
+    let update = query("UPDATE workspaces SET state_secrets = $2, had_state_secrets = 1 WHERE id = $1");
     update.bind(id.to_string()).bind(blob.map(|blob| blob.to_string())).execute(db).await?;
     blob_refs::refresh(db, Holder::Workspace, id.to_string()).await
 }

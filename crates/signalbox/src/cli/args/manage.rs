@@ -12,6 +12,9 @@ pub(crate) enum VariableCommand {
     List {
         #[command(flatten)]
         owner: OwnerArgs,
+        /// List what the next run gets, including variable sets, with each source and what it overrides
+        #[arg(long, conflicts_with = "variable_set")]
+        effective: bool,
     },
     /// Create or change a variable
     Set {

@@ -16,13 +16,18 @@ pub(crate) async fn run(command: TeamAccessCommand, context: &Context) -> Result
     | TeamAccessCommand::Set { workspace, .. }
     | TeamAccessCommand::Revoke { workspace, .. }) = &command;
     let workspace = names::workspace(&workspace.workspace, context).await?;
-    // The API does not list access that the config file grants.
+    let list = |shapes| common::list(output, "teams", [("TEAM", "team"), ("ACCESS", "access")], shapes);
+    if matches!(command, TeamAccessCommand::List { .. }) && workspace.signalbox.defined_at.is_some() {
+        let teams = client.file_settings(&workspace.id).await?.teams;
+        return list(
+            teams.iter().map(|team| json!({ "id": null, "team": team.name, "access": team.value })).collect(),
+        );
+    }
     common::check_api_managed(&workspace)?;
     let grants = client.grants(&workspace.id).await?;
     match command {
         TeamAccessCommand::List { .. } => {
-            let shapes = grants.iter().map(|Grant { team, access, .. }| shape(team, access)).collect();
-            common::list(output, "teams", [("TEAM", "team"), ("ACCESS", "access")], shapes)
+            list(grants.iter().map(|Grant { team, access, .. }| shape(team, access)).collect())
         }
         TeamAccessCommand::Set { team, level, .. } => {
             let access = match grants.iter().find(|grant| grant.team == team) {

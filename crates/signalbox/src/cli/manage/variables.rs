@@ -13,7 +13,19 @@ use crate::cli::{names, secret};
 pub(crate) async fn run(command: VariableCommand, context: &Context) -> Result<(), Failure> {
     let (client, output) = (&context.client, context.output);
     match command {
-        VariableCommand::List { owner: args } => {
+        VariableCommand::List { owner: OwnerArgs { workspace: Some(name), .. }, effective: true } => {
+            let found = client.effective_variables(&names::workspace(&name, context).await?.id).await?;
+            let columns = [
+                ("KEY", "key"),
+                ("VALUE", "value"),
+                ("CATEGORY", "category"),
+                ("FIXED", "fixed"),
+                ("SOURCE", "source"),
+                ("OVERRIDES", "overrides"),
+            ];
+            common::list(output, "variables", columns, found.variables.iter().map(|one| json!(one)).collect())
+        }
+        VariableCommand::List { owner: args, .. } => {
             let variables = client.variables_in(&owner(&args, false, context).await?).await?;
             let columns = [
                 ("KEY", "key"),

@@ -1,0 +1,87 @@
+//! The settings of a config file workspace that the Terraform Enterprise API has no place for.
+
+use config::{ScheduledRun, VcsConfig, WorkspaceConfig};
+
+use store::Origin;
+use wire::{FileSetting, FileSettings};
+
+use crate::jsonapi::Result;
+use crate::operation::{Ask, OnWorkspace, Plain};
+
+pub(super) async fn show(
+    OnWorkspace { reader, workspace, .. }: OnWorkspace,
+    _: Ask,
+) -> Result<Plain<FileSettings>> {
+    let config = reader.api.engine().config();
+    let is_in_file = workspace.origin == Origin::ConfigFile && workspace.removed_at.is_none();
+    let Some(block) = config.workspaces.get(&workspace.name).filter(|_| is_in_file) else {
+        return Ok(Plain(FileSettings::default()));
+    };
+    // A command is left out, because it can contain a credential.
+    let hooks = block.hooks.iter().map(|hook| {
+        setting(
+            &hook.name,
+            format!("{}, for up to {}", hook.when.as_str(), text::time::took(hook.time_limit)),
+        )
+    });
+    Ok(Plain(FileSettings {
+        teams: block.access.iter().map(|(team, level)| setting(team, level.as_str())).collect(),
+        hooks: hooks.collect(),
+        vcs: block.vcs.as_deref().map(vcs).unwrap_or_default(),
+        schedules: schedules(block),
+    }))
+}
+
+fn setting(name: &str, value: impl std::fmt::Display) -> FileSetting {
+    FileSetting { name: name.to_owned(), value: value.to_string() }
+}
+
+fn vcs(
+    VcsConfig { push, tags, paths, auto_apply_reviewed, supersede, pull_requests }: &VcsConfig,
+) -> Vec<FileSetting> {
+    let mut all = vec![
+        setting("push", push),
+        setting("tags", tags.as_ref().map(ToString::to_string).unwrap_or_default()),
+        setting("paths", paths.as_slice().join(", ")),
+        setting("auto_apply_reviewed", auto_apply_reviewed),
+        setting("supersede", supersede),
+        setting("pull_requests", pull_requests.is_some()),
+    ];
+    if let Some(of) = pull_requests {
+        let environment = of
+            .environment
+            .as_ref()
+            .map(|(plain, sensitive)| Vec::from_iter(plain.keys().chain(sensitive.keys())));
+        all.extend([
+            setting("pull_requests.drafts", of.drafts),
+            setting(
+                "pull_requests.forks",
+                if of.approve_forks { "planned after approval" } else { "never planned" },
+            ),
+            setting("pull_requests.untrusted_authors", of.untrusted_authors.join(", ")),
+            setting("pull_requests.untrusted_branches", of.untrusted_branches.join(", ")),
+            setting("pull_requests.comment", of.comment),
+            setting("pull_requests.cancel_outdated", of.cancel_outdated),
+            setting(
+                "pull_requests.environment",
+                environment.map_or_else(|| "the workspace's".to_owned(), |names| format!("only {names:?}")),
+            ),
+        ]);
+    }
+    all.retain(|setting| !setting.value.is_empty());
+    all
+}
+
+fn schedules(block: &WorkspaceConfig) -> Vec<FileSetting> {
+    let runs = block.schedules.iter().map(|one| {
+        let run = match one.run {
+            ScheduledRun::PlanAndApply => "plan-and-apply",
+            ScheduledRun::PlanOnly => "plan-only",
+            ScheduledRun::RefreshOnly => "refresh-only",
+            ScheduledRun::Destroy => "destroy",
+        };
+        setting(&one.name, format!("{run} at {}", one.schedule))
+    });
+    runs.chain(block.drift_detection.iter().map(|drift| setting("drift_detection", &drift.schedule)))
+        .collect()
+}

@@ -1,0 +1,5 @@
+-- Whether any of its state versions may hold the value of a sensitive variable, even of one that was removed since.
+ALTER TABLE workspaces ADD COLUMN had_state_secrets INTEGER NOT NULL DEFAULT 0;
+
+UPDATE workspaces SET had_state_secrets = 1
+WHERE state_secrets IS NOT NULL OR id IN (SELECT workspace FROM runs WHERE plan LIKE '%"masked-plan-json":"%');

@@ -1,0 +1,72 @@
+//! The variables and settings that a workspace's next run gets.
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+/// A workspace's variables after precedence is applied.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+pub struct EffectiveVariables {
+    /// Terraform variables and then environment variables, by key.
+    pub variables: Vec<EffectiveVariable>,
+    /// Whether a state version may hold the value of a current or former sensitive variable.
+    pub had_secrets: bool,
+}
+
+/// The definition of a variable that takes effect.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+pub struct EffectiveVariable {
+    /// Its name.
+    pub key: String,
+    /// `terraform` or `env`.
+    pub category: String,
+    /// `null` if it is sensitive.
+    pub value: Option<String>,
+    /// Where it is defined.
+    pub source: String,
+    /// The sources of the definitions that it overrides, strongest first.
+    pub overrides: Vec<String>,
+    /// Whether a priority set keeps run variables from overriding it.
+    pub fixed: bool,
+}
+
+/// What only the config file can set. All lists are empty for an API-managed workspace.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+pub struct FileSettings {
+    /// Teams and their access levels.
+    pub teams: Vec<FileSetting>,
+    /// Hooks, in the order in which they run at each point, without their commands.
+    pub hooks: Vec<FileSetting>,
+    /// The settings of the `vcs` block, including defaults.
+    pub vcs: Vec<FileSetting>,
+    /// Schedules and drift detection.
+    pub schedules: Vec<FileSetting>,
+}
+
+impl FileSettings {
+    /// The lists that are not empty, with their titles.
+    pub fn sections(&self) -> Vec<(&'static str, &[FileSetting])> {
+        let all = [
+            ("Team access", &self.teams),
+            ("Hooks", &self.hooks),
+            ("VCS", &self.vcs),
+            ("Schedules", &self.schedules),
+        ];
+        all.into_iter()
+            .filter(|(_, list)| !list.is_empty())
+            .map(|(title, list)| (title, list.as_slice()))
+            .collect()
+    }
+}
+
+/// One setting, for display.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+pub struct FileSetting {
+    /// Its name.
+    pub name: String,
+    /// Its value.
+    pub value: String,
+}
