@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use review::{Action, Change, Json, ValueChange, Values};
+use review::{Action, Change, Json, Seen, ValueChange, Values};
 use serde::{Deserialize, Serialize};
 
 /// A shorter string can occur anywhere by chance.
@@ -10,6 +10,9 @@ const SHORTEST_SECRET: usize = 4;
 /// Older states do not mark the attributes that only a provider's schema declares sensitive.
 const SECRET_NAMES: [&str; 6] =
     ["password", "passphrase", "secret", "token", "private_key", "connection_string"];
+
+/// The paths under which changes of an instance's status and provider are listed.
+pub(crate) const METADATA: [&str; 2] = ["(status)", "(provider)"];
 
 /// A resource instance or an output that differs between two states.
 #[derive(Debug, Clone, PartialEq, Serialize)]
@@ -39,6 +42,7 @@ struct Resource {
     #[serde(rename = "type")]
     kind: String,
     name: String,
+    provider: Option<String>,
     instances: Option<Vec<Json>>,
 }
 
@@ -48,12 +52,14 @@ struct Object {
     kind: String,
     value: Json,
     marks: Json,
+    /// See [`METADATA`].
+    metadata: [Option<String>; 2],
 }
 
 fn objects(state: &[u8]) -> serde_json::Result<BTreeMap<String, Object>> {
     let state: State = serde_json::from_slice(state)?;
     let mut all = BTreeMap::new();
-    for Resource { module, mode, kind, name, instances } in state.resources.unwrap_or_default() {
+    for Resource { module, mode, kind, name, provider, instances } in state.resources.unwrap_or_default() {
         let module =
             module.filter(|module| !module.is_empty()).map(|module| module + ".").unwrap_or_default();
         let mode = if mode == "data" { "data." } else { "" };
@@ -70,14 +76,19 @@ fn objects(state: &[u8]) -> serde_json::Result<BTreeMap<String, Object>> {
             for path in instance.member("sensitive_attributes").items() {
                 mark_path(&value, &mut marks, path.items());
             }
-            all.insert(address, Object { kind: kind.clone(), value, marks });
+            let status =
+                if let Json::Text(status) = instance.member("status") { Some(status.clone()) } else { None };
+            all.insert(
+                address,
+                Object { kind: kind.clone(), value, marks, metadata: [status, provider.clone()] },
+            );
         }
     }
     for (name, output) in state.outputs.unwrap_or_default() {
         let only = |member: &str| Json::Object([("value".to_owned(), output.member(member).clone())].into());
         all.insert(
             format!("output.{name}"),
-            Object { kind: String::new(), value: only("value"), marks: only("sensitive") },
+            Object { value: only("value"), marks: only("sensitive"), ..Object::default() },
         );
     }
     Ok(all)
@@ -192,7 +203,7 @@ pub(crate) fn compare(before: Option<&[u8]>, after: &[u8]) -> Result<Vec<StateCh
     for address in before.keys().chain(after.keys()).collect::<BTreeSet<_>>() {
         let sides = [before.get(address), after.get(address)];
         let action = match sides {
-            [Some(old), Some(new)] if old.value == new.value => continue,
+            [Some(old), Some(new)] if old.value == new.value && old.metadata == new.metadata => continue,
             [None, _] => "added",
             [_, None] => "removed",
             _ => "changed",
@@ -202,12 +213,29 @@ pub(crate) fn compare(before: Option<&[u8]>, after: &[u8]) -> Result<Vec<StateCh
             mark_suspects(&object.value, &mut object.marks, "", &secrets);
             object
         });
-        let values = values(old, new)?;
+        let values = [metadata_changes(&old, &new), values(old, new)?].concat();
         if action != "changed" || !values.is_empty() {
             changes.push(StateChange { address: address.clone(), action, values });
         }
     }
     Ok(changes)
+}
+
+fn metadata_changes(old: &Object, new: &Object) -> Vec<ValueChange> {
+    let seen = |text: &Option<String>| text.clone().map_or(Seen::Unset, |text| Seen::Known(text.into()));
+    // The provider of an added or removed instance is not a change.
+    let compared = if old.kind == new.kind { &METADATA[..] } else { &METADATA[..1] };
+    let pairs =
+        compared.iter().zip(old.metadata.iter().zip(&new.metadata)).filter(|(_, (old, new))| old != new);
+    pairs
+        .map(|(path, (old, new))| ValueChange {
+            path: (*path).to_owned(),
+            before: seen(old),
+            after: seen(new),
+            forces_replacement: false,
+            only_sensitivity: false,
+        })
+        .collect()
 }
 
 /// Presents both sides as the only change of a plan, so that states are compared exactly as plans are.

@@ -1,11 +1,11 @@
 //! Finds, downloads and compares the state versions of a workspace.
 
 use review::Seen;
-use wire::{StateVersion, Variable};
+use wire::{EffectiveVariable, StateVersion};
 
 use crate::document::{FromDocument, linked};
 use crate::run::user_name;
-use crate::state_diff::{StateChange, compare};
+use crate::state_diff::{METADATA, StateChange, compare};
 use crate::{Client, ClientError, Page, Problems};
 
 /// The differences between two state versions.
@@ -134,7 +134,10 @@ impl Client {
         let mut changes = compared.map_err(|why| ClientError::Conflict(Problems::of(why)))?;
         let hides_all_values = !show_unmarked && self.may_have_sensitive_inputs(workspace_id).await?;
         if hides_all_values {
-            let values = changes.iter_mut().flat_map(|change| &mut change.values);
+            let values = changes
+                .iter_mut()
+                .flat_map(|change| &mut change.values)
+                .filter(|value| !METADATA.contains(&value.path.as_str()));
             let sides = values.flat_map(|value| [&mut value.before, &mut value.after]);
             sides.filter(|side| **side != Seen::Unset).for_each(|side| *side = Seen::Sensitive);
         }
@@ -143,10 +146,11 @@ impl Client {
 
     /// Terraform marks such a variable's value only if the configuration also declares it sensitive.
     async fn may_have_sensitive_inputs(&self, workspace_id: &str) -> Result<bool, ClientError> {
-        let is_sensitive_input =
-            |one: &Variable| one.sensitive && (one.category == "terraform" || one.key.starts_with("TF_VAR_"));
-        match self.list(self.v2(["workspaces", workspace_id, "all-vars"]), &[]).await {
-            Ok(page) => Ok(page.items.iter().any(is_sensitive_input)),
+        let is_sensitive_input = |one: &EffectiveVariable| {
+            one.value.is_none() && (one.category == "terraform" || one.key.starts_with("TF_VAR_"))
+        };
+        match self.effective_variables(workspace_id).await {
+            Ok(found) => Ok(found.had_secrets || found.variables.iter().any(is_sensitive_input)),
             Err(ClientError::NotFound(_)) => Ok(true),
             Err(error) => Err(error),
         }

@@ -34,7 +34,7 @@ pub(super) fn print(diff: &StateDiff, output: Output) -> Result<(), Failure> {
     }
     if diff.hides_all_values && !diff.changes.is_empty() {
         output.note(
-            "All values are hidden, because the workspace may have sensitive variables that the state does not mark. \
+            "All values are hidden, because the workspace may have or have had sensitive variables that the state does not mark. \
              --show-unmarked shows the unmarked ones.",
         );
     }
