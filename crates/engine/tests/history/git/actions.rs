@@ -66,6 +66,9 @@ pub enum Action {
     /// Adds the workspace to the config file, or changes it.
     Configure(Workspace, Mode),
     RotateSecret,
+    StartChange,
+    Review,
+    ConfirmReviewed,
     /// Restarts the daemon with a connection to the forge.
     Connect,
     Fail(Workspace, Command),
@@ -82,8 +85,15 @@ pub enum Action {
 impl World {
     pub fn perform(&mut self, actions: &[Action]) -> &mut Self {
         for action in actions {
-            if matches!(action, Action::User(..) | Action::Configure(..) | Action::RotateSecret)
-                && !self.is_up()
+            if matches!(
+                action,
+                Action::User(..)
+                    | Action::Configure(..)
+                    | Action::RotateSecret
+                    | Action::StartChange
+                    | Action::Review
+                    | Action::ConfirmReviewed
+            ) && !self.is_up()
             {
                 self.perform(&[Action::Restart]);
             }
@@ -116,6 +126,9 @@ impl World {
                 self.oracle.count("secret rotations");
                 self.edit(|settings| settings.rotations += 1);
             }
+            Action::StartChange => self.start_change(),
+            Action::Review => self.review(),
+            Action::ConfirmReviewed => self.confirm_reviewed(),
             Action::Connect => {
                 self.outside.lock().settings.features.retain(|feature| *feature != Feature::NoConnection);
                 self.begin(Action::Restart);
@@ -156,7 +169,7 @@ impl World {
         match operation {
             Operation::Queue => self.queue(workspace, Request::default(), false),
             Operation::QueueConfirmed => {
-                self.queue(workspace, Request { is_confirmed: true, retries: None }, false)
+                self.queue(workspace, Request { is_confirmed: true, ..Request::default() }, false)
             }
             Operation::Confirm => {
                 let run = newest(0, |run| run.state.waits_for_person())?;
@@ -199,7 +212,7 @@ impl World {
     fn retry(&mut self, run: RunId, plan_only: bool) -> Option<()> {
         self.queue(
             self.oracle.run(run).workspace,
-            Request { is_confirmed: false, retries: Some(run) },
+            Request { retries: Some(run), ..Request::default() },
             plan_only,
         )
     }

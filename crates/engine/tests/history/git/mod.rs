@@ -1,6 +1,7 @@
 //! Histories of a repository with pull requests and dependent workspaces. Git and the forge are simulated too.
 
 mod actions;
+mod changes;
 mod executor;
 mod forge;
 mod generate;

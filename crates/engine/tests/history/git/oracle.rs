@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use jiff::Timestamp;
-use lifecycle::id::RunId;
+use lifecycle::id::{ChangeId, RunId};
 use lifecycle::{State, Work};
 use store::{Actor, JournalEntry, Run};
 
@@ -26,6 +26,7 @@ pub fn require(holds: bool, violation: &str) -> Verdict {
 pub struct Request {
     pub is_confirmed: bool,
     pub retries: Option<RunId>,
+    pub command: Option<ChangeId>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -66,6 +67,8 @@ pub struct Oracle {
     pub runs: Vec<RunFacts>,
     pub requests: BTreeMap<RunId, Request>,
     pub confirmed: BTreeSet<RunId>,
+    /// The runs of the last review, with their states and tokens.
+    pub reviewed: Vec<(RunId, State, String)>,
     pub released: BTreeSet<RunId>,
     pub overridden: BTreeSet<RunId>,
     pub approved: BTreeSet<(Workspace, Commit)>,
@@ -277,9 +280,15 @@ impl Oracle {
         self.runs_of(workspace).filter(move |run| run.commit.is_some_and(is_of_head))
     }
 
+    pub fn is_ordered(&self, run: &RunFacts) -> bool {
+        matches!(run.origin, Origin::Push | Origin::Trigger)
+            || self.requests.get(&run.id).is_some_and(|request| request.command.is_some())
+    }
+
     /// A run of an ancestor that this one must wait for.
     pub fn obstacle(&self, outside: &Outside, run: &RunFacts) -> Option<RunId> {
-        if !matches!(run.origin, Origin::Push | Origin::Trigger) || self.released.contains(&run.id) {
+        let command = |run: &RunFacts| self.requests.get(&run.id)?.command;
+        if !self.is_ordered(run) || self.released.contains(&run.id) {
             return None;
         }
         let push = |run: &RunFacts| run.revision.map(|index| outside.revisions.all[index].push);
@@ -287,12 +296,13 @@ impl Oracle {
             let newest_first = self.runs_of(ancestor).rev().filter(|other| other.is_full);
             let found =
                 newest_first.take_while(|other| !other.has_succeeded()).find(|other| match other.origin {
+                    Origin::Push if command(run).is_some() => other.queued_at < run.queued_at,
                     Origin::Push => {
                         push(other) <= push(run)
                             || other.exists && other.commit == run.commit && run.origin == Origin::Trigger
                     }
                     Origin::Trigger => other.exists && !other.state.is_final(),
-                    _ => false,
+                    _ => command(run).is_some() && command(other) == command(run),
                 });
             found.map(|other| other.id)
         })

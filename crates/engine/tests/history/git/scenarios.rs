@@ -351,3 +351,36 @@ fn a_lower_tag_of_the_same_commit_does_not_undo_a_retry() {
         .after(&[Stop, Git(Tag(1, 0)), Git(DeleteHighestTag), Heal])
         .expect_runs(Prod, &[Applied, Applied, Applied, NeedsConfirmation]);
 }
+
+#[test]
+fn a_selection_excludes_plans_that_finish_later() {
+    world(&[(Net, Manual), (App, Manual)], DependsOn, &[])
+        .after(&[PUSH_BOTH, Review, ConfirmReviewed, Restart, ConfirmReviewed])
+        .expect_runs(App, &[NeedsConfirmation])
+        .after(&[Review, Restart, ConfirmReviewed])
+        .expect_runs(App, &[Applied]);
+}
+
+#[test]
+fn a_selection_excludes_an_outdated_plan() {
+    net(Manual, &[])
+        .after(&[PUSH, Review, PUSH, ConfirmReviewed, Review, ConfirmReviewed])
+        .expect_runs(Net, &[NeedsConfirmation, Pending]);
+}
+
+#[test]
+fn a_command_waits_for_its_failed_upstream_run() {
+    world(&[(Net, Auto), (App, Auto)], DependsOn, &[])
+        .after(&[Fail(Net, Command::Plan), StartChange])
+        .expect_runs(App, &[Pending])
+        .after(&[User(Net, Queue)])
+        .expect_runs(App, &[Applied]);
+}
+
+#[test]
+fn a_retry_of_a_deleted_tag_needs_confirmation() {
+    prod(Auto)
+        .after(&[Fail(Prod, Command::Plan), Git(Tag(9, 0)), Git(Tag(2, 0)), Git(DeleteHighestTag)])
+        .after(&[User(Prod, Retry(0))])
+        .expect_runs(Prod, &[PlanErrored(Stage::Plan), NeedsConfirmation]);
+}

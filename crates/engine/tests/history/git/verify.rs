@@ -133,7 +133,7 @@ impl World {
             };
             self.oracle.runs_of(ancestor).rfind(counts).is_some_and(|run| !run.has_succeeded())
         };
-        let may_wait = matches!(run.origin, Origin::Push | Origin::Trigger)
+        let may_wait = self.oracle.is_ordered(run)
             && outside.settings.ancestors(run.workspace).into_iter().any(is_unsettled);
         require(may_wait && reason.is_some(), "waits without a reason")
     }
