@@ -249,7 +249,14 @@ fn the_demo_shows_what_it_promises_and_leaves_nothing_behind() {
         .unwrap();
     let words = text(&output.stdout) + &text(&output.stderr);
     assert_eq!(output.status.code(), Some(0), "{words}");
-    for state in ["Applied", "No Changes", "Policy Override", "Policy Checked"] {
+    for state in [
+        "Applied",
+        "No Changes",
+        "Policy Override",
+        "Policy Checked",
+        "1 workspace also replaces",
+        "pier-west: Applied",
+    ] {
         assert!(words.contains(state), "{state} is missing in\n{words}");
     }
     let left: Vec<_> = std::fs::read_dir(home.path()).unwrap().flatten().map(|entry| entry.path()).collect();

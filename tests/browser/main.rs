@@ -2,6 +2,7 @@
 #![allow(unreachable_pub, reason = "modules of one test binary")]
 #![allow(clippy::expect_used, clippy::unwrap_used, clippy::print_stderr, reason = "tests")]
 
+mod changes;
 mod driver;
 mod forms;
 #[path = "../blackbox/support/mod.rs"]
@@ -327,11 +328,12 @@ async fn estate() -> (World, Vec<(&'static str, String)>) {
         ("state-diff", format!("{workspace}/harbour/state/diff")),
         ("variables", format!("{workspace}/harbour/variables")),
         ("run", format!("{workspace}/harbour/runs/{}", waits.id)),
-        ("change", format!("{workspace}/harbour/runs/{}/changes/changes/0", waits.id)),
+        ("resource-change", format!("{workspace}/harbour/runs/{}/changes/changes/0", waits.id)),
         ("failed-run", format!("{workspace}/broken/runs/{}", failed.id)),
         ("log", format!("{workspace}/broken/runs/{}/logs/apply", failed.id)),
         ("found", format!("{workspace}/broken/runs/{}/logs/apply?find=Error", failed.id)),
         ("policies", "/app/acme/policies".to_owned()),
+        ("search", "/app/acme/search?q=terraform".to_owned()),
         ("people", "/app/acme/people".to_owned()),
         ("tokens", "/app/settings/tokens".to_owned()),
         ("problem", format!("{workspace}/nothing")),
@@ -343,22 +345,26 @@ async fn estate() -> (World, Vec<(&'static str, String)>) {
 /// Pictures of all pages are left in the directory that `SIGNALBOX_PICTURES` names.
 #[tokio::test]
 async fn no_page_has_a_serious_fault_for_who_sees_or_works_otherwise() {
-    let axe = std::fs::read_to_string(node_module("axe-core/axe.min.js")).unwrap();
-    let pictures = std::env::var_os("SIGNALBOX_PICTURES").map(std::path::PathBuf::from);
     let (world, pages) = Box::pin(estate()).await;
     for (looks, name) in [(DESKTOP, "wide"), (PHONE, "phone")] {
         let browser = Browser::of(&world, "owner", looks).await;
-        for dark in [false, true] {
-            browser.is_dark(dark).await;
-            for (page, path) in &pages {
-                browser.goes_to(path).await;
-                assert_eq!(browser.faults(&axe).await, Vec::<String>::new(), "{page}, {name}, dark: {dark}");
-                if let Some(pictures) = &pictures {
-                    std::fs::create_dir_all(pictures).unwrap();
-                    let file = format!("{page}-{name}-{}.png", if dark { "dark" } else { "light" });
-                    std::fs::write(pictures.join(file), browser.picture(looks).await).unwrap();
-                }
-            }
+        for (page, path) in &pages {
+            browser.goes_to(path).await;
+            audit(&browser, looks, &format!("{page}-{name}")).await;
+        }
+    }
+}
+
+/// Checks the open page in both color schemes.
+async fn audit(browser: &Browser, looks: Looks, name: &str) {
+    let axe = std::fs::read_to_string(node_module("axe-core/axe.min.js")).unwrap();
+    for (dark, scheme) in [(true, "dark"), (false, "light")] {
+        browser.is_dark(dark).await;
+        assert_eq!(browser.faults(&axe).await, Vec::<String>::new(), "{name}, {scheme}");
+        if let Some(pictures) = std::env::var_os("SIGNALBOX_PICTURES").map(PathBuf::from) {
+            std::fs::create_dir_all(&pictures).unwrap();
+            std::fs::write(pictures.join(format!("{name}-{scheme}.png")), browser.picture(looks).await)
+                .unwrap();
         }
     }
 }

@@ -259,3 +259,14 @@ def test_a_waiting_plan_applies_after_eviction_and_restart(daemon, registry, sav
     registry.close()
     daemon.start()
     waiting.confirm().expect("Applied")
+
+
+def test_a_locked_provider_in_an_unpacked_mirror_is_verified(daemon, engine):
+    source = daemon.workspace("app", {"main.tf": 'resource "random_pet" "it" {}'}, terraform=engine.path)
+    engine(source, "init")
+    daemon.start()
+    assert "Installing" not in daemon.apply("app").log()
+    lock = source / ".terraform.lock.hcl"
+    before, after = lock.read_text().split("h1:")
+    lock.write_text(f"{before}h1:AAAAAAAA{after[8:]}")
+    assert "checksums" in daemon.run("app").expect("Plan Errored").log()

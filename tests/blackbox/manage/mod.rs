@@ -2,8 +2,10 @@
 
 mod api_command;
 mod audit;
+mod changes;
 mod commands;
 mod config_file;
+mod effective;
 mod identity;
 mod pages;
 mod runs_and_states;

@@ -144,6 +144,11 @@ async fn check(
         assert!(rights.is_some_and(|rights| rights.allows(Action::Read)), "{name}");
         return (status, false);
     }
+    // A change exists only for those who may read one of its workspaces.
+    if operation.path.ends_with("{change}") && rights == Some(WorkspaceRights::NONE) {
+        assert_eq!(status, StatusCode::NOT_FOUND, "{name}");
+        return (status, false);
+    }
     assert!(expected(operation, rights).contains(&status), "{name}: {status} {words}");
     if !status.is_success() {
         assert_eq!(after, before, "{name}: refused, and it changed something");

@@ -1,5 +1,6 @@
 //! What every store has to do, whatever database is below it. Each test gets an empty store.
 
+pub(crate) mod across_workspaces;
 pub(crate) mod audit;
 pub(crate) mod configurations;
 pub(crate) mod deliveries;
@@ -102,6 +103,10 @@ macro_rules! conformance_of {
                 an_event_is_stored_with_the_first_write_that_succeeds
                 old_entries_expire_and_their_cursors_stay_valid
                 a_page_of_large_entries_ends_early;
+            across_workspaces:
+                a_change_has_its_visible_current_runs
+                workspaces_sort_by_their_plans
+                an_inventory_follows_its_workspace;
             deliveries:
                 a_message_waits_until_the_one_before_it_was_tried;
             property:

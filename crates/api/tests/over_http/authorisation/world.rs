@@ -195,6 +195,8 @@ impl World {
         let names = HashMap::from([
             ("organization", "acme".to_owned()),
             ("name", "network".to_owned()),
+            ("change", store::change_id(&[]).to_string()),
+            ("q", "engine".to_owned()),
             ("workspace", workspace.to_string()),
             ("project", project.clone()),
             ("team", team),
@@ -321,6 +323,7 @@ impl World {
                 r#"{"data":{"attributes":{"speculative":true}}}"#.to_owned()
             }
             path if path.starts_with("/uploads") => STATE.replace("\"serial\":3", "\"serial\":4"),
+            path if path.contains("/changes/") => json!({ "runs": [] }).to_string(),
             "/api/v2/runs" => new_run(self.run.workspace, json!({})),
             path if path.ends_with("/state-versions") && operation.method == "PATCH" => {
                 let to = json!({ "data": { "type": "state-versions", "id": self.named("state_version") } });

@@ -214,7 +214,11 @@ impl Seeding {
             id: RunId::generate(),
             workspace: self.workspace(seed.workspace).await,
             facts: seed.facts,
-            options: RunOptions { message: "a change".into(), ..RunOptions::default() },
+            options: RunOptions {
+                message: "a change".into(),
+                change: Some(store::change_id(&[])),
+                ..RunOptions::default()
+            },
             source: seed.source.into(),
             created_by: "operator".into(),
             created_at: Timestamp::now(),

@@ -1,0 +1,70 @@
+//! Changes, the order by plan, and the search index.
+
+use lifecycle::{Event, Facts, State};
+use serde_json::json;
+use store::{Inventory, PageRequest, Run, Store, Visibility, Workspace, WorkspaceFilter, WorkspaceOrder};
+
+use super::{PLANNED, at, event, new_run, through, workspace};
+
+async fn discarded_plan(store: &Store, workspace: &Workspace, change: &str, destructions: u64) -> Run {
+    let mut new = new_run(workspace, Facts::default());
+    new.options.change = Some(store::change_id(&[change]));
+    let run = through(store, &store.create_run(new).await.unwrap(), &[Event::Start, Event::Launch]).await;
+    let file = store.blobs().put_bytes("plan").await.unwrap().digest;
+    let mut planned = event(&run, PLANNED);
+    let plan = json!({
+        "has-changes": true, "additions": 1, "changes": 0, "destructions": destructions, "imports": 0,
+        "plan-digest": file, "terraform-version": "1.11.4",
+    });
+    planned.update.plan = serde_json::from_value(plan).unwrap();
+    through(store, &store.record(planned).await.unwrap(), &[Event::Discard]).await
+}
+
+pub(crate) async fn a_change_has_its_visible_current_runs(store: Store) {
+    let (app, vault) = (workspace(&store, "app").await, workspace(&store, "vault").await);
+    discarded_plan(&store, &vault, "both", 0).await;
+    let first = discarded_plan(&store, &app, "both", 0).await;
+    let retry = discarded_plan(&store, &app, "both", 0).await;
+    let hidden = discarded_plan(&store, &vault, "hidden", 0).await;
+    let (visible, page) = (Visibility::Workspaces(vec![app.id]), PageRequest::first(1));
+    let (outline, runs) =
+        store.change_with_runs(store::change_id(&["both"]), &visible).await.unwrap().unwrap();
+    assert_eq!((&outline.first, runs), (&first, vec![retry]));
+    assert!(matches!(outline.states[..], [(State::Discarded(_), 1)]));
+    let listed = store.newest_changes(&visible, page).await.unwrap();
+    assert_eq!((listed.items, listed.more), (vec![outline], false));
+    let listed = store.newest_changes(&Visibility::All, page).await.unwrap();
+    assert_eq!((&listed.items[0].first, listed.more), (&hidden, true));
+}
+
+pub(crate) async fn workspaces_sort_by_their_plans(store: Store) {
+    workspace(&store, "a").await;
+    for (name, destructions) in [("b", 9), ("c", 0), ("d", 10)] {
+        discarded_plan(&store, &workspace(&store, name).await, "", destructions).await;
+    }
+    let page = store
+        .list_workspaces(&WorkspaceFilter::default(), WorkspaceOrder::Plan, true, PageRequest::first(9))
+        .await;
+    assert_eq!(Vec::from_iter(page.unwrap().items.into_iter().map(|one| one.name)), ["d", "b", "c", "a"]);
+}
+
+pub(crate) async fn an_inventory_follows_its_workspace(store: Store) {
+    let app = workspace(&store, "app").await;
+    let inventory = Inventory { components: String::new(), resources: "a.B[\"\\%\"]\n".to_owned() };
+    let outdated = async || store.outdated_inventories(&Visibility::All).await.unwrap();
+    let scan = async || {
+        let mut found = Vec::new();
+        store.scan_inventories(&Visibility::All, "b[\"\\%", &mut |_, one| found.push(one)).await.unwrap();
+        found
+    };
+    for _ in 0..2 {
+        assert_eq!(outdated().await, []);
+        let run = discarded_plan(&store, &app, "", 0).await;
+        let sources = outdated().await[0];
+        assert_eq!((sources.planned, sources.succeeded), (Some(run.id), None));
+        store.set_inventory(sources, inventory.clone()).await.unwrap();
+    }
+    assert_eq!(scan().await, [inventory]);
+    store.delete_workspace(app.id, at(9)).await.unwrap();
+    assert_eq!(scan().await, []);
+}

@@ -1,0 +1,124 @@
+//! The review of one commit across many workspaces.
+
+use std::path::Path;
+use std::process::Command;
+
+use crate::audit;
+use crate::driver::{Browser, DESKTOP, PHONE};
+use crate::support::{Setup, World, terraform};
+
+const MODULE: &str = r#"
+variable "name" {}
+locals { release = "2.3" }
+
+resource "terraform_data" "image" {
+  input = "shop/app:${local.release}"
+}
+
+resource "terraform_data" "database" {
+  triggers_replace = var.name == "orders-us" ? local.release : ""
+}
+"#;
+
+const WORKSPACES: &str = r#"
+workspace "app" {
+  for_each = toset([for pair in setproduct(
+    ["auth", "billing", "cart", "catalog", "email", "media", "orders", "reviews", "search", "stock"], ["ap", "eu", "us"],
+  ) : join("-", pair)])
+  name      = each.key
+  variables = { name = each.key }
+  tags      = { team = "shop", tier = "production" }
+  source "git" {
+    url = "URL"
+    ref = "main"
+  }
+  vcs { push = true }
+}
+"#;
+
+fn commit(repository: &Path, module: &str, message: &str) {
+    std::fs::create_dir_all(repository.join("app")).unwrap();
+    std::fs::write(repository.join("app/main.tf"), module).unwrap();
+    std::fs::write(
+        repository.join("main.tf"),
+        "variable \"name\" {}\nmodule \"app\" {\n source = \"./app\"\n name = var.name\n}",
+    )
+    .unwrap();
+    for arguments in
+        [&["init", "--initial-branch=main"][..], &["add", "."], &["commit", "--message", message]]
+    {
+        let identity = ["-c", "user.name=test", "-c", "user.email=test@example.com"];
+        assert!(
+            Command::new("git")
+                .args(identity)
+                .args(arguments)
+                .current_dir(repository)
+                .output()
+                .unwrap()
+                .status
+                .success()
+        );
+    }
+}
+
+fn cli(world: &World, arguments: &str, status: i32) {
+    let output = world.cli("owner").args(arguments.split(' ')).output().unwrap();
+    assert_eq!(output.status.code(), Some(status), "{}", String::from_utf8_lossy(&output.stderr));
+}
+
+#[tokio::test]
+async fn one_replacement_stands_out_and_29_plans_take_three_clicks() {
+    let setup = Setup::new();
+    let repository = setup.path().join("repository");
+    commit(&repository, MODULE, "Add the app");
+    let world = setup.block(&WORKSPACES.replace("URL", repository.to_str().unwrap())).start();
+    cli(&world, "run start * --auto-apply --follow", 0);
+    commit(&repository, &MODULE.replace("2.3", "2.4"), "Release version 2.4 of the app");
+    cli(&world, "vcs sync", 0);
+    cli(&world, "change show latest --follow", 4);
+
+    for (looks, name) in [(PHONE, "phone"), (DESKTOP, "wide")] {
+        let browser = Browser::of(&world, "owner", looks).await;
+        for page in ["workspaces", "changes"] {
+            browser.goes_to(&format!("/app/acme/{page}")).await;
+            audit(&browser, looks, &format!("many-{page}-{name}")).await;
+        }
+        browser.clicks("#changes a").await;
+        browser
+            .shows(".destructive h2", "1 workspace also replaces module.app.terraform_data.database")
+            .await;
+        let fits = "const page = document.documentElement; return page.scrollWidth === page.clientWidth \
+            && document.querySelector('.destructive .members').getBoundingClientRect().bottom < innerHeight";
+        assert_eq!(browser.asks(fits).await, true);
+        audit(&browser, looks, &format!("change-{name}")).await;
+        browser.clicks("#confirm summary").await;
+        audit(&browser, looks, &format!("change-confirm-{name}")).await;
+        if name == "wide" {
+            browser.clicks("#confirm button").await;
+            browser.shows(".notice.good", "You confirmed 29 runs").await;
+            cli(&world, "change show latest --follow", 4);
+            browser.shows("#tally", "29 Applied").await;
+        }
+    }
+    assert_eq!(world.workspace("orders-us").await.current_run.unwrap().state_name(), "Needs Confirmation");
+}
+
+#[tokio::test]
+async fn the_graph_is_live_and_the_form_is_not() {
+    let world = Setup::new()
+        .workspace("network", terraform::SIMPLE)
+        .workspace_with("app", terraform::SIMPLE, |app| app.with(r#"depends_on = ["network"]"#))
+        .start();
+    cli(&world, "run start * --follow", 4);
+    let browser = Browser::of(&world, "operator", DESKTOP).await;
+    browser.goes_to("/app/acme/changes").await;
+    browser.clicks("#changes a").await;
+    browser.clicks("input[aria-label='Select app']").await;
+    cli(&world, "change confirm latest --yes", 0);
+    browser.shows("#newer-plans:not([hidden])", "will not confirm").await;
+    assert_eq!([browser.count(".graph .good").await, browser.count(".graph .waits").await], [1, 1]);
+    audit(&browser, DESKTOP, "change-graph").await;
+    browser.clicks("#confirm summary").await;
+    browser.clicks("#confirm button").await;
+    browser.shows("main", "app was not confirmed: the run or its commit has changed").await;
+}
