@@ -344,7 +344,11 @@ impl Records {
         &self,
         ids: &[WorkspaceId],
     ) -> Result<HashMap<WorkspaceId, Workspace>, Error> {
-        let workspaces = sql::workspaces::by_ids(&mut self.snapshot().await?, ids).await?;
+        let (db, mut workspaces) = (&mut self.snapshot().await?, Vec::new());
+        // A statement can bind only so many values.
+        for batch in ids.chunks(1000) {
+            workspaces.extend(sql::workspaces::by_ids(db, batch).await?);
+        }
         Ok(workspaces.into_iter().map(|workspace| (workspace.id, workspace)).collect())
     }
 

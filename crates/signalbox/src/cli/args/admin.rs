@@ -11,7 +11,7 @@ use crate::cli::token;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum AdminCommand {
-    /// Try three runs on a temporary daemon, then delete its data
+    /// Try a few runs on a temporary daemon, then delete its data
     Demo(DemoArgs),
     /// Write a config file for the Terraform configurations in a directory
     ///
