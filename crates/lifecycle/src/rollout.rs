@@ -43,6 +43,9 @@ pub struct OrderedRun {
 pub struct Rollout {
     /// Runs of pushes, triggers and commands that did not succeed, and have no successful successor, in queue order.
     failures: Vec<OrderedRun>,
+    /// The latest commands whose failed run here was followed by another change's success.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    abandoned: Vec<OrderedRun>,
     /// The last run that executed an apply.
     pub last_apply: Option<RunId>,
 }
@@ -54,6 +57,8 @@ pub enum Blocker {
     Unfinished(RunId),
     /// It finished without success.
     Failed(RunId),
+    /// It failed, and something other than its command has succeeded since. The pending run must not carry on that command.
+    Abandoned(RunId),
 }
 
 impl Rollout {
@@ -74,7 +79,14 @@ impl Rollout {
 
     /// Records that a run of the whole, current configuration was applied or had no changes.
     pub fn record_success(&mut self, seq: i64) {
-        self.failures.retain(|failure| failure.seq > seq);
+        let resolved = self.failures.extract_if(.., |failure| failure.seq <= seq);
+        self.abandoned.extend(resolved.filter(|failure| matches!(failure.initiator, Initiator::Command(_))));
+        self.abandoned.drain(..self.abandoned.len().saturating_sub(MAX_FAILURES));
+    }
+
+    /// Records that a run of this change, such as a retry, was applied or had no changes.
+    pub fn record_success_of(&mut self, change: ChangeId) {
+        self.failures.retain(|failure| failure.initiator != Initiator::Command(change));
     }
 
     /// Whether a push's run has ended, and its code is still not applied.
@@ -84,6 +96,9 @@ impl Rollout {
 
     /// What keeps a pending downstream run from starting. `unfinished` are the runs in this workspace's queue.
     pub fn blocker(&self, unfinished: &[OrderedRun], waiting: OrderedRun) -> Option<Blocker> {
+        if let Some(run) = self.abandoned.iter().find(|run| run.initiator == waiting.initiator) {
+            return Some(Blocker::Abandoned(run.id));
+        }
         let precedes = |run: &&OrderedRun| match run.initiator {
             Initiator::Push => run.seq < waiting.seq,
             Initiator::Trigger => true,

@@ -137,7 +137,7 @@ impl WorkspaceState {
         if let Some(first) = entries.iter().find(|entry| entry.is_ordered() && startable.contains(&entry.run))
             && (entries.iter().all(|entry| !entry.priority.is_interactive())
                 && self.context.watched.is_recording_wide_push(self.workspace)
-                || Box::pin(self.context.upstream_blocker(self.workspace, first.run)).await?.is_some())
+                || Box::pin(self.context.hold_or_discard(self.workspace, first.run)).await?)
         {
             startable.retain(|run| *run != first.run);
         }

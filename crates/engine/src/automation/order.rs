@@ -2,10 +2,10 @@
 
 use std::collections::HashSet;
 
-use lifecycle::State;
 use lifecycle::id::{RunId, WorkspaceId};
 use lifecycle::rollout::{Blocker, OrderedRun};
-use store::{Run, Waiver};
+use lifecycle::{Event, State};
+use store::{Actor, RecordError, Run, RunUpdate, Waiver};
 
 use crate::Engine;
 use crate::context::Context;
@@ -31,6 +31,25 @@ impl Context {
             }
         }
         Ok(None)
+    }
+
+    /// Whether a pending, ordered run must not start. If its command was abandoned upstream, it is discarded.
+    pub(crate) async fn hold_or_discard(
+        &self,
+        workspace: WorkspaceId,
+        run: RunId,
+    ) -> Result<bool, store::Error> {
+        let blocker = self.upstream_blocker(workspace, run).await?;
+        if let Some((_, Blocker::Abandoned(upstream))) = blocker {
+            let why = Some(format!("its upstream run {upstream} was not applied, and has been replaced"));
+            let run = self.store.run(run).await?;
+            if let Err(RecordError::Store(error)) =
+                self.record_decision(&run, Event::Discard, Actor::System, why, RunUpdate::default()).await
+            {
+                return Err(error);
+            }
+        }
+        Ok(blocker.is_some())
     }
 
     async fn blocker_in(
@@ -88,7 +107,7 @@ impl Engine {
         let name = self.context.store.workspace(id).await?.name;
         Ok(Some(match blocker {
             Blocker::Unfinished(run) => format!("upstream workspace {name} to finish {run}"),
-            Blocker::Failed(run) => {
+            Blocker::Failed(run) | Blocker::Abandoned(run) => {
                 format!("a successful run in upstream workspace {name}, because {run} was not applied")
             }
         }))

@@ -68,7 +68,7 @@ impl Engine {
                 _ => match Box::pin(self.context.upstream_blocker(run.workspace, id)).await? {
                     Some((_, Blocker::Unfinished(upstream))) => blocked.push(upstream),
                     Some((_, Blocker::Failed(_))) => {}
-                    None => return Ok(false),
+                    Some((_, Blocker::Abandoned(_))) | None => return Ok(false),
                 },
             }
         }

@@ -69,6 +69,9 @@ pub(super) async fn update(db: &mut Db, run: &Run, happened: &RunEvent) -> Resul
             _ => {}
         }
     }
+    if let (State::Applied | State::NoChanges, Some(change)) = (run.state, run.options.change) {
+        baseline.rollout.record_success_of(change);
+    }
     match run.state {
         _ if run.options.commit.as_ref().is_some_and(|commit| commit.was_outdated) => {}
         State::Applied | State::NoChanges if run.is_partial() => {}

@@ -128,9 +128,9 @@ fn round(workspaces: Workspaces) -> impl Strategy<Value = Vec<Action>> {
     };
     let reaction = vec![
         maybe(0.4, Just(Heal)),
-        maybe(0.3, Just(ConfirmReviewed)),
         maybe(0.15, Just(StartChange)),
         maybe(0.5, Just(Review)),
+        maybe(0.3, Just(ConfirmReviewed)),
         maybe(0.8, user(workspaces, &[Confirm, Confirm, Discard, Discard, Cancel, Cancel, Release])),
         maybe(0.2, disturbance(workspaces)),
         maybe(0.5, Just(Resume)),

@@ -188,6 +188,21 @@ impl Oracle {
                 self.count("failed applies");
                 self.accept(&run);
             }
+            State::Discarded(_) if entry.by == Actor::System && origin == Origin::User => {
+                self.count("abandoned runs of commands");
+                let command = |id| self.requests.get(&id)?.command;
+                let upstream = outside.settings.ancestors(workspace);
+                let has_failed = |other: &RunFacts| {
+                    upstream.contains(&other.workspace)
+                        && command(other.id) == command(id)
+                        && other.state.is_final()
+                        && !other.has_succeeded()
+                };
+                require(
+                    command(id).is_some() && self.runs.iter().any(has_failed),
+                    "a user's run was discarded",
+                )?;
+            }
             State::Discarded(_) if entry.by == Actor::System => {
                 self.count("superseded runs");
                 let may_discard =

@@ -373,8 +373,15 @@ fn a_command_waits_for_its_failed_upstream_run() {
     world(&[(Net, Auto), (App, Auto)], DependsOn, &[])
         .after(&[Fail(Net, Command::Plan), StartChange])
         .expect_runs(App, &[Pending])
-        .after(&[User(Net, Queue)])
+        .after(&[User(Net, Retry(0))])
         .expect_runs(App, &[Applied]);
+}
+
+#[test]
+fn a_corrected_command_discards_the_held_runs_of_the_failed_one() {
+    world(&[(Net, Auto), (App, Auto)], DependsOn, &[])
+        .after(&[Fail(Net, Command::Plan), StartChange, StartChange])
+        .expect_runs(App, &[Discarded(Stage::Pending), Applied]);
 }
 
 #[test]

@@ -46,6 +46,27 @@ pub(crate) async fn select(
     Ok(selected)
 }
 
+/// Destroy runs are not ordered, so an upstream workspace could be destroyed first.
+fn require_independent(selected: &Selection, dependencies: &[Dependency]) -> Result<(), Failure> {
+    let mut affected = HashSet::new();
+    for Dependency { workspace, depends_on } in dependencies {
+        match (selected.contains_key(workspace), depends_on.iter().any(|name| affected.contains(name))) {
+            (true, true) => {
+                let message = format!(
+                    "{workspace} depends on another selected workspace, and destroy runs are not ordered"
+                );
+                return Err(Failure::usage(
+                    message,
+                    "leave out --auto-apply, and confirm the downstream plans first",
+                ));
+            }
+            (false, false) => {}
+            _ => drop(affected.insert(workspace)),
+        }
+    }
+    Ok(())
+}
+
 /// Queues the runs in dependency order, and returns the change's ID if any was queued.
 pub(crate) async fn queue(
     selected: &Selection,
@@ -53,9 +74,13 @@ pub(crate) async fn queue(
     mut extras: RunExtras,
     context: &Context,
 ) -> Result<(Option<String>, Vec<Queued>), Failure> {
+    let dependencies = context.client.dependencies().await?;
+    if new.is_destroy && new.auto_apply == Some(true) {
+        require_independent(selected, &dependencies)?;
+    }
     extras.change_key = Some(ChangeId::generate().to_string());
     let (mut change, mut results, mut skipped, mut outage) = (None, Vec::new(), HashSet::new(), None);
-    for Dependency { workspace, depends_on } in context.client.dependencies().await? {
+    for Dependency { workspace, depends_on } in dependencies {
         let is_blocked = new.plan_only != Some(true) && depends_on.iter().any(|name| skipped.contains(name));
         let Some(id) = selected.get(&workspace) else {
             skipped.extend(is_blocked.then_some(workspace));
