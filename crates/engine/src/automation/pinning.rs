@@ -51,7 +51,8 @@ pub(crate) async fn queue_current(
         draft.inherit(version).await?;
         draft.join_change(version.sibling()).await?;
     } else if let Some((repository, watch)) = watched {
-        let fetched = repository.live.fetches.complete(PIN_TIME_LIMIT).await;
+        let command = request.options.change.filter(|_| draft.asked.by != DAEMON);
+        let fetched = repository.live.fetch_for(command, PIN_TIME_LIMIT).await;
         if fetched.is_ok() || watch.tags.is_some() {
             _alone = repository.live.cursors.lock().await;
             draft.pin(repository, watch, fetched.err()).await?;

@@ -4,6 +4,7 @@ use automation::Cursor;
 use lifecycle::id::WorkspaceId;
 use lifecycle::queue::{Entry, is_applied};
 use lifecycle::revision::{Candidate, Objection};
+use lifecycle::rollout::Initiator;
 use lifecycle::{Event, State};
 use store::{Actor, RecordError, Run, RunUpdate};
 
@@ -35,7 +36,8 @@ impl Context {
             sha: &sha,
             arrival: run.revision().map(|revision| revision.arrival),
             is_watched: watch.is_some(),
-            is_indirect: !run.facts.priority.is_interactive() && !run.is_push(),
+            is_indirect: !run.facts.priority.is_interactive()
+                && matches!(run.ordered().initiator, Initiator::Trigger | Initiator::Other),
             lacks_review,
         };
         // A run without a revision was rejected under its commit.

@@ -8,8 +8,9 @@ use std::time::Duration;
 use automation::Dependencies;
 use config::{Config, DriftConfig, PullRequestConfig, ScheduleConfig};
 use jiff::Timestamp;
-use lifecycle::id::WorkspaceId;
+use lifecycle::id::{ChangeId, WorkspaceId};
 use tokio::sync::{Mutex, Notify, RwLock, watch};
+use tokio::time::Instant;
 use vcs::{Connection, Refs, Root, TagFilter};
 
 use super::ports::{ForgeApi, Git};
@@ -155,13 +156,44 @@ pub(super) struct Live {
     pub(super) report_error: watch::Sender<Option<String>>,
     /// Held from reading a cursor until its run is queued, so that runs are queued in the order of their commits.
     pub(super) cursors: Mutex<()>,
+    /// The last command across workspaces that waited for a fetch.
+    command_fetch: watch::Sender<Option<CommandFetch>>,
     /// Held while the runs of a push to many workspaces are recorded.
     pub(super) wide_push: RwLock<()>,
     /// Held while pull request records are changed.
     pub(super) pull_requests: Mutex<Ranges>,
 }
 
+/// The runs of one command share a fetch for this long.
+const COMMAND_FETCH_LIFETIME: Duration = Duration::from_secs(60);
+
+#[derive(Clone)]
+struct CommandFetch {
+    change: ChangeId,
+    at: Instant,
+    result: Result<(), String>,
+}
+
 impl Live {
+    /// Waits for a new fetch, unless another run of the same command just has.
+    pub(super) async fn fetch_for(&self, command: Option<ChangeId>, limit: Duration) -> Result<(), String> {
+        let last = self.command_fetch.borrow().clone();
+        if let Some(last) =
+            last.filter(|last| Some(last.change) == command && last.at.elapsed() < COMMAND_FETCH_LIFETIME)
+        {
+            return last.result;
+        }
+        let result = self.fetches.complete(limit).await;
+        if let Some(change) = command {
+            self.command_fetch.send_replace(Some(CommandFetch {
+                change,
+                at: Instant::now(),
+                result: result.clone(),
+            }));
+        }
+        result
+    }
+
     pub(super) fn new(mirror: Arc<dyn Git>) -> Self {
         Self {
             mirror,
@@ -171,6 +203,7 @@ impl Live {
             report: Notify::new(),
             report_error: watch::Sender::default(),
             cursors: Mutex::default(),
+            command_fetch: watch::Sender::default(),
             wide_push: RwLock::default(),
             pull_requests: Mutex::default(),
         }
