@@ -76,7 +76,7 @@ pub struct StateCount {
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub struct ChangeList {
-    /// The change with the newest run comes first.
+    /// The change that started last comes first.
     pub changes: Vec<ChangeSummary>,
     /// Whether there is a further page.
     pub has_more: bool,

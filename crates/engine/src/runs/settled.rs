@@ -21,7 +21,16 @@ impl Engine {
         runs: &[(&Run, &Workspace)],
         followed_up: i64,
     ) -> Result<bool, store::Error> {
-        let runs = || runs.iter().map(|(run, _)| *run);
+        // Nothing starts in a held workspace until the config file is fixed.
+        let can_continue = |run: &Run, workspace: &Workspace| {
+            workspace.hold_reason().is_none() || run.state.execution().is_some()
+        };
+        let runs: Vec<&Run> = runs
+            .iter()
+            .filter(|(run, workspace)| can_continue(run, workspace))
+            .map(|(run, _)| *run)
+            .collect();
+        let runs = || runs.iter().copied();
         let is_working =
             |run: &Run| !run.state.is_final() && !run.state.waits_for_person() && run.state != State::Pending;
         if runs().any(is_working) || runs().take(1).any(|run| self.context.watched.is_queueing(run.workspace))

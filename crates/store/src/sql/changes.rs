@@ -54,7 +54,7 @@ pub(crate) async fn newest(
 ) -> Result<Vec<ChangeId>, Error> {
     let mut select = Statement::new("SELECT change_id AS id FROM runs WHERE change_id IS NOT NULL");
     push_visible(&mut select, visible, " AND ", "workspace");
-    select.push(" GROUP BY change_id ORDER BY max(seq) DESC LIMIT ").push_bind(page.limit() + 1);
+    select.push(" GROUP BY change_id ORDER BY min(seq) DESC LIMIT ").push_bind(page.limit() + 1);
     let rows = select.push(" OFFSET ").push_bind(page.offset()).fetch_all(db).await?;
     all(&rows, |row| Record::new(row)?.parse("id"))
 }

@@ -8,7 +8,7 @@ use crate::record::{ChangeOutline, PageRequest, Run, Slice, Visibility};
 use crate::sql::changes as sql;
 
 impl Records {
-    /// A page of changes, ordered by their newest runs.
+    /// A page of changes, the last one to start first.
     ///
     /// # Errors
     /// [`Error`] of the database.

@@ -56,7 +56,9 @@ pub(crate) async fn until_settled(
                 }
             }
             if is_settled || confirmed.is_some() && finished == runs.len() {
-                return Ok::<_, Failure>(exit_status(&runs));
+                // Only a run that was not applied is replaced by a newer one.
+                let is_replaced = confirmed.is_some_and(|confirmed| runs.len() < confirmed.len());
+                return Ok::<_, Failure>(if is_replaced { Exit::Errored } else { exit_status(&runs) });
             }
             sleep(POLL.max(Duration::from_millis(runs.len() as u64))).await;
         }
@@ -78,6 +80,7 @@ fn exit_status(runs: &[ChangeRun]) -> Exit {
         (Tone::Faint, Exit::Declined),
         (Tone::Waits, Exit::Waiting),
         (Tone::Plain, Exit::Waiting),
+        (Tone::Works, Exit::Waiting),
     ];
     ranked.into_iter().find(|(tone, _)| any(*tone)).map_or(Exit::Success, |(_, exit)| exit)
 }

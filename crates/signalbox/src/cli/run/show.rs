@@ -159,6 +159,7 @@ fn fields(
         ("Waits for", terminal::line(run.waits_for().unwrap_or_default())),
         ("Workspace", terminal::line(run.workspace_name.as_deref().unwrap_or_default())),
         ("Message", terminal::line(&run.message)),
+        ("Change", terminal::line(run.signalbox.change.as_deref().unwrap_or_default())),
         ("Queued", queued),
         ("Commit", commit(run)),
         (
