@@ -189,8 +189,8 @@ fn without_key(address: &str) -> &str {
 
 /// The addresses in a workspace's part of a comment, and whether each is destroyed.
 fn listed_changes(comment: &str, workspace: Workspace) -> BTreeSet<(&str, bool)> {
-    let heading = format!("**`{}`**", workspace.name());
-    let lines = comment.lines().skip_while(|line| *line != heading).take_while(|line| *line != "```");
+    let is_heading = |line: &str| line.starts_with("**") && line.contains(&format!("`{}`", workspace.name()));
+    let lines = comment.lines().skip_while(|line| !is_heading(line)).take_while(|line| *line != "```");
     lines
         .filter_map(|line| Some((without_key(&line[line.find(" t.")? + 1..]), line.starts_with('-'))))
         .collect()

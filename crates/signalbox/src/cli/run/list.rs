@@ -169,11 +169,11 @@ mod tests {
         let shown = |width| text(std::slice::from_ref(&run), now, width, Paint::new(false));
         // in a pipe it is whole, on a terminal it fits
         for (width, message) in
-            [(None, format!("{} more", "x".repeat(75))), (Some(60), format!("{}…", "x".repeat(11)))]
+            [(None, format!("{} more", "x".repeat(75))), (Some(66), format!("{}…", "x".repeat(11)))]
         {
             let expected = format!(
-                "RUN    WORKSPACE     STATE    QUEUED  BY        MESSAGE\n\
-                 run-1  network-prod  Pending  3m ago  operator  {message}\n"
+                "RUN    WORKSPACE     STATE    PLAN  QUEUED  BY        MESSAGE\n\
+                 run-1  network-prod  Pending        3m ago  operator  {message}\n"
             );
             assert_eq!(shown(width), expected);
         }
