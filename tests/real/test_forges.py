@@ -592,3 +592,16 @@ def test_10000_duplicated_and_shuffled_deliveries_with_kills_start_exactly_the_r
         for name in NAMES
     } == expected
     wait_for("all statuses", lambda: {state for state, _ in list(github.latest.values())} == {"success"})
+
+
+def test_a_pull_request_and_its_merge_are_separate_changes(daemon, gitlab):
+    start(daemon, gitlab, names=("prod", "dev"))
+    number, head = gitlab.open("topic", {"modules/app/more.tf": 'resource "terraform_data" "more" {}\n'})
+    daemon.cli("vcs", "sync")
+    daemon.cli("change", "show", head, "--follow")
+    assert "small" not in await_comment(gitlab.comments_of, number, "**2 workspaces:** `dev`, `prod`")
+    assert "no plan is selected" in daemon.cli("change", "confirm", head, "--yes", status=1).stderr
+    gitlab.merge(number)
+    daemon.cli("vcs", "sync")
+    daemon.cli("change", "show", "latest", "--follow", status=4)
+    assert [one["cause"] for one in daemon.json("change", "list")["changes"]] == ["push", "pull-request"]

@@ -160,4 +160,5 @@ def test_api_backend_secret_is_masked_and_survives_a_restore(daemon, moto, tmp_p
     daemon.cli("restore", tmp_path / "backup.tar.gz", "--config", daemon.config)
     daemon.start()
     assert daemon.outputs("app") == {"name": "db"}
+    assert [one["workspace"] for one in daemon.json("search", "engine")["workspaces"]] == ["app"]
     daemon.run("app").expect("No Changes")
