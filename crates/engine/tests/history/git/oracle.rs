@@ -314,7 +314,9 @@ impl Oracle {
                     Origin::Push if command(run).is_some() => other.queued_at < run.queued_at,
                     Origin::Push => {
                         push(other) <= push(run)
-                            || other.exists && other.commit == run.commit && run.origin == Origin::Trigger
+                            || other.queued_at < run.queued_at
+                                && other.commit == run.commit
+                                && run.origin == Origin::Trigger
                     }
                     Origin::Trigger => other.exists && !other.state.is_final(),
                     _ => command(run).is_some() && command(other) == command(run),
