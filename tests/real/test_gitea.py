@@ -76,6 +76,7 @@ def test_a_pull_request_is_blocked_by_a_policy_then_fixed_merged_and_applied(dae
     failing = repository.clone.push({"envs/prod/main.tf": root("huge")}, "resize")
     number = repository.open("resize", "Resize <b>prod</b> | @maintainer")
     await_status(repository, failing, "failure", description="The policy check failed")
+    await_status(repository, failing, "failure", "signalbox/prod")
     assert repository.statuses(failing).keys() == {"signalbox", "signalbox/prod"}
     await_comment(repository.comments, number, "The policy check failed")
     wait_for("Gitea's conflict check", lambda: repository.api(f"pulls/{number}")["mergeable"])
