@@ -100,6 +100,8 @@ async fn reconcile_for_ever(context: &Context, key: &str, live: &Live, publish: 
             () = live.report.notified() => {}
             () = reached(retry_at) => {}
         }
+        // Merging and planning pull requests would slow the recording of a wide push.
+        drop(live.wide_push.read().await);
         // A change of a run does not repeat a failed listing early. Webhooks, polls and users do.
         let is_retry = retry_at.is_some_and(|at| at <= Instant::now());
         let lists = live.listings.is_requested() || (is_retry && live.listings.error().is_some());
