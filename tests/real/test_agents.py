@@ -8,7 +8,7 @@ import pytest
 
 from harness.agent import Machine
 from harness.aws import STATE_BUCKET
-from harness.tools import ENGINES, PACKED, filesystem_mirror
+from harness.tools import ENGINES, PACKED, UNPACKED, filesystem_mirror
 
 PACKAGE = """
 variable "copy" {}
@@ -58,6 +58,16 @@ def test_one_agent_plans_and_another_applies(daemon, machine, scratch, engine_na
     assert any(machine.data_dir.glob("providers/**/terraform-provider-random*")) == (cache_size != "0")
     machine.replace("third", "--provider-cache-size", cache_size)
     daemon.run("app").expect("No Changes")
+
+
+def test_agents_use_a_locked_provider_in_an_unpacked_mirror(daemon, machine, terraform):
+    terraform(daemon.workspace("app", {"main.tf": NAME}, agent_pool="private"), "init")
+    machine.terraformrc(filesystem_mirror(UNPACKED))
+    daemon.start()
+    machine.replace("first")
+    run = daemon.run("app").expect("Needs Confirmation")
+    machine.replace("second")
+    assert f"in {UNPACKED}/" in run.confirm().expect("Applied").log()
 
 
 def test_an_external_backend_belongs_to_one_workspace(daemon, machine, moto):
