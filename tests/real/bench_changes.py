@@ -49,7 +49,7 @@ def large_state(name: str) -> bytes:
 
 
 def copy_records(daemon: Daemon, names: list[str]) -> None:
-    """Gives each workspace its own variant of the waiting plan, and a large state. """
+    """Gives each workspace its own variant of the waiting plan, and a large state."""
     (original,) = query(daemon, "SELECT plan ->> 'plan-json' FROM runs WHERE final = 0")
     (path,) = daemon.data_dir.rglob(f"*{original[2:]}")
 

@@ -197,7 +197,7 @@ def measure_wide_push(daemon: Daemon, forge: GitHub, count: int, baseline: float
     began = time.monotonic()
     daemon.queue(query(daemon, pending)[-1]).expect("No Changes")
     ended, backlog = time.monotonic() - began, count_runs(daemon, "final = 0")
-    report("one in the last workspace takes", f" {ended:.2f} s, with {backlog} runs left")
+    report("one in the last workspace takes", f"{ended:.2f} s, with {backlog} runs left")
     return Result(ahead <= 2 * SLOTS, {"time to queue all": queued, "peak memory": extra})
 
 
