@@ -105,3 +105,16 @@ pub enum ScheduledRun {
     /// A destroy run, which always waits for a confirmation.
     Destroy,
 }
+
+impl ScheduledRun {
+    /// Its name in the config file.
+    #[must_use]
+    pub const fn as_str(self) -> &'static str {
+        match self {
+            Self::PlanAndApply => "plan-and-apply",
+            Self::PlanOnly => "plan-only",
+            Self::RefreshOnly => "refresh-only",
+            Self::Destroy => "destroy",
+        }
+    }
+}

@@ -1,6 +1,6 @@
 //! The settings of a config file workspace that the Terraform Enterprise API has no place for.
 
-use config::{ScheduledRun, VcsConfig, WorkspaceConfig};
+use config::{VcsConfig, WorkspaceConfig};
 
 use store::Origin;
 use wire::{FileSetting, FileSettings};
@@ -73,15 +73,10 @@ fn vcs(
 }
 
 fn schedules(block: &WorkspaceConfig) -> Vec<FileSetting> {
-    let runs = block.schedules.iter().map(|one| {
-        let run = match one.run {
-            ScheduledRun::PlanAndApply => "plan-and-apply",
-            ScheduledRun::PlanOnly => "plan-only",
-            ScheduledRun::RefreshOnly => "refresh-only",
-            ScheduledRun::Destroy => "destroy",
-        };
-        setting(&one.name, format!("{run} at {}", one.schedule))
-    });
+    let runs = block
+        .schedules
+        .iter()
+        .map(|one| setting(&one.name, format!("{} at {}", one.run.as_str(), one.schedule)));
     runs.chain(block.drift_detection.iter().map(|drift| setting("drift_detection", &drift.schedule)))
         .collect()
 }

@@ -15,7 +15,7 @@ use serde_json::Value;
 use sha2::{Digest as _, Sha256};
 use vcs::{Connection, Credentials, Secret, Site, TagFilter};
 
-use crate::automation::{DriftConfig, ForgeLink, PullRequestConfig, ScheduleConfig, ScheduledRun, VcsConfig};
+use crate::automation::{DriftConfig, ForgeLink, PullRequestConfig, ScheduleConfig, VcsConfig};
 use crate::identities::{AgentPoolConfig, KubernetesConfig, TeamConfig, UserConfig};
 use crate::isolation::IsolationMode;
 use crate::model::{
@@ -551,14 +551,8 @@ fn workspace(workspace: &WorkspaceConfig, default_retention: &Retention, block: 
         block.vcs(vcs);
     }
     for ScheduleConfig { name, schedule, run } in schedules {
-        let run = match run {
-            ScheduledRun::PlanAndApply => "plan-and-apply",
-            ScheduledRun::PlanOnly => "plan-only",
-            ScheduledRun::RefreshOnly => "refresh-only",
-            ScheduledRun::Destroy => "destroy",
-        };
         block.text(&format!("schedule.{name}.cron"), Some(schedule));
-        block.show(&format!("schedule.{name}.run"), run);
+        block.show(&format!("schedule.{name}.run"), run.as_str());
     }
     if let Some(DriftConfig { schedule, ignore }) = drift_detection.as_deref() {
         block.text("drift_detection.cron", Some(schedule));
