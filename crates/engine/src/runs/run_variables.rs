@@ -90,7 +90,7 @@ pub(crate) async fn upgrade(context: &Context) -> Result<(), store::Error> {
 
 /// The run's variables whose values its masked plan shows, and does not declare sensitive. A plan has no ephemeral values.
 async fn plain_in_plan(context: &Context, run: &Run) -> Vec<RunVariable> {
-    let Some(json) = run.plan.as_ref().and_then(|plan| plan.masked_plan_json.or(plan.plan_json)) else {
+    let Some(json) = run.plan.as_ref().and_then(store::PlanSummary::shown_json) else {
         return Vec::new();
     };
     let PlanVariables { planned, declared } = context.plan_variables(json).await.unwrap_or_default();

@@ -34,7 +34,7 @@ impl Context {
 
     /// What a run's plan would do, without the workspace's secrets.
     pub(crate) async fn masked_review(&self, run: &Run) -> Result<Option<Review>, store::Error> {
-        let Some(json) = run.plan.as_ref().and_then(|plan| plan.masked_plan_json.or(plan.plan_json)) else {
+        let Some(json) = run.plan.as_ref().and_then(store::PlanSummary::shown_json) else {
             return Ok(None);
         };
         self.read_plan(json, |json| Review::read(json)).await.map(Some)

@@ -57,7 +57,7 @@ async fn index(context: &Context, sources: InventorySources) -> Result<(), ReadS
     if let Some(plan) = plan {
         let file = store.blobs().open(plan.plan_digest).await?;
         let installed = tasks::spawn_blocking(move || Components::of_plan_file(file.reader())).await;
-        components = match (installed.ok().flatten(), plan.masked_plan_json.or(plan.plan_json)) {
+        components = match (installed.ok().flatten(), plan.shown_json()) {
             (None, Some(json)) => {
                 context.read_plan(json, |mut json| Components::of_plan_json(&mut json)).await?
             }
@@ -97,7 +97,7 @@ async fn index(context: &Context, sources: InventorySources) -> Result<(), ReadS
 }
 
 async fn addresses_after(context: &Context, run: &Run) -> Result<BTreeSet<String>, store::Error> {
-    let Some(json) = run.plan.as_ref().and_then(|plan| plan.masked_plan_json.or(plan.plan_json)) else {
+    let Some(json) = run.plan.as_ref().and_then(store::PlanSummary::shown_json) else {
         return Ok(BTreeSet::new());
     };
     let applied = match run.state {

@@ -323,6 +323,14 @@ pub struct PlanSummary {
     pub terraform_version: String,
 }
 
+impl PlanSummary {
+    /// The blob with the plan's JSON: the masked copy if there is one.
+    #[must_use]
+    pub fn shown_json(&self) -> Option<Digest> {
+        self.masked_plan_json.or(self.plan_json)
+    }
+}
+
 /// What the policies said about a plan.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PolicyCheckRecord {
