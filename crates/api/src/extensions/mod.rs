@@ -78,21 +78,21 @@ pub(crate) fn operations() -> Vec<Operation> {
             .says("Lists the workspaces that are held, or were removed and still have resources.")
             .to(workspace_notices::list),
         get("/api/signalbox/v1/organizations/{organization}/search", Visible)
-.says("Finds the workspaces that hold a resource, or use a provider, a module or an engine version.")
-.parameters(&search::PARAMETERS)
-.to(search::search),
-get("/api/signalbox/v1/workspaces/{workspace}/addresses", Action::ReadState)
+            .says("Finds the workspaces that hold a resource, or use a provider, a module or an engine version.")
+            .parameters(&search::PARAMETERS)
+            .to(search::search),
+        get("/api/signalbox/v1/workspaces/{workspace}/addresses", Action::ReadState)
             .says("Lists the addresses of all resources in the current state.")
             .conflicts()
             .unaudited(NO_STATE_VALUES)
             .to(addresses::list),
         get("/api/signalbox/v1/workspaces/{workspace}/effective-variables", Action::ReadVariables)
-.says("Lists the variables of the next run, each with its source and what it overrides.")
-.to(effective_variables::list),
-get("/api/signalbox/v1/workspaces/{workspace}/file-settings", Action::Read)
-.says("Reads the teams, hooks, VCS settings and schedules that the config file gives a workspace.")
-.to(file_settings::show),
-get("/api/signalbox/v1/workspaces/{workspace}/limits", Action::Read)
+            .says("Lists the variables of the next run, each with its source and what it overrides.")
+            .to(effective_variables::list),
+        get("/api/signalbox/v1/workspaces/{workspace}/file-settings", Action::Read)
+            .says("Reads the teams, hooks, VCS settings and schedules that the config file gives a workspace.")
+            .to(file_settings::show),
+        get("/api/signalbox/v1/workspaces/{workspace}/limits", Action::Read)
             .says("Reads the size limit for states.")
             .to(limits::show),
         get("/api/signalbox/v1/runs/{run}/tfrun", Action::ReadPlanJson)

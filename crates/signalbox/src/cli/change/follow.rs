@@ -129,9 +129,14 @@ async fn tail(run: ChangeRun, stage: Stage, Context { client, output }: &Context
     let prefix = output.paint.with(paint::FAINT, &format!("{} |", terminal::line(&run.workspace)));
     let print = |text: &str| {
         text.lines().try_for_each(|line| match output.json {
-true => output.document(&json!({ "event": "log", "run": run.id, "workspace": run.workspace, "stage": stage.as_str(), "text": line }), true),
-false => output.print(&format!("{prefix} {line}\n")),
-})
+            true => {
+                let event = json!({
+                    "event": "log", "run": run.id, "workspace": run.workspace, "stage": stage.as_str(), "text": line,
+                });
+                output.document(&event, true)
+            }
+            false => output.print(&format!("{prefix} {line}\n")),
+        })
     };
     let (mut log, mut filter, mut text) =
         (client.follow_log(&run.id, stage, 0), terminal::Filter::new(false), String::new());
