@@ -37,6 +37,7 @@ mod login;
 mod login_config;
 mod logs;
 mod manage;
+mod module;
 mod names;
 mod next_steps;
 mod one_dash;
@@ -145,6 +146,9 @@ pub(crate) fn main(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
         Command::AgentPool(args::AgentPoolCommand::List) => with_daemon(&global, output, async |context| {
             agent_pool::list(context).await.map(|()| Exit::Success)
         }),
+        Command::Module(command) => {
+            with_daemon(&global, output, async |context| module::run(command, context).await)
+        }
         Command::Drift(command) => {
             with_daemon(&global, output, async |context| drift::run(command, context).await)
         }

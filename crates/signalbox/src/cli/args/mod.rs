@@ -6,6 +6,7 @@ pub(crate) mod api;
 pub(crate) mod audit;
 pub(crate) mod change;
 pub(crate) mod manage;
+pub(crate) mod module;
 #[cfg(all(test, daemon))]
 mod reference;
 mod run;
@@ -210,6 +211,9 @@ pub(crate) enum Command {
     /// Show and check the drift of a workspace
     #[command(subcommand)]
     Drift(vcs::DriftCommand),
+    /// List the modules in the private registry
+    #[command(subcommand)]
+    Module(module::ModuleCommand),
     /// List agent pools and their agents
     #[command(subcommand)]
     AgentPool(AgentPoolCommand),

@@ -1,0 +1,1 @@
+//! Finds the workspaces in a repository without executing its code.

@@ -1,0 +1,4 @@
+//! Arguments of `signalbox module`.
+
+#[derive(Debug, clap::Subcommand)]
+pub(crate) enum ModuleCommand {}

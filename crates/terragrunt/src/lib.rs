@@ -1,0 +1,1 @@
+//! Reads Terragrunt configuration without executing it.

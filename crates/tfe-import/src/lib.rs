@@ -1,0 +1,1 @@
+//! Copies an organization from HCP Terraform or Terraform Enterprise.
