@@ -1,0 +1,45 @@
+//! Access to a repository's files.
+
+use std::borrow::Cow;
+use std::collections::BTreeMap;
+
+use crate::path;
+
+/// The names of a unit's configuration, in Terragrunt's order of preference.
+pub const UNIT_FILES: [&str; 2] = ["terragrunt.hcl.json", "terragrunt.hcl"];
+/// The name of a file from which Terragrunt generates units.
+pub const STACK_FILE: &str = "terragrunt.stack.hcl";
+/// A larger file is not evaluated.
+pub const MAX_FILE_BYTES: usize = 1 << 20;
+
+/// What a path names.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Entry {
+    /// A regular file.
+    File,
+    /// A directory.
+    Directory,
+}
+
+/// A repository. Paths start at its root, which is `""`. Both methods follow symbolic links that stay inside it.
+pub trait Files {
+    /// `None` if the path does not exist.
+    fn entry(&self, path: &str) -> Option<Entry>;
+
+    /// A file's text. `None` if it is unavailable, not UTF-8, or larger than [`MAX_FILE_BYTES`].
+    fn read(&self, path: &str) -> Option<Cow<'_, str>>;
+}
+
+/// Texts by path.
+impl Files for BTreeMap<&str, &str> {
+    fn entry(&self, path: &str) -> Option<Entry> {
+        if self.contains_key(path) {
+            return Some(Entry::File);
+        }
+        self.keys().any(|file| path::contains(path, file)).then_some(Entry::Directory)
+    }
+
+    fn read(&self, path: &str) -> Option<Cow<'_, str>> {
+        self.get(path).map(|text| Cow::Borrowed(*text))
+    }
+}

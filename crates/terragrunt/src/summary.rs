@@ -1,0 +1,238 @@
+//! Derives a [`Unit`] from its merged configuration.
+
+use std::collections::BTreeSet;
+
+use crate::evaluate::{Overrides, Reader};
+use crate::files::{Entry, Files, STACK_FILE, UNIT_FILES};
+use crate::path::{self, Location};
+use crate::refusals::refused;
+use crate::report::Report;
+use crate::unit::{Backend, ReadKind, Source, Subject, Unit, Unresolved};
+use crate::value::{ANY, Map, Value};
+
+/// Reads the unit in a directory. `None` if the directory has none of [`UNIT_FILES`] and no [`STACK_FILE`].
+pub fn read_unit(files: &dyn Files, directory: &str, overrides: Overrides) -> Option<Unit> {
+    let Location::Exact(directory) = path::locate(directory, ".") else { return None };
+    let existing =
+        |name| Some(path::join(&directory, name)).filter(|file| files.entry(file) == Some(Entry::File));
+    let stack = existing(STACK_FILE);
+    let file = UNIT_FILES.into_iter().find_map(existing).or_else(|| stack.clone())?;
+    let mut reader = Reader::new(files, &file, overrides);
+    let configuration = match reader.configuration(&file, Subject::Configuration) {
+        Value::Unknown => Value::map(Map::new()),
+        value => value,
+    };
+    for generator in stack.iter().chain(&existing("terragrunt.autoinclude.hcl")) {
+        reader.report.problem(Subject::Configuration, generator, "belongs to a Terragrunt stack");
+    }
+    let summary = Summary { files, file: &file, directory: &directory, report: reader.report };
+    let mut unit = Unit { includes: reader.includes, ..summary.unit(&configuration) };
+    unit.refused.extend(stack.map(|_| STACK_FILE.to_owned()));
+    Some(unit)
+}
+
+struct Summary<'a> {
+    files: &'a dyn Files,
+    file: &'a str,
+    directory: &'a str,
+    report: Report,
+}
+
+impl Summary<'_> {
+    fn unit(mut self, configuration: &Value) -> Unit {
+        let is_partial = self.report.is_exhausted()
+            || self.report.unresolved.iter().any(|problem| problem.subject == Subject::Configuration);
+        let source = match configuration.setting("terraform").setting("source") {
+            Value::Null if is_partial => Source::Unknown,
+            Value::Null => Source::InPlace,
+            source => self.source(&source.pattern()),
+        };
+        let dependencies = self.dependencies(configuration);
+        // Terraform runs in a copy of the module, into which Terragrunt has copied the unit.
+        let module = if let Source::Local { module, .. } = &source { module } else { self.directory };
+        for base in BTreeSet::from([self.directory, module]) {
+            self.arguments(configuration, base);
+        }
+        self.generated_modules(configuration, module);
+        if self.report.is_exhausted() {
+            let (file, problem) = (self.file.to_owned(), "is too complex to evaluate".to_owned());
+            self.report.unresolved.insert(Unresolved { subject: Subject::Configuration, file, problem });
+        }
+        // A parent of the unit or its module is a base for other paths.
+        self.report.reads.retain(|read| {
+            read.kind != ReadKind::Named
+                || !(path::contains(&read.path, self.directory) || path::contains(&read.path, module))
+        });
+        let hint = |name| configuration.setting(name).known_text().map(|text| path::shown(&text));
+        Unit {
+            file: self.file.to_owned(),
+            includes: Vec::new(),
+            source,
+            dependencies,
+            reads: self.report.reads.into_iter().collect(),
+            backend: backend(configuration, is_partial),
+            terraform_binary: hint("terraform_binary"),
+            terraform_version_constraint: hint("terraform_version_constraint"),
+            terragrunt_version_constraint: hint("terragrunt_version_constraint"),
+            unresolved: self.report.unresolved.into_iter().collect(),
+            refused: refused(configuration),
+        }
+    }
+
+    fn source(&mut self, address: &str) -> Source {
+        if address.is_empty() {
+            return Source::InPlace;
+        }
+        let local = address.trim_start_matches("file::").trim_start_matches("file://");
+        if is_remote(local) {
+            return Source::Remote(path::shown(address));
+        }
+        let local = local.split('?').next().unwrap_or(local);
+        let root = local.split("//").next().unwrap_or(local);
+        let problem = match (path::locate(self.directory, root), path::locate(self.directory, local)) {
+            (Location::Exact(root), Location::Exact(module)) => return Source::Local { root, module },
+            (_, Location::Outside) => "has a source outside the repository",
+            _ => "computes its source",
+        };
+        self.report.problem(Subject::Source, self.file, problem);
+        Source::Unknown
+    }
+
+    fn dependencies(&mut self, configuration: &Value) -> Vec<String> {
+        let paths = configuration.setting("dependencies").setting("paths").possible_items();
+        let mut named: Vec<_> = paths.iter().map(|path| ("dependencies".to_owned(), path)).collect();
+        for (label, block) in configuration.setting("dependency").entries() {
+            let (name, enabled) =
+                (format!("dependency {}", hcl_reader::quoted(label)), block.setting("enabled"));
+            if !enabled.is_known() {
+                self.report.problem(
+                    Subject::Dependency,
+                    self.file,
+                    &format!("computes whether {name} is enabled"),
+                );
+            }
+            if enabled.as_bool() != Some(false) {
+                named.push((name, block.setting("config_path")));
+            }
+        }
+        let mut directories = BTreeSet::new();
+        for (name, path) in named {
+            match path::locate(self.directory, &path.pattern()) {
+                Location::Exact(path) => {
+                    let is_file = self.files.entry(&path) == Some(Entry::File);
+                    directories.insert(if is_file { path::parent(&path).to_owned() } else { path });
+                }
+                _ => {
+                    let problem = format!("has a path in {name} that cannot be located");
+                    self.report.problem(Subject::Dependency, self.file, &problem);
+                }
+            }
+            if !self.report.spend(path::MAX_PATH_BYTES) {
+                break;
+            }
+        }
+        directories.into_iter().collect()
+    }
+
+    /// Records the paths that Terraform and hooks receive.
+    fn arguments(&mut self, configuration: &Value, base: &str) {
+        let terraform = configuration.setting("terraform");
+        for (_, block) in terraform.setting("extra_arguments").entries() {
+            for file in var_files(block) {
+                self.report.read(ReadKind::VarFile, path::locate(base, &file.pattern()), self.file);
+            }
+        }
+        let blocks = ["extra_arguments", "before_hook", "after_hook"].map(|kind| terraform.setting(kind));
+        let settings = ["inputs", "generate"].map(|name| configuration.setting(name));
+        for value in blocks.into_iter().chain(settings) {
+            self.report.name_paths(value, self.file);
+            self.report.name_relative_paths(value, base, self.file);
+        }
+    }
+
+    fn generated_modules(&mut self, configuration: &Value, base: &str) {
+        for code in generated_code(configuration) {
+            let sources = after_word(&code, "source").filter_map(|rest| quoted(rest.strip_prefix('=')?));
+            for source in sources.filter(|source| source.starts_with(['.', '/'])) {
+                let location = match path::locate(base, source) {
+                    Location::Pattern(_) => Location::Unknown,
+                    location => location,
+                };
+                self.report.read(ReadKind::Module, location, self.file);
+            }
+        }
+    }
+}
+
+/// Terragrunt takes any address that go-getter does not recognize for a path, even without `./`.
+fn is_remote(address: &str) -> bool {
+    let host = address.split('/').next().unwrap_or(address);
+    host.contains(':')
+        || ["github.com", "gitlab.com", "bitbucket.org"].contains(&host)
+        || [".amazonaws.com", ".googleapis.com"].iter().any(|domain| host.ends_with(domain))
+}
+
+fn var_files(block: &Value) -> Vec<Value> {
+    let lists = ["required_var_files", "optional_var_files"].map(|name| block.setting(name).possible_items());
+    let mut files = lists.concat();
+    let mut arguments = block.setting("arguments").possible_items().into_iter().map(|word| word.pattern());
+    while let Some(argument) = arguments.next() {
+        let (flag, value) =
+            argument.split_once('=').map_or((&*argument, None), |(flag, it)| (flag, Some(it)));
+        let flag = flag.trim_start_matches('-');
+        if flag == ANY {
+            files.push(Value::Unknown);
+        } else if matches!(flag, "var" | "var-file" | "backend-config") {
+            let value = value.map(Into::into).or_else(|| arguments.next());
+            let file = value.filter(|value| flag == "var-file" || (flag != "var" && !value.contains('=')));
+            files.extend(file.map(Value::Text));
+        }
+    }
+    files
+}
+
+/// The Terraform files that may be generated, without comment lines. Unknown parts prevent parsing them.
+fn generated_code(configuration: &Value) -> impl Iterator<Item = String> {
+    let blocks = configuration.setting("generate").children().filter(|block| {
+        let name = block.setting("path").pattern();
+        block.setting("disable").as_bool() != Some(true)
+            && [".tf", ".tofu", ANY].iter().any(|end| name.trim_end_matches(".json").ends_with(end))
+    });
+    blocks.map(|block| {
+        let contents = block.setting("contents").pattern();
+        let lines =
+            contents.lines().map(str::trim).filter(|line| !line.starts_with('#') && !line.starts_with("//"));
+        lines.collect::<Vec<_>>().join("\n")
+    })
+}
+
+/// The text after each use of a word as the name of a block or attribute.
+fn after_word<'t>(code: &'t str, word: &'t str) -> impl Iterator<Item = &'t str> {
+    let starts = code.match_indices(word).map(|(start, _)| start);
+    starts
+        .filter(|start| code[..*start].trim_end_matches(' ').ends_with(['\n', '{']))
+        .map(|start| code[start + word.len()..].trim_start())
+}
+
+fn quoted(text: &str) -> Option<&str> {
+    text.trim_start().strip_prefix('"')?.split('"').next()
+}
+
+fn backend(configuration: &Value, is_partial: bool) -> Backend {
+    let known = |kind: &str| (!kind.contains(ANY)).then(|| kind.to_owned());
+    let remote_state = configuration.setting("remote_state");
+    if *remote_state != Value::Null {
+        return Backend::RemoteState(known(&remote_state.setting("backend").pattern()));
+    }
+    let mut is_unknown =
+        is_partial || matches!(configuration.setting("generate"), Value::Unknown | Value::Error);
+    for code in generated_code(configuration) {
+        let cloud = after_word(&code, "cloud").any(|rest| rest.starts_with('{')).then_some("cloud");
+        if let Some(kind) = after_word(&code, "backend").find_map(quoted).or(cloud) {
+            return Backend::Generated(known(kind));
+        }
+        is_unknown |= code.contains("\"backend\"")
+            || code.lines().any(|line| line.contains(ANY) && !line.contains('='));
+    }
+    if is_unknown { Backend::Unknown } else { Backend::None }
+}

@@ -1,0 +1,233 @@
+use std::collections::BTreeMap;
+
+use crate::{Backend, Overrides, ReadKind, Source, Subject, Unit, read_unit};
+
+const UNIT: &str = "live/prod/app/terragrunt.hcl";
+const INCLUDE: &str = "include \"root\" {\n path = find_in_parent_folders(\"root.hcl\")\n expose = true\n}\n";
+
+fn read(files: &[(&str, &str)]) -> Unit {
+    read_unit(&files.iter().copied().collect::<BTreeMap<_, _>>(), "live/prod/app", Overrides::Possible)
+        .unwrap()
+}
+
+fn with_root(root: &str, unit: &str) -> Unit {
+    read(&[
+        (UNIT, &format!("{INCLUDE}{unit}")),
+        ("live/root.hcl", root),
+        ("live/prod/env.hcl", "locals {\n name = basename(get_terragrunt_dir())\n}"),
+        ("live/data.yaml", "base: &base {size: 2, module: web}\napp:\n  <<: *base\n  public: yes\n"),
+        ("live/data.tfvars", "zones = [\"a\", \"b\"]"),
+        ("live/backend.tpl", "terraform {\n  backend \"${kind}\" {}\n}\n"),
+    ])
+}
+
+fn paths(unit: &Unit, kind: ReadKind) -> Vec<&str> {
+    unit.reads.iter().filter(|read| read.kind == kind).map(|read| read.path.as_str()).collect()
+}
+
+fn subjects(unit: &Unit) -> Vec<Subject> {
+    unit.unresolved.iter().map(|problem| problem.subject).collect()
+}
+
+fn local(root: &str, module: &str) -> Source {
+    Source::Local { root: root.to_owned(), module: module.to_owned() }
+}
+
+#[test]
+fn expressions_in_an_include() {
+    for (expression, expected) in [
+        ("path_relative_to_include()", "prod/app"),
+        ("path_relative_from_include()", "../.."),
+        ("get_path_from_repo_root()", "live/prod/app"),
+        ("get_path_to_repo_root()", "../../.."),
+        ("basename(get_parent_terragrunt_dir())", "live"),
+        ("basename(dirname(get_original_terragrunt_dir()))", "prod"),
+        (r#"basename(abspath(".."))"#, "prod"),
+        (r#"reverse(split("/", get_terragrunt_dir()))[1]"#, "prod"),
+        (r#"regex(".*/live/(?P<env>\\w+)/", get_terragrunt_dir()).env"#, "prod"),
+        (r#"trimprefix(get_terragrunt_dir(), get_repo_root())"#, "/live/prod/app"),
+        (r#"replace(path_relative_to_include(), "/", "-")"#, "prod-app"),
+        (r#"replace("a12", "/[\\d]+/", "x")"#, "ax"),
+        (r#"read_terragrunt_config(find_in_parent_folders("env.hcl")).locals.name"#, "prod"),
+        (r#"read_terragrunt_config("none.hcl", { a = "b" }).a"#, "b"),
+        (r#"find_in_parent_folders("none.hcl", "fallback")"#, "fallback"),
+        (r#"try(file("none"), find_in_parent_folders("none"), {}.a, "last")"#, "last"),
+        (r#"yamldecode(file("data.yaml")).app.module"#, "web"),
+        (r#"yamldecode(file("data.yaml")).app.public ? "y" : "n""#, "y"),
+        (r#"jsondecode(read_tfvars_file("../../data.tfvars")).zones[1]"#, "b"),
+        (r#"fileexists("data.yaml") && !can(file("none")) ? "y" : "n""#, "y"),
+        (r#"join(",", [for k, v in toset(["b", "a", "c"]) : upper(k) if v != "c"])"#, "A,B"),
+        (r#"format("%s-%d", lookup(merge([{ a = "x" }, { a = "y" }]...), "a"), 2 * 3 - 1)"#, "y-5"),
+        (r#""%{ for x in slice(flatten([[1], [2, 3]]), 1, 3) }${x}.%{ endfor }""#, "2.3."),
+    ] {
+        let unit = with_root(&format!("terraform_binary = {expression}"), "");
+        assert_eq!(unit.terraform_binary.as_deref(), Some(expected), "{expression}");
+        assert_eq!(unit.unresolved, [], "{expression}");
+    }
+}
+
+#[test]
+fn sources() {
+    let root = "locals {\n base = \"${local.top}/modules\"\n top = get_repo_root()\n}";
+    let remote = |address: &str| Source::Remote(address.to_owned());
+    for (address, expected) in [
+        ("../../../modules//app", local("modules", "modules/app")),
+        ("${include.root.locals.base}/app///", local("modules/app", "modules/app")),
+        ("${get_path_to_repo_root()}//modules/app?ref=v1", local("", "modules/app")),
+        ("code", local("live/prod/app/code", "live/prod/app/code")),
+        ("tfr:///a/b/c?version=${get_env(\"V\")}", remote("tfr:///a/b/c?version=**")),
+        ("git@example.com:a/b.git//c", remote("git@example.com:a/b.git//c")),
+        ("../${get_env(\"M\", \"a\")}", Source::Unknown),
+        ("${try(dependency.a.outputs.b, \"../a\")}", Source::Unknown),
+        ("../../../../outside", Source::Unknown),
+    ] {
+        let unit = with_root(root, &format!("terraform {{\n source = \"{address}\"\n}}"));
+        assert_eq!(subjects(&unit) == [Subject::Source], expected == Source::Unknown, "{address}");
+        assert_eq!(unit.source, expected, "{address}");
+    }
+    assert_eq!(with_root(root, "").source, Source::InPlace);
+}
+
+#[test]
+fn defaults_apply_without_overrides() {
+    let text = r#"feature "f" { default = "b" }
+        terraform { source = "${get_env("M", "a")}//${feature.f.value}" }"#;
+    let unit = read_unit(&BTreeMap::from([("terragrunt.hcl", text)]), ".", Overrides::None).unwrap();
+    assert_eq!(unit.source, local("a", "a/b"));
+}
+
+#[test]
+fn dependencies_follow_the_merge_strategy() {
+    let root = r#"dependency "a" { config_path = "../a" }
+        dependency "b" {
+          config_path = "../old"
+          enabled = false
+        }
+        dependencies { paths = ["../c"] }"#;
+    for (strategy, expected) in [("shallow", "a b c d"), ("deep", "a c d"), ("no_merge", "b d")] {
+        let text = format!(
+            r#"include {{
+              path = "../../root.hcl"
+              merge_strategy = "{strategy}"
+            }}
+            dependency "b" {{ config_path = "../b" }}
+            dependencies {{ paths = ["../d/", get_env("X")] }}"#
+        );
+        let unit = read(&[(UNIT, &text), ("live/root.hcl", root)]);
+        assert_eq!(unit.dependencies.join(" ").replace("live/prod/", ""), expected);
+        assert_eq!(subjects(&unit), [Subject::Dependency]);
+    }
+}
+
+#[test]
+fn reads() {
+    let root = r#"locals {
+          a = get_env("A") == "" ? filemd5("a.txt") : sops_decrypt_file("../secret.yaml")
+          b = [for name in fileset(".", "rules/*.json") : file(name)]
+          c = file("${get_env("HOME")}/.token")
+        }
+        terraform {
+          extra_arguments "files" {
+            optional_var_files = ["${get_parent_terragrunt_dir()}/${get_env("E", "dev")}.tfvars"]
+            arguments = ["-var-file", "../x.tfvars", "-backend-config=key=a", "-var", get_env("V")]
+          }
+        }"#;
+    let unit = with_root(root, "");
+    assert_eq!(unit.includes, ["live/root.hcl"]);
+    assert_eq!(paths(&unit, ReadKind::Absent), ["live/prod/root.hcl"]);
+    assert_eq!(paths(&unit, ReadKind::File), ["live/a.txt", "live/prod/secret.yaml", "live/rules/**.json"]);
+    assert_eq!(paths(&unit, ReadKind::VarFile), ["live/**.tfvars", "live/prod/x.tfvars"]);
+    assert_eq!(unit.unresolved, []);
+    let inputs =
+        r#"inputs = merge(dependency.a.outputs, { a = "${get_repo_root()}/src", b = abspath("..") })"#;
+    assert_eq!(paths(&with_root("", inputs), ReadKind::Named), ["src"]);
+}
+
+#[test]
+fn backends() {
+    let generate = |contents| format!("generate \"b\" {{\n path = \"b.tf\"\n contents = {contents}\n}}");
+    for (root, expected) in [
+        ("remote_state { backend = \"s3\" }".to_owned(), Backend::RemoteState(Some("s3".to_owned()))),
+        (
+            generate(r#"templatefile("backend.tpl", { kind = "gcs" })"#),
+            Backend::Generated(Some("gcs".to_owned())),
+        ),
+        (generate(r#""terraform {\n # backend \"s3\" {}\n}""#), Backend::None),
+        (generate(r#"get_env("CODE")"#), Backend::Unknown),
+    ] {
+        assert_eq!(with_root(&root, "").backend, expected, "{root}");
+    }
+}
+
+#[test]
+fn refusals() {
+    let root = r#"terraform {
+          before_hook "lint" { commands = ["plan"] }
+          before_hook "build" { commands = get_terraform_commands_that_need_vars() }
+          after_hook "replaced" { commands = ["apply"] }
+          after_hook "cost" { commands = ["plan"] }
+          error_hook "page" { commands = ["apply"] }
+        }
+        iam_role = get_env("ROLE")
+        errors {
+          ignore "all" {}
+        }
+        exclude { if = true }
+        engine { source = "x" }"#;
+    let unit = with_root(root, "terraform {\n after_hook \"replaced\" { commands = [\"init\"] }\n}");
+    assert_eq!(unit.refused[..3], ["before_hook \"build\"", "after_hook \"cost\"", "error_hook \"page\""]);
+    assert_eq!(unit.refused[3..], ["errors { ignore \"all\" }", "iam_role", "exclude", "engine"]);
+    assert_eq!(read(&[("live/prod/app/terragrunt.stack.hcl", "")]).refused, ["terragrunt.stack.hcl"]);
+}
+
+#[test]
+fn json_syntax() {
+    let text = r#"{ "include": { "path": "${find_in_parent_folders()}", "expose": true },
+        "locals": { "all": "${include.locals}" },
+        "terraform": [{ "source": "../${lookup(local.all, "name")}" }],
+        "dependency": { "a": { "config_path": "../a" } } }"#
+        .replace("\"name\"", "\\\"name\\\"");
+    let unit = read(&[(&format!("{UNIT}.json"), &text), ("terragrunt.hcl", "locals { name = \"m\" }")]);
+    assert_eq!(unit.unresolved, []);
+    assert_eq!(unit.source, local("live/prod/m", "live/prod/m"));
+    assert_eq!(unit.dependencies, ["live/prod/a"]);
+}
+
+#[test]
+fn problems_are_named() {
+    for (root, expected) in [
+        ("a = = 1", "cannot be parsed at line 1, column 5"),
+        (INCLUDE, "is included, so it cannot include a file"),
+        ("a = file(get_env(\"F\"))", "computes the path of a file"),
+        (
+            "a = read_terragrunt_config(\"../${get_env(\"F\")}\")",
+            "computes a path for read_terragrunt_config",
+        ),
+        ("a = run_cmd(\"./script\")", "calls run_cmd"),
+        (&"#".repeat(2 << 20), "cannot be read as UTF-8 text of at most 1 MiB"),
+    ] {
+        assert_eq!(with_root(root, "").unresolved[0].to_string(), format!("live/root.hcl {expected}"));
+    }
+    assert_eq!(read(&[(UNIT, INCLUDE)]).source, Source::Unknown);
+}
+
+#[test]
+fn work_is_bounded() {
+    let chain = |count: usize, form: &str| {
+        let lines =
+            (0..count).map(|n| format!("a{n} = {}\n", form.replace('@', &format!("local.a{}", n + 1))));
+        format!("locals {{\n{}a{count} = \"xx\"\n}}", lines.collect::<String>())
+    };
+    for text in [
+        chain(5000, "@"),
+        chain(50, "\"${@}${@}\""),
+        chain(50, "replace(@, \"x\", @)"),
+        format!("a = {}1{}", "[for x in [1, 2, 3, 4] : ".repeat(30), "]".repeat(30)),
+        format!("a = read_terragrunt_config(\".\")\nb = {}{}", "[".repeat(90), "]".repeat(90)),
+        "a = \"${templatefile(\"terragrunt.hcl\", {})}\"".to_owned(),
+    ] {
+        let unit = read(&[(UNIT, &format!("{text}\nterraform {{ source = local.a0 }}"))]);
+        assert_eq!(unit.source, Source::Unknown, "{text:.60}");
+        assert_ne!(unit.unresolved, []);
+    }
+}
