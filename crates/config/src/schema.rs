@@ -453,6 +453,7 @@ pub(crate) const WORKSPACE: Schema = Schema {
         ),
         entry("parallelism", "10").doc("1–256", "the engine's", "`-parallelism`"),
         entry("lock_timeout", "\"30s\"").doc("duration", "the engine's", "`-lock-timeout`"),
+        entry("terragrunt", "true").doc("bool", "`false`", "[Terragrunt](../guides/terragrunt.md)"),
         entry("access", "{ platform = \"write\" }").doc(
             "map of team to level",
             "`{}`",

@@ -246,6 +246,12 @@ pub(crate) struct Program(pub(crate) PathBuf);
 impl FromText for Program {
     fn from_text(text: &str, base: &Path) -> Result<Self, Fault> {
         let path = resolve(text, base)?;
+        if path.ends_with("terragrunt") {
+            return Err(Fault::new(
+                "Terragrunt cannot be the engine",
+                "name Terraform or OpenTofu here, and set `terragrunt = true` in the workspace",
+            ));
+        }
         if text.contains('/') {
             return Ok(Self(path));
         }

@@ -33,6 +33,9 @@ pub struct CommandOptions {
     pub parallelism: Option<u64>,
     /// `-lock-timeout` for plan and apply.
     pub lock_timeout: Option<Duration>,
+    /// Whether the working directory is a Terragrunt unit, which supplies further options.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub terragrunt: bool,
 }
 
 impl CommandOptions {

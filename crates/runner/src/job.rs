@@ -139,6 +139,9 @@ pub struct Plan {
     pub provider_schemas: bool,
     /// Whether a missing Terraform workspace may be created in an external backend.
     pub may_create_workspace: bool,
+    /// Whether a Terragrunt unit may use mock outputs, because nothing relies on the plan.
+    #[serde(default)]
+    pub allows_mock_outputs: bool,
     /// The engine version that wrote the current state.
     pub state_written_by: Option<String>,
     /// Lines for the start of the log.

@@ -34,6 +34,7 @@ mod state_files;
 pub mod steps;
 pub mod supervisor;
 mod terraform;
+pub mod terragrunt;
 pub mod transfer;
 pub mod variables;
 

@@ -71,9 +71,14 @@ impl Place {
         Some(Self::at(data_dir, &fs::read_link(link).ok()?)?.claim)
     }
 
+    /// What the paths of all working directories of a workspace contain, in any data directory.
+    pub fn prefix(workspace: WorkspaceId) -> String {
+        format!("work/{workspace}/")
+    }
+
     /// What the paths of a workspace's other places than the usual one contain, in any data directory.
     pub fn temporary_prefix(workspace: WorkspaceId) -> String {
-        format!("work/{workspace}/{BESIDE}")
+        Self::prefix(workspace) + BESIDE
     }
 
     /// Absolute.

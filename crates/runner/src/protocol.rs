@@ -15,13 +15,15 @@ use crate::job::JobSpec;
 use crate::transfer::JobResult;
 
 /// The version of this release's agents.
-pub const VERSION: &str = "3";
+pub const VERSION: &str = "4";
 /// The versions that the daemon accepts. Agents before version 3 send no checkpoints, and launch without asking.
-pub const SUPPORTED_VERSIONS: [&str; 3] = [VERSION_WITHOUT_HOOKS, "2", VERSION];
+pub const SUPPORTED_VERSIONS: [&str; 4] = ["1", "2", "3", VERSION];
 /// The `detail` of the daemon's own 401 response. Any other comes from a proxy, and says nothing about the token.
 pub const UNAUTHORIZED: &str = "a valid token is required: Authorization: Bearer TOKEN";
-/// Such agents would ignore hooks, so they get no job that has any. They can still report an apply that spans an upgrade.
-pub const VERSION_WITHOUT_HOOKS: &str = "1";
+/// Older agents would ignore hooks, so they get no job that has any. They can still report an apply that spans an upgrade.
+pub const FIRST_WITH_HOOKS: u32 = 2;
+/// As [`FIRST_WITH_HOOKS`], for Terragrunt units.
+pub const FIRST_WITH_TERRAGRUNT: u32 = 4;
 /// The header with [`VERSION`].
 pub const VERSION_HEADER: &str = "signalbox-agent-protocol";
 /// The header with the secret that distinguishes the agents of a pool.

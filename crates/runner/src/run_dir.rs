@@ -175,6 +175,16 @@ impl RunDir {
         self.root.join("no-modules")
     }
 
+    /// A link to the root module of a Terragrunt unit, whose path is not known in advance.
+    pub(crate) fn unit_module(&self) -> PathBuf {
+        self.root.join("unit")
+    }
+
+    /// Exists if a unit's options of `init` rule out the provider cache.
+    pub(crate) fn no_cache_marker(&self) -> PathBuf {
+        self.root.join("no-provider-cache")
+    }
+
     /// Exists if the daemon stores the state.
     pub fn no_backend_marker(&self) -> PathBuf {
         self.root.join("no-backend")

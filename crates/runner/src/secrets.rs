@@ -55,6 +55,7 @@ impl Secrets {
         }
         if !known.unclassified.is_empty()
             && let Ok(Some(report)) = read_json::<TakeReport>(&self.run_dir.take_report())
+            && report.is_complete()
         {
             let is_secret =
                 |own: &RunVariable| report.variables.get(&own.key).is_some_and(|declared| declared.is_secret);

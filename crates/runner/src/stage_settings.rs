@@ -52,6 +52,14 @@ pub(crate) struct Options {
     pub(crate) init: Vec<String>,
     pub(crate) plan: Vec<String>,
     pub(crate) apply: Vec<String>,
+    /// The directory of a Terragrunt unit. `root` is then a link to the module that Terragrunt generates.
+    #[serde(default)]
+    pub(crate) unit: Option<PathBuf>,
+}
+
+/// The provider cache follows and completes the lock file, which some options of `init` forbid.
+pub(crate) fn bypasses_provider_cache(options: &[String]) -> bool {
+    options.iter().any(|option| ["-upgrade", "-lockfile=readonly"].contains(&option.as_str()))
 }
 
 const FORMAT: u32 = 1;

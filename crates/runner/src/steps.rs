@@ -6,6 +6,10 @@ use lifecycle::hook::HookPoint;
 pub const INSTALL: &str = "install-engine";
 /// Puts the configuration into the working directory.
 pub const TAKE: &str = "take-configuration";
+/// Has Terragrunt generate a unit's root module.
+pub const PREPARE_UNIT: &str = "prepare-unit";
+/// Finds the backend and the variables of that module.
+pub const INSPECT_UNIT: &str = "inspect-unit";
 /// Creates the plan.
 pub const PLAN: &str = "terraform plan";
 pub(crate) const PROVIDERS: &str = "install-providers";

@@ -16,6 +16,9 @@ use versions::{Constraint, Engine, EngineSettings, Version};
 
 use crate::host::HostEnvironment;
 
+/// Why a binary that identifies itself as Terragrunt has no version.
+pub(crate) const IS_TERRAGRUNT: &str = "the engine's binary is Terragrunt; use Terraform or OpenTofu, and set `terragrunt = true` in the workspace";
+
 /// The versions that a daemon with this data directory uses: its own, and those of its user.
 pub fn toolchain(data_dir: &Path, of_user: Option<PathBuf>) -> Toolchain {
     Toolchain::new(data_dir.join("toolchain"), of_user)
@@ -274,6 +277,9 @@ async fn ask(program: &Path, host: &HostEnvironment) -> Result<Identity, String>
         terraform_outdated: Option<IgnoredAny>,
     }
     let json = output_of(program, &["version", "-json"], host).await?;
+    if json.starts_with(b"terragrunt") {
+        return Err(IS_TERRAGRUNT.to_owned());
+    }
     let version: Version = serde_json::from_slice(&json)
         .map_err(|_| format!("{} version: unexpected output", program.display()))?;
     let is_tofu = version.terraform_outdated.is_none()

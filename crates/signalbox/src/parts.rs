@@ -1,8 +1,9 @@
 //! The helper processes that the daemon starts from its own binary.
 
-use std::ffi::OsStr;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::ExitCode;
+
+use runner::{steps, terragrunt};
 
 /// What an executor's steps begin as: an argument, and nothing but the work.
 type Part = fn(&Path) -> ExitCode;
@@ -10,22 +11,26 @@ type Part = fn(&Path) -> ExitCode;
 /// Runs the part that the arguments name, if they name one.
 pub(crate) fn run() -> Option<ExitCode> {
     let mut arguments = std::env::args_os();
-    if arguments.nth(1).is_some_and(|part| part == "confine") {
-        return Some(executor::confine(arguments));
+    let program = PathBuf::from(arguments.next()?);
+    if program.ends_with(terragrunt::RECORDER) {
+        return Some(terragrunt::run_recorder(&program, arguments));
     }
-    let mut arguments = std::env::args_os();
-    if let (Some(part), Some(argument), None) =
-        (arguments.nth(1).as_deref().and_then(part), arguments.next(), arguments.next())
-    {
-        return Some(part(Path::new(&argument)));
+    match arguments.next()?.to_str()? {
+        "confine" => Some(executor::confine(arguments)),
+        terragrunt::WRAPPER => Some(terragrunt::run_wrapper(arguments)),
+        name => match (part(name)?, arguments.next()?, arguments.next()) {
+            (part, argument, None) => Some(part(Path::new(&argument))),
+            _ => None,
+        },
     }
-    None
 }
 
 /// The parts that the daemon starts. They come before everything else: they have to be small, and to have no
 /// thread and no runtime when they detach or limit themselves.
-fn part(name: &OsStr) -> Option<Part> {
-    match name.to_str()? {
+fn part(name: &str) -> Option<Part> {
+    match name {
+        steps::PREPARE_UNIT => Some(terragrunt::run_prepare),
+        steps::INSPECT_UNIT => Some(terragrunt::run_inspect),
         "executor" => Some(executor::run),
         "policy-check" => Some(policy::run_check),
         "take-configuration" => Some(source::run_take),

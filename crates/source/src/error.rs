@@ -172,6 +172,31 @@ pub enum Error {
     /// Only `*.tofu` files, which the workspace's engine ignores.
     #[error("{} contains only OpenTofu files (*.tofu); set `engine = \"tofu\"`, version 1.8 or later", shown(.0))]
     NeedsOpenTofu(PathBuf),
+    /// A Terragrunt unit in a workspace without `terragrunt`.
+    #[error("{} is a Terragrunt unit; set `terragrunt = true` in the workspace's block", shown(.0))]
+    NeedsTerragrunt(PathBuf),
+    /// The reverse.
+    #[error("{} has no terragrunt.hcl; set `working_directory` to a unit, or remove `terragrunt`", shown(.0))]
+    NoUnit(PathBuf),
+    /// A unit whose state would be in its temporary directory, or in HCP Terraform.
+    #[error(
+        "the unit has no external backend; add a `remote_state` block, or generate a backend other than `remote` or `cloud`"
+    )]
+    UnitWithoutBackend,
+    /// A unit that would compute other paths in a run than in its repository.
+    #[error(
+        "{} uses the repository's root, but the workspace's source is a subdirectory of the repository; use the root as \
+         the source, and the unit as `working_directory`",
+        shown(.0)
+    )]
+    PartialRepository(PathBuf),
+    /// A unit that would compute another name in a run than in its repository.
+    #[error(
+        "{} uses `basename(get_repo_root())`, and a run's directory has another name than the repository; write the name \
+         instead",
+        shown(.0)
+    )]
+    RepositoryName(PathBuf),
     /// A setting names a file that the configuration does not contain.
     #[error(
         "`{setting}` names {}, which is not a file in the configuration; use a path relative to the working directory, \

@@ -14,6 +14,8 @@ use crate::words::shown;
 /// What shows that there is a state elsewhere.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Elsewhere {
+    /// The directory is a Terragrunt unit, whose backend and inputs the engine alone does not see.
+    Terragrunt,
     /// A file of the source.
     File {
         /// As a person would name it.
@@ -68,6 +70,10 @@ impl fmt::Display for Advice {
         let pull = format!("`terraform state pull > {w}.tfstate`");
         let file = format!("{w}.tfstate");
         match &self.elsewhere {
+            Elsewhere::Terragrunt => f.write_str(
+                "the directory is a Terragrunt unit: without its backend and inputs, a run would create everything again; \
+                 set `terragrunt = true` in the workspace's block",
+            )?,
             Elsewhere::File { path, content } => {
                 write!(
                     f,

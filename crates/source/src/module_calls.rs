@@ -12,7 +12,7 @@ use crate::module_files::{Dialect, terraform_files};
 const MAX_FILE_BYTES: usize = 1 << 20;
 
 /// False only if every module that `root` calls, directly or not, is certainly a directory in `work`.
-pub(crate) fn may_download_modules(work: &Path, root: &Path, dialect: Dialect) -> bool {
+pub fn may_download_modules(work: &Path, root: &Path, dialect: Dialect) -> bool {
     let visit_all = || {
         let (work, mut pending, mut seen) =
             (work.canonicalize().ok()?, vec![root.to_owned()], HashSet::new());

@@ -26,6 +26,26 @@ pub struct TakeReport {
     /// The variables that the root module declares.
     #[serde(default, skip_serializing_if = "std::collections::BTreeMap::is_empty")]
     pub variables: std::collections::BTreeMap<String, crate::variables::Declaration>,
+    /// Present if the working directory is a Terragrunt unit.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub unit: Option<Unit>,
+}
+
+impl TakeReport {
+    /// Whether `root`, `state` and `variables` describe the root module. That of a unit exists only once Terragrunt has run.
+    pub fn is_complete(&self) -> bool {
+        self.unit.as_ref().is_none_or(|unit| unit.is_inspected)
+    }
+}
+
+/// What [`inspect_unit`](crate::inspect_unit) needs from the request, possibly on another machine.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Unit {
+    pub(crate) workspace: String,
+    pub(crate) has_state: bool,
+    pub(crate) kept: Option<StateKept>,
+    pub(crate) allow_new_state: bool,
+    pub(crate) is_inspected: bool,
 }
 
 /// What the `ref` of a git source resolved to.

@@ -61,6 +61,9 @@ pub struct TakeRequest {
 pub struct Invocation {
     /// Which files the engine reads.
     pub dialect: Dialect,
+    /// Whether the working directory is a Terragrunt unit.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub terragrunt: bool,
     /// The Terraform workspace.
     pub terraform_workspace: TerraformWorkspace,
     /// Paths relative to the working directory, which must exist.

@@ -17,7 +17,7 @@ pub(crate) enum Verdict {
 
 /// The rules for one source. Three kinds of things are left out:
 ///
-/// - `.git` and `.terraform` at any depth: what they hold is no configuration, and `init` makes `.terraform` anew. Of an
+/// - `.git`, `.terragrunt-cache` and `.terraform` at any depth: what they hold is no configuration, and `init` makes `.terraform` anew. Of an
 ///   archive `.terraform/modules` is taken, since the Terraform CLI packs it for those who cannot fetch the modules;
 /// - what terraform leaves behind in the directory that it runs in: states, their backups and locks, crash logs. An old
 ///   state there would be taken for the current one. Elsewhere such files are data, as for `terraform_remote_state`;
@@ -39,7 +39,7 @@ impl Selection {
     pub(crate) fn verdict(&self, path: &Path, directory: bool) -> Verdict {
         let mut components = path.components().peekable();
         while let Some(component) = components.next() {
-            if component.as_os_str() == ".git" {
+            if component.as_os_str() == ".git" || component.as_os_str() == ".terragrunt-cache" {
                 return Verdict::Leave;
             }
             if component.as_os_str() == ".terraform" {

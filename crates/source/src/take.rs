@@ -1,6 +1,7 @@
 //! The taking itself, from the request to the report.
 
 use files::Replacement;
+use std::collections::BTreeMap;
 use std::fs::{self, DirBuilder, OpenOptions, Permissions};
 use std::io::{self, Write};
 use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt, PermissionsExt};
@@ -10,20 +11,21 @@ use text::escaped;
 use crate::backend::{self, Keeping};
 use crate::directory;
 use crate::error::Error;
-use crate::estate::{self, Advice};
+use crate::estate::{self, Advice, Elsewhere};
 use crate::evidence::{self, FoundState};
 use crate::git::GitSource;
 use crate::module_calls::may_download_modules;
 use crate::module_files::{Dialect, terraform_files};
 use crate::pack::pack;
 use crate::record;
-use crate::report::{Commit, GitRef, StateKept, TakeReport};
+use crate::report::{Commit, Digest, GitRef, StateKept, TakeReport};
 use crate::request::{FORMAT, Source, TakeRequest, TerraformWorkspace};
 use crate::root_module;
 use crate::selection::Selection;
 use crate::stand_ins;
 use crate::submodules::Submodules;
 use crate::tree::{Taken, Tree};
+use crate::unit;
 use crate::unpack::{self, Taking};
 use crate::variables;
 use crate::words::{shown, without_credentials};
@@ -44,12 +46,33 @@ pub fn take(request: &TakeRequest, log: &mut dyn Write) -> Result<TakeReport, Er
     let invocation = &request.invocation;
 
     let place = if root.as_os_str().is_empty() { taken.work.clone() } else { taken.work.join(&root) };
+    if invocation.terragrunt {
+        if !unit::is_unit(&place) {
+            return Err(Error::NoUnit(named(&request.source, &root)));
+        }
+        root_module::check_files(invocation, &taken.work, &place)?;
+        let report = TakeReport {
+            format: FORMAT,
+            unit: Some(unit::set_up(&request, &taken, &root)?),
+            digest: record(&request, &taken, &root, log)?,
+            root: place,
+            commit,
+            git_ref,
+            state: StateKept::ByBackend { kind: String::new() },
+            state_file: None,
+            variables: BTreeMap::new(),
+        };
+        return write(&report, &request).map(|()| report);
+    }
     let files = terraform_files(&place, invocation.dialect).map_err(|cause| Error::Unreadable {
         path: place.clone(),
         cause,
         advice: "name a directory",
     })?;
     if files.is_empty() {
+        if unit::is_unit(&place) {
+            return Err(Error::NeedsTerragrunt(named(&request.source, &root)));
+        }
         if terraform_files(&place, Dialect::OpenTofu).is_ok_and(|files| !files.is_empty()) {
             return Err(Error::NeedsOpenTofu(named(&request.source, &root)));
         }
@@ -61,16 +84,6 @@ pub fn take(request: &TakeRequest, log: &mut dyn Write) -> Result<TakeReport, Er
     root_module::check_files(invocation, &taken.work, &place)?;
     let keeping = root_module::with_backend_config(backend::keeping(&place, &files)?, invocation, &place)?;
     ask_about_the_state(&request, &place, &root, &keeping, &left, log)?;
-    let count = taken.files();
-    say(
-        log,
-        &format!(
-            "Taken: {} in {count} {}.",
-            text::bytes(taken.bytes),
-            if count == 1 { "file" } else { "files" }
-        ),
-    );
-
     let name = root_module::terraform_workspace(&request, &keeping);
     mark(
         invocation.no_modules_marker.as_deref(),
@@ -78,21 +91,18 @@ pub fn take(request: &TakeRequest, log: &mut dyn Write) -> Result<TakeReport, Er
     )?;
     mark(invocation.no_backend_marker.as_deref(), !matches!(keeping, Keeping::Backend(_)))?;
     let has_backend = matches!(keeping, Keeping::DaemonInstead { .. });
-    // before anything of ours is added: the record holds what the user wrote
-    let record = |path| {
-        let omitted = record::private_files(&request, &taken, &root);
-        if !omitted.is_empty() {
-            let count = text::count(omitted.len(), "file");
-            say(
-                log,
-                &format!(
-                    "Not in the downloadable configuration: {count} that may hold other workspaces' data."
-                ),
-            );
-        }
-        pack(&taken, &omitted, path)
-    };
-    let digest = request.archive.as_deref().map(record).transpose()?;
+    let digest = record(&request, &taken, &root, log)?;
+    let used = name.unwrap_or("default");
+    if keeping.is_for_a_server()
+        && let Some(named) = backend::remote_name(&place, &files).filter(|named| named != used)
+    {
+        let named = escaped(&named);
+        let warning = format!(
+            "Warning: the configuration names the workspace \"{named}\", but `terraform.workspace` is \"{used}\". To keep \
+             resources that depend on it, set `terraform_workspace = \"{named}\"`."
+        );
+        say(log, &warning);
+    }
     let state = match keeping {
         Keeping::Backend(kind) => {
             say(log, &format!("State: stored in the backend \"{}\".", escaped(&kind)));
@@ -137,10 +147,48 @@ pub fn take(request: &TakeRequest, log: &mut dyn Write) -> Result<TakeReport, Er
     }
 
     let variables = variables::declared(&place, &files);
-    let report =
-        TakeReport { format: FORMAT, root: place, commit, digest, state, state_file, git_ref, variables };
+    let report = TakeReport {
+        format: FORMAT,
+        root: place,
+        commit,
+        digest,
+        state,
+        state_file,
+        git_ref,
+        variables,
+        unit: None,
+    };
     write(&report, &request)?;
     Ok(report)
+}
+
+/// Logs what was taken, and archives it if that is requested. Files that Signalbox adds are not part of the archive.
+fn record(
+    request: &TakeRequest,
+    taken: &Taken,
+    root: &Path,
+    log: &mut dyn Write,
+) -> Result<Option<Digest>, Error> {
+    let count = taken.files();
+    say(
+        log,
+        &format!(
+            "Taken: {} in {count} {}.",
+            text::bytes(taken.bytes),
+            if count == 1 { "file" } else { "files" }
+        ),
+    );
+
+    let Some(path) = &request.archive else { return Ok(None) };
+    let omitted = record::private_files(request, taken, root);
+    if !omitted.is_empty() {
+        let count = text::count(omitted.len(), "file");
+        say(
+            log,
+            &format!("Not in the downloadable configuration: {count} that may hold other workspaces' data."),
+        );
+    }
+    pack(taken, &omitted, path).map(Some)
 }
 
 /// Creates or removes a file by which the executor skips later steps.
@@ -287,7 +335,13 @@ fn ask_about_the_state(
         instead_of,
         evidence: &evidence,
     };
-    match estate::elsewhere(known) {
+    let is_unit = unit::is_unit(place);
+    let is_established = known.has_state || matches!(known.kept, Some(StateKept::ByBackend { .. }));
+    match (is_unit && !is_established).then_some(Elsewhere::Terragrunt).or_else(|| estate::elsewhere(known)) {
+        None if is_unit => {
+            say(log, "Warning: terragrunt.hcl is ignored without `terragrunt = true`.");
+            Ok(())
+        }
         None => Ok(()),
         Some(_) if request.allow_new_state => {
             say(log, "State: a new one, although another was found (--allow-new-state).");

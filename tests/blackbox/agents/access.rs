@@ -191,16 +191,21 @@ async fn a_new_pool_token_works_as_it_is_printed() {
 }
 
 #[tokio::test]
-async fn an_agent_without_hooks_gets_only_jobs_without_hooks() {
+async fn old_agents_get_only_supported_jobs() {
     let hook = crate::hooks::hook("before_apply", "true");
     let world = super::support::with_workspace(terraform::SIMPLE)
         .workspace_with("hooked", terraform::SIMPLE, |one| one.with(super::support::IN_POOL).with(&hook))
+        .workspace_with("unit", terraform::SIMPLE, |one| {
+            one.with(super::support::IN_POOL).with("terragrunt = true")
+        })
         .start();
     let key = "0".repeat(64);
-    let old = [POOL_TOKEN, runner::protocol::VERSION_WITHOUT_HOOKS, &key];
+    let old = [POOL_TOKEN, "1", &key];
     let poll = json!({ "name": "old", "version": "0", "platform": "any", "data_dir": "/any", "slots": 2,
         "availability": "available", "jobs": [], "wait": false });
-    for (workspace, expected) in [("hooked", 409), ("net", 200)] {
+    std::fs::write(world.source("unit").join("terragrunt.hcl"), "").unwrap();
+    for (workspace, missing) in [("hooked", Some("hooks")), ("unit", Some("Terragrunt")), ("net", None)] {
+        let expected = missing.map_or(200, |_| 409);
         let run = world.queue(workspace).await;
         crate::support::wait_for("the job is claimed", async || {
             let request = http().build().unwrap().post(format!("{}{PATH}poll", world.daemon().address));
@@ -211,9 +216,9 @@ async fn an_agent_without_hooks_gets_only_jobs_without_hooks() {
         })
         .await;
         assert_eq!(ask(&world, old, "POST", &format!("start?job={}.plan.1", run.id)).await.0, expected);
-        if workspace == "hooked" {
+        if let Some(feature) = missing {
             let run = world.reaches(&run, "Plan Errored").await;
-            assert!(run.error().unwrap().contains("cannot run hooks"), "{:?}", run.error());
+            assert!(run.error().unwrap().contains(&format!("cannot run {feature}")), "{:?}", run.error());
         }
     }
 }

@@ -530,6 +530,7 @@ fn workspace(workspace: &WorkspaceConfig, default_retention: &Retention, block: 
         terraform_workspace,
         parallelism,
         lock_timeout,
+        terragrunt,
     } = command_options;
     block.show("var_files", var_files);
     block.show("backend_config_files", backend_config_files);
@@ -538,6 +539,7 @@ fn workspace(workspace: &WorkspaceConfig, default_retention: &Retention, block: 
     block.show("terraform_workspace", terraform_workspace);
     block.show("parallelism", parallelism);
     block.duration("lock_timeout", *lock_timeout);
+    block.show("terragrunt", terragrunt.then_some(true));
     access.iter().for_each(|(team, level)| block.show(&format!("access.{team}"), level.as_str()));
     block.show("renamed_from", renamed_from);
     block.show("adopt", adopt.then_some(true));

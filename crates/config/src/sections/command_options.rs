@@ -30,6 +30,7 @@ pub(super) fn command_options(
         terraform_workspace: fields.optional("terraform_workspace", context).map(|WorkspaceName(name)| name),
         parallelism: fields.whole("parallelism", PARALLELISM, context),
         lock_timeout: fields.optional("lock_timeout", context),
+        terragrunt: fields.optional("terragrunt", context).unwrap_or(false),
     };
     (options, sensitive)
 }

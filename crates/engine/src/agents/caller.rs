@@ -17,7 +17,7 @@ pub struct AgentCaller {
     pub(super) id: AgentId,
     pub(super) pool: AgentPoolId,
     pub(super) credential: Credential,
-    pub(super) runs_hooks: bool,
+    pub(super) protocol_version: u32,
 }
 
 #[derive(Debug, Clone, Copy)]
@@ -64,7 +64,6 @@ impl Engine {
             .map(|pool| (pool, Credential::Pool(digest)))
             .or_else(of_job)
             .ok_or(AgentError::Unauthorized)?;
-        let runs_hooks = version != protocol::VERSION_WITHOUT_HOOKS;
         if !protocol::SUPPORTED_VERSIONS.contains(&version) {
             return Err(AgentError::Rejected(format!(
                 "the agent uses protocol version {version:.20?}, and the daemon uses {:?}; install Signalbox {} on the agent",
@@ -79,7 +78,7 @@ impl Engine {
             )));
         }
         let id = AgentId::from_entropy(Digest::of(format!("{pool} {key}").as_bytes()).first_half());
-        Ok(AgentCaller { id, pool, credential, runs_hooks })
+        Ok(AgentCaller { id, pool, credential, protocol_version: version.parse().unwrap_or_default() })
     }
 }
 

@@ -5,7 +5,7 @@ use std::io::{self, Write as _};
 
 use lifecycle::job::{JobEvent, JobState};
 use lifecycle::{Event, Execution, Stage, StageError};
-use runner::protocol::{Grant, Ticket};
+use runner::protocol::{FIRST_WITH_HOOKS, FIRST_WITH_TERRAGRUNT, Grant, Ticket};
 use runner::run_files::{blocking, create_directory, open_own, read_sealed, write_sealed};
 use runner::transfer::{FileId, JobResult};
 use runner::{RunDir, identity};
@@ -60,7 +60,7 @@ impl Engine {
         let change = async |event, update| {
             context.store.change_job(run.id, ticket.stage, event, context.now(), update).await
         };
-        let grant = match build(context, &run, &record, ticket, &name, caller.runs_hooks).await {
+        let grant = match build(context, &run, &record, ticket, &name, caller.protocol_version).await {
             Err(StageError::Impossible(why)) => {
                 let result = Some(result::encode(&JobResult::Refused(why))?);
                 change(JobEvent::End(claim), JobUpdate { result, ..JobUpdate::default() }).await?;
@@ -186,12 +186,18 @@ async fn build(
     record: &JobRecord,
     ticket: Ticket,
     agent: &str,
-    runs_hooks: bool,
+    protocol_version: u32,
 ) -> Result<Grant, StageError> {
     let settings = job::settings_of(context, run)?;
-    if !runs_hooks && !settings.hooks.is_empty() {
+    let features = [
+        ("hooks", !settings.hooks.is_empty(), FIRST_WITH_HOOKS),
+        ("Terragrunt", settings.command_options.terragrunt, FIRST_WITH_TERRAGRUNT),
+    ];
+    if let Some((feature, ..)) =
+        features.iter().find(|(_, is_used, since)| *is_used && protocol_version < *since)
+    {
         return Err(StageError::Impossible(format!(
-            "the agent {agent:?} cannot run hooks; upgrade every agent of the pool to the daemon's release"
+            "the agent {agent:?} cannot run {feature}; upgrade every agent of the pool to the daemon's release"
         )));
     }
     let workspace = context.store.workspace(run.workspace).await?;

@@ -42,6 +42,7 @@ pub(super) async fn take(
             &scratch,
         )
         .await?,
+        terragrunt: options.terragrunt,
         var_files: options.var_files.clone(),
         backend_config_files: options.backend_config_files.clone(),
         has_backend_config: !options.backend_config.is_empty() || !secrets.is_empty(),

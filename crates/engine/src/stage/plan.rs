@@ -5,7 +5,7 @@ use futures::future::try_join;
 use lifecycle::{Event, Execution, PlanOutcome, Stage, StageError};
 use review::Summary;
 use runner::run_files::open_own;
-use runner::steps::{INSTALL, PLAN, TAKE};
+use runner::steps::{INSPECT_UNIT, INSTALL, PLAN, PREPARE_UNIT, TAKE};
 use runner::{Ended, Log, RunDir};
 use store::{Run, RunUpdate};
 
@@ -98,15 +98,16 @@ pub(super) async fn conclude(context: &Context, run: &Run, ended: &Ended) -> Res
 /// Why the configuration was not taken or terraform not installed, in the words that stand at the end of the log. They explain and decide
 /// nothing: that it failed is known by the exit status.
 fn refusal(ended: &Ended, run_dir: &RunDir) -> Option<String> {
+    let steps = [TAKE, INSTALL, PREPARE_UNIT, INSPECT_UNIT];
+    let prefixes = [source::REFUSAL, toolchain::REFUSAL, runner::terragrunt::REFUSAL];
     match ended {
-        Ended::Finished(result) if matches!(&result.outcome, Outcome::Failed { step, .. } if [TAKE, INSTALL].contains(&step.as_str())) =>
+        Ended::Finished(result) if matches!(&result.outcome, Outcome::Failed { step, .. } if steps.contains(&step.as_str())) =>
         {
             let log = Log::from(open_own(&run_dir.log(Stage::Plan)).ok()??);
             let tail = log.read(log.len(true).ok()?.saturating_sub(4096), 4096).ok()?;
             let tail = String::from_utf8_lossy(&tail);
-            let words = tail.lines().rev().find(|line| {
-                [source::REFUSAL, toolchain::REFUSAL].iter().any(|refusal| line.starts_with(refusal))
-            })?;
+            let words =
+                tail.lines().rev().find(|line| prefixes.iter().any(|refusal| line.starts_with(refusal)))?;
             Some(words.to_owned())
         }
         _ => None,

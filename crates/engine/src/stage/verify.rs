@@ -81,7 +81,7 @@ pub(super) async fn target(
     environment: &BTreeMap<String, String>,
 ) -> Result<Target, StageError> {
     let mask = secrets::of_run(context, run).await?.and_then(|secrets| secrets.mask());
-    Target::read(report, environment, mask.as_deref())
+    Target::read(run.workspace, report, environment, mask.as_deref())
 }
 
 /// Without mounts, a saved plan runs at another path than the workspace's other runs, and must not depend on it.

@@ -2,14 +2,15 @@
 
 use std::collections::BTreeMap;
 
+use lifecycle::id::WorkspaceId;
 use serde::Deserialize;
 use source::{StateKept, TakeReport};
 use store::{BackendLocation, Run, Store, Workspace};
 
 use super::location::Backend;
 use lifecycle::StageError;
-use runner::Mask;
 use runner::run_files::read_json;
+use runner::{Mask, Place};
 
 /// The state that a run was initialized with.
 #[derive(Clone)]
@@ -22,6 +23,7 @@ pub(crate) enum Target {
 impl Target {
     /// Reads what `terraform init` did, and checks it against what the configuration was understood to say.
     pub(crate) fn read(
+        owner: WorkspaceId,
         report: &TakeReport,
         environment: &BTreeMap<String, String>,
         mask: Option<&Mask>,
@@ -34,7 +36,7 @@ impl Target {
         let workspace = environment.get("TF_WORKSPACE").map_or("default", String::as_str);
         let external = initialized
             .and_then(|file| file.backend)
-            .filter(|backend| !backend.is_in_working_directory(workspace));
+            .filter(|backend| !backend.is_in_working_directory(workspace, &Place::prefix(owner)));
         match (&report.state, external) {
             (StateKept::ByDaemon, None) => {
                 let name = report.state_file.as_deref().and_then(source::terraform_workspace_of);
@@ -51,7 +53,8 @@ impl Target {
             ))),
             (StateKept::ByBackend { kind }, None) => Err(StageError::Impossible(format!(
                 "the state would be written to the run's temporary directory instead of the backend {kind:?}; give a local \
-                 backend an absolute `path` (`workspace_dir` with `terraform_workspace`), or check the `engine` setting"
+                 backend an absolute `path` (`workspace_dir` with `terraform_workspace`) outside the configuration, or \
+                 check the `engine` setting"
             ))),
         }
     }

@@ -52,9 +52,12 @@ fn parts(kind: &str, is_default_workspace: bool) -> &'static [&'static str] {
 
 impl Backend {
     /// Whether the state is a file in the run's working directory, which is deleted after the run.
-    pub(super) fn is_in_working_directory(&self, workspace: &str) -> bool {
-        let is_absolute = |name: &&str| self.config[name].as_str().is_some_and(|path| path.starts_with('/'));
-        self.r#type == "local" && !parts("local", workspace == "default").iter().any(is_absolute)
+    /// `prefix` is part of that directory's path on every machine.
+    pub(super) fn is_in_working_directory(&self, workspace: &str, prefix: &str) -> bool {
+        let is_outside = |name: &&str| {
+            self.config[name].as_str().is_some_and(|path| path.starts_with('/') && !path.contains(prefix))
+        };
+        self.r#type == "local" && !parts("local", workspace == "default").iter().any(is_outside)
     }
 
     /// The location of a Terraform workspace's state.

@@ -12,6 +12,9 @@ pub(crate) fn of_source(settings: &Settings) -> String {
         }
         other => other,
     });
+    if settings.command_options.terragrunt {
+        return of(&(source, &settings.working_directory, "terragrunt"));
+    }
     of(&(source, &settings.working_directory))
 }
 

@@ -144,6 +144,7 @@ impl Terraform {
         };
         let (format, root, variables) = (source::FORMAT, request.work.clone(), BTreeMap::new());
         let report = TakeReport {
+            unit: None,
             format,
             root,
             commit: None,

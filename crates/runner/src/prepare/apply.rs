@@ -9,7 +9,7 @@ use versions::Engine;
 use super::commands::Commands;
 use super::hooks::Hooks;
 use super::restore::{self, Prepared};
-use super::{confinement, install};
+use super::{confinement, install, unit};
 use crate::job::{Apply, JobSpec};
 use crate::machine::Runner;
 use crate::owner::Owner;
@@ -30,6 +30,9 @@ pub(super) async fn apply(
         Some(restore) => restore::prepare(runner, job, apply, restore, owner).await?,
         None => {
             let mut settings = StageSettings::read(owner.cipher(), &run_dir)?;
+            if settings.options.unit.is_some() {
+                unit::resolve_root(&mut settings, &run_dir)?;
+            }
             identity::provide(&job.identity, &run_dir, &mut settings.environment)?;
             let steps = install::again(runner, job, &settings.terraform())?.into_iter().collect();
             Prepared { settings, steps, notes: String::new() }
@@ -62,6 +65,7 @@ pub(super) async fn apply(
         spec.steps.push(pull);
     }
     spec.steps.extend(hooks.at(HookPoint::AfterApply));
+    unit::wrap(runner, &settings, Stage::Apply, &mut spec.steps);
     let regular =
         report.and_then(|report| report.state_file).unwrap_or_else(|| settings.root.join(REGULAR_STATE));
     spec.preamble = preamble(&terraform) + &notes;

@@ -1,5 +1,7 @@
 //! The terraform commands of a run. Paths are the same for plan and apply, as terraform requires.
 
+use std::path::Path;
+
 use executor::{Stdout, Step};
 use lifecycle::StageError;
 use lifecycle::cli_args::{self, Command};
@@ -14,9 +16,10 @@ use crate::steps::{APPLY, GET, INIT, PLAN, PULL, SHOW};
 use crate::terraform::is_since;
 
 /// Turns the workspace's settings into arguments. Backend values go into a file, because command lines are public.
-pub(super) fn options(settings: &Setup, run_dir: &RunDir) -> Result<Options, StageError> {
+pub(super) fn options(settings: &Setup, run_dir: &RunDir, base: &Path) -> Result<Options, StageError> {
     let own = &settings.command_options;
-    let mut options = Options { var_files: own.var_files.clone(), ..Options::default() };
+    let path = |file: &String| base.join(file).display().to_string();
+    let mut options = Options { var_files: own.var_files.iter().map(path).collect(), ..Options::default() };
     // the last option wins: TFE_PARALLELISM, TF_CLI_ARGS, TF_CLI_ARGS_plan, then the settings
     for (name, value) in &settings.access.environment {
         let parsed =
@@ -33,7 +36,9 @@ pub(super) fn options(settings: &Setup, run_dir: &RunDir) -> Result<Options, Sta
         arguments.extend(own.parallelism.map(|limit| format!("-parallelism={limit}")));
         arguments.extend(own.lock_timeout.map(|timeout| format!("-lock-timeout={}", duration_text(timeout))));
     }
-    options.init.extend(own.backend_config_files.iter().map(|file| format!("-backend-config={file}")));
+    options
+        .init
+        .extend(own.backend_config_files.iter().map(|file| format!("-backend-config={}", path(file))));
     let values = own.backend_config.iter().chain(&settings.sensitive_backend_config);
     let text: String =
         values.map(|(name, value)| format!("{name} = {}\n", hcl_reader::literal_of(value))).collect();

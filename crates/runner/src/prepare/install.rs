@@ -13,7 +13,7 @@ use crate::job::{Installation, JobSpec, Releases};
 use crate::machine::Runner;
 use crate::run_files::write_private;
 use crate::steps::INSTALL;
-use crate::terraform::{Terraform, install_command};
+use crate::terraform::{IS_TERRAGRUNT, Terraform, install_command};
 
 /// What carries a run out.
 pub(super) struct Provided {
@@ -30,6 +30,11 @@ pub(super) async fn provide(
     settings: &EngineSettings,
 ) -> Result<Provided, StageError> {
     if let Some(terraform) = runner.programs().find(settings, runner.host()).await {
+        if terraform.version.is_none()
+            && runner.programs().known(settings, runner.host()).is_err_and(|why| why == IS_TERRAGRUNT)
+        {
+            return Err(StageError::Impossible(IS_TERRAGRUNT.to_owned()));
+        }
         return Ok(Provided { terraform, install: None });
     }
     let engine = settings.engine;

@@ -11,6 +11,7 @@ mod provider_cache;
 mod restore;
 mod setup;
 mod take;
+mod unit;
 
 use executor::{Confinement, Spec};
 use lifecycle::StageError;

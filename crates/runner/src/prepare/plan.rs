@@ -11,7 +11,7 @@ use super::environment::{self, Environment};
 use super::hooks::Hooks;
 use super::install::{self, Provided, warning_about_state};
 use super::setup::{self, Ready};
-use super::{confinement, provider_cache, take};
+use super::{confinement, provider_cache, take, unit};
 use crate::job::{Configuration, Fetch, JobSpec, Plan};
 use crate::machine::Runner;
 use crate::owner::Owner;
@@ -75,8 +75,18 @@ pub(super) async fn plan(
         setup::write(runner, job, &plan.setup, terraform, &place, owner).await?;
     spec.preamble += &warnings;
     let providers = provider_cache::step(runner, &run_dir, &stages, scope)?;
-    spec.steps.extend(variables);
-    spec.steps.extend(terraform_steps(runner, plan, &run_dir, &place, &stages, providers));
+    let hooks = Hooks { runner, run_dir: &run_dir, place: &place, stages: &stages };
+    let before_init = hooks.at(HookPoint::BeforeInit);
+    if let Some(directory) = &stages.options.unit {
+        spec.steps.extend(before_init.map(|step| Step { working_dir: Some(directory.clone()), ..step }));
+        spec.steps.extend(unit::steps(runner, plan, &run_dir, &place, &stages)?);
+        spec.steps.extend(variables);
+    } else {
+        spec.steps.extend(variables.into_iter().chain(before_init));
+    }
+    let mut steps = terraform_steps(runner, plan, &run_dir, &place, &stages, providers);
+    unit::wrap(runner, &stages, Stage::Plan, &mut steps);
+    spec.steps.extend(steps);
     spec.steps
         .iter_mut()
         .filter(|step| step.time_limit.is_none())
@@ -103,7 +113,7 @@ fn terraform_steps(
     let commands = Commands { run_dir, stages };
     let downloads = environment::for_downloads(runner.host(), stages.environment.clone());
     let hooks = Hooks { runner, run_dir, place, stages };
-    let mut steps = Vec::from_iter(hooks.at(HookPoint::BeforeInit));
+    let mut steps = Vec::new();
     let mut init = commands.init();
     let without_hashing =
         |step: Step, file: PathBuf| provider_cache::without_hashing(step, file, &stages.terraform());

@@ -12,7 +12,7 @@ use super::setup::CLI_CONFIG;
 use crate::machine::Runner;
 use crate::run_dir::RunDir;
 use crate::run_files::write_private;
-use crate::stage_settings::StageSettings;
+use crate::stage_settings::{StageSettings, bypasses_provider_cache};
 use crate::steps::PROVIDERS;
 use crate::terraform::{Terraform, is_since};
 
@@ -27,12 +27,7 @@ pub(super) fn step(
     stages: &StageSettings,
     scope: ReadScope,
 ) -> Result<Option<Step>, StageError> {
-    // the step follows and completes the lock file, which these options forbid
-    let bypassed = stages
-        .options
-        .init
-        .iter()
-        .any(|option| ["-upgrade", "-lockfile=readonly"].contains(&option.as_str()));
+    let bypassed = bypasses_provider_cache(&stages.options.init);
     let size = runner.settings().provider_cache_bytes.filter(|_| !bypassed);
     let Some((cli_config, max_cache_bytes)) = stages.environment.get(CLI_CONFIG).zip(size) else {
         return Ok(None);
@@ -56,6 +51,7 @@ pub(super) fn step(
     let mut step =
         Step::new(PROVIDERS, runner.program()).arguments([PROVIDERS.to_owned(), path.display().to_string()]);
     step.environment = Some(Default::default());
+    step.skip_if_exists = Some(run_dir.no_cache_marker());
     step.working_dir = Some(run_dir.root().to_owned());
     Ok(Some(step))
 }

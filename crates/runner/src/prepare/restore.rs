@@ -7,7 +7,7 @@ use versions::{Constraint, Version};
 use super::commands::Commands;
 use super::install::{self, Provided};
 use super::setup::{self, Ready};
-use super::{confinement, environment, provider_cache};
+use super::{confinement, environment, provider_cache, unit};
 use crate::job::{Apply, JobSpec, Restore};
 use crate::machine::Runner;
 use crate::owner::Owner;
@@ -57,6 +57,10 @@ pub(super) async fn prepare(
             .map_err(|error| StageError::file("copy", &plan, &error))?;
     }
     stages.options.init.retain(|option| !option.starts_with("-upgrade"));
+    if stages.options.unit.is_some() {
+        stages.options.init.push("-upgrade=false".to_owned());
+        unit::resolve_root(&mut stages, &run_dir)?;
+    }
     let providers = provider_cache::step(runner, &run_dir, &stages, scope)?;
     let mut init = Commands { run_dir: &run_dir, stages: &stages }.init();
     if providers.is_some() {

@@ -1,6 +1,6 @@
 //! Writes the credentials, variables and options that the engine's commands use.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use cli_config::login::{SERVICES, host, services_at};
 use cli_config::{CliConfig, ReadScope};
@@ -50,8 +50,14 @@ pub(super) async fn write(
     let mut environment = environment::of_run(runner.host(), &run_dir, setup)?;
     provide_ssh_key(&run_dir, &setup.access, &mut environment)?;
     identity::provide(&job.identity, &run_dir, &mut environment)?;
-    let options = commands::options(setup, &run_dir)?;
     let relocated = job.beside && confinement::can_relocate(runner).await;
+    // The engine does not run in a unit's own directory, to which the settings' paths are relative.
+    let base = match (setup.command_options.terragrunt, relocated) {
+        (false, _) => PathBuf::new(),
+        (true, false) => root.clone(),
+        (true, true) => place.usual_directory().join(&setup.working_directory),
+    };
+    let options = commands::options(setup, &run_dir, &base)?;
     let mut stages = StageSettings::new(
         terraform,
         environment,
@@ -65,6 +71,9 @@ pub(super) async fn write(
     let mut warnings = write_cli_config(runner, owner, &setup.address, &run_dir, &scope, &mut stages)?;
     warnings.extend(environment::warnings(&setup.access));
     let variables = write_variables(runner, &run_dir, setup.values.clone(), &mut stages)?;
+    if setup.command_options.terragrunt {
+        stages.options.unit = Some(std::mem::replace(&mut stages.root, run_dir.unit_module()));
+    }
     stages.write(owner.cipher(), &run_dir)?;
     let warnings = warnings
         .iter()

@@ -32,6 +32,18 @@ pub(super) fn read(text: &str) -> Result<Vec<Named>, Unclear> {
     Ok(found)
 }
 
+pub(super) fn remote_name(text: &str) -> Option<String> {
+    fn at<'a>(node: &'a Node, path: &str) -> Option<&'a Node> {
+        path.split('.').try_fold(node, |node, key| Some(&node.properties().find(|(name, _)| name == key)?.1))
+    }
+    let root: Node = serde_json::from_str(text).ok()?;
+    let backend = at(&root, "terraform.cloud").or_else(|| at(&root, "terraform.backend.remote"))?;
+    match at(backend, "workspaces.name")? {
+        Node::String(name) => Some(name.clone()),
+        _ => None,
+    }
+}
+
 fn backend(kind: &str, body: &Node) -> Result<Named, Unclear> {
     if kind == "local" && !is_absolute(body)? {
         let text = |wanted: &str| {

@@ -129,6 +129,18 @@ pub(crate) fn keeping(root: &Path, files: &[OsString]) -> Result<Keeping, Error>
     Ok(Keeping::DaemonInstead { of, file: override_name(files)? })
 }
 
+/// The workspace that a `cloud` block or the `remote` backend names.
+pub(crate) fn remote_name(root: &Path, files: &[OsString]) -> Option<String> {
+    files.iter().rev().find_map(|name| {
+        let text = fs::read_to_string(root.join(name)).ok()?;
+        if name.as_encoded_bytes().ends_with(b".json") {
+            json::remote_name(&text)
+        } else {
+            native::remote_name(&text)
+        }
+    })
+}
+
 /// A name that terraform reads after all override files that there are: it takes them in the order of their bytes.
 fn override_name(files: &[OsString]) -> Result<OsString, Error> {
     let last = files.iter().filter(|name| is_override(name)).max();

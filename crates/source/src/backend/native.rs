@@ -15,6 +15,14 @@ pub(super) fn read(text: &str) -> Result<Vec<Named>, Unclear> {
     Ok(named)
 }
 
+pub(super) fn remote_name(text: &str) -> Option<String> {
+    cut_blocks(text, "terraform").into_iter().find_map(|block| {
+        let body = body(block.text).ok()?;
+        let mut inner = body.blocks.first()?.body.blocks.iter().flat_map(|backend| &backend.body.blocks);
+        plain_text(&inner.find(|block| block.kind.as_str() == "workspaces")?.body, "name")
+    })
+}
+
 fn in_block(text: &str, Fragment { text: block, start }: Fragment<'_>) -> Result<Vec<Named>, Unclear> {
     let unclear = |at: usize, reason| Unclear { line: position(text, start + at).line, reason };
     match body(block) {

@@ -23,6 +23,7 @@ fn a_request_is_read_as_it_is_documented() {
     assert_eq!(run_take(&request), ExitCode::SUCCESS);
     let report: TakeReport = serde_json::from_slice(&fs::read(place.path("report.json")).unwrap()).unwrap();
     let expected = TakeReport {
+        unit: None,
         variables: Default::default(),
         git_ref: None,
         format: FORMAT,

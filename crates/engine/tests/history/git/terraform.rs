@@ -65,6 +65,7 @@ fn take(outside: &mut Outside, run: RunId, request: &TakeRequest) -> i32 {
         fs::write(&state_file, fs::read(state).unwrap()).unwrap();
     }
     let report = TakeReport {
+        unit: None,
         format: source::FORMAT,
         root,
         commit: matches!(request.source, Source::Git { .. }).then(|| source::Commit {

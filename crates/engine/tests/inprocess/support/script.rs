@@ -207,6 +207,7 @@ fn take(request: &Path) {
         fs::write(archive, "an archive").unwrap();
     }
     let report = TakeReport {
+        unit: None,
         variables: Default::default(),
         format: source::FORMAT,
         root,

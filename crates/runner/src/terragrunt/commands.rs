@@ -1,0 +1,201 @@
+//! The variables and options that a unit adds to the engine's commands, checked against the rules for workspaces.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::{Path, PathBuf};
+
+use lifecycle::cli_args;
+use serde::{Deserialize, Serialize};
+
+use super::error::{Error, unsupported};
+
+/// Where [`Commands`] are saved, relative to the root module. They reach agents with it.
+pub(super) const FILE: &str = ".terraform/signalbox-unit.json";
+/// Options whose effect Signalbox decides itself.
+const IGNORED: [&str; 5] = ["auto-approve", "detailed-exitcode", "input", "lock", "out"];
+/// Options whose value may be the next argument.
+const WITH_VALUE: [&str; 7] =
+    ["backend-config", "lock-timeout", "lockfile", "out", "parallelism", "var", "var-file"];
+
+pub(super) type Environment = BTreeMap<String, String>;
+
+/// One call of the engine by Terragrunt. Holds secrets.
+#[derive(Default, PartialEq, Serialize, Deserialize)]
+pub(super) struct Call {
+    pub(super) directory: PathBuf,
+    /// Without the subcommand.
+    pub(super) arguments: Vec<String>,
+    pub(super) environment: Environment,
+    /// The variable file in which Terragrunt passes null inputs. It exists only during the call.
+    pub(super) null_inputs: Option<String>,
+}
+
+/// What a unit adds to one command. Holds secrets.
+#[derive(Clone, Default, Serialize, Deserialize)]
+pub(super) struct Additions {
+    pub(super) environment: Environment,
+    /// `-var` and `-var-file`.
+    pub(super) variables: Vec<String>,
+    pub(super) options: Vec<String>,
+    /// The names of options and environment variables that were dropped.
+    pub(super) ignored: BTreeSet<String>,
+}
+
+/// What a unit adds to each command.
+#[derive(Serialize, Deserialize)]
+pub(super) struct Commands {
+    pub(super) init: Additions,
+    pub(super) plan: Additions,
+    pub(super) apply: Additions,
+}
+
+impl Commands {
+    /// `apply` is `None` if the unit treats it like the plan.
+    pub(super) fn new(init: Additions, plan: Additions, apply: Option<Additions>) -> Result<Self, Error> {
+        let mut apply = apply.unwrap_or_else(|| plan.clone());
+        let is_input = |name: &str| name.starts_with("TF_VAR_");
+        if apply.variables.iter().any(|variable| !plan.variables.contains(variable))
+            || apply.environment.keys().any(|name| is_input(name) && !plan.environment.contains_key(name))
+        {
+            return Err(unsupported(
+                "a variable for `apply` alone in `extra_arguments`",
+                "add \"plan\" to its `commands`",
+            ));
+        }
+        // The engine compares them with the values in the saved plan.
+        apply.variables.clone_from(&plan.variables);
+        apply.environment.extend(plan.environment.clone().into_iter().filter(|(name, _)| is_input(name)));
+        Ok(Self { init, plan, apply })
+    }
+}
+
+impl Additions {
+    /// Checks a call of `command`. Terragrunt was started with `inherited`, and `work` holds the configuration.
+    pub(super) fn of(
+        command: &str,
+        call: &Call,
+        inherited: &Environment,
+        work: &Path,
+    ) -> Result<Self, Error> {
+        let mut additions = Self::default();
+        let own_options = format!("TF_CLI_ARGS_{command}");
+        for (name, value) in
+            call.environment.iter().filter(|(name, value)| inherited.get(*name) != Some(value))
+        {
+            let refused = |fix| unsupported(format!("{name} in `extra_arguments`"), fix);
+            match name.as_str() {
+                "PWD" => {}
+                "TF_CLI_CONFIG_FILE" => return Err(refused("set it in the workspace's environment")),
+                name if ["TF_INPUT", "TF_IN_AUTOMATION"].contains(&name)
+                    || cli_config::SUPERSEDED_VARIABLES.contains(&name) =>
+                {
+                    additions.ignored.insert(name.to_owned());
+                }
+                name if cli_args::is_options_variable(name) => {
+                    return Err(refused("use `arguments` instead"));
+                }
+                name => match config::forbidden_environment(name) {
+                    Some(fix) => return Err(refused(fix)),
+                    None => additions.environment.extend([(name.to_owned(), value.clone())]),
+                },
+            }
+        }
+        let mut arguments = call.arguments.iter().map(String::as_str);
+        while let Some(argument) = arguments.next() {
+            let Some(option) = argument.strip_prefix("--").or_else(|| argument.strip_prefix('-')) else {
+                // A plan file for the apply, which Signalbox replaces with the approved one.
+                if command == "apply" {
+                    additions.ignored.insert("the plan file".to_owned());
+                    continue;
+                }
+                return Err(unsupported(
+                    format!("a positional argument of `{command}`"),
+                    "remove it from `extra_arguments`",
+                ));
+            };
+            let (name, value) = match option.split_once('=') {
+                Some(pair) => pair,
+                None if WITH_VALUE.contains(&option) => (option, arguments.next().unwrap_or_default()),
+                None => (option, "true"),
+            };
+            let file = || portable(value, &call.directory, work);
+            match name {
+                "var" => additions.variables.push(format!("-var={value}")),
+                "var-file" => additions.variables.push(format!("-var-file={}", file())),
+                "backend-config" if command == "init" => {
+                    additions.options.push(format!("-backend-config={}", file()))
+                }
+                _ if matches!(
+                    (name, value),
+                    ("input" | "upgrade", "false") | ("lock" | "refresh" | "get" | "backend", "true")
+                ) => {}
+                _ if IGNORED.contains(&name) => additions.ignored.extend([format!("-{name}")]),
+                _ => {
+                    let refused =
+                        |fix| unsupported(format!("-{name:.40} for `{command}` in `extra_arguments`"), fix);
+                    let parsed = cli_args::parse(&own_options, &format!("-{name}={value}"))
+                        .map_err(|why| refused(why.fix))?;
+                    additions.options.extend(parsed.into_iter().map(|(_, option)| option));
+                }
+            }
+        }
+        Ok(additions)
+    }
+}
+
+/// Makes a path in `work` relative to `directory`, because an agent may apply the plan under another path.
+fn portable(path: &str, directory: &Path, work: &Path) -> String {
+    match (Path::new(path).strip_prefix(work), directory.strip_prefix(work)) {
+        (Ok(file), Ok(directory)) => {
+            format!("{}{}", "../".repeat(directory.components().count()), file.display())
+        }
+        _ => path.to_owned(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn additions(command: &str, arguments: &str, environment: &[(&str, &str)]) -> Result<Additions, Error> {
+        let call = Call {
+            directory: "/work/app/cache".into(),
+            arguments: arguments.split_whitespace().map(str::to_owned).collect(),
+            environment: environment.iter().map(|&(name, value)| (name.into(), value.into())).collect(),
+            null_inputs: None,
+        };
+        Additions::of(command, &call, &[("TF_WORKSPACE".into(), "prod".into())].into(), "/work".as_ref())
+    }
+
+    #[test]
+    fn keeps_variables_and_safe_options() {
+        let arguments = "-var a=b --var-file=/work/x.tfvars -out plan -lock=false -lock-timeout 1m";
+        let plan = additions("plan", arguments, &[("TF_WORKSPACE", "prod"), ("TF_VAR_c", "d")]).unwrap();
+        assert_eq!(plan.variables, ["-var=a=b", "-var-file=../../x.tfvars"]);
+        assert_eq!(plan.options, ["-lock-timeout=60s"]);
+        assert_eq!(Vec::from_iter(plan.ignored), ["-lock", "-out"]);
+        assert_eq!(Vec::from_iter(plan.environment.keys()), ["TF_VAR_c"]);
+    }
+
+    #[test]
+    fn refuses_by_name_without_values() {
+        let options = ["-destroy", "-target", "-refresh", "-state", "-migrate-state"]
+            .map(|name| (name, additions("plan", &format!("{name}=hunter2"), &[])));
+        let variables = ["TF_WORKSPACE", "TF_DATA_DIR", "TF_CLI_ARGS_plan", "TF_CLI_CONFIG_FILE"]
+            .map(|name| (name, additions("plan", "", &[(name, "hunter2")])));
+        for (name, result) in options.into_iter().chain(variables) {
+            let error = result.err().unwrap().to_string();
+            assert!(error.starts_with(name) && !error.contains("hunter2"), "{error}");
+        }
+    }
+
+    #[test]
+    fn apply_uses_the_plans_variables() {
+        let plan = additions("plan", "-var=a=b", &[("TF_VAR_now", "1"), ("ROLE", "read")]).unwrap();
+        let with = |apply: Result<_, _>| Commands::new(Additions::default(), plan.clone(), Some(apply?));
+        let apply = with(additions("apply", "", &[("TF_VAR_now", "2"), ("ROLE", "write")])).unwrap().apply;
+        assert_eq!(apply.variables, plan.variables);
+        assert_eq!(Vec::from_iter(apply.environment.values()), ["write", "1"]);
+        assert!(with(additions("apply", "-var=a=c", &[])).is_err());
+        assert!(with(additions("apply", "", &[("TF_VAR_other", "1")])).is_err());
+    }
+}

@@ -1,0 +1,51 @@
+//! The step that reads the generated root module. It runs none of the unit's code, so the daemon trusts its report.
+
+use std::path::{Path, PathBuf};
+use std::process::ExitCode;
+
+use lifecycle::id::RunId;
+use serde::{Deserialize, Serialize};
+use source::{Dialect, StateKept, TakeReport};
+
+use super::commands::{self, Commands};
+use super::error::{Error, exit_code, log, read};
+use crate::run_dir::RunDir;
+use crate::run_files::{write_private, write_private_text};
+use crate::stage_settings::bypasses_provider_cache;
+
+/// The input of the step.
+#[derive(Serialize, Deserialize)]
+pub(crate) struct InspectRequest {
+    pub(crate) data_dir: PathBuf,
+    pub(crate) run: RunId,
+    /// The configuration.
+    pub(crate) work: PathBuf,
+    /// The file that names the root module, relative to `work`.
+    pub(crate) result: PathBuf,
+    pub(crate) dialect: Dialect,
+}
+
+/// Runs the step for the JSON request in a file.
+pub fn run_inspect(request: &Path) -> ExitCode {
+    exit_code(read(request).and_then(|request| inspect(&request)))
+}
+
+fn inspect(request: &InspectRequest) -> Result<(), Error> {
+    let (run_dir, work) = (RunDir::new(&request.data_dir, request.run), &request.work);
+    let resolved = work.join(read::<PathBuf>(&request.result)?).canonicalize()?;
+    let root = work.join(resolved.strip_prefix(work.canonicalize()?).map_err(|_| Error::Outside)?);
+    let mut report: TakeReport = read(&run_dir.take_report())?;
+    source::inspect_unit(&mut report, &root, request.dialect)?;
+    if let StateKept::ByBackend { kind } = &report.state {
+        log(&format!("State: stored in the backend \"{kind}\"."));
+    }
+    if !source::may_download_modules(work, &root, request.dialect) {
+        write_private_text(&run_dir.no_modules_marker(), "")?;
+    }
+    if bypasses_provider_cache(&read::<Commands>(&root.join(commands::FILE))?.init.options) {
+        write_private_text(&run_dir.no_cache_marker(), "")?;
+    }
+    files::remove(&run_dir.unit_module())?;
+    std::os::unix::fs::symlink(&root, run_dir.unit_module())?;
+    Ok(write_private(&run_dir.take_report(), &report)?)
+}

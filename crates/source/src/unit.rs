@@ -1,0 +1,99 @@
+//! Terragrunt units, whose root module exists only after Terragrunt has generated it.
+
+use std::fs;
+use std::path::Path;
+
+use crate::backend::{self, Instead, Keeping};
+use crate::error::Error;
+use crate::estate::{self, Advice, Known};
+use crate::evidence::Evidence;
+use crate::module_files::{Dialect, terraform_files};
+use crate::report::{StateKept, TakeReport, Unit};
+use crate::request::{Source, TakeRequest};
+use crate::tree::Taken;
+use crate::variables;
+
+pub(crate) fn is_unit(directory: &Path) -> bool {
+    ["terragrunt.hcl", "terragrunt.hcl.json"].iter().any(|name| directory.join(name).is_file())
+}
+
+/// Makes the fetched files ready for Terragrunt. `root` is the unit, relative to the configuration.
+pub(crate) fn set_up(request: &TakeRequest, taken: &Taken, root: &Path) -> Result<Unit, Error> {
+    check_repository_root(&request.source, taken, root)?;
+    // `get_repo_root()` asks git, for which an empty repository is enough.
+    let git = taken.work.join(".git");
+    let created = ["objects", "refs"].iter().try_for_each(|name| fs::create_dir_all(git.join(name)));
+    created
+        .and_then(|()| fs::write(git.join("HEAD"), "ref: refs/heads/main\n"))
+        .map_err(|cause| Error::Unwritable { path: git, cause })?;
+    Ok(Unit {
+        workspace: request.workspace.clone(),
+        has_state: request.state.is_some(),
+        kept: request.kept.clone(),
+        allow_new_state: request.allow_new_state,
+        is_inspected: false,
+    })
+}
+
+/// State keys are often derived from the repository's root, so a different root would select an empty state.
+fn check_repository_root(source: &Source, taken: &Taken, root: &Path) -> Result<(), Error> {
+    let is_subdirectory = match source {
+        Source::Directory { path } => {
+            path.ancestors().position(|parent| parent.join(".git").exists()) > Some(0)
+        }
+        Source::Git { .. } | Source::Archive { .. } => false,
+    };
+    for path in
+        taken.entries.keys().filter(|path| path.extension().is_some_and(|extension| extension == "hcl"))
+    {
+        let is_inherited = path.parent().is_some_and(|parent| root.starts_with(parent));
+        if !is_subdirectory && !is_inherited {
+            continue;
+        }
+        let text = fs::read_to_string(taken.work.join(path)).unwrap_or_default();
+        let uses =
+            |call| text.lines().any(|line| line.contains(call) && !line.trim_start().starts_with(['#', '/']));
+        if is_subdirectory && uses("_repo_root(") {
+            return Err(Error::PartialRepository(path.clone()));
+        }
+        if is_inherited && uses("basename(get_repo_root())") {
+            return Err(Error::RepositoryName(path.clone()));
+        }
+    }
+    Ok(())
+}
+
+/// Completes the report of a unit with the root module that Terragrunt has generated in `root`.
+///
+/// # Errors
+/// If the module has no external backend, or the workspace's state is elsewhere.
+pub fn inspect_unit(report: &mut TakeReport, root: &Path, dialect: Dialect) -> Result<(), Error> {
+    let unit = report.unit.as_mut().ok_or_else(|| Error::NoUnit(root.to_owned()))?;
+    let files = terraform_files(root, dialect).map_err(|cause| Error::Unreadable {
+        path: root.to_owned(),
+        cause,
+        advice: "check the unit's `source`",
+    })?;
+    let kind = match backend::keeping(root, &files)? {
+        Keeping::Backend(kind) => kind,
+        // Its path may be an argument of `init`. The daemon checks the result.
+        Keeping::DaemonInstead { of: Instead::Local(_), .. } => "local".to_owned(),
+        Keeping::Daemon | Keeping::DaemonInstead { .. } => return Err(Error::UnitWithoutBackend),
+    };
+    let state = StateKept::ByBackend { kind };
+    let known = Known {
+        has_state: unit.has_state,
+        kept: unit.kept.as_ref(),
+        keeps: &state,
+        instead_of: None,
+        evidence: &Evidence::default(),
+    };
+    if let Some(elsewhere) = estate::elsewhere(known).filter(|_| !unit.allow_new_state) {
+        return Err(Error::StateElsewhere(Box::new(Advice { workspace: unit.workspace.clone(), elsewhere })));
+    }
+    unit.is_inspected = true;
+    report.state = state;
+    report.variables = variables::declared(root, &files);
+    report.root = root.to_owned();
+    Ok(())
+}
