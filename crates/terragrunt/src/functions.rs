@@ -44,7 +44,9 @@ fn on_values(name: &str, arguments: &[Value]) -> Option<Value> {
             let parts = list.as_list()?.iter().flat_map(|item| [separator, item]);
             Value::concat(parts.skip(1).map(Value::pattern))
         }
-        ("coalesce", _) => arguments.iter().find(|value| !is_blank(value))?.clone(),
+        ("coalesce", _) => {
+            arguments.iter().find(|value| !is_blank(value)).filter(|it| !may_be_blank(it))?.clone()
+        }
         ("lookup", [map, key, default @ ..]) => {
             map.as_map()?.get(&key.known_text()?).or(default.first()).cloned().unwrap_or(Value::Error)
         }
@@ -74,7 +76,7 @@ fn on_list(name: &str, items: &[Value], arguments: &[Value]) -> Option<Value> {
         ("element", [index]) => items.get(index.as_index()?.checked_rem(items.len())?)?.clone(),
         ("slice", [from, to]) => Value::list(items.get(from.as_index()?..to.as_index()?)?.iter().cloned()),
         ("flatten", []) => Value::list(flattened(items)?),
-        ("compact", []) if !items.contains(&Value::Unknown) => {
+        ("compact", []) if !items.iter().any(may_be_blank) => {
             Value::list(items.iter().filter(|item| !is_blank(item)).cloned())
         }
         _ if !items.iter().chain(arguments).all(Value::is_known) => return None,
@@ -143,6 +145,10 @@ fn on_strings(name: &str, arguments: &[&str]) -> Option<Value> {
 
 fn is_blank(value: &Value) -> bool {
     *value == Value::Null || value.pattern().is_empty()
+}
+
+fn may_be_blank(value: &Value) -> bool {
+    !value.is_known() && value.choices().iter().any(|text| text.trim_start_matches(ANY).is_empty())
 }
 
 fn flattened(items: &[Value]) -> Option<Vec<Value>> {

@@ -56,7 +56,8 @@ impl Report {
 
     /// Records the absolute paths in a value that is passed to code that this crate does not evaluate.
     pub(crate) fn name_paths(&mut self, value: &Value, by: &str) {
-        if let Value::Text(text) | Value::Matches(text) = value {
+        let texts = if let Value::Matches(form) = value { vec![form.clone()] } else { value.choices() };
+        for text in texts {
             for rest in text.split(ROOT).skip(1) {
                 let quoted = rest.split(['"', '\'', '\n']).next().unwrap_or(rest);
                 // A space may be part of the name, or end a word of a command.
@@ -72,7 +73,7 @@ impl Report {
 
     /// Records the words in a value that are paths out of a directory.
     pub(crate) fn name_relative_paths(&mut self, value: &Value, directory: &str, by: &str) {
-        let text = value.pattern();
+        let text = value.choices().join(" ");
         let words = text.split([' ', '\n', '"', '\'', '=', ';']);
         for word in words.filter(|word| word.trim_start_matches("./").starts_with("../")) {
             if self.spend(directory.len()) {

@@ -7,7 +7,7 @@ use crate::files::{Entry, Files, STACK_FILE, UNIT_FILES};
 use crate::path::{self, Location};
 use crate::refusals::refused;
 use crate::report::Report;
-use crate::unit::{Backend, ReadKind, Source, Subject, Unit, Unresolved};
+use crate::unit::{Backend, Read, ReadKind, Source, Subject, Unit, Unresolved};
 use crate::value::{ANY, Map, Value};
 
 /// Reads the unit in a directory. `None` if the directory has none of [`UNIT_FILES`] and no [`STACK_FILE`].
@@ -45,7 +45,7 @@ impl Summary<'_> {
         let source = match configuration.setting("terraform").setting("source") {
             Value::Null if is_partial => Source::Unknown,
             Value::Null => Source::InPlace,
-            source => self.source(&source.pattern()),
+            source => self.possible_source(source),
         };
         let dependencies = self.dependencies(configuration);
         // Terraform runs in a copy of the module, into which Terragrunt has copied the unit.
@@ -58,10 +58,11 @@ impl Summary<'_> {
             let (file, problem) = (self.file.to_owned(), "is too complex to evaluate".to_owned());
             self.report.unresolved.insert(Unresolved { subject: Subject::Configuration, file, problem });
         }
-        // A parent of the unit or its module is a base for other paths.
-        self.report.reads.retain(|read| {
-            read.kind != ReadKind::Named
-                || !(path::contains(&read.path, self.directory) || path::contains(&read.path, module))
+        self.report.reads.retain(|Read { kind, path, .. }| {
+            // A parent of the unit or its module is a base for other paths.
+            let is_base = path::contains(path, self.directory) || path::contains(path, module);
+            let is_command = || path.contains(' ') && self.files.entry(path).is_none();
+            *kind != ReadKind::Named || !(is_base || is_command())
         });
         let hint = |name| configuration.setting(name).known_text().map(|text| path::shown(&text));
         Unit {
@@ -77,6 +78,18 @@ impl Summary<'_> {
             unresolved: self.report.unresolved.into_iter().collect(),
             refused: refused(configuration),
         }
+    }
+
+    /// Repositories often choose between a local directory and a release of it. Only the directory can change.
+    fn possible_source(&mut self, value: &Value) -> Source {
+        let sources = value.choices().into_iter().map(|address| self.source(&address));
+        let mut local: Vec<_> = sources.filter(|source| !matches!(source, Source::Remote(_))).collect();
+        local.dedup();
+        if local.len() > 1 {
+            self.report.problem(Subject::Source, self.file, "computes its source");
+            return Source::Unknown;
+        }
+        local.pop().unwrap_or_else(|| Source::Remote(path::shown(&value.pattern())))
     }
 
     fn source(&mut self, address: &str) -> Source {
@@ -138,8 +151,8 @@ impl Summary<'_> {
     fn arguments(&mut self, configuration: &Value, base: &str) {
         let terraform = configuration.setting("terraform");
         for (_, block) in terraform.setting("extra_arguments").entries() {
-            for file in var_files(block) {
-                self.report.read(ReadKind::VarFile, path::locate(base, &file.pattern()), self.file);
+            for file in var_files(block).iter().flat_map(Value::choices) {
+                self.report.read(ReadKind::VarFile, path::locate(base, &file), self.file);
             }
         }
         let blocks = ["extra_arguments", "before_hook", "after_hook"].map(|kind| terraform.setting(kind));
@@ -199,7 +212,7 @@ fn generated_code(configuration: &Value) -> impl Iterator<Item = String> {
             && [".tf", ".tofu", ANY].iter().any(|end| name.trim_end_matches(".json").ends_with(end))
     });
     blocks.map(|block| {
-        let contents = block.setting("contents").pattern();
+        let contents = block.setting("contents").choices().join("\n");
         let lines =
             contents.lines().map(str::trim).filter(|line| !line.starts_with('#') && !line.starts_with("//"));
         lines.collect::<Vec<_>>().join("\n")

@@ -80,6 +80,8 @@ fn sources() {
         ("../${get_env(\"M\", \"a\")}", Source::Unknown),
         ("${try(dependency.a.outputs.b, \"../a\")}", Source::Unknown),
         ("../../../../outside", Source::Unknown),
+        (r#"${get_env("E") == "" ? "git::https://h/r" : "../../.."}//app"#, local("", "app")),
+        (r#"${get_env("E") == "" ? "a" : "b"}"#, Source::Unknown),
     ] {
         let unit = with_root(root, &format!("terraform {{\n source = \"{address}\"\n}}"));
         assert_eq!(subjects(&unit) == [Subject::Source], expected == Source::Unknown, "{address}");
@@ -104,7 +106,7 @@ fn dependencies_follow_the_merge_strategy() {
           enabled = false
         }
         dependencies { paths = ["../c"] }"#;
-    for (strategy, expected) in [("shallow", "a b c d"), ("deep", "a c d"), ("no_merge", "b d")] {
+    for (strategy, expected) in [("shallow", "a b c d"), ("deep", "a b c d"), ("no_merge", "b d")] {
         let text = format!(
             r#"include {{
               path = "../../root.hcl"
@@ -141,6 +143,15 @@ fn reads() {
     let inputs =
         r#"inputs = merge(dependency.a.outputs, { a = "${get_repo_root()}/src", b = abspath("..") })"#;
     assert_eq!(paths(&with_root("", inputs), ReadKind::Named), ["src"]);
+}
+
+#[test]
+fn every_alternative_is_read() {
+    let unit = with_root(r#"a = file(find_in_parent_folders("vars/${get_env("E")}.json"))"#, "");
+    assert_eq!(paths(&unit, ReadKind::File), ["live/prod/vars/**.json", "live/vars/**.json", "vars/**.json"]);
+    assert_eq!(unit.unresolved, []);
+    let unit = with_root(r#"a = file(get_env("E") == "" ? "a" : "../b")"#, "");
+    assert_eq!(paths(&unit, ReadKind::File), ["b", "live/a"]);
 }
 
 #[test]

@@ -35,7 +35,7 @@ pub enum Source {
     /// Not set: the code is in the unit's directory.
     #[default]
     InPlace,
-    /// A directory of the repository.
+    /// A directory of the repository, even if an unknown condition may select a remote source instead.
     Local {
         /// The directory before `//`, which Terragrunt copies. Without `//`, it equals `module`.
         root: String,

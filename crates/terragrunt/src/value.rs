@@ -1,6 +1,6 @@
 //! Values that may be partly unknown.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
 /// Stands for unknown text within a string.
@@ -8,6 +8,7 @@ pub(crate) const ANY: &str = "\u{1}";
 /// A heavier or deeper value is unknown, which bounds every traversal.
 const MAX_WEIGHT: usize = 4 << 20;
 const MAX_DEPTH: usize = 48;
+const MAX_CHOICES: usize = 16;
 /// The weight of a value, apart from its text and elements.
 pub(crate) const NODE_WEIGHT: usize = 32;
 
@@ -31,6 +32,8 @@ pub(crate) enum Value {
     Map(Rc<Map>, Extent),
     /// Any number of strings of this form, as from `fileset`.
     Matches(Rc<str>),
+    /// One of these strings, as from a conditional whose condition is unknown.
+    OneOf(Rc<[Rc<str>]>),
 }
 
 /// A summary of a collection, with shared elements counted each time.
@@ -84,6 +87,9 @@ impl Value {
         match self {
             Self::List(_, extent) | Self::Set(_, extent) | Self::Map(_, extent) => *extent,
             Self::Text(text) | Self::Matches(text) => Extent { weight: NODE_WEIGHT + text.len(), depth: 0 },
+            Self::OneOf(texts) => {
+                Extent { weight: texts.iter().map(|text| NODE_WEIGHT + text.len()).sum(), depth: 0 }
+            }
             _ => Extent { weight: NODE_WEIGHT, depth: 0 },
         }
     }
@@ -99,7 +105,35 @@ impl Value {
             Self::Text(text) => text.clone(),
             Self::Bool(value) => value.to_string().into(),
             Self::Integer(value) => value.to_string().into(),
+            Self::OneOf(texts) => format!("{}{ANY}", common_start(texts)).into(),
             _ => ANY.into(),
+        }
+    }
+
+    /// Like [`Self::pattern`], but with each alternative.
+    pub(crate) fn choices(&self) -> Vec<Rc<str>> {
+        if let Self::OneOf(texts) = self { texts.to_vec() } else { vec![self.pattern()] }
+    }
+
+    pub(crate) fn one_of(texts: impl IntoIterator<Item = Rc<str>>) -> Self {
+        let texts: Vec<_> = texts.into_iter().collect::<BTreeSet<_>>().into_iter().collect();
+        match texts.as_slice() {
+            [] => Self::Error,
+            [only] => Self::text(only),
+            _ if texts.len() > MAX_CHOICES => Self::concat([common_start(&texts), ANY]),
+            _ => Self::OneOf(texts.into()),
+        }
+    }
+
+    /// A template. It retains the alternatives of the first part that has any.
+    pub(crate) fn interpolate(parts: &[Self]) -> Self {
+        let joined = |parts: &[Self]| Self::concat(parts.iter().map(Self::pattern)).pattern();
+        match parts.iter().position(|part| matches!(part, Self::OneOf(_))) {
+            Some(at) if parts.iter().map(Self::weight).sum::<usize>() < MAX_WEIGHT / MAX_CHOICES => {
+                let (start, end) = (joined(&parts[..at]), joined(&parts[at + 1..]));
+                Self::one_of(parts[at].choices().iter().map(|choice| format!("{start}{choice}{end}").into()))
+            }
+            _ => Self::text(&joined(parts)),
         }
     }
 
@@ -169,7 +203,7 @@ impl Value {
 
     pub(crate) fn is_known(&self) -> bool {
         match self {
-            Self::Unknown | Self::Error | Self::Matches(_) => false,
+            Self::Unknown | Self::Error | Self::Matches(_) | Self::OneOf(_) => false,
             Self::Text(text) => !text.contains(ANY),
             _ => self.children().all(Self::is_known),
         }
@@ -179,14 +213,18 @@ impl Value {
     pub(crate) fn or(&self, other: &Self) -> Self {
         match (self, other) {
             _ if self == other => self.clone(),
-            (Self::Text(left), Self::Text(right)) => {
-                let same = left.bytes().zip(right.bytes()).take_while(|(left, right)| left == right).count();
-                let start = left[..left.floor_char_boundary(same)].trim_end_matches('.');
-                // Unknown text is assumed to stay below the directory that precedes it.
-                let ascends = [left, right].iter().any(|text| text[start.len()..].contains(".."));
-                if ascends || start == "/" { Self::Unknown } else { Self::concat([start, ANY]) }
+            (Self::Text(_) | Self::OneOf(_), Self::Text(_) | Self::OneOf(_)) => {
+                Self::one_of([self.choices(), other.choices()].concat())
             }
             _ => Self::Unknown,
         }
     }
+}
+
+/// What sorted texts start with. Unknown text is assumed to stay below the directory before it, so `..` cannot follow.
+fn common_start(texts: &[Rc<str>]) -> &str {
+    let [first, .., last] = texts else { return "" };
+    let same = first.bytes().zip(last.bytes()).take_while(|(first, last)| first == last).count();
+    let start = first[..first.floor_char_boundary(same)].trim_end_matches('.');
+    if start == "/" || texts.iter().any(|text| text[start.len()..].contains("..")) { "" } else { start }
 }

@@ -12,11 +12,17 @@ impl Scope<'_, '_> {
     pub(super) fn builtin(&mut self, name: &str, arguments: &[Value]) -> Option<Value> {
         let base = path::parent(self.file);
         Some(match (name, arguments) {
+            (_, [Value::OneOf(files), rest @ ..]) if name.contains("file") || name.starts_with("read_") => {
+                let results = files.iter().map(|file| {
+                    self.builtin(name, &[&[Value::text(file)], rest].concat()).unwrap_or(Value::Unknown)
+                });
+                results.reduce(|left, right| left.or(&right))?
+            }
             ("can", [value]) if value.is_known() => Value::Bool(true),
             ("get_env", [name, ..]) if &*name.pattern() == "HOME" => Value::concat(["/home/", ANY]),
             ("get_env", [_, default]) if self.reader.overrides == Overrides::None => default.clone(),
             ("run_cmd", _) => self.command(arguments),
-            ("find_in_parent_folders", _) => self.find_in_parents(arguments).unwrap_or(Value::Unknown),
+            ("find_in_parent_folders", _) => self.find_in_parents(arguments),
             ("read_terragrunt_config", [file, default @ ..]) => {
                 self.read_configuration(file, default.first())
             }
@@ -118,26 +124,34 @@ impl Scope<'_, '_> {
         })
     }
 
-    fn find_in_parents(&mut self, arguments: &[Value]) -> Option<Value> {
-        let Some(name) = arguments.first().map_or(Some("".into()), Value::known_text) else {
-            self.reader.report.problem(
-                Subject::Read,
-                self.file,
-                "computes a name for find_in_parent_folders",
-            );
-            return None;
-        };
+    /// For a name that is partly unknown, any parent may have the file.
+    fn find_in_any_parent(&mut self, name: &str, fallback: Option<&Value>) -> Value {
+        let (mut directory, mut found) = (self.directory, fallback.map(Value::choices).unwrap_or_default());
+        while !directory.is_empty() && self.reader.report.spend(name.len()) {
+            directory = path::parent(directory);
+            let file = path::absolute(&path::join(directory, name));
+            self.record("", &file);
+            found.push(file.into());
+        }
+        Value::one_of(found)
+    }
+
+    fn find_in_parents(&mut self, arguments: &[Value]) -> Value {
+        let name = arguments.first().map_or_else(|| "".into(), Value::pattern);
+        if name.contains(ANY) {
+            return self.find_in_any_parent(&name, arguments.get(1));
+        }
         let names: &[&str] = if name.is_empty() { &UNIT_FILES } else { &[&name] };
         let mut directory = self.directory;
         while !directory.is_empty() {
             directory = path::parent(directory);
             if let Some(found) = self.probe(directory, names) {
-                return Some(Value::text(&path::absolute(&found)));
+                return Value::text(&path::absolute(&found));
             }
         }
         // A commit does not contain the directory by which some repositories find their root.
         let git = (&*name == ".git").then(|| Value::text(&path::absolute(".git")));
-        Some(git.or_else(|| arguments.get(1).cloned()).unwrap_or(Value::Error))
+        git.or_else(|| arguments.get(1).cloned()).unwrap_or(Value::Error)
     }
 
     fn read_configuration(&mut self, file: &Value, default: Option<&Value>) -> Value {

@@ -161,6 +161,10 @@ impl<'a> Scope<'a, '_> {
             let (kind, mut inner) = (block.kind.as_str(), self.body(&block.body));
             if kind == "dependency" {
                 inner.extend(["outputs", "inputs"].map(|name| (name.into(), Value::Unknown)));
+                // Terragrunt orders by such a block, even if a deep merge would disable it.
+                if inner.contains_key("config_path") {
+                    inner.entry("enabled".into()).or_insert(Value::Bool(true));
+                }
             }
             if block.labels.is_empty() {
                 map.insert(kind.into(), Value::map(inner));

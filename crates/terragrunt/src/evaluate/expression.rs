@@ -82,25 +82,28 @@ impl<'a> Scope<'a, '_> {
                     self.reader.step();
                     values.extend((!text.is_empty()).then(|| Value::text(text)));
                 }
-                Part::Value(expression) => values.push(self.value(expression)),
+                Part::Value(expression) => values.push(self.operand(expression)),
             }
         }
         self.paid(match values.as_slice() {
             [only] => only.clone(),
             _ if values.contains(&Value::Error) || values.contains(&Value::Null) => Value::Error,
-            _ => Value::concat(values.iter().map(Value::pattern)),
+            _ => Value::interpolate(&values),
         })
     }
 
     fn either(&mut self, left: &Value, right: &Value) -> Value {
-        self.name_paths(left);
-        self.name_paths(right);
-        left.or(right)
+        let both = self.paid(left.clone()).or(&self.paid(right.clone()));
+        if !matches!(both, Value::OneOf(_)) {
+            self.name_paths(left);
+            self.name_paths(right);
+        }
+        both
     }
 
     fn operation(&mut self, operation: &'a Operation<'a>) -> Value {
         match operation {
-            Operation::Not(operand) => match self.value(operand) {
+            Operation::Not(operand) => match self.operand(operand) {
                 Value::Error => Value::Error,
                 value => value.as_bool().map_or(Value::Unknown, |value| Value::Bool(!value)),
             },
@@ -113,7 +116,7 @@ impl<'a> Scope<'a, '_> {
                     .fold(first, |left, (operator, right)| binary(&left, *operator, &self.operand(right)))
             }
             Operation::Conditional { condition, then, otherwise } => {
-                let condition = self.value(condition);
+                let condition = self.operand(condition);
                 match condition.as_bool() {
                     Some(holds) => self.value(if holds { then } else { otherwise }),
                     None => {
@@ -164,7 +167,7 @@ impl<'a> Scope<'a, '_> {
         for (key, element) in elements {
             self.bound.extend(header.key.as_ref().map(|name| (name.as_str(), key)));
             self.bound.push((header.value.as_str(), element));
-            let passes = header.filter.as_ref().map_or(Some(true), |filter| self.value(filter).as_bool());
+            let passes = header.filter.as_ref().map_or(Some(true), |filter| self.operand(filter).as_bool());
             is_exact &= passes.is_some();
             if passes != Some(false) {
                 pairs.push(match output {
