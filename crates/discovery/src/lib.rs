@@ -1,1 +1,43 @@
-//! Finds the workspaces in a repository without executing its code.
+//! Proposes workspaces for an existing repository. This is the core of `signalbox init`.
+//!
+//! ```text
+//!  tree ─> modules ─> Terragrunt units, Atlantis projects, root modules ─> workspaces ─> HCL
+//!                                                    (location, engine, name, dependencies)
+//! ```
+//!
+//! Invariants:
+//! - Nothing in the repository is executed or changed, and nothing is contacted.
+//! - What the repository declares overrides what its file names suggest.
+//! - An assumed state location, and a setting without an equivalent, each get a [`Note`].
+//! - `depends_on` has no cycle.
+//!
+//! Only an unreadable `atlantis.yaml` is an error. Other unreadable files become notes.
+
+mod atlantis;
+mod cloud;
+mod dependencies;
+mod environments;
+mod expression;
+mod file_kind;
+mod git;
+mod location;
+mod module;
+mod names;
+mod notes;
+mod paths;
+mod pins;
+mod proposal;
+mod render;
+mod roots;
+mod settings_files;
+mod terramate;
+mod tree;
+mod units;
+mod workspace;
+
+pub use atlantis::InvalidAtlantis;
+pub use git::{Forge, Repository};
+pub use names::name_of;
+pub use notes::{Note, Notes};
+pub use proposal::{Options, Proposal, Source, discover};
+pub use workspace::{State, Workspace};

@@ -162,6 +162,12 @@ pub(crate) struct InitArgs {
     /// Source of the configurations: this directory, or the remote of its git repository
     #[arg(long, value_name = "SOURCE", value_enum)]
     pub(crate) source: Option<InitSource>,
+    /// Use the git remote, start runs on push, and plan pull requests if GITHUB_TOKEN or GITLAB_TOKEN is set
+    #[arg(long)]
+    pub(crate) git_workflow: bool,
+    /// Do not read atlantis.yaml
+    #[arg(long)]
+    pub(crate) ignore_atlantis: bool,
     /// Your user name in Signalbox. Default: your account name
     #[arg(long, value_name = "NAME", value_parser = token::user_name)]
     pub(crate) user: Option<String>,

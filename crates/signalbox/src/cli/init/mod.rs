@@ -1,37 +1,26 @@
 //! `signalbox init`: from a directory with terraform configurations to a daemon's first config file.
 
-mod discover;
-mod environments;
-mod file;
-mod file_kind;
+mod choice;
+mod report;
 
-use std::collections::BTreeSet;
 use std::fs;
-use std::io::BufRead as _;
 use std::net::TcpListener;
 use std::path::{Path, PathBuf};
 
 use config::{Config, SystemHost, TokenDigest};
+use discovery::{Options, Proposal, Repository, Source, name_of};
+use hcl_reader::quoted;
 use serde_json::json;
-use source::StateKept;
 
 use super::args::CONFIG_FILE;
-use super::args::admin::{InitArgs, InitSource};
+use super::args::admin::InitArgs;
 use super::credentials::Credentials;
 use super::failure::Failure;
 use super::output::Output;
 use super::{paint, terminal, token};
-use discover::{Note, Repository, RootModule};
-use file::{Plan, Proposed, name_of};
 
 /// Ports that are tried, the usual one first.
 const PORTS: std::ops::Range<u16> = 8080..8100;
-
-/// Something to type next, and what it does.
-struct Step {
-    command: String,
-    does: String,
-}
 
 pub(crate) fn run(args: &InitArgs, output: Output) -> Result<(), Failure> {
     let base = fs::canonicalize(&args.directory).map_err(|error| {
@@ -47,27 +36,12 @@ pub(crate) fn run(args: &InitArgs, output: Output) -> Result<(), Failure> {
             "choose another file with --output",
         ));
     }
-    let (modules, mut left_out) = discover::root_modules(&base);
-    if modules.is_empty() {
-        return Err(Failure::refused(
-            format!("no terraform configuration found in {}", base.display()),
-            "name the directory that has yours; `signalbox demo` needs none",
-        ));
-    }
-    let repository = discover::repository(&base);
-    let repository = chosen(args, repository.as_ref(), &modules, output)?;
+    let mut proposal = discover(&base, args, output)?;
+    let repository = Repository::find(&base);
+    let source = choice::source(args, repository.clone(), &proposal, output)?;
+    let offers_workflow = repository.is_some() && !matches!(source, Source::Workflow(..));
+    proposal.set_source(source);
 
-    let own = base.file_name().map(|name| name.to_string_lossy().into_owned()).unwrap_or_default();
-    let organization = name_of(&own, "main");
-    let mut to_check = Vec::new();
-    let workspaces = propose(&modules, &organization, &mut left_out, &mut to_check);
-    if repository.is_some() {
-        let text =
-            "not in git, so runs cannot read it; commit it, or move its values to the workspace's settings";
-        let untracked = discover::untracked_settings(&base, &modules);
-        to_check.extend(untracked.into_iter().map(|path| Note { path, text: text.to_owned() }));
-    }
-    left_out.sort();
     let user = args.user.clone().or_else(current_user).unwrap_or_else(|| "admin".to_owned());
     let user = name_of(&user, "admin");
     let listen = match args.listen {
@@ -76,138 +50,69 @@ pub(crate) fn run(args: &InitArgs, output: Output) -> Result<(), Failure> {
     };
     let data_dir = match &args.data_dir {
         Some(directory) => std::path::absolute(directory).unwrap_or_else(|_| directory.clone()),
-        None => data_dir(&organization)?,
+        None => data_dir(&name_of(&base.file_name().unwrap_or_default().to_string_lossy(), "main"))?,
     };
     let own_token = token::generate()?;
-    let plan = Plan {
-        listen: listen.clone(),
-        data_dir: &data_dir,
-        organization,
-        user: &user,
-        token_sha256: TokenDigest::of(&own_token).to_string(),
-        repository,
-        base: &base,
-        workspaces: &workspaces,
-    };
-    write(&path, &plan.text())?;
+    let header = format!(
+        include_str!("header.hcl.in"),
+        listen = quoted(&listen),
+        data_dir = quoted(&data_dir.to_string_lossy()),
+        organization = quoted(&proposal.organization),
+        user = quoted(&user),
+        digest = quoted(&TokenDigest::of(&own_token).to_string()),
+    );
+    write(&path, &(header + &proposal.blocks()))?;
 
     let address = format!("http://{listen}");
     let mut credentials = Credentials::read()?;
     let before = credentials.address.clone().filter(|before| *before != address);
     credentials.keep(&address, &own_token);
     let kept_in = credentials.write()?;
-    let steps = steps(&path, &workspaces);
+    let Proposal { workspaces, notes, .. } = &proposal;
+    let steps = report::steps(&path, workspaces);
     if output.json {
         let workspaces: Vec<_> = workspaces.iter().map(|workspace| &workspace.name).collect();
         let next: Vec<_> = steps.iter().map(|step| &step.command).collect();
         return output.document(
             &json!({ "file": path, "workspaces": workspaces, "user": user, "address": address,
-                "token_file": kept_in, "next": next, "left_out": left_out, "to_check": to_check }),
+                "token_file": kept_in, "next": next, "left_out": notes.left_out, "to_check": notes.to_check,
+                "not_translated": notes.not_translated }),
             false,
         );
     }
-    let heading = |text: &str| output.paint.with(paint::HEADING, text);
-    let mut text = format!("{}\n", heading(&format!("Wrote {}", path.display())));
-    let faint = |text: &str| output.paint.with(paint::FAINT, &terminal::line(text));
-    for Proposed { name, module, environment } in &workspaces {
-        let files = environment.var_files.iter().chain(&environment.backend_config_files).cloned();
-        let parts: Vec<_> = [shown(&module.path)].into_iter().chain(files).collect();
-        text += &format!("  workspace {name}  {}\n", faint(&parts.join(", ")));
-    }
+    let mut text = report::workspaces(&path, workspaces, output);
     text += &format!("  user {user}, an owner; the token for {address} is stored in {}\n", kept_in.display());
-    for (title, notes) in [("Left out", &left_out), ("Check before the first run", &to_check)] {
-        if !notes.is_empty() {
-            text += &format!("\n{}\n", heading(title));
-        }
-        for note in notes {
-            text += &format!("  {}  {}\n", terminal::line(&shown(&note.path)), faint(&note.text));
-        }
+    text += &report::notes(notes, output);
+    if offers_workflow {
+        text += "\nTo start runs on push and plan pull requests, delete the file and add --git-workflow.\n";
     }
-    text += &format!("\n{}\n", heading("Next"));
     if let Some(before) = before {
         output.note(&format!(
             "{} commands go to {address} from now on, and no longer to {before}: --address names another daemon",
             output.notes.with(paint::WAITS, "note:")
         ));
     }
-    for Step { command, does } in &steps {
-        text += &format!("  {}\n      {}\n", terminal::line(command), faint(does));
-    }
-    output.print(&text)
+    output.print(&(text + &report::next(&steps, output)))
 }
 
-/// Where the configurations come from. A person is asked where both ways are open.
-fn chosen<'r>(
-    args: &InitArgs,
-    repository: Option<&'r Repository>,
-    modules: &[RootModule],
-    output: Output,
-) -> Result<Option<&'r Repository>, Failure> {
-    match (args.source, repository) {
-        (Some(InitSource::Directory), _) | (None, None) => Ok(None),
-        (Some(InitSource::Git), Some(repository)) => Ok(Some(repository)),
-        (Some(InitSource::Git), None) => Err(Failure::refused(
-            "the directory belongs to no git repository with a remote called origin",
-            "--source directory uses the files in this directory",
-        )),
-        (None, Some(repository)) if output.can_ask && !args.yes => {
-            output.note(&format!(
-                "Found {} of terraform, in a git repository.",
-                text::count(modules.len(), "root module")
-            ));
-            output.ask(&format!(
-                "Should runs use the files in this directory, or {}, branch {}? [directory/git] ",
-                terminal::line(&repository.url),
-                terminal::line(&repository.branch)
-            ));
-            let mut answer = String::new();
-            std::io::stdin().lock().read_line(&mut answer)?;
-            match answer.trim() {
-                "git" | "g" => Ok(Some(repository)),
-                "" | "directory" | "d" => Ok(None),
-                _ => {
-                    Err(Failure::refused("nothing was written", "answer directory or git, or pass --source"))
-                }
-            }
+fn discover(base: &Path, args: &InitArgs, output: Output) -> Result<Proposal, Failure> {
+    let programs = std::env::var_os("PATH").unwrap_or_default();
+    let has_tofu = std::env::split_paths(&programs).any(|directory| directory.join("tofu").is_file());
+    let options = Options { ignore_atlantis: args.ignore_atlantis, has_tofu };
+    let proposal = discovery::discover(base, options).map_err(|error| {
+        Failure::refused(text::escaped(&error.to_string()), "correct the file, or pass --ignore-atlantis")
+    })?;
+    if proposal.workspaces.is_empty() {
+        let reasons = report::notes(&proposal.notes, output);
+        if !reasons.is_empty() && !output.json {
+            output.note(reasons.trim_start());
         }
-        (None, Some(_)) => Ok(None),
+        return Err(Failure::refused(
+            format!("no terraform configuration found in {}", base.display()),
+            "name the directory that has yours; `signalbox demo` needs none",
+        ));
     }
-}
-
-/// One workspace for each environment of each module, with a unique name.
-fn propose<'m>(
-    modules: &'m [RootModule],
-    otherwise: &str,
-    left_out: &mut Vec<Note>,
-    to_check: &mut Vec<Note>,
-) -> Vec<Proposed<'m>> {
-    let mut taken = BTreeSet::new();
-    let mut workspaces = Vec::new();
-    for module in modules {
-        let split = environments::split(module);
-        left_out.extend(split.left_out);
-        to_check.extend(split.to_check);
-        let base = name_of(&module.path.to_string_lossy(), otherwise);
-        for environment in split.environments {
-            let suffix = environment.name.as_deref().map(|name| format!("-{name:.30}")).unwrap_or_default();
-            // leaves room for the suffix and a number
-            let room = 86 - suffix.chars().count();
-            let stem = name_of(&format!("{base:.room$}{suffix}"), otherwise);
-            let (mut name, mut number) = (stem.clone(), 1);
-            while !taken.insert(name.clone()) {
-                number += 1;
-                name = format!("{stem}-{number}");
-            }
-            workspaces.push(Proposed { name, module, environment });
-        }
-    }
-    workspaces
-}
-
-/// A relative path, with `.` for the empty one.
-fn shown(path: &Path) -> String {
-    let path: PathBuf = path.components().collect();
-    if path.as_os_str().is_empty() { ".".to_owned() } else { path.display().to_string() }
+    Ok(proposal)
 }
 
 fn current_user() -> Option<String> {
@@ -250,35 +155,4 @@ fn write(path: &Path, text: &str) -> Result<(), Failure> {
     }
     draft.persist_noclobber(path).map_err(|error| cannot(error.error))?;
     Ok(())
-}
-
-fn steps(path: &Path, workspaces: &[Proposed<'_>]) -> Vec<Step> {
-    let step = |command: String, does: &str| Step { command, does: does.to_owned() };
-    let word = |path: &Path| text::shell_word(&path.to_string_lossy());
-    let mut steps = vec![step(
-        format!("signalbox serve --config {}", word(path)),
-        "starts the daemon; run the other commands in a second terminal",
-    )];
-    for Proposed { name, module, environment } in workspaces {
-        if let Some((file, summary)) = &environment.state {
-            let does = format!("uploads the state of {name} ({summary}); do this before its first run");
-            steps.push(step(format!("signalbox state push {name} {}", word(file)), &does));
-        } else if module.survey.needs_pull {
-            let select = environment.terraform_workspace.as_deref().map(text::shell_word);
-            let select = select.map(|name| format!("TF_WORKSPACE={name} ")).unwrap_or_default();
-            steps.push(step(
-                format!("{select}terraform state pull > {name}.tfstate && signalbox state push {name} {name}.tfstate"),
-                &format!("copies the state of {name} from its current location; run it in {}", shown(&module.path)),
-            ));
-        }
-    }
-    if let Some(Proposed { name, module, .. }) = workspaces.first() {
-        let mut does = "plans, shows the changes and asks for confirmation".to_owned();
-        if let StateKept::ByBackend { kind } = &module.survey.kept {
-            does += &format!("; the state stays in the backend \"{kind}\"");
-        }
-        steps.push(Step { command: format!("signalbox run start {name} --follow"), does });
-    }
-    steps.push(step("signalbox page".to_owned(), "prints a sign-in link for the web UI"));
-    steps
 }

@@ -3,56 +3,41 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
+use lifecycle::CommandOptions;
 use lifecycle::command_options::check_terraform_workspace;
-use source::{StateKept, terraform_workspace_of};
+use source::{StateKept, Survey, terraform_workspace_of};
 
-use super::discover::{Note, RootModule};
+use crate::notes::Notes;
+use crate::paths::{environment_of, normal};
+use crate::workspace::{State, Workspace};
 
-/// Words in a path that do not name an environment. A file that has only these applies to every environment.
-const GENERIC: &str = "all azurerm backend backends base common conf config configs consul default defaults env environment \
-    environments envs gcs global globals hcl http inputs json main pg remote s3 secret secrets settings shared state terraform tf \
-    tfbackend tfstate tfvars values var variables vars workspace workspaces";
-/// Words that mark a file as a template.
-const EXAMPLES: [&str; 5] = ["example", "examples", "sample", "template", "dist"];
-
-/// One workspace of a root module.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub(super) struct Environment {
-    /// `None` if the module is not split, and for the Terraform workspace `default`.
-    pub(super) name: Option<String>,
-    pub(super) var_files: Vec<String>,
-    pub(super) backend_config_files: Vec<String>,
-    pub(super) terraform_workspace: Option<String>,
-    /// Its local state file and a summary of it.
-    pub(super) state: Option<(PathBuf, String)>,
-}
-
-/// The environments of a root module, and what the user must know about them.
-#[derive(Debug, Default)]
-pub(super) struct Split {
-    pub(super) environments: Vec<Environment>,
-    pub(super) left_out: Vec<Note>,
-    /// Assumptions that the files do not prove.
-    pub(super) to_check: Vec<Note>,
-}
-
-fn words(path: &str) -> impl Iterator<Item = String> {
-    path.split(|c: char| !c.is_alphanumeric()).filter(|word| !word.is_empty()).map(str::to_lowercase)
-}
-
-/// `prod` for `env/prod.tfvars`, `prod/terraform.tfvars` and `backend-prod.hcl`. Empty for a shared file.
-fn environment_of(path: &str) -> String {
-    let mut own: Vec<_> =
-        words(path).filter(|word| !GENERIC.split(' ').any(|generic| generic == word)).collect();
-    own.dedup();
-    own.join("-")
+/// The files of a root module, relative to its directory.
+#[derive(Default)]
+pub(crate) struct RootFiles {
+    pub(crate) variables: Files,
+    pub(crate) backends: Files,
 }
 
 /// Files by environment, with the shared ones under the empty name.
 #[derive(Default)]
-struct Files(BTreeMap<String, Vec<String>>);
+pub(crate) struct Files(BTreeMap<String, Vec<String>>);
 
 impl Files {
+    pub(crate) fn add(&mut self, environment: String, path: String) {
+        self.0.entry(environment).or_default().push(path);
+    }
+
+    pub(crate) fn all(&self) -> Vec<String> {
+        self.0.values().flatten().cloned().collect()
+    }
+
+    /// For a module with one state, where nothing says which of several environments applies.
+    pub(crate) fn drop_alternatives(&mut self) {
+        if self.named().count() > 1 {
+            self.0.retain(|name, _| name.is_empty());
+        }
+    }
+
     fn named(&self) -> impl Iterator<Item = &String> {
         self.0.keys().filter(|name| !name.is_empty())
     }
@@ -68,31 +53,38 @@ impl Files {
     }
 }
 
-pub(super) fn split(module: &RootModule) -> Split {
-    let mut split = Split::default();
-    let note = |file: &str, text: &str| Note { path: module.path.join(file), text: text.to_owned() };
-    let has_backend = matches!(module.survey.kept, StateKept::ByBackend { .. });
-    let (mut variables, mut backends) = (Files::default(), Files::default());
-    for (paths, files, is_used) in
-        [(&module.var_files, &mut variables, true), (&module.backend_files, &mut backends, has_backend)]
-    {
-        for path in paths {
-            if words(path).any(|word| EXAMPLES.contains(&word.as_str())) {
-                split.left_out.push(note(path, "an example file"));
-            } else if let Err(invalid) = lifecycle::command_options::check_file(path) {
-                split.left_out.push(note(path, invalid.problem));
-            } else if !is_used {
-                split.left_out.push(note(path, "the configuration has no external backend"));
-            } else {
-                files.0.entry(environment_of(path)).or_default().push(path.clone());
-            }
+/// One workspace for each environment. `takes_arguments` says whether the module has a `backend` block.
+pub(crate) fn split(
+    root: &Path,
+    survey: &Survey,
+    RootFiles { variables, mut backends }: RootFiles,
+    takes_arguments: bool,
+    notes: &mut Notes,
+) -> Vec<Workspace> {
+    let located = |file: &str| normal(&root.join(file)).unwrap_or_default();
+    if !takes_arguments {
+        for file in std::mem::take(&mut backends).all() {
+            notes.leave_out(&located(&file), "the configuration has no external backend");
         }
     }
+    let workspace = |name: &str, terraform_workspace, state| Workspace {
+        directory: root.into(),
+        suffix: (!name.is_empty()).then(|| name.to_owned()),
+        options: CommandOptions {
+            var_files: variables.of(name),
+            backend_config_files: backends.of(name),
+            terraform_workspace,
+            ..CommandOptions::default()
+        },
+        state,
+        ..Workspace::default()
+    };
 
-    let mut states = if has_backend { Vec::new() } else { module.survey.files.clone() };
+    let has_backend = matches!(survey.kept, StateKept::ByBackend { .. });
+    let mut states = if has_backend { Vec::new() } else { survey.files.clone() };
     let local = states.iter().filter_map(|(path, _)| terraform_workspace_of(path));
     let mut workspaces = BTreeMap::new();
-    for name in local.chain(module.survey.selected.as_deref()) {
+    for name in local.chain(survey.selected.as_deref()) {
         // `prod_eu` and `prod-eu.tfvars` are one environment, but two workspaces never are
         let key = Some(environment_of(name)).filter(|key| !key.is_empty());
         let key = key.filter(|key| workspaces.get(key).is_none_or(|other| other == name));
@@ -106,10 +98,11 @@ pub(super) fn split(module: &RootModule) -> Split {
     // one backend holds several environments only in separate Terraform workspaces
     let by_workspace = !by_backend_file && (!workspaces.is_empty() || has_backend && names.len() > 1);
 
+    let mut found = Vec::new();
     for name in names {
         if by_backend_file && !backends.0.contains_key(name) && !workspaces.contains_key(name) {
             let own = variables.0.get(name).into_iter().flatten();
-            split.left_out.extend(own.map(|path| note(path, "no backend file has a matching name")));
+            own.for_each(|file| notes.leave_out(&located(file), "no backend file has a matching name"));
             continue;
         }
         let mut terraform_workspace = workspaces.get(name).cloned();
@@ -119,54 +112,59 @@ pub(super) fn split(module: &RootModule) -> Split {
                 "{name} is assumed to be a Terraform workspace; compare with `terraform workspace list`, and use \
                  `backend_config` instead if it has its own backend key"
             );
-            split.to_check.push(note("", &text));
+            notes.check(root, text);
         }
         let state = take(&mut states, |path| match terraform_workspace_of(path) {
             Some(workspace) => Some(workspace) == terraform_workspace.as_deref(),
             None => path.file_name().is_some_and(|file| environment_of(&file.to_string_lossy()) == *name),
         });
-        split.environments.push(Environment {
-            name: Some(name.clone()),
-            var_files: variables.of(name),
-            backend_config_files: backends.of(name),
-            terraform_workspace,
-            state,
-        });
+        found.push(workspace(name, terraform_workspace, state));
     }
 
     let is_default = |path: &Path| terraform_workspace_of(path).is_none();
-    match &mut split.environments[..] {
-        [only] if only.terraform_workspace.is_none() && only.state.is_none() => {
+    match &mut found[..] {
+        [only] if only.options.terraform_workspace.is_none() && only.state == State::Unknown => {
             only.state = take(&mut states, is_default);
         }
         all if all.is_empty() || by_workspace && states.iter().any(|(path, _)| is_default(path)) => {
-            let default = Environment {
-                var_files: variables.of(""),
-                backend_config_files: backends.of(""),
-                state: take(&mut states, is_default),
-                ..Environment::default()
-            };
-            split.environments.insert(0, default);
+            found.insert(0, workspace("", None, take(&mut states, is_default)));
         }
         _ => {}
     }
+    report_unassigned(states, notes);
+    found
+}
+
+/// Gives declared workspaces the local states of their Terraform workspaces.
+pub(crate) fn assign_states(workspaces: &mut [Workspace], survey: &Survey, notes: &mut Notes) {
+    if survey.kept != StateKept::ByDaemon {
+        return;
+    }
+    let mut states = survey.files.clone();
+    let names: Vec<_> = workspaces.iter().map(|one| one.options.terraform_workspace.clone()).collect();
+    for (workspace, name) in workspaces.iter_mut().zip(&names) {
+        if names.iter().filter(|other| *other == name).count() == 1 {
+            workspace.state = take(&mut states, |path| terraform_workspace_of(path) == name.as_deref());
+        }
+    }
+    report_unassigned(states, notes);
+}
+
+fn report_unassigned(states: Vec<(PathBuf, String)>, notes: &mut Notes) {
     for (path, summary) in states {
         let text =
             format!("a state ({summary}) of no known environment; upload it with `signalbox state push`");
-        split.left_out.push(Note { path, text });
+        notes.leave_out(&path, text);
     }
-    split
 }
 
-fn take(states: &mut Vec<(PathBuf, String)>, is_wanted: impl Fn(&Path) -> bool) -> Option<(PathBuf, String)> {
-    let index = states.iter().position(|(path, _)| is_wanted(path))?;
-    Some(states.remove(index))
+fn take(states: &mut Vec<(PathBuf, String)>, is_wanted: impl Fn(&Path) -> bool) -> State {
+    let found = states.extract_if(.., |(path, _)| is_wanted(path)).next();
+    found.map_or(State::Unknown, |(path, summary)| State::File(path, summary))
 }
 
 #[cfg(test)]
 mod tests {
-    use source::Survey;
-
     use super::*;
 
     /// Each environment as `name: var files | backend files | Terraform workspace | state`, then the paths left out.
@@ -180,24 +178,22 @@ mod tests {
         let list = |text: &str| text.split_whitespace().map(str::to_owned).collect::<Vec<_>>();
         let kept = if backend { StateKept::ByBackend { kind: "s3".into() } } else { StateKept::ByDaemon };
         let files = list(states).into_iter().map(|path| (path.into(), String::new())).collect();
-        let split = split(&RootModule {
-            path: PathBuf::new(),
-            is_tofu: false,
-            survey: Survey { kept, files, needs_pull: false, selected: selected.map(str::to_owned) },
-            var_files: list(vars),
-            backend_files: list(backends),
-        });
-        let environments = split.environments.into_iter().map(|one| {
+        let survey = Survey { kept, files, needs_pull: false, selected: selected.map(str::to_owned) };
+        let (mut files, mut notes) = (RootFiles::default(), Notes::default());
+        list(vars).into_iter().for_each(|path| files.variables.add(environment_of(&path), path));
+        list(backends).into_iter().for_each(|path| files.backends.add(environment_of(&path), path));
+        let environments = split(Path::new(""), &survey, files, backend, &mut notes).into_iter().map(|one| {
+            let state = if let State::File(path, _) = one.state { path } else { PathBuf::new() };
             format!(
                 "{}: {}|{}|{}|{}",
-                one.name.unwrap_or_default(),
-                one.var_files.join(" "),
-                one.backend_config_files.join(" "),
-                one.terraform_workspace.unwrap_or_default(),
-                one.state.unwrap_or_default().0.display()
+                one.suffix.unwrap_or_default(),
+                one.options.var_files.join(" "),
+                one.options.backend_config_files.join(" "),
+                one.options.terraform_workspace.unwrap_or_default(),
+                state.display()
             )
         });
-        environments.chain(split.left_out.iter().map(|note| format!("- {}", note.path.display()))).collect()
+        environments.chain(notes.left_out.iter().map(|note| format!("- {}", note.path.display()))).collect()
     }
 
     #[test]
@@ -216,13 +212,12 @@ mod tests {
 
     #[test]
     fn variable_files_pair_with_backend_files() {
-        let vars = "common.tfvars dev.tfvars prod.example.tfvars prod.tfvars qa.tfvars";
+        let vars = "common.tfvars dev.tfvars prod.tfvars qa.tfvars";
         assert_eq!(
             described(true, vars, "backend.hcl dev.tfbackend prod.tfbackend", "", None),
             [
                 "dev: common.tfvars dev.tfvars|backend.hcl dev.tfbackend||",
                 "prod: common.tfvars prod.tfvars|backend.hcl prod.tfbackend||",
-                "- prod.example.tfvars",
                 "- qa.tfvars",
             ]
         );

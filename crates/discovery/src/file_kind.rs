@@ -1,0 +1,70 @@
+//! The role of a file in a Terraform repository.
+
+use std::path::Path;
+
+use crate::expression::Values;
+use crate::paths::{file_name, is_among, parent, words};
+
+/// Backend arguments that say where a state is.
+const LOCATING: &str =
+    "bucket key storage_account_name container_name conn_str secret_suffix workspaces lock_address";
+const OTHER_ARGUMENTS: &str = "access_key acl address assume_role client_id client_secret credentials dynamodb_table encrypt \
+    endpoint endpoints force_path_style hostname impersonate_service_account kms_key_id lock_method organization password path \
+    prefix profile region resource_group_name role_arn sas_token schema_name scheme secret_key subscription_id tenant_id token \
+    unlock_address unlock_method username workspace_dir workspace_key_prefix";
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum FileKind {
+    Configuration,
+    Terragrunt,
+    TerragruntStack,
+    Terramate,
+    Atlantis,
+    /// For `-var-file`.
+    Variables,
+    /// For `-backend-config`.
+    Backend,
+}
+
+impl FileKind {
+    /// `content` is called only if the name is ambiguous.
+    pub(crate) fn of(path: &Path, content: impl Fn() -> Values) -> Option<Self> {
+        let name = file_name(path);
+        let (stem, extension) = name.strip_suffix(".json").unwrap_or(name).rsplit_once('.')?;
+        let hints: Vec<_> = words(stem).chain(words(file_name(parent(path)))).collect();
+        let says_backend = hints.iter().any(|word| word.contains("backend"));
+        let is_hinted = says_backend || hints.iter().any(|word| is_among(word, "state tfstate"));
+        let is_backend = || {
+            let values = content();
+            let known = values.keys().filter(|key| is_backend_argument(key)).count();
+            let is_plausible = is_hinted || values.keys().any(|key| is_among(key, LOCATING));
+            if values.is_empty() { says_backend } else { is_plausible && known * 2 > values.len() }
+        };
+        match extension {
+            "tf" | "tofu" => Some(Self::Configuration),
+            "yaml" | "yml" if stem == "atlantis" => Some(Self::Atlantis),
+            "hcl" if stem == "terragrunt" => Some(Self::Terragrunt),
+            "hcl" if stem == "terragrunt.stack" => Some(Self::TerragruntStack),
+            "hcl" if stem.ends_with(".tm") => Some(Self::Terramate),
+            "tm" => Some(Self::Terramate),
+            "tfbackend" => Some(Self::Backend),
+            "hcl" | "conf" | "config" | "backend" if is_backend() => Some(Self::Backend),
+            "tfvars" if is_hinted && !source::is_loaded_automatically(name) && is_backend() => {
+                Some(Self::Backend)
+            }
+            "tfvars" => Some(Self::Variables),
+            _ => None,
+        }
+    }
+
+    pub(crate) const fn is_settings(self) -> bool {
+        matches!(self, Self::Variables | Self::Backend)
+    }
+}
+
+fn is_backend_argument(key: &str) -> bool {
+    is_among(key, LOCATING)
+        || is_among(key, OTHER_ARGUMENTS)
+        || key.starts_with("skip_")
+        || key.starts_with("use_")
+}

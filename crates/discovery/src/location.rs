@@ -1,0 +1,155 @@
+//! Where a workspace's state is, and whether the repository says so completely.
+
+use std::collections::BTreeMap;
+use std::path::Path;
+
+use source::Survey;
+
+use crate::module::{Backend, Modules};
+use crate::notes::Notes;
+use crate::paths::normal;
+use crate::tree::Tree;
+use crate::workspace::{State, Workspace};
+
+/// The argument that names a state, and those that name its container.
+fn arguments(kind: &str) -> (&'static str, &'static [&'static str]) {
+    match kind {
+        "s3" | "oci" => ("key", &["bucket"]),
+        "azurerm" => ("key", &["storage_account_name", "container_name"]),
+        "gcs" => ("prefix", &["bucket"]),
+        "oss" | "cos" => ("bucket", &["prefix", "key"]),
+        "http" => ("address", &[]),
+        "pg" => ("schema_name", &["conn_str"]),
+        "kubernetes" => ("secret_suffix", &["namespace"]),
+        "cloud" | "remote" => ("workspaces", &["organization"]),
+        _ => ("path", &[]),
+    }
+}
+
+/// The locating arguments that a backend lacks. Those with a default count, since a script may override them.
+pub(crate) fn missing(backend: &Backend) -> Vec<&'static str> {
+    let (name, container) = arguments(&backend.kind);
+    let lacks = |name: &&str| backend.arguments.get(*name).is_none_or(|value| value == "");
+    container.iter().copied().chain([name]).filter(lacks).filter(|_| backend.kind != "cloud").collect()
+}
+
+#[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Location {
+    name: String,
+    /// `None` for an unknown argument.
+    container: Vec<Option<String>>,
+}
+
+impl Location {
+    /// `None` if the state's name is unknown.
+    pub(crate) fn new(backend: &Backend, workspace: &str, directory: &Path) -> Option<Self> {
+        let (name, container) = arguments(&backend.kind);
+        let name = match (backend.kind.as_str(), workspace) {
+            _ if backend.is_cloud() => match backend.workspaces("name").as_str() {
+                Some(name) => format!("cloud {name}"),
+                None => format!("cloud {}{workspace}", backend.workspaces("prefix").as_str()?),
+            },
+            ("local", "default") => {
+                let path = directory.join(backend.text(name)?);
+                format!("local {}", normal(&path).unwrap_or(path).display())
+            }
+            ("s3", "default") => format!("s3 {}", backend.text(name)?),
+            ("s3", _) => {
+                let prefix = backend.text("workspace_key_prefix").unwrap_or("env:");
+                format!("s3 {prefix}/{workspace}/{}", backend.text(name)?)
+            }
+            (kind, _) => format!("{kind} {workspace} {}", backend.text(name)?.trim_matches('/')),
+        };
+        Some(Self {
+            name,
+            container: container.iter().map(|name| backend.text(name).map(Into::into)).collect(),
+        })
+    }
+
+    pub(crate) fn of(workspace: &Workspace) -> Option<Self> {
+        let selected = workspace.options.terraform_workspace.as_deref().unwrap_or("default");
+        let mut backend = workspace.backend.clone().unwrap_or_else(|| Backend {
+            kind: "local".into(),
+            arguments: [("path".into(), "terraform.tfstate".into())].into_iter().collect(),
+        });
+        if backend.is_cloud() {
+            backend.arguments.insert("workspaces".into(), serde_json::json!({ "name": workspace.name }));
+        }
+        Self::new(&backend, selected, &workspace.directory)
+    }
+
+    /// Whether nothing that is known tells the two apart.
+    pub(crate) fn may_be(&self, other: &Self) -> bool {
+        self.name == other.name
+            && self.container.iter().zip(&other.container).all(|(a, b)| a.is_none() || b.is_none() || a == b)
+    }
+}
+
+/// Completes a plain workspace's backend and state, and reports what remains unknown.
+pub(crate) fn resolve(
+    workspace: &mut Workspace,
+    tree: &Tree,
+    modules: &Modules,
+    survey: &Survey,
+    notes: &mut Notes,
+) {
+    let Workspace { directory, options, state, backend, .. } = workspace;
+    *backend = modules.get(directory).and_then(|module| module.backend.clone());
+    if let Some(backend) = backend {
+        backend.arguments.extend(tree.merged(directory, &options.backend_config_files));
+        backend.arguments.extend(options.backend_config.clone());
+    }
+    let is_external = |backend: &&Backend| match backend.kind.as_str() {
+        "local" => backend.text("path").is_some_and(|path| path.starts_with('/')),
+        _ => !backend.is_cloud(),
+    };
+    if let Some(backend) = backend.as_ref().filter(is_external) {
+        *state = State::Backend(backend.kind.clone());
+        let missing: Vec<_> = missing(backend).iter().map(|name| format!("`{name}`")).collect();
+        if !missing.is_empty() {
+            let text = format!(
+                "its {} backend is incomplete without {}; copy the arguments of your `terraform init` to `backend_config`",
+                backend.kind,
+                text::listed(&missing, "and")
+            );
+            notes.check(directory, text);
+        }
+        let uses_workspaces = backend.text("workspace_key_prefix").is_some()
+            || modules.reachable(directory).iter().any(|module| module.uses_workspace_name);
+        if uses_workspaces && options.terraform_workspace.is_none() && workspace.order.is_none() {
+            let text = "it uses Terraform workspaces, and `default` is assumed; add a workspace with \
+                        `terraform_workspace` for each name in `terraform workspace list`";
+            notes.check(directory, text);
+        }
+        return;
+    }
+
+    // Signalbox stores this state, and refuses backend arguments for it.
+    let had_arguments = !options.backend_config_files.is_empty() || !options.backend_config.is_empty();
+    options.backend_config_files.clear();
+    options.backend_config.clear();
+    if had_arguments && !backend.as_ref().is_some_and(Backend::is_cloud) {
+        notes.untranslated(directory, "backend arguments: the configuration has no external backend");
+    }
+    if *state == State::Unknown && survey.needs_pull {
+        *state = State::Remote(options.terraform_workspace.clone());
+    } else if *state == State::Unknown {
+        let text = "no backend or state file was found, so the first plan creates everything; if the resources exist, \
+                    upload their state with `signalbox state push`";
+        notes.check(directory, text);
+    }
+}
+
+/// Reports workspaces that would use one state.
+pub(crate) fn report_shared(workspaces: &[Workspace], notes: &mut Notes) {
+    let mut owners = BTreeMap::new();
+    for workspace in workspaces.iter().filter(|workspace| matches!(workspace.state, State::Backend(_))) {
+        let location = Location::of(workspace).filter(|found| found.container.iter().all(Option::is_some));
+        if let Some(other) = location.and_then(|location| owners.insert(location, &workspace.name)) {
+            let name = &workspace.name;
+            let text =
+                format!("{name} has the same state location as {other}; correct or remove one of them");
+            notes.check(&workspace.directory, text);
+        }
+    }
+}

@@ -1,0 +1,60 @@
+//! Relative paths, and the words in them.
+
+use std::ffi::OsStr;
+use std::path::{Component, Path, PathBuf};
+
+/// Words in a path that do not name an environment.
+const GENERIC: &str = "all azurerm backend backends base common conf config configs consul default defaults env environment \
+    environments envs gcs global globals hcl http inputs json main pg remote s3 secret secrets settings shared state terraform tf \
+    tfbackend tfstate tfvars values var variables vars workspace workspaces";
+
+/// Resolves `.` and `..`; `None` if the path is absolute or leaves the searched directory.
+pub(crate) fn normal(path: &Path) -> Option<PathBuf> {
+    let mut normal = PathBuf::new();
+    for part in path.components() {
+        match part {
+            Component::Normal(name) => normal.push(name),
+            Component::CurDir => {}
+            Component::ParentDir if normal.pop() => {}
+            Component::ParentDir | Component::RootDir | Component::Prefix(_) => return None,
+        }
+    }
+    Some(normal)
+}
+
+/// The path of `file` as seen from `directory`.
+pub(crate) fn relative(directory: &Path, file: &Path) -> String {
+    let common = directory.iter().zip(file).take_while(|(a, b)| a == b).count();
+    let up = directory.iter().skip(common).map(|_| OsStr::new(".."));
+    up.chain(file.iter().skip(common)).collect::<PathBuf>().to_string_lossy().into_owned()
+}
+
+pub(crate) fn parent(path: &Path) -> &Path {
+    path.parent().unwrap_or(Path::new(""))
+}
+
+pub(crate) fn file_name(path: &Path) -> &str {
+    path.file_name().and_then(OsStr::to_str).unwrap_or_default()
+}
+
+pub(crate) fn words(path: &str) -> impl Iterator<Item = String> {
+    path.split(|c: char| !c.is_alphanumeric()).filter(|word| !word.is_empty()).map(str::to_lowercase)
+}
+
+/// Whether a space-separated list contains the word.
+pub(crate) fn is_among(word: &str, list: &str) -> bool {
+    list.split(' ').any(|other| other == word)
+}
+
+/// `prod` for `env/prod.tfvars`, `prod/terraform.tfvars` and `backend-prod.hcl`. Empty for a shared file.
+pub(crate) fn environment_of(path: &str) -> String {
+    let mut own: Vec<_> = words(path).filter(|word| !is_among(word, GENERIC)).collect();
+    own.dedup();
+    own.join("-")
+}
+
+/// `aws/vpc` for `git::https://host/repository//aws/vpc?ref=v1`, which may be this repository.
+pub(crate) fn subdirectory(source: &str) -> Option<&str> {
+    let (_, path) = source.split('?').next()?.rsplit("://").next()?.split_once("//")?;
+    Some(path.trim_matches('/')).filter(|path| !["", "."].contains(path))
+}

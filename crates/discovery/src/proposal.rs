@@ -1,0 +1,249 @@
+//! Combines what the readers found.
+
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
+
+use lifecycle::CommandOptions;
+use versions::{Constraint, Engine, Version};
+
+use crate::atlantis::{Atlantis, InvalidAtlantis};
+use crate::git::{self, Forge, Repository};
+use crate::module::Modules;
+use crate::names::{self, name_of};
+use crate::notes::Notes;
+use crate::paths::{file_name, normal};
+use crate::settings_files::SettingsFiles;
+use crate::tree::Tree;
+use crate::units::Units;
+use crate::workspace::Workspace;
+use crate::{cloud, dependencies, environments, location, pins, roots};
+
+/// The inputs of [`discover`] that are not in the repository.
+#[derive(Debug, Clone, Copy, Default)]
+pub struct Options {
+    /// Do not read `atlantis.yaml`.
+    pub ignore_atlantis: bool,
+    /// Whether OpenTofu is installed, which makes it Terragrunt's default engine.
+    pub has_tofu: bool,
+}
+
+/// Where runs get their configuration.
+#[derive(Debug, Clone)]
+pub enum Source {
+    /// The searched directory.
+    Directory,
+    /// The remote repository.
+    Git(Repository),
+    /// The remote repository, with runs on push. With a forge, pull requests are planned too.
+    Workflow(Repository, Option<Forge>),
+}
+
+impl Source {
+    pub(crate) const fn repository(&self) -> Option<&Repository> {
+        match self {
+            Self::Directory => None,
+            Self::Git(repository) | Self::Workflow(repository, _) => Some(repository),
+        }
+    }
+}
+
+/// The workspaces for a directory.
+#[derive(Debug)]
+pub struct Proposal {
+    /// From `cloud` blocks, or else the directory's name.
+    pub organization: String,
+    /// In the order of their directories.
+    pub workspaces: Vec<Workspace>,
+    /// Complete after [`Proposal::set_source`].
+    pub notes: Notes,
+    /// The Atlantis configuration that was read.
+    pub atlantis_file: Option<PathBuf>,
+    pub(crate) base: PathBuf,
+    pub(crate) repository_root: PathBuf,
+    pub(crate) source: Source,
+    /// The variable and backend files that runs need.
+    inputs: BTreeSet<PathBuf>,
+}
+
+/// Reads the directory `base`, a canonical path.
+///
+/// # Errors
+/// Its `atlantis.yaml` is invalid.
+pub fn discover(base: &Path, options: Options) -> Result<Proposal, InvalidAtlantis> {
+    let mut notes = Notes::default();
+    let tree = Tree::scan(base, &mut notes);
+    let modules = Modules::read(&tree);
+    let units = Units::read(&tree, &modules, &mut notes);
+    let mut atlantis = Atlantis::default();
+    if !options.ignore_atlantis {
+        atlantis = Atlantis::read(&tree, &modules, &units, &mut notes)?;
+    }
+    let mut workspaces = collect(&tree, &modules, &units, &mut atlantis, &mut notes);
+
+    let mut inputs = BTreeSet::new();
+    for workspace in &mut workspaces {
+        let directory = workspace.directory.clone();
+        let code = units.configuration_of(&directory);
+        let mut required =
+            modules.get(code).map(|module| module.required_versions.clone()).unwrap_or_default();
+        if let Some(unit) = units.found.get(&directory) {
+            workspace.engine = workspace.engine.or(unit.engine);
+            required.extend(unit.required_version.clone());
+        }
+        pins::apply(workspace, &tree, code, &Vec::from_iter(required), &mut notes);
+        cloud::report_private_modules(workspace, &modules.reachable(code), &mut notes);
+        if workspace.order.is_none() && atlantis.ignores(&directory) {
+            workspace.is_manual = true;
+            notes.check(
+                &directory,
+                "not an Atlantis project, so pushes start no runs; remove it if it is unused",
+            );
+        }
+        let files = [tree.automatic_files(&directory), workspace.options.files()].concat();
+        inputs.extend(files.iter().filter_map(|file| normal(&directory.join(file))));
+    }
+    assume_unit_engines(&mut workspaces, options.has_tofu, &mut notes);
+
+    let own_name = name_of(file_name(base), "main");
+    names::assign(&mut workspaces, &own_name, &mut notes);
+    location::report_shared(&workspaces, &mut notes);
+    dependencies::derive(&mut workspaces, &tree, &modules, &units, &mut notes);
+    Ok(Proposal {
+        organization: name_of(&cloud::organization(&workspaces, &mut notes).unwrap_or_default(), &own_name),
+        workspaces,
+        notes,
+        atlantis_file: atlantis.file,
+        base: base.into(),
+        repository_root: tree.repository_root().into(),
+        source: Source::Directory,
+        inputs,
+    })
+}
+
+/// The workspaces of all root modules and units. Atlantis projects replace the inferred ones.
+fn collect(
+    tree: &Tree,
+    modules: &Modules,
+    units: &Units,
+    atlantis: &mut Atlantis,
+    notes: &mut Notes,
+) -> Vec<Workspace> {
+    let roots = roots::find(tree, modules, units, &atlantis.projects.keys().cloned().collect(), notes);
+    let files = SettingsFiles::new(tree, modules, units, &roots);
+    let mut workspaces = Vec::new();
+    for (path, module) in &modules.0 {
+        let Some(survey) = roots.get(path) else { continue };
+        let found = if let Some(mut projects) = atlantis.projects.remove(path) {
+            environments::assign_states(&mut projects, survey, notes);
+            projects
+        } else {
+            let takes_arguments = module.backend.as_ref().is_some_and(|backend| backend.kind != "cloud");
+            let mut own = files.of(path, module, notes);
+            if module.backend.as_ref().is_some_and(|backend| backend.workspaces("name").is_string()) {
+                own.variables.drop_alternatives();
+            }
+            environments::split(path, survey, own, takes_arguments, notes)
+        };
+        for mut workspace in found {
+            location::resolve(&mut workspace, tree, modules, survey, notes);
+            cloud::apply(&mut workspace, modules, notes);
+            files.report_unset(&workspace, module, notes);
+            workspaces.push(workspace);
+        }
+    }
+    for path in units.found.keys() {
+        let options = CommandOptions { terragrunt: true, ..CommandOptions::default() };
+        let inferred = || vec![Workspace { directory: path.clone(), options, ..Workspace::default() }];
+        workspaces.extend(atlantis.projects.remove(path).unwrap_or_else(inferred));
+    }
+    files.report_unused(&workspaces, notes);
+    workspaces.sort_by(|a, b| a.directory.cmp(&b.directory));
+    workspaces
+}
+
+/// A unit without evidence gets the engine of most other units, or else Terragrunt's default on this machine.
+fn assume_unit_engines(workspaces: &mut [Workspace], has_tofu: bool, notes: &mut Notes) {
+    let count =
+        |engine| workspaces.iter().filter(|one| one.options.terragrunt && one.engine == Some(engine)).count();
+    let is_tofu = count(Engine::Tofu) + usize::from(has_tofu) > count(Engine::Terraform);
+    for unit in workspaces.iter_mut().filter(|one| one.options.terragrunt && one.engine.is_none()) {
+        // OpenTofu's first release is 1.6.
+        let allows_tofu =
+            unit.version.as_ref().and_then(|text| text.parse::<Constraint>().ok()).is_none_or(|wanted| {
+                (6..30).any(|minor| (0..30).any(|patch| wanted.allows(&Version::new(1, minor, patch))))
+            });
+        let engine = if is_tofu && allows_tofu { Engine::Tofu } else { Engine::Terraform };
+        unit.engine = Some(engine);
+        let text =
+            format!("no lock file or pin names its engine, so {} is assumed; check `engine`", engine.title());
+        notes.check(&unit.directory, text);
+    }
+}
+
+impl Proposal {
+    /// Chooses the source, and adds the notes that depend on it.
+    pub fn set_source(&mut self, source: Source) {
+        let (notes, here) = (&mut self.notes, Path::new(""));
+        if let Some(repository) = source.repository() {
+            for path in git::untracked(&self.base).iter().filter(|path| self.inputs.contains(*path)) {
+                let text = "not in git, so runs cannot read it; commit it, or move its values to the workspace's settings";
+                notes.check(path, text);
+            }
+            if repository.had_credentials {
+                notes.check(
+                    here,
+                    "the credentials in the remote's URL were not copied; give the daemon its own",
+                );
+            }
+            let branch = &repository.branch;
+            if let Some(default) =
+                repository.default_branch.as_ref().filter(|name| *name != branch && branch != "HEAD")
+            {
+                notes.check(
+                    here,
+                    format!("runs use the branch {branch}, not the default branch {default}; check `ref`"),
+                );
+            }
+        }
+        match (&source, &self.atlantis_file) {
+            (Source::Workflow(repository, None), _) => {
+                let block =
+                    repository.forge().map_or("a top-level `vcs` block for your forge".into(), |forge| {
+                        format!("`vcs \"{}\" {{ token = env(\"{}\") }}`", forge.name, forge.token_variable)
+                    });
+                notes.check(
+                    here,
+                    format!("to plan pull requests, add {block}, and uncomment `pull_requests`"),
+                );
+            }
+            (Source::Directory | Source::Git(_), Some(file)) => {
+                notes.untranslated(file, "`autoplan`: it needs `signalbox init --git-workflow`");
+            }
+            _ => {}
+        }
+        for workspace in &mut self.workspaces {
+            choose_branch(workspace, source.repository(), notes);
+        }
+        self.source = source;
+    }
+}
+
+fn choose_branch(workspace: &mut Workspace, repository: Option<&Repository>, notes: &mut Notes) {
+    let Some(pattern) = workspace.branch.take() else { return };
+    workspace.branch = repository.and_then(|repository| repository.branch_matching(&pattern));
+    match &workspace.branch {
+        Some(name) if name == pattern.trim_matches(['^', '$']) => {}
+        Some(name) => {
+            let text =
+                format!("a workspace follows one branch, so /{pattern:.100}/ became {name}; check `ref`");
+            notes.check(&workspace.directory, text);
+        }
+        None => {
+            // Pushes to another branch must not reach this project.
+            workspace.is_manual = true;
+            let text =
+                format!("`branch`: /{pattern:.100}/ is not one branch of a git source; set `ref` and `vcs`");
+            notes.untranslated(&workspace.directory, text);
+        }
+    }
+}

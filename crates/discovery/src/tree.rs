@@ -1,0 +1,142 @@
+//! The relevant files below the searched directory.
+
+use std::cell::RefCell;
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::{Path, PathBuf};
+use std::rc::Rc;
+use std::{fs, io};
+
+use crate::expression::{Expr, Values};
+use crate::file_kind::FileKind;
+use crate::notes::Notes;
+use crate::paths::{file_name, parent};
+
+const MAX_DEPTH: usize = 16;
+/// Larger files are not read.
+const MAX_BYTES: u64 = 4 << 20;
+
+/// All paths are relative to `base`.
+#[derive(Default)]
+pub(crate) struct Tree {
+    pub(crate) base: PathBuf,
+    pub(crate) files: BTreeMap<PathBuf, FileKind>,
+    /// Files that a symbolic link in another directory points to.
+    pub(crate) linked: BTreeSet<PathBuf>,
+    parsed: RefCell<BTreeMap<PathBuf, Rc<Values>>>,
+}
+
+impl Tree {
+    pub(crate) fn scan(base: &Path, notes: &mut Notes) -> Self {
+        let mut tree = Self { base: base.into(), ..Self::default() };
+        tree.collect(Path::new(""), notes);
+        tree
+    }
+
+    fn collect(&mut self, below: &Path, notes: &mut Notes) {
+        if below.components().count() > MAX_DEPTH {
+            return notes.leave_out(below, format!("more than {MAX_DEPTH} directories deep"));
+        }
+        let entries = match fs::read_dir(self.base.join(below)) {
+            Ok(entries) => entries,
+            Err(error) => return notes.leave_out(below, format!("cannot be read: {error}")),
+        };
+        for entry in entries.flatten() {
+            let name = entry.file_name();
+            let Some(name) = name.to_str().filter(|name| !name.starts_with('.')) else { continue };
+            let path = below.join(name);
+            if name.contains(|c: char| c.is_control() || c == '\\') {
+                notes.leave_out(&path, "its name contains a control character or a backslash");
+            } else if entry.file_type().is_ok_and(|kind| kind.is_dir()) {
+                if !["node_modules", "vendor"].contains(&name) {
+                    self.collect(&path, notes);
+                }
+            } else if let Some(kind) = FileKind::of(&path, || self.parse(&path)).filter(|_| self.has(&path)) {
+                if entry.file_type().is_ok_and(|kind| kind.is_symlink()) {
+                    self.linked.extend(self.resolve(&path).filter(|target| parent(target) != below));
+                }
+                self.files.insert(path, kind);
+            }
+        }
+    }
+
+    /// Follows symbolic links; `None` if the target is missing or outside the tree.
+    pub(crate) fn resolve(&self, path: &Path) -> Option<PathBuf> {
+        Some(fs::canonicalize(self.base.join(path)).ok()?.strip_prefix(&self.base).ok()?.into())
+    }
+
+    pub(crate) fn has(&self, file: &Path) -> bool {
+        self.base.join(file).is_file()
+    }
+
+    /// The number of directories between the root of the git repository and `base`.
+    pub(crate) fn depth_in_repository(&self) -> usize {
+        self.base.ancestors().position(|directory| directory.join(".git").exists()).unwrap_or(0)
+    }
+
+    /// `base` if there is no repository.
+    pub(crate) fn repository_root(&self) -> &Path {
+        self.base.ancestors().nth(self.depth_in_repository()).unwrap_or(&self.base)
+    }
+
+    /// The files of one kind in a directory and its subdirectories.
+    pub(crate) fn below(&self, directory: &Path, kind: FileKind) -> impl Iterator<Item = &Path> {
+        let files =
+            self.files.range(directory.to_owned()..).take_while(move |(p, _)| p.starts_with(directory));
+        files.filter(move |(_, other)| **other == kind).map(|(path, _)| path.as_path())
+    }
+
+    pub(crate) fn all(&self, kind: FileKind) -> impl Iterator<Item = &Path> {
+        self.below(Path::new(""), kind)
+    }
+
+    pub(crate) fn directly_in(&self, directory: &Path, kind: FileKind) -> impl Iterator<Item = &Path> {
+        self.below(directory, kind).filter(move |path| parent(path) == directory)
+    }
+
+    /// The text of a regular file.
+    pub(crate) fn read(&self, file: &Path) -> io::Result<String> {
+        Ok(files::text::decode(&self.bytes(file)?)?.to_owned())
+    }
+
+    /// Like `read`, for line-based formats that allow any bytes in comments.
+    pub(crate) fn read_lossy(&self, file: &Path) -> io::Result<String> {
+        let bytes = self.bytes(file)?;
+        let bytes = files::text::without_mark(&bytes)?;
+        files::text::check_line_endings(bytes)?;
+        Ok(String::from_utf8_lossy(bytes).into_owned())
+    }
+
+    fn bytes(&self, file: &Path) -> io::Result<Vec<u8>> {
+        if !self.has(file) {
+            return Err(io::Error::other("not a regular file"));
+        }
+        files::text::read_bytes(fs::File::open(self.base.join(file))?, MAX_BYTES)
+    }
+
+    /// The assignments in a variable or backend file. A broken file has none.
+    pub(crate) fn values(&self, file: &Path) -> Rc<Values> {
+        self.parsed.borrow_mut().entry(file.into()).or_insert_with(|| self.parse(file).into()).clone()
+    }
+
+    /// The assignments in files relative to a directory. Later files win.
+    pub(crate) fn merged(&self, directory: &Path, files: &[String]) -> Values {
+        files.iter().flat_map(|file| Values::clone(&self.values(&directory.join(file)))).collect()
+    }
+
+    /// The variable files that Terraform loads automatically, in its order.
+    pub(crate) fn automatic_files(&self, directory: &Path) -> Vec<String> {
+        let names = self.directly_in(directory, FileKind::Variables).map(|path| file_name(path).to_owned());
+        let mut names: Vec<_> = names.filter(|name| source::is_loaded_automatically(name)).collect();
+        names.sort_by_key(|name| name.contains(".auto."));
+        names
+    }
+
+    fn parse(&self, file: &Path) -> Values {
+        let text = self.read_lossy(file).unwrap_or_default();
+        if file_name(file).ends_with(".json") {
+            return serde_json::from_str(&text).unwrap_or_default();
+        }
+        let document = hcl_reader::parse(&text, text.len());
+        document.map(|document| Expr::of_body(&document.body).constants()).unwrap_or_default()
+    }
+}

@@ -1,0 +1,86 @@
+//! A proposed workspace.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::PathBuf;
+
+use lifecycle::CommandOptions;
+use serde_json::Value;
+use versions::Engine;
+
+use crate::expression::Values;
+use crate::module::Backend;
+use crate::tree::Tree;
+
+/// A `workspace` block, and what must happen before its first run.
+#[derive(Debug, Clone, Default)]
+pub struct Workspace {
+    /// Unique within the proposal.
+    pub name: String,
+    /// The working directory, relative to the searched directory.
+    pub directory: PathBuf,
+    /// Variable files, backend arguments and the Terraform workspace.
+    pub options: CommandOptions,
+    /// Where its state is now.
+    pub state: State,
+    /// Whether a `cloud` block or the `remote` backend dictates the name.
+    pub(crate) has_fixed_name: bool,
+    /// The environment that its files' names suggest.
+    pub(crate) suffix: Option<String>,
+    /// With the arguments from `options`.
+    pub(crate) backend: Option<Backend>,
+    pub(crate) engine: Option<Engine>,
+    pub(crate) version: Option<String>,
+    pub(crate) project: Option<String>,
+    pub(crate) tags: BTreeMap<String, Value>,
+    pub(crate) tag_names: Vec<String>,
+    pub(crate) variables: BTreeMap<String, Value>,
+    pub(crate) environment: BTreeMap<String, Value>,
+    pub(crate) hooks: Vec<Hook>,
+    pub(crate) depends_on: Vec<String>,
+    pub(crate) remote_state_consumers: BTreeSet<String>,
+    /// Whether pushes and pull requests start no runs.
+    pub(crate) is_manual: bool,
+    /// Further trigger paths, relative to the searched directory.
+    pub(crate) trigger_paths: Vec<String>,
+    /// A regular expression for the branch that it follows, which choosing the source replaces with a name.
+    pub(crate) branch: Option<String>,
+    pub(crate) order: Option<ProjectOrder>,
+}
+
+impl Workspace {
+    /// The values that a run gives to variables.
+    pub(crate) fn values(&self, tree: &Tree) -> Values {
+        let exported = self.environment.iter();
+        let exported = exported.filter_map(|(k, v)| Some((k.strip_prefix("TF_VAR_")?.into(), v.clone())));
+        let files = [tree.automatic_files(&self.directory), self.options.var_files.clone()].concat();
+        exported.chain(tree.merged(&self.directory, &files)).chain(self.variables.clone()).collect()
+    }
+}
+
+/// Where a workspace's state is before the move to Signalbox.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub enum State {
+    /// None was found, or Terragrunt decides.
+    #[default]
+    Unknown,
+    /// In a backend of this type, where it stays.
+    Backend(String),
+    /// In this local file, with a summary. It must be uploaded.
+    File(PathBuf, String),
+    /// In a service or former backend, from which it must be pulled with this Terraform workspace selected.
+    Remote(Option<String>),
+}
+
+#[derive(Debug, Clone)]
+pub(crate) struct Hook {
+    pub(crate) when: &'static str,
+    pub(crate) command: String,
+}
+
+/// The position of an Atlantis project among the others.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct ProjectOrder {
+    pub(crate) name: Option<String>,
+    pub(crate) group: i64,
+    pub(crate) after: Vec<String>,
+}

@@ -1,0 +1,166 @@
+use discovery::State;
+
+use crate::support::{Checkout, PARTIAL, RESOURCE, propose, s3};
+
+fn cloud(workspaces: &str) -> String {
+    format!("terraform {{\n cloud {{\n organization = \"shop\"\n workspaces {{\n{workspaces}\n}}\n}}\n}}\n")
+}
+
+fn reads(backend: &str, config: &str) -> String {
+    format!("data \"terraform_remote_state\" \"s\" {{\n backend = \"{backend}\"\n config = {config}\n}}\n")
+}
+
+#[test]
+fn modules_and_fragments_are_not_roots() {
+    let checkout = Checkout::new(&[
+        ("app/main.tofu.json", r#"{"module":{"m":{"source":"../lib"}}}"#),
+        ("lib/main.tf", RESOURCE),
+        ("linked/shared.tf", RESOURCE),
+        ("common/vars.tf", "variable \"a\" {}"),
+        ("_modules/old/main.tf", RESOURCE),
+        ("examples/all/main.tf", RESOURCE),
+        ("live/test/main.tf", &s3("test")),
+        ("with-state/main.tf", ""),
+        (
+            "with-state/terraform.tfstate",
+            r#"{"version":4,"serial":3,"lineage":"x","outputs":{},"resources":[{}]}"#,
+        ),
+    ]);
+    std::os::unix::fs::symlink("../linked/shared.tf", checkout.path("app/shared.tf")).unwrap();
+    let found = checkout.propose("");
+    assert_eq!(found.names(), ["app", "live-test", "with-state"]);
+    for path in ["lib", "linked", "common", "_modules/old", "examples/all"] {
+        found.leaves_out(path);
+    }
+    found.sets("app", "engine = \"tofu\"");
+    found.warns("app", "creates everything");
+    assert!(matches!(found.proposal.workspaces[2].state, State::File(..)));
+}
+
+#[test]
+fn outside_files_complete_a_root() {
+    let found = propose(&[
+        ("prod/app/main.tf", &format!("{PARTIAL}variable \"account\" {{}}\nvariable \"unset\" {{}}")),
+        ("prod/config/backend.tfvars", "bucket = \"b\""),
+        ("prod/config/account.tfvars", "account = 1"),
+        ("prod.hcl", "bucket = \"other\""),
+    ]);
+    found.sets("prod-app", r#"var_files = ["../config/account.tfvars"]"#);
+    found.sets("prod-app", r#"backend_config_files = ["../config/backend.tfvars"]"#);
+    for text in ["backend files from outside", "incomplete without `key`", "set unset in"] {
+        found.warns("prod/app", text);
+    }
+    found.leaves_out("prod.hcl");
+}
+
+#[test]
+fn a_root_takes_only_its_own_environment() {
+    let found = propose(&[
+        ("prod/app/main.tf", PARTIAL),
+        ("dns/main.tf", PARTIAL),
+        ("backends/dev.hcl", "bucket = \"dev\"\nkey = \"k\""),
+        ("backends/prod.hcl", "bucket = \"prod\"\nkey = \"k\""),
+    ]);
+    assert_eq!(found.names(), ["dns-dev", "dns-prod", "prod-app"]);
+    found.sets("prod-app", r#"["../../backends/prod.hcl"]"#);
+    found.warns("prod/app", "same state location as dns-prod");
+}
+
+#[test]
+fn content_identifies_backend_files() {
+    let found = propose(&[
+        ("app/main.tf", &s3("app")),
+        ("app/mobile-backend.tfvars", "size = 1"),
+        ("app/prod.example.tfvars", ""),
+    ]);
+    found.sets("app-mobile", r#"var_files = ["mobile-backend.tfvars"]"#);
+    found.leaves_out("app/prod.example.tfvars");
+}
+
+#[test]
+fn cloud_names_have_priority() {
+    let found = propose(&[
+        ("live/main.tf", &reads("remote", r#"{ organization = "shop", workspaces = { name = "live" } }"#)),
+        ("prod/main.tf", &cloud("name = \"live\"\nproject = \"Web shop\"")),
+        ("prod/eu.tfvars", ""),
+        ("prod/us.tfvars", ""),
+        ("remote/main.tf", &PARTIAL.replace("s3", "remote")),
+        ("remote/backend.hcl", "organization = \"shop\"\nworkspaces { name = \"old\" }"),
+    ]);
+    assert_eq!(found.names(), ["live-2", "live", "old"]);
+    assert_eq!(found.proposal.organization, "shop");
+    found.sets("live", r#"project = "Web shop" remote_state_consumers = ["live-2"]"#);
+    found.warns("live", "hostname_aliases");
+    found.warns("prod", "signalbox import tfe");
+    assert!(!found.block("old").contains("backend_config"));
+}
+
+#[test]
+fn cloud_tags_are_flagged() {
+    let outputs = "data \"tfe_outputs\" \"o\" { workspace = \"app-${var.env}\" }";
+    let found = propose(&[
+        ("app/main.tf", &cloud("tags = [\"app\"]")),
+        ("app/net.tf", "module \"m\" { source = \"app.terraform.io/acme/net/aws\" }"),
+        ("web/main.tf", &(cloud("tags = { tier = \"web\" }") + outputs)),
+        ("vars/dev/app.tfvars", ""),
+        ("vars/prod/app.tfvars", ""),
+        ("vars/prod/web.tfvars", ""),
+        ("vars/prod/common.tfvars", "env = \"prod\""),
+    ]);
+    assert_eq!(found.names(), ["app-dev", "app-prod", "web-prod"]);
+    found.sets("app-dev", r#"tag_names = ["app"] var_files = ["../vars/dev/app.tfvars"]"#);
+    found.sets("web-prod", r#"depends_on = ["app-prod"]"#);
+    found.warns("app", "names are guessed");
+    found.warns("app", "`module` block");
+}
+
+#[test]
+fn the_nearest_pin_wins() {
+    for (file, text, expected) in [
+        ("README", "", r#"terraform_version = "1.9.0""#),
+        (".terraform-version", "\u{feff}v1.5.7\r\n", r#"terraform_version = "1.5.7""#),
+        (".tool-versions", "go 1.2\nopentofu 1.8.1 # pinned", r#""tofu" terraform_version = "1.8.1""#),
+        ("mise.toml", "[tools]\n'aqua:hashicorp/terraform' = { version = '1.10' }", "\"~> 1.10.0\""),
+        ("versions.tf", "terraform { required_version = \"= 1.4.2\" }", "\"1.4.2\""),
+    ] {
+        let files =
+            [(".terraform-version", "1.9.0"), ("app/main.tf", RESOURCE), (&format!("app/{file}"), text)];
+        Checkout::new(&files).propose("app").sets("app", expected);
+    }
+    propose(&[("main.tf", RESOURCE), ("mise.toml", "[tools")]).lists("mise.toml", "invalid TOML");
+}
+
+#[test]
+fn dependencies_form_no_cycle() {
+    let states =
+        "variable \"env\" { default = \"a\" }\nlocals { states = { a = { key = \"${var.env}\" } } }\n";
+    let found = propose(&[
+        ("a/main.tf", &(s3("a") + &reads("s3", "{ key = \"b\" }"))),
+        ("b/main.tf", &s3("b")),
+        ("b/stack.tm.hcl", "stack { after = [\"/a\"] }"),
+        ("c/main.tf", &(s3("c") + states + &reads("s3", "merge(local.states[var.env], { bucket = \"b\" })"))),
+        ("d/main.tf", &(s3("d") + &reads("s3", "{ key = \"a\", bucket = \"other\" }"))),
+        ("e/main.tf", &(reads("s3", "local.x") + "locals { x = { a = local.x, b = local.x } }")),
+    ]);
+    found.sets("b", r#"depends_on = ["a"]"#);
+    found.sets("c", r#"depends_on = ["a"]"#);
+    found.lists("a", "cycle");
+    found.warns("d", "no single workspace");
+    found.warns("e", "no single workspace");
+}
+
+#[test]
+fn odd_names_stay_text() {
+    let found = propose(&[("odd \"name\" ${x}/main.tf", RESOURCE), ("a\nb/main.tf", RESOURCE)]);
+    assert_eq!(found.names(), ["odd--name----x"]);
+}
+
+#[test]
+fn git_sources_omit_credentials() {
+    let checkout = Checkout::new(&[("main.tf", RESOURCE)]);
+    checkout.git("remote set-url origin https://user:hunter2@git.example.com/infra.git");
+    std::fs::write(checkout.path("terraform.tfvars"), "").unwrap();
+    let found = checkout.propose("");
+    found.omits("hunter2");
+    found.warns("terraform.tfvars", "not in git");
+}

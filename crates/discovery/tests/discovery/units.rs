@@ -1,0 +1,70 @@
+use crate::support::{Checkout, PARTIAL, RESOURCE};
+
+const INCLUDE: &str = "include { path = find_in_parent_folders() }\n";
+
+fn live(further: &[(&str, &str)]) -> Checkout {
+    let vpc = format!("{INCLUDE}terraform {{ source = \"../../aws//vpc\" }}");
+    let app = format!("{INCLUDE}dependency \"vpc\" {{ config_path = \"../vpc\" }}\niam_role = \"r\"");
+    let files = [
+        ("terragrunt.hcl", "remote_state {\n backend = \"s3\"\n config = {}\n}"),
+        ("aws/vpc/main.tf", PARTIAL),
+        ("prod/vpc/terragrunt.hcl", &vpc),
+        ("prod/app/terragrunt.hcl", &app),
+        ("prod/app/main.tf", RESOURCE),
+    ];
+    Checkout::new(&[&files, further].concat())
+}
+
+#[test]
+fn only_units_become_workspaces() {
+    let found = live(&[]).propose("");
+    assert_eq!(found.names(), ["prod-app", "prod-vpc"]);
+    found.sets("", r#"terragrunt = true engine = "tofu""#);
+    found.sets("prod-app", r#"depends_on = ["prod-vpc"]"#);
+    found.warns("prod/app", "OpenTofu is assumed");
+    found.lists("prod/app", "iam_role");
+    found.leaves_out("aws/vpc");
+    found.leaves_out("terragrunt.hcl");
+}
+
+#[test]
+fn a_subdirectory_sees_its_parents() {
+    let found = live(&[]).propose("prod");
+    found.sets("app", r#"working_directory = "prod/app" depends_on = ["vpc"]"#);
+    found.omits("external backend");
+}
+
+#[test]
+fn lock_files_and_pins_choose_the_engine() {
+    live(&[(".terraform-version", "1.9.0")]).propose("").omits("tofu");
+    let lock = "provider \"registry.terraform.io/hashicorp/aws\" {}";
+    live(&[("prod/vpc/.terraform.lock.hcl", lock)]).propose("").omits("tofu");
+}
+
+#[test]
+fn atlantis_workflows_run_units() {
+    let yaml = r#"
+projects:
+- { name: app, dir: prod/app, workspace: prod_app, workflow: tg, autoplan: { when_modified: [../../*.hcl] } }
+workflows:
+  tg:
+    plan:
+      steps:
+      - env: { name: TG_TF_PATH, command: 'echo "terraform${ATLANTIS_TERRAFORM_VERSION}"' }
+      - run: { command: terragrunt plan -input=false -out=$PLANFILE, output: strip_refreshing }
+      - run: terragrunt show -json $PLANFILE > $SHOWFILE
+    apply:
+      steps: [run: terragrunt apply $PLANFILE]
+"#;
+    let found = live(&[("atlantis.yaml", yaml)]).propose("");
+    found.warns("prod/app", "`default` is assumed");
+    for text in ["terraform_workspace", "paths =", "tofu", "workflow step", "hook"] {
+        found.omits(text);
+    }
+}
+
+#[test]
+fn a_computed_source_is_not_a_root() {
+    let unit = "terraform {\n source = get_env(\"CI\") == \"\" ? \"../../lib//db\" : \"git::x\"\n}";
+    live(&[("prod/db/terragrunt.hcl", unit), ("lib/db/main.tf", RESOURCE)]).propose("").leaves_out("lib/db");
+}
