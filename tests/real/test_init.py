@@ -1,9 +1,14 @@
-"""`signalbox init` on a repository that uses Terraform CLI workspaces and local state."""
+"""`signalbox init` on repositories that bare Terraform has applied."""
 
+import re
 import shlex
+import textwrap
+from pathlib import Path
 
-from harness.util import write_files
+from harness.git import Clone
+from harness.util import execute, write_files
 
+GUIDE = Path(__file__).parent / "docs/getting-started/migrating-from-atlantis.md"
 MAIN = """
 variable "size" {}
 variable "owner" {}
@@ -42,3 +47,77 @@ def test_cli_workspaces_are_adopted_without_changes(daemon, terraform, tmp_path)
             daemon.cli(*shlex.split(command)[1:])
     for name in proposed["workspaces"]:
         daemon.run(name).expect("No Changes")
+
+
+APP = """terraform {
+  backend "local" {}
+}
+variable "size" { default = 0 }
+variable "replicas" { default = 0 }
+resource "terraform_data" "app" { input = "${terraform.workspace}-${var.size}-${var.replicas}" }
+"""
+
+
+def guide_blocks(language: str) -> list[str]:
+    return [
+        textwrap.dedent(text) for text in re.findall(rf"(?s)```{language}\n(.*?) *```", GUIDE.read_text())
+    ]
+
+
+def test_atlantis_guide(daemon, terraform, tmp_path):
+    origin = tmp_path / "infra.git"
+    execute("git", "init", "--quiet", "--bare", "--initial-branch=main", origin)
+    clone = Clone(tmp_path / "infra", origin)
+    clone.git("remote", "add", "origin", origin)
+    states = write_files(tmp_path / "states", {})
+    clone.push(
+        {
+            "atlantis.yaml": guide_blocks("yaml")[0],
+            "network/main.tf": APP.replace("{}", f'{{ path = "{states}/network" }}'),
+            "app/main.tf": APP,
+            "app/prod.tfvars": "size = 2\n",
+            "app/prod.tfbackend": f'path = "{states}/app"\nworkspace_dir = "{states}/workspaces"\n',
+        }
+    )
+    network, app = clone.directory / "network", clone.directory / "app"
+    terraform(network, "init")
+    terraform(network, "apply", "-auto-approve")
+    terraform(app, "init", "-backend-config=prod.tfbackend")
+    terraform(app, "workspace", "new", "prod")
+    terraform(app, "apply", "-auto-approve", "-var-file=prod.tfvars", "-var=replicas=3")
+    clone.git("clean", "-dfx")
+
+    daemon.token = ""
+    for example in "".join(guide_blocks("console")).split("$ signalbox ")[1:]:
+        command, expected = example.split("\n", 1)
+        if command == "serve":
+            config = (clone.directory / "signalbox.hcl").read_text()
+            assert config.endswith(
+                guide_blocks("hcl")[0].replace("https://git.example.com/acme", str(tmp_path))
+            )
+            # The directory stands in for a bucket.
+            daemon.config.write_text(config.replace("server {", f'server {{\nwritable_paths = ["{states}"]'))
+            daemon.serve()
+            daemon.token = daemon.json("login-config")["token"]
+            continue
+        options = (
+            ("--data-dir", daemon.data_dir, "--listen", daemon.host) if command.startswith("init") else ()
+        )
+        output = daemon.cli(*shlex.split(command), *options, cwd=clone.directory).stdout
+        for part in expected.split("…\n"):
+            assert part in output
+
+
+def test_forge_connection_needs_its_token(daemon, tmp_path):
+    clone = Clone(tmp_path / "infra", "https://user:hunter2@github.com/acme/infra.git")
+    clone.git("remote", "add", "origin", clone.url)
+    clone.commit({"main.tf": MAIN})
+    for token in ("", "hunter2"):
+        config = tmp_path / f"{bool(token)}.hcl"
+        options = ("--git-workflow", "--output", config)
+        result = execute(
+            "signalbox", "init", clone.directory, *options, env=daemon.env | {"GITHUB_TOKEN": token}
+        )
+        text = config.read_text()
+        assert "hunter2" not in text + result.stdout + result.stderr
+        assert ('env("GITHUB_TOKEN")' in text) == ("  pull_requests {}" in text) == bool(token)
