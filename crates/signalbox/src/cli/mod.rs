@@ -30,6 +30,7 @@ mod encryption;
 mod exact_json;
 pub(crate) mod failure;
 pub(crate) mod follow;
+mod import;
 #[cfg(daemon)]
 mod init;
 mod json_output;
@@ -174,6 +175,9 @@ pub(crate) fn main(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
             }
             Ok(Exit::Success)
         }),
+        Command::Import(args::import::ImportCommand::Tfe(args)) => {
+            run_async(import::tfe(args, &global, output)).map(Into::into)
+        }
         Command::LoginConfig => run_async(login_config::run(&global, output)).map(|()| Exit::Success.into()),
         Command::Version => output
             .print(concat!("signalbox ", env!("CARGO_PKG_VERSION"), "\n"))

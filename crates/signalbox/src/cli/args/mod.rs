@@ -5,6 +5,7 @@ pub(crate) mod admin;
 pub(crate) mod api;
 pub(crate) mod audit;
 pub(crate) mod change;
+pub(crate) mod import;
 pub(crate) mod manage;
 pub(crate) mod module;
 #[cfg(all(test, daemon))]
@@ -227,6 +228,9 @@ pub(crate) enum Command {
     /// `data[attributes][name]` nests objects and `list[]` appends to an array. With GET or --input, fields are query
     /// parameters. Other origins are refused, and redirects are not followed.
     Api(api::ApiArgs),
+    /// Import workspaces and states from another service
+    #[command(subcommand)]
+    Import(import::ImportCommand),
     /// Test, apply and format Sentinel policies
     #[command(subcommand)]
     Sentinel(SentinelCommand),

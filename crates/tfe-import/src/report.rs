@@ -1,0 +1,109 @@
+//! The result of an import. Its serialized form is the output of `--json`.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde::Serialize;
+
+use crate::options::Mode;
+
+/// What was imported, or would be.
+#[derive(Debug, Serialize)]
+pub struct Report {
+    /// How far the import went.
+    pub mode: Mode,
+    /// The number of selected objects of each type.
+    pub counts: BTreeMap<&'static str, usize>,
+    /// The selected workspaces, by name.
+    pub workspaces: Vec<WorkspaceReport>,
+    /// Everything that was not copied, or needs attention.
+    pub findings: Vec<Finding>,
+}
+
+impl Report {
+    /// Whether the import did all that its mode calls for.
+    pub fn is_success(&self) -> bool {
+        let has_errors = self.findings.iter().any(|finding| finding.kind == Kind::Error);
+        match self.mode {
+            Mode::Preview => true,
+            Mode::Settings => !has_errors,
+            Mode::State => !has_errors && self.workspaces.iter().all(|one| one.status == Status::Moved),
+        }
+    }
+}
+
+/// One workspace of the source.
+#[derive(Debug, Serialize)]
+pub struct WorkspaceReport {
+    /// Its name in the source.
+    pub name: String,
+    /// How far it has come.
+    pub status: Status,
+    /// The state that this invocation verified.
+    pub state: Option<StateSummary>,
+}
+
+/// How far a workspace has come.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Status {
+    /// Signalbox has no copy.
+    New,
+    /// Signalbox has a locked copy.
+    Prepared,
+    /// Signalbox has the state, and accepts runs.
+    Moved,
+}
+
+/// A state that is identical in both servers.
+#[derive(Debug, Serialize)]
+pub struct StateSummary {
+    /// Its serial.
+    pub serial: u64,
+    /// Its lineage.
+    pub lineage: String,
+    /// The checksum of its file.
+    pub sha256: String,
+}
+
+/// The type of a finding.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Kind {
+    /// A step failed. This cannot be ignored.
+    Error,
+    /// The source does not reveal a value.
+    Secret,
+    /// The source hides a list, which may or may not be empty.
+    Unreadable,
+    /// Signalbox differs from the source.
+    Different,
+    /// The import cannot copy this.
+    NotCopied,
+}
+
+/// Something that needs attention.
+#[derive(Debug, Serialize)]
+pub struct Finding {
+    /// Its type.
+    pub kind: Kind,
+    /// The path of the object, such as `workspaces/app/variables/password`.
+    pub id: String,
+    /// The problem, then the fix.
+    pub message: String,
+    /// The workspaces whose state does not move until it is resolved or ignored.
+    pub holds: BTreeSet<String>,
+}
+
+impl Finding {
+    pub(crate) fn new(kind: Kind, id: impl Into<String>, message: impl Into<String>) -> Self {
+        Self { kind, id: id.into(), message: message.into(), holds: BTreeSet::new() }
+    }
+
+    pub(crate) fn failed(workspace: &str, message: impl Into<String>) -> Self {
+        Self::new(Kind::Error, format!("workspaces/{workspace}"), message).holding(&[workspace])
+    }
+
+    pub(crate) fn holding(self, workspaces: &[&str]) -> Self {
+        Self { holds: workspaces.iter().map(|name| (*name).to_owned()).collect(), ..self }
+    }
+}
