@@ -9,6 +9,7 @@
 pub mod comment;
 mod credentials;
 mod file_reads;
+mod listing;
 mod module_calls;
 mod path_value;
 mod patterns;

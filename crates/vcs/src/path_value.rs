@@ -146,7 +146,7 @@ pub(crate) struct RelativePath {
 }
 
 impl RelativePath {
-    fn parse(text: &str) -> Option<Self> {
+    pub(crate) fn parse(text: &str) -> Option<Self> {
         let (from_module, text) = match text.rsplit_once(MODULE) {
             Some((_, rest)) => (true, rest),
             None if text.starts_with(['/', '~', '*']) => return None,

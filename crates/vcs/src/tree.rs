@@ -1,8 +1,12 @@
-//! What trigger paths need to know about a commit: its module calls, file reads and symbolic links.
+//! What trigger paths need to know about a commit: its module calls, file reads, symbolic links and Terragrunt units.
 
-use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::borrow::Cow;
+use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 use std::sync::OnceLock;
 
+use terragrunt::{Entry, Files, Overrides, Unit};
+
+use crate::listing::Listing;
 use crate::module_calls::{ModuleCalls, is_configuration_file};
 use crate::path_value::{Expander, RelativePath};
 
@@ -15,6 +19,7 @@ pub struct Tree {
     calls: HashMap<String, ModuleCalls>,
     modules: HashMap<String, Module>,
     links: BTreeMap<String, String>,
+    listing: Listing,
 }
 
 /// A directory with configuration files.
@@ -82,6 +87,27 @@ impl Tree {
             self.add_to_module(&path);
         }
         self.links.insert(path, target);
+    }
+
+    /// Adds every path of the commit with its size, or `None` for a submodule. Returns the files to pass to
+    /// [`Self::add_text`], which are at most 16 MiB, and none if the commit has no Terragrunt unit.
+    pub fn add_listing<'p>(&mut self, entries: &[(&'p str, Option<usize>)]) -> HashSet<&'p str> {
+        self.listing.add(entries)
+    }
+
+    /// Adds the content of a file that Terragrunt units may read.
+    pub fn add_text(&mut self, path: &str, content: &[u8]) {
+        self.listing.add_text(path, content);
+    }
+
+    pub(crate) fn has_unit(&self, directory: &str) -> bool {
+        self.listing.has_unit(directory)
+    }
+
+    /// The Terragrunt unit in a directory.
+    pub(crate) fn unit(&self, directory: &str) -> Option<Unit> {
+        let directory = self.resolve("", directory).path.filter(|directory| self.has_unit(directory))?;
+        terragrunt::read_unit(self, &directory, Overrides::Possible)
     }
 
     fn add_to_module(&mut self, path: &str) {
@@ -158,6 +184,16 @@ impl Tree {
             }
         }
         Resolved { path: Some(reached.join("/")), links }
+    }
+}
+
+impl Files for Tree {
+    fn entry(&self, path: &str) -> Option<Entry> {
+        self.listing.entry(&self.resolve("", path).path?)
+    }
+
+    fn read(&self, path: &str) -> Option<Cow<'_, str>> {
+        self.listing.text(&self.resolve("", path).path?).map(Cow::Borrowed)
     }
 }
 

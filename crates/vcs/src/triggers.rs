@@ -5,10 +5,16 @@
 
 use std::collections::{BTreeSet, HashSet};
 
+use terragrunt::{ReadKind, Source, Subject, Unit};
+
+use crate::listing::is_unit_file;
 use crate::module_calls::{ModuleCalls, is_configuration_file};
-use crate::path_value::Wildcard;
+use crate::path_value::{RelativePath, Wildcard};
 use crate::patterns::{PathPatterns, is_exclusion};
 use crate::tree::{Read, Tree, contents_prefix, is_settings_file, parent};
+
+/// The index of the first trigger.
+const WORKING_DIRECTORY: usize = 0;
 
 /// The settings of a workspace that decide which files it reads.
 #[derive(Debug, Clone, Default, PartialEq)]
@@ -27,6 +33,8 @@ pub struct Changes {
     paths: BTreeSet<String>,
     /// Variable and backend files. They affect the workspaces that name them, not all that share their directory.
     dedicated: HashSet<String>,
+    /// The files directly in the directory of a Terragrunt unit.
+    in_units: HashSet<String>,
 }
 
 impl Changes {
@@ -40,7 +48,9 @@ impl Changes {
         let named = roots
             .into_iter()
             .flat_map(|root| root.files.iter().filter_map(|file| tree.resolve(&root.directory, file).path));
-        Self { dedicated: named.filter(is_dedicated).collect(), paths }
+        let in_units =
+            paths.iter().filter(|path| is_unit_file(path) || tree.has_unit(parent(path))).cloned().collect();
+        Self { dedicated: named.filter(is_dedicated).collect(), in_units, paths }
     }
 
     /// How many files changed.
@@ -57,6 +67,8 @@ impl Changes {
         let inside =
             self.paths.range(prefix.clone()..).take_while(move |changed| changed.starts_with(&prefix));
         let covered = inside.map(String::as_str).filter(move |changed| match scope {
+            // A unit that is nested in a module is not part of it.
+            Scope::Module if is_unit_file(changed) => parent(changed) == path,
             Scope::Module | Scope::Contents => !self.dedicated.contains(*changed),
             Scope::File => false,
             Scope::Matches(wildcard) => wildcard.matches(&changed[start..]),
@@ -72,6 +84,8 @@ pub struct Triggers<'r> {
     seen: HashSet<(String, Scope)>,
     /// Why every change counts.
     unknown: Option<String>,
+    /// Why every change outside other Terragrunt units counts, and the file of this unit.
+    command: Option<(String, String)>,
     patterns: &'r PathPatterns,
 }
 
@@ -119,13 +133,22 @@ impl Trigger {
 }
 
 impl<'r> Triggers<'r> {
-    /// Follows module calls, file reads and symbolic links from the working directory.
+    /// Follows a Terragrunt unit, module calls, file reads and symbolic links from the working directory.
     pub fn of(root: &'r Root, tree: &Tree) -> Self {
-        let mut this =
-            Self { paths: Vec::new(), seen: HashSet::new(), unknown: None, patterns: &root.patterns };
+        let mut this = Self {
+            paths: Vec::new(),
+            seen: HashSet::new(),
+            unknown: None,
+            command: None,
+            patterns: &root.patterns,
+        };
         this.add(tree, ("", &root.directory), Scope::Module, "the working directory", None);
+        let source = tree.unit(&root.directory).and_then(|unit| this.add_unit(tree, unit));
+        let runs_in = source.as_ref().unwrap_or(&root.directory);
         for file in &root.files {
-            this.add(tree, (&root.directory, file), Scope::Contents, "a variable or backend file", None);
+            for base in [&root.directory, runs_in] {
+                this.add(tree, (base, file), Scope::Contents, "a variable or backend file", None);
+            }
         }
         this.add(tree, ("", ".terraformignore"), Scope::Contents, "the list of ignored files", None);
         let mut next = 0;
@@ -144,15 +167,52 @@ impl<'r> Triggers<'r> {
                 );
             }
             if scope == Scope::Module {
-                this.add_calls(tree, &directory, next);
-                this.add_reads(tree, root, &directory, next);
+                // Terragrunt copies a unit's own files into its source.
+                let base = source.as_ref().filter(|_| next == WORKING_DIRECTORY).unwrap_or(&directory);
+                this.add_calls(tree, &directory, base, next);
+                this.add_reads(tree, &directory, (base, runs_in), next);
             }
             next += 1;
         }
         this
     }
 
-    fn add_calls(&mut self, tree: &Tree, module: &str, from: usize) {
+    /// Returns the unit's local source.
+    fn add_unit(&mut self, tree: &Tree, unit: Unit) -> Option<String> {
+        let from = Some(WORKING_DIRECTORY);
+        let source = if let Source::Local { module, .. } = unit.source { Some(module) } else { None };
+        if let Some(module) = &source {
+            self.add(tree, ("", module), Scope::Module, &format!("the source of {}", unit.file), from);
+        }
+        for terragrunt::Read { kind, path, by } in unit.reads {
+            let reason = match kind {
+                ReadKind::Include => format!("a file that {by} includes"),
+                ReadKind::Configuration | ReadKind::File => format!("a path that {by} reads"),
+                ReadKind::VarFile => format!("a variable or backend file of {by}"),
+                ReadKind::Module => format!("a module that the generated code of {by} calls"),
+                ReadKind::Named => format!("a path that {by} names"),
+                ReadKind::Absent => format!("a path that {by} would use if it existed"),
+            };
+            let contents = if kind == ReadKind::Named && path.contains('*') { "**" } else { "" };
+            let Some(path) = RelativePath::parse(&format!("./{path}{contents}")) else { continue };
+            let exact = if kind == ReadKind::Module { Scope::Module } else { Scope::Contents };
+            self.add(tree, ("", &path.literal), path.wildcard.map_or(exact, Scope::Matches), &reason, from);
+        }
+        for problem in unit.unresolved {
+            match problem.subject {
+                // A dependency affects the unit through its outputs, not through its files.
+                Subject::Dependency => {}
+                Subject::Command => self.command = Some((problem.to_string(), unit.file.clone())),
+                Subject::Configuration | Subject::Source | Subject::Read => {
+                    self.unknown.get_or_insert_with(|| problem.to_string());
+                }
+            }
+        }
+        source
+    }
+
+    /// `base` is where the module's files are when Terraform runs.
+    fn add_calls(&mut self, tree: &Tree, module: &str, base: &str, from: usize) {
         for (file, calls) in tree.module(module) {
             let ModuleCalls::Local(references) = calls else {
                 self.unknown
@@ -162,7 +222,7 @@ impl<'r> Triggers<'r> {
             for source in &references.sources {
                 self.add(
                     tree,
-                    (module, source),
+                    (base, source),
                     Scope::Module,
                     &format!("a module that {file} calls"),
                     Some(from),
@@ -171,13 +231,13 @@ impl<'r> Triggers<'r> {
         }
     }
 
-    fn add_reads(&mut self, tree: &Tree, root: &Root, module: &str, from: usize) {
+    fn add_reads(&mut self, tree: &Tree, module: &str, (base, runs_in): (&str, &str), from: usize) {
         let Some(reads) = tree.reads(module) else { return };
         if let Some(file) = &reads.unknown {
             self.unknown.get_or_insert_with(|| format!("{file} has a path that is too complex to follow"));
         }
         for Read { path, may_be_directory, by } in &reads.paths {
-            let base = if path.from_module { module } else { &root.directory };
+            let base = if path.from_module { base } else { runs_in };
             let (scope, verb) = match &path.wildcard {
                 Some(wildcard) => (Scope::Matches(wildcard.clone()), "may read"),
                 None if *may_be_directory => (Scope::Contents, "names"),
@@ -229,7 +289,15 @@ impl<'r> Triggers<'r> {
             let changed = changes.paths.iter().map(String::as_str).find(counts)?;
             Some(format!("{changed} changed; every change counts, because {why}"))
         };
-        by_path().or_else(by_pattern).or_else(by_doubt)
+        let by_command = || {
+            let (why, unit) = self.command.as_ref()?;
+            let is_shared = |path: &&str| {
+                !changes.in_units.contains(*path) || unit.starts_with(&contents_prefix(parent(path)))
+            };
+            let changed = changes.paths.iter().map(String::as_str).filter(is_shared).find(counts)?;
+            Some(format!("{changed} changed; every change outside other units counts, because {why}"))
+        };
+        by_path().or_else(by_pattern).or_else(by_doubt).or_else(by_command)
     }
 
     /// Each trigger path with its reason.
@@ -240,7 +308,9 @@ impl<'r> Triggers<'r> {
             let kind = if is_exclusion(pattern) { "exclusion" } else { "pattern" };
             (pattern.clone(), format!("a configured {kind}"))
         });
-        unknown.chain(paths).chain(patterns)
+        let command =
+            self.command.iter().map(|(why, _)| ("**".to_owned(), format!("except other units: {why}")));
+        unknown.chain(command).chain(paths).chain(patterns)
     }
 }
 

@@ -2,9 +2,15 @@ use super::*;
 
 fn tree(entries: &[(&str, &str)]) -> Tree {
     let mut tree = Tree::default();
+    let listing: Vec<_> = entries.iter().map(|(path, content)| (*path, Some(content.len()))).collect();
+    let wanted = tree.add_listing(&listing);
     for (path, content) in entries {
+        if wanted.contains(path) {
+            tree.add_text(path, content.as_bytes());
+        }
         match content.strip_prefix("-> ") {
             Some(target) => tree.add_link((*path).to_owned(), target.to_owned()),
+            None if !is_configuration_file(path) => {}
             None => tree.add_file((*path).to_owned(), ModuleCalls::read(path, content.as_bytes())),
         }
     }
@@ -220,5 +226,68 @@ fn exclusions() {
         assert!(
             Triggers::of(&roots[0], &tree).affected_by(&both).unwrap().starts_with("app/main.tf changed")
         );
+    }
+}
+
+fn terragrunt_tree(shared: &str) -> Tree {
+    let unit = r#"include { path = find_in_parent_folders("root.hcl") }
+        terraform { source = "../../../modules//${yamldecode(file("../env.yaml")).module}" }
+        dependency "db" { config_path = "../db" }"#;
+    tree(&[
+        ("live/prod/app/terragrunt.hcl", unit),
+        ("live/prod/app/extra.tf", r#"module "a" { source = "../extra" }"#),
+        ("live/prod/db/terragrunt.hcl", ""),
+        ("live/prod/env.yaml", "module: app"),
+        ("live/root.hcl", "-> ../shared/root.hcl"),
+        ("shared/root.hcl", shared),
+        ("modules/app/main.tf", r#"module "a" { source = "../lib/label" }"#),
+        ("modules/lib/label/main.tf", r#"locals { a = file("../names.txt") }"#),
+    ])
+}
+
+#[test]
+fn a_unit_triggers_on_what_it_reads() {
+    let shared = r#"terraform {
+          extra_arguments "a" { optional_var_files = ["${get_repo_root()}/vars/${get_env("E")}.tfvars"] }
+        }
+        generate "a" {
+          path = "a.tf"
+          contents = "module \"a\" { source = \"../tags\" }"
+        }
+        inputs = { code = "${get_repo_root()}/src" }"#;
+    let (tree, roots) = (terragrunt_tree(shared), [root("live/prod/app", &[], &[])]);
+    for (path, reason) in [
+        ("live/prod/app/terragrunt.hcl", "the working directory"),
+        ("shared/root.hcl", "a file that live/prod/app/terragrunt.hcl includes"),
+        ("live/root.hcl", "a symbolic link"),
+        ("live/prod/root.hcl", "would use if it existed"),
+        ("live/prod/env.yaml", "reads"),
+        ("vars/dev.tfvars", "a variable or backend file"),
+        ("src/main.py", "names"),
+        ("modules/lib/label/main.tf", "modules/app is the source of"),
+        ("modules/names.txt", "modules/lib/label/main.tf reads"),
+        ("modules/extra/main.tf", "extra.tf calls"),
+        ("modules/tags/main.tf", "generated code"),
+    ] {
+        let found = why(&tree, &roots, path).unwrap_or_default();
+        assert!(found.contains(reason), "{path}: {found}");
+    }
+    for path in
+        ["live/prod/db/terragrunt.hcl", "live/prod/app/dns/terragrunt.hcl", "modules/db/main.tf", "root.hcl"]
+    {
+        assert_eq!(why(&tree, &roots, path), None);
+    }
+}
+
+#[test]
+fn an_unresolved_unit_triggers_more() {
+    let roots = [root("live/prod/app", &[], &["!*.md"])];
+    for (shared, by_other_units) in
+        [("{", true), ("a = file(get_env(\"A\"))", true), ("a = run_cmd(\"x\")", false)]
+    {
+        let tree = terragrunt_tree(shared);
+        assert!(why(&tree, &roots, "account.json").unwrap().contains("counts, because live/root.hcl"));
+        assert_eq!(why(&tree, &roots, "live/prod/db/values.yaml").is_some(), by_other_units);
+        assert_eq!(why(&tree, &roots, "README.md"), None);
     }
 }

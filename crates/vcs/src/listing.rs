@@ -1,0 +1,87 @@
+//! The files of a commit that has Terragrunt units, and the texts that evaluating them may need.
+
+use std::collections::{BTreeMap, HashSet};
+
+use terragrunt::{Entry, MAX_FILE_BYTES, STACK_FILE, UNIT_FILES};
+
+const MAX_TEXT_BYTES: usize = 16 << 20;
+const MAX_TEXTS: usize = 20_000;
+/// Larger data files rarely decide a path.
+const MAX_DATA_BYTES: usize = 256 << 10;
+const DATA_EXTENSIONS: [&str; 10] =
+    ["", "json", "tf", "tftpl", "tfvars", "tmpl", "tpl", "txt", "yaml", "yml"];
+
+/// Paths contain no symbolic links. A text that is missing here is an unknown value to a unit.
+#[derive(Debug, Default)]
+pub(crate) struct Listing {
+    files: BTreeMap<String, Option<String>>,
+    submodules: HashSet<String>,
+    units: HashSet<String>,
+}
+
+fn split(path: &str) -> (&str, &str) {
+    path.rsplit_once('/').unwrap_or(("", path))
+}
+
+pub(crate) fn is_unit_file(path: &str) -> bool {
+    let (_, name) = split(path);
+    UNIT_FILES.contains(&name) || name == STACK_FILE
+}
+
+impl Listing {
+    /// Returns the files whose texts are wanted: Terragrunt's own first, then the smallest.
+    pub(crate) fn add<'p>(&mut self, entries: &[(&'p str, Option<usize>)]) -> HashSet<&'p str> {
+        let units = entries.iter().filter(|(path, _)| is_unit_file(path));
+        self.units.extend(units.map(|(path, _)| split(path).0.to_owned()));
+        if self.units.is_empty() {
+            return HashSet::new();
+        }
+        let mut wanted = Vec::new();
+        for &(path, size) in entries {
+            let Some(size) = size else {
+                self.submodules.insert(path.to_owned());
+                continue;
+            };
+            self.files.insert(path.to_owned(), None);
+            let name = split(path).1.trim_start_matches('.');
+            let extension = name.rsplit_once('.').map_or("", |(_, extension)| extension);
+            if name.trim_end_matches(".json").ends_with(".hcl") && size <= MAX_FILE_BYTES {
+                wanted.push((name == "terraform.lock.hcl", size, path));
+            } else if DATA_EXTENSIONS.contains(&extension) && size <= MAX_DATA_BYTES {
+                wanted.push((true, size, path));
+            }
+        }
+        wanted.sort_unstable();
+        let fitting = wanted.into_iter().take(MAX_TEXTS).scan(MAX_TEXT_BYTES, |room, (_, size, path)| {
+            *room = room.checked_sub(size)?;
+            Some(path)
+        });
+        fitting.collect()
+    }
+
+    pub(crate) fn add_text(&mut self, path: &str, content: &[u8]) {
+        // A run sees the content of a Git LFS pointer instead.
+        let text = str::from_utf8(content).ok().filter(|text| !text.starts_with("version https://"));
+        self.files.insert(path.to_owned(), text.map(str::to_owned));
+    }
+
+    pub(crate) fn has_unit(&self, directory: &str) -> bool {
+        self.units.contains(directory)
+    }
+
+    /// Any path in a submodule counts as a file with unknown text.
+    pub(crate) fn entry(&self, path: &str) -> Option<Entry> {
+        let in_submodule = || path.match_indices('/').any(|(end, _)| self.submodules.contains(&path[..end]));
+        if self.files.contains_key(path) || (!self.submodules.is_empty() && in_submodule()) {
+            return Some(Entry::File);
+        }
+        let prefix = format!("{path}/");
+        let next = self.files.range(prefix.clone()..).next().map(|(file, _)| file);
+        let has_contents = next.into_iter().chain(&self.submodules).any(|file| file.starts_with(&prefix));
+        (has_contents || path.is_empty() || self.submodules.contains(path)).then_some(Entry::Directory)
+    }
+
+    pub(crate) fn text(&self, path: &str) -> Option<&str> {
+        self.files.get(path)?.as_deref()
+    }
+}
