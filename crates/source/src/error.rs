@@ -255,6 +255,14 @@ pub enum Error {
         /// What stands there.
         of: StandIn,
     },
+    /// The content of a Git LFS pointer was not fetched.
+    #[error("{} is stored in Git LFS, but {problem}", shown(.path))]
+    Lfs {
+        /// The file.
+        path: PathBuf,
+        /// The cause, and the fix.
+        problem: String,
+    },
     /// A git source that cannot be what its author means.
     #[error("the {what} `{value}` of the git source {reason}")]
     Git {

@@ -5,8 +5,7 @@
 //! repository. The result passes the same filter as an uploaded archive. Git speaks for itself in the log.
 //!
 //! What lies there is what `git clone --recurse-submodules` would have checked out, or the configuration is refused: other
-//! repositories that it is made of are fetched as well ([`crate::submodules`]), and a file of which only the pointer of Git LFS
-//! is there is none.
+//! repositories that it is made of are fetched as well ([`crate::submodules`]), and so is Git LFS content ([`crate::lfs`]).
 
 use std::ffi::OsString;
 use std::fs;
@@ -242,10 +241,11 @@ impl Repository {
         taking: &mut Taking<'_>,
     ) -> Result<(), Error> {
         let doing = || source.doing("write out");
-        // with the address at hand, filters such as that of git-lfs can fetch what they need
-        let remote = format!("remote.origin.url={}", source.remote.url);
-        let mut command =
-            self.command(&["-c", &remote, "-c", "tar.umask=0022", "archive", "--format=tar", &commit.sha]);
+        // An installed LFS filter would download files before their sizes are checked.
+        let settings =
+            ["filter.lfs.process=", "filter.lfs.smudge=", "filter.lfs.required=false", "tar.umask=0022"];
+        let mut command = self.command(settings.map(|setting| ["-c", setting]).as_flattened());
+        command.args(["archive", "--format=tar", &commit.sha]);
         let mut child = Killed(
             command
                 .stdout(Stdio::piped())
@@ -299,7 +299,7 @@ fn could_be_a_commit(reference: &str) -> bool {
 
 /// A repository's hash function. Git cannot fetch across formats.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum ObjectFormat {
+pub(crate) enum ObjectFormat {
     Sha1,
     Sha256,
 }
@@ -337,7 +337,7 @@ impl Failure {
 }
 
 /// A child that does not outlive the interest in it.
-struct Killed(Child);
+pub(crate) struct Killed(pub(crate) Child);
 
 impl Drop for Killed {
     fn drop(&mut self) {
@@ -355,7 +355,7 @@ pub(crate) struct Repository {
 }
 
 impl Repository {
-    fn create(scratch: &Path, remote: &Remote, format: ObjectFormat) -> Result<Self, Error> {
+    pub(crate) fn create(scratch: &Path, remote: &Remote, format: ObjectFormat) -> Result<Self, Error> {
         let unwritable = |cause| Error::Unwritable { path: scratch.to_owned(), cause };
         let directory = tempfile::Builder::new().prefix(".git-").tempdir_in(scratch).map_err(unwritable)?;
         let repository = Self {
@@ -391,11 +391,22 @@ impl Repository {
         Ok(Commit { sha, message: message.map(|text| text.chars().take(MESSAGE_LIMIT).collect()), author })
     }
 
-    fn command(&self, arguments: &[&str]) -> Command {
-        let mut command = Command::new("git");
+    pub(crate) fn path(&self) -> &Path {
+        self.directory.path()
+    }
+
+    pub(crate) fn command(&self, arguments: &[&str]) -> Command {
+        let mut command = self.program("git");
         command.args(["-c", "protocol.ext.allow=never", "-c", "core.hooksPath=/dev/null"]);
         command.args(["-c", "gc.auto=0", "-c", "maintenance.auto=false"]);
-        command.arg("--git-dir").arg(self.directory.path()).args(arguments);
+        command.args(arguments);
+        command
+    }
+
+    /// A program that works in this repository, with the remote's credentials.
+    pub(crate) fn program(&self, name: &str) -> Command {
+        let mut command = Command::new(name);
+        command.env("GIT_DIR", self.path());
         // its own configuration stays: it names the credentials; but no other repository may be meant
         for name in [
             "GIT_WORK_TREE",
@@ -414,7 +425,7 @@ impl Repository {
     }
 
     /// Runs it with its words in the log.
-    fn run(&self, arguments: &[&str]) -> Result<(), Failure> {
+    pub(crate) fn run(&self, arguments: &[&str]) -> Result<(), Failure> {
         match self.command(arguments).status().map_err(Failure::Start)? {
             status if status.success() => Ok(()),
             status => Err(Failure::Status(status)),

@@ -25,6 +25,8 @@ mod evidence;
 mod git;
 mod gzip;
 mod ignore;
+mod lfs;
+mod lfs_pointer;
 mod link;
 mod long_names;
 mod module_calls;

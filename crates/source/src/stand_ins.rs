@@ -1,15 +1,26 @@
 //! What stands in a working copy in place of something that was not checked out: a pointer of Git LFS, a file that git-crypt
 //! has not decrypted, the empty folder of a submodule. Terraform takes it for the thing itself, and changes or destroys what was
-//! made of that. So it refuses the configuration, wherever that comes from.
+//! made of that. So it refuses the configuration, except for pointers in the documentation of downloaded modules.
 
+use std::collections::HashSet;
+use std::ffi::OsStr;
 use std::fmt;
 use std::fs::File;
-use std::io::{self, Read as _};
+use std::io::{self, Read as _, Write};
 use std::path::{Path, PathBuf};
 
 use crate::error::Error;
+use crate::lfs_pointer::{MAX_POINTER_BYTES, is_pointer};
 use crate::submodules::mappings_in;
 use crate::tree::{Entry, Taken};
+use crate::words::shown;
+
+const DOCUMENTATION_DIRECTORIES: [&str; 9] =
+    [".github", "_docs", "doc", "docs", "documentation", "example", "examples", "test", "tests"];
+const DOCUMENTATION_EXTENSIONS: [&str; 15] = [
+    "docx", "drawio", "gif", "jpeg", "jpg", "md", "mov", "mp4", "pdf", "png", "pptx", "psd", "svg", "webm",
+    "webp",
+];
 
 /// A file that is not what it stands for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -24,8 +35,7 @@ impl fmt::Display for StandIn {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
             Self::LfsPointer => {
-                "is stored in Git LFS, and only its pointer was checked out; run `git lfs pull` in a working copy, \
-                 or for a git source install git-lfs and run `git lfs install` as the daemon's user"
+                "is stored in Git LFS, and only its pointer was checked out; run `git lfs pull` in the working copy"
             }
             Self::Encrypted => {
                 "is encrypted by git-crypt; run `git-crypt unlock` in a working copy, and use that directory as the source"
@@ -35,16 +45,11 @@ impl fmt::Display for StandIn {
 }
 
 impl StandIn {
-    /// The longest beginning that is looked at: no pointer is longer, says their specification.
-    const LONGEST: u64 = 1024;
-
     fn read(file: &Path) -> io::Result<Option<Self>> {
         let mut beginning = Vec::new();
-        File::open(file)?.take(Self::LONGEST).read_to_end(&mut beginning)?;
-        let is_pointer = beginning.starts_with(b"version https://git-lfs.github.com/spec/")
-            && beginning.windows(12).any(|line| line == b"\noid sha256:");
+        File::open(file)?.take(MAX_POINTER_BYTES).read_to_end(&mut beginning)?;
         Ok(match () {
-            () if is_pointer => Some(Self::LfsPointer),
+            () if is_pointer(&beginning) => Some(Self::LfsPointer),
             () if beginning.starts_with(b"\0GITCRYPT\0") => Some(Self::Encrypted),
             () => None,
         })
@@ -52,15 +57,23 @@ impl StandIn {
 }
 
 /// Refuses the first that is found. `fetched`: we have fetched the submodules, so that an empty folder is what it should be.
-pub(crate) fn refuse(taken: &Taken, fetched: bool) -> Result<(), Error> {
+pub(crate) fn refuse(taken: &Taken, fetched: bool, log: &mut dyn Write) -> Result<(), Error> {
+    let mut documentation = Vec::new();
     for (path, entry) in &taken.entries {
         if matches!(entry, Entry::File { .. }) {
             let read = StandIn::read(&taken.work.join(path));
             let found = read.map_err(|cause| Error::Copy { path: path.clone(), cause })?;
-            if let Some(of) = found {
+            if found == Some(StandIn::LfsPointer) && is_module_documentation(path) {
+                documentation.push(path.as_path());
+            } else if let Some(of) = found {
                 return Err(Error::NotCheckedOut { path: path.clone(), of });
             }
         }
+    }
+    if let Some(first) = documentation.first() {
+        refuse_linked(taken, &documentation)?;
+        let (count, first) = (text::count(documentation.len(), "Git LFS pointer"), shown(first));
+        let _ = writeln!(log, "Downloaded modules have {count} in their documentation, such as {first}.");
     }
     let of_git = |path: &&PathBuf| path.file_name().is_some_and(|name| name == ".gitmodules");
     if fetched {
@@ -76,6 +89,34 @@ pub(crate) fn refuse(taken: &Taken, fetched: bool) -> Result<(), Error> {
         }
     }
     Ok(())
+}
+
+fn is_downloaded(path: &Path) -> bool {
+    path.iter().any(|name| name == ".terraform")
+}
+
+/// Examples and tests count as documentation.
+fn is_module_documentation(path: &Path) -> bool {
+    let is_among = |name: &OsStr, names: &[&str]| names.iter().any(|known| name.eq_ignore_ascii_case(known));
+    // The names after `.terraform/modules/KEY`.
+    let mut inside = path.iter().skip_while(|name| *name != ".terraform").skip(3);
+    inside.any(|name| is_among(name, &DOCUMENTATION_DIRECTORIES))
+        || (is_downloaded(path) && path.extension().is_some_and(|it| is_among(it, &DOCUMENTATION_EXTENSIONS)))
+}
+
+/// A link to a downloaded pointer makes it one of the user's own files.
+fn refuse_linked(taken: &Taken, pointers: &[&Path]) -> Result<(), Error> {
+    let work = taken.work.canonicalize().unwrap_or_else(|_| taken.work.clone());
+    let links = taken
+        .entries
+        .iter()
+        .filter(|(path, entry)| matches!(entry, Entry::Link { .. }) && !is_downloaded(path));
+    let targets: HashSet<_> = links.filter_map(|(path, _)| work.join(path).canonicalize().ok()).collect();
+    let is_target = |path: &Path| is_downloaded(path) && targets.contains(&work.join(path));
+    match pointers.iter().find(|path| path.ancestors().any(is_target)) {
+        Some(path) => Err(Error::NotCheckedOut { path: path.to_path_buf(), of: StandIn::LfsPointer }),
+        None => Ok(()),
+    }
 }
 
 const EMPTY: &str = "its folder is empty: run `git submodule update --init --recursive` in the working copy that this comes from";

@@ -16,6 +16,7 @@ use text::escaped;
 
 use crate::error::Error;
 use crate::git::{Fetched, GitSource, Repository};
+use crate::lfs;
 use crate::selection::Verdict;
 use crate::unpack::Taking;
 use crate::words::{shown, without_credentials};
@@ -89,6 +90,7 @@ impl Submodules<'_> {
             }
             self.taking.tree.directory(&place)?;
             there.repository.unpack(&inner, &there.commit, &place, &mut self.taking)?;
+            lfs::fetch(&inner, &place, self.taking.tree, self.scratch, self.log)?;
             self.fetch(&inner, &there, &place, depth + 1)?;
         }
         Ok(())

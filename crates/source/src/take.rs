@@ -14,6 +14,7 @@ use crate::error::Error;
 use crate::estate::{self, Advice, Elsewhere};
 use crate::evidence::{self, FoundState};
 use crate::git::GitSource;
+use crate::lfs;
 use crate::module_calls::may_download_modules;
 use crate::module_files::{Dialect, terraform_files};
 use crate::pack::pack;
@@ -280,6 +281,7 @@ fn fill(request: &TakeRequest, log: &mut dyn Write) -> Result<Filled, Error> {
             let top = Path::new("");
             let mut taking = Taking { limits, selection: &selection, tree: &mut tree, left: &mut left };
             fetched.repository.unpack(&source, &fetched.commit, top, &mut taking)?;
+            lfs::fetch(&source, top, taking.tree, &request.scratch, log)?;
             let mut submodules = Submodules { scratch: &request.scratch, taking, log, count: 0 };
             if !request.invocation.skip_submodules {
                 submodules.fetch(&source, &fetched, top, 1)?;
@@ -298,7 +300,7 @@ fn fill(request: &TakeRequest, log: &mut dyn Write) -> Result<Filled, Error> {
         }
     };
     is_directory(&taken, &root)?;
-    stand_ins::refuse(&taken, commit.is_some())?;
+    stand_ins::refuse(&taken, commit.is_some(), log)?;
     Ok(Filled { taken, root, commit, git_ref, left })
 }
 

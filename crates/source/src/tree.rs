@@ -1,7 +1,7 @@
 //! The configuration as it is written below the work directory.
 
 use std::collections::BTreeMap;
-use std::fs::{DirBuilder, File, OpenOptions, Permissions};
+use std::fs::{self, DirBuilder, File, OpenOptions, Permissions};
 use std::io::{self, Read};
 use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt, PermissionsExt, symlink};
 use std::path::{Path, PathBuf};
@@ -74,12 +74,8 @@ impl Tree {
         size: u64,
         content: &mut impl Read,
     ) -> Result<u64, Error> {
-        let limit = self.limits.max_bytes;
-        let room = limit - self.bytes;
-        let too_large = || Error::TooLarge { limit, path: path.to_owned() };
-        if size > room {
-            return Err(too_large());
-        }
+        let room = self.limits.max_bytes - self.bytes;
+        self.check_room(path, size)?;
         let mode = mode & 0o777 | 0o400;
         self.admit(path, Entry::File { mode, size })?;
         // a file may grow while it is copied: one byte more than fits shows it
@@ -101,12 +97,43 @@ impl Tree {
                 copied
             }
         };
-        if copied > room {
-            return Err(too_large());
-        }
+        self.check_room(path, copied)?;
         self.bytes += copied;
         self.entries.insert(path.to_owned(), Entry::File { mode, size: copied });
         Ok(copied)
+    }
+
+    /// Refuses `path` if that many more bytes would exceed the limit.
+    pub(crate) fn check_room(&self, path: &Path, bytes: u64) -> Result<(), Error> {
+        let limit = self.limits.max_bytes;
+        if bytes > limit - self.bytes {
+            Err(Error::TooLarge { limit, path: path.to_owned() })
+        } else {
+            Ok(())
+        }
+    }
+
+    /// The files of at most `max_bytes` below a directory, with their modes.
+    pub(crate) fn small_files(&self, below: &Path, max_bytes: u64) -> Vec<(PathBuf, u32)> {
+        let inside = self.entries.range(below.to_owned()..).take_while(|(path, _)| path.starts_with(below));
+        let files = inside.filter_map(|(path, entry)| match entry {
+            Entry::File { mode, size } if *size <= max_bytes => Some((path.clone(), *mode)),
+            _ => None,
+        });
+        files.collect()
+    }
+
+    pub(crate) fn read(&self, path: &Path) -> Result<Vec<u8>, Error> {
+        let content = self.place(path).map_or(Ok(Vec::new()), fs::read);
+        content.map_err(|cause| Error::Copy { path: path.to_owned(), cause })
+    }
+
+    pub(crate) fn remove_file(&mut self, path: &Path) -> Result<(), Error> {
+        if let Some(Entry::File { size, .. }) = self.entries.remove(path) {
+            self.bytes -= size;
+        }
+        let Some(place) = self.place(path) else { return Ok(()) };
+        fs::remove_file(&place).map_err(|cause| Error::Unwritable { path: place, cause })
     }
 
     /// A copy of an earlier entry, for a hard link in an archive. It counts towards the limits.

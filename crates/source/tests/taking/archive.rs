@@ -308,3 +308,28 @@ fn equal_configurations_have_equal_records() {
     assert_eq!(first, fill(&["d", "a/b", "b", "a/c"]));
     assert_ne!(first, fill(&["d", "a/b", "b", "a/d"]));
 }
+
+#[test]
+fn only_module_documentation_may_be_an_lfs_pointer() {
+    for (path, is_linked, is_accepted) in [
+        (".terraform/modules/vpc/docs/plan.bin", false, true),
+        ("app/.terraform/modules/vpc/diagram.PNG", false, true),
+        (".terraform/modules/vpc/diagram.png", true, false),
+        (".terraform/modules/docs/lambda.zip", false, false),
+        ("docs/diagram.png", false, false),
+    ] {
+        let place = Place::new();
+        let request = upload(&place, |builder| {
+            file(builder, "main.tf", MAIN);
+            file(builder, path, "version https://git-lfs.github.com/spec/v1\noid sha256:00\nsize 1\n");
+            if is_linked {
+                add(builder, EntryType::Symlink, "logo.png", path, b"");
+            }
+        });
+        if is_accepted {
+            assert!(taken(&request).1.contains("1 Git LFS pointer"), "{path}");
+        } else {
+            assert!(matches!(crate::common::refused(&request), Error::NotCheckedOut { .. }), "{path}");
+        }
+    }
+}

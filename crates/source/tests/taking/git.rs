@@ -341,18 +341,23 @@ fn a_submodule_that_can_not_be_had_refuses_the_configuration() {
 }
 
 #[test]
-fn a_file_of_which_only_the_pointer_is_there_refuses_the_configuration() {
+fn unusable_lfs_pointers_are_refused() {
     let (place, _) = repository();
     place.write(".gitattributes", "*.zip filter=lfs diff=lfs merge=lfs -text\n");
     let pointer = "version https://git-lfs.github.com/spec/v1\n\
                    oid sha256:4d7a214614ab2935c943f9e0ff69d22eadbb8f32b1258daaa5e2ca24d17e2393\nsize 12345\n";
-    place.write("network/lambda.zip", pointer);
-    commit(&place, "A pointer");
-    let words = refused(&local(&place, "main", "network")).to_string();
-    assert!(
-        words.contains("network/lambda.zip is stored in Git LFS") && words.contains("git lfs install"),
-        "{words}"
-    );
+    for (content, expected) in [
+        (pointer.to_owned(), "git-lfs"),
+        (format!("\n{}", pointer.replace('\n', "\r\n").replace("git-lfs", "hawser")), "git-lfs"),
+        (pointer.replace("12345", &u64::MAX.to_string()), "raise max_configuration_size"),
+        (pointer.replace("4d7a", "/../"), "malformed"),
+        (pointer.replace("oid", "ext-0-zip sha256:00\noid"), "uses an extension"),
+    ] {
+        place.write("network/lambda.zip", &content);
+        commit(&place, "A pointer");
+        let words = refused(&local(&place, "main", "network")).to_string();
+        assert!(words.contains("network/lambda.zip") && words.contains(expected), "{words}");
+    }
     place.write(".terraformignore", "*.zip\n");
     commit(&place, "Left out");
     taken(&local(&place, "main", "network"));

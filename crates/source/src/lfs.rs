@@ -1,0 +1,175 @@
+//! Replaces the Git LFS pointers of a fetched commit with their content.
+//!
+//! `git-lfs` runs in a new repository whose only commit holds the wanted pointers under generated names. It never sees the
+//! source's `.lfsconfig`, attributes or paths, so a commit cannot choose a server or a program. Ignored files are not
+//! downloaded, and the commit need not exist on the server, as the merge result of a pull request does not.
+
+use std::collections::BTreeSet;
+use std::fs::{self, File};
+use std::io::{self, Read as _, Write};
+use std::path::{Path, PathBuf};
+use std::process::Stdio;
+use std::time::{Duration, Instant};
+
+use files::Hashed;
+use text::escaped;
+
+use crate::error::Error;
+use crate::git::{Failure, GitSource, Killed, ObjectFormat, Repository};
+use crate::ignore;
+use crate::lfs_pointer::{MAX_POINTER_BYTES, Pointer, is_pointer};
+use crate::tree::Tree;
+use crate::words::without_credentials;
+
+const BRANCH: &str = "refs/heads/pointers";
+/// Overrides the settings of the daemon's user that would skip objects or store them elsewhere.
+const SETTINGS: &str = "[lfs]\nstorage = lfs\nfetchinclude =\nfetchexclude =\nfetchrecentalways = false\n\
+                        [core]\nhooksPath = /dev/null\n";
+const POLL_INTERVAL: Duration = Duration::from_millis(20);
+
+/// Replaces the pointers in the directory `below`, into which a commit of `source` has just been written.
+pub(crate) fn fetch(
+    source: &GitSource<'_>,
+    below: &Path,
+    tree: &mut Tree,
+    scratch: &Path,
+    log: &mut dyn Write,
+) -> Result<(), Error> {
+    let pointers = take_pointers(tree, below)?;
+    let Some((first, _)) = pointers.first() else { return Ok(()) };
+    let mut bytes = 0_u64;
+    for (file, pointer) in &pointers {
+        bytes = bytes.saturating_add(pointer.size);
+        tree.check_room(&file.path, bytes)?;
+    }
+    let _ = writeln!(log, "Git LFS: {} in {}.", text::bytes(bytes), text::count(pointers.len(), "file"));
+    let (repository, url) =
+        (Repository::create(scratch, &source.remote, ObjectFormat::Sha1)?, &source.remote.url);
+    prepare(&repository, url, pointers.iter().map(|(_, pointer)| pointer).collect())
+        .map_err(|failure| failure.while_doing("prepare the Git LFS download"))?;
+    let ending = download(&repository, bytes).map_err(|cause| refusal(&first.path, &not_started(&cause)))?;
+    for (Placement { path, mode }, pointer) in &pointers {
+        let oid = &pointer.oid;
+        let object = repository.path().join(format!("lfs/objects/{}/{}/{oid}", &oid[..2], &oid[2..4]));
+        if !object.exists() {
+            return Err(refusal(path, &ending.why_missing(url)));
+        }
+        let cannot_copy = |cause| Error::Copy { path: path.clone(), cause };
+        if !has_content(&object, pointer).map_err(cannot_copy)? {
+            return Err(refusal(path, "its content does not match its pointer; commit the file again"));
+        }
+        tree.file(path, *mode, pointer.size, &mut File::open(&object).map_err(cannot_copy)?)?;
+    }
+    Ok(())
+}
+
+/// Where a pointer was.
+struct Placement {
+    path: PathBuf,
+    mode: u32,
+}
+
+/// Removes the pointers from the tree.
+fn take_pointers(tree: &mut Tree, below: &Path) -> Result<Vec<(Placement, Pointer)>, Error> {
+    let mut pointers = Vec::new();
+    for (path, mode) in tree.small_files(below, MAX_POINTER_BYTES) {
+        let content = tree.read(&path)?;
+        if !is_pointer(&content) {
+            continue;
+        }
+        if path == Path::new(ignore::FILE_NAME) {
+            return Err(refusal(&path, "it is needed before the download; commit it as a regular file"));
+        }
+        let unusable =
+            || refusal(&path, "its pointer is malformed or uses an extension; commit the file again");
+        let pointer = Pointer::parse(&content).ok_or_else(unusable)?;
+        tree.remove_file(&path)?;
+        pointers.push((Placement { path, mode }, pointer));
+    }
+    Ok(pointers)
+}
+
+fn refusal(path: &Path, problem: &str) -> Error {
+    Error::Lfs { path: path.to_owned(), problem: problem.to_owned() }
+}
+
+fn not_started(cause: &io::Error) -> String {
+    if cause.kind() != io::ErrorKind::NotFound {
+        return format!("git-lfs cannot run: {cause}");
+    }
+    let path = escaped(&std::env::var_os("PATH").unwrap_or_default().to_string_lossy());
+    format!(
+        "there is no `git-lfs` on the PATH ({path}); install it, or exclude the file with .terraformignore"
+    )
+}
+
+/// Configures the repository, and commits the pointers.
+fn prepare(repository: &Repository, url: &str, pointers: BTreeSet<&Pointer>) -> Result<(), Failure> {
+    let mut commit = format!("commit {BRANCH}\ncommitter Signalbox <> 0 +0000\ndata 0\n");
+    for (index, pointer) in pointers.into_iter().enumerate() {
+        commit += &format!("M 100644 inline {}/{index}\ndata <<END\n{pointer}END\n", &pointer.oid[..2]);
+    }
+    let directory = repository.path();
+    let import = || {
+        File::options().append(true).open(directory.join("config"))?.write_all(SETTINGS.as_bytes())?;
+        fs::write(directory.join("import"), commit)?;
+        repository.command(&["fast-import", "--quiet"]).stdin(File::open(directory.join("import"))?).status()
+    };
+    match import().map_err(Failure::Start)? {
+        status if status.success() => repository.run(&["config", "--", "remote.origin.url", url]),
+        status => Err(Failure::Status(status)),
+    }
+}
+
+/// How a download ended. The objects decide whether it succeeded, not its exit status.
+enum Ending {
+    Exited,
+    Oversized,
+}
+
+impl Ending {
+    fn why_missing(&self, url: &str) -> String {
+        match self {
+            Self::Oversized => {
+                "the server sent more than the pointers declare; commit the files again".to_owned()
+            }
+            Self::Exited => format!(
+                "git-lfs could not download it for {} (see its output above); check the credentials, \
+                 and that the content was pushed there, because .lfsconfig is not used",
+                without_credentials(url)
+            ),
+        }
+    }
+}
+
+/// git-lfs stores whatever the server sends before it compares the checksum, so its disk usage is watched.
+fn download(repository: &Repository, declared: u64) -> io::Result<Ending> {
+    // A file that is renamed during a measurement can count twice.
+    let limit = declared.saturating_mul(2).saturating_add(1 << 20);
+    let mut command = repository.program("git-lfs");
+    // Its standard output only names the generated branch.
+    let mut child = Killed(command.args(["fetch", "origin", BRANCH]).stdout(Stdio::null()).spawn()?);
+    while child.0.try_wait()?.is_none() {
+        let start = Instant::now();
+        if disk_usage(&repository.path().join("lfs")) > limit {
+            return Ok(Ending::Oversized);
+        }
+        std::thread::sleep(POLL_INTERVAL.max(start.elapsed() * 4));
+    }
+    Ok(Ending::Exited)
+}
+
+fn disk_usage(directory: &Path) -> u64 {
+    let sizes = fs::read_dir(directory).into_iter().flatten().flatten().filter_map(|entry| {
+        let metadata = entry.metadata().ok()?;
+        Some(if metadata.is_dir() { disk_usage(&entry.path()) } else { metadata.len() })
+    });
+    sizes.fold(0, u64::saturating_add)
+}
+
+fn has_content(object: &Path, pointer: &Pointer) -> io::Result<bool> {
+    let mut hashed = Hashed::new(io::sink());
+    io::copy(&mut File::open(object)?.take(pointer.size.saturating_add(1)), &mut hashed)?;
+    let (sha256, size) = hashed.finish()?;
+    Ok(size == pointer.size && text::hex(&sha256) == pointer.oid)
+}
