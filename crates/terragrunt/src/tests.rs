@@ -183,11 +183,14 @@ fn refusals() {
         errors {
           ignore "all" {}
         }
-        exclude { if = true }
+        exclude {
+          if = true
+          actions = ["all"]
+        }
         engine { source = "x" }"#;
-    let unit = with_root(root, "terraform {\n after_hook \"replaced\" { commands = [\"init\"] }\n}");
+    let unit = with_root(root, "terraform {\n after_hook \"replaced\" { commands = [\"validate\"] }\n}");
     assert_eq!(unit.refused[..3], ["before_hook \"build\"", "after_hook \"cost\"", "error_hook \"page\""]);
-    assert_eq!(unit.refused[3..], ["errors { ignore \"all\" }", "iam_role", "exclude", "engine"]);
+    assert_eq!(unit.refused[3..], ["errors { ignore \"all\" }", "exclude", "iam_role", "engine"]);
     assert_eq!(read(&[("live/prod/app/terragrunt.stack.hcl", "")]).refused, ["terragrunt.stack.hcl"]);
 }
 
