@@ -130,7 +130,6 @@ def test_direct_fetch(daemon: Daemon, gitea: Gitea, server: LfsServer, tmp_path:
         machine.replace("agent")
         for name in ("local", "remote"):
             log = daemon.apply(name).log()
-            print(log)
             assert daemon.outputs(name)["files"] == contents | {"inner/c.bin": "inner"}
             assert "Git LFS: " in log
             assert PASSWORD not in log
@@ -138,7 +137,6 @@ def test_direct_fetch(daemon: Daemon, gitea: Gitea, server: LfsServer, tmp_path:
 
     outer.push({"lost.bin": pointer(b"never pushed")})
     log = daemon.run("local").expect("Plan Errored").log()
-    print(log)
     assert "lost.bin is stored in Git LFS, but git-lfs could not download it" in log
     assert PASSWORD not in log
 
@@ -160,6 +158,7 @@ def test_pushes_and_pull_requests(daemon: Daemon, gitea: Gitea, tmp_path: Path) 
     assert plan["output_changes"]["files"]["after"] == {"a.bin": "pushed", "b.bin": "proposed"}
 
 
+@pytest.mark.slow
 def test_local_repository(daemon: Daemon, git_lfs: Path, tmp_path: Path) -> None:
     clone = Clone(tmp_path / "clone", None)
     clone.git("lfs", "install", "--local")

@@ -147,7 +147,7 @@ fn download(repository: &Repository, declared: u64) -> io::Result<Ending> {
     // A file that is renamed during a measurement can count twice.
     let limit = declared.saturating_mul(2).saturating_add(1 << 20);
     let mut command = repository.program("git-lfs");
-    // Its standard output only names the generated branch.
+    // Standard output has only progress. Errors reach the log.
     let mut child = Killed(command.args(["fetch", "origin", BRANCH]).stdout(Stdio::null()).spawn()?);
     while child.0.try_wait()?.is_none() {
         let start = Instant::now();
