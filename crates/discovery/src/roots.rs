@@ -92,8 +92,10 @@ impl Context<'_> {
             None
         } else if self.is_in_library(path) {
             Some("a module, example or test without a backend or a state")
-        } else if module.is_fragment() && !(is_run_here && self.is_leaf(path)) {
-            Some("has no resources, modules, outputs or backend")
+        } else if module.is_fragment() && !is_run_here
+            || !has_resources && !module.has("data") && !self.is_leaf(path)
+        {
+            Some("has no resources, modules or backend")
         } else if self.published.contains(path) && !has_inputs && module.backend.is_none() {
             Some("probably a module that another one calls by URL")
         } else if !module.has("provider") && !has_inputs && self.is_among_sources(path) {

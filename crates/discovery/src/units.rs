@@ -122,7 +122,7 @@ fn report(directory: &Path, unit: &terragrunt::Unit, own_backend: Option<&str>, 
     for unresolved in &unit.unresolved {
         let text = match unresolved.subject {
             Subject::Configuration | Subject::Dependency => format!("{unresolved}; check `depends_on`"),
-            Subject::Source => "its source is computed; remove any plain workspace for that directory".into(),
+            Subject::Source => "its source is computed or missing; remove any plain workspace for it".into(),
             // These affect only trigger paths, which the daemon derives.
             Subject::Read | Subject::Command => continue,
         };

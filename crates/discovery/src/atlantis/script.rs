@@ -50,7 +50,24 @@ pub(super) fn manages_state(script: &str, commands: &[Vec<String>]) -> bool {
         || (script.contains("$(") || script.contains('`')) && mentions(script)
 }
 
-pub(super) fn is_message(words: &[String]) -> bool {
+/// Whether a command that is not a [`Call`] runs Terraform, or changes what the calls around it do.
+pub(super) fn hides_calls(words: &[String]) -> bool {
+    let is_control = is_among(&words[0], "if for while until case cd pushd source . eval function { ||");
+    is_control
+        || words[0].contains(['(', '='])
+        || !is_part_of_a_run(words) && manages_state("", &[words.to_vec()])
+}
+
+/// Whether a command next to a plan only prints, validates, or deletes an old plan.
+pub(super) fn is_part_of_a_run(words: &[String]) -> bool {
+    match (program(&words[0]), &words[1..]) {
+        ("rm", files) => files.iter().all(|word| word.starts_with('-') || word.ends_with("plan")),
+        (name, [subcommand, ..]) if is_among(name, PROGRAMS) => is_among(subcommand, "show validate version"),
+        _ => is_message(words),
+    }
+}
+
+fn is_message(words: &[String]) -> bool {
     words[0] == "echo" && !words.iter().any(|word| word.starts_with('>') || word.contains(UNKNOWN))
 }
 

@@ -3,7 +3,7 @@
 use versions::Engine;
 
 use super::arguments::{Settings, program};
-use super::script::{Call, is_message, is_needless, manages_state, taken_branch};
+use super::script::{Call, hides_calls, is_needless, is_part_of_a_run, manages_state, taken_branch};
 use super::yaml::{Fields, Node, Result};
 use super::{hook, keys, shell};
 use crate::notes::Notes;
@@ -183,22 +183,34 @@ impl Run<'_, '_> {
         let Settings { tree, workspace, .. } = &self.settings;
         let exists = |file: &str| normal(&workspace.directory.join(file)).is_some_and(|file| tree.has(&file));
         let commands = taken_branch(&commands, exists).unwrap_or(commands);
-        let calls =
-            commands.iter().filter(|words| !is_needless(words) && !is_message(words) && words[0] != "|");
-        let calls: Option<Vec<_>> = calls.map(|words| Call::parse(words)).collect();
-        for call in calls.ok_or("it runs Terraform in a way that has no equivalent")? {
-            self.call(&call);
+        let is_opaque = |words: &Vec<String>| Call::parse(words).is_none() && hides_calls(words);
+        if commands.iter().any(is_opaque) {
+            return Err("it runs Terraform in a way that has no equivalent".into());
         }
-        if commands.iter().any(|words| words[0] == "|") {
-            return Err("Signalbox does not pipe Terraform's output to other commands".into());
+        for words in &commands {
+            if let Some(call) = Call::parse(words) {
+                self.call(&call);
+            } else if words[0] == "export" {
+                self.export(&words[1..]);
+            } else if !is_needless(words) && !is_part_of_a_run(words) {
+                let name = program(&words[usize::from(words[0] == "|" && words.len() > 1)]);
+                let name = name.replace(shell::UNKNOWN, "");
+                self.settings
+                    .problems
+                    .push(format!("`run`: `{name:.40}` shares a step with Terraform; add a hook"));
+            }
         }
         Ok(())
     }
 
-    fn call(&mut self, call: &Call<'_>) {
-        for (name, value) in call.assignments.iter().filter_map(|word| word.split_once('=')) {
+    fn export(&mut self, assignments: &[String]) {
+        for (name, value) in assignments.iter().filter_map(|word| word.split_once('=')) {
             self.settings.environment(name, value);
         }
+    }
+
+    fn call(&mut self, call: &Call<'_>) {
+        self.export(call.assignments);
         if call.program == "tofu" {
             self.settings.workspace.engine = Some(Engine::Tofu);
         } else if call.program == "terragrunt" && !self.settings.workspace.options.terragrunt {

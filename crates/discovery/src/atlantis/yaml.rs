@@ -108,17 +108,29 @@ impl Fields {
 }
 
 pub(super) fn parse(text: &str) -> Result<Node> {
+    document(text).map_err(|error| with_hint(error, text))
+}
+
+fn document(text: &str) -> Result<Node> {
     let mut options = Options::default();
     options.emit_comments = false;
     let parser = Parser::new_from_str_with_options(text, options);
     let mut reader = Reader { parser, anchors: HashMap::new(), line: 1, size: 0 };
-    let root = reader.node(0)?.unwrap_or(Node { line: 1, value: Value::Null.into() });
+    let root = reader.node(0)?.ok_or_else(|| reader.invalid("the file is empty"))?;
     while let Some(further) = reader.node(0)? {
         if !further.is_null() {
             return Err(further.invalid("there is more than one document"));
         }
     }
     Ok(root)
+}
+
+/// The parser may notice a no-break space one line late.
+fn with_hint(mut error: Invalid, text: &str) -> Invalid {
+    if text.lines().take(error.line).skip(error.line.saturating_sub(2)).any(|line| line.contains('\u{a0}')) {
+        error.problem += " (replace the no-break space in this line or the previous one)";
+    }
+    error
 }
 
 struct Reader<'t> {
@@ -197,7 +209,7 @@ impl<'t> Reader<'t> {
             let value = self.node(depth)?.ok_or_else(|| key.invalid("a key has no value"))?;
             let name = key.text()?;
             if name.contains('\u{a0}') {
-                return Err(key.invalid("a key contains a no-break space; indent with ordinary spaces"));
+                return Err(key.invalid("invalid key"));
             } else if name == "<<" {
                 // Earlier maps in a list win.
                 for source in value.list().unwrap_or(std::slice::from_ref(&value)).iter().rev() {

@@ -109,6 +109,15 @@ fn file_conditions_are_evaluated() {
 }
 
 #[test]
+fn mixed_scripts_keep_their_arguments() {
+    let step = "run: export A=1; tflint; terraform plan -var-file=dev.tfvars | mask && terraform show";
+    let found = with_steps("plan", &[step]);
+    found.sets("shop", r#"var_files = ["dev.tfvars"] environment = { A = "1" }"#);
+    found.lists("app", "`tflint`");
+    found.lists("app", "`mask`");
+}
+
+#[test]
 fn run_steps_become_hooks() {
     let steps = ["run: tflint", "init", "plan", "run: checkov -f ${SHOWFILE}", "run: notify $PULL_NUM"];
     let found = with_steps("plan", &steps);
@@ -141,6 +150,8 @@ fn invalid_files_are_refused() {
         ("a: &a [*a]", "contains itself"),
         ("projects: []\nprojects: []", "line 2: the key `projects` is repeated"),
         ("projects:\n- name: a", "line 2: a project needs a `dir`"),
+        ("", "empty"),
+        ("version:\u{a0}3\nprojects: []", "no-break space"),
         ("projects: app", "expected a list"),
         ("version: 3\n---\nprojects: []", "more than one document"),
     ] {

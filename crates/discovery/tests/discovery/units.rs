@@ -65,6 +65,6 @@ workflows:
 
 #[test]
 fn a_computed_source_is_not_a_root() {
-    let unit = "terraform {\n source = get_env(\"CI\") == \"\" ? \"../../lib//db\" : \"git::x\"\n}";
+    let unit = "terraform {\n source = get_env(\"CI\") == \"\" ? \"../../lib//db\" : \"../../v2\"\n}";
     live(&[("prod/db/terragrunt.hcl", unit), ("lib/db/main.tf", RESOURCE)]).propose("").leaves_out("lib/db");
 }
