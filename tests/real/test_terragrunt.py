@@ -7,8 +7,9 @@ from contextlib import closing
 import pytest
 
 from harness.agent import Machine
+from harness.daemon import Run
 from harness.terragrunt import APP, INCLUDE, MOCKED, NETWORK, repository, terragrunt
-from harness.tools import ENGINES
+from harness.tools import ENGINES, PACKED, filesystem_mirror
 from harness.util import execute, write_files
 
 slow = pytest.mark.slow
@@ -33,7 +34,7 @@ def error(daemon, workspace, *options):
 def test_mocks_are_never_applied(daemon, root):
     start(daemon, root)
     assert "needs mock outputs (network.id)" in error(daemon, "app")
-    log = daemon.run("app", "--plan-only").expect("Planned").log()
+    log = daemon.run("app", "--plan-only").expect("Planned and Finished").log()
     assert "mock-id" in log and "may contain mock outputs (network.id)" in log
     daemon.apply("network")
 
@@ -56,8 +57,10 @@ def test_mocks_are_never_applied(daemon, root):
         use(blocks, value)
         assert f"needs mock outputs{names}," in error(daemon, "app")
     use(merged, "dependency.network.outputs.id")
-    daemon.apply("app")
-    assert daemon.outputs("app")["app"]["network"] == "net-prod-a"
+    run = daemon.apply("app")
+    assert daemon.outputs("app")["app"] == {"network": "net-prod-a", "replicas": 2}
+    # The recorded configuration has the unit's optional variable file.
+    Run(daemon, daemon.json("run", "retry", run.id)["id"]).expect("No Changes")
 
 
 def test_unsupported_settings_are_refused_by_name(daemon, root, scratch):
@@ -171,6 +174,7 @@ def test_inputs_and_options_match_terragrunt(daemon, engine, root, scratch, tmp_
 
 
 def test_workspace_settings_secrets_and_isolation(daemon, root):
+    daemon.terraformrc(filesystem_mirror(PACKED))
     probe = f'run_cmd("sh", "-c", "grep -s token {daemon.config} || echo hidden $PASSWORD")'
     files = {
         "live/network/terragrunt.hcl": NETWORK + f"locals {{ probe = {probe} }}",
@@ -185,7 +189,10 @@ def test_workspace_settings_secrets_and_isolation(daemon, root):
     settings = {"var_files": ["../override.tfvars"], "sensitive_environment": {"PASSWORD": "open-sesame"}}
     start(daemon, write_files(root, files), blocks=hooks, **settings)
     run = daemon.run("network", "--var", "key=of-the-run").expect("Needs Confirmation")
-    assert "net-prod-b" in daemon.run("network", "--plan-only", "--var", "key=other").expect("Planned").log()
+    assert (
+        "net-prod-b"
+        in daemon.run("network", "--plan-only", "--var", "key=other").expect("Planned and Finished").log()
+    )
     daemon.kill()
     daemon.serve()
     log = run.confirm().expect("Applied").log()

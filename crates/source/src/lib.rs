@@ -64,7 +64,7 @@ pub use request::{FORMAT, Invocation, Limits, Mirrored, Source, TakeRequest, Ter
 pub use root_module::{Survey, kept_in, survey, uses_remote_workspace};
 pub use stand_ins::StandIn;
 pub use take::take;
-pub use unit::inspect_unit;
+pub use unit::{inspect_unit, read_unit};
 pub use unpack::{examine, unpack};
 pub use variables::Declaration;
 pub use words::without_credentials;

@@ -11,6 +11,7 @@ use ::ignore::gitignore::Gitignore;
 use crate::module_files::is_terraform_file;
 use crate::request::{Source, TakeRequest};
 use crate::tree::{Entry, Taken};
+use crate::unit;
 
 /// The files to omit. `root` is the working directory, relative to the configuration.
 pub(crate) fn private_files(request: &TakeRequest, taken: &Taken, root: &Path) -> BTreeSet<PathBuf> {
@@ -29,8 +30,9 @@ pub(crate) fn private_files(request: &TakeRequest, taken: &Taken, root: &Path) -
         .entries
         .keys()
         .filter(|path| path.parent() == Some(root) && is_loaded_automatically(&name(path)));
+    let of_unit = invocation.terragrunt.then(|| unit::files_read(taken, root)).into_iter().flatten();
     let loaded: BTreeSet<PathBuf> =
-        named.chain(automatic.cloned()).filter_map(|path| resolve(&path)).collect();
+        named.chain(automatic.cloned()).chain(of_unit).filter_map(|path| resolve(&path)).collect();
     let modules: BTreeSet<&Path> = files()
         .filter(|path| path.file_name().is_some_and(is_terraform_file))
         .filter_map(|path| path.parent())

@@ -1,7 +1,10 @@
 //! Terragrunt units, whose root module exists only after Terragrunt has generated it.
 
+use std::borrow::Cow;
 use std::fs;
-use std::path::Path;
+use std::path::{Path, PathBuf};
+
+use terragrunt::{Entry, Files, MAX_FILE_BYTES, Overrides, UNIT_FILES};
 
 use crate::backend::{self, Instead, Keeping};
 use crate::error::Error;
@@ -14,7 +17,34 @@ use crate::tree::Taken;
 use crate::variables;
 
 pub(crate) fn is_unit(directory: &Path) -> bool {
-    ["terragrunt.hcl", "terragrunt.hcl.json"].iter().any(|name| directory.join(name).is_file())
+    UNIT_FILES.iter().any(|name| directory.join(name).is_file())
+}
+
+/// A fetched configuration. Its links do not leave it.
+struct Fetched<'a>(&'a Path);
+
+impl Files for Fetched<'_> {
+    fn entry(&self, path: &str) -> Option<Entry> {
+        Some(if self.0.join(path).metadata().ok()?.is_dir() { Entry::Directory } else { Entry::File })
+    }
+
+    fn read(&self, path: &str) -> Option<Cow<'_, str>> {
+        files::text::read(&self.0.join(path), MAX_FILE_BYTES as u64).ok().map(Cow::Owned)
+    }
+}
+
+/// Reads the unit at `root` in the configuration `work`, without executing it.
+pub fn read_unit(work: &Path, root: &Path) -> Option<terragrunt::Unit> {
+    terragrunt::read_unit(&Fetched(work), root.to_str()?, Overrides::None)
+}
+
+/// The files of the configuration that the unit at `root` is known to read.
+pub(crate) fn files_read(taken: &Taken, root: &Path) -> Vec<PathBuf> {
+    let reads = read_unit(&taken.work, root).map(|unit| unit.reads).unwrap_or_default();
+    let is_read = |path: &&PathBuf| {
+        reads.iter().any(|read| text::matches_wildcard(&read.path, &path.to_string_lossy()))
+    };
+    taken.entries.keys().filter(is_read).cloned().collect()
 }
 
 /// Makes the fetched files ready for Terragrunt. `root` is the unit, relative to the configuration.
@@ -43,10 +73,12 @@ fn check_repository_root(source: &Source, taken: &Taken, root: &Path) -> Result<
         }
         Source::Git { .. } | Source::Archive { .. } => false,
     };
+    let read = files_read(taken, root);
     for path in
         taken.entries.keys().filter(|path| path.extension().is_some_and(|extension| extension == "hcl"))
     {
-        let is_inherited = path.parent().is_some_and(|parent| root.starts_with(parent));
+        let is_inherited =
+            read.contains(path) || path.parent().is_some_and(|parent| root.starts_with(parent));
         if !is_subdirectory && !is_inherited {
             continue;
         }

@@ -32,7 +32,9 @@ fn prepare(request: &PrepareRequest) -> Result<(), Error> {
     let (work, cache) = (request.work.canonicalize()?, std::env::current_dir()?.join(CACHE));
     files::remove_tree(&cache)?;
     let mut session = Session::start(request)?;
-    let rendered = session.render(&request.scratch.join("rendered.json"))?;
+    let rendered = session
+        .render(&request.scratch.join("rendered.json"))
+        .map_err(|error| refused_block(&work).unwrap_or(error))?;
     rendered.check(request.destroys)?;
     let mut ignored = BTreeSet::new();
     if rendered.has("/download_dir") {
@@ -65,6 +67,12 @@ fn prepare(request: &PrepareRequest) -> Result<(), Error> {
     plan.null_inputs.as_ref().map(|json| fs::write(root.join(NULL_INPUTS), json)).transpose()?;
     write_private(&root.join(commands::FILE), &commands)?;
     Ok(write_private(&request.result, &root.strip_prefix(&work).map_err(|_| Error::Outside)?)?)
+}
+
+/// Some unsupported blocks already make the rendering fail.
+fn refused_block(work: &Path) -> Option<Error> {
+    let unit = source::read_unit(work, std::env::current_dir().ok()?.strip_prefix(work).ok()?)?;
+    Some(unsupported(format!("`{}`", unit.refused.first()?), "see docs/guides/terragrunt.md"))
 }
 
 /// Records the calls without mock outputs. If that fails or changes them, the unit needs its mocks.
