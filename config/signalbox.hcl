@@ -94,6 +94,7 @@ server {
   # Isolate runs from the daemon and each other: "on" (as far as the kernel allows), "required" or "off".
   isolation = "on"
   #writable_paths = ["/srv/artifacts"] # in addition to the run's own files, /tmp and /var/tmp
+  #pass_env       = ["AWS_*"]          # the daemon's environment variables that its runs receive
 
   # Serve Prometheus metrics at /metrics. They need no token, and include workspace names.
   #metrics_listen = "127.0.0.1:9464"
@@ -148,6 +149,7 @@ team "platform" {
 #    max_jobs         = 10
 #    start_time_limit = "15m"
 #    kubeconfig       = "kubeconfig" # default: the service account of the daemon's pod
+#    pass_env         = ["AWS_*"]    # the pod's environment variables that runs receive
 #  }
 #}
 

@@ -202,3 +202,27 @@ async fn the_run_is_applied_once_whatever_ends_during_an_after_apply_hook() {
         world.assert_nothing_is_left();
     }
 }
+
+#[tokio::test]
+async fn exports_last_for_their_stage() {
+    let hooks = [
+        hook("before_init", "echo TF_VAR_size=from-a-hook >> $SIGNALBOX_ENV"),
+        hook("after_plan", "test $TF_VAR_size = from-a-hook; echo KEY=for-the-plan >> $SIGNALBOX_ENV"),
+        hook("before_apply", "test -z $KEY; echo KEY=for-the-apply > $SIGNALBOX_ENV"),
+        hook("after_apply", "test $($SIGNALBOX_ENGINE output -raw size) = from-a-hook; echo key $KEY."),
+    ];
+    let world = with_hooks(Setup::new(), &hooks.concat()).start();
+    let run = world.auto_applies("net", "Applied").await;
+    assert_eq!(run.error(), None);
+    let log = world.log(&run, Stage::Plan).await + &world.log(&run, Stage::Apply).await;
+    assert!(log.contains("key *************.") && !log.contains("from-a-hook"), "{log}");
+}
+
+#[tokio::test]
+async fn a_reserved_export_stops_the_apply() {
+    let hook = hook("before_apply", "echo TF_CLI_ARGS=-lock=false >> $SIGNALBOX_ENV");
+    let world = with_hooks(Setup::new(), &hook).start();
+    let run = world.auto_applies("net", "Apply Errored").await;
+    let log = world.log(&run, Stage::Apply).await;
+    assert!(log.contains("cannot export TF_CLI_ARGS") && !log.contains("Creating"), "{log}");
+}

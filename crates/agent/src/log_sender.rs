@@ -26,7 +26,7 @@ pub(crate) struct LogSender {
 
 enum Source {
     /// The file does not exist yet.
-    Awaited(Secrets),
+    Awaited(Box<Secrets>),
     Open(Arc<Log>),
     /// Its secrets are unknown, or the daemon no longer takes it.
     Withheld,
@@ -37,7 +37,7 @@ impl LogSender {
         Self {
             ticket,
             path,
-            source: secrets.map_or(Source::Withheld, Source::Awaited),
+            source: secrets.map(Box::new).map_or(Source::Withheld, Source::Awaited),
             sent: 0,
             chunk_size: MAX_CHUNK,
         }
@@ -85,7 +85,7 @@ impl LogSender {
         {
             let states = (self.ticket.stage == Stage::Apply).then(PrintedStates::default);
             self.source =
-                Source::Open(Arc::new(Log::from(file).masking(Some(secrets)).masking_states(states)));
+                Source::Open(Arc::new(Log::from(file).masking(Some(*secrets)).masking_states(states)));
         }
         match &self.source {
             Source::Open(log) => Some(log.clone()),

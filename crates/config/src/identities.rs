@@ -55,6 +55,8 @@ pub struct AgentPoolConfig {
 /// The `kubernetes` block of an agent pool.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct KubernetesConfig {
+    /// Names and patterns of the pod's environment variables that runs receive.
+    pub pass_env: Vec<String>,
     /// Where the Jobs are created.
     pub namespace: String,
     /// The content of the pod template file, which may hold secrets.

@@ -104,7 +104,7 @@ pub use model::{
     Source, TlsConfig, VariableOrigin, WorkspaceConfig,
 };
 pub use objects::{AttachedTask, NotificationConfig, ProjectConfig, RunTaskConfig, VariableSetConfig};
-pub use sections::{check_environment_size, forbidden_environment};
+pub use sections::{check_environment_size, check_pass_env, forbidden_environment, reserved_environment};
 pub use sensitive::Sensitive;
 pub use source::{DefinedAt, Location};
 pub use storage::{BucketConfig, ClusterConfig};

@@ -115,6 +115,8 @@ pub struct ServerConfig {
     pub isolation: IsolationMode,
     /// What the code of runs may write to, beside its own.
     pub writable_paths: Vec<PathBuf>,
+    /// Names and patterns of the daemon's environment variables that its local runs receive.
+    pub pass_env: Vec<String>,
     /// The program of runs whose workspace says nothing else.
     pub engine: EngineChoice,
     /// From the interrupt that a cancel sends to the kill of what is still alive.

@@ -119,6 +119,11 @@ pub(crate) const SERVER: Schema = Schema {
             "`\"on\"`",
             "[Isolation](../security/isolation.md)",
         ),
+        entry("pass_env", "[\"AWS_*\"]").doc(
+            "names or patterns",
+            "`[]`",
+            "The daemon's variables that [its runs receive](../guides/cloud-credentials.md)",
+        ),
         entry("writable_paths", "[\"/srv/artifacts\"]").doc(
             "paths",
             "`[]`",
@@ -311,6 +316,11 @@ pub(crate) const KUBERNETES: Schema = Schema {
             "duration",
             "`\"15m\"`",
             "How long a pod may take to start its stage",
+        ),
+        entry("pass_env", "[\"AWS_*\"]").doc(
+            "names or patterns",
+            "`[]`",
+            "The pod's variables that [runs receive](../guides/cloud-credentials.md)",
         ),
         entry("kubeconfig", "\"/etc/signalbox/kubeconfig\"").doc(
             "path",

@@ -20,6 +20,7 @@ pub(crate) fn machine_settings(config: &Config, hidden: &[PathBuf]) -> MachineSe
     MachineSettings {
         isolation: server.isolation != IsolationMode::Off,
         writable_paths: server.writable_paths.clone(),
+        pass_env: server.pass_env.clone(),
         hidden: hidden.iter().chain(&config.secret_files).cloned().collect(),
         provider_cache_bytes: server.provider_cache.then_some(server.provider_cache_size),
     }

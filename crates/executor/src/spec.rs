@@ -87,6 +87,9 @@ pub struct Step {
     /// none if it does not exist. No confined step may be able to write it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub extra_environment: Option<PathBuf>,
+    /// A second such file, with the variables that hooks have exported.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub exported_environment: Option<PathBuf>,
     /// The step is skipped if this file exists when its turn comes. Its result is then
     /// [`StepEnd::NotStarted`](crate::StepEnd::NotStarted), and the execution continues.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -269,6 +272,7 @@ impl Step {
             working_dir: None,
             environment: None,
             extra_environment: None,
+            exported_environment: None,
             skip_if_exists: None,
             optional: false,
             confinement: None,

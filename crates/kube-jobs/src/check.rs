@@ -36,8 +36,14 @@ async fn check_pool(settings: &KubernetesConfig) -> Result<(), (&'static str, St
     let cluster = cluster.dry_run();
     let ticket = Ticket { run: RunId::from_entropy([0; 16]), stage: Stage::Plan, epoch: 0 };
     let (pool, cancel_grace) = ("check", std::time::Duration::ZERO);
-    let job =
-        template.job(&Launch { pool, ticket, platform: None, address: &settings.address, cancel_grace });
+    let job = template.job(&Launch {
+        pool,
+        ticket,
+        platform: None,
+        address: &settings.address,
+        pass_env: &settings.pass_env,
+        cancel_grace,
+    });
     judge(cluster.list(pool).await.map(drop))?;
     judge(cluster.creation_failure("check").await.map(drop))?;
     judge(cluster.create_job(&job).await.map(drop))?;

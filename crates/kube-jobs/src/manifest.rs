@@ -33,6 +33,7 @@ pub(crate) struct Launch<'a> {
     /// See [`engine::PoolJob::platform`].
     pub(crate) platform: Option<&'a str>,
     pub(crate) address: &'a str,
+    pub(crate) pass_env: &'a [String],
     pub(crate) cancel_grace: Duration,
 }
 
@@ -156,8 +157,13 @@ impl Template {
         let agent = &mut spec["containers"][self.agent];
         let to_stop = (grace - UPLOAD_SECONDS.min(grace / 3)).to_string();
         let own = ["agent", "--single-job", &to_stop, "--address", launch.address, "--data-dir", DATA_DIR];
-        agent["args"] =
-            own.map(Value::from).into_iter().chain(items(&agent["args"]).iter().cloned()).collect();
+        let passed = launch.pass_env.iter().flat_map(|pattern| ["--pass-env", pattern]);
+        agent["args"] = own
+            .into_iter()
+            .chain(passed)
+            .map(Value::from)
+            .chain(items(&agent["args"]).iter().cloned())
+            .collect();
         let token = json!({ "secretKeyRef": { "name": name, "key": "token" } });
         append(&mut agent["env"], json!({ "name": TOKEN_VARIABLE, "valueFrom": token }));
         // the run then shows the last lines of an agent that fails
@@ -193,7 +199,14 @@ mod tests {
 
     fn job(template: &str, platform: Option<&str>) -> Value {
         let cancel_grace = Duration::from_secs(300);
-        let launch = Launch { pool: "p", ticket: ticket(), platform, address: "http://daemon", cancel_grace };
+        let launch = Launch {
+            pool: "p",
+            ticket: ticket(),
+            platform,
+            address: "http://daemon",
+            pass_env: &[],
+            cancel_grace,
+        };
         Template::parse(template).unwrap().job(&launch)
     }
 

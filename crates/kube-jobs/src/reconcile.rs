@@ -162,6 +162,7 @@ impl Pass<'_> {
                 ticket: job.ticket,
                 platform: job.platform.as_deref(),
                 address: &settings.address,
+                pass_env: &settings.pass_env,
                 cancel_grace: self.engine.config().server.cancel_grace,
             });
             if let Some(uid) = self.cluster.create_job(&manifest).await?.and_then(|created| created.uid()) {

@@ -214,6 +214,9 @@ pub struct Access {
     pub environment: BTreeMap<String, String>,
     /// The names of those that were set through the API, and not by the operator.
     pub api_environment: BTreeSet<String>,
+    /// Whether the run gets none of the variables that the machine passes to other runs.
+    #[serde(default)]
+    pub withholds_machine_credentials: bool,
     /// The key that git uses.
     pub ssh_private_key: Option<String>,
 }

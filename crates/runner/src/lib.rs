@@ -13,6 +13,7 @@
 //! unpacks into its own directory of the run. [`protocol`] has their messages.
 
 mod ended;
+pub mod exports;
 mod host;
 pub mod identity;
 pub mod job;
@@ -28,6 +29,7 @@ pub mod protocol;
 pub mod reserve;
 mod run_dir;
 pub mod run_files;
+pub mod secret_files;
 mod secrets;
 mod stage_settings;
 mod state_files;

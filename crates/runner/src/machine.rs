@@ -18,6 +18,8 @@ pub struct MachineSettings {
     pub isolation: bool,
     /// Further paths that runs may write to.
     pub writable_paths: Vec<PathBuf>,
+    /// Names and patterns of this process's environment variables that runs receive.
+    pub pass_env: Vec<String>,
     /// Files outside the data directory that runs must not read.
     pub hidden: Vec<PathBuf>,
     /// The size limit of the provider cache; `None` disables the cache.

@@ -226,6 +226,16 @@ impl RunDir {
         files.filter(|file| file.file_name().to_string_lossy().starts_with(IDENTITY)).collect()
     }
 
+    /// See [`crate::secret_files`].
+    pub(crate) fn secrets(&self) -> PathBuf {
+        self.root.join("secrets")
+    }
+
+    /// The variables that the hooks of a stage have exported so far. Absent if there are none.
+    pub(crate) fn exports(&self, stage: Stage) -> PathBuf {
+        self.root.join(format!("{stage}-exports.json"))
+    }
+
     /// The private key that git uses.
     pub fn ssh_key(&self) -> PathBuf {
         self.exchange().join("ssh-key")
@@ -339,6 +349,9 @@ impl RunDir {
             self.run_variables(),
             self.variables_request(),
             self.ssh_key(),
+            self.secrets(),
+            self.exports(Stage::Plan),
+            self.exports(Stage::Apply),
             self.backend_config(),
             self.providers_request(),
             self.pulled_state(),

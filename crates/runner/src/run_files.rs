@@ -101,7 +101,7 @@ pub fn read_sealed<T: DeserializeOwned>(cipher: &impl Cipher, path: &Path) -> Re
     parsed(path, &cipher.unseal(bytes, path)?).map(Some)
 }
 
-fn read_bytes(path: &Path) -> Result<Option<Vec<u8>>, StageError> {
+pub(crate) fn read_bytes(path: &Path) -> Result<Option<Vec<u8>>, StageError> {
     let Some(mut file) = open_own(path)? else { return Ok(None) };
     let mut bytes = Vec::new();
     file.read_to_end(&mut bytes).map_err(|error| StageError::file("read", path, &error))?;

@@ -11,6 +11,7 @@ use source::TakeReport;
 use crate::mask::Mask;
 use crate::run_dir::RunDir;
 use crate::run_files::read_json;
+use crate::secret_files;
 use crate::variables::secret_texts;
 
 /// The secrets of one run.
@@ -25,6 +26,7 @@ struct Known {
     unclassified: Vec<RunVariable>,
     /// The token files that were read. One that takes the place of another has an inode of its own.
     tokens: HashSet<u64>,
+    files: secret_files::Reader,
     mask: Option<Arc<Mask>>,
 }
 
@@ -38,13 +40,23 @@ impl Secrets {
     /// `unclassified`: the run's own variables, which are masked if the configuration declares them secret.
     pub fn new(texts: Vec<String>, unclassified: Vec<RunVariable>, run_dir: RunDir) -> Self {
         let mask = Mask::of(&texts).map(Arc::new);
-        Self { run_dir, known: Mutex::new(Known { texts, unclassified, tokens: HashSet::new(), mask }) }
+        Self {
+            run_dir,
+            known: Mutex::new(Known {
+                texts,
+                unclassified,
+                tokens: HashSet::new(),
+                files: Default::default(),
+                mask,
+            }),
+        }
     }
 
     /// What stars them out: all that there are now, and all that there were. Nothing if there is none.
     pub fn mask(&self) -> Option<Arc<Mask>> {
         let known = &mut *self.known.lock().unwrap_or_else(PoisonError::into_inner);
         let before = known.texts.len();
+        known.texts.extend(known.files.read_new(&self.run_dir));
         for file in self.run_dir.identity_tokens() {
             if !known.tokens.contains(&file.ino())
                 && let Ok(token) = std::fs::read_to_string(file.path())

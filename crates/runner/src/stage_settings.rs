@@ -40,6 +40,9 @@ pub struct StageSettings {
     /// The workspace's hooks.
     #[serde(default)]
     pub(crate) hooks: Vec<Hook>,
+    /// Whether each stage adds the variables that the machine passes to runs. They are not stored, because they expire.
+    #[serde(default)]
+    pub(crate) has_machine_credentials: bool,
 }
 
 /// Arguments that follow from the workspace's settings.
@@ -85,6 +88,7 @@ impl StageSettings {
             options,
             relocated,
             hooks,
+            has_machine_credentials: false,
         }
     }
 

@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
-use runner::{steps, terragrunt};
+use runner::{exports, steps, terragrunt};
 
 /// What an executor's steps begin as: an argument, and nothing but the work.
 type Part = fn(&Path) -> ExitCode;
@@ -17,6 +17,7 @@ pub(crate) fn run() -> Option<ExitCode> {
     }
     match arguments.next()?.to_str()? {
         "confine" => Some(executor::confine(arguments)),
+        exports::READ_EXPORTS => Some(exports::run_read_exports(arguments)),
         terragrunt::WRAPPER => Some(terragrunt::run_wrapper(arguments)),
         name => match (part(name)?, arguments.next()?, arguments.next()) {
             (part, argument, None) => Some(part(Path::new(&argument))),

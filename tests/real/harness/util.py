@@ -6,6 +6,7 @@ import os
 import subprocess
 import textwrap
 import time
+from pathlib import Path
 
 TIMEOUT_SECONDS = int(os.environ.get("SIGNALBOX_TEST_TIMEOUT") or 600)
 
@@ -53,3 +54,14 @@ def write_files(directory, files):
 def hcl_attributes(attributes):
     """Renders a dict as HCL attributes. JSON values are valid HCL expressions."""
     return "".join(f"  {name} = {json.dumps(value, default=str)}\n" for name, value in attributes.items())
+
+
+def project_volume(directory: Path, files: dict[str, str]) -> Path:
+    """Writes or updates a directory as the kubelet does with a Secret."""
+    version = write_files(directory / f"..{time.monotonic_ns()}", files)
+    (directory / "..new").symlink_to(version.name)
+    (directory / "..new").replace(directory / "..data")
+    for name in files:
+        if not (directory / name).is_symlink():
+            (directory / name).symlink_to(f"..data/{name}")
+    return directory

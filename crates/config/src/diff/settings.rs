@@ -122,12 +122,20 @@ impl Block {
     }
 
     fn kubernetes(&mut self, settings: &KubernetesConfig) {
-        let KubernetesConfig { namespace, pod_template, address, max_jobs, start_time_limit, kubeconfig } =
-            settings;
+        let KubernetesConfig {
+            namespace,
+            pod_template,
+            address,
+            max_jobs,
+            start_time_limit,
+            kubeconfig,
+            pass_env,
+        } = settings;
         self.show("kubernetes.namespace", namespace);
         self.hide("kubernetes.pod_template", pod_template.expose());
         self.show("kubernetes.address", address);
         self.show("kubernetes.max_jobs", max_jobs);
+        self.show("kubernetes.pass_env", pass_env);
         self.duration("kubernetes.start_time_limit", Some(*start_time_limit));
         self.path("kubernetes.kubeconfig", kubeconfig.as_ref());
     }
@@ -286,6 +294,7 @@ pub(super) fn of_server(server: &ServerConfig) -> BTreeMap<String, String> {
         encryption,
         isolation,
         writable_paths,
+        pass_env,
         engine,
         cancel_grace,
         force_cancel_after,
@@ -332,6 +341,7 @@ pub(super) fn of_server(server: &ServerConfig) -> BTreeMap<String, String> {
     block.retention(retention);
     block.engine(engine);
     let current = encryption.writes_with();
+    block.show("pass_env", pass_env);
     block.hide("encryption_key", current.map(|id| id.to_string()));
     let previous = encryption.ids().filter(|id| Some(*id) != current);
     block.hide("previous_encryption_keys", previous.map(|id| id.to_string()).collect::<Vec<_>>());

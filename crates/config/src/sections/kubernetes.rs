@@ -6,6 +6,7 @@ use std::time::Duration;
 use hcl_reader::Block;
 use url::Url;
 
+use super::pass_env::pass_env;
 use crate::context::{Context, Issue, Span};
 use crate::diagnostic::Code;
 use crate::fields::Fields;
@@ -34,6 +35,7 @@ pub(super) fn kubernetes(
     context.secret(span);
     context.has_read(span, kubeconfig.clone().unwrap_or_else(|| SERVICE_ACCOUNT.into()));
     Some(KubernetesConfig {
+        pass_env: pass_env(&fields, context),
         namespace: namespace?,
         pod_template: Sensitive::new(pod_template?),
         address: address?,

@@ -10,6 +10,7 @@ use super::cluster::cluster;
 use super::connection::poll_interval;
 use super::engine::choice;
 use super::labels::single_block;
+use super::pass_env::pass_env;
 use super::retention::retention;
 use super::storage::{bucket, database_url};
 use crate::context::{Context, Issue, Span};
@@ -60,6 +61,7 @@ pub(crate) fn server<'a>(
         encryption: Keyring::default(),
         isolation: IsolationMode::default(),
         writable_paths: Vec::new(),
+        pass_env: Vec::new(),
         engine: EngineChoice::default(),
         cancel_grace: Duration::from_secs(120),
         force_cancel_after: Duration::from_secs(10),
@@ -126,6 +128,7 @@ fn read(block: &Block<'_>, settings: &mut ServerConfig, context: &mut Context<'_
     set(&mut settings.max_requests_per_second, requests.and_then(|number| u32::try_from(number).ok()));
     settings.retention = retention(&fields, settings.retention, context);
     settings.database_url = database_url(&fields, context);
+    settings.pass_env = pass_env(&fields, context);
     settings.bucket =
         single_block(&fields, "bucket", context).and_then(|(block, span)| bucket(block, &span, context));
     settings.cluster = single_block(&fields, "cluster", context)

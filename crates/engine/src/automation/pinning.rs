@@ -66,6 +66,7 @@ pub(crate) async fn queue_current(
 pub(super) fn restrict(settings: &mut Settings, config: &PullRequestConfig) {
     if let Some((plain, sensitive)) = &config.environment {
         settings.api_environment.clear();
+        settings.has_weaker_environment = true;
         settings.environment = plain.clone().into_iter().collect();
         settings.sensitive_environment =
             sensitive.iter().map(|(name, value)| (name.clone(), value.expose().clone())).collect();

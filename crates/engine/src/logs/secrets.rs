@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use lifecycle::StageError;
 use lifecycle::id::WorkspaceId;
 use runner::mask::leaves;
-use runner::{Mask, RunDir, Secrets, variables};
+use runner::{Mask, RunDir, Secrets, secret_files, variables};
 use store::{PlanSummary, Run, Settings, Workspace};
 
 use crate::context::Context;
@@ -76,6 +76,7 @@ pub(crate) async fn remember(
     let before = in_state(context, run.workspace).await?;
     let mut texts = before.clone();
     texts.extend(context.settings_of_run(run).await?.as_ref().map(secret_texts).unwrap_or_default());
+    texts.extend(secret_files::read_all(&context.runner.run_dir(run.id)));
     if texts.is_empty() {
         return Ok(());
     }

@@ -415,5 +415,10 @@ pub(crate) fn access(settings: &Settings) -> Access {
         environment.insert(TERRAFORM_WORKSPACE.to_owned(), name.clone());
         api_environment.remove(TERRAFORM_WORKSPACE);
     }
-    Access { environment, api_environment, ssh_private_key: settings.ssh_private_key.clone() }
+    Access {
+        environment,
+        api_environment,
+        withholds_machine_credentials: settings.has_weaker_environment,
+        ssh_private_key: settings.ssh_private_key.clone(),
+    }
 }

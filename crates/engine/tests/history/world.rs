@@ -154,6 +154,7 @@ impl World {
                 machine: MachineSettings {
                     isolation: false,
                     writable_paths: Vec::new(),
+                    pass_env: Vec::new(),
                     hidden: Vec::new(),
                     provider_cache_bytes: None,
                 },

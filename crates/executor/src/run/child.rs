@@ -76,7 +76,8 @@ pub(crate) fn start(spec: &Spec, claim: &Claim, log: &Log, step: &Step) -> Resul
             .args(&step.arguments)
             .env_clear()
             .envs(spec.environment_of(step))
-            .envs(extra_environment(spec, step)?)
+            .envs(read_environment(spec, step.exported_environment.as_ref())?)
+            .envs(read_environment(spec, step.extra_environment.as_ref())?)
             .env(MARK, &claim.token)
             .current_dir(working_dir)
             // a group of its own: nothing that is sent to the executor's reaches it
@@ -163,8 +164,8 @@ fn spawn_limited(
     Ok(child)
 }
 
-fn extra_environment(spec: &Spec, step: &Step) -> io::Result<BTreeMap<String, String>> {
-    let Some(path) = &step.extra_environment else { return Ok(BTreeMap::new()) };
+fn read_environment(spec: &Spec, file: Option<&PathBuf>) -> io::Result<BTreeMap<String, String>> {
+    let Some(path) = file else { return Ok(BTreeMap::new()) };
     match std::fs::read(spec.resolve(path)).and_then(|json| Ok(serde_json::from_slice(&json)?)) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(BTreeMap::new()),
         read => read.map_err(|error| io::Error::other(format!("cannot read {}: {error}", path.display()))),

@@ -7,9 +7,9 @@ use source::{StateKept, TakeReport};
 use versions::Engine;
 
 use super::commands::Commands;
-use super::hooks::Hooks;
+use super::hooks::{Hooks, connect_exports};
 use super::restore::{self, Prepared};
-use super::{confinement, install, unit};
+use super::{confinement, install, passed, unit};
 use crate::job::{Apply, JobSpec};
 use crate::machine::Runner;
 use crate::owner::Owner;
@@ -34,6 +34,9 @@ pub(super) async fn apply(
                 unit::resolve_root(&mut settings, &run_dir)?;
             }
             identity::provide(&job.identity, &run_dir, &mut settings.environment)?;
+            if settings.has_machine_credentials {
+                passed::provide(runner, owner, &run_dir, &mut settings.environment)?;
+            }
             let steps = install::again(runner, job, &settings.terraform())?.into_iter().collect();
             Prepared { settings, steps, notes: String::new() }
         }
@@ -55,7 +58,12 @@ pub(super) async fn apply(
 
     let mut spec = Spec::new(format!("{}/{}", job.run, Stage::Apply), &settings.root);
     let hooks = Hooks { runner, run_dir: &run_dir, place: &place, stages: &settings };
-    spec.steps = steps.into_iter().chain(hooks.at(HookPoint::BeforeApply)).chain([step]).collect();
+    // The last step of a restore is `init`, which may need the credentials that the hooks export.
+    let before_init = apply.restore.as_ref().is_some_and(|restore| restore.snapshot.has_exports());
+    let at = steps.len() - usize::from(before_init);
+    spec.steps = steps;
+    spec.steps.splice(at..at, hooks.at(HookPoint::BeforeApply));
+    spec.steps.push(step);
     // OpenTofu may encrypt the state
     if report.as_ref().is_none_or(|report| report.state != StateKept::ByDaemon)
         || terraform.engine == Engine::Tofu
@@ -66,6 +74,7 @@ pub(super) async fn apply(
     }
     spec.steps.extend(hooks.at(HookPoint::AfterApply));
     unit::wrap(runner, &settings, Stage::Apply, &mut spec.steps);
+    connect_exports(runner, &run_dir, Stage::Apply, &mut spec.steps)?;
     let regular =
         report.and_then(|report| report.state_file).unwrap_or_else(|| settings.root.join(REGULAR_STATE));
     spec.preamble = preamble(&terraform) + &notes;

@@ -10,6 +10,7 @@ use cli_config::ReadScope;
 use executor::{Confinement, Relocation};
 
 use super::environment::SSH_AGENT;
+use super::passed;
 use crate::machine::Runner;
 use crate::place::Place;
 use crate::run_dir::RunDir;
@@ -74,7 +75,11 @@ pub(super) fn of_terraform(
     let visible = installed.chain([run_dir.providers()]).chain(ssh_agent(environment)).collect();
     let relocated =
         relocated.then(|| Relocation { from: place.directory().to_owned(), to: place.usual_directory() });
-    Some(Confinement { relocated, ..confinement(runner, visible, own)? })
+    let mut confinement = Confinement { relocated, ..confinement(runner, visible, own)? };
+    let (used, unused) = passed::files(runner, environment);
+    confinement.visible.extend(used.into_iter().filter(|file| file.starts_with(&runner.data_dir)));
+    confinement.hidden.extend(unused);
+    Some(confinement)
 }
 
 /// Whether a directory can be shown to terraform at another path.

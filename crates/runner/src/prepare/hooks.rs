@@ -2,11 +2,14 @@
 
 use executor::Step;
 use lifecycle::hook::{Hook, HookPoint};
+use lifecycle::{Stage, StageError};
 
 use super::confinement;
+use crate::exports::{READ_EXPORTS, VARIABLE};
 use crate::machine::Runner;
 use crate::place::Place;
 use crate::run_dir::RunDir;
+use crate::run_files::write_private_text;
 use crate::stage_settings::StageSettings;
 use crate::state_files::{REGULAR_STATE, WORKSPACE_STATES};
 use crate::steps;
@@ -72,4 +75,43 @@ impl Hooks<'_> {
         step.limit_time(hook.time_limit, "time_limit in the hook block");
         step
     }
+}
+
+/// Gives each hook among the steps of a stage its `$SIGNALBOX_ENV`, and the later steps what it writes there.
+pub(super) fn connect_exports(
+    runner: &Runner,
+    run_dir: &RunDir,
+    stage: Stage,
+    steps: &mut Vec<Step>,
+) -> Result<(), StageError> {
+    let collected = run_dir.exports(stage);
+    files::remove(&collected).map_err(|error| StageError::file("remove", &collected, &error))?;
+    let mut exported = None;
+    for (index, mut step) in std::mem::take(steps).into_iter().enumerate() {
+        // Signalbox's own steps run in the run's directory, and are trusted.
+        if step.working_dir.as_deref() != Some(run_dir.root()) {
+            step.exported_environment.clone_from(&exported);
+        }
+        if !HookPoint::ALL.into_iter().any(|point| steps::is_hook(&step.name, point)) {
+            steps.push(step);
+            continue;
+        }
+        let file = run_dir.secrets().join(format!("{stage}-hook-{index}"));
+        write_private_text(&file, "")?;
+        let arguments =
+            [READ_EXPORTS.to_owned(), file.display().to_string(), collected.display().to_string()];
+        step.environment.get_or_insert_default().insert(VARIABLE.to_owned(), file.display().to_string());
+        if let Some(confinement) = &mut step.confinement {
+            confinement.writable.push(file);
+        }
+        let read = Step {
+            working_dir: Some(run_dir.root().to_owned()),
+            environment: Some(Default::default()),
+            optional: step.optional,
+            ..Step::new(format!("{} (exports)", step.name), runner.program()).arguments(arguments)
+        };
+        steps.extend([step, read]);
+        exported = Some(collected.clone());
+    }
+    Ok(())
 }

@@ -6,6 +6,7 @@ mod confinement;
 mod environment;
 mod hooks;
 mod install;
+mod passed;
 mod plan;
 mod provider_cache;
 mod restore;

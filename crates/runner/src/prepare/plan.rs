@@ -8,7 +8,7 @@ use lifecycle::{Stage, StageError};
 
 use super::commands::Commands;
 use super::environment::{self, Environment};
-use super::hooks::Hooks;
+use super::hooks::{Hooks, connect_exports};
 use super::install::{self, Provided, warning_about_state};
 use super::setup::{self, Ready};
 use super::{confinement, provider_cache, take, unit};
@@ -87,6 +87,7 @@ pub(super) async fn plan(
     let mut steps = terraform_steps(runner, plan, &run_dir, &place, &stages, providers);
     unit::wrap(runner, &stages, Stage::Plan, &mut steps);
     spec.steps.extend(steps);
+    connect_exports(runner, &run_dir, Stage::Plan, &mut spec.steps)?;
     spec.steps
         .iter_mut()
         .filter(|step| step.time_limit.is_none())

@@ -9,7 +9,7 @@ use lifecycle::StageError;
 use url::Url;
 
 use super::environment::{self, Environment};
-use super::{commands, confinement};
+use super::{commands, confinement, passed};
 use crate::identity;
 use crate::job::{Access, JobSpec, Setup};
 use crate::machine::Runner;
@@ -74,7 +74,11 @@ pub(super) async fn write(
     if setup.command_options.terragrunt {
         stages.options.unit = Some(std::mem::replace(&mut stages.root, run_dir.unit_module()));
     }
+    stages.has_machine_credentials = !setup.access.withholds_machine_credentials;
     stages.write(owner.cipher(), &run_dir)?;
+    if stages.has_machine_credentials {
+        passed::provide(runner, owner, &run_dir, &mut stages.environment)?;
+    }
     let warnings = warnings
         .iter()
         .map(|warning| format!("Warning: {}\n", text::escaped(warning)))

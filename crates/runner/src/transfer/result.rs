@@ -11,10 +11,12 @@ use serde::{Deserialize, Serialize};
 use super::file::{FileId, Outgoing, below, open_within, relative};
 use super::snapshot::{Snapshot, Taken};
 use crate::ended::Ended;
+use crate::mask::Mask;
 use crate::place::Place;
 use crate::printed_state;
 use crate::run_dir::RunDir;
-use crate::run_files::{create_directory, open_needed, open_own, write_private};
+use crate::run_files::{create_directory, open_needed, open_own, read_bytes, write_private};
+use crate::secret_files;
 use crate::state_files::{BACKEND_RECORD, local_states};
 
 /// How a job ended. It is stored, so later releases must be able to read it.
@@ -68,6 +70,8 @@ enum Output {
     Generated,
     PulledState,
     PrintedState,
+    /// Sent only by agents of protocol version 4 and later.
+    Secrets,
 }
 
 impl Output {
@@ -79,6 +83,7 @@ impl Output {
             Self::Generated => run_dir.generated(),
             Self::PrintedState => run_dir.printed_state(),
             Self::PulledState => run_dir.pulled_state(),
+            Self::Secrets => run_dir.secrets().join(secret_files::FROM_AGENT),
         }
     }
 }
@@ -139,6 +144,11 @@ impl Executed {
         } else if result.ended.failure().is_none() {
             outputs = &[Output::Plan, Output::PlanJson, Output::ProviderSchemas, Output::Generated];
             in_work.extend(root.map(|root| root.join(BACKEND_RECORD)));
+            if let Some(json) = secrets_in_plan(run_dir)? {
+                result
+                    .outputs
+                    .insert(Output::Secrets, add(Outgoing::Bytes(json.into()), &run_dir.secrets())?);
+            }
         }
         for output in outputs {
             let path = output.path(run_dir);
@@ -190,6 +200,17 @@ impl Executed {
         }
         Ok(ended)
     }
+}
+
+/// The secrets of this machine that the daemon receives anyway, as part of the plan, and has to mask.
+fn secrets_in_plan(run_dir: &RunDir) -> Result<Option<String>, StageError> {
+    let mut texts = secret_files::read_all(run_dir);
+    if texts.is_empty() {
+        return Ok(None);
+    }
+    let plan = read_bytes(&run_dir.plan_json())?.unwrap_or_default();
+    texts.retain(|text| Mask::of(std::slice::from_ref(text)).is_some_and(|mask| mask.occurs_in(&plan)));
+    Ok(Some(serde_json::Value::from(texts).to_string()))
 }
 
 /// Where the stage executed, and where that directory is now. An apply whose result cannot be delivered leaves its place.

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use flate2::Compression;
 use flate2::bufread::GzDecoder;
 use flate2::write::GzEncoder;
-use lifecycle::StageError;
+use lifecycle::{Stage, StageError};
 use serde::{Deserialize, Serialize};
 use source::TakeReport;
 
@@ -23,6 +23,9 @@ pub(super) struct Taken {
     report: TakeReport,
     no_modules: bool,
     no_backend: bool,
+    /// Whether the plan's hooks exported variables.
+    #[serde(default)]
+    has_exports: bool,
 }
 
 impl Taken {
@@ -32,7 +35,7 @@ impl Taken {
         report.state_file = report.state_file.map(|path| relative(work, &path)).transpose()?;
         let (no_modules, no_backend) =
             (run_dir.no_modules_marker().exists(), run_dir.no_backend_marker().exists());
-        Ok(Some(Self { report, no_modules, no_backend }))
+        Ok(Some(Self { report, no_modules, no_backend, has_exports: run_dir.exports(Stage::Plan).exists() }))
     }
 
     pub(super) fn write(&self, run_dir: &RunDir, work: &Path) -> Result<(), StageError> {
@@ -79,6 +82,11 @@ impl Snapshot {
         pack(work, &taken.root().join(".terraform/providers"), &mut file)
             .map_err(|error| StageError::file("pack", work, &error))?;
         Ok(Self { archive: file.finish(durable)?, taken })
+    }
+
+    /// Whether the hooks of the plan that left it exported variables.
+    pub(crate) const fn has_exports(&self) -> bool {
+        self.taken.has_exports
     }
 
     /// Writes the report of the step that took the configuration, without unpacking the files.

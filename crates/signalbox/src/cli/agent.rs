@@ -49,6 +49,7 @@ pub(super) fn run(args: AgentArgs, global: &Global) -> Result<ExitCode, Failure>
         machine: MachineSettings {
             isolation: mode != IsolationMode::Off,
             writable_paths: args.writable_path.into_iter().map(absolute).collect::<Result<_, _>>()?,
+            pass_env: args.pass_env,
             hidden: args.token_file.into_iter().chain(credentials::path()).collect(),
             provider_cache_bytes: Some(u64::from(args.provider_cache_size) << 30).filter(|bytes| *bytes > 0),
         },

@@ -89,6 +89,9 @@ pub struct Settings {
     /// The names of the environment variables that were set through the API, and not by the operator.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub api_environment: BTreeSet<String>,
+    /// Whether the environment is the weaker one for pull requests. Set only in the settings of a run.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub has_weaker_environment: bool,
     /// The run's own variables. Only a run's snapshot has them; they are never in the database.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub run_variables: Vec<lifecycle::RunVariable>,

@@ -96,6 +96,9 @@ pub(crate) struct AgentArgs {
     /// An additional path that runs may write to; repeatable
     #[arg(long, value_name = "PATH", value_hint = ValueHint::AnyPath)]
     pub(crate) writable_path: Vec<PathBuf>,
+    /// An environment variable that runs receive, or a pattern such as 'AWS_*'; repeatable
+    #[arg(long, value_name = "NAME", value_parser = |name: &str| config::check_pass_env(name).map(|()| name.to_owned()))]
+    pub(crate) pass_env: Vec<String>,
     /// The size limit of the provider cache, in GiB; 0 disables the cache
     #[arg(long, value_name = "GIB", default_value_t = 10)]
     pub(crate) provider_cache_size: u32,

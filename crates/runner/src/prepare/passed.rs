@@ -1,0 +1,122 @@
+//! The variables that a machine's operator passes to runs, and the files that they name (docs/guides/cloud-credentials.md).
+
+use std::path::{Path, PathBuf};
+
+use lifecycle::StageError;
+
+use super::environment::Environment;
+use crate::machine::Runner;
+use crate::owner::Owner;
+use crate::run_dir::RunDir;
+use crate::secret_files;
+
+/// For each cloud, the variables that select an identity. Providers prefer some to others, so a mixture of the run's and the
+/// machine's could silently select the machine's.
+const IDENTITIES: [&[&str]; 3] = [
+    &[
+        "AWS_ACCESS_KEY_ID",
+        "AWS_SECRET_ACCESS_KEY",
+        "AWS_SESSION_TOKEN",
+        "AWS_PROFILE",
+        "AWS_WEB_IDENTITY_TOKEN_FILE",
+        "AWS_CONTAINER_*",
+    ],
+    &["GOOGLE_CREDENTIALS", "GOOGLE_APPLICATION_CREDENTIALS", "GOOGLE_OAUTH_ACCESS_TOKEN"],
+    &["ARM_CLIENT_SECRET*", "ARM_CLIENT_CERTIFICATE*", "ARM_OIDC_TOKEN*", "ARM_USE_AKS_WORKLOAD_IDENTITY"],
+];
+/// Names whose values are not masked. They occur all over a plan.
+const PUBLIC: [&str; 14] = [
+    "*_ACCOUNT_ID",
+    "*_ARN",
+    "*_CLIENT_ID",
+    "*_ENDPOINT*",
+    "*_ENVIRONMENT",
+    "*_HOST",
+    "*_MODE",
+    "*_PROFILE",
+    "*_PROJECT",
+    "*_PROJECT_ID",
+    "*_REGION",
+    "*_SUBSCRIPTION_ID",
+    "*_TENANT_ID",
+    "*_ZONE",
+];
+
+fn matches_any(patterns: &[impl AsRef<str>], name: &str) -> bool {
+    patterns.iter().any(|pattern| text::matches_wildcard(pattern.as_ref(), name))
+}
+
+fn allowed(runner: &Runner) -> impl Iterator<Item = (&String, &String)> {
+    let settings = runner.settings();
+    runner.host().variables.iter().filter(move |(name, _)| {
+        matches_any(&settings.pass_env, name) && config::reserved_environment(name).is_none()
+    })
+}
+
+/// Whether a run with this environment has no use for the machine's variable.
+fn is_overridden(name: &str, environment: &Environment) -> bool {
+    let group = IDENTITIES.iter().find(|group| matches_any(group, name));
+    environment.contains_key(name)
+        || group.is_some_and(|group| environment.keys().any(|own| matches_any(group, own)))
+}
+
+fn is_public(name: &str, value: &str) -> bool {
+    matches_any(&PUBLIC, name) && !value.contains(['@', '?'])
+}
+
+fn is_file(value: &str) -> bool {
+    value.starts_with('/') && Path::new(value).is_file()
+}
+
+/// Adds the variables to the environment of a stage, and has their secrets masked.
+pub(super) fn provide(
+    runner: &Runner,
+    owner: &impl Owner,
+    run_dir: &RunDir,
+    environment: &mut Environment,
+) -> Result<(), StageError> {
+    let passed: Vec<_> = allowed(runner)
+        .filter(|(name, value)| !is_overridden(name, environment) && !owner.is_daemon_token(value.trim()))
+        .collect();
+    let secrets =
+        passed.iter().filter(|(name, value)| !is_public(name, value)).map(|(_, value)| (*value).clone());
+    let (files, texts) = secrets.partition(|value| is_file(value));
+    secret_files::add(run_dir, texts, files)?;
+    environment.extend(passed.into_iter().map(|(name, value)| (name.clone(), value.clone())));
+    Ok(())
+}
+
+/// Splits the files that the variables name into those that a step with this environment uses, and those to hide from it.
+pub(super) fn files(runner: &Runner, environment: &Environment) -> (Vec<PathBuf>, Vec<PathBuf>) {
+    let named = allowed(runner).map(|(_, value)| value).filter(|value| is_file(value)).map(PathBuf::from);
+    let (used, unused): (Vec<_>, Vec<_>) =
+        named.partition(|path| environment.values().any(|value| path.as_os_str() == value.as_str()));
+    let with_volume = |path: PathBuf| {
+        let volume = secret_files::with_future_versions(&path);
+        if used.iter().any(|used| used.starts_with(&volume)) { path } else { volume }
+    };
+    let hidden = unused.into_iter().map(with_volume).collect();
+    (used, hidden)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn identities_are_not_mixed() {
+        let own = |name: &str| Environment::from([(name.to_owned(), String::new())]);
+        assert!(is_overridden("AWS_ACCESS_KEY_ID", &own("AWS_WEB_IDENTITY_TOKEN_FILE")));
+        assert!(is_overridden("AWS_SESSION_TOKEN", &own("AWS_ACCESS_KEY_ID")));
+        assert!(!is_overridden("AWS_WEB_IDENTITY_TOKEN_FILE", &own("AWS_ROLE_ARN")));
+        assert!(!is_overridden("AWS_REGION", &own("AWS_ACCESS_KEY_ID")));
+        assert!(!is_overridden("GOOGLE_CREDENTIALS", &own("AWS_ACCESS_KEY_ID")));
+    }
+
+    #[test]
+    fn unknown_names_are_secret() {
+        assert!(is_public("AWS_DEFAULT_REGION", "us-east-1"));
+        assert!(!is_public("VAULT_SECRET_ID", "value"));
+        assert!(!is_public("AWS_ENDPOINT_URL", "https://user:password@example.com"));
+    }
+}

@@ -1,0 +1,88 @@
+//! Secrets that are not in a run's settings, because its machine or its hooks provide them.
+//!
+//! They are files in [`RunDir::secrets`], so that they stay masked after a restart.
+
+use std::collections::HashSet;
+use std::fs::{self, File};
+use std::os::unix::fs::MetadataExt as _;
+use std::path::{Path, PathBuf};
+
+use lifecycle::StageError;
+
+use crate::exports;
+use crate::run_dir::RunDir;
+use crate::run_files::{read_json, write_private};
+
+/// A JSON list of secrets.
+const TEXTS: &str = "texts.json";
+/// The same, from an agent: those that occur in its plan.
+pub(crate) const FROM_AGENT: &str = "agent.json";
+/// A JSON list of files on this machine, whose content is secret and may be replaced.
+const TOKEN_FILES: &str = "token-files.json";
+const MAX_TOKEN_BYTES: u64 = 64 << 10;
+
+/// What to hide so that a secret file stays hidden. Kubernetes updates a volume by pointing `..data` at a new directory in it.
+pub fn with_future_versions(file: &Path) -> PathBuf {
+    file.ancestors().find(|parent| parent.join("..data").is_symlink()).unwrap_or(file).to_owned()
+}
+
+/// Records the secrets of a stage, and keeps those of earlier ones.
+pub(crate) fn add(
+    run_dir: &RunDir,
+    mut texts: Vec<String>,
+    token_files: Vec<String>,
+) -> Result<(), StageError> {
+    if texts.is_empty() && token_files.is_empty() {
+        return Ok(());
+    }
+    let path = run_dir.secrets().join(TEXTS);
+    texts.extend(list(&path));
+    texts.extend(token_files.iter().filter_map(|file| token(file.as_ref())));
+    write_private(&path, &texts)?;
+    write_private(&path.with_file_name(TOKEN_FILES), &token_files)
+}
+
+/// All of them.
+pub fn read_all(run_dir: &RunDir) -> Vec<String> {
+    Reader::default().read_new(run_dir)
+}
+
+/// Remembers which version of each file it has read.
+#[derive(Default)]
+pub(crate) struct Reader(HashSet<(u64, u64, i64, i64)>);
+
+impl Reader {
+    /// The secrets in the files that have changed since the last call.
+    pub(crate) fn read_new(&mut self, run_dir: &RunDir) -> Vec<String> {
+        let mut texts = Vec::new();
+        for entry in fs::read_dir(run_dir.secrets()).into_iter().flatten().flatten() {
+            let path = entry.path();
+            match entry.file_name().to_str() {
+                Some(TOKEN_FILES) => {
+                    let changed = list(&path).into_iter().map(PathBuf::from).filter(|file| self.is_new(file));
+                    texts.extend(changed.filter_map(|file| token(&file)));
+                }
+                _ if !self.is_new(&path) => {}
+                Some(TEXTS | FROM_AGENT) => texts.extend(list(&path)),
+                _ => texts.extend(exports::values(&path)),
+            }
+        }
+        texts
+    }
+
+    fn is_new(&mut self, path: &Path) -> bool {
+        path.metadata()
+            .is_ok_and(|file| self.0.insert((file.ino(), file.size(), file.ctime(), file.ctime_nsec())))
+    }
+}
+
+fn list(path: &Path) -> Vec<String> {
+    read_json(path).ok().flatten().unwrap_or_default()
+}
+
+fn token(path: &Path) -> Option<String> {
+    let bytes =
+        files::text::read_bytes(File::open(Some(path).filter(|path| path.is_file())?).ok()?, MAX_TOKEN_BYTES)
+            .ok()?;
+    Some(String::from_utf8_lossy(&bytes).trim().to_owned())
+}
