@@ -1,5 +1,7 @@
 //! The settings of a bucket and of a cluster.
 
+use url::{Position, Url};
+
 use crate::sensitive::Sensitive;
 
 /// The `bucket` block: an S3-compatible bucket for states, plans, configurations and logs.
@@ -24,4 +26,15 @@ pub struct ClusterConfig {
     pub address: String,
     /// The agent pool for workspaces that have none.
     pub agent_pool: String,
+}
+
+/// The parts of a database URL that need a restart, and its credentials, which do not.
+pub(crate) fn split_credentials(url: &str) -> Option<(Vec<String>, Vec<String>)> {
+    let url = Url::parse(url).ok()?;
+    let parameters = url.query_pairs().map(|(name, value)| format!("{name}={value}"));
+    let (mut credentials, mut address): (Vec<_>, Vec<_>) =
+        parameters.partition(|text| text.starts_with("user=") || text.starts_with("password="));
+    credentials.push(url[Position::BeforeUsername..Position::AfterPassword].to_owned());
+    address.push(url[Position::BeforeHost..Position::AfterPath].to_owned());
+    Some((address, credentials))
 }

@@ -67,6 +67,7 @@ pub use backup::{BackedUp, Manifest, back_up};
 pub use blobs::{Blob, BlobSink, BlobStore, Blobs, PutBlob, Resealed, Scratch, Swept};
 pub use bucket::BucketSettings;
 pub use change::Change;
+pub use db::DatabaseUrl;
 pub use digest::{Digest, InvalidDigest};
 pub use disk_probe::DiskProbe;
 pub use error::{

@@ -29,6 +29,10 @@ pub(super) fn operations() -> Vec<Operation> {
         get("/healthz", Public)
             .says("Checks that the daemon responds, and can write to its data directory.")
             .to(health),
+        get("/livez", Public).says("Checks only that the daemon responds.").to(live),
+        get("/readyz", Public)
+            .says("Checks that the daemon can write to its data directory, and reach its database.")
+            .to(ready),
         get("/api/v2/ping", Public).says("Checks that the API is available.").to(ping),
         get("/api/v2/openapi.json", Public).says("Describes all operations.").to(description),
         get("/api/v2/account/details", Token)
@@ -67,6 +71,15 @@ async fn health(on: Anybody, _: Ask) -> Result<Raw<PlainText>> {
         return Err(outage.into());
     }
     Ok(Raw::with(Content::from("ok"), []))
+}
+
+async fn live(_: Anybody, _: Ask) -> Result<Raw<PlainText>> {
+    Ok(Raw::with(Content::from("ok"), []))
+}
+
+async fn ready(on: Anybody, ask: Ask) -> Result<Raw<PlainText>> {
+    on.api.store().ping().await?;
+    health(on, ask).await
 }
 
 async fn ping(_: Anybody, _: Ask) -> Result<NoContent> {

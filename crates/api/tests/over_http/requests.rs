@@ -53,7 +53,9 @@ async fn discovery_ping_and_health_need_no_token() {
     }
     assert!(services.json()["modules.v1"].is_string());
     assert_eq!(server.get("", "/api/v2/ping").await.status, 204);
-    assert_eq!(server.get("", "/healthz").await.text(), "ok");
+    for path in ["/healthz", "/livez", "/readyz"] {
+        assert_eq!(server.get("", path).await.text(), "ok");
+    }
 }
 
 #[tokio::test]

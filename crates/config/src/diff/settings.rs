@@ -24,7 +24,7 @@ use crate::model::{
 };
 use crate::objects::{AttachedTask, NotificationConfig, ProjectConfig, RunTaskConfig, VariableSetConfig};
 use crate::sensitive::Sensitive;
-use crate::storage::{BucketConfig, ClusterConfig};
+use crate::storage::{BucketConfig, ClusterConfig, split_credentials};
 use crate::values::{HttpHost, Pattern, TokenDigest};
 
 /// No JSON text begins like this.
@@ -345,7 +345,10 @@ pub(super) fn of_server(server: &ServerConfig) -> BTreeMap<String, String> {
     block.hide("encryption_key", current.map(|id| id.to_string()));
     let previous = encryption.ids().filter(|id| Some(*id) != current);
     block.hide("previous_encryption_keys", previous.map(|id| id.to_string()).collect::<Vec<_>>());
-    block.hide("database_url", database_url.as_ref().map(Sensitive::expose));
+    let (address, credentials) =
+        database_url.as_ref().and_then(|url| split_credentials(url.expose())).unzip();
+    block.hide("database_url", address);
+    block.hide("database_url.credentials", credentials);
     if let Some(BucketConfig { name, prefix, region, endpoint, credentials }) = bucket {
         block.show("bucket.url", format!("s3://{name}/{prefix}"));
         block.show("bucket.region", region);

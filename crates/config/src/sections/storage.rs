@@ -14,8 +14,9 @@ use crate::storage::BucketConfig;
 use crate::text::{Fault, FromText};
 
 /// The driver would ignore any other parameter, and log its value.
-const PARAMETERS: [&str; 11] = [
+const PARAMETERS: [&str; 13] = [
     "application_name",
+    "connect_timeout",
     "dbname",
     "host",
     "options",
@@ -25,6 +26,7 @@ const PARAMETERS: [&str; 11] = [
     "sslkey",
     "sslmode",
     "sslrootcert",
+    "target_session_attrs",
     "user",
 ];
 
@@ -55,7 +57,19 @@ impl FromText for DatabaseUrl {
             if name == "sslmode" && !SSL_MODES.contains(&&*value) {
                 return Err(Fault::new("unknown sslmode", format!("use one of {}", SSL_MODES.join(", "))));
             }
-            if matches!(&*name, "sslcert" | "sslkey" | "sslrootcert") && !value.starts_with('/') {
+            if name == "connect_timeout"
+                && !value.parse().is_ok_and(|seconds: u8| (1..=60).contains(&seconds))
+            {
+                return Err(Fault::new("invalid connect_timeout", "use 1 to 60 seconds"));
+            }
+            if name == "target_session_attrs" && !matches!(&*value, "primary" | "read-write") {
+                return Err(Fault::new("Signalbox needs the primary", "use target_session_attrs=primary"));
+            }
+            if name == "sslrootcert" && value == "system" {
+                if url.query_pairs().any(|(name, mode)| name == "sslmode" && mode != "verify-full") {
+                    return Err(Fault::new("sslmode is too weak for sslrootcert=system", "use verify-full"));
+                }
+            } else if matches!(&*name, "sslcert" | "sslkey" | "sslrootcert") && !value.starts_with('/') {
                 return Err(Fault::new(format!("{name} is a relative path"), "write an absolute path"));
             }
         }
@@ -168,7 +182,10 @@ mod tests {
             "postgres://u:12#b@db/x",
             "postgres://u:12/b@db/x",
             "postgres://db/x\npostgres://db/y",
-            "postgres://db/x?connect_timeout=1",
+            "postgres://db/x?connect_timeout=0",
+            "postgres://db/x?keepalives=1",
+            "postgres://db/x?target_session_attrs=standby",
+            "postgres://db/x?sslrootcert=system&sslmode=require",
             "postgres://db/x?sslmode=yes",
             "postgres://db/x?sslkey=key.pem",
         ] {

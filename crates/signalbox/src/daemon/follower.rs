@@ -120,6 +120,9 @@ impl Watcher {
                 for setting in self.config.changes_that_need_restart(&config) {
                     tracing::warn!("server.{setting} has changed; restart the daemon to apply it");
                 }
+                if let Some(url) = &config.server.database_url {
+                    self.member.rotate_credentials(url.expose());
+                }
                 // The member stays bound to these.
                 config.server.data_dir.clone_from(&self.config.server.data_dir);
                 config.server.database_url.clone_from(&self.config.server.database_url);

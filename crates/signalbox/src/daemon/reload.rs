@@ -120,6 +120,10 @@ impl Reloader {
             }
         };
         report(&warnings);
+        // First, because the rest of the reload needs the database.
+        if let Some(url) = &config.server.database_url {
+            self.engine.store().rotate_credentials(url.expose());
+        }
         let before = self.engine.config();
         if let Err(error) = check(&mut config, &before).await {
             self.hide(&Vec::from_iter(config.secret_files));

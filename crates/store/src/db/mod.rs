@@ -4,6 +4,7 @@
 //! statements in [`crate::sql`] therefore run unchanged on both. `sqlx::Any` cannot bind booleans to such columns.
 
 mod connection;
+mod database_url;
 mod format1;
 pub(crate) mod migrations;
 #[cfg_attr(not(feature = "postgres"), path = "postgres_absent.rs")]
@@ -14,6 +15,7 @@ mod statement;
 mod value;
 
 pub(crate) use connection::{Db, Readers};
+pub use database_url::DatabaseUrl;
 pub(crate) use row::{Column, Row};
 pub(crate) use statement::{Statement, query};
 pub(crate) use value::{Bind, Value};

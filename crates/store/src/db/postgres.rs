@@ -1,29 +1,29 @@
 //! PostgreSQL: connections, time limits, and the conversion of values and errors.
 
+mod options;
+mod probe;
+
 use std::path::Path;
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use futures::stream::{self, BoxStream};
 use futures::{StreamExt as _, TryStreamExt as _};
 use sqlx::pool::PoolConnection;
-use sqlx::postgres::{PgArguments, PgConnectOptions, PgPool, PgPoolOptions, PgRow};
-use sqlx::{
-    Column as _, ConnectOptions as _, Connection as _, Executor as _, Postgres, Row as _, SqlStr,
-    TypeInfo as _,
-};
+use sqlx::postgres::{PgArguments, PgPool, PgPoolOptions, PgRow};
+use sqlx::{Column as _, Connection as _, Executor as _, Postgres, Row as _, SqlStr, TypeInfo as _};
 use tokio::sync::watch;
 use tokio::time::timeout;
 
+use self::options::{CONNECT_LIMIT, Options};
+use self::probe::{check_primary, probe, silence};
+use super::database_url::DatabaseUrl;
 use super::migrations::{self, POSTGRES, migrator};
 use super::row::Row;
 use super::value::Value;
 use crate::{DatabaseFailure, Error};
 
 const READERS: u32 = 8;
-
-/// How long to wait for a connection.
-const CONNECT_LIMIT: Duration = Duration::from_secs(5);
 
 /// How long the server may be silent. A partition does not close a TCP connection.
 const SILENCE_LIMIT: Duration = Duration::from_secs(30);
@@ -43,6 +43,9 @@ const READER: &str = "SET default_transaction_read_only = on; SET jit = off";
 #[derive(Clone)]
 pub(crate) struct Pool {
     connections: PgPool,
+    url: DatabaseUrl,
+    /// The text of `url` that `connections` uses.
+    in_use: Arc<Mutex<Arc<str>>>,
     last_loss: LastLoss,
 }
 
@@ -55,52 +58,58 @@ fn needs_test(idle_for: Duration, since_loss: Option<Duration>) -> bool {
 }
 
 /// The pools for the writer and for readers.
-pub(crate) async fn connect(url: &str) -> Result<(Pool, Pool), Error> {
-    let unusable = |reason: &dyn std::fmt::Display| Error::Refused(format!("database_url: {reason}"));
-    let mut options: PgConnectOptions = url.parse().map_err(|error| unusable(&error))?;
-    if options.get_application_name().is_none() {
-        options = options.application_name("signalbox");
-    }
-    // A pool would report only that it timed out.
-    let probe = async {
-        let mut db = options.connect().await?;
-        let encoding: String = db.fetch_one("SHOW server_encoding").await?.try_get(0)?;
-        db.close().await.map(|()| encoding)
-    };
-    let encoding =
-        timeout(CONNECT_LIMIT * 2, probe).await.unwrap_or_else(|_| Err(silence())).map_err(|error| {
-            let (host, port) = (options.get_host(), options.get_port());
-            let reason = error
-                .as_database_error()
-                .map_or_else(|| error.to_string(), |error| error.message().to_owned());
-            unusable(&format_args!("cannot connect to {host}:{port}: {reason}"))
-        })?;
-    if encoding != "UTF8" {
-        return Err(unusable(&format_args!("the database has the encoding {encoding}; create it with UTF8")));
-    }
+pub(crate) async fn connect(url: &DatabaseUrl) -> Result<(Pool, Pool), Error> {
+    let unusable = |reason: String| Error::Refused(format!("database_url: {reason}"));
+    let text = url.text();
+    let mut options = Options::parse(&text).map_err(|error| unusable(error.to_string()))?;
+    options.connect = Box::pin(probe(&options)).await.map_err(unusable)?;
     let last_loss = LastLoss::default();
-    Ok((
-        Pool::new(options.clone(), 2, WRITER, last_loss.clone()),
-        Pool::new(options, READERS, READER, last_loss),
-    ))
+    let pool = |size, setup| Pool {
+        connections: Pool::connections(&options, size, setup, &last_loss),
+        url: url.clone(),
+        in_use: Arc::new(Mutex::new(text.clone())),
+        last_loss: last_loss.clone(),
+    };
+    Ok((pool(2, WRITER), pool(READERS, READER)))
 }
 
 impl Pool {
-    fn new(options: PgConnectOptions, size: u32, setup: &'static str, last_loss: LastLoss) -> Self {
+    fn connections(options: &Options, size: u32, setup: &'static str, last_loss: &LastLoss) -> PgPool {
         let losses = last_loss.subscribe();
         let pool = PgPoolOptions::new()
             .max_connections(size)
-            .acquire_timeout(CONNECT_LIMIT)
+            .acquire_timeout(options.connect_limit)
             .test_before_acquire(false)
             .before_acquire(move |db, known| {
                 let test = needs_test(known.idle_for, losses.borrow().map(|at| at.elapsed()));
                 Box::pin(async move { if test { db.ping().await.map(|()| true) } else { Ok(true) } })
             })
-            .after_connect(move |db, _| Box::pin(async move { db.execute(setup).await.map(drop) }));
-        Self { connections: pool.connect_lazy_with(options), last_loss }
+            .after_connect(move |db, _| {
+                Box::pin(async move {
+                    check_primary(db).await?;
+                    db.execute(setup).await.map(drop)
+                })
+            });
+        pool.connect_lazy_with(options.connect.clone())
+    }
+
+    fn follow_rotation(&self) -> Result<(), sqlx::Error> {
+        let mut in_use = self.in_use.lock().unwrap_or_else(PoisonError::into_inner);
+        let text = self.url.text();
+        if text != *in_use {
+            let mode = self.connections.connect_options().get_ssl_mode();
+            self.connections.set_connect_options(Options::parse(&text)?.connect.ssl_mode(mode));
+            *in_use = text;
+        }
+        Ok(())
+    }
+
+    pub(crate) const fn url(&self) -> &DatabaseUrl {
+        &self.url
     }
 
     pub(crate) async fn acquire(&self) -> Result<Connection, Error> {
+        self.follow_rotation().map_err(convert)?;
         Ok(Connection {
             db: Some(self.connections.acquire().await.map_err(convert)?),
             in_transaction: false,
@@ -221,10 +230,6 @@ impl Connection {
     }
 }
 
-fn silence() -> sqlx::Error {
-    sqlx::Error::Io(std::io::Error::new(std::io::ErrorKind::TimedOut, "the server does not answer"))
-}
-
 async fn limited<T>(answer: impl Future<Output = Result<T, sqlx::Error>>) -> Result<T, sqlx::Error> {
     timeout(SILENCE_LIMIT, answer).await.unwrap_or_else(|_| Err(silence()))
 }
@@ -273,7 +278,7 @@ fn unavailable(reason: &str) -> Error {
 fn convert(error: sqlx::Error) -> Error {
     let kind = match &error {
         sqlx::Error::PoolClosed => return Error::Closed,
-        sqlx::Error::PoolTimedOut => return unavailable("no connection to PostgreSQL within 5 seconds"),
+        sqlx::Error::PoolTimedOut => return unavailable("no connection to PostgreSQL in time"),
         sqlx::Error::Io(_) | sqlx::Error::Tls(_) | sqlx::Error::Protocol(_) => DatabaseFailure::Unavailable,
         sqlx::Error::Database(database) => match database.code().as_deref().unwrap_or_default() {
             "54000" => {

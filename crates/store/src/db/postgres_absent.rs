@@ -3,6 +3,7 @@
 use futures::stream::BoxStream;
 use sqlx::SqlStr;
 
+use super::database_url::DatabaseUrl;
 use super::row::Row;
 use super::value::Value;
 use crate::Error;
@@ -13,13 +14,17 @@ pub(crate) enum Pool {}
 pub(crate) enum Connection {}
 
 /// The pools for the writer and for readers.
-pub(crate) async fn connect(_url: &str) -> Result<(Pool, Pool), Error> {
+pub(crate) async fn connect(_url: &DatabaseUrl) -> Result<(Pool, Pool), Error> {
     Err(Error::Refused(
         "database_url: this build has no PostgreSQL support; use a package, or build with `--features postgres`".to_owned(),
     ))
 }
 
 impl Pool {
+    pub(crate) const fn url(&self) -> &DatabaseUrl {
+        match *self {}
+    }
+
     pub(crate) async fn acquire(&self) -> Result<Connection, Error> {
         match *self {}
     }

@@ -161,6 +161,11 @@ impl Member {
         Ok(())
     }
 
+    /// See [`DatabaseUrl::rotate`](crate::DatabaseUrl::rotate).
+    pub fn rotate_credentials(&self, url: &str) {
+        self.server.writer.url().rotate(url);
+    }
+
     /// Ends the wait.
     pub async fn promote(self, lease: Lease) -> Candidate {
         self.server.readers.close().await;

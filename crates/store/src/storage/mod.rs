@@ -27,6 +27,7 @@ pub(crate) use primary::Primary;
 pub use relocate::{Moved, move_storage};
 
 use crate::bucket::BucketSettings;
+use crate::db::DatabaseUrl;
 
 /// The storage settings. Holds credentials, so it has no `Debug`.
 #[derive(Clone)]
@@ -36,7 +37,7 @@ pub struct Storage {
     /// Blobs are encrypted with the current key, if there is one.
     pub keys: Keyring,
     /// A PostgreSQL database for the records, instead of SQLite.
-    pub database_url: Option<String>,
+    pub database_url: Option<DatabaseUrl>,
     /// A bucket for the blobs. The data directory then only caches them.
     pub bucket: Option<BucketSettings>,
 }

@@ -12,7 +12,7 @@ use crate::blobs::{BlobStore, KeysInUse, Lies};
 use crate::bucket::Bucket;
 use crate::data_dir::DataDir;
 use crate::db::postgres::{self, Pool};
-use crate::db::{Db, Readers, sqlite};
+use crate::db::{DatabaseUrl, Db, Readers, sqlite};
 use crate::{Error, NotOwner, blocking};
 
 /// The parts of a store.
@@ -54,7 +54,7 @@ pub(super) struct Server {
 }
 
 impl Server {
-    pub(super) async fn connect(url: &str) -> Result<Self, Error> {
+    pub(super) async fn connect(url: &DatabaseUrl) -> Result<Self, Error> {
         let (writer, readers) = Box::pin(postgres::connect(url)).await?;
         let readers = Readers::Postgres(readers);
         let stored = Installation::read(&mut readers.reader().await?).await?;

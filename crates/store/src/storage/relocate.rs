@@ -10,7 +10,7 @@ use super::ownership::Installation;
 use crate::blobs::{BlobStore, KeysInUse};
 use crate::bucket::Bucket;
 use crate::data_dir::DataDir;
-use crate::db::{Db, sqlite};
+use crate::db::{Db, Statement, sqlite};
 use crate::{Error, blocking, sql};
 
 /// What was moved.
@@ -64,7 +64,12 @@ pub async fn move_storage(storage: &Storage) -> Result<Moved, Error> {
         if let Some(mut source) = source.take() {
             moved.records = Some(Box::pin(sql::copy::all(&mut source, &mut db)).await?);
             source.close().await?;
-            db.run("ANALYZE").await?;
+            // Without names, it would warn about the shared catalogs that an ordinary role may not analyze.
+            for table in db.tables().await? {
+                Statement::new(format!("ANALYZE \"{}\"", table.replace('"', "\"\"")))
+                    .execute(&mut db)
+                    .await?;
+            }
         }
         db.commit().await?;
         binding.database = Some(DatabaseBinding { id: row.owner, commits });

@@ -286,6 +286,26 @@ impl Records {
         self.readers.reader().await
     }
 
+    /// See [`DatabaseUrl::rotate`](crate::DatabaseUrl::rotate).
+    pub fn rotate_credentials(&self, url: &str) {
+        if let Readers::Postgres(pool) = &self.readers {
+            pool.url().rotate(url);
+        }
+    }
+
+    /// Checks that the database answers.
+    ///
+    /// # Errors
+    /// [`Error::Database`].
+    pub async fn ping(&self) -> Result<(), Error> {
+        let ping = async { self.reader().await?.run("SELECT 1").await };
+        let silent = |_| Error::Database {
+            kind: crate::DatabaseFailure::Unavailable,
+            reason: "the server does not answer".to_owned(),
+        };
+        tokio::time::timeout(std::time::Duration::from_secs(2), ping).await.map_err(silent)?
+    }
+
     /// For statements that have to see the same moment.
     async fn snapshot(&self) -> Result<Db, Error> {
         self.readers.snapshot().await

@@ -24,7 +24,14 @@ pub(crate) async fn storage(keys: &Keyring) -> (Storage, TempDir) {
         credentials: Some(("testkey".to_owned(), variable("SIGNALBOX_TEST_S3_SECRET"))),
     };
     let local = Storage::local(dir.path(), keys);
-    (Storage { database_url: Some(format!("{server}/{name}")), bucket: Some(bucket), ..local }, dir)
+    (
+        Storage {
+            database_url: Some(store::DatabaseUrl::new(&format!("{server}/{name}"))),
+            bucket: Some(bucket),
+            ..local
+        },
+        dir,
+    )
 }
 
 async fn open() -> (Store, TempDir) {
