@@ -16,6 +16,9 @@ server {
   #  endpoint   = "https://s3.example.com" # only for servers other than AWS
   #  access_key = "signalbox"
   #  secret_key = file("./bucket.secret")
+  #  checksum   = true # for Object Lock
+  #  kms_key_id = "alias/signalbox"
+  #  server_side_encryption = "aws:kms"
   #}
 
   # Run several daemons on that database and bucket (docs/operations/high-availability.md).

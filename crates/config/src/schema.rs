@@ -231,6 +231,13 @@ pub(crate) const BUCKET: Schema = Schema {
             "The ID of the credentials",
         ),
         entry("secret_key", "file(\"bucket.secret\")").doc("string", "from the environment", "Their secret"),
+        entry("checksum", "true").doc("bool", "`false`", "Sends SHA-256 checksums, as Object Lock requires"),
+        entry("server_side_encryption", "\"aws:kms\"").doc(
+            "`AES256`, `aws:kms` or `aws:kms:dsse`",
+            "the bucket's, or `aws:kms` with a key",
+            "Requested in each upload",
+        ),
+        entry("kms_key_id", "\"alias/signalbox\"").doc("string", "the AWS managed key", "The KMS key"),
     ],
     blocks: &[],
 };

@@ -17,6 +17,12 @@ pub struct BucketConfig {
     pub endpoint: Option<String>,
     /// An access key and its secret.
     pub credentials: Option<(String, Sensitive<String>)>,
+    /// Whether uploads have a SHA-256 checksum, which Object Lock requires.
+    pub checksum: bool,
+    /// The value of the `x-amz-server-side-encryption` header.
+    pub server_side_encryption: Option<String>,
+    /// The KMS key for that encryption.
+    pub kms_key_id: Option<String>,
 }
 
 /// The `cluster` block: this daemon is one of several that share a database and a bucket.

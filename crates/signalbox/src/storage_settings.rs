@@ -7,10 +7,30 @@ use config::{BucketConfig, ServerConfig};
 use store::{BucketSettings, DatabaseUrl, Storage};
 
 pub(crate) fn of(server: &ServerConfig) -> Storage {
-    let bucket = server.bucket.clone().map(|BucketConfig { name, prefix, region, endpoint, credentials }| {
-        let credentials = credentials.map(|(id, secret)| (id, secret.expose().clone()));
-        BucketSettings { name, prefix, region, endpoint, credentials }
-    });
+    let bucket = server.bucket.clone().map(
+        |BucketConfig {
+             name,
+             prefix,
+             region,
+             endpoint,
+             credentials,
+             checksum,
+             server_side_encryption,
+             kms_key_id,
+         }| {
+            let credentials = credentials.map(|(id, secret)| (id, secret.expose().clone()));
+            BucketSettings {
+                name,
+                prefix,
+                region,
+                endpoint,
+                credentials,
+                checksum,
+                server_side_encryption,
+                kms_key_id,
+            }
+        },
+    );
     let database_url = server.database_url.as_ref().map(|url| DatabaseUrl::new(url.expose()));
     Storage { database_url, bucket, ..Storage::local(&server.data_dir, &server.encryption) }
 }

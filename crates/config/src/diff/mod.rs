@@ -11,7 +11,7 @@ pub use checksums::Checksums;
 use settings::DIGEST_PREFIX;
 
 /// The settings of the `server` block that are read only at startup.
-pub(crate) const NEED_RESTART: [&str; 16] = [
+pub(crate) const NEED_RESTART: [&str; 19] = [
     "listen",
     "metrics_listen",
     "data_dir",
@@ -19,6 +19,9 @@ pub(crate) const NEED_RESTART: [&str; 16] = [
     "bucket.url",
     "bucket.region",
     "bucket.endpoint",
+    "bucket.checksum",
+    "bucket.server_side_encryption",
+    "bucket.kms_key_id",
     "bucket.access_key",
     "bucket.secret_key",
     "cluster.address",

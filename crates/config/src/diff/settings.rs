@@ -349,10 +349,23 @@ pub(super) fn of_server(server: &ServerConfig) -> BTreeMap<String, String> {
         database_url.as_ref().and_then(|url| split_credentials(url.expose())).unzip();
     block.hide("database_url", address);
     block.hide("database_url.credentials", credentials);
-    if let Some(BucketConfig { name, prefix, region, endpoint, credentials }) = bucket {
+    if let Some(BucketConfig {
+        name,
+        prefix,
+        region,
+        endpoint,
+        credentials,
+        checksum,
+        server_side_encryption,
+        kms_key_id,
+    }) = bucket
+    {
         block.show("bucket.url", format!("s3://{name}/{prefix}"));
         block.show("bucket.region", region);
         block.show("bucket.endpoint", endpoint);
+        block.show("bucket.checksum", checksum.then_some(true));
+        block.show("bucket.server_side_encryption", server_side_encryption);
+        block.show("bucket.kms_key_id", kms_key_id);
         block.hide("bucket.access_key", credentials.as_ref().map(|(id, _)| id));
         block.hide("bucket.secret_key", credentials.as_ref().map(|(_, secret)| secret.expose()));
     }

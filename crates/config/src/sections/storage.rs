@@ -124,6 +124,17 @@ impl FromText for Endpoint {
     }
 }
 
+struct Encryption(String);
+
+impl FromText for Encryption {
+    fn from_text(text: &str, _: &Path) -> Result<Self, Fault> {
+        match text {
+            "AES256" | "aws:kms" | "aws:kms:dsse" => Ok(Self(text.to_owned())),
+            _ => Err(Fault::new("unknown encryption", "use AES256, aws:kms or aws:kms:dsse")),
+        }
+    }
+}
+
 /// Becomes part of a header.
 struct AccessKey(String);
 
@@ -154,8 +165,27 @@ pub(super) fn bucket(block: &Block<'_>, span: &Span, context: &mut Context<'_>) 
     }
     let access_key = fields.optional("access_key", context).map(|AccessKey(key)| key);
     let secret_key = fields.optional("secret_key", context).map(|AccessKey(key)| Sensitive::new(key));
+    let checksum = fields.optional("checksum", context).unwrap_or(false);
+    let kms_key_id = fields.optional("kms_key_id", context).map(|AccessKey(id)| id);
+    let server_side_encryption = fields
+        .optional("server_side_encryption", context)
+        .map(|Encryption(kind)| kind)
+        .or_else(|| kms_key_id.as_ref().map(|_| "aws:kms".to_owned()));
+    if kms_key_id.is_some() && server_side_encryption.as_deref() == Some("AES256") {
+        let issue = Issue::error(Code::InvalidValue, span, "`kms_key_id` has no effect with AES256");
+        context.report(issue.help("set `server_side_encryption = \"aws:kms\"`"));
+    }
     let BucketUrl { name, prefix } = url?;
-    Some(BucketConfig { name, prefix, region, endpoint, credentials: access_key.zip(secret_key) })
+    Some(BucketConfig {
+        name,
+        prefix,
+        region,
+        endpoint,
+        credentials: access_key.zip(secret_key),
+        checksum,
+        server_side_encryption,
+        kms_key_id,
+    })
 }
 
 #[cfg(test)]

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use futures::TryStreamExt as _;
-use object_store::aws::{AmazonS3, AmazonS3Builder};
+use object_store::aws::{AmazonS3, AmazonS3Builder, Checksum};
 use object_store::client::{HttpClient, HttpConnector};
 use object_store::path::Path as Key;
 use object_store::{
@@ -71,20 +71,47 @@ fn object(meta: &ObjectMeta) -> Object {
     Object { size: meta.size, modified: meta.last_modified.into() }
 }
 
+/// The library reads no profiles, and would use the machine's role instead.
+fn from_environment() -> Result<AmazonS3Builder, Error> {
+    let is_set = |name: &str| std::env::var_os(format!("AWS_{name}")).is_some_and(|value| !value.is_empty());
+    let supported = [
+        "ACCESS_KEY_ID",
+        "WEB_IDENTITY_TOKEN_FILE",
+        "CONTAINER_CREDENTIALS_FULL_URI",
+        "CONTAINER_CREDENTIALS_RELATIVE_URI",
+    ];
+    if is_set("PROFILE") && !supported.into_iter().any(is_set) {
+        let fix = "set `access_key` and `secret_key`, or unset it to use the machine's role";
+        return Err(Error::Refused(format!("bucket: AWS_PROFILE is not supported; {fix}")));
+    }
+    Ok(AmazonS3Builder::from_env())
+}
+
 impl Client {
     pub(super) fn new(settings: &BucketSettings, directory: &str) -> Result<Self, Error> {
-        let BucketSettings { name, prefix, region, endpoint, credentials } = settings;
+        let BucketSettings { name, prefix, region, endpoint, credentials, .. } = settings;
         let mut builder = match credentials {
             Some((id, secret)) => {
                 AmazonS3Builder::new().with_access_key_id(id).with_secret_access_key(secret)
             }
-            None => AmazonS3Builder::from_env(),
+            None => from_environment()?,
         };
         if let Some(region) = region {
             builder = builder.with_region(region);
         }
         if let Some(endpoint) = endpoint {
             builder = builder.with_endpoint(endpoint);
+        }
+        if settings.checksum {
+            builder = builder.with_checksum_algorithm(Checksum::SHA256);
+        }
+        for (key, value) in [
+            ("server_side_encryption", &settings.server_side_encryption),
+            ("sse_kms_key_id", &settings.kms_key_id),
+        ] {
+            if let Some(value) = value {
+                builder = builder.with_config(key.parse().map_err(failure)?, value);
+            }
         }
         // Callers retry for much longer.
         let retry =

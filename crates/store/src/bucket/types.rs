@@ -15,6 +15,12 @@ pub struct BucketSettings {
     pub endpoint: Option<String>,
     /// An access key and its secret. Without them, credentials come from the environment or the machine's role.
     pub credentials: Option<(String, String)>,
+    /// Whether uploads have a SHA-256 checksum, which Object Lock requires.
+    pub checksum: bool,
+    /// The value of the `x-amz-server-side-encryption` header.
+    pub server_side_encryption: Option<String>,
+    /// The KMS key for that encryption.
+    pub kms_key_id: Option<String>,
 }
 
 #[derive(Debug, Clone, Copy)]

@@ -175,7 +175,11 @@ async fn blobs(
         let mut in_use = KeysInUse::read_with(&path, bucket.as_ref().filter(|_| !is_bucket_new))?;
         in_use.check(&keys)?;
         in_use.add(Lies::written_with(&keys))?;
-        bucket.iter().try_for_each(|bucket| in_use.upload(bucket))?;
+        if let Some(bucket) = &bucket {
+            in_use.upload(bucket)?;
+            // With KMS, reading needs another permission than writing.
+            bucket.keys()?;
+        }
         Ok((blobs, in_use.has(Lies::InClear)))
     })
     .await

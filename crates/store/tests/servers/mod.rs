@@ -20,6 +20,9 @@ pub(crate) async fn storage(keys: &Keyring) -> (Storage, TempDir) {
         name: "test".to_owned(),
         prefix: name.clone(),
         region: None,
+        checksum: false,
+        server_side_encryption: None,
+        kms_key_id: None,
         endpoint: Some(variable("SIGNALBOX_TEST_S3")),
         credentials: Some(("testkey".to_owned(), variable("SIGNALBOX_TEST_S3_SECRET"))),
     };
