@@ -152,6 +152,8 @@ def test_claims_as_other_providers_send_them(daemon, provider):
         (verified | {"aud": ["signalbox", "other"], "roles": ["ops"]}, {}, 502, False),
         (verified | {"aud": ["signalbox", "project"], "azp": "project", "roles": ["ops"]}, {}, 502, False),
         (email, verified | {"roles": ["ops"]}, 200, True),
+        (verified | {"_claim_names": {"roles": "src1"}}, {}, 403, True),
+        (verified, {"sub": "another user"}, 502, True),
         (email | {"email_verified": "true"}, {}, 200, False),
         (
             verified | {"aud": ["signalbox", "project"], "azp": "signalbox", "roles": {"ops": {}}},

@@ -19,7 +19,7 @@ use openidconnect::{
 };
 use serde::{Deserialize, Serialize};
 
-use crate::claims::Claims;
+use crate::claims::{Claims, omits_groups};
 use crate::problem::{Problem, Result};
 use crate::session::{self, LASTS, Next, own};
 use crate::{Account, Provider, Site};
@@ -195,6 +195,9 @@ pub(crate) async fn back(
         let words = "The identity provider did not supply a verified email address.";
         return Err(Problem::new(StatusCode::FORBIDDEN, words));
     };
+    if groups.is_none() {
+        tracing::warn!(claim = provider.groups_claim, "a sign-in has no groups; check `groups_claim`");
+    }
     let until = Timestamp::now().checked_add(LASTS).unwrap_or(Timestamp::MAX);
     let account =
         Account { issuer: provider.issuer, address: address.clone(), groups: groups.unwrap_or_default() };
@@ -241,12 +244,20 @@ async fn claims(
     let payload = serde_json::from_slice(&payload.unwrap_or_default()).map_err(|error| failed(&error))?;
     let groups_claim = provider.groups_claim.as_deref();
     let claims = Claims::read(&payload, groups_claim);
+    // A sign-in without its groups would remove the user from every mapped team.
+    if claims.groups.is_none() && groups_claim.is_some_and(|name| omits_groups(&payload, name)) {
+        let words = "The identity provider left out your groups, because there are too many. Ask an operator to send \
+                     only the groups that are assigned to this application.";
+        return Err(Problem::new(StatusCode::FORBIDDEN, words));
+    }
+    let needs_userinfo =
+        claims.email.is_none() || claims.groups.is_none() && client.user_info_url().is_some();
     if claims.is_complete() {
         return Ok(claims);
     }
     match userinfo(client, &http, answer.access_token(), verified.subject()).await {
         Ok(userinfo) => Ok(claims.with_userinfo(Claims::read(&userinfo, groups_claim))),
-        Err(error) if claims.email.is_none() => Err(failed(&*error)),
+        Err(error) if needs_userinfo => Err(failed(&*error)),
         Err(error) => {
             tracing::warn!(error = text::innermost(&*error), "cannot read userinfo; using only the ID token");
             Ok(claims)

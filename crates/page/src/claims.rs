@@ -10,13 +10,23 @@ pub(crate) struct Claims {
     pub(crate) groups: Option<Vec<String>>,
 }
 
+/// A name with dots is a path, such as Keycloak's `realm_access.roles`, unless a claim has that exact name.
+fn look_up<'a>(claims: &'a Value, name: &str) -> &'a Value {
+    claims.get(name).unwrap_or_else(|| name.split('.').fold(claims, |value, key| &value[key]))
+}
+
+/// Whether the provider says that it left the groups out, as Entra ID does above 200.
+pub(crate) fn omits_groups(claims: &Value, name: &str) -> bool {
+    !claims["_claim_names"][name].is_null() || name == "groups" && claims["hasgroups"] == true
+}
+
 impl Claims {
     pub(crate) fn read(claims: &Value, groups_claim: Option<&str>) -> Self {
         let email_verified = match &claims["email_verified"] {
             Value::Null => None,
             other => Some(*other == true || *other == "true"),
         };
-        let groups = match groups_claim.map(|name| &claims[name]) {
+        let groups = match groups_claim.map(|name| look_up(claims, name)) {
             Some(Value::Null) => None,
             Some(Value::Array(groups)) => {
                 Some(groups.iter().filter_map(Value::as_str).map(str::to_owned).collect())
@@ -73,5 +83,14 @@ mod tests {
             assert_eq!(Claims::read(&json!({ "roles": groups }), Some("roles")).groups.unwrap(), ["ops"]);
         }
         assert_eq!(Claims::read(&json!({}), Some("roles")).groups, None);
+    }
+
+    #[test]
+    fn reads_nested_groups() {
+        let claims = serde_json::json!({ "realm": { "roles": ["a"] }, "https://example.com/roles": ["b"] });
+        let groups = |name| Claims::read(&claims, Some(name)).groups;
+        assert_eq!(groups("realm.roles").unwrap(), ["a"]);
+        assert_eq!(groups("https://example.com/roles").unwrap(), ["b"]);
+        assert_eq!(groups("realm.other"), None);
     }
 }

@@ -1,6 +1,6 @@
 //! Accounts that people have elsewhere (`oidc` in the config file): whose they are here.
 
-use config::OidcConfig;
+use config::{Config, OidcConfig};
 use engine::{Engine, TokenRequest, Who};
 use futures::future::{BoxFuture, FutureExt as _};
 use jiff::Timestamp;
@@ -44,6 +44,7 @@ impl Accounts for OfConfigFile {
             let user =
                 engine.config().user_by_email(&address).map(|user| (user.name.clone(), user.email.clone()));
             let Some((name, Some(email))) = user else { return Ok(None) };
+            warn_about_group_paths(&engine.config(), &groups);
             let sign_in = SignIn { issuer, groups, expires_at: until };
             engine.record_sign_in(&name, &email, sign_in).await.map_err(|error| error.to_string())?;
             let request = TokenRequest {
@@ -63,5 +64,15 @@ impl Accounts for OfConfigFile {
             Ok(Some(MadeToken { id: token.id.to_string(), secret }))
         }
         .boxed()
+    }
+}
+
+/// Keycloak sends `/ops` for the group `ops`. Subgroups can share a name, so only the whole path matches.
+fn warn_about_group_paths(config: &Config, groups: &[String]) {
+    let mapped = config.teams.values().flat_map(|team| &team.oidc_groups);
+    for name in mapped.filter(|name| !groups.contains(name)) {
+        if let Some(path) = groups.iter().find(|path| path.ends_with(&format!("/{name}"))) {
+            tracing::warn!("the group {path:?} does not match {name:?}; write its path in `oidc_groups`");
+        }
     }
 }
