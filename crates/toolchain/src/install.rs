@@ -250,7 +250,14 @@ async fn signed_sum(
     let signature_url = publisher.file(version, &publisher.signature(version));
     let signature = download::get(client, &signature_url).await?.ok_or_else(|| missing(signature_url))?;
     let key = key(client, publisher).await?;
-    let verified = key.verify(&sums, &signature);
+    let mut verified = key.verify(&sums, &signature);
+    if verified.is_err() && engine == Engine::Terraform {
+        // HashiCorp replaced its key in April 2021. Earlier releases have a second signature, named after the new key.
+        let name = format!("{}.{}.sig", publisher.sums(version), &key.fingerprint().to_string()[32..]);
+        if let Ok(Some(signature)) = download::get(client, &publisher.file(version, &name)).await {
+            verified = key.verify(&sums, &signature);
+        }
+    }
     verified.map_err(|why| Error::BadSignature { engine, url, key: key.fingerprint(), why })?;
     let sums = String::from_utf8_lossy(&sums);
     let sum = sum_of(&sums, archive).map(str::to_owned);

@@ -111,7 +111,8 @@ impl Releases {
         self
     }
 
-    fn put(&mut self, version: &Version, name: &str, content: Vec<u8>) {
+    /// Adds or replaces a file of a release.
+    pub fn put(&mut self, version: &Version, name: &str, content: Vec<u8>) {
         self.files.insert(self.publisher.file(version, name).path().to_owned(), content);
     }
 }

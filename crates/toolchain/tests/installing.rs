@@ -198,3 +198,14 @@ async fn a_constraint_finds_the_newest_release() {
     let error = toolchain.install(&publisher, &version("9.9.9"), &|_| {}).await.unwrap_err().to_string();
     assert!(error.starts_with("there is no release of terraform 9.9.9 at"), "{error}");
 }
+
+#[tokio::test]
+async fn accepts_a_signature_named_after_the_key() {
+    let signature = std::cell::RefCell::new(Vec::new());
+    let mut releases = release(Engine::Terraform).spoilt(".sig", |file| signature.borrow_mut().append(file));
+    let key = toolchain::PublicKey::read(toolchain::mirror::public_key().unwrap().as_bytes()).unwrap();
+    let name = format!("terraform_1.11.4_SHA256SUMS.{}.sig", &key.fingerprint().to_string()[32..]);
+    releases.put(&version("1.11.4"), &name, signature.take());
+    let installed = Place::new().install(Engine::Terraform, &Mirror::start(releases).unwrap()).await;
+    assert_eq!(installed.err().map(|error| error.to_string()), None);
+}
