@@ -289,7 +289,7 @@ main = true
     let log = world.log(&run, Stage::PolicyCheck).await;
     for words in [
         "Default Project",
-        "{\"key\": \"env\", \"value\": \"prod\"}",
+        "{\"inherited\": false, \"key\": \"env\", \"value\": \"prod\"}",
         "id is string",
         "created_at is string",
         "commit_sha is null",

@@ -101,8 +101,15 @@ pub(crate) async fn run_document(
     let (project, own) = (workspace.project.to_string(), workspace.id.to_string());
     let mut tags = context.store.tags([&project, &own]).await?;
     // a workspace's own value of a tag wins over that of its project
-    let mut all = tags.remove(&project).unwrap_or_default();
-    all.extend(tags.remove(&own).unwrap_or_default());
+    let all = [(project, true), (own, false)]
+        .into_iter()
+        .flat_map(|(owner, inherited)| {
+            tags.remove(&owner)
+                .unwrap_or_default()
+                .into_iter()
+                .map(move |(key, value)| (key, (value, inherited)))
+        })
+        .collect();
     let place = Place {
         organization: directory.organization_name(workspace.organization),
         project: context.store.object(workspace.project).await?,
@@ -115,7 +122,8 @@ pub(crate) async fn run_document(
 struct Place<'a> {
     organization: &'a str,
     project: Object<Project>,
-    tags: BTreeMap<String, String>,
+    /// Each value, and whether it comes from the project.
+    tags: BTreeMap<String, (String, bool)>,
 }
 
 /// What a configuration says of a policy set beside its folder.
@@ -151,6 +159,10 @@ fn run_input(
     // policies ask whether these are null, not whether they are empty
     let some = |addresses: &[String]| (!addresses.is_empty()).then(|| addresses.to_vec());
     let plan = &run.options.plan;
+    let bindings = place
+        .tags
+        .iter()
+        .map(|(key, (value, inherited))| json!({ "key": key, "value": value, "inherited": inherited }));
     let git = settings.and_then(|settings| match &settings.source {
         Some(Source::Git { url, reference }) => Some((url, reference)),
         Some(Source::Directory { .. }) | None => None,
@@ -179,7 +191,7 @@ fn run_input(
             "execution_mode": if run.facts.on_agent { "agent" } else { "remote" },
             "auto_apply": settings.is_some_and(|settings| settings.auto_apply),
             "tags": place.tags.keys().collect::<Vec<_>>(),
-            "tag_bindings": place.tags.iter().map(|(key, value)| json!({ "key": key, "value": value })).collect::<Vec<_>>(),
+            "tag_bindings": bindings.collect::<Vec<_>>(),
             "working_directory": settings.map_or("", |settings| &settings.working_directory),
             "vcs_repo": git.map(|(url, reference)| {
                 // The identifier of a workspace in the config file is its URL, which existing policies compare.
