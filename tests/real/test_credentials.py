@@ -63,10 +63,10 @@ def test_weaker_environment_withholds_variables_and_files(daemon, tmp_path):
         forge.clone.push({"main.tf": ""})
         connect(daemon, forge.connection())
         for name, settings in (("strong", ""), ("weak", 'environment = { ROLE = "reader" }')):
-            watch(daemon, name, forge.clone.url, f"pull_requests {{\n{settings}\n}}", working_directory=".")
+            watch(daemon, name, forge.clone_url, f"pull_requests {{\n{settings}\n}}", working_directory=".")
         daemon.start()
         daemon.cli("vcs", "sync")
-        sha = forge.open(1, {"main.tf": "# changed"})
+        _, sha = forge.open("topic", {"main.tf": "# changed"})
         daemon.cli("vcs", "sync")
         logs = {name: run_of(daemon, name, sha) for name in ("strong", "weak")}
         logs = {name: run.finished() and run.log() for name, run in logs.items()}
@@ -76,7 +76,10 @@ def test_weaker_environment_withholds_variables_and_files(daemon, tmp_path):
 
 def test_exported_credentials_reach_the_backend_on_agents(daemon, moto, tmp_path):
     export = "".join(f"echo {name}=short-lived >> $SIGNALBOX_ENV\n" for name in KEYS)
-    files = {"main.tf": 'resource "terraform_data" "a" {}', "s3.tf": moto.backend(bucket=STATE_BUCKET, key="app")}
+    files = {
+        "main.tf": 'resource "terraform_data" "a" {}',
+        "s3.tf": moto.backend(bucket=STATE_BUCKET, key="app"),
+    }
     hooks = hook("before_init", export) + hook("before_apply", export)
     with closing(Machine(tmp_path / "machine", daemon)) as machine:
         daemon.workspace("app", files, hooks, agent_pool="private", environment=without_keys(moto))

@@ -35,7 +35,8 @@ def test_mocks_are_never_applied(daemon, root):
     start(daemon, root)
     assert "needs mock outputs (network.id)" in error(daemon, "app")
     log = daemon.run("app", "--plan-only").expect("Planned and Finished").log()
-    assert "mock-id" in log and "may contain mock outputs (network.id)" in log
+    assert "mock-id" in log
+    assert "may contain mock outputs (network.id)" in log
     daemon.apply("network")
 
     merged = MOCKED.replace("{ id =", '{ new = "mock", id =').replace(
@@ -196,8 +197,10 @@ def test_workspace_settings_secrets_and_isolation(daemon, root):
     daemon.kill()
     daemon.serve()
     log = run.confirm().expect("Applied").log()
-    assert "hidden *" in log and "in prod" in log
-    assert "open-sesame" not in log and "of-the-run" not in log
+    assert "hidden *" in log
+    assert "in prod" in log
+    assert "open-sesame" not in log
+    assert "of-the-run" not in log
     assert daemon.outputs("network")["id"] == "net-prod-b"
     assert any(daemon.data_dir.glob("providers/**/terraform-provider-random*"))
 
@@ -221,5 +224,6 @@ def test_cancel_reaches_the_engine_directly(daemon, root, scratch):
         assert ("terragrunt" in execute("ps", "-eo", "comm").stdout) == is_preparing
         run.act("cancel").expect("Canceled")
         (scratch / "started").unlink()
-    assert "Interrupt received" in run.log() and not daemon.is_locked("network")
+    assert "Interrupt received" in run.log()
+    assert not daemon.is_locked("network")
     assert "net-prod-a" in (scratch / "network/terraform.tfstate").read_text()

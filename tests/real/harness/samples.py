@@ -45,9 +45,9 @@ def unavailable(request: Callable[..., object], *arguments: object) -> str:
     raise AssertionError("the request succeeded")
 
 
-def health_of(daemon: Daemon) -> tuple[int, str]:
+def health_of(daemon: Daemon, probe: str = "healthz") -> tuple[int, str]:
     try:
-        with urlopen(f"{daemon.url}/healthz", timeout=TIMEOUT_SECONDS) as response:
+        with urlopen(f"{daemon.url}/{probe}", timeout=TIMEOUT_SECONDS) as response:
             return response.status, response.read().decode()
     except HTTPError as error:
         return error.code, error.read().decode()

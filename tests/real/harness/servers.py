@@ -4,6 +4,7 @@ import itertools
 import signal
 import subprocess
 import urllib.request
+from pathlib import Path
 
 import boto3
 
@@ -80,6 +81,30 @@ class Postgres(Server):
         name = next(self._names)
         self.sql(f"CREATE DATABASE {name} TEMPLATE {copy_of.rsplit('/')[-1] if copy_of else 'template1'}")
         return f"{self.url}/{name}"
+
+
+class PgBouncer(Server):
+    """With the default settings, which include session mode."""
+
+    ROOT = TOOLS / "pgbouncer/usr"
+
+    def __init__(self, directory: Path, postgres: Postgres) -> None:
+        super().__init__(directory)
+        (directory / "users").write_text(f'"test" "{PASSWORD}"\n')
+        (directory / "ini").write_text(
+            f"[databases]\n* = host=127.0.0.1 port={postgres.port}\n"
+            f"[pgbouncer]\nlisten_addr = 127.0.0.1\nlisten_port = {self.port}\n"
+            "unix_socket_dir =\nauth_file = users\n"
+        )
+        self._start(
+            [self.ROOT / "sbin/pgbouncer", "ini"],
+            lambda: "process up" in (directory / "log").read_text(),
+            cwd=directory,
+            env={"LD_LIBRARY_PATH": ":".join(map(str, self.ROOT.glob("lib/*")))},
+        )
+
+    def close(self) -> None:
+        self._stop(signal.SIGKILL)
 
 
 class Minio(Server):
