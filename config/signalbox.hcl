@@ -30,6 +30,9 @@ server {
   # The URL that clients use, if it differs from `listen`: behind a reverse proxy, for example.
   #public_url = "https://signalbox.example.com"
 
+  # Hostnames in module sources and terraform_remote_state that mean this daemon.
+  #hostname_aliases = ["tfe.example.com"]
+
   # Serve HTTPS. Renewed certificates are loaded without a restart.
   #tls {
   #  cert = "/etc/letsencrypt/live/signalbox.example.com/fullchain.pem"
@@ -185,6 +188,19 @@ team "platform" {
 #  priority              = false # true overrides the values of runs and API-managed workspaces
 #  variables             = { region = "eu-west-1" }
 #  sensitive_environment = { AWS_SECRET_ACCESS_KEY = env("AWS_SECRET_ACCESS_KEY") }
+#}
+
+# A module in the private registry, with a version for each tag; see docs/guides/module-registry.md.
+#module "vpc/aws" {
+#  tag_prefix            = "vpc/" # for tags such as vpc/v1.2.0
+#  exclude               = ["docs/*"]
+#  withdrawn_versions    = ["1.1.0"]
+#  allow_untrusted_plans = false
+#
+#  source "git" {
+#    url  = "/srv/git/modules.git"
+#    path = "vpc"
+#  }
 #}
 
 # An external service that can stop runs; see docs/guides/run-tasks.md.

@@ -23,7 +23,7 @@ const FEATURES: &[(&[&str], &str)] = &[
     ),
     (
         &["registry", "registry-modules", "registry-providers", "module-producers"],
-        "the private registry is not supported; use modules from git",
+        "the registry serves only modules, which are declared in `module` blocks of the config file",
     ),
     (&["data-retention-policy"], "retention is set in the config file: keep_runs_for, keep_states_for"),
     (

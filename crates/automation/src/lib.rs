@@ -9,6 +9,7 @@
 //! | The plans that a pull request needs | [`PullRequest::reconcile`] |
 //! | Whether a pull request's code may run | [`Provenance::hold`] |
 //! | The order of workspaces | [`Dependencies`] |
+//! | The versions of a registry module | [`releases::of`] |
 //! | The commit statuses | [`statuses::wanted`] |
 //!
 //! The records are stored as JSON, so later releases must be able to read them.
@@ -21,6 +22,7 @@ mod posted;
 mod pull_requests;
 mod pushes;
 mod records;
+pub mod releases;
 pub mod statuses;
 mod trust;
 

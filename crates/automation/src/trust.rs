@@ -35,6 +35,18 @@ impl Provenance<'_> {
     }
 }
 
+impl<'a> Provenance<'a> {
+    /// Where a run's commit came from. `None` unless it is a pull request whose origin was recorded.
+    pub fn of(commit: &'a store::PinnedCommit) -> Option<Self> {
+        let (merge, link) = commit.merge.as_ref().zip(commit.pull_request())?;
+        Some(Self {
+            is_on_branch: merge.is_on_branch,
+            author: &link.author,
+            branch: commit.reference.as_str(),
+        })
+    }
+}
+
 impl PullRequest {
     /// Where its head came from.
     pub fn provenance(&self) -> Provenance<'_> {

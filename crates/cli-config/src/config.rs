@@ -1,15 +1,17 @@
 //! The merged configuration.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::{fmt, io};
 
+use url::Url;
 use versions::Engine;
 
 use crate::error::Error;
 use crate::host::{self, normalize_host};
 use crate::installation::Installation;
 use crate::locations::{Environment, config_files};
+use crate::login;
 use crate::parse::parse;
 use crate::scope::ReadScope;
 use crate::tree::{self, Object, Value, get};
@@ -84,7 +86,7 @@ impl CliConfig {
 
     fn add_token_variables(&mut self, environment: &Environment) {
         for (name, token) in environment {
-            self.tokens.extend(host::of_token_variable(name).map(|host| (host, token.clone())));
+            self.tokens.extend(host::token_variable_host(name).map(|host| (host, token.clone())));
         }
     }
 
@@ -171,6 +173,18 @@ impl CliConfig {
         let services = self.services.entry(normalize_host(host)).or_default();
         services.retain(|(existing, _)| existing != service);
         services.push((service.to_owned(), Value::String(url.to_owned())));
+    }
+
+    /// Directs the daemon's hostname and its aliases to the daemon, with this token.
+    pub fn connect(&mut self, url: &Url, aliases: &BTreeSet<String>, token: &str) {
+        // Any other service of an alias would receive the token.
+        self.services.retain(|host, _| !aliases.contains(host));
+        let own = (login::host(url), login::services_at(url).unwrap_or_default());
+        for (host, services) in aliases.iter().map(|alias| (alias.clone(), login::services(url))).chain([own])
+        {
+            self.set_credentials(&host, token);
+            services.iter().for_each(|(service, url)| self.set_service(&host, service, url));
+        }
     }
 
     /// The token for a host.

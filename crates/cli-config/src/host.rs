@@ -21,7 +21,7 @@ pub(crate) fn label(host: &str) -> String {
 }
 
 /// The host for which a `TF_TOKEN_*` variable holds a token.
-pub(crate) fn of_token_variable(name: &str) -> Option<String> {
+pub fn token_variable_host(name: &str) -> Option<String> {
     let host = normalize_host(&name.strip_prefix("TF_TOKEN_")?.replace("__", "-").replace('_', "."));
     // The engine ignores an invalid hostname in a variable, but would report it in the rendered file.
     let valid = |part: &str| !part.is_empty() && !part.starts_with('-') && !part.ends_with('-');

@@ -17,7 +17,7 @@ mod tree;
 
 pub use config::{CliConfig, SUPERSEDED_VARIABLES};
 pub use error::Error;
-pub use host::normalize_host;
+pub use host::{normalize_host, token_variable_host};
 pub use installation::{Installation, Location, Method, with_dev_overrides};
 pub use locations::{Environment, implied_mirrors, token_files, variable};
 pub use scope::ReadScope;

@@ -1,10 +1,26 @@
 //! The configuration file of the `terraform` command that lets it in at a daemon.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use hcl_reader::quoted;
 use url::Url;
 
-/// The services that terraform looks for: those of the `cloud` block, of `backend "remote"`, of the provider `tfe`, of states.
-pub const SERVICES: [&str; 4] = ["tfe.v2", "tfe.v2.1", "tfe.v2.2", "state.v2"];
+use crate::host::{label, normalize_host};
+
+/// The hostname by which a configuration refers to whichever server runs it.
+const GENERIC_HOST: &str = "localterraform.com";
+
+/// The services that terraform looks for, and their paths.
+const SERVICES: [(&str, &str); 5] = [
+    ("tfe.v2", "/api/v2/"),
+    ("tfe.v2.1", "/api/v2/"),
+    ("tfe.v2.2", "/api/v2/"),
+    ("state.v2", "/api/v2/"),
+    ("modules.v1", "/api/registry/v1/modules/"),
+];
+
+/// URLs by service name.
+pub type Services = BTreeMap<&'static str, String>;
 
 /// The daemon as terraform names it.
 pub fn host(url: &Url) -> String {
@@ -15,21 +31,36 @@ pub fn host(url: &Url) -> String {
     }
 }
 
-/// Where the API is, if terraform can't find out by asking the host: it does so only with TLS, and at the root.
-pub fn services_at(url: &Url) -> Option<String> {
-    let found = url.scheme() == "https" && url.path().trim_end_matches('/').is_empty();
-    (!found).then(|| format!("{}/api/v2/", url.as_str().trim_end_matches('/')))
+pub(crate) fn services(url: &Url) -> Services {
+    SERVICES.map(|(name, path)| (name, format!("{}{path}", url.as_str().trim_end_matches('/')))).into()
 }
 
-/// The blocks that lead terraform to the daemon at this address, and let it in with this token.
-pub fn cli_config(url: &Url, token: &str) -> String {
-    let services = services_at(url).map(|api| {
-        let lines: String =
-            SERVICES.iter().map(|service| format!("    {service:<10} = {}\n", quoted(&api))).collect();
-        format!("host {} {{\n  services = {{\n{lines}  }}\n}}\n\n", quoted(&host(url)))
-    });
-    let host = quoted(&host(url));
-    format!("{}credentials {host} {{\n  token = {}\n}}\n", services.unwrap_or_default(), quoted(token))
+/// The daemon's services, if terraform cannot discover them: it does so only with TLS, and at the root.
+pub fn services_at(url: &Url) -> Option<Services> {
+    let found = url.scheme() == "https" && url.path().trim_end_matches('/').is_empty();
+    (!found).then(|| services(url))
+}
+
+/// The daemon's other hostnames, normalized: `localterraform.com`, and the configured ones.
+pub fn aliases(url: &Url, configured: &[String]) -> BTreeSet<String> {
+    let all = configured.iter().map(String::as_str).chain([GENERIC_HOST]);
+    all.map(normalize_host).filter(|alias| *alias != host(url)).collect()
+}
+
+/// The blocks that lead terraform to the daemon under each of its names, and let it in with this token.
+pub fn cli_config(url: &Url, aliases: &BTreeSet<String>, token: &str) -> String {
+    let blocks = |host: &str, services: Option<Services>| {
+        let host = quoted(&label(host));
+        let services = services.map(|services| {
+            let lines: String =
+                services.iter().map(|(name, url)| format!("    {name:<10} = {}\n", quoted(url))).collect();
+            format!("host {host} {{\n  services = {{\n{lines}  }}\n}}\n\n")
+        });
+        format!("{}credentials {host} {{\n  token = {}\n}}\n", services.unwrap_or_default(), quoted(token))
+    };
+    let mut all = vec![blocks(&host(url), services_at(url))];
+    all.extend(aliases.iter().map(|alias| blocks(alias, Some(services(url)))));
+    all.join("\n")
 }
 
 #[cfg(test)]
@@ -40,7 +71,7 @@ mod tests {
     fn terraform_is_told_what_it_does_not_find_out() {
         let told = |address: &str| {
             let url = Url::parse(address).unwrap();
-            (host(&url), services_at(&url))
+            (host(&url), services_at(&url).map(|services| services["tfe.v2"].clone()))
         };
         let api = |address: &str| Some(address.to_owned());
         assert_eq!(told("https://box.example.com"), ("box.example.com".into(), None));

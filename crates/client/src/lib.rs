@@ -25,6 +25,7 @@ mod error;
 mod http;
 mod labels;
 mod log;
+mod modules;
 mod notifications;
 mod organization;
 mod page;
@@ -61,9 +62,9 @@ pub use state_history::{StateDiff, StateHistoryEntry};
 pub use stream::{LogChunk, Update};
 pub use variables::{AttachedSet, Scope, VariableOwner};
 pub use wire::{
-    Account, Apply, Assessment, AuditEntry, AuditResource, CheckedPolicy, CheckedSet, DriftStatus, NewRun,
-    Plan, PolicyCheck, ResourceCounts, RunExtras, RunState, StateOutput, StateVersion, SyncedRepository,
-    VcsExplanation, WorkspaceSource,
+    Account, Apply, Assessment, AuditEntry, AuditResource, CheckedPolicy, CheckedSet, DriftStatus,
+    ModuleVersion, NewRun, Plan, PolicyCheck, RegistryModule, ResourceCounts, RunExtras, RunState,
+    StateOutput, StateVersion, SyncedRepository, VcsExplanation, WorkspaceSource,
 };
 pub use workspace::{LockedBy, Workspace};
 pub use workspace_settings::{ACCESS_LEVELS, Grant};

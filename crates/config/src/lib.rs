@@ -100,8 +100,8 @@ pub use identities::{AgentPoolConfig, KubernetesConfig, OWNERS, TeamConfig, User
 pub use isolation::IsolationMode;
 pub use load::{Checked, Loaded};
 pub use model::{
-    Config, EngineChoice, EngineConfig, GitSource, OidcConfig, PolicySetConfig, PolicySource, ServerConfig,
-    Source, TlsConfig, VariableOrigin, WorkspaceConfig,
+    Config, EngineChoice, EngineConfig, GitSource, ModuleConfig, OidcConfig, PolicySetConfig, PolicySource,
+    ServerConfig, Source, TlsConfig, VariableOrigin, WorkspaceConfig,
 };
 pub use objects::{AttachedTask, NotificationConfig, ProjectConfig, RunTaskConfig, VariableSetConfig};
 pub use sections::{check_environment_size, check_pass_env, forbidden_environment, reserved_environment};

@@ -205,6 +205,7 @@ fn decode(fields: &Fields<'_>, file: PathBuf, context: &mut Context<'_>) -> Conf
     let connections = decoded(connections, |name, block| sections::connection(name, block, context));
     let policy_sets =
         decoded(policy_sets, |name, block| sections::policy_set(name, block, &connections, context));
+    let modules = sections::modules(fields, &connections, context);
     let projects = decoded(projects, |name, block| Some(sections::project(name, block, context)));
     let variable_sets =
         decoded(variable_sets, |name, block| Some(sections::variable_set(name, block, context)));
@@ -224,6 +225,7 @@ fn decode(fields: &Fields<'_>, file: PathBuf, context: &mut Context<'_>) -> Conf
         agent_pools,
         connections,
         policy_sets,
+        modules,
         projects,
         variable_sets,
         run_tasks,

@@ -9,7 +9,7 @@ use lifecycle::retention::Retention;
 use lifecycle::{AccessLevel, CommandOptions};
 use seal::Keyring;
 use url::Url;
-use versions::{Constraint, Engine, EngineSettings};
+use versions::{Constraint, Engine, EngineSettings, Version};
 
 use crate::automation::{DriftConfig, ForgeLink, ScheduleConfig, VcsConfig};
 use crate::identities::{AgentPoolConfig, Index, OWNERS, TeamConfig, UserConfig};
@@ -43,6 +43,8 @@ pub struct Config {
     pub connections: IndexMap<String, vcs::Connection>,
     /// Policy sets by name.
     pub policy_sets: IndexMap<String, PolicySetConfig>,
+    /// The modules of the private registry, by name.
+    pub modules: IndexMap<String, ModuleConfig>,
     /// Projects by name.
     pub projects: IndexMap<String, ProjectConfig>,
     /// Variable sets by name.
@@ -126,6 +128,8 @@ pub struct ServerConfig {
     /// The address under which clients reach the daemon, if it is not the one it listens on. See
     /// [`public_url`](Self::public_url).
     pub public_url: Option<Url>,
+    /// Other hostnames that mean this daemon in Terraform configurations.
+    pub hostname_aliases: Vec<String>,
     /// With what it speaks HTTPS; `None` for HTTP.
     pub tls: Option<TlsConfig>,
     /// Where people have the accounts with which they sign in to the page.
@@ -197,6 +201,25 @@ pub enum PolicySource {
         /// Empty for the repository's root.
         path: String,
     },
+}
+
+/// A `module` block.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ModuleConfig {
+    /// `NAME/PROVIDER`, in lower case.
+    pub name: String,
+    /// The repository. Its `reference` is empty, because tags select the commits.
+    pub repository: GitSource,
+    /// The module's directory; empty for the repository's root.
+    pub path: String,
+    /// Patterns of paths in that directory that are not published.
+    pub exclude: Vec<String>,
+    /// The text before the version in its tags.
+    pub tag_prefix: String,
+    /// Versions that are neither published nor served.
+    pub withdrawn_versions: BTreeSet<Version>,
+    /// Whether plans of untrusted pull requests may download it.
+    pub allow_untrusted_plans: bool,
 }
 
 /// A `workspace` block.

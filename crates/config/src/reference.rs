@@ -106,6 +106,20 @@ const SECTIONS: &[Section] = &[
         sample: "policy_set \"a\" {\nsource \"git\" {\nurl = \"/a\"\n@\n}\n}",
     },
     Section {
+        title: "module",
+        intro: "`module \"NAME/PROVIDER\"` adds a module to the [registry](../guides/module-registry.md).",
+        schema: &schema::MODULE,
+        server_prefix: None,
+        sample: "module \"a/b\" {\nsource \"git\" { url = \"/a\" }\n@\n}",
+    },
+    Section {
+        title: "source \"git\" in a module",
+        intro: "",
+        schema: &schema::MODULE_SOURCE,
+        server_prefix: None,
+        sample: "",
+    },
+    Section {
         title: "project",
         intro: "See [how shared settings coexist with the API](../guides/many-workspaces.md#projects-and-shared-settings).",
         schema: &schema::PROJECT,

@@ -71,6 +71,7 @@ pub(crate) const FILE: Schema = Schema {
         entry("run_task", "run_task \"name\" { … }"),
         entry("locals", "locals { … }"),
         entry("workspace_defaults", "workspace_defaults { … }"),
+        entry("module", "module \"name/provider\" { … }"),
     ],
 };
 
@@ -184,6 +185,11 @@ pub(crate) const SERVER: Schema = Schema {
             "URL",
             "none",
             "[PostgreSQL](../operations/postgresql-and-s3.md) instead of SQLite",
+        ),
+        entry("hostname_aliases", "[\"app.terraform.io\"]").doc(
+            "hostnames",
+            "`[]`",
+            "[Other names](../guides/module-registry.md#hostname-aliases) of this daemon in configurations",
         ),
     ],
     blocks: &[
@@ -689,6 +695,36 @@ pub(crate) const POLICY_SOURCE: Schema = Schema {
         entry("path", "\"terraform\"").doc("path", "repository root", "The set's directory"),
         entry("connection", "\"github\"").doc("name of a `vcs` block", "from `url`", "Its credentials"),
         entry("repository", "\"acme/infra\"").doc("owner/name", "from `url`", "Its name on the forge"),
+    ],
+    blocks: &[],
+};
+
+pub(crate) const MODULE: Schema = Schema {
+    what: "a module",
+    attributes: &[
+        entry("tag_prefix", "\"vpc/\"").doc("string", "`\"\"`", "Precedes `1.2.0` or `v1.2.0` in its tags"),
+        entry("exclude", "[\"docs/*\"]").doc("patterns with `*`", "none", "Paths that are not published"),
+        entry("withdrawn_versions", "[\"1.2.0\"]").doc("versions", "`[]`", "Versions that are not served"),
+        entry("allow_untrusted_plans", "true").doc(
+            "bool",
+            "`false`",
+            "Let approved plans of untrusted pull requests download it",
+        ),
+    ],
+    blocks: &[entry("source", "source \"git\" { … }")],
+};
+
+pub(crate) const MODULE_SOURCE: Schema = Schema {
+    what: "a module's git source",
+    attributes: &[
+        entry("url", "\"https://git.example.com/modules.git\"").doc(
+            "HTTPS or SSH URL, or path",
+            "required",
+            "The repository",
+        ),
+        entry("path", "\"vpc\"").doc("path", "repository root", "The module's directory"),
+        entry("connection", "\"github\"").doc("name of a `vcs` block", "from `url`", "Its credentials"),
+        entry("repository", "\"acme/modules\"").doc("owner/name", "from `url`", "Its name on the forge"),
     ],
     blocks: &[],
 };

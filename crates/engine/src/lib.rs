@@ -54,7 +54,8 @@ mod workspaces;
 
 pub use crate::automation::{
     Assessment, ConnectionCheck, Connector, Explanation, ForgeApi, Git, NetworkConnector,
-    PullRequestOverride, PullRequestStatus, Synced, check_repositories, check_trigger_settings,
+    PullRequestOverride, PullRequestStatus, RegistryModule, Synced, check_repositories,
+    check_trigger_settings,
 };
 pub use agents::{AgentCaller, AgentError, JobChanges, JobInput, JobSigner, PoolJob, PoolStatus};
 pub use context::Parts;

@@ -102,6 +102,10 @@ kinds! {
     SignIn SignInId "signin-" "sign-in";
     /// The list of the records that the config file manages.
     FileInventory FileInventoryId "inventory-" "config file inventory";
+    /// A module in the private registry.
+    Module ModuleId "mod-" "module";
+    /// A published version of a module.
+    ModuleVersion ModuleVersionId "modver-" "module version";
     /// An SSH key.
     SshKey SshKeyId "sshkey-" "SSH key";
     /// A VCS connection that is managed through the API.

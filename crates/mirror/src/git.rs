@@ -13,6 +13,8 @@ use tokio::process::Command;
 use tokio::sync::Mutex;
 use vcs::ModuleCalls;
 
+use crate::module_files::Unpublishable;
+
 const MAX_OUTPUT: u64 = 128 << 20;
 pub(crate) const LOCAL_TIME_LIMIT: Duration = Duration::from_secs(600);
 /// Git's prefix for the lines that a server sends.
@@ -36,6 +38,9 @@ pub enum Error {
     /// A directory that was to be exported has this submodule.
     #[error("{0} is a submodule, which is not fetched")]
     Submodule(String),
+    /// A directory cannot be packed as a complete module. Trying again does not help.
+    #[error(transparent)]
+    Unpublishable(#[from] Unpublishable),
 }
 
 impl Error {

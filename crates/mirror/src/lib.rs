@@ -9,7 +9,10 @@ mod fetch;
 mod git;
 mod history;
 mod merge;
+mod module_files;
+mod package;
 mod trees;
 
 pub use fetch::Access;
 pub use git::{Error, Mirror};
+pub use module_files::Unpublishable;

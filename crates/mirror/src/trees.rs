@@ -1,6 +1,7 @@
 //! Reads the files of a commit.
 
 use std::collections::HashMap;
+use std::ops::Range;
 
 use vcs::{ModuleCalls, Tree, is_configuration_file};
 
@@ -11,16 +12,16 @@ const MAX_FILE_BYTES: usize = 4 << 20;
 /// How many files are in memory at once.
 const BATCH_BYTES: usize = 16 << 20;
 
-const LINK: &str = "120000";
-const SUBMODULE: &str = "160000";
+pub(crate) const LINK: &str = "120000";
+pub(crate) const SUBMODULE: &str = "160000";
 
 /// A line of `git ls-tree --long`.
 #[derive(Clone, Copy)]
-struct Entry<'a> {
-    mode: &'a str,
-    object: &'a str,
-    size: usize,
-    path: &'a str,
+pub(crate) struct Entry<'a> {
+    pub(crate) mode: &'a str,
+    pub(crate) object: &'a str,
+    pub(crate) size: usize,
+    pub(crate) path: &'a str,
 }
 
 impl Entry<'_> {
@@ -29,7 +30,7 @@ impl Entry<'_> {
     }
 }
 
-fn entries(listed: &str) -> impl Iterator<Item = Entry<'_>> {
+pub(crate) fn entries(listed: &str) -> impl Iterator<Item = Entry<'_>> {
     listed.split_terminator('\0').filter_map(|line| {
         let (about, path) = line.split_once('\t')?;
         let [mode, _, object, size] = about.split_whitespace().collect::<Vec<_>>()[..] else { return None };
@@ -37,8 +38,45 @@ fn entries(listed: &str) -> impl Iterator<Item = Entry<'_>> {
     })
 }
 
+/// The contents of several files, in the order in which they were requested.
+#[derive(Default)]
+pub(crate) struct Blobs {
+    output: Vec<u8>,
+    ranges: Vec<Range<usize>>,
+}
+
+impl Blobs {
+    pub(crate) fn iter(&self) -> impl Iterator<Item = &[u8]> {
+        self.ranges.iter().map(|range| &self.output[range.clone()])
+    }
+}
+
 impl Mirror {
-    async fn list(&self, tree: &str) -> Result<String, Error> {
+    /// Reads blobs, each given by its name and size.
+    pub(crate) async fn blobs(&self, objects: Vec<(&str, usize)>) -> Result<Blobs, Error> {
+        const HEADER: &[u8] = b"blob\n";
+        if objects.is_empty() {
+            return Ok(Blobs::default());
+        }
+        let names: String = objects.iter().flat_map(|(object, _)| [*object, "\n"]).collect();
+        let output = self.read(&["cat-file", "--batch=%(objecttype)"], names.as_bytes()).await?;
+        let (mut ranges, mut at) = (Vec::new(), 0);
+        for (object, size) in objects {
+            let start = at + HEADER.len();
+            if output.get(at..start) != Some(HEADER) || output.get(start + size) != Some(&b'\n') {
+                return Err(self.bad_object(object));
+            }
+            ranges.push(start..start + size);
+            at = start + size + 1;
+        }
+        Ok(Blobs { output, ranges })
+    }
+
+    pub(crate) fn bad_object(&self, object: &str) -> Error {
+        self.note_damage(Error::Failed(format!("bad object {object}")))
+    }
+
+    pub(crate) async fn list(&self, tree: &str) -> Result<String, Error> {
         self.text(&["ls-tree", "-r", "-z", "--long", tree]).await
     }
 
@@ -71,16 +109,8 @@ impl Mirror {
                 bytes <= BATCH_BYTES
             };
             let batch = take_while(&mut unread, fits);
-            let names: String = batch.iter().flat_map(|entry| [entry.object, "\n"]).collect();
-            let output = self.read(&["cat-file", "--batch=%(objecttype)"], names.as_bytes()).await?;
-            let mut rest = output.as_slice();
-            for entry in batch {
-                let content =
-                    rest.strip_prefix(b"blob\n").and_then(|rest| rest.split_at_checked(entry.size + 1));
-                let Some(([content @ .., b'\n'], after)) = content else {
-                    return Err(self.note_damage(Error::Failed(format!("bad object {}", entry.object))));
-                };
-                rest = after;
+            let blobs = self.blobs(batch.iter().map(|entry| (entry.object, entry.size)).collect()).await?;
+            for (entry, content) in batch.iter().zip(blobs.iter()) {
                 if entry.mode == LINK {
                     tree.add_link(entry.path.to_owned(), String::from_utf8_lossy(content).into_owned());
                 } else {

@@ -200,6 +200,9 @@ pub struct Setup {
     pub values: Values,
     /// The daemon's public address.
     pub address: String,
+    /// The server setting of the same name.
+    #[serde(default)]
+    pub hostname_aliases: Vec<String>,
     /// The run's API token.
     pub token: String,
     /// The operator's commands around the engine's.

@@ -92,7 +92,9 @@ pub use record::{
     Verdict, Visibility, Waiting, Waiver, Workspace, WorkspaceFilter, WorkspaceOrder, WorkspaceTask,
     change_id,
 };
-pub use record::{AuditCursor, AuditEntry, AuditEvent, AuditResource, InvalidAuditCursor, Resources};
+pub use record::{
+    AuditCursor, AuditEntry, AuditEvent, AuditResource, InvalidAuditCursor, Module, ModuleVersion, Resources,
+};
 pub use restore::{Restoring, restore};
 pub use revision::{Extent, Revision};
 pub use sql::run_files::RunFile;

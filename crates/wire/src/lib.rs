@@ -35,6 +35,7 @@ mod document;
 mod effective;
 mod error;
 mod limits;
+mod module;
 mod new_run;
 mod notification;
 mod null_if_empty;
@@ -97,6 +98,7 @@ pub use document::{Document, Included, Many, One, Primary};
 pub use effective::{EffectiveVariable, EffectiveVariables, FileSetting, FileSettings};
 pub use error::{ErrorEntry, ErrorSource, Errors};
 pub use limits::WorkspaceLimits;
+pub use module::{AvailableVersions, ModuleVersion, RegistryModule};
 pub use new_run::{CreateRun, NewRun, RunExtras};
 pub use notification::{
     DeliveryResponse, Notification, NotificationAttributes, NotificationRelationships, NotificationSettings,

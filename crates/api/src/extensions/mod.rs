@@ -13,6 +13,7 @@ mod execution;
 mod file_settings;
 mod limits;
 mod log;
+mod modules;
 mod policy_sets;
 mod review;
 mod run;
@@ -27,7 +28,7 @@ use lifecycle::OrganizationRights;
 
 use crate::compound::RUN_INCLUDES;
 use crate::jsonapi::Parameter;
-use crate::operation::{Action, NO_STATE_VALUES, Operation, Visible, get, post};
+use crate::operation::{Action, NO_STATE_VALUES, Operation, Token, Visible, get, post};
 
 const AFTER: [Parameter; 1] = [Parameter::new(
     "after",
@@ -68,6 +69,12 @@ pub(crate) fn operations() -> Vec<Operation> {
         get("/api/signalbox/v1/organizations/{organization}/policy-sets", OrganizationRights::SEE)
             .says("Lists the policy sets of the config file.")
             .to(policy_sets::configured),
+        get("/api/signalbox/v1/organizations/{organization}/modules", OrganizationRights::SEE)
+            .says("Lists the modules of the private registry, with their versions.")
+            .to(modules::list),
+        get("/api/signalbox/v1/hostname-aliases", Token)
+            .says("Lists the configured hostname aliases.")
+            .to(modules::hostname_aliases),
         get("/api/signalbox/v1/organizations/{organization}/agent-pools", OrganizationRights::SEE)
             .says("Lists the agent pools of the config file and of the API, with their agents.")
             .to(agent_pools::list),

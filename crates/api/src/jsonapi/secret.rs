@@ -13,7 +13,7 @@ use std::path::{Path, PathBuf};
 use hmac::{Hmac, KeyInit as _, Mac as _};
 use jiff::Timestamp;
 use lifecycle::Stage;
-use lifecycle::id::{ConfigurationVersionId, PolicySetVersionId, RunId, StateVersionId};
+use lifecycle::id::{ConfigurationVersionId, ModuleVersionId, PolicySetVersionId, RunId, StateVersionId};
 use sha2::Sha256;
 
 const FILE: &str = "log-key";
@@ -24,6 +24,8 @@ const LENGTH: usize = 32;
 const GOOD_FOR: i64 = 25 * 3600;
 /// The times at which addresses expire are multiples of this.
 const ROUND: i64 = 3600;
+/// The lifetime of a module's URL, in seconds. Terraform uses it at once.
+const MODULE_LIFETIME: i64 = 300;
 
 /// What a secret is worth.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -46,12 +48,14 @@ pub(crate) enum Subject {
     ConfigurationUpload(ConfigurationVersionId),
     /// Where the content of a version of a policy set is sent.
     PolicySetUpload(PolicySetVersionId),
+    ModuleArchive(ModuleVersionId),
 }
 
 impl fmt::Display for Subject {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Log(run, stage) => write!(f, "{run}/{stage}"),
+            Self::ModuleArchive(id) => write!(f, "{id}/archive"),
             Self::StateUpload(id) => write!(f, "{id}/state"),
             Self::StateJsonUpload(id) => write!(f, "{id}/json-state"),
             Self::ConfigurationUpload(id) => write!(f, "{id}/content"),
@@ -111,10 +115,13 @@ impl AddressKey {
         mac
     }
 
-    /// The secret of the address of this, given out at this time. It stays the same for an hour, so that
+    /// The secret of the address of this, given out at this time. One in a document stays the same for an hour, so that
     /// documents that say the same are the same.
     pub(crate) fn secret(&self, subject: Subject, now: Timestamp) -> String {
-        let expires = (now.as_second().div_euclid(ROUND) + 1) * ROUND + GOOD_FOR;
+        let expires = match subject {
+            Subject::ModuleArchive(_) => now.as_second() + MODULE_LIFETIME,
+            _ => (now.as_second().div_euclid(ROUND) + 1) * ROUND + GOOD_FOR,
+        };
         let mac = self.mac(subject, expires).finalize().into_bytes();
         format!("{expires}-{}", text::hex(&mac))
     }

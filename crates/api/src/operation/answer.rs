@@ -199,6 +199,19 @@ impl Answer for NoContent {
     }
 }
 
+/// The URL from which Terraform downloads a module.
+pub(crate) struct ModuleLocation(pub(crate) String);
+
+impl Answer for ModuleLocation {
+    fn successes() -> Vec<Success> {
+        NoContent::successes()
+    }
+
+    fn into_reply(self) -> Reply {
+        Reply::Ready((StatusCode::NO_CONTENT, [("x-terraform-get", self.0)]).into_response())
+    }
+}
+
 /// JSON that is not a document.
 pub(crate) struct Plain<T>(pub(crate) T);
 

@@ -29,8 +29,8 @@ pub use crate::jsonapi::Parameter;
 use crate::jsonapi::Result;
 
 pub(crate) use answer::{
-    Accepted, Answer, Archive, Binary, Created, Download, EventStream, JsonLines, NoContent, Nothing, Page,
-    Plain, PlainText, Raw, TerraformJson,
+    Accepted, Answer, Archive, Binary, Created, Download, EventStream, JsonLines, ModuleLocation, NoContent,
+    Nothing, Page, Plain, PlainText, Raw, TerraformJson,
 };
 pub use answer::{Content, SchemaOf, Success};
 pub use audit::Audit;
@@ -165,7 +165,7 @@ impl<R: Requirement<Caller: Bearer>> Declaration<R> {
         Self { parameters: self.parameters.iter().chain(parameters).copied().collect(), ..self }
     }
 
-    /// Clients ask for it on their way to a workspace, so the tokens of runs and of run tasks are good for it too.
+    /// Clients ask for it on their way to a workspace or a module, so the tokens of runs and run tasks reach its scope.
     pub(crate) fn on_the_way(self) -> Self {
         Self { on_the_way: true, ..self }
     }

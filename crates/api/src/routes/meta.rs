@@ -46,7 +46,6 @@ pub(super) fn operations() -> Vec<Operation> {
     ]
 }
 
-/// Without `modules.v1` some clients refuse to start; there are no modules there.
 async fn discovery(_: Anybody, _: Ask) -> Result<Plain<BTreeMap<&'static str, Service>>> {
     Ok(Plain(BTreeMap::from([
         ("tfe.v2", Service::Path("/api/v2/")),

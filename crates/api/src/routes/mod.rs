@@ -8,6 +8,7 @@ mod configuration_versions;
 mod execution_settings;
 mod logs;
 mod meta;
+mod modules;
 mod notifications;
 mod oauth_clients;
 mod organizations;
@@ -80,6 +81,7 @@ pub(crate) fn operations() -> Vec<Operation> {
         ("State versions", states::operations()),
         ("State versions", state_uploads::operations()),
         ("State versions", state_consumers::operations()),
+        ("Module registry", modules::operations()),
         ("Logs", logs::operations()),
     ];
     let of_group = |(group, all): (_, Vec<Operation>)| all.into_iter().map(move |one| one.of_group(group));

@@ -87,7 +87,7 @@ fn suitable(operation: &Operation) -> State {
 }
 
 /// All that the token of a run is good for.
-fn leads_to_state(operation: &Operation) -> bool {
+fn is_for_runs(operation: &Operation) -> bool {
     const ON_THE_WAY: [&str; 6] = [
         "/api/v2/account/details",
         "/api/v2/organizations/{organization}",
@@ -97,6 +97,7 @@ fn leads_to_state(operation: &Operation) -> bool {
         "/api/v2/workspaces/{workspace}",
     ];
     matches!(operation.right, Right::In(Action::ReadState | Action::ReadOutputs))
+        || operation.path.starts_with("/api/registry/")
         || operation.method == Method::GET && ON_THE_WAY.contains(&operation.path)
 }
 
@@ -133,7 +134,7 @@ async fn check(
     if user == RUN
         && operation.right.has_token()
         && operation.right != Right::Agent
-        && !leads_to_state(operation)
+        && !is_for_runs(operation)
     {
         assert_eq!((status, &after), (StatusCode::NOT_FOUND, &before), "{name}");
         assert!(words.starts_with("the token of a run reads states"), "{name}: {words}");

@@ -19,8 +19,8 @@ use crate::automation::{DriftConfig, ForgeLink, PullRequestConfig, ScheduleConfi
 use crate::identities::{AgentPoolConfig, KubernetesConfig, TeamConfig, UserConfig};
 use crate::isolation::IsolationMode;
 use crate::model::{
-    Config, EngineChoice, EngineConfig, GitSource, OidcConfig, PolicySetConfig, PolicySource, ServerConfig,
-    Source, TlsConfig, WorkspaceConfig,
+    Config, EngineChoice, EngineConfig, GitSource, ModuleConfig, OidcConfig, PolicySetConfig, PolicySource,
+    ServerConfig, Source, TlsConfig, WorkspaceConfig,
 };
 use crate::objects::{AttachedTask, NotificationConfig, ProjectConfig, RunTaskConfig, VariableSetConfig};
 use crate::sensitive::Sensitive;
@@ -208,6 +208,7 @@ pub(super) fn each_block(config: &Config, visit: &mut dyn FnMut(String, BTreeMap
         agent_pools,
         connections,
         policy_sets,
+        modules,
         projects,
         variable_sets,
         run_tasks,
@@ -250,6 +251,9 @@ pub(super) fn each_block(config: &Config, visit: &mut dyn FnMut(String, BTreeMap
     }
     for (name, one) in policy_sets {
         add(format!("policy_set.{name}"), &|block| policy_set(one, block));
+    }
+    for (name, one) in modules {
+        add(format!("module.{name}"), &|block| module(one, block));
     }
     for (name, one) in projects {
         add(format!("project.{name}"), &|block| project(one, block));
@@ -299,6 +303,7 @@ pub(super) fn of_server(server: &ServerConfig) -> BTreeMap<String, String> {
         cancel_grace,
         force_cancel_after,
         public_url,
+        hostname_aliases,
         tls,
         oidc,
     } = server;
@@ -306,6 +311,7 @@ pub(super) fn of_server(server: &ServerConfig) -> BTreeMap<String, String> {
     block.text("listen", Some(listen));
     block.text("metrics_listen", metrics_listen.as_ref());
     block.text("public_url", public_url.as_ref());
+    block.show("hostname_aliases", hostname_aliases);
     block.path("data_dir", Some(data_dir));
     block.show("max_concurrent_runs", max_concurrent_runs);
     block.show("max_concurrent_fetches", max_concurrent_fetches);
@@ -445,6 +451,24 @@ fn policy_set(set: &PolicySetConfig, block: &mut Block) {
     block.map("parameters", parameters);
     block.sensitive("sensitive_parameters", sensitive_parameters);
     block.show("http_hosts", http_hosts.iter().map(HttpHost::as_str).collect::<Vec<_>>());
+}
+
+fn module(module: &ModuleConfig, block: &mut Block) {
+    let ModuleConfig {
+        name: _,
+        repository,
+        path,
+        exclude,
+        tag_prefix,
+        withdrawn_versions,
+        allow_untrusted_plans,
+    } = module;
+    block.git(repository);
+    block.show("source.path", path);
+    block.show("exclude", exclude);
+    block.show("tag_prefix", tag_prefix);
+    block.show("withdrawn_versions", withdrawn_versions.iter().map(ToString::to_string).collect::<Vec<_>>());
+    block.show("allow_untrusted_plans", allow_untrusted_plans);
 }
 
 fn project(project: &ProjectConfig, block: &mut Block) {

@@ -73,12 +73,31 @@ fn check_name(kind: &str, name: &str, base: &Path) -> Result<(), Fault> {
     let fault = |rule: &str| Fault::new(rule, "choose another name");
     match kind {
         "project" => check_project_name(name).map_err(fault),
+        "module" => check_module_name(name),
         "variable_set" | "notification" => {
             check_title(&kind.replace('_', " "), name).map_err(|rule| fault(&rule))?;
             Line::from_text(name, base).map(drop)
         }
         _ => Name::from_text(name, base).map(drop),
     }
+}
+
+/// Terraform accepts no other names in a registry address.
+fn check_module_name(label: &str) -> Result<(), Fault> {
+    let is_part = |part: &str, inner: &[char]| {
+        (1..=64).contains(&part.len())
+            && part.trim_matches(inner) == part
+            && part.chars().all(|char| char.is_ascii_alphanumeric() || inner.contains(&char))
+    };
+    let rule = match label.split('/').collect::<Vec<_>>()[..] {
+        [name, _] if !is_part(name, &['-', '_']) => {
+            "a name has 1 to 64 letters, digits, and inner `-` or `_`"
+        }
+        [_, provider] if !is_part(provider, &[]) => "a provider has 1 to 64 letters and digits",
+        [_, _] => return Ok(()),
+        _ => "it is not NAME/PROVIDER",
+    };
+    Err(Fault::new(rule, "write it like \"vpc/aws\""))
 }
 
 /// The block of this name, of which there may be one.

@@ -11,6 +11,7 @@ use super::connection::poll_interval;
 use super::engine::choice;
 use super::labels::single_block;
 use super::pass_env::pass_env;
+use super::registry::hostname_aliases;
 use super::retention::retention;
 use super::storage::{bucket, database_url};
 use crate::context::{Context, Issue, Span};
@@ -66,6 +67,7 @@ pub(crate) fn server<'a>(
         cancel_grace: Duration::from_secs(120),
         force_cancel_after: Duration::from_secs(10),
         public_url: None,
+        hostname_aliases: Vec::new(),
     };
     let mut first = None;
     for block in blocks {
@@ -142,6 +144,7 @@ fn read(block: &Block<'_>, settings: &mut ServerConfig, context: &mut Context<'_
     }
     settings.metrics_listen = fields.optional("metrics_listen", context);
     settings.public_url = fields.optional("public_url", context);
+    settings.hostname_aliases = hostname_aliases(&fields, context);
     settings.tls = single_block(&fields, "tls", context).and_then(|(block, span)| tls(block, &span, context));
     settings.oidc =
         single_block(&fields, "oidc", context).and_then(|(block, span)| oidc(block, &span, context));

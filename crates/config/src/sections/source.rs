@@ -97,6 +97,15 @@ fn git(
 
 /// The `url` and `ref` of a git source.
 pub(super) fn repository(fields: &Fields<'_>, context: &mut Context<'_>) -> Option<GitSource> {
+    let url = repository_url(fields, context);
+    let reference = match fields.node("ref") {
+        None => Some("HEAD".to_owned()),
+        Some(_) => fields.optional("ref", context).map(|Reference(reference)| reference),
+    };
+    Some(GitSource { url: url?, reference: reference?, forge: None })
+}
+
+pub(super) fn repository_url(fields: &Fields<'_>, context: &mut Context<'_>) -> Option<String> {
     let url = fields.required::<RepositoryUrl>("url", context);
     if let (Some(url), Some(node)) = (&url, fields.node("url"))
         && url.holds_password()
@@ -111,9 +120,5 @@ pub(super) fn repository(fields: &Fields<'_>, context: &mut Context<'_>) -> Opti
             issue.help("use an SSH key, a credential helper of git, or `${env(\"NAME\")}` in its place"),
         );
     }
-    let reference = match fields.node("ref") {
-        None => Some("HEAD".to_owned()),
-        Some(_) => fields.optional("ref", context).map(|Reference(reference)| reference),
-    };
-    Some(GitSource { url: url?.0, reference: reference?, forge: None })
+    Some(url?.0)
 }

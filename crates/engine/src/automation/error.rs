@@ -11,6 +11,8 @@ pub(crate) enum Error {
     Git(#[from] mirror::Error),
     #[error(transparent)]
     Forge(#[from] forge::Error),
+    #[error("the data directory has less free space than min_free_space")]
+    LowSpace,
     #[error("{0}")]
     Other(String),
 }

@@ -1,5 +1,6 @@
-//! The three loops of a watched repository: fetching, reconciling pull requests, and sending reports.
+//! The loops of a watched repository: fetching, publishing modules, reconciling pull requests, and sending reports.
 
+use std::collections::HashSet;
 use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
@@ -11,8 +12,8 @@ use tokio::time::{Instant, sleep, sleep_until, timeout};
 use super::delivery::{Reporter, Settled};
 use super::error::Error;
 use super::pull_requests::PullRequests;
-use super::pushes;
 use super::watched::{Live, Repository};
+use super::{publishing, pushes};
 use crate::actors::supervise::jitter;
 use crate::context::Context;
 use crate::measure;
@@ -33,6 +34,7 @@ pub(super) async fn follow(context: Arc<Context>, key: String, live: Arc<Live>, 
     let (publish, latest) = watch::channel(None);
     tokio::select! {
         () = fetch_for_ever(&context, &key, &live, &permits) => {}
+        () = Box::pin(publish_for_ever(&context, &key, &live)) => {}
         () = reconcile_for_ever(&context, &key, &live, &publish) => {}
         () = Box::pin(report_for_ever(&context, &key, &live, latest)) => {}
     }
@@ -50,6 +52,7 @@ async fn fetch_for_ever(context: &Context, key: &str, live: &Live, permits: &Sem
             log(repository, "fetch the repository", error.as_deref());
         }
         live.listings.request();
+        live.publications.request();
         if live.refs() != before
             && let Err(error) = live.mirror.compact().await
         {
@@ -71,7 +74,7 @@ fn fetch_pause(failures: u32) -> Duration {
 
 async fn fetch(context: &Context, repository: &Repository, permits: &Semaphore) -> Result<(), Error> {
     if context.low_space.borrow().is_some() {
-        return Err(Error::Other("the data directory has less free space than min_free_space".to_owned()));
+        return Err(Error::LowSpace);
     }
     let (live, forge) = (&repository.live, repository.forge.as_deref());
     let access = repository
@@ -90,6 +93,21 @@ async fn fetch(context: &Context, repository: &Repository, permits: &Semaphore) 
         forge.forget_git_login().await;
     }
     pushes::follow(context, repository, Arc::new(fetched?)).await
+}
+
+/// A loop of its own, so that a long history of tags delays no run.
+async fn publish_for_ever(context: &Context, key: &str, live: &Live) {
+    let mut reported = HashSet::new();
+    loop {
+        live.publications.requested().await;
+        let (round, registry) = (live.publications.begin(), context.watched.latest());
+        let Some(repository) = registry.repositories.get(key) else { return };
+        let published = publishing::publish_all(context, repository, &mut reported).await;
+        let error = published.err().map(|error| error.to_string());
+        if live.publications.finish(round, error.as_ref()) {
+            log(repository, "publish modules", error.as_deref());
+        }
+    }
 }
 
 async fn reconcile_for_ever(context: &Context, key: &str, live: &Live, publish: &watch::Sender<Latest>) {

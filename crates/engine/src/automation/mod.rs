@@ -2,6 +2,7 @@
 //!
 //! ```text
 //!  webhook, poll, user ──> fetch ──> pushes ──> runs
+//!                            ├─────> publishing ──> module versions
 //!                            └─────> pull_requests ──> reconcile ──> runs
 //!  changes of runs ──────────────────────────────────> reconcile ──> delivery
 //!  clock ──> schedules ──> drift ──> runs
@@ -22,11 +23,13 @@ mod error;
 mod explain;
 mod follow;
 mod head_pipelines;
+mod modules;
 mod order;
 pub(crate) mod pinning;
 mod plans;
 pub(crate) mod ports;
 mod posting;
+mod publishing;
 mod pull_requests;
 mod pushes;
 mod reconcile;
@@ -45,6 +48,7 @@ pub(crate) mod watched;
 pub(crate) use actor::Automation;
 pub use api_settings::check_trigger_settings;
 pub use explain::{Explanation, PullRequestStatus};
+pub use modules::RegistryModule;
 pub use ports::{Connector, ForgeApi, Git, NetworkConnector};
 pub use records::Assessment;
 pub use remote::{ConnectionCheck, check_repositories};

@@ -171,12 +171,7 @@ impl Draft<'_> {
             return Err(refuse("so it can only be planned"));
         }
         let merge = commit.merge.as_ref().filter(|merge| {
-            let provenance = Provenance {
-                is_on_branch: merge.is_on_branch,
-                author: &link.author,
-                branch: commit.reference.as_str(),
-            };
-            provenance.hold(config, merge.is_approved).is_none()
+            Provenance::of(commit).is_some_and(|origin| origin.hold(config, merge.is_approved).is_none())
         });
         let merge = merge.ok_or_else(|| {
             refuse(&format!("and is not known to be trusted; use `signalbox vcs plan {name} {number}`"))

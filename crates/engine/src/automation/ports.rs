@@ -62,6 +62,13 @@ pub trait Git: Send + Sync {
     async fn commits(&self, from: &str, to: &str) -> Result<HashSet<String>, mirror::Error>;
     /// See [`Mirror::tree`].
     async fn tree(&self, commit: &str) -> Result<Tree, mirror::Error>;
+    /// See [`Mirror::package`].
+    async fn package(
+        &self,
+        commit: &str,
+        directory: &str,
+        exclude: &[String],
+    ) -> Result<Vec<u8>, mirror::Error>;
     /// See [`Mirror::export`].
     async fn export(&self, commit: &str, directory: &str) -> Result<Vec<u8>, mirror::Error>;
 }
@@ -114,6 +121,15 @@ impl Git for Mirror {
 
     async fn tree(&self, commit: &str) -> Result<Tree, mirror::Error> {
         Self::tree(self, commit).await
+    }
+
+    async fn package(
+        &self,
+        commit: &str,
+        directory: &str,
+        exclude: &[String],
+    ) -> Result<Vec<u8>, mirror::Error> {
+        Self::package(self, commit, directory, exclude).await
     }
 
     async fn export(&self, commit: &str, directory: &str) -> Result<Vec<u8>, mirror::Error> {

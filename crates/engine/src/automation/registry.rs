@@ -39,7 +39,9 @@ impl Context {
                 self.watched.current.send_replace(Arc::new(builder.registry));
                 for repository in self.watched.latest().repositories.values() {
                     let is_same = |old: &Repository| {
-                        old.remote == repository.remote && old.watches == repository.watches
+                        old.remote == repository.remote
+                            && old.watches == repository.watches
+                            && old.modules == repository.modules
                     };
                     if !before.repositories.get(&repository.key).is_some_and(is_same) {
                         repository.live.fetches.request();
@@ -132,6 +134,12 @@ impl Builder<'_> {
                     .clone();
                 self.registry.policy_sets.insert(set.name.clone(), key);
             }
+        }
+        for (name, module) in &config.modules {
+            let remote = Remote::of_config(config, &module.repository, None);
+            self.repository(remote, &module.repository.reference)
+                .modules
+                .insert(name.clone(), module.clone());
         }
         Ok(())
     }
@@ -239,6 +247,7 @@ impl Builder<'_> {
             key,
             remote,
             watches: [].into(),
+            modules: [].into(),
             needs_default_branch: false,
         });
         repository.needs_default_branch |= reference == "HEAD";

@@ -217,6 +217,9 @@ pub async fn check_repositories(config: &Config, host: &HostEnvironment) -> Vec<
             add(Remote::of_config(config, repository, None), false, None);
         }
     }
+    for module in config.modules.values() {
+        add(Remote::of_config(config, &module.repository, None), false, None);
+    }
     let checks = usages.into_values().map(async |usage| ConnectionCheck {
         repository: usage.remote.name(),
         result: check(&usage, host).await.map_err(|error| error.to_string()),

@@ -17,7 +17,7 @@ use super::records::{Assessment, CheckRequested, CheckRunning};
 use super::watched::Repository;
 use crate::{Engine, Refusal};
 
-/// For each of a sync's two steps.
+/// For each of a sync's steps.
 const SYNC_TIME_LIMIT: Duration = Duration::from_secs(25);
 
 /// The result of polling one repository.
@@ -68,6 +68,7 @@ impl Engine {
     }
 
     /// Polls the repositories of the organization's workspaces in which the user may queue runs, and waits until their runs are queued.
+    /// Also polls those of its modules, and waits until their new versions are published.
     ///
     /// # Errors
     /// Of the store.
@@ -84,10 +85,18 @@ impl Engine {
                 repositories.insert(&repository.key, repository);
             }
         }
+        if organization == OrganizationId::OF_FILE {
+            let with_modules = registry.repositories.values().filter(|one| !one.modules.is_empty());
+            repositories.extend(with_modules.map(|one| (one.key.as_str(), one)));
+        }
         let syncs: Vec<_> = repositories
             .into_values()
             .map(|repository| async move {
-                Synced { repository: repository.remote.name(), error: sync(repository).await.err() }
+                let mut result = sync(repository).await;
+                if result.is_ok() && !repository.modules.is_empty() {
+                    result = repository.live.publications.complete(SYNC_TIME_LIMIT).await;
+                }
+                Synced { repository: repository.remote.name(), error: result.err() }
             })
             .collect();
         let mut synced = futures::future::join_all(syncs).await;

@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use automation::Dependencies;
-use config::{Config, DriftConfig, PullRequestConfig, ScheduleConfig};
+use config::{Config, DriftConfig, ModuleConfig, PullRequestConfig, ScheduleConfig};
 use jiff::Timestamp;
 use lifecycle::id::{ChangeId, WorkspaceId};
 use tokio::sync::{Mutex, Notify, RwLock, watch};
@@ -23,6 +23,8 @@ pub(crate) struct Watched {
     /// Held during a rebuild, with the configuration that the last one read.
     pub(super) built_from: Mutex<Option<Arc<Config>>>,
     pub(super) stale: AtomicBool,
+    /// Held while a module version is published in the background, which bounds the memory for archives.
+    pub(super) publishing: Mutex<()>,
 }
 
 impl Watched {
@@ -92,6 +94,8 @@ pub(super) struct Repository {
     /// Set if the remote has a link.
     pub(super) forge: Option<Arc<dyn ForgeApi>>,
     pub(super) watches: BTreeMap<WorkspaceId, Watch>,
+    /// The registry modules that its tags publish, by name.
+    pub(super) modules: BTreeMap<String, ModuleConfig>,
     /// Whether anything follows `HEAD`.
     pub(super) needs_default_branch: bool,
     pub(super) live: Arc<Live>,
@@ -141,6 +145,9 @@ pub(super) enum OnPush {
 /// The commits of each recent push, by its previous and its new commit.
 pub(super) type Ranges = HashMap<(String, String), HashSet<String>>;
 
+/// The commit, `path` and `exclude` that determine a module's archive.
+pub(super) type PackageKey = (String, String, Vec<String>);
+
 /// The state of a repository that outlasts changes of its settings.
 pub(super) struct Live {
     pub(super) mirror: Arc<dyn Git>,
@@ -150,6 +157,12 @@ pub(super) struct Live {
     pub(super) fetches: Rounds,
     /// Listings of pull requests, each followed by their runs.
     pub(super) listings: Rounds,
+    /// Passes over the tags of its modules.
+    pub(super) publications: Rounds,
+    /// Held while a module's archive is in memory.
+    pub(super) packing: Mutex<()>,
+    /// Why archives were refused, so that they are not packed after every fetch.
+    pub(super) unpublishable: watch::Sender<HashMap<PackageKey, String>>,
     /// Signaled when a run or a record has changed.
     pub(super) report: Notify,
     /// Why the forge has not accepted the last statuses and comments.
@@ -200,6 +213,9 @@ impl Live {
             fetched: watch::Sender::default(),
             fetches: Rounds::default(),
             listings: Rounds::default(),
+            publications: Rounds::default(),
+            packing: Mutex::default(),
+            unpublishable: watch::Sender::default(),
             report: Notify::new(),
             report_error: watch::Sender::default(),
             cursors: Mutex::default(),

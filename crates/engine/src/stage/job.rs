@@ -200,6 +200,7 @@ async fn setup(
         sensitive_backend_config: settings.sensitive_backend_config.clone(),
         values: values.map_err(StageError::Impossible)?,
         address: context.address().to_owned(),
+        hostname_aliases: context.config().server.hostname_aliases.clone(),
         token,
         hooks: settings.hooks.clone(),
     })

@@ -2,8 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use cli_config::login::{SERVICES, host, services_at};
-use cli_config::{CliConfig, ReadScope};
+use cli_config::{CliConfig, ReadScope, login, token_variable_host};
 use executor::Step;
 use lifecycle::StageError;
 use url::Url;
@@ -68,7 +67,7 @@ pub(super) async fn write(
         setup.hooks.clone(),
     );
     let scope = confinement::read_scope(runner, &run_dir, place);
-    let mut warnings = write_cli_config(runner, owner, &setup.address, &run_dir, &scope, &mut stages)?;
+    let mut warnings = write_cli_config(runner, owner, setup, &run_dir, &scope, &mut stages)?;
     warnings.extend(environment::warnings(&setup.access));
     let variables = write_variables(runner, &run_dir, setup.values.clone(), &mut stages)?;
     if setup.command_options.terragrunt {
@@ -114,7 +113,7 @@ pub(super) fn provide_ssh_key(
 fn write_cli_config(
     runner: &Runner,
     owner: &impl Owner,
-    address: &str,
+    setup: &Setup,
     run_dir: &RunDir,
     scope: &ReadScope,
     stages: &mut StageSettings,
@@ -125,7 +124,8 @@ fn write_cli_config(
         .get(CLI_CONFIG)
         .is_some_and(|path| !path.is_empty() && Path::new(path).is_relative())
     {
-        return Ok(Vec::new());
+        let warning = format!("hostname_aliases do not apply, because {CLI_CONFIG} is a relative path");
+        return Ok(Vec::from_iter((!setup.hostname_aliases.is_empty()).then_some(warning)));
     }
     let loaded = CliConfig::load(
         stages.terraform().engine,
@@ -137,17 +137,22 @@ fn write_cli_config(
     let mut config = loaded.map_err(|error| StageError::Impossible(error.to_string()))?;
     // by value, because the daemon may be known under other host names
     config.retain_credentials(|_, token| !owner.is_daemon_token(token.trim()));
-    if let (Ok(url), Some(token)) = (Url::parse(address), &stages.token) {
-        let host = host(&url);
-        config.set_credentials(&host, token);
-        if let Some(api) = services_at(&url) {
-            SERVICES.iter().for_each(|service| config.set_service(&host, service, &api));
-        }
+    let mut warnings = config.warnings().to_vec();
+    if let Ok(url) = Url::parse(&setup.address) {
+        let aliases = login::aliases(&url, &setup.hostname_aliases);
+        config.connect(&url, &aliases, &setup.token);
+        // A token for the former server would override the run's.
+        stages.environment.retain(|name, _| {
+            let is_outdated = token_variable_host(name).is_some_and(|host| aliases.contains(&host));
+            warnings
+                .extend(is_outdated.then(|| format!("{name} is ignored; its host is an alias of Signalbox")));
+            !is_outdated
+        });
     }
     let path = run_dir.cli_config();
     write_private_text(&path, &config.render())?;
     stages.environment.insert(CLI_CONFIG.to_owned(), path.display().to_string());
-    Ok(config.warnings().to_vec())
+    Ok(warnings)
 }
 
 /// Writes the values for `-var-file`. Returns the step that writes those which need the configuration, if there are any.

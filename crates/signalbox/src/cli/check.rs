@@ -47,12 +47,13 @@ pub(crate) fn run(file: &Path, output: Output) -> Result<Exit, Failure> {
     let counts = counts(mistakes, warnings);
     match config {
         Some(config) if exit == Exit::Success => {
-            let has = [
+            let mut has = vec![
                 text::count(config.workspaces.len(), "workspace"),
                 text::count(config.users.len(), "user"),
                 text::count(config.teams.len(), "team"),
                 text::count(config.policy_sets.len(), "policy set"),
             ];
+            has.extend((!config.modules.is_empty()).then(|| text::count(config.modules.len(), "module")));
             let good = output.paint.with(paint::GOOD, "ok");
             let counts = if counts.is_empty() { counts } else { format!("; {counts}") };
             output.print(&format!("{}: {good}: {}{counts}\n", file.display(), has.join(", ")))?;

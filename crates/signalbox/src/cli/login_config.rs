@@ -1,6 +1,6 @@
 //! `signalbox login-config`: what the `terraform` command needs to know of a daemon.
 
-use cli_config::login::{SERVICES, cli_config, host, services_at};
+use cli_config::login::{aliases, cli_config, host, services_at};
 use client::Client;
 use hcl_reader::quoted;
 use serde_json::json;
@@ -19,19 +19,26 @@ pub(crate) async fn run(global: &Global, output: Output) -> Result<(), Failure> 
     let url = Url::parse(&address)
         .map_err(|error| Failure::usage(format!("{address}: {error}"), "name it as https://HOST"))?;
     let host = host(&url);
+    let configured = client.hostname_aliases().await?;
+    let aliases = aliases(&url, &configured);
     if output.json {
-        let services = services_at(&url).map(|api| {
-            SERVICES
-                .map(|service| (service, api.clone()))
-                .into_iter()
-                .collect::<std::collections::BTreeMap<_, _>>()
+        let document = json!({
+            "host": host,
+            "aliases": aliases,
+            "organization": organization,
+            "services": services_at(&url),
+            "token": token,
         });
-        return output.document(
-            &json!({ "host": host, "organization": organization, "services": services, "token": token }),
-            false,
-        );
+        return output.document(&document, false);
     }
-    output.print(&cli_config(&url, &token))?;
+    output.print(&cli_config(&url, &aliases, &token))?;
+    if !configured.is_empty() {
+        output.note(&format!(
+            "\nThis redirects {} to Signalbox. Remove older tokens for these hosts from\n\
+             ~/.terraform.d/credentials.tfrc.json and TF_TOKEN_* variables, which take precedence.",
+            text::escaped(&configured.join(", ")),
+        ));
+    }
     output.note(&format!(
         "\nterraform reads that from ~/.terraformrc. A configuration names the daemon and a workspace like this:\n\n\
          terraform {{\n  cloud {{\n    hostname     = {}\n    organization = {}\n    workspaces {{\n      name = \"…\"\n    }}\n  }}\n}}",

@@ -10,6 +10,7 @@ mod declared;
 mod inventory;
 mod journal;
 pub(crate) mod lock;
+mod module;
 mod notification;
 mod object;
 mod organization;
@@ -48,6 +49,7 @@ pub use inventory::{Inventory, InventorySources};
 pub use journal::{Actor, JournalEntry};
 pub use lifecycle::integration::{Destination, TaskTerms};
 pub use lock::Lock;
+pub use module::{Module, ModuleVersion};
 pub use notification::{Delivery, Notification};
 pub use object::{Link, Object, ObjectData, ObjectFilter, Relink};
 pub use organization::{

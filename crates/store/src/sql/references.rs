@@ -14,10 +14,10 @@ use super::table::Table;
 use crate::db::{Db, Row, Statement};
 use crate::digest::digests_in;
 use crate::record::{
-    AgentPool, AskedStage, Comment, FileInventory, Lock, Membership, Notification, OAuthClient, ObjectData,
-    Organization, PlanSummary, Policy, PolicySet, PolicySetVersion, Project, ReservedTagKey, RunTask,
-    RunTrigger, Settings, SignIn, SigningKey, SshKey, TaskResult, Team, TeamAccess, TeamProjectAccess, Token,
-    Variable, VariableSet, VariableValue, WorkspaceTask,
+    AgentPool, AskedStage, Comment, FileInventory, Lock, Membership, Module, ModuleVersion, Notification,
+    OAuthClient, ObjectData, Organization, PlanSummary, Policy, PolicySet, PolicySetVersion, Project,
+    ReservedTagKey, RunTask, RunTrigger, Settings, SignIn, SigningKey, SshKey, TaskResult, Team, TeamAccess,
+    TeamProjectAccess, Token, Variable, VariableSet, VariableValue, WorkspaceTask,
 };
 use crate::{Digest, Error};
 
@@ -190,6 +190,7 @@ impl References {
         self.of_kind(row, "secret", |client: OAuthClient| [Some(client.token), client.webhook_secret])?;
         self.of_kind(row, "code", |policy: Policy| [policy.code])?;
         self.of_kind(row, "archive", |version: PolicySetVersion| [version.content])?;
+        self.of_kind(row, "archive", |version: ModuleVersion| [Some(version.archive)])?;
         // These have no blobs, and are only checked. Tokens and team access are here only in an earlier schema, or if
         // they were too damaged to migrate.
         for decode in [
@@ -209,6 +210,7 @@ impl References {
             decoded::<ReservedTagKey>,
             decoded::<AgentPool>,
             decoded::<SignIn>,
+            decoded::<Module>,
             decoded::<FileInventory>,
         ] {
             decode(row)?;

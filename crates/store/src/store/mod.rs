@@ -9,6 +9,7 @@ mod configurations;
 mod follow_up;
 mod gate;
 mod inventories;
+mod modules;
 mod objects;
 mod plaintext;
 mod recovery;

@@ -98,6 +98,7 @@ macro_rules! conformance_of {
                 a_team_has_one_grant_per_workspace_and_project
                 deleting_a_parent_or_team_deletes_its_tokens_and_access
                 an_object_needs_its_parent
+                a_module_version_is_permanent
                 a_blob_is_kept_until_its_last_reference_is_gone;
             audit:
                 an_event_is_stored_with_the_first_write_that_succeeds

@@ -142,3 +142,17 @@ pub(crate) async fn a_blob_is_kept_until_its_last_reference_is_gone(store: Store
     store.remove(second.id).await.unwrap();
     assert_eq!(swept().await, 1);
 }
+
+pub(crate) async fn a_module_version_is_permanent(store: Store) {
+    let publish = async |content: &str| {
+        let archive = store.blobs().put_bytes(content).await.unwrap().digest;
+        let (tag, commit) = ("v1.0.0".to_owned(), content.to_owned());
+        let version = store::ModuleVersion { tag, commit, path: String::new(), archive };
+        store.publish_module_version("vpc/aws", "1.0.0".to_owned(), version, at(0)).await.unwrap()
+    };
+    let (one, other) = tokio::join!(publish("one"), publish("other"));
+    assert_eq!(one, other);
+    let next_week = SystemTime::now() + Duration::from_secs(7 * 86_400);
+    assert_eq!(store.sweep_blobs(next_week).await.unwrap().files, 1);
+    assert_eq!(store.blobs().read(one.data.archive).await.unwrap(), one.data.commit.as_bytes());
+}

@@ -5,6 +5,7 @@
 
 mod agent;
 mod beside;
+mod module;
 mod organization;
 mod policy;
 mod run;
@@ -24,6 +25,7 @@ use crate::jsonapi::{ApiError, Identity, Result, identity};
 use crate::reader::Reader;
 pub(crate) use agent::OnAgent;
 pub(crate) use beside::{OnAgentPool, OnComment, OnNotification, OnReservedTagKey, OnRunTrigger, OnSshKey};
+pub(crate) use module::{OnModule, OnModuleArchive, OnModuleVersion};
 pub(crate) use organization::{
     InChange, InOrganization, OnDaemon, OnNamedProject, OnOrganization, OnProject, OnWhatIsVisible,
 };

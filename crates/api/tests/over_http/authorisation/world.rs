@@ -136,7 +136,12 @@ impl World {
             store::Object::new(OrganizationId::OF_FILE, workspace, Some(source.to_string()), trigger, now);
         let trigger = store.create(trigger).await.unwrap();
         let [task, workspace_task, task_stage, task_result] = asked(&store, &run, workspace, now).await;
+        let (tag, commit) = ("v1.0.0".to_owned(), "0".repeat(40));
+        let module = store::ModuleVersion { tag, commit, path: String::new(), archive: blob.digest };
+        store.publish_module_version("vpc/aws", "1.0.0".to_owned(), module, now).await.unwrap();
         let server = seeding.start().await;
+        let download = server.get("owner", "/api/registry/v1/modules/acme/vpc/aws/1.0.0/download").await;
+        let archive = download.headers["x-terraform-get"].to_str().unwrap().trim_start_matches("../");
         let text = |value: &Value| value.as_str().unwrap().to_owned();
         let read = async |path: String| server.get("owner", &path).await.ok(200);
         let outputs = read(format!("/api/v2/workspaces/{workspace}/current-state-version-outputs")).await;
@@ -193,6 +198,10 @@ impl World {
             .unwrap();
         let log = plan["data"]["attributes"]["log-read-url"].as_str().unwrap().to_owned();
         let names = HashMap::from([
+            ("module", "vpc".to_owned()),
+            ("provider", "aws".to_owned()),
+            ("version", "1.0.0".to_owned()),
+            ("module_archive", format!("/api/registry/v1/{archive}")),
             ("organization", "acme".to_owned()),
             ("name", "network".to_owned()),
             ("change", store::change_id(&[]).to_string()),
@@ -257,6 +266,9 @@ impl World {
 
     /// The address of the operation, about what is there.
     pub(super) fn address(&self, operation: &Operation) -> String {
+        if operation.path.ends_with("/module.tar.gz") {
+            return self.named("module_archive").to_owned();
+        }
         let mut address = operation.path.to_owned();
         for variable in &operation.variables {
             address = address.replace(&format!("{{{}}}", variable.name), self.named(&variable.name));

@@ -143,6 +143,9 @@ policy_set "baseline" {{
   path       = "./policies"
   workspaces = ["guarded"]
 }}
+module "vpc/aws" {{
+  source "git" {{ url = "./no-repository" }}
+}}
 workspace "network" {{
   variables           = {{ zones = ["a", "b"] }}
   sensitive_variables = {{ password = "hunter3" }}

@@ -126,6 +126,10 @@ impl Git for Shared {
         Ok(Tree::default())
     }
 
+    async fn package(&self, _: &str, _: &str, _: &[String]) -> Result<Vec<u8>, mirror::Error> {
+        unreachable!("histories have no registry modules")
+    }
+
     async fn export(&self, _: &str, directory: &str) -> Result<Vec<u8>, mirror::Error> {
         Err(mirror::Error::Failed(format!("{directory} is not a policy set")))
     }

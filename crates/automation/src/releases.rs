@@ -1,0 +1,99 @@
+//! The versions of a registry module, derived from its tags and from what is already published.
+
+use std::collections::BTreeMap;
+
+use config::ModuleConfig;
+use store::{ModuleVersion, Object};
+use vcs::{Refs, Tip};
+use versions::Version;
+
+/// A version that is published, tagged, or both.
+#[derive(Debug, Clone)]
+pub struct Release {
+    /// Without build metadata.
+    pub version: Version,
+    /// The tag that published it, or that will.
+    pub tag: String,
+    /// The commit of its content.
+    pub commit: String,
+    /// Its record, which no tag or setting can change.
+    pub published: Option<Object<ModuleVersion>>,
+    /// Whether the config file withdraws it.
+    pub is_withdrawn: bool,
+    /// If it is published, how its source now differs. Otherwise, why it cannot be published.
+    pub problem: Option<String>,
+}
+
+impl Release {
+    /// Whether it should be published now.
+    pub const fn is_due(&self) -> bool {
+        self.published.is_none() && !self.is_withdrawn && self.problem.is_none()
+    }
+}
+
+/// A module's releases, newest first. `refs` is `None` until the repository has been fetched.
+pub fn of(module: &ModuleConfig, refs: Option<&Refs>, stored: Vec<Object<ModuleVersion>>) -> Vec<Release> {
+    let mut found = BTreeMap::<Version, (Option<Object<ModuleVersion>>, Vec<&Tip>)>::new();
+    found.extend(
+        stored.into_iter().filter_map(|one| Some((one.name().parse().ok()?, (Some(one), Vec::new())))),
+    );
+    for tag in refs.iter().flat_map(|refs| &refs.tags) {
+        if let Some(version) = version_of(tag.name.as_str(), &module.tag_prefix) {
+            found.entry(version).or_default().1.push(tag);
+        }
+    }
+    let releases = found.into_iter().rev().filter_map(|(version, (published, tags))| {
+        let (tag, commit, problem) = if let Some(Object { data, .. }) = &published {
+            (data.tag.clone(), data.commit.clone(), refs.and_then(|_| difference(module, data, &tags)))
+        } else {
+            let first = tags.first()?;
+            (first.name.as_str().to_owned(), first.sha.clone(), ambiguity(first, &tags))
+        };
+        let is_withdrawn = module.withdrawn_versions.contains(&version);
+        Some(Release { version, tag, commit, published, is_withdrawn, problem })
+    });
+    releases.collect()
+}
+
+/// Terraform ignores build metadata when it compares versions, so `1.0.0+b` must not become a second `1.0.0`.
+fn version_of(tag: &str, prefix: &str) -> Option<Version> {
+    let text = tag.strip_prefix(prefix)?;
+    let version = Version::parse(text.strip_prefix('v').unwrap_or(text)).ok()?;
+    Some(Version { build: Default::default(), ..version })
+}
+
+fn ambiguity(first: &Tip, tags: &[&Tip]) -> Option<String> {
+    let other = tags.iter().find(|tag| tag.sha != first.sha)?.name.as_str();
+    Some(format!("the tags {} and {other} point to different commits; delete one", first.name.as_str()))
+}
+
+fn difference(module: &ModuleConfig, published: &ModuleVersion, tags: &[&Tip]) -> Option<String> {
+    let change = match tags.iter().find(|tag| tag.sha != published.commit) {
+        Some(moved) => format!("the tag {} now points to {:.12}", moved.name.as_str(), moved.sha),
+        None if tags.is_empty() => format!("the tag {} was deleted, or no longer matches", published.tag),
+        None if module.path != published.path => format!("`path` was {:?} at publication", published.path),
+        None => return None,
+    };
+    Some(format!("{change}; the published content is unchanged"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn tags_name_versions() {
+        for (tag, prefix, version) in [
+            ("v1.2.3", "", Some("1.2.3")),
+            ("1.2.3-rc.1+build", "", Some("1.2.3-rc.1")),
+            ("vpc/v1.2.3", "vpc/", Some("1.2.3")),
+            ("vpc-v1.2.3", "vpc-v", Some("1.2.3")),
+            ("vpc-peering-1.2.3", "vpc-", None),
+            ("v1.2.3", "vpc/", None),
+            ("v1.2", "", None),
+            ("v1.02.3", "", None),
+        ] {
+            assert_eq!(version_of(tag, prefix).map(|found| found.to_string()).as_deref(), version, "{tag}");
+        }
+    }
+}
