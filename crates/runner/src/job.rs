@@ -6,6 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 use std::time::Duration;
 
+use cli_config::{normalize_host, token_variable_host};
 use lifecycle::CommandOptions;
 use lifecycle::hook::Hook;
 use lifecycle::id::{RunId, WorkspaceId};
@@ -52,6 +53,23 @@ impl JobSpec {
                 vec![plan_digest, restore.snapshot.archive.as_str()]
             }
             Work::Apply(_) => Vec::new(),
+        }
+    }
+
+    /// Adapts the job to an agent that ignores hostname aliases. Such an agent would read outdated states from the former
+    /// server, so it gets an invalid token for each alias.
+    pub fn block_aliases(&mut self) {
+        let (setup, notes) = match &mut self.work {
+            Work::Plan(plan) => (&mut plan.setup, &mut plan.notes),
+            Work::Apply(Apply { restore: Some(restore), .. }) => (&mut restore.setup, &mut restore.notes),
+            Work::Fetch(_) | Work::Apply(_) => return,
+        };
+        let environment = &mut setup.access.environment;
+        for alias in setup.hostname_aliases.iter().map(|alias| normalize_host(alias)) {
+            environment.retain(|name, _| token_variable_host(name).as_ref() != Some(&alias));
+            let name = format!("TF_TOKEN_{}", alias.replace('-', "__").replace('.', "_"));
+            environment.insert(name, "invalid".to_owned());
+            *notes += &format!("Warning: this agent is too old to use the alias {alias}; upgrade it\n");
         }
     }
 

@@ -24,6 +24,8 @@ pub const UNAUTHORIZED: &str = "a valid token is required: Authorization: Bearer
 pub const FIRST_WITH_HOOKS: u32 = 2;
 /// As [`FIRST_WITH_HOOKS`], for Terragrunt units.
 pub const FIRST_WITH_TERRAGRUNT: u32 = 4;
+/// Older agents ignore hostname aliases, but still get jobs: see [`JobSpec::block_aliases`].
+pub const FIRST_WITH_ALIASES: u32 = 4;
 /// The header with [`VERSION`].
 pub const VERSION_HEADER: &str = "signalbox-agent-protocol";
 /// The header with the secret that distinguishes the agents of a pool.

@@ -5,7 +5,7 @@ use std::io::{self, Write as _};
 
 use lifecycle::job::{JobEvent, JobState};
 use lifecycle::{Event, Execution, Stage, StageError};
-use runner::protocol::{FIRST_WITH_HOOKS, FIRST_WITH_TERRAGRUNT, Grant, Ticket};
+use runner::protocol::{FIRST_WITH_ALIASES, FIRST_WITH_HOOKS, FIRST_WITH_TERRAGRUNT, Grant, Ticket};
 use runner::run_files::{blocking, create_directory, open_own, read_sealed, write_sealed};
 use runner::transfer::{FileId, JobResult};
 use runner::{RunDir, identity};
@@ -202,12 +202,15 @@ async fn build(
     }
     let workspace = context.store.workspace(run.workspace).await?;
     context.pool_for(&workspace, record.pool).await?;
-    let spec = if ticket.stage == Stage::Apply {
+    let mut spec = if ticket.stage == Stage::Apply {
         let snapshot = result::unpack_plan(context, run.id).await?;
         job::apply(context, run, &workspace, Some((agent, snapshot))).await?
     } else {
         job::plan(context, run, &workspace, Target::Agent(agent)).await?
     };
+    if protocol_version < FIRST_WITH_ALIASES {
+        spec.block_aliases();
+    }
     Ok(Grant {
         ticket,
         spec,
