@@ -94,7 +94,10 @@ pub(crate) fn select(listing: &Listing, directory: &str, exclude: &[String]) -> 
 
 /// Refuses a file that only stands in for its content.
 pub(crate) fn check_content(path: &str, content: &[u8]) -> Result<(), Unpublishable> {
-    let problem = if content.starts_with(b"version https://git-lfs.github.com/spec/") {
+    // Every revision of the pointer format has these two keys within its first 1024 bytes.
+    let is_pointer = content.trim_ascii_start().starts_with(b"version http")
+        && content.windows(12).take(1024).any(|line| line == b"\noid sha256:");
+    let problem = if is_pointer {
         "is stored in Git LFS"
     } else if content.starts_with(b"\0GITCRYPT\0") {
         "is encrypted by git-crypt"
