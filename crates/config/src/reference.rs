@@ -46,7 +46,7 @@ const SECTIONS: &[Section] = &[
         intro: "In `server`. Stores files in [S3](../operations/postgresql-and-s3.md#the-bucket).",
         schema: &schema::BUCKET,
         server_prefix: Some("bucket."),
-        sample: "",
+        sample: "server {\nbucket {\nurl = \"s3://example\"\n@\n}\n}",
     },
     Section {
         title: "cluster",
