@@ -88,13 +88,16 @@ impl Mirror {
         let listed = self.list(commit).await?;
         let mut cache = self.calls.lock().await;
         let (mut tree, mut used, mut unread) = (Tree::default(), HashMap::new(), Vec::new());
-        for entry in entries(&listed).filter(|entry| entry.mode == LINK || is_configuration_file(entry.path))
-        {
+        let sizes =
+            entries(&listed).map(|entry| (entry.path, (entry.mode != SUBMODULE).then_some(entry.size)));
+        let texts = tree.add_listing(&sizes.collect::<Vec<_>>());
+        let is_needed = |path: &str| is_configuration_file(path) || texts.contains(path);
+        for entry in entries(&listed).filter(|entry| entry.mode == LINK || is_needed(entry.path)) {
             match cache.get(&entry.cache_key()) {
                 _ if entry.size > MAX_FILE_BYTES => {
                     tree.add_file(entry.path.to_owned(), ModuleCalls::Unknown)
                 }
-                Some(calls) if entry.mode != LINK => {
+                Some(calls) if entry.mode != LINK && !texts.contains(entry.path) => {
                     tree.add_file(entry.path.to_owned(), calls.clone());
                     used.insert(entry.cache_key(), calls.clone());
                 }
@@ -113,11 +116,14 @@ impl Mirror {
             for (entry, content) in batch.iter().zip(blobs.iter()) {
                 if entry.mode == LINK {
                     tree.add_link(entry.path.to_owned(), String::from_utf8_lossy(content).into_owned());
-                } else {
-                    let calls = used
-                        .entry(entry.cache_key())
-                        .or_insert_with(|| ModuleCalls::read(entry.path, content));
+                } else if is_configuration_file(entry.path) {
+                    let calls = used.entry(entry.cache_key()).or_insert_with_key(|key| {
+                        cache.get(key).cloned().unwrap_or_else(|| ModuleCalls::read(entry.path, content))
+                    });
                     tree.add_file(entry.path.to_owned(), calls.clone());
+                }
+                if texts.contains(entry.path) {
+                    tree.add_text(entry.path, content);
                 }
                 tokio::task::coop::consume_budget().await;
             }
