@@ -1,14 +1,12 @@
 """`signalbox init` on repositories that bare Terraform has applied."""
 
-import re
 import shlex
-import textwrap
-from pathlib import Path
 
+from harness import guides
 from harness.git import Clone
 from harness.util import execute, write_files
 
-GUIDE = Path(__file__).parent / "docs/getting-started/migrating-from-atlantis.md"
+GUIDE = "getting-started/migrating-from-atlantis.md"
 MAIN = """
 variable "size" {}
 variable "owner" {}
@@ -58,12 +56,6 @@ resource "terraform_data" "app" { input = "${terraform.workspace}-${var.size}-${
 """
 
 
-def guide_blocks(language: str) -> list[str]:
-    return [
-        textwrap.dedent(text) for text in re.findall(rf"(?s)```{language}\n(.*?) *```", GUIDE.read_text())
-    ]
-
-
 def test_atlantis_guide(daemon, terraform, tmp_path):
     origin = tmp_path / "infra.git"
     execute("git", "init", "--quiet", "--bare", "--initial-branch=main", origin)
@@ -72,7 +64,7 @@ def test_atlantis_guide(daemon, terraform, tmp_path):
     states = write_files(tmp_path / "states", {})
     clone.push(
         {
-            "atlantis.yaml": guide_blocks("yaml")[0],
+            "atlantis.yaml": guides.blocks(GUIDE, "yaml")[0],
             "network/main.tf": APP.replace("{}", f'{{ path = "{states}/network" }}'),
             "app/main.tf": APP,
             "app/prod.tfvars": "size = 2\n",
@@ -87,25 +79,10 @@ def test_atlantis_guide(daemon, terraform, tmp_path):
     terraform(app, "apply", "-auto-approve", "-var-file=prod.tfvars", "-var=replicas=3")
     clone.git("clean", "-dfx")
 
-    daemon.token = ""
-    for example in "".join(guide_blocks("console")).split("$ signalbox ")[1:]:
-        command, expected = example.split("\n", 1)
-        if command == "serve":
-            config = (clone.directory / "signalbox.hcl").read_text()
-            assert config.endswith(
-                guide_blocks("hcl")[0].replace("https://git.example.com/acme", str(tmp_path))
-            )
-            # The directory stands in for a bucket.
-            daemon.config.write_text(config.replace("server {", f'server {{\nwritable_paths = ["{states}"]'))
-            daemon.serve()
-            daemon.token = daemon.json("login-config")["token"]
-            continue
-        options = (
-            ("--data-dir", daemon.data_dir, "--listen", daemon.host) if command.startswith("init") else ()
-        )
-        output = daemon.cli(*shlex.split(command), *options, cwd=clone.directory).stdout
-        for part in expected.split("…\n"):
-            assert part in output
+    # The directory stands in for a bucket.
+    guides.follow(GUIDE, daemon, clone.directory, f'writable_paths = ["{states}"]')
+    expected = guides.blocks(GUIDE, "hcl")[0].replace("https://git.example.com/acme", str(tmp_path))
+    assert daemon.config.read_text().endswith(expected)
 
 
 def test_forge_connection_needs_its_token(daemon, tmp_path):

@@ -12,7 +12,6 @@ from pathlib import Path
 
 import pytest
 
-from harness import gitea as gitea_harness
 from harness.agent import Machine
 from harness.daemon import Daemon, Run
 from harness.git import Clone
@@ -37,11 +36,8 @@ def git_lfs(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Path]:
 
 @pytest.fixture(scope="module")
 def gitea(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Gitea]:
-    settings = gitea_harness.SETTINGS.replace("[server]", "[server]\nLFS_START_SERVER = true")
-    with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(gitea_harness, "SETTINGS", settings)
-        with closing(Gitea(tmp_path_factory.mktemp("gitea"))) as server:
-            yield server
+    with closing(Gitea(tmp_path_factory.mktemp("gitea"))) as server:
+        yield server
 
 
 class LfsServer(ThreadingHTTPServer):

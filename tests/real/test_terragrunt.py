@@ -6,11 +6,15 @@ from contextlib import closing
 
 import pytest
 
+from harness import guides
 from harness.agent import Machine
+from harness.aws import REGION, STATE_BUCKET
 from harness.daemon import Run
+from harness.git import Clone
 from harness.terragrunt import APP, INCLUDE, MOCKED, NETWORK, repository, terragrunt
 from harness.tools import ENGINES, PACKED, filesystem_mirror
 from harness.util import execute, write_files
+from harness.workflow import run_of, runs
 
 slow = pytest.mark.slow
 ALL_ENGINES = ["tofu", *(pytest.param(name, marks=slow) for name in ENGINES if name != "tofu")]
@@ -29,6 +33,45 @@ def start(daemon, root, **settings):
 
 def error(daemon, workspace, *options):
     return daemon.run(workspace, "--auto-apply", *options).expect("Plan Errored").show()["error"]
+
+
+def test_migration_guide_and_ordered_applies(daemon, terraform, moto, tmp_path):
+    backend = {"bucket": STATE_BUCKET, "key": "KEY", "region": REGION, "endpoints": {"sts": moto.url}}
+    backend |= dict.fromkeys(("skip_metadata_api_check", "use_path_style", "use_lockfile"), True)
+    origin = tmp_path / "acme.git"
+    execute("git", "init", "--bare", "--initial-branch=main", origin)
+    clone = Clone(tmp_path / "acme", origin)
+    clone.git("remote", "add", "origin", origin)
+    clone.push(repository("s3", backend) | {".terraform-version": "1.11.2\n"})
+    with closing(Machine(tmp_path / "machine", daemon)) as machine:
+        for account in (terraform, daemon, machine):
+            account.env |= moto.env | {"NO_PROXY": "127.0.0.1"}
+        terragrunt(terraform, clone.directory / "live", "run", "--all", "apply")
+
+        page = "getting-started/migrating-from-terragrunt.md"
+        guides.follow(page, daemon, clone.directory, 'pass_env = ["AWS_*"]')
+        (clone.directory / "signalbox.hcl").unlink()
+        for name in ("live-app", "live-dns", "live-network"):
+            assert [run["has-changes"] for run in runs(daemon, name)] == [False]
+            assert "No changes." in daemon.cli("logs", runs(daemon, name)[0]["id"]).stdout
+
+        generated = daemon.config.read_text() + daemon.extra_config
+        for zone, pool in (("local", ""), ("remote", 'agent_pool = "private"')):
+            daemon.stop()
+            defaults = f"workspace_defaults {{\nauto_apply = true\n{pool}"
+            daemon.config.write_text(generated.replace("workspace_defaults {", defaults))
+            daemon.serve()
+            if pool:
+                machine.start("agent", "--pass-env=AWS_*")
+            daemon.cli("vcs", "sync")
+            network = NETWORK.replace('"a"', f'"{zone}"')
+            sha = clone.push({"live/network/terragrunt.hcl": network, "live/app.tfvars": f"# {zone}\n"})
+            daemon.cli("vcs", "sync")
+            run_of(daemon, "live-network", sha).expect("Applied")
+            assert ("Agent: agent" in run_of(daemon, "live-app", sha).expect("Applied").log()) == bool(pool)
+            assert daemon.outputs("live-app")["app"] == {"network": f"net-prod-{zone}", "replicas": 1}
+    assert [len(runs(daemon, name)) for name in ("live-app", "live-dns")] == [3, 1]
+    terragrunt(terraform, clone.directory / "live", "run", "--all", "--", "plan", "-detailed-exitcode")
 
 
 def test_mocks_are_never_applied(daemon, root):

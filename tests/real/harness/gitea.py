@@ -15,6 +15,7 @@ PASSWORD = "password-of-every-test-user"
 SETTINGS = """
 WORK_PATH = {directory}
 [server]
+LFS_START_SERVER = true
 HTTP_ADDR = 127.0.0.1
 HTTP_PORT = {port}
 ROOT_URL = http://127.0.0.1:{port}/

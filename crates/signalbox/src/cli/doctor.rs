@@ -70,6 +70,7 @@ pub(crate) async fn run(file: &Path, deep: bool, output: Output) -> Result<Exit,
         look_at_secrets(config, &mut findings);
         look_at_surroundings(config, &mut findings);
         look_at_engines(config, &mut findings).await;
+        look_at_terragrunt(config, &mut findings);
         if look_at_storage(config, &mut findings).await {
             look_at_data(config, deep, &mut findings).await;
             look_at_runs(config, &mut findings).await;
@@ -396,6 +397,15 @@ fn look_at_git(findings: &mut Findings) {
     match version(Path::new("git"), &["--version"]) {
         Some(version) => findings.good("git", version),
         None => findings.warn("git", "not found", "install it: workspaces with a git source need it"),
+    }
+}
+
+fn look_at_terragrunt(config: &Config, findings: &mut Findings) {
+    if config.workspaces.values().any(|workspace| workspace.command_options.terragrunt) {
+        match version(Path::new("terragrunt"), &["--version"]) {
+            Some(version) => findings.good("terragrunt", version),
+            None => findings.warn("terragrunt", "not found", "install it, unless all units run on agents"),
+        }
     }
 }
 
