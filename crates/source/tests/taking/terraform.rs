@@ -172,3 +172,17 @@ fn terraform_sees_the_same_backend() {
         assert_eq!(seen.is_none(), words.contains("successfully initialized"), "{files:?}: {words}");
     }
 }
+
+#[test]
+fn warns_about_another_cloud_workspace() {
+    for (file, text) in [
+        ("main.tf", "terraform {\ncloud {\nworkspaces { name = \"shop\" }\n}\n}\n"),
+        ("main.tf.json", r#"{"terraform": {"backend": {"remote": {"workspaces": {"name": "shop"}}}}}"#),
+    ] {
+        let place = Place::new();
+        place.write(file, text);
+        let log = |name: &str| taken(&TakeRequest { workspace: name.into(), ..place.directory() }).1;
+        assert!(log("infra-prod").contains("set `terraform_workspace = \"shop\"`"));
+        assert!(!log("shop").contains("Warning"));
+    }
+}
