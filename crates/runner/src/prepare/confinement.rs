@@ -9,7 +9,7 @@ use std::path::PathBuf;
 use cli_config::ReadScope;
 use executor::{Confinement, Relocation};
 
-use super::environment::SSH_AGENT;
+use super::environment::{SSH_AGENT, minimal};
 use super::passed;
 use crate::machine::Runner;
 use crate::place::Place;
@@ -95,7 +95,9 @@ pub(super) fn read_scope(runner: &Runner, run_dir: &RunDir, place: &Place) -> Re
         [runner.data_dir.clone()].into_iter().chain(hidden_files(runner)).chain(SERVICES.map(PathBuf::from));
     let mut visible = home_in_data_dir(runner);
     visible.extend([place.directory().to_owned(), run_dir.exchange()]);
-    ReadScope { hidden: hidden.collect(), visible }
+    let (_, tokens) = passed::files(runner, &minimal(runner.host()));
+    let tokens = tokens.into_iter().filter_map(|path| path.canonicalize().ok());
+    ReadScope { hidden: hidden.chain(tokens).collect(), visible }
 }
 
 /// What git and ssh are let in with, where the settings of a workspace name it.
