@@ -192,6 +192,18 @@ mod tests {
     }
 
     #[test]
+    fn stand_ins_are_refused() {
+        for (content, is_refused) in [
+            ("version https://git-lfs.github.com/spec/v1\noid sha256:0\nsize 1\n", true),
+            ("version https://hawser.github.com/spec/v1\r\noid sha256:0\r\nsize 1\r\n", true),
+            ("\0GITCRYPT\0data", true),
+            ("version https://example.com/1\n", false),
+        ] {
+            assert_eq!(check_content("a", content.as_bytes()).is_err(), is_refused, "{content}");
+        }
+    }
+
+    #[test]
     fn incomplete_modules_are_refused() {
         for (entries, reason) in [
             ("other/a.tf", "no Terraform files"),
