@@ -48,8 +48,11 @@ fn matches_any(patterns: &[impl AsRef<str>], name: &str) -> bool {
 
 fn allowed(runner: &Runner) -> impl Iterator<Item = (&String, &String)> {
     let settings = runner.settings();
+    // Registry tokens are in the run's CLI configuration, where the run's own token replaces those for an alias.
     runner.host().variables.iter().filter(move |(name, _)| {
-        matches_any(&settings.pass_env, name) && config::reserved_environment(name).is_none()
+        matches_any(&settings.pass_env, name)
+            && config::reserved_environment(name).is_none()
+            && !name.starts_with("TF_TOKEN_")
     })
 }
 
