@@ -314,7 +314,7 @@ workspace "network-prod" {
   #  api_key     = file("./api-key")
   #}
 
-  # Runs do not inherit the daemon's environment, except PATH, HOME, and proxy and CA settings.
+  # Runs do not inherit the daemon's environment, except PATH, HOME, proxy and CA settings, and `pass_env`.
   environment = {
     AWS_PROFILE = "prod"
   }
