@@ -1,11 +1,11 @@
-# The daemon; see docs/guides/kubernetes.md. Apply rbac.yaml first, and create the Secret with the daemon's files:
-#   kubectl -n signalbox create secret generic signalbox-config --from-file=signalbox.hcl --from-file=pod-template.yaml
-# In the server block, set listen = "0.0.0.0:8080", data_dir = "/var/lib/signalbox/data" and public_url.
+# Generated from config/helm/signalbox by `just manifests`; see docs/guides/kubernetes.md.
+# The daemon. Set its image, apply rbac.yaml and create the Secret signalbox-config first.
+---
 apiVersion: v1
 kind: PersistentVolumeClaim
 metadata:
-  name: signalbox
-  namespace: signalbox
+  name: "signalbox"
+  namespace: "signalbox"
 spec:
   accessModes: [ReadWriteOnce]
   resources:
@@ -14,57 +14,105 @@ spec:
 apiVersion: v1
 kind: Service
 metadata:
-  name: signalbox
-  namespace: signalbox
+  name: "signalbox"
+  namespace: "signalbox"
 spec:
-  selector: { app.kubernetes.io/name: signalbox }
+  type: ClusterIP
+  selector: { app.kubernetes.io/name: "signalbox" }
   ports:
     - { name: http, port: 8080 }
 ---
 apiVersion: apps/v1
 kind: Deployment
 metadata:
-  name: signalbox
-  namespace: signalbox
+  name: "signalbox"
+  namespace: "signalbox"
 spec:
   replicas: 1
   strategy: { type: Recreate }
   selector:
-    matchLabels: { app.kubernetes.io/name: signalbox }
+    matchLabels: { app.kubernetes.io/name: "signalbox" }
   template:
     metadata:
-      labels: { app.kubernetes.io/name: signalbox }
+      annotations:
+        cluster-autoscaler.kubernetes.io/safe-to-evict: "false"
+        karpenter.sh/do-not-disrupt: "true"
+      labels:
+        app.kubernetes.io/name: signalbox
     spec:
-      serviceAccountName: signalbox
+      automountServiceAccountToken: true
+      containers:
+      - args:
+        - serve
+        - --config
+        - /etc/signalbox/signalbox.hcl
+        env:
+        - name: POD_IP
+          valueFrom:
+            fieldRef:
+              fieldPath: status.podIP
+        image: registry.example.com/signalbox:0.1.0
+        imagePullPolicy: IfNotPresent
+        livenessProbe:
+          failureThreshold: 12
+          httpGet:
+            path: /api/v2/ping
+            port: http
+          timeoutSeconds: 10
+        name: signalbox
+        ports:
+        - containerPort: 8080
+          name: http
+        readinessProbe:
+          httpGet:
+            path: /api/v2/ping
+            port: http
+          timeoutSeconds: 10
+        resources:
+          requests:
+            cpu: 250m
+            memory: 1Gi
+        securityContext:
+          allowPrivilegeEscalation: false
+          capabilities:
+            drop:
+            - ALL
+          readOnlyRootFilesystem: true
+        startupProbe:
+          failureThreshold: 900
+          periodSeconds: 2
+          tcpSocket:
+            port: http
+        volumeMounts:
+        - mountPath: /etc/signalbox
+          name: config
+          readOnly: true
+        - mountPath: /var/lib/signalbox
+          name: data
+        - mountPath: /tmp
+          name: tmp
+        - mountPath: /var/tmp
+          name: var-tmp
       enableServiceLinks: false
-      # For the applies of workspaces without a pool, which run in this pod.
-      terminationGracePeriodSeconds: 3600
       securityContext:
+        fsGroup: 10001
+        fsGroupChangePolicy: OnRootMismatch
+        runAsGroup: 10001
         runAsNonRoot: true
         runAsUser: 10001
-        fsGroup: 10001
-        # Otherwise every start makes the daemon's private files accessible to the group.
-        fsGroupChangePolicy: OnRootMismatch
-        seccompProfile: { type: RuntimeDefault }
-      containers:
-        - name: signalbox
-          # Build it from config/Containerfile.
-          image: registry.example.com/signalbox:0.1.0
-          ports:
-            - { name: http, containerPort: 8080 }
-          readinessProbe:
-            # Not /healthz: the only daemon must stay reachable when its disk is full.
-            httpGet: { path: /api/v2/ping, port: http }
-          resources:
-            requests: { cpu: 250m, memory: 256Mi }
-          securityContext:
-            allowPrivilegeEscalation: false
-            capabilities: { drop: [ALL] }
-          volumeMounts:
-            - { name: config, mountPath: /etc/signalbox, readOnly: true }
-            - { name: data, mountPath: /var/lib/signalbox }
+        seccompProfile:
+          type: RuntimeDefault
+      serviceAccountName: signalbox
+      terminationGracePeriodSeconds: 3600
       volumes:
-        - name: config
-          secret: { secretName: signalbox-config }
-        - name: data
-          persistentVolumeClaim: { claimName: signalbox }
+      - name: config
+        secret:
+          defaultMode: 288
+          secretName: signalbox-config
+      - name: data
+        persistentVolumeClaim:
+          claimName: signalbox
+      - emptyDir: {}
+        name: tmp
+      - emptyDir: {}
+        name: var-tmp

@@ -1,4 +1,5 @@
-# The namespaces, the daemon's service account, and its permissions; see docs/guides/kubernetes.md.
+# Generated from config/helm/signalbox by `just manifests`; see docs/guides/kubernetes.md.
+# The namespaces, the daemon's service account, and its permissions.
 apiVersion: v1
 kind: Namespace
 metadata:
@@ -8,21 +9,21 @@ metadata:
 apiVersion: v1
 kind: Namespace
 metadata:
-  name: signalbox-runs
+  name: "signalbox-runs"
   labels:
     pod-security.kubernetes.io/enforce: restricted
 ---
 apiVersion: v1
 kind: ServiceAccount
 metadata:
-  name: signalbox
-  namespace: signalbox
+  name: "signalbox"
+  namespace: "signalbox"
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
-  name: signalbox
-  namespace: signalbox-runs
+  name: "signalbox"
+  namespace: "signalbox-runs"
 rules:
   - apiGroups: [batch]
     resources: [jobs]
@@ -35,17 +36,21 @@ rules:
   - apiGroups: [""]
     resources: [pods, events]
     verbs: [list]
+  # Optional: a dry run tests the pod template against Pod Security.
+  - apiGroups: [""]
+    resources: [pods]
+    verbs: [create]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
 metadata:
-  name: signalbox
-  namespace: signalbox-runs
+  name: "signalbox"
+  namespace: "signalbox-runs"
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: Role
-  name: signalbox
+  name: "signalbox"
 subjects:
   - kind: ServiceAccount
-    name: signalbox
-    namespace: signalbox
+    name: "signalbox"
+    namespace: "signalbox"

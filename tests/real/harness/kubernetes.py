@@ -49,11 +49,12 @@ class Cluster:
         self.start_api_server()
         common = "--kubeconfig=admin --secure-port=0 --leader-elect=false"
         controllers = "--controllers=job,serviceaccount,garbagecollector,resourcequota"
+        controllers += ",deployment,replicaset,statefulset,disruption"
         self.spawn("kubernetes-server/bin/kube-controller-manager", common, controllers)
         self.spawn("kubernetes-server/bin/kube-scheduler", common)
         self.kubectl("apply", "-f", MANIFESTS / "rbac.yaml")
         self.kubectl("apply", "--dry-run=server", "-f", MANIFESTS / "daemon.yaml")
-        capacity = {"cpu": "64", "memory": "256Gi", "pods": "100"}
+        capacity = {"cpu": "64", "memory": "256Gi", "ephemeral-storage": "1Ti", "pods": "100"}
         labels = {"kubernetes.io/arch": "arm64" if platform.machine() == "aarch64" else "amd64"}
         node = {"metadata": {"name": "node", "labels": labels}, "status": {"capacity": capacity}}
         self.request("POST", "/api/v1/nodes", node)
@@ -104,8 +105,8 @@ class Cluster:
         for name in list(self.processes):
             self.kill(name)
 
-    def write_kubeconfig(self, name, token, url=None):
-        cluster = {"server": url or self.url, "certificate-authority": str(self.directory / "ca.pem")}
+    def write_kubeconfig(self, name, token):
+        cluster = {"server": self.url, "certificate-authority": str(self.directory / "ca.pem")}
         config = {
             "current-context": "test",
             "contexts": [{"name": "test", "context": {"cluster": "test", "user": "test"}}],
@@ -125,6 +126,10 @@ class Cluster:
         request = urllib.request.Request(self.url + path, data, headers, method=method)
         with urllib.request.urlopen(request, timeout=TIMEOUT_SECONDS, context=self.tls) as response:
             return response.read()
+
+    def evict(self, pod: str, namespace: str = NAMESPACE) -> None:
+        eviction = {"apiVersion": "policy/v1", "kind": "Eviction", "metadata": {"name": pod}}
+        self.request("POST", f"/api/v1/namespaces/{namespace}/pods/{pod}/eviction", eviction)
 
     def items(self, path, run=None):
         """Lists objects; with `run`, only that run's."""
@@ -182,7 +187,7 @@ class Pod:
         """Runs the container's command. The directory `disk` is emptied, and replaces its volume."""
         directory = self.node.directory / disk
         shutil.rmtree(directory, ignore_errors=True)
-        (mount,) = self.container["volumeMounts"]
+        (mount,) = (one for one in self.container["volumeMounts"] if one["name"] == "signalbox-data")
         arguments = [directory if word == mount["mountPath"] else word for word in self.container["args"]]
         process = subprocess.Popen(
             ["signalbox", *arguments, "--name", self.name],
@@ -208,11 +213,10 @@ class Pod:
         end = {"exitCode": code, "message": log[-2048:] if code else ""}
         self.report("Failed" if code else "Succeeded", {"terminated": end})
 
-    def report(self, phase, state):
+    def report(self, phase, state, **details):
         container = {"name": "agent", "state": state, "image": "image", "imageID": "", "ready": False}
         status = {"phase": phase, "containerStatuses": [container | {"restartCount": 0}]}
-        self.node.cluster.request("PATCH", f"{self.path}/status", {"status": status})
+        self.node.cluster.request("PATCH", f"{self.path}/status", {"status": status | details})
 
     def evict(self):
-        eviction = {"apiVersion": "policy/v1", "kind": "Eviction", "metadata": {"name": self.name}}
-        self.node.cluster.request("POST", f"{self.path}/eviction", eviction)
+        self.node.cluster.evict(self.name)
