@@ -5,9 +5,10 @@ import signal
 from contextlib import closing
 
 import pytest
+import trustme
 
 from harness.kubernetes import CORE, JOBS, MANIFESTS, NAMESPACE, Cluster, Node
-from harness.util import TIMEOUT_SECONDS, execute, unused_port, wait_for
+from harness.util import TIMEOUT_SECONDS, execute, wait_for
 
 TEMPLATE = (MANIFESTS / "pod-template.yaml").read_text()
 # The second resource records each apply, and then waits for the test.
@@ -120,6 +121,22 @@ def test_eviction_stores_the_state_and_the_log(configure, daemon, cluster, node,
     is_removed(cluster, run)
 
 
+@pytest.mark.slow
+def test_a_cut_grace_period_keeps_the_state(configure, daemon, node, scratch):
+    configure().start()
+    run, pod = applying(daemon, node, scratch)
+    files = daemon.data_dir / "runs" / run.id
+    wait_for("a checkpoint", lambda: any("first" in path.read_text() for path in files.glob("checkpoint*")))
+    pod.process.kill()
+    (scratch / "open").touch()
+    end = {"terminated": {"exitCode": 137}}
+    pod.report("Failed", end, reason="Evicted", message="Pod ephemeral local storage usage exceeds 1Gi")
+    waits_for(run, "ephemeral local storage")
+    run.act("cancel", "--force").finished()
+    assert "first" in resources(daemon)
+    assert daemon.is_locked("app")
+
+
 def test_cancel(configure, daemon, cluster, node, scratch):
     configure(max_jobs=1).start()
     run, pod = applying(daemon, node, scratch)
@@ -178,13 +195,15 @@ def test_an_unschedulable_pod(configure, daemon, cluster):
 
 
 def test_a_pod_that_does_not_start(configure, daemon, cluster, node):
-    configure(TEMPLATE.replace('"0"]', '"0", --misspelled]')).start()
+    configure(TEMPLATE.replace("--provider-cache-size", "--misspelled")).start()
     run = daemon.run("app")
     evicted = node.pod(run, "plan")
     evicted.report("Pending", {"waiting": {"reason": "ImagePullBackOff"}})
     waits_for(run, "ImagePullBackOff")
     evicted.evict()
-    node.pod(run, "plan", other_than=evicted).start().finish(2)
+    rejected = node.pod(run, "plan", other_than=evicted)
+    rejected.report("Failed", {}, reason="OutOfcpu", message="Pod was rejected: not enough cpu")
+    node.pod(run, "plan", other_than=rejected).start().finish(2)
     error = run.expect("Plan Errored").show()["error"]
     assert "failed before it started the plan" in error
     assert "--misspelled" in error
@@ -217,12 +236,16 @@ def test_wrong_settings_are_named(configure, daemon, cluster):
         return execute("signalbox", "serve", "--config", daemon.config, env=daemon.env, status=2).stderr
 
     assert "kubernetes.pod_template" in start(TEMPLATE.replace("image:", "#"))
+    assert "violates PodSecurity" in start(TEMPLATE.replace("Escalation: false", "Escalation: true"))
     assert "`namespace`" in start(old=NAMESPACE, new="default")
     broken = cluster.directory / "broken"
     broken.write_text("users: [secret-text")
+    wrong_ca = cluster.directory / "wrong-ca"
+    trustme.CA().cert_pem.write_to_path(cluster.directory / "other.pem")
+    wrong_ca.write_text(cluster.kubeconfig.read_text().replace("ca.pem", "other.pem"))
     for kubeconfig in (
         cluster.write_kubeconfig("wrong-token", "secret-text"),
-        cluster.write_kubeconfig("wrong-url", "secret-text", f"https://127.0.0.1:{unused_port()}"),
+        wrong_ca,
         cluster.directory / "missing",
         broken,
     ):
@@ -232,11 +255,23 @@ def test_wrong_settings_are_named(configure, daemon, cluster):
     assert "no in-cluster credentials" in start(old="kubeconfig =", new="#")
 
 
+def test_creating_pods_is_optional(configure, daemon, cluster):
+    patch = json.dumps([{"op": "remove", "path": "/rules/3"}])
+    cluster.kubectl("-n", NAMESPACE, "patch", "role", "signalbox", "--type=json", "--patch", patch)
+    try:
+        configure().start()
+    finally:
+        cluster.kubectl("apply", "-f", MANIFESTS / "rbac.yaml")
+    assert "a dry run of the pool's pod was refused" in daemon.log()
+
+
 def test_an_api_server_outage_pauses_work(configure, daemon, cluster, node, scratch):
     configure().start()
     run, pod = applying(daemon, node, scratch)
     cluster.kill("kube-apiserver")
     try:
+        daemon.restart()
+        assert "the pool's runs will wait" in daemon.log()
         other = waits_for(daemon.run("other"), "cannot use the API server")
         (scratch / "open").touch()
         run.expect("Applied")

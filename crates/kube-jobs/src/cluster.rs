@@ -6,10 +6,11 @@ use std::time::Duration;
 use config::KubernetesConfig;
 use k8s_openapi::api::batch::v1::Job;
 use k8s_openapi::api::core::v1::{Event, Pod, Secret};
+use k8s_openapi::serde::de::DeserializeOwned;
 use kube::api::{DeleteParams, ListParams, PostParams, Preconditions};
 use kube::config::{Kubeconfig, KubeconfigError};
 use kube::{Api, Client};
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use crate::diagnosis::one_line;
 use crate::manifest::POOL_LABEL;
@@ -22,7 +23,10 @@ pub(crate) enum Failure {
     /// The API server refused this request, with this status code.
     #[error("Kubernetes refused the request: {1}")]
     Refused(u16, String),
-    /// No request is likely to succeed now.
+    /// The API server is unreachable, overloaded or failing, which may end without a change of settings.
+    #[error("cannot use the API server: {0}")]
+    Outage(String),
+    /// No request is likely to succeed now, for another reason.
     #[error("{0}")]
     Unavailable(String),
 }
@@ -75,15 +79,25 @@ fn describe(error: &kube::Error) -> String {
     }
 }
 
+fn is_network_failure(error: &kube::Error) -> bool {
+    // a rejected certificate has the same type as a refused connection
+    matches!(error, kube::Error::Service(_) | kube::Error::HyperError(_))
+        && !describe(error).to_lowercase().contains("certificate")
+}
+
 async fn send<T>(request: impl Future<Output = kube::Result<T>>) -> Result<T, Failure> {
     let problem = match tokio::time::timeout(TIME_LIMIT, Box::pin(request)).await {
         Ok(Ok(answer)) => return Ok(answer),
         Ok(Err(kube::Error::Api(status))) => match status.code {
-            401 | 408 | 429 | 500.. => format!("{} {}", status.code, one_line(&status.message)),
+            401 => format!("401 {}", one_line(&status.message)),
+            code @ (408 | 429 | 500..) => {
+                return Err(Failure::Outage(format!("{code} {}", one_line(&status.message))));
+            }
             code => return Err(Failure::Refused(code, one_line(&status.message))),
         },
+        Ok(Err(error)) if is_network_failure(&error) => return Err(Failure::Outage(describe(&error))),
         Ok(Err(error)) => describe(&error),
-        Err(_) => format!("no answer within {TIME_LIMIT:?}"),
+        Err(_) => return Err(Failure::Outage(format!("no answer within {TIME_LIMIT:?}"))),
     };
     Err(Failure::Unavailable(format!("cannot use the API server: {problem}")))
 }
@@ -145,8 +159,22 @@ impl Cluster {
         let dry_run = if self.dry_run { "&dryRun=All" } else { "" };
         let path =
             format!("/apis/batch/v1/namespaces/{}/jobs?fieldValidation=Strict{dry_run}", self.namespace);
+        self.post(path, job).await
+    }
+
+    /// Submits a Job's pod in a dry run, because Pod Security is enforced on pods and not on Jobs.
+    pub(crate) async fn try_pod(&self, job: &Value) -> Result<(), Failure> {
+        let template = &job["spec"]["template"];
+        let mut pod = json!({ "apiVersion": "v1", "kind": "Pod", "spec": template["spec"] });
+        pod["metadata"] = template["metadata"].clone();
+        pod["metadata"]["name"] = job["metadata"]["name"].clone();
+        let path = format!("/api/v1/namespaces/{}/pods?dryRun=All", self.namespace);
+        self.post::<Pod>(path, &pod).await.map(drop)
+    }
+
+    async fn post<K: DeserializeOwned>(&self, path: String, object: &Value) -> Result<Option<K>, Failure> {
         let request = http::Request::post(path).header(http::header::CONTENT_TYPE, "application/json");
-        let request = request.body(job.to_string().into_bytes());
+        let request = request.body(object.to_string().into_bytes());
         created(send(async { self.client.request(request.map_err(kube::Error::HttpError)?).await }).await)
     }
 

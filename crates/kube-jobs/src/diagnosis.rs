@@ -81,6 +81,9 @@ fn of_pod(pod: &Pod) -> Diagnosis {
     if pod.metadata.deletion_timestamp.is_some() {
         return Diagnosis::Disrupted("the pod was deleted".to_owned());
     }
+    if let Some(diagnosis) = ended_by_kubelet(status).filter(|_| is_over) {
+        return diagnosis;
+    }
     let ended = states.iter().filter_map(|(name, state)| Some((*name, state.terminated.as_ref()?)));
     let ended = ended.filter(|(name, end)| *name == CONTAINER || is_over && end.exit_code != 0);
     if let Some((name, end)) = ended.min_by_key(|(name, _)| *name != CONTAINER) {
@@ -100,6 +103,16 @@ fn of_pod(pod: &Pod) -> Diagnosis {
     } else {
         "the pod is pending".to_owned()
     })
+}
+
+/// The kubelet sets no condition when it rejects a pod, or evicts one for exceeding its own storage limit.
+fn ended_by_kubelet(status: &PodStatus) -> Option<Diagnosis> {
+    let (reason, message) = (status.reason.as_deref()?, &status.message);
+    let is_rejected = message.as_ref().is_some_and(|text| text.starts_with("Pod was rejected"));
+    if is_rejected || reason.starts_with("OutOf") {
+        return Some(Diagnosis::Disrupted(detailed("the node rejected the pod", &status.reason, message)));
+    }
+    (reason == "Evicted").then(|| Diagnosis::Failed(detailed("the pod was evicted", &None, message)))
 }
 
 #[cfg(test)]
@@ -129,6 +142,11 @@ mod tests {
         let mut failed_init = agent("Failed", &json!({ "waiting": { "reason": "PodInitializing" } }));
         failed_init["initContainerStatuses"] =
             json!([{ "name": "init", "state": { "terminated": { "exitCode": 1 } } }]);
+        let ended = |reason, message| {
+            let mut status = agent("Failed", &json!({ "terminated": { "exitCode": 137 } }));
+            (status["reason"], status["message"]) = (json!(reason), json!(message));
+            status
+        };
         for (status, expected) in [
             (json!({}), Pending("the pod is pending".into())),
             (condition("PodScheduled", "False"), Pending("the pod cannot be scheduled: a b".into())),
@@ -144,7 +162,13 @@ mod tests {
                 Failed("the container agent exited with status 137: OOMKilled".into()),
             ),
             (failed_init, Failed("the container init exited with status 1".into())),
-            (json!({ "phase": "Failed", "reason": "OutOfcpu" }), Failed("the pod ended: OutOfcpu".into())),
+            (json!({ "phase": "Failed", "reason": "Other" }), Failed("the pod ended: Other".into())),
+            (ended("OutOfcpu", ""), Disrupted("the node rejected the pod: OutOfcpu".into())),
+            (
+                ended("Evicted", "Pod was rejected: DiskPressure"),
+                Disrupted("the node rejected the pod: Evicted: Pod was rejected: DiskPressure".into()),
+            ),
+            (ended("Evicted", "over 1Gi"), Failed("the pod was evicted: over 1Gi".into())),
         ] {
             assert_eq!(diagnose(&job(&json!({})), &[pod("own", &status)]), expected);
         }

@@ -40,7 +40,7 @@ impl Follower {
         cluster: ClusterConfig,
         files: ConfigFiles,
     ) -> Result<Self, StartError> {
-        super::check_machine(&mut config).await?;
+        super::check_machine(&mut config, false).await?;
         let (storage, data_dir) = (crate::storage_settings::of(&config.server), &config.server.data_dir);
         let has_files = |run| RunDir::new(data_dir, run).root().exists();
         let member = Member::join(&storage, &cluster.address, has_files).await?;

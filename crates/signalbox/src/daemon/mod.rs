@@ -104,9 +104,11 @@ fn say_what_lies_in_clear(store: &Store) {
 }
 
 /// Checks the settings that depend on the kernel, a Kubernetes cluster or a certificate.
-async fn check_machine(config: &mut Config) -> Result<Option<Tls>, StartError> {
+async fn check_machine(config: &mut Config, is_takeover: bool) -> Result<Option<Tls>, StartError> {
     isolation::check(config.server.isolation)?;
-    kube_jobs::check(config, None).await?;
+    // A follower checked its pools when it joined, and a failover must not wait for Kubernetes.
+    let checked = is_takeover.then(|| config.clone());
+    kube_jobs::check(config, checked.as_ref()).await?;
     Ok(config.server.tls.as_ref().map(|tls| Tls::new(&tls.cert, &tls.key)).transpose()?)
 }
 
@@ -126,7 +128,7 @@ impl Daemon {
         mut hidden: Vec<PathBuf>,
         role: Role,
     ) -> Result<Self, StartError> {
-        let tls = check_machine(&mut config).await?;
+        let tls = check_machine(&mut config, matches!(role, Role::Leader(..))).await?;
         hidden.extend(config.server.tls.as_ref().map(|tls| tls.key.clone()));
         hidden.extend(crate::storage_settings::credential_files(&config.server));
         let config = Arc::new(config);
