@@ -2,7 +2,7 @@
 verify:
     .ci/run
 
-# Additional checks before a release: dependencies, rustdoc, OTLP, reduced-feature builds, the API listing, upgrades, packages and slow tests.
+# Additional checks before a release: dependencies, rustdoc, OTLP, reduced-feature builds, the API listing, upgrades, packages, the image and slow tests.
 release-check:
     .ci/release-check
 
@@ -21,13 +21,13 @@ doc:
 docs:
     mdbook build docs
 
-# Licences, sources and duplicates of dependencies: `cargo install cargo-deny --locked`.
+# Licences, sources and duplicates of dependencies. Needs micromamba.
 deny:
-    cargo deny check bans licenses sources
+    .ci/tool cargo-deny --locked check bans licenses sources
 
 # Known vulnerabilities. Needs access to GitHub, so it is not part of `verify`.
 advisories:
-    cargo deny check advisories
+    .ci/tool cargo-deny --locked check advisories
 
 # The build without the feature `rego`.
 without-rego:
@@ -77,9 +77,13 @@ clients:
 demo:
     cargo run --profile quick -- demo --yes
 
-# The binary target/dist/signalbox, and a tarball and a Debian package of it in target/packages.
+# The binary target/dist/signalbox, and a tarball, a Debian package, an SBOM and checksums in target/packages.
 dist:
     .ci/dist
+
+# Generates config/kubernetes from the Helm chart. Needs micromamba.
+manifests:
+    .ci/manifests
 
 # Overhead, latency, throughput, memory and policies, in one table measured in one run. SENTINEL_CORPUS names a corpus.
 # PARTS choose: overhead confirm throughput memory scale logs load retention policies config.

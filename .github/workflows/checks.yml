@@ -1,0 +1,28 @@
+name: Checks
+on:
+  push:
+    branches: [main]
+  pull_request:
+  workflow_call:
+    inputs:
+      script: { type: string, required: true }
+permissions:
+  contents: read
+concurrency:
+  group: checks-${{ github.ref }}-${{ inputs.script }}
+  cancel-in-progress: ${{ github.event_name == 'pull_request' }}
+jobs:
+  checks:
+    runs-on: ${{ vars.TEST_RUNNER || 'ubuntu-24.04' }}
+    container:
+      image: rust:1.95-bookworm
+      # The tests create mount and network namespaces.
+      options: --privileged --init
+    steps:
+      - uses: actions/checkout@v5
+        # Upgrade tests build earlier commits.
+        with: { fetch-depth: 0, persist-credentials: false }
+      - uses: ./.github/actions/setup
+      - run: '"$SCRIPT"'
+        env:
+          SCRIPT: ${{ inputs.script || '.ci/run' }}
