@@ -56,7 +56,7 @@ spec:
         livenessProbe:
           failureThreshold: 12
           httpGet:
-            path: /api/v2/ping
+            path: /livez
             port: http
           timeoutSeconds: 10
         name: signalbox
@@ -65,7 +65,7 @@ spec:
           name: http
         readinessProbe:
           httpGet:
-            path: /api/v2/ping
+            path: /livez
             port: http
           timeoutSeconds: 10
         resources:

@@ -114,7 +114,7 @@ def test_one_daemon(release):
     run = client.queue("app", command=f"{HAS_ROLE} && {hidden}").expect("Applied")
 
     (pod,) = release.kubelet.containers.values()
-    print(execute(*pod.sandbox(), "signalbox", "doctor", env=pod.env).stdout)
+    execute(*pod.sandbox(), "signalbox", "doctor", env=pod.env)
 
     as_cluster = {"config": {"existingSecret": "own"}, "cluster": {"enabled": True}}
     assert "empty volumes" in release.helm("upgrade", as_cluster, status=1).stderr

@@ -99,11 +99,11 @@ spec:
       {{- else }}
       # The only daemon must stay reachable when its disk is full, to serve reads and explain the fault.
       livenessProbe:
-        httpGet: { path: /api/v2/ping, port: http }
+        httpGet: { path: /livez, port: http }
         timeoutSeconds: 10
         failureThreshold: 12
       readinessProbe:
-        httpGet: { path: /api/v2/ping, port: http }
+        httpGet: { path: /livez, port: http }
         timeoutSeconds: 10
       {{- end }}
       {{- end }}
