@@ -37,12 +37,15 @@ impl Writer<'_> {
             Some(copy) => copy.clone(),
             None => {
                 // It gets its name and tags only once it is locked, so that no `cloud` block can select it before.
+                let name = format!("importing-{}", original.id);
                 let attributes = json!({
-                    "name": format!("importing-{}", original.id),
+                    "name": name,
                     "source-name": marker::UNFINISHED,
                     "source-url": source.url(&marker::path(original))?.as_str(),
                 });
                 let list = List::WORKSPACES.of(&pairing.destination.organization);
+                // The whole list cannot be paged while other workspaces are being created.
+                let list = format!("{list}?search%5Bname%5D={name}");
                 let is_it = |other: &Resource| marker::original_id(other) == Some(&original.id);
                 self.api.create(&list, &body("workspaces", &attributes), &is_it).await?.into()
             }
