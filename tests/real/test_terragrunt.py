@@ -226,7 +226,12 @@ def test_workspace_settings_secrets_and_isolation(daemon, root):
         "modules/network/key.tf": """
             variable "key" { sensitive = true }
             resource "random_pet" "leak" { keepers = { key = nonsensitive(var.key) } }
+            output "key" {
+              value     = var.key
+              sensitive = true
+            }
         """,
+        "live/app/terragrunt.hcl": APP.replace("outputs.id", "outputs.key"),
     }
     hooks = 'hook "first" {\nwhen = "before_init"\ncommand = "test -f ../root.hcl"\n}\n'
     hooks += 'hook "last" {\nwhen = "after_apply"\ncommand = "ls backend.tf; echo in $TF_VAR_stage"\n}\n'
@@ -246,6 +251,7 @@ def test_workspace_settings_secrets_and_isolation(daemon, root):
     assert "of-the-run" not in log
     assert daemon.outputs("network")["id"] == "net-prod-b"
     assert any(daemon.data_dir.glob("providers/**/terraform-provider-random*"))
+    assert 'network  = "**********"' in daemon.run("app").expect("Needs Confirmation").log()
 
 
 def test_cancel_reaches_the_engine_directly(daemon, root, scratch):

@@ -1,4 +1,4 @@
-//! Secrets that are not in a run's settings, because its machine or its hooks provide them.
+//! Secrets that are not in a run's settings, because its machine, hooks or dependencies provide them.
 //!
 //! They are files in [`RunDir::secrets`], so that they stay masked after a restart.
 
@@ -39,7 +39,8 @@ pub(crate) fn add(
     texts.extend(list(&path));
     texts.extend(token_files.iter().filter_map(|file| token(file.as_ref())));
     write_private(&path, &texts)?;
-    write_private(&path.with_file_name(TOKEN_FILES), &token_files)
+    let path = path.with_file_name(TOKEN_FILES);
+    write_private(&path, &[list(&path), token_files].concat())
 }
 
 /// All of them.

@@ -9,8 +9,10 @@ use source::{Dialect, StateKept, TakeReport};
 
 use super::commands::{self, Commands};
 use super::error::{Error, exit_code, log, read};
+use super::session::Prepared;
 use crate::run_dir::RunDir;
 use crate::run_files::{write_private, write_private_text};
+use crate::secret_files;
 use crate::stage_settings::bypasses_provider_cache;
 
 /// The input of the step.
@@ -20,7 +22,7 @@ pub(crate) struct InspectRequest {
     pub(crate) run: RunId,
     /// The configuration.
     pub(crate) work: PathBuf,
-    /// The file that names the root module, relative to `work`.
+    /// The file with [`Prepared`].
     pub(crate) result: PathBuf,
     pub(crate) dialect: Dialect,
 }
@@ -32,7 +34,9 @@ pub fn run_inspect(request: &Path) -> ExitCode {
 
 fn inspect(request: &InspectRequest) -> Result<(), Error> {
     let (run_dir, work) = (RunDir::new(&request.data_dir, request.run), &request.work);
-    let resolved = work.join(read::<PathBuf>(&request.result)?).canonicalize()?;
+    let Prepared { root, secrets } = read(&request.result)?;
+    secret_files::add(&run_dir, secrets, Vec::new())?;
+    let resolved = work.join(root).canonicalize()?;
     let root = work.join(resolved.strip_prefix(work.canonicalize()?).map_err(|_| Error::Outside)?);
     let mut report: TakeReport = read(&run_dir.take_report())?;
     source::inspect_unit(&mut report, &root, request.dialect)?;

@@ -5,14 +5,14 @@ use std::fs;
 use std::path::Path;
 use std::process::ExitCode;
 
-use serde_json::{Map, Value};
+use serde_json::Value;
 
 use super::commands::{self, Additions, Commands};
 use super::error::{Error, exit_code, log, read, unsupported};
 use super::mocks::{self, MockFiles};
 use super::recorder::NULL_INPUTS;
 use super::rendered::Rendered;
-use super::session::{Calls, PrepareRequest, Session};
+use super::session::{Calls, PrepareRequest, Prepared, Session};
 use crate::run_files::write_private;
 
 const CACHE: &str = ".terragrunt-cache";
@@ -66,7 +66,16 @@ fn prepare(request: &PrepareRequest) -> Result<(), Error> {
     }
     plan.null_inputs.as_ref().map(|json| fs::write(root.join(NULL_INPUTS), json)).transpose()?;
     write_private(&root.join(commands::FILE), &commands)?;
-    Ok(write_private(&request.result, &root.strip_prefix(&work).map_err(|_| Error::Outside)?)?)
+    let outputs = session.recorder.outputs()?;
+    let sensitive = outputs
+        .iter()
+        .flat_map(|outputs| outputs.parse().into_values())
+        .filter(|output| output["sensitive"] == true);
+    let prepared = Prepared {
+        root: root.strip_prefix(&work).map_err(|_| Error::Outside)?.to_owned(),
+        secrets: sensitive.filter_map(|output| Some(output["value"].as_str()?.to_owned())).collect(),
+    };
+    Ok(write_private(&request.result, &prepared)?)
 }
 
 /// Some unsupported blocks already make the rendering fail.
@@ -115,8 +124,7 @@ fn missing_outputs(session: &Session, rendered: &Rendered) -> Result<Vec<String>
     let real = |path: &str| {
         let path = Path::new(path).canonicalize().ok()?;
         let cache = if path.is_file() { path.with_file_name(CACHE) } else { path.join(CACHE) };
-        let json = &read.iter().find(|outputs| outputs.directory.starts_with(&cache))?.json;
-        let outputs: Map<String, Value> = serde_json::from_str(json).ok()?;
+        let outputs = read.iter().find(|outputs| outputs.directory.starts_with(&cache))?.parse();
         Some(outputs.into_iter().map(|(name, output)| (name, output["value"].clone())).collect::<Value>())
     };
     let mocked = rendered.mocked().into_iter();

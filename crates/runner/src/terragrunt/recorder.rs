@@ -8,6 +8,7 @@ use std::{env, fs};
 
 use base64::Engine as _;
 use serde::{Deserialize, Serialize};
+use serde_json::{Map, Value};
 use source::Dialect;
 
 use super::commands::Call;
@@ -35,7 +36,13 @@ pub(super) struct Engine {
 #[derive(Serialize, Deserialize)]
 pub(super) struct Outputs {
     pub(super) directory: PathBuf,
-    pub(super) json: String,
+    json: String,
+}
+
+impl Outputs {
+    pub(super) fn parse(&self) -> Map<String, Value> {
+        serde_json::from_str(&self.json).unwrap_or_default()
+    }
 }
 
 /// Runs the recorder that was started through `link`.

@@ -41,13 +41,22 @@ pub(crate) struct PrepareRequest {
     pub(crate) work: PathBuf,
     /// A directory for the recorder.
     pub(crate) scratch: PathBuf,
-    /// Where to write the path of the root module, relative to `work`.
+    /// Where to write [`Prepared`].
     pub(crate) result: PathBuf,
     pub(crate) engine: PathBuf,
     /// Such as `Terraform v1.11.4`.
     pub(crate) engine_version: Option<String>,
     pub(crate) allows_mocks: bool,
     pub(crate) destroys: bool,
+}
+
+/// The output of that step.
+#[derive(Serialize, Deserialize)]
+pub(super) struct Prepared {
+    /// The root module, relative to the configuration.
+    pub(super) root: PathBuf,
+    /// The sensitive strings among the outputs of dependencies. Terragrunt passes them on without that mark.
+    pub(super) secrets: Vec<String>,
 }
 
 pub(super) struct Session {
