@@ -2,7 +2,7 @@
 //!
 //! They are files in [`RunDir::secrets`], so that they stay masked after a restart.
 
-use std::collections::HashSet;
+use std::collections::{BTreeSet, HashSet};
 use std::fs::{self, File};
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
@@ -24,6 +24,16 @@ const MAX_TOKEN_BYTES: u64 = 64 << 10;
 /// What to hide so that a secret file stays hidden. Kubernetes updates a volume by pointing `..data` at a new directory in it.
 pub fn with_future_versions(file: &Path) -> PathBuf {
     file.ancestors().find(|parent| parent.join("..data").is_symlink()).unwrap_or(file).to_owned()
+}
+
+/// The Kubernetes volumes that hold nothing but these files.
+pub(crate) fn whole_volumes(files: &[PathBuf]) -> BTreeSet<PathBuf> {
+    let mut volumes: BTreeSet<_> = files.iter().filter_map(|file| file.parent()).collect();
+    volumes.retain(|volume| {
+        let keys = fs::read_dir(volume.join("..data"));
+        keys.is_ok_and(|keys| keys.flatten().all(|key| files.contains(&volume.join(key.file_name()))))
+    });
+    volumes.into_iter().map(Path::to_owned).collect()
 }
 
 /// Records the secrets of a stage, and keeps those of earlier ones.

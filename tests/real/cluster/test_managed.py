@@ -93,12 +93,16 @@ def test_follower_takes_over_with_a_rotated_password(cluster, postgres, tmp_path
 def test_updated_secret_volume_stays_hidden(remote, scratch, tmp_path):
     volume = project_volume(tmp_path / "secret", {"key": "first-key"})
     remote.server["database_url"] += f"?sslmode=disable&sslkey={volume}/key"
-    main = gated(scratch)["main.tf"].replace("echo last line", f"echo key=$(cat {volume}/key).")
+    url = {"url": remote.server["database_url"]}
+    other = project_volume(tmp_path / "other", url)
+    read_url_from(remote, other)
+    main = gated(scratch)["main.tf"].replace("echo last line", f"echo key=$(cat {volume}/key {other}/url).")
     remote.workspace("app", {"main.tf": main})
     remote.start()
     project_volume(volume, {"key": "second-key"})
     run = remote.run("app", "--auto-apply").wait_until("it applies", (scratch / "started").exists)
     project_volume(volume, {"key": "third-key"})
+    project_volume(other, url)
     (scratch / "go").touch()
     assert "key=." in run.expect("Applied").log()
 

@@ -14,6 +14,7 @@ use super::passed;
 use crate::machine::Runner;
 use crate::place::Place;
 use crate::run_dir::RunDir;
+use crate::secret_files::whole_volumes;
 
 /// Where everybody may write.
 const OF_EVERYBODY: [&str; 2] = ["/tmp", "/var/tmp"];
@@ -129,7 +130,8 @@ pub(super) fn of_installing(runner: &Runner, run_dir: &RunDir, places: Vec<PathB
 /// the directory of a configuration is no part of it.
 pub(super) fn hidden_files(runner: &Runner) -> Vec<PathBuf> {
     let settings = runner.settings();
-    let files = settings.hidden.iter();
+    let volumes = whole_volumes(&settings.hidden);
+    let files = settings.hidden.iter().chain(&volumes);
     let tokens = cli_config::token_files(&runner.host().variables);
     files.filter_map(|file| std::fs::canonicalize(file).ok()).chain(tokens).collect()
 }
