@@ -86,6 +86,8 @@ impl Session {
         let engine = Engine { program: request.engine.clone(), version: request.engine_version.clone() };
         let recorder = Recorder::create(&request.scratch, &engine)?;
         environment.extend(ENABLED.map(|name| (name.to_owned(), "true".to_owned())));
+        // Terragrunt spends a fifth of its startup on garbage collection.
+        environment.entry("GOGC".to_owned()).or_insert_with(|| "400".to_owned());
         environment.insert("TG_TF_PATH".to_owned(), recorder.program().display().to_string());
         Ok(Self { recorder, environment })
     }
