@@ -100,9 +100,14 @@ def test_mocks_are_never_applied(daemon, root):
     ]:
         use(blocks, value)
         assert f"needs mock outputs{names}," in error(daemon, "app")
-    use(merged, "dependency.network.outputs.id")
+    generated = """generate "once" {
+      path      = "once.tf"
+      if_exists = "skip"
+      contents  = "output once { value = ${jsonencode(try(dependency.network.outputs.new, "real"))} }"
+    }"""
+    use(merged + generated, "dependency.network.outputs.id")
     run = daemon.apply("app")
-    assert daemon.outputs("app")["app"] == {"network": "net-prod-a", "replicas": 2}
+    assert daemon.outputs("app") == {"app": {"network": "net-prod-a", "replicas": 2}, "once": "real"}
     # The recorded configuration has the unit's optional variable file.
     Run(daemon, daemon.json("run", "retry", run.id)["id"]).expect("No Changes")
 

@@ -10,6 +10,8 @@ use super::error::{Error, unsupported};
 
 /// Where [`Commands`] are saved, relative to the root module. They reach agents with it.
 pub(super) const FILE: &str = ".terraform/signalbox-unit.json";
+/// The directory of a unit in which Terragrunt generates its module.
+pub(super) const CACHE: &str = ".terragrunt-cache";
 /// Options whose effect Signalbox decides itself.
 const IGNORED: [&str; 5] = ["auto-approve", "detailed-exitcode", "input", "lock", "out"];
 /// Options whose value may be the next argument.

@@ -8,6 +8,7 @@ use std::{fs, io};
 
 use serde_json::Value;
 
+use super::commands::CACHE;
 use super::error::{Error, unsupported};
 
 const ATTRIBUTE: &str = "mock_outputs";
@@ -36,14 +37,15 @@ impl MockFiles {
                 let entry = entry?;
                 let (path, name) = (entry.path(), entry.file_name().to_string_lossy().into_owned());
                 if entry.file_type()?.is_dir() {
-                    directories.extend((name != ".terragrunt-cache").then_some(path));
+                    directories.extend((name != CACHE).then_some(path));
                 } else if name.trim_end_matches(".json").ends_with(".hcl") && path.is_file() {
                     let bytes = files::text::read_bytes(fs::File::open(&path)?, MAX_FILE_BYTES)?;
                     let original = String::from_utf8_lossy(&bytes).into_owned();
                     let strip = if name.ends_with(".json") { strip_json } else { strip_native };
-                    if original.contains(ATTRIBUTE)
-                        && let Some(stripped) = strip(&original, &mut found.labels)
-                    {
+                    if original.contains(ATTRIBUTE) {
+                        // If Terragrunt reads a file that cannot be parsed here, it fails on the unknown attribute.
+                        let stripped = strip(&original, &mut found.labels)
+                            .unwrap_or_else(|| original.replace(ATTRIBUTE, "unreadable_mocks"));
                         found.files.push(MockFile { path, original, stripped });
                     }
                 }

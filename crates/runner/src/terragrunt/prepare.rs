@@ -7,15 +7,13 @@ use std::process::ExitCode;
 
 use serde_json::Value;
 
-use super::commands::{self, Additions, Commands};
+use super::commands::{self, Additions, CACHE, Commands};
 use super::error::{Error, exit_code, log, read, unsupported};
 use super::mocks::{self, MockFiles};
 use super::recorder::NULL_INPUTS;
 use super::rendered::Rendered;
 use super::session::{Calls, PrepareRequest, Prepared, Session};
 use crate::run_files::write_private;
-
-const CACHE: &str = ".terragrunt-cache";
 
 /// Runs the step for the JSON request in a file.
 pub fn run_prepare(request: &Path) -> ExitCode {
@@ -30,7 +28,6 @@ pub fn run_prepare(request: &Path) -> ExitCode {
 fn prepare(request: &PrepareRequest) -> Result<(), Error> {
     log("Preparing the unit with Terragrunt...");
     let (work, cache) = (request.work.canonicalize()?, std::env::current_dir()?.join(CACHE));
-    files::remove_tree(&cache)?;
     let mut session = Session::start(request)?;
     let rendered = session
         .render(&request.scratch.join("rendered.json"))

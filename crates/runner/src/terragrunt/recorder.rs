@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 use source::Dialect;
 
-use super::commands::Call;
+use super::commands::{CACHE, Call};
 use super::error::{Error, exit_code, read, unsupported};
 use crate::run_files::{create_directory, read_json, write_private};
 
@@ -174,7 +174,7 @@ fn printed(output: Output) -> Result<String, Error> {
 
 /// Identifies what a call reads. Terragrunt uses either a dependency's module, or a directory with a random name and only a backend.
 fn state_key(call: &Call) -> io::Result<String> {
-    let parent = call.directory.parent().filter(|parent| parent.ends_with(".terragrunt-cache"));
+    let parent = call.directory.parent().filter(|parent| parent.ends_with(CACHE));
     let mut key = serde_json::to_vec(&(
         parent.unwrap_or(&call.directory),
         &call.arguments,

@@ -6,7 +6,7 @@ use std::process::Command;
 
 use serde::{Deserialize, Serialize};
 
-use super::commands::{Call, Environment};
+use super::commands::{CACHE, Call, Environment};
 use super::error::{Error, read, unsupported};
 use super::recorder::{Engine, MARK, Recorder};
 use super::rendered::Rendered;
@@ -109,8 +109,13 @@ impl Session {
 
     /// The plan is recorded last, so that the generated files are the plan's.
     pub(super) fn record(&self, with_apply: bool) -> Result<Calls, Error> {
-        let apply = with_apply.then(|| self.record_one("apply")).transpose()?;
-        let plan = self.record_one("plan")?;
+        let from_scratch = |command| {
+            // A file that an earlier evaluation generated may hold a mock, and `if_exists` may keep it.
+            files::remove_tree(&std::env::current_dir()?.join(CACHE))?;
+            self.record_one(command)
+        };
+        let apply = with_apply.then(|| from_scratch("apply")).transpose()?;
+        let plan = from_scratch("plan")?;
         let mut init = match self.recorder.init(&plan.directory)? {
             Some(init) => init,
             None => self.record_one("init")?,
