@@ -85,7 +85,12 @@ fn strip_native(text: &str, labels: &mut BTreeSet<String>) -> Option<String> {
     let mut stripped = text.to_owned();
     for block in document.body.blocks.iter().rev().filter(|block| block.kind.as_str() == "dependency") {
         if let Some(attribute) = block.body.attribute(ATTRIBUTE) {
-            stripped.replace_range(attribute.span(), &text[attribute.span()].replace(|c| c != '\n', ""));
+            let mut span = attribute.span();
+            // The span of an expression excludes its outer parentheses.
+            while let Some(rest) = text[span.end..].trim_start().strip_prefix(')') {
+                span.end = text.len() - rest.len();
+            }
+            stripped.replace_range(span.clone(), &text[span].replace(|c| c != '\n', ""));
             labels.extend(block.labels.first().map(|label| label.as_str().to_owned()));
         }
     }
