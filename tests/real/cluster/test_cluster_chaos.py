@@ -8,6 +8,7 @@ import threading
 import time
 from collections import Counter
 from contextlib import closing, contextmanager, suppress
+from datetime import datetime
 from functools import partial
 from http.client import HTTPException
 
@@ -15,6 +16,7 @@ import pytest
 
 from harness.chain import CHECKPOINT_SECONDS, NAMES, Chain
 from harness.cluster import Cluster
+from harness.daemon import Run
 from harness.disk import DISK_FAULTS
 from harness.ledger import FAULTS, MODULE, SEED, expected_ledger
 from harness.network import Network, owns_network, repeat_in_own_network
@@ -27,27 +29,39 @@ LONG = 0.12
 AGENT_ROUNDS = 1 + FAULTS // 200
 
 
-def check(cluster, name, ledger, acknowledged):
+def fetch_met_disk_fault(cluster, run, disk_faults):
+    """Whether the run failed before it reached an agent, while a daemon could not write."""
+    times = run["attributes"]["status-timestamps"]
+    if "errored-at" not in times or "Agent:" in Run(cluster, run["id"]).log():
+        return False
+    began, ended = (datetime.fromisoformat(times[key]).timestamp() for key in ("planning-at", "errored-at"))
+    return any(began <= end and start <= ended + 1 for start, end in disk_faults)
+
+
+def check(cluster, name, ledger, acknowledged, disk_faults=()):
     """Each run has applied exactly once, on the state that the one before it left."""
     lines = ledger.read_text().splitlines()
     rounds = [int(line.split()[1]) for line in lines if line.startswith("create")]
     assert len(rounds) == len(set(rounds)), "an apply was repeated"
     assert lines == expected_ledger(rounds), "a state was lost"
-    assert set(acknowledged) <= set(rounds), "a run was lost"
-    assert Counter(statuses(cluster, name)) == {"applied": len(rounds)}
+    failed = {run["id"] for run in runs(cluster, name) if fetch_met_disk_fault(cluster, run, disk_faults)}
+    assert {acknowledged[run] for run in acknowledged.keys() - failed} <= set(rounds), "a run was lost"
+    assert Counter(statuses(cluster, name)) == Counter(applied=len(rounds), errored=len(failed))
     assert cluster.outputs(name) == {"round": str(rounds[-1])}
     return len(rounds)
 
 
-def statuses(cluster, name, pages=1000):
-    """Of the workspace's runs, newest first."""
+def runs(cluster, name, pages=1000):
+    """Newest first."""
     workspace = cluster.api(f"organizations/acme/workspaces/{name}")["data"]["id"]
-    found = []
     for page in range(1, pages + 1):
-        if not (runs := cluster.api(f"workspaces/{workspace}/runs?page%5Bnumber%5D={page}")["data"]):
+        if not (found := cluster.api(f"workspaces/{workspace}/runs?page%5Bnumber%5D={page}")["data"]):
             break
-        found += [run["attributes"]["status"] for run in runs]
-    return found
+        yield from found
+
+
+def statuses(cluster, name, pages=1000):
+    return [run["attributes"]["status"] for run in runs(cluster, name, pages)]
 
 
 def unfinished(cluster, name):
@@ -148,7 +162,7 @@ def test_random_faults_of_a_cluster_lose_and_repeat_nothing(request, tmp_path, s
 
 def inject_faults_and_check(cluster, postgres, minio, scratch):
     choose, rounds = random.Random(SEED), itertools.count()
-    acknowledged = {name: [] for name in WORKSPACES}
+    acknowledged, disk_faults = {name: {} for name in WORKSPACES}, []
     for name in WORKSPACES:
         cluster.workspace(name, {"main.tf": MODULE}, variables={"ledger": scratch / name})
     chains = [Chain(cluster, f"chain-{n}", scratch) for n in range(AGENT_ROUNDS * (len(DISK_FAULTS) + 1))]
@@ -158,8 +172,7 @@ def inject_faults_and_check(cluster, postgres, minio, scratch):
 
     def queue(name):
         number = next(rounds)
-        cluster.queue(name, round=number)
-        acknowledged[name].append(number)
+        acknowledged[name][cluster.queue(name, round=number).id] = number
 
     def keep_busy():
         for name in WORKSPACES:
@@ -198,16 +211,21 @@ def inject_faults_and_check(cluster, postgres, minio, scratch):
             begin, end = faults[number % len(faults)]
             # These are the times of the faults, not waits for a result.
             time.sleep(choose.uniform(0, 0.8))
+            began = time.time()
             begin()
             time.sleep(choose.uniform(6, 7) if choose.random() < LONG else choose.uniform(0, 0.6))
             end()
+            if end in [node.disk.repair for node in cluster.nodes]:
+                disk_faults.append((began, time.time()))
             restart_exited()
 
     # A request that was held in a partition could otherwise still queue a run.
     for node in cluster.nodes:
         node.kill()
     wait_for("the runs to finish", is_idle)
-    applies = sum(check(cluster, name, scratch / name, acknowledged[name]) for name in WORKSPACES)
+    applies = sum(
+        check(cluster, name, scratch / name, acknowledged[name], disk_faults) for name in WORKSPACES
+    )
     for batch in itertools.batched(chains, len(DISK_FAULTS) + 1):
         break_agents(cluster, batch, choose)
     assert "panicked" not in cluster.log()
@@ -231,4 +249,14 @@ def test_the_checker_fails_if_a_started_apply_is_offered_again(cluster, scratch)
     run.wait_until("the second apply", lambda: len(ledger.read_text().splitlines()) == 2)
     (scratch / "go").touch()
     with pytest.raises(AssertionError, match="an apply was repeated"):
-        check(cluster, "one", ledger, [0])
+        check(cluster, "one", ledger, {run.id: 0})
+
+
+def test_the_checker_excuses_a_failed_fetch_only_during_a_disk_fault(daemon):
+    daemon.workspace("one", {})
+    daemon.start()
+    began = time.time()
+    daemon.run("one").expect("Plan Errored")
+    (run,) = runs(daemon, "one")
+    assert fetch_met_disk_fault(daemon, run, [(began, time.time())])
+    assert not fetch_met_disk_fault(daemon, run, [(began - 9, began - 2)])
