@@ -24,6 +24,15 @@ def daemon(tmp_path):
     print(daemon.log())
 
 
+@pytest.fixture(params=["mounts", pytest.param("landlock", marks=pytest.mark.slow)])
+def each_isolation(request, daemon):
+    """Repeats the test with a daemon that cannot create namespaces, as in a container."""
+    if request.param == "landlock":
+        script = 'echo 0 >/proc/sys/user/max_user_namespaces; exec "$@"'
+        daemon.prefix += ["unshare", "--map-current-user", "--keep-caps", "sh", "-ec", script, "sh"]
+        daemon.prefix += ["setpriv", "--inh-caps=-all", "--ambient-caps=-all"]
+
+
 @pytest.fixture
 def terraform(tmp_path):
     """Bare terraform, in the version that the daemon uses by default."""

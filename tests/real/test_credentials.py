@@ -3,6 +3,8 @@
 import json
 from contextlib import closing
 
+import pytest
+
 from harness.agent import Machine
 from harness.aws import STATE_BUCKET
 from harness.forge_stubs import GitHub
@@ -53,11 +55,13 @@ def test_aws_provider_assumes_the_agents_role(daemon, moto, tmp_path):
         assert secret not in shown
 
 
+@pytest.mark.usefixtures("each_isolation")
 def test_weaker_environment_withholds_variables_and_files(daemon, tmp_path):
     volume = project_volume(tmp_path / "volume", {"token": "web-identity"})
     daemon.env |= {"CLOUD_KEY": "key-of-the-daemon", "CLOUD_TOKEN_FILE": str(volume / "token")}
     daemon.server["pass_env"] = ["CLOUD_*"]
     probe = hook("before_plan", f'echo "got [$CLOUD_KEY] [$(cat {volume}/..data/token)]"')
+    probe += hook("before_init", "echo EXPORTED=1 >$SIGNALBOX_ENV") + hook("after_init", "test $EXPORTED")
     daemon.extra_config += f"workspace_defaults {{\n{probe}}}\n"
     with closing(GitHub(tmp_path / "forge")) as forge:
         forge.clone.push({"main.tf": ""})

@@ -222,6 +222,7 @@ def test_inputs_and_options_match_terragrunt(daemon, engine, root, scratch, tmp_
     terragrunt(engine, root / "live/app", "plan", "-detailed-exitcode")
 
 
+@pytest.mark.usefixtures("each_isolation")
 def test_workspace_settings_secrets_and_isolation(daemon, root):
     daemon.terraformrc(filesystem_mirror(PACKED))
     probe = f'run_cmd("sh", "-c", "grep -s token {daemon.config} || echo hidden $PASSWORD")'
