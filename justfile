@@ -88,7 +88,7 @@ manifests:
 # Overhead, latency, throughput, memory and policies, in one table measured in one run. SENTINEL_CORPUS names a corpus.
 # PARTS choose: overhead confirm throughput memory scale logs load retention policies config.
 # With micromamba: `providers` compares an AWS run with terraform by hand, `vcs` times webhooks, `agents` measures agents,
-# `changes` times reviews, searches and one commit across workspaces,
+# `changes` times reviews, searches and one commit across workspaces, `terragrunt` compares units with `run --all`,
 # and `cluster` compares PostgreSQL and S3 with SQLite, and times failovers.
 bench *PARTS:
     .ci/bench {{PARTS}}
