@@ -1,6 +1,6 @@
 //! Secrets that are not in a run's settings, because its machine, hooks or dependencies provide them.
 //!
-//! They are files in [`RunDir::secrets`], so that they stay masked after a restart.
+//! They are files in the run's `secrets` directory, so that they stay masked after a restart.
 
 use std::collections::{BTreeSet, HashSet};
 use std::fs::{self, File};
