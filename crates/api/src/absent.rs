@@ -1,10 +1,10 @@
-//! What Terraform Enterprise has and this daemon lacks, with what there is instead (docs/reference/api-coverage.md).
+//! Error messages for unsupported Terraform Enterprise features, with alternatives (docs/reference/api-coverage.md).
 
 use axum::http::Uri;
 
 use crate::jsonapi::ApiError;
 
-/// By the words that their paths have.
+/// The path segments of each unsupported feature, and its message.
 const FEATURES: &[(&[&str], &str)] = &[
     (&["agents"], "single agents cannot be read or deleted; list them at /api/v2/agent-pools/ID/agents"),
     (&["cost-estimates"], "cost estimates are not supported; use a run task"),
@@ -47,7 +47,7 @@ const FEATURES: &[(&[&str], &str)] = &[
     (&["stacks"], "stacks are not supported; use run triggers to chain workspaces"),
 ];
 
-/// The answer to a request that no operation takes: 404, which is how clients find out that a server lacks a feature.
+/// Handles unmatched routes with a 404, which is how clients detect a missing feature.
 pub(crate) async fn refuse(uri: Uri) -> ApiError {
     let feature =
         uri.path().rsplit('/').find_map(|part| FEATURES.iter().find(|(words, _)| words.contains(&part)));

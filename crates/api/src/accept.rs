@@ -11,10 +11,11 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 /// The pause after a failed accept, which usually means that no file descriptor is free.
 const RETRY_AFTER: Duration = Duration::from_millis(500);
-/// When a connection whose other end is silent is asked whether it is still there, and how often.
+/// TCP keepalive settings: idle time, probe interval and probe count.
 const KEEP_ALIVE: (Duration, Duration, u32) = (Duration::from_secs(60), Duration::from_secs(15), 4);
 
-/// Accepts connections until the future is dropped, and passes each to `handle`. Keeps as few open as [`serve`](crate::serve) does.
+/// Accepts connections until the future is dropped, and passes each to `handle`. Has the same connection limit as
+/// [`serve`](crate::serve).
 pub async fn accept_each<F>(
     listener: &TcpListener,
     handle: impl Fn(TcpStream) -> F,
@@ -40,17 +41,17 @@ pub(crate) fn connection_limit() -> usize {
     most_connections(rustix::process::getrlimit(rustix::process::Resource::Nofile).current)
 }
 
-/// How many connections leave the daemon enough descriptors, if it may have `descriptors` (`None`: any number).
+/// Derives the connection limit from the file descriptor limit (`None` is unlimited).
 ///
-/// A connection may have a file open, the log that it follows. The daemon's own: database, blobs, the sockets of
-/// running executors.
+/// Each connection may also hold a log file open. Some descriptors are reserved for the database, blobs and executor
+/// sockets.
 fn most_connections(descriptors: Option<u64>) -> usize {
     const OWN: u64 = 256;
     let most = descriptors.map_or(u64::MAX, |descriptors| descriptors.saturating_sub(OWN) / 2);
     usize::try_from(most.clamp(32, 4096)).unwrap_or(4096)
 }
 
-/// Waits until there may be one more. `None` only if there is no limit any more, which does not happen.
+/// Waits for a connection slot. Returns `None` only if the semaphore is closed, which never happens.
 pub(crate) async fn slot(slots: &Arc<Semaphore>, most: usize) -> Option<OwnedSemaphorePermit> {
     if let Ok(slot) = slots.clone().try_acquire_owned() {
         return Some(slot);
@@ -71,7 +72,7 @@ pub(crate) async fn accept(listener: &TcpListener) -> (TcpStream, SocketAddr) {
                 }
                 return (stream, address);
             }
-            // the other end has gone already
+            // The peer has already disconnected.
             Err(error) if error.kind() == io::ErrorKind::ConnectionAborted => {}
             Err(error) => {
                 tracing::warn!(%error, "cannot accept a connection");
@@ -82,7 +83,7 @@ pub(crate) async fn accept(listener: &TcpListener) -> (TcpStream, SocketAddr) {
 }
 
 fn prepare(stream: &TcpStream) -> io::Result<()> {
-    // small events are to leave at once
+    // Send small events immediately.
     stream.set_nodelay(true)?;
     let (idle, interval, count) = KEEP_ALIVE;
     sockopt::set_socket_keepalive(stream, true)?;
@@ -97,7 +98,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn connections_leave_descriptors_to_the_daemon() {
+    fn connection_limit_reserves_descriptors() {
         assert_eq!(most_connections(Some(1024)), 384);
         assert_eq!(most_connections(Some(100)), 32);
         assert_eq!(most_connections(Some(1 << 20)), 4096);

@@ -1,7 +1,7 @@
-//! The end of an apply, for terraform as a client.
+//! Works around the Terraform CLI missing the log of an apply that fails quickly.
 //!
-//! It looks at a run a second after it has queued it. When it finds the run errored by then, it takes the plan for what failed, and
-//! shows nothing of the apply that did. So it is told that a run is still being applied until it has read the log of the apply.
+//! The CLI polls a run one second after queuing it. If the run has errored by then, the CLI assumes that the plan
+//! failed and shows no apply log. The run is therefore reported as `applying` until that log has been read.
 
 use std::collections::HashMap;
 use std::sync::{Mutex, PoisonError};
@@ -12,15 +12,15 @@ use lifecycle::id::RunId;
 use lifecycle::{Stage, State};
 use store::Run;
 
-/// How long it is told so at most: who has not read the log by then does not want to.
+/// The maximum time for which a failed apply is reported as `applying`.
 const PATIENCE: SignedDuration = SignedDuration::from_secs(20);
 
-/// The runs whose log of an apply was read to its end a short while ago.
+/// The runs whose apply log was recently read to the end.
 #[derive(Debug, Default)]
 pub(crate) struct AppliesRead(Mutex<HashMap<RunId, Timestamp>>);
 
 impl AppliesRead {
-    /// Somebody got the last byte of a log.
+    /// Records that a client read a log to the end.
     pub(crate) fn note(&self, run: &Run, stage: Stage, now: Timestamp) {
         if stage == Stage::Apply && ended_lately(run, now) {
             let mut read = self.0.lock().unwrap_or_else(PoisonError::into_inner);
@@ -29,7 +29,7 @@ impl AppliesRead {
         }
     }
 
-    /// Whether who asks so still has to be led to the log.
+    /// Returns whether this client should still see the run as `applying`.
     pub(crate) fn is_awaited(&self, run: &Run, headers: &HeaderMap, now: Timestamp) -> bool {
         has_cloud_block(headers)
             && ended_lately(run, now)
@@ -37,12 +37,12 @@ impl AppliesRead {
     }
 }
 
-/// Whether terraform asks, with a `cloud` block or with `backend "remote"`.
+/// Returns whether the client is Terraform, using a `cloud` block or `backend "remote"`.
 pub(crate) fn is_terraform(headers: &HeaderMap) -> bool {
     has_cloud_block(headers) || headers.contains_key("terraform-version")
 }
 
-/// Whether terraform asks, for a configuration with a `cloud` block.
+/// Returns whether the client is Terraform using a `cloud` block.
 pub(crate) fn has_cloud_block(headers: &HeaderMap) -> bool {
     headers.get("x-terraform-integration").is_some_and(|value| value == "cloud")
 }

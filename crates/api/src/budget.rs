@@ -1,9 +1,8 @@
-//! Memory that requests may have together.
+//! A memory budget shared by all requests.
 //!
-//! Most requests need a few kilobytes, and take them. What has to have a large document in memory takes a share of one
-//! budget first, and waits until there is one: so it is the budget that bounds the daemon's memory, and not the number of
-//! those who ask. A share is held until the response is made; a response that is large lies in a file by then
-//! ([`spool`](crate::spool)), so that nobody holds a share by reading slowly.
+//! Small requests bypass the budget. A request that loads a large document first waits for a share, so memory use is
+//! bounded regardless of the number of clients. The share is released once the response is built. Large responses are
+//! on disk by then ([`spool`](crate::spool)), so a slow reader cannot hold a share.
 
 use std::cell::RefCell;
 use std::sync::Arc;
@@ -13,29 +12,29 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 use crate::jsonapi::{ApiError, Result};
 
-/// All shares together, in bytes.
+/// The total budget in bytes.
 const TOTAL: u64 = 64 << 20;
 /// The size of a permit.
 const UNIT: u64 = 1024;
 /// How long a request waits for a share.
 const PATIENCE: Duration = Duration::from_secs(30);
 
-/// The budget.
+/// A semaphore over the memory available to requests.
 #[derive(Clone)]
 pub(crate) struct Budget {
     permits: Arc<Semaphore>,
     patience: Duration,
 }
 
-/// A share of it.
+/// A reservation from the [`Budget`], released on drop.
 pub(crate) struct Share(OwnedSemaphorePermit);
 
 tokio::task_local! {
-    /// What the request has, until its response is made.
+    /// The shares that the current request holds until its response is built.
     static HELD: RefCell<Vec<Share>>;
 }
 
-/// Does the work of a request, and gives back all that it had then.
+/// Runs a request's future, then releases its shares.
 pub(crate) async fn request<F: Future>(work: F) -> F::Output {
     HELD.scope(RefCell::default(), work).await
 }
@@ -46,7 +45,7 @@ impl Default for Budget {
     }
 }
 
-/// Gives back what the request has, before its response: what it was for is done.
+/// Releases the current request's shares early.
 pub(crate) fn give_back() {
     let _ = HELD.try_with(|held| held.borrow_mut().clear());
 }
@@ -61,10 +60,10 @@ impl Budget {
         Self { permits: Arc::new(Semaphore::new(all)), patience }
     }
 
-    /// A share of so many bytes; all there are, for what needs more.
+    /// Reserves `bytes`, capped at the whole budget.
     ///
     /// # Errors
-    /// 503 when there is none for long; 422 when the request has so much already that this can't be had besides.
+    /// 503 on timeout, and 422 if the request's shares together would exceed the budget.
     pub(crate) async fn take(&self, bytes: u64) -> Result<Share> {
         let wanted = units(bytes);
         let held = HELD.try_with(|held| held.borrow().iter().map(|share| share.0.num_permits()).sum());
@@ -84,11 +83,11 @@ impl Budget {
 }
 
 impl Share {
-    /// Holds as much of it as so many bytes need until the response is made, and gives the rest back.
+    /// Shrinks the share to `bytes` and holds it until the response is built.
     pub(crate) fn keep(mut self, bytes: u64) {
         let more = self.0.num_permits().saturating_sub(units(bytes) as usize);
         drop(self.0.split(more));
-        // outside of a request nothing comes after
+        // Outside a request, the share is released immediately.
         let _ = HELD.try_with(|held| held.borrow_mut().push(self));
     }
 }
@@ -98,13 +97,13 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn a_share_is_held_until_the_response_is_made_and_no_longer() {
+    async fn share_is_released_when_request_ends() {
         let budget = Budget::new(Duration::from_millis(10));
         request(async {
             budget.take(10 * TOTAL).await.unwrap().keep(TOTAL / 2);
             assert_eq!(request(budget.take(TOTAL)).await.err(), Some(ApiError::busy()));
             assert!(request(budget.take(TOTAL / 2)).await.is_ok());
-            // it would wait for itself
+            // Waiting would deadlock on the request's own share.
             assert_eq!(budget.take(TOTAL).await.err().map(|error| error.status().as_u16()), Some(422));
             give_back();
             assert!(budget.take(TOTAL).await.is_ok());

@@ -1,4 +1,4 @@
-//! Waiting until something is worth another look.
+//! Helpers that wait for store changes and log output.
 
 use engine::LogTail;
 use lifecycle::id::{RunId, WorkspaceId};
@@ -6,11 +6,11 @@ use store::Change;
 use tokio::sync::broadcast;
 use tokio::sync::broadcast::error::RecvError;
 
-/// Nothing will change any more: the daemon ends.
+/// The change channel closed because the daemon is shutting down.
 #[derive(Debug)]
 pub(crate) struct Closed;
 
-/// Waits for the next change of this run, of anything in this workspace, or of something that was missed.
+/// Waits for a change to the run or, if given, the workspace. Also returns if the receiver lagged.
 pub(crate) async fn changed(
     changes: &mut broadcast::Receiver<Change>,
     run: RunId,
@@ -31,7 +31,7 @@ pub(crate) async fn changed(
     }
 }
 
-/// Waits until the log may have grown, for ever if nobody writes it.
+/// Waits until the log may have grown. Never completes if `tail` is `None`.
 pub(crate) async fn grown(tail: &mut Option<LogTail>) {
     match tail {
         Some(tail) => tail.grown().await,

@@ -1,5 +1,4 @@
-//! Compound documents: runs and workspaces with what comes along with them. What they need beside their records is read
-//! at once for all of a page.
+//! JSON:API compound documents for runs and workspaces. Related data is loaded in batches per page.
 
 use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
@@ -28,8 +27,8 @@ use crate::jsonapi::{Include, Result};
 use crate::org_queue::OrgQueue;
 use crate::reader::Reader;
 
-/// What may come along with a run. Those that belong to features that are off bring nothing; terraform 1.16 gives up where it may
-/// not ask for the last one.
+/// The valid includes for runs. Those for unsupported features return nothing; Terraform 1.16 fails if the last one is
+/// rejected.
 pub(crate) const RUN_INCLUDES: [&str; 9] = [
     "plan",
     "apply",
@@ -42,7 +41,7 @@ pub(crate) const RUN_INCLUDES: [&str; 9] = [
     "tf_policy_evaluations",
 ];
 
-/// What comes along with a run, as its names in an `include` begin.
+/// The includes requested under a prefix such as `current_run.`.
 #[derive(Clone, Copy)]
 struct Wanted<'a> {
     include: &'a Include,
@@ -59,20 +58,20 @@ impl Wanted<'_> {
     }
 }
 
-/// What runs need beside their records.
+/// Preloaded data for rendering runs.
 #[derive(Default)]
 struct BesideRuns {
     variables: HashMap<RunId, Vec<lifecycle::RunVariable>>,
     queue: Arc<OrgQueue>,
     workflows: HashMap<RunId, run::Workflow>,
-    /// Of those whose documents list them; the others lead there by links.
+    /// Loaded only for documents that list events instead of linking to them.
     events: HashMap<RunId, Vec<RunEventId>>,
     states: HashMap<RunId, Vec<StateVersionId>>,
     configurations: HashMap<ConfigurationVersionId, ConfigurationVersion>,
     workspaces: BesideWorkspaces,
 }
 
-/// What came along with workspaces, and their documents name.
+/// Identifiers of included resources, to be added to each workspace's relationships.
 #[derive(Default)]
 struct Along {
     outputs: HashMap<WorkspaceId, Vec<Identifier>>,
@@ -92,11 +91,11 @@ impl Along {
     }
 }
 
-/// What workspaces need beside their records.
+/// Preloaded data for rendering workspaces.
 #[derive(Default)]
 struct BesideWorkspaces {
     current: HashMap<WorkspaceId, Run>,
-    /// What its next run would take, or else what its current one has taken from its source.
+    /// The current uploaded version or, for a workspace with a source, the version that its current run fetched.
     configurations: HashMap<WorkspaceId, lifecycle::id::ConfigurationVersionId>,
     settings: HashMap<WorkspaceId, PublicSettings>,
     tags: HashMap<String, BTreeMap<String, String>>,
@@ -147,7 +146,7 @@ impl Reader {
         self.api.histories().get(store, run.id, read, from).await
     }
 
-    /// A run by itself, with its journal.
+    /// Builds a run resource with its event IDs, without includes.
     pub(crate) async fn run_resource(&self, run: &Run, workspace: &Workspace) -> Result<wire::Run> {
         let nothing = Include::default();
         let wanted = Wanted { include: &nothing, prefix: "" };
@@ -155,12 +154,12 @@ impl Reader {
         Ok(self.run_with(run, workspace, &beside))
     }
 
-    /// A workspace by itself.
+    /// Builds a workspace resource without includes.
     pub(crate) async fn workspace_resource(&self, workspace: &Workspace) -> Result<wire::Workspace> {
         Ok(self.workspace_with(workspace, &self.beside_workspaces(&[workspace]).await?))
     }
 
-    /// A run that comes along with something else, and what comes along with it: names in `include` begin with `prefix`.
+    /// Adds a run to `included`, along with the includes requested under `prefix`.
     pub(crate) async fn run_along(
         &self,
         run: &Run,
@@ -176,7 +175,7 @@ impl Reader {
         Ok(())
     }
 
-    /// The documents of runs, which lead to their journals by links; those whose workspace is not there are left out.
+    /// Builds run resources that link to their events. Skips runs whose workspace is not in `workspaces`.
     pub(crate) async fn run_documents(
         &self,
         runs: &[Run],
@@ -208,7 +207,7 @@ impl Reader {
         let runs = self.newest_runs_of(workspace).await?;
         document.relationships.latest_run =
             Relationship::optional(runs.first().map(|run| Identifier::of::<RunAttributes>(run.id)));
-        // a workspace whose state file is lost must stay readable, so that the state can be replaced
+        // A workspace whose state file is lost must stay readable, so that the state can be replaced.
         let resource_count = self.resource_count(workspace).await.unwrap_or(None);
         document.attributes.measures = measures::of(&runs, resource_count);
         if self.user.access(workspace).allows(Action::ReadVariables) {
@@ -222,14 +221,14 @@ impl Reader {
         Ok(One::from(document).including(included))
     }
 
-    /// Those of the last 30 days, and 100 at most.
+    /// Returns up to 100 runs from the last 30 days.
     async fn newest_runs_of(&self, workspace: &Workspace) -> Result<Vec<Run>> {
         let since = self.api.engine().now().checked_sub(SignedDuration::from_hours(30 * 24)).ok();
         let filter = RunFilter { workspace: Some(workspace.id), created_from: since, ..RunFilter::default() };
         Ok(self.api.store().newest_runs(&filter, PageRequest::first(100)).await?.items)
     }
 
-    /// What terraform manages by the current state. `None`: it is invalid, or so large that nobody has counted.
+    /// Counts the resources in the current state. Returns `None` if it is invalid, encrypted or too large.
     async fn resource_count(&self, workspace: &Workspace) -> Result<Option<u64>> {
         const LARGEST: u64 = 32 << 20;
         let store = self.api.store();
@@ -257,7 +256,7 @@ impl Reader {
         Ok((resources.collect(), included))
     }
 
-    /// What the run waits for in its queue, in words.
+    /// Describes why the run is waiting.
     pub(crate) async fn waits_for_what(&self, run: &Run, workspace: &Workspace) -> Result<Option<String>> {
         let queue = self.queue_of(&[run]).await?;
         Ok(self.run_view(run, workspace, &queue, self.workflow(run).await?).waits_for)
@@ -344,7 +343,7 @@ impl Reader {
         Ok(BesideWorkspaces { assessments, current, configurations, settings, tags })
     }
 
-    /// The queue that these runs wait in; it is not read for runs of which none does.
+    /// Loads the organization queue, or returns an empty one if none of `runs` is queued.
     async fn queue_of(&self, runs: &[&Run]) -> Result<Arc<OrgQueue>> {
         let any = runs.iter().any(|run| run::waits(run.state));
         if any { self.queue().await } else { Ok(Arc::default()) }

@@ -36,7 +36,7 @@ pub(crate) async fn effective(
         if Some(owner) == owners.last() {
             return binding;
         }
-        // go-tfe v1 reads the link, and v2 the relationship
+        // go-tfe v1 reads the link, and v2 the relationship.
         let inherited_from = Relationship::one::<ProjectAttributes>(owner);
         binding
             .related(EffectiveTagBindingRelationships { inherited_from })

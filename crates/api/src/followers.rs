@@ -1,16 +1,16 @@
-//! How many follow logs. A crowd gets its lines in larger pieces, so that watching runs does not take the processors from them.
+//! Batches log output when many clients follow logs, so that streaming does not starve runs of CPU.
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use tokio::time::{Instant, sleep};
 
-/// So many get each line as it is written.
+/// Up to this many followers receive output without batching.
 const AT_ONCE: usize = 100;
 const FOR_EACH_FURTHER: Duration = Duration::from_millis(10);
 const LONGEST: Duration = Duration::from_secs(1);
 
-/// All who follow a log, and the moment from which their pauses are counted.
+/// Counts log followers through the `Arc`'s reference count. Batch intervals are aligned to the instant.
 pub(crate) struct Followers(Arc<Instant>);
 
 impl Default for Followers {
@@ -19,7 +19,7 @@ impl Default for Followers {
     }
 }
 
-/// One of them, as long as it is kept.
+/// A guard that counts as one follower until dropped.
 pub(crate) struct Following(Arc<Instant>);
 
 impl Followers {
@@ -29,7 +29,7 @@ impl Followers {
 }
 
 impl Following {
-    /// Waits while lines are gathered. The pauses of all end together, so that the daemon wakes up once for them.
+    /// Waits for the next batch. All followers share the deadline, so the daemon wakes up only once.
     pub(crate) async fn gathered(&self) {
         if let Some(pause) = self.pause() {
             let gone = self.0.elapsed().as_nanos() % pause.as_nanos();
@@ -37,7 +37,7 @@ impl Following {
         }
     }
 
-    /// From one piece to the next, if lines are gathered.
+    /// Returns the batch interval, or `None` if output is not batched.
     fn pause(&self) -> Option<Duration> {
         let further = (Arc::strong_count(&self.0) - 1).saturating_sub(AT_ONCE);
         let pause = FOR_EACH_FURTHER.saturating_mul(u32::try_from(further).unwrap_or(u32::MAX));
@@ -50,7 +50,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_pause_comes_and_goes_with_the_crowd() {
+    fn batch_interval_scales_with_follower_count() {
         let (followers, mut all) = (Followers::default(), Vec::new());
         for (count, pause) in [(100, None), (101, Some(10)), (150, Some(500)), (4000, Some(1000)), (1, None)]
         {

@@ -1,11 +1,11 @@
-//! How many values a JSON text has: each takes many times its length in memory.
+//! Limits the number of values in a JSON document, because a parsed value takes many times its encoded size.
 
 use std::io::{self, Read};
 
-/// So many a document may have: a thousand variables with all that is said of them are a fifth of it.
+/// The maximum number of values per document. A thousand variables use about a fifth of it.
 const MOST: usize = 50_000;
 
-/// Counts them as the text goes by.
+/// A streaming counter of JSON values.
 #[derive(Default)]
 pub(crate) struct Values {
     count: usize,
@@ -14,7 +14,7 @@ pub(crate) struct Values {
 }
 
 impl Values {
-    /// Whether a document may have as many as there were up to here.
+    /// Counts the values in `bytes` and returns whether the total is still within the limit.
     pub(crate) fn are_few(&mut self, bytes: &[u8]) -> bool {
         for byte in bytes {
             match byte {
@@ -33,7 +33,7 @@ pub(crate) fn too_many() -> String {
     format!("it has more than {MOST} values: send it in parts")
 }
 
-/// A text that ends in an error as soon as it has too many.
+/// A reader that fails once the value limit is exceeded.
 pub(crate) struct Counted<R> {
     pub(crate) inner: R,
     pub(crate) values: Values,
@@ -55,12 +55,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn values_are_counted_and_texts_are_one_whatever_is_in_them() {
+    fn string_counts_as_one_value() {
         let are_few = |text: &str| Values::default().are_few(text.as_bytes());
         let text = format!(r#"{{"a": "\"{}", "b": 1}}"#, ",[{".repeat(MOST));
         assert!(are_few(&text));
         assert!(!are_few(&format!("[{}0]", "0,".repeat(MOST))));
-        // whatever piece of it comes at a time
+        // Chunk boundaries do not affect the count.
         let mut values = Values::default();
         assert!(text.as_bytes().iter().all(|byte| values.are_few(&[*byte])));
     }

@@ -1,33 +1,33 @@
-//! The HTTP interface: the dialect of the Terraform Enterprise API v2 that terraform, go-tfe, pytfe and
-//! their like speak, and streams of logs and events beside it.
+//! The HTTP API: the subset of the Terraform Enterprise API v2 used by Terraform, go-tfe, pytfe and similar clients,
+//! plus extensions such as log and event streams.
 //!
 //! ```text
-//! operation   declarations of operations: their route, the check of their right and their description follow
-//! routes      the operations of the dialect: what is read, what is asked of the engine
-//! extensions  those that the dialect lacks, under /api/signalbox/v1: SSE, the run as policies see it
-//! reader      what a document needs beside its record, for one user
-//! document    records to resources of `wire`: pure
-//! openapi     the description of all operations
-//! jsonapi     the dialect: errors, queries, users: the same for every operation
-//! budget      memory that requests may have together
-//! spool       large contents on their way in and out
+//! operation   operation declarations, from which routes, permission checks and OpenAPI metadata derive
+//! routes      handlers for the Terraform Enterprise API
+//! extensions  handlers for /api/signalbox/v1
+//! reader      permission-checked store lookups for one user
+//! document    pure conversions from records to `wire` resources
+//! openapi     the OpenAPI document
+//! jsonapi     shared infrastructure: errors, queries, authentication
+//! budget      the memory budget shared by all requests
+//! spool       streaming of large request and response bodies
 //! accept      TCP connections, within the open file limit
 //! serve       HTTP connections and their limits
 //! ```
 //!
 //! Invariants:
-//! * A route is made of a declaration ([`operations`]), and of nothing else. A handler starts with a scope, which is
-//!   only there for who has the declared right.
-//! * Run, plan, apply and policy check are views of one record, read once for each document; a log's end
-//!   mark is given only after the record said that its stage is over (docs/internals/client-quirks.md, "Consistent reads").
-//! * 401 is for a missing or unknown token alone. What one may not see, or not do, is 404; what is not
-//!   legal now is 409 and changes nothing; what is not done here is refused with 422 and its place.
-//! * Who may do what is decided by the rules of `lifecycle`: before the handler runs, and for what changes something by
-//!   the engine again, in the same call that acts.
-//! * No token, no secret of a log's address and no value of a variable gets into a log of the daemon.
+//! * Every route comes from a declaration ([`operations`]). Its handler takes a scope, which can only be obtained with
+//!   the declared permission.
+//! * Run, plan, apply and policy check are views of one record, read once per document. A log's end marker is sent only
+//!   after the record shows that its stage has finished (docs/internals/client-quirks.md, "Consistent reads").
+//! * 401 means only a missing or unknown token. A hidden resource or forbidden action is a 404. An action that is
+//!   illegal in the current state is a 409 and changes nothing. An unsupported option is a 422 with a JSON pointer.
+//! * The rules in `lifecycle` decide permissions. They are checked before the handler runs, and again by the engine in
+//!   the call that performs a mutation.
+//! * Tokens, URL signatures and variable values never appear in the daemon's log.
 //!
-//! Failure modes: a store that fails is 500 or 503 with its reason in the daemon's log alone; a panic in a
-//! handler is 500 and ends nothing else; a stream that breaks is gone on with by `Last-Event-ID`.
+//! Failure modes: a store failure is a 500 or 503, with details only in the daemon's log. A handler panic is a 500 and
+//! affects no other request. Clients resume a broken stream with `Last-Event-ID`.
 
 mod absent;
 mod accept;
@@ -73,12 +73,12 @@ pub use crate::serve::serve;
 pub use crate::state::ApiState;
 pub use crate::tls::{Tls, TlsError};
 
-/// Everything that a client can ask for.
+/// Returns all API operations.
 pub fn operations() -> Vec<Operation> {
     routes::operations().into_iter().chain(extensions::operations()).collect()
 }
 
-/// Every operation at its address. There is no other way to an address.
+/// Builds the router from [`operations`], the only source of routes.
 pub fn router(state: ApiState) -> Router {
     let routes = operations()
         .into_iter()
@@ -87,6 +87,6 @@ pub fn router(state: ApiState) -> Router {
         .fallback(absent::refuse)
         .method_not_allowed_fallback(async || ApiError::absent("this endpoint does not support this method"))
         .with_state(state);
-    // some clients write a slash at the end, which the reference overlooks
+    // Some clients send a trailing slash, which HCP Terraform ignores.
     Router::new().fallback_service(NormalizePath::trim_trailing_slash(jsonapi::layered(router)))
 }

@@ -1,8 +1,7 @@
-//! Logs as clients read them (docs/reference/api.md, "Logs"): STX, the bytes of the file, and ETX once the stage is over.
+//! Log framing (docs/reference/api.md, "Logs"): STX, the file's bytes, and ETX once the stage has finished.
 //!
-//! The marks are not in the file. The record says whether the stage is over, and the file is complete
-//! before it does: so whoever reads the record first and the file's length then never sees an end mark
-//! before the last byte.
+//! The markers are not stored. The file is complete before the run record marks the stage finished, so reading the
+//! record before the file's length ensures that ETX never precedes the last byte.
 
 use std::io;
 use std::ops::Range;
@@ -15,18 +14,18 @@ use futures::{StreamExt as _, stream};
 
 /// The start of a log.
 const STX: u8 = 0x02;
-/// The end of one that is complete.
+/// The end of a complete log.
 const ETX: u8 = 0x03;
 
-/// The largest piece that is given at once when a client names a limit.
+/// The cap on a client's `limit`, in bytes.
 pub(crate) const MAX_LIMIT: u64 = 65_536;
 
-/// A log at one moment.
+/// A snapshot of a log's length and completion.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Framed {
     /// Bytes in the file.
     file: u64,
-    /// Whether the end mark stands behind them.
+    /// Whether ETX follows the file's bytes.
     over: bool,
 }
 
@@ -52,7 +51,7 @@ impl Framed {
         offset == self.len()
     }
 
-    /// Bytes `[offset, offset + limit)`; marks count. Past the end: nothing.
+    /// Returns bytes `[offset, offset + limit)`, counting the markers. Empty past the end.
     pub(crate) fn part(self, offset: u64, limit: Option<u64>) -> Part {
         let start = offset.min(self.len());
         let end = limit.map_or(self.len(), |limit| start.saturating_add(limit)).min(self.len());
@@ -66,12 +65,12 @@ impl Framed {
 }
 
 impl Part {
-    /// That many bytes from the beginning, without marks.
+    /// Returns the first `len` bytes, without markers.
     pub(crate) const fn raw(len: u64) -> Self {
         Self { stx: false, file: 0..len, etx: false }
     }
 
-    /// Whether the log is over with it.
+    /// Returns whether the part includes ETX.
     pub(crate) const fn has_end(&self) -> bool {
         self.etx
     }
@@ -91,8 +90,7 @@ pub(crate) async fn read(log: &Arc<Log>, offset: u64, limit: u64) -> io::Result<
     read.await.map_err(io::Error::other)?
 }
 
-/// The part as a body. Small ones are read at once; a large one is passed on piece by piece, so that a
-/// log of any size takes no memory.
+/// Converts a part to a response body. Large parts are streamed, so that memory use is bounded.
 pub(crate) async fn body(log: Option<Log>, part: Part) -> io::Result<Body> {
     let mark = |there: bool, byte: u8| there.then(|| Bytes::copy_from_slice(&[byte]));
     let (stx, etx) = (mark(part.stx, STX), mark(part.etx, ETX));
@@ -130,7 +128,7 @@ mod tests {
 
     use super::*;
 
-    /// The framed log in memory: what the parts have to add up to.
+    /// Builds the expected framed log in memory.
     fn whole(file: &[u8], over: bool) -> Vec<u8> {
         let end = over.then_some(ETX);
         [STX].into_iter().chain(file.iter().copied()).chain(end).collect()
@@ -143,7 +141,7 @@ mod tests {
     }
 
     #[test]
-    fn marks_count_and_the_end_mark_comes_only_when_it_is_over() {
+    fn frames_log_with_stx_and_etx() {
         let table = [
             ("", false, 0, Some(10), "\u{2}"),
             ("", true, 0, Some(10), "\u{2}\u{3}"),
@@ -171,9 +169,9 @@ mod tests {
     }
 
     proptest! {
-        /// A reader that asks for what comes next, while the file grows and ends, gets every byte once.
+        /// Sequential reads of a growing log return every byte exactly once.
         #[test]
-        fn no_byte_is_lost_or_doubled_however_the_log_is_cut(
+        fn chunked_reads_return_each_byte_once(
             file in prop::collection::vec(any::<u8>(), 0..200),
             growth in prop::collection::vec(0_usize..60, 1..8),
             limits in prop::collection::vec(1_u64..50, 1..8),
@@ -204,7 +202,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_large_log_is_the_same_in_one_piece_and_in_many() {
+    async fn streamed_and_chunked_reads_match() {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("log");
         let file: Vec<u8> = (0..300_000_u32).flat_map(u32::to_le_bytes).collect();
@@ -222,13 +220,13 @@ mod tests {
             pieces.extend(collected(body(open(), part).await.unwrap()).await);
         }
         assert!(pieces == expected);
-        // what is written meanwhile is not part of what was measured
+        // Bytes appended after the length was measured are excluded.
         std::fs::OpenOptions::new().append(true).open(&path).unwrap().set_len(file.len() as u64 + 5).unwrap();
         assert_eq!(collected(body(open(), framed.part(0, None)).await.unwrap()).await.len(), expected.len());
     }
 
     #[tokio::test]
-    async fn a_log_that_was_never_begun_is_two_marks() {
+    async fn missing_log_contains_only_markers() {
         let body = body(None, Framed::new(0, true).part(0, None)).await.unwrap();
         assert_eq!(collected(body).await, [STX, ETX]);
     }

@@ -1,4 +1,4 @@
-//! The description of all operations as an OpenAPI document, made of their declarations and of the schemas of `wire`.
+//! Generates the OpenAPI document from the operation declarations and the `wire` schemas.
 
 use std::collections::BTreeMap;
 
@@ -10,10 +10,10 @@ use serde_json::{Map, Value, json};
 
 use crate::operation::{BodyInfo, Content, Operation, Right, Success};
 
-/// The name of the one way to say who asks.
+/// The name of the bearer security scheme.
 const TOKEN: &str = "token";
 
-/// The description of these operations.
+/// Builds the OpenAPI document for `operations`.
 pub(crate) fn document(operations: &[Operation]) -> Value {
     let settings = SchemaSettings::draft2020_12().with(|settings| {
         settings.definitions_path = "/components/schemas".into();
@@ -62,7 +62,7 @@ fn described(operation: &Operation, schemas: &mut SchemaGenerator) -> Value {
     described
 }
 
-/// The method and the path in one word: `getRunsRunPlan`.
+/// Derives the `operationId` from the method and path, such as `getRunsRunPlan`.
 fn id(operation: &Operation) -> String {
     let path = operation.path.strip_prefix("/api/v2").unwrap_or(operation.path);
     let words = path.split(|c: char| !c.is_ascii_alphanumeric()).filter(|word| !word.is_empty());
@@ -72,29 +72,25 @@ fn id(operation: &Operation) -> String {
     })
 }
 
-/// What a caller needs, in a sentence.
+/// Describes the permission that the operation requires.
 fn who(operation: &Operation) -> String {
     match operation.right {
-        Right::Public => "Needs no authentication.".to_owned(),
-        Right::SecretInPath => "For anyone with the URL, which is valid for a day.".to_owned(),
-        Right::Signature => {
-            "For a forge that signs the body with the connection's webhook secret.".to_owned()
-        }
+        Right::Public => "Requires no authentication.".to_owned(),
+        Right::SecretInPath => "Requires an unexpired signed URL instead of a token.".to_owned(),
+        Right::Signature => "Requires a body signed with the VCS connection's webhook secret.".to_owned(),
         Right::Agent => {
-            "For `signalbox agent`, with the token of an agent pool. Not a stable interface.".to_owned()
+            "Requires an agent pool token. Used by `signalbox agent`; not a stable interface.".to_owned()
         }
-        Right::Token => "For every user.".to_owned(),
-        Right::Own => "For its owner; other users get 404.".to_owned(),
-        Right::Asked => {
-            "For the run task's service, with the token from the request that it received.".to_owned()
-        }
-        Right::Visible => "For every user, filtered by their permissions.".to_owned(),
-        Right::In(Action::Read) => "For users who can read the workspace; other users get 404.".to_owned(),
+        Right::Token => "Requires authentication.".to_owned(),
+        Right::Own => "Requires ownership of the resource; other users get 404.".to_owned(),
+        Right::Asked => "Requires the access token that was sent in the run task request.".to_owned(),
+        Right::Visible => "Requires authentication. Results are filtered by permissions.".to_owned(),
+        Right::In(Action::Read) => "Requires read access to the workspace; other users get 404.".to_owned(),
         Right::In(action) => {
             format!("Requires {} in the workspace; otherwise the response is 404.", action.needs().words())
         }
-        Right::Organization(rights) => format!("For {}; otherwise the response is 404.", rights.words()),
-        Right::Project(rights) => format!("For {}; otherwise the response is 404.", rights.words()),
+        Right::Organization(rights) => format!("Restricted to {}; other users get 404.", rights.words()),
+        Right::Project(rights) => format!("Restricted to {}; other users get 404.", rights.words()),
     }
 }
 
@@ -116,13 +112,13 @@ fn parameters(operation: &Operation, schemas: &mut SchemaGenerator) -> Vec<Value
         let names = json!({ "type": "array", "items": { "type": "string", "enum": operation.includes } });
         all.push(json!({
             "name": "include", "in": "query", "style": "form", "explode": false,
-            "description": "Related resources to return in the member included.", "schema": names,
+            "description": "Related resources to include in the response.", "schema": names,
         }));
     }
     if operation.paged {
         let number = schemas.subschema_for::<u32>();
         for (name, about) in [
-            ("page[number]", "The page number, from 1."),
+            ("page[number]", "The page number, starting at 1."),
             ("page[size]", "The page size. The default is 20, and the limit is 100."),
         ] {
             all.push(json!({ "name": name, "in": "query", "description": about, "schema": number }));

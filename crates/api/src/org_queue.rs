@@ -1,4 +1,4 @@
-//! The organization's queue: who waits for an execution, and who is ahead of them (docs/internals/client-quirks.md, "Organization queue").
+//! Run positions in the organization's queue (docs/internals/client-quirks.md, "Organization queue").
 
 use std::collections::{HashMap, HashSet};
 
@@ -8,9 +8,8 @@ use lifecycle::slots::Urgency;
 use lifecycle::{Stage, State, Work};
 use store::Waiting;
 
-/// The runs that are not over, first those that work, then those that wait, in the order in which they
-/// would get their turn. A run's position is how many are ahead of it, those that work included: clients
-/// subtract them.
+/// Running runs, followed by waiting runs in scheduling order. A position counts all runs ahead, including running
+/// ones, which clients subtract.
 #[derive(Debug, Default)]
 pub(crate) struct OrgQueue {
     by_workspace: HashMap<WorkspaceId, Vec<Entry>>,
@@ -23,15 +22,14 @@ pub(crate) struct OrgQueue {
 enum Rank {
     Working,
     Queued(Urgency),
-    /// Rests, and is ahead of nobody who waits for an execution.
+    /// Not competing for a slot, for example while awaiting confirmation.
     AtRest,
     /// Behind another run of its workspace, or a lock.
     Behind,
 }
 
 impl OrgQueue {
-    /// `runs` are all that are not over, in the order in which they were queued; `locked` the workspaces
-    /// that somebody locked.
+    /// Builds the queue from all unfinished `runs`, oldest first, and the `locked` workspaces.
     pub(crate) fn of(runs: &[Waiting], locked: &HashSet<WorkspaceId>) -> Self {
         let mut by_workspace: HashMap<WorkspaceId, Vec<Entry>> = HashMap::new();
         for run in runs {
@@ -53,32 +51,32 @@ impl OrgQueue {
         Self { by_workspace, order, positions, working }
     }
 
-    /// The runs of a workspace that are not over, in the order in which they were queued.
+    /// Returns a workspace's unfinished runs, oldest first.
     pub(crate) fn of_workspace(&self, workspace: WorkspaceId) -> &[Entry] {
         self.by_workspace.get(&workspace).map_or(&[], Vec::as_slice)
     }
 
-    /// Every run in it with its workspace, first those that work.
+    /// Returns each run and its workspace, running runs first.
     pub(crate) fn order(&self) -> &[(RunId, WorkspaceId)] {
         &self.order
     }
 
-    /// The workspaces of its runs.
+    /// Returns the workspaces that have unfinished runs.
     pub(crate) fn workspaces(&self) -> impl Iterator<Item = WorkspaceId> {
         self.by_workspace.keys().copied()
     }
 
-    /// 0 for one that is not in it.
+    /// Returns the run's position, or 0 if it is not queued.
     pub(crate) fn position(&self, run: RunId) -> usize {
         self.positions.get(&run).copied().unwrap_or_default()
     }
 
-    /// How many work.
+    /// Returns the number of running runs.
     pub(crate) fn working(&self) -> usize {
         self.working
     }
 
-    /// How many wait.
+    /// Returns the number of waiting runs.
     pub(crate) fn waiting(&self) -> usize {
         self.order.len() - self.working
     }
@@ -129,7 +127,7 @@ mod tests {
     }
 
     #[test]
-    fn those_that_work_come_first_then_applies_plans_and_speculative_plans() {
+    fn orders_running_runs_first_then_by_urgency() {
         let working = State::Planning(Work::Executing(Execution::Running));
         let runs = [
             plan_only(run(1, 1, State::Pending)),
@@ -146,12 +144,12 @@ mod tests {
         assert_eq!((queue.working(), queue.waiting()), (1, 5));
         assert_eq!(queue.position(expected[0]), 0);
         assert_eq!(queue.position(expected[2]), 2);
-        // a run at rest is in nobody's way
+        // A run awaiting confirmation has no position.
         assert_eq!(queue.position(RunId::from_entropy([5; 16])), 0);
     }
 
     #[test]
-    fn a_run_behind_a_lock_is_ahead_of_nobody() {
+    fn runs_in_locked_workspaces_rank_last() {
         let runs = [run(1, 1, State::Pending), run(2, 2, State::Pending)];
         let locked = HashSet::from([runs[0].workspace]);
         assert_eq!(ids(&OrgQueue::of(&runs, &locked)), [runs[1].entry.run, runs[0].entry.run]);

@@ -1,4 +1,4 @@
-//! Parts of downloads and logs (RFC 9110, 14; docs/reference/api.md, "Ranges").
+//! Range requests for downloads and logs (RFC 9110, section 14; docs/reference/api.md, "Ranges").
 
 use std::ops::Range;
 
@@ -9,17 +9,17 @@ use http_range_header::{RangeUnsatisfiableError, parse_range_header};
 
 use crate::jsonapi::{ApiError, Result};
 
-/// What a request gets of a content.
+/// The byte range to serve for a request.
 pub(crate) struct Wanted {
-    /// `None`: all of it.
+    /// `None` for the whole content.
     part: Option<Range<u64>>,
     length: u64,
     tag: Option<String>,
 }
 
 impl Wanted {
-    /// Of a content of this length, with this `ETag` if it never changes. All of it, where the request names several ranges, none that
-    /// can be read, or another content.
+    /// Resolves the `Range` header against `length`. `tag` is the `ETag` of immutable content. Selects the whole
+    /// content if there are several ranges, the header is malformed, or `If-Range` does not match.
     ///
     /// # Errors
     /// 416 for a range that begins past the end.
@@ -39,7 +39,7 @@ impl Wanted {
         self.part.clone().unwrap_or(0..self.length)
     }
 
-    /// The answer with these [`bytes`](Self::bytes).
+    /// Builds the response. `body` must contain exactly [`bytes`](Self::bytes).
     pub(crate) fn answer(self, body: Body) -> Response {
         let Range { start, end } = self.bytes();
         let status = if self.part.is_some() { StatusCode::PARTIAL_CONTENT } else { StatusCode::OK };

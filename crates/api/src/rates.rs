@@ -1,7 +1,7 @@
-//! How often a token may ask. A script that went wild slows itself down, and nobody else.
+//! Per-token rate limiting, so that a runaway script does not slow down other clients.
 //!
-//! Clients read the headers, and hold themselves back by them: go-tfe, and so the terraform CLI, takes two thirds of what it is told
-//! (docs/reference/api.md, "Headers").
+//! Clients throttle themselves based on the headers: go-tfe, and hence the Terraform CLI, uses two thirds of the
+//! advertised limit (docs/reference/api.md, "Headers").
 
 use std::collections::HashMap;
 use std::hash::{BuildHasher as _, RandomState};
@@ -19,13 +19,13 @@ use crate::jsonapi::ApiError;
 
 const SECOND: Duration = Duration::from_secs(1);
 
-/// Of so many tokens the counts are kept before those of the seconds that are over go.
+/// Expired windows are evicted once this many tokens are tracked.
 const MANY: usize = 4096;
 
-/// What each token has asked in its current second.
+/// Request counts per token, in one-second windows.
 #[derive(Debug, Default)]
 struct Rates {
-    /// Keyed anew at each start: no token can be told from what is kept of it.
+    /// Randomly seeded at startup, so that the stored hashes do not reveal tokens.
     keys: RandomState,
     seconds: Mutex<HashMap<u64, Current>>,
 }
@@ -36,14 +36,14 @@ struct Current {
     asked: u32,
 }
 
-/// What is left for a token.
+/// A token's remaining quota.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 struct Left {
-    /// Whether this request may be answered.
+    /// Whether this request is within the limit.
     allowed: bool,
-    /// How many more may come in this second.
+    /// The number of requests left in this window.
     remaining: u32,
-    /// When the next second begins.
+    /// The time until the window resets.
     resets_in: Duration,
 }
 
@@ -68,7 +68,7 @@ impl Rates {
     }
 }
 
-/// What counts requests for one daemon.
+/// The state of the rate limiting middleware.
 #[derive(Clone)]
 pub(crate) struct Counted {
     api: ApiState,
@@ -81,12 +81,11 @@ impl Counted {
     }
 }
 
-/// Has the request answered, if its token has not asked too often. Without a token there is nothing to count by: the limits on
-/// connections are for those.
+/// Enforces the per-token rate limit. Requests without a token are subject only to the connection limits.
 pub(crate) async fn count(State(counted): State<Counted>, request: Request, next: Next) -> Response {
     let Some(token) = request.headers().get(header::AUTHORIZATION) else { return next.run(request).await };
     let limit = counted.api.engine().config().server.max_requests_per_second;
-    // the agents of a pool share a token
+    // The agents of a pool share a token, so count each separately.
     let agent = request.headers().get(KEY_HEADER).filter(|_| request.uri().path().starts_with(PATH));
     let caller = [token.as_bytes(), agent.map_or(&[], HeaderValue::as_bytes)].concat();
     let left = counted.rates.count(&caller, limit, Instant::now());
@@ -108,7 +107,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_token_may_ask_so_often_in_each_second_and_others_are_not_its_business() {
+    fn limits_each_token_per_second() {
         let (rates, start) = (Rates::default(), Instant::now());
         let at = |millis| start + Duration::from_millis(millis);
         let left = |allowed, remaining, millis| Left {
@@ -124,7 +123,7 @@ mod tests {
     }
 
     #[test]
-    fn tokens_that_are_gone_are_forgotten() {
+    fn evicts_expired_windows() {
         let (rates, start) = (Rates::default(), Instant::now());
         for number in 0..MANY {
             rates.count(&number.to_be_bytes(), 1, start);

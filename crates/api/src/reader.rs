@@ -1,4 +1,4 @@
-//! Looking things up by what a request names.
+//! Permission-checked lookups in the store.
 
 use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
@@ -18,10 +18,9 @@ use crate::jsonapi::{ApiError, Result, User};
 use crate::org_queue::OrgQueue;
 use crate::resource_counts::if_valid;
 
-/// One user's view of what is in the store: the one place where things are looked up by what a request names.
+/// One user's view of the store, through which all request lookups go.
 ///
-/// Everything belongs to a workspace, and is there for whoever may read that workspace. Errors name a missing thing by
-/// what the request called it.
+/// A record is visible to users who may read its workspace. Not-found errors use the identifier from the request.
 #[derive(Clone)]
 pub(crate) struct Reader {
     pub(crate) api: ApiState,
@@ -34,12 +33,12 @@ impl Reader {
         self.api.engine().defined_at(id).map(|defined_at| wire::FileDefinition { defined_at })
     }
 
-    /// The run and its workspace. A plan, an apply and a policy check are parts of their run, and name it.
+    /// Loads a run and its workspace. Plan, apply and policy check IDs also resolve to their run.
     pub(crate) async fn run<K: Kind>(&self, id: Id<K>) -> Result<(Run, Workspace)> {
         self.run_for(id, Action::Read).await
     }
 
-    /// The same, if the user may do this.
+    /// Like [`Self::run`], but requires permission for `action`.
     pub(crate) async fn run_for<K: Kind>(&self, id: Id<K>, action: Action) -> Result<(Run, Workspace)> {
         let found = match action {
             Action::Read => self.watched_run(id.sibling()).await,
@@ -51,9 +50,9 @@ impl Reader {
         })
     }
 
-    /// Who waits for a run, or follows its log, asks for it again and again.
+    /// Loads a run through the cache, because clients poll runs and their logs.
     async fn watched_run(&self, id: RunId) -> Result<(Run, Workspace), Refusal> {
-        /// Bytes of what a person gave with the run, which may be many.
+        /// Runs whose serialized options exceed this size are not cached.
         const SMALL: usize = 8 * 1024;
         let from = |(run, _): &(Run, Workspace)| {
             let is_small = || serde_json::to_writer(&mut [0; SMALL][..], &run.options).is_ok();
@@ -62,17 +61,17 @@ impl Reader {
         let (engine, user) = (self.api.engine(), &self.user.name);
         let found =
             self.api.runs().get(self.api.store(), id, engine.run_for(user, id, Action::Read), from).await?;
-        // it may have been read for somebody else
+        // The cached entry may have been loaded for another user.
         engine.authorize_on(user, &found.0, &found.1, Action::Read)?;
         Ok(Arc::unwrap_or_clone(found))
     }
 
-    /// The workspace, if the user may do this in it.
+    /// Loads a workspace by ID, requiring permission for `action`.
     pub(crate) async fn workspace_for(&self, id: WorkspaceId, action: Action) -> Result<Workspace> {
         Ok(self.api.engine().workspace_for(&self.user.name, id, action).await?)
     }
 
-    /// The workspace of this name, if the user may do this in it.
+    /// Loads a workspace by name, requiring permission for `action`.
     pub(crate) async fn workspace_by_name_for(
         &self,
         organization: OrganizationId,
@@ -84,7 +83,7 @@ impl Reader {
         self.allowed(workspace, action, not_found).await
     }
 
-    /// The state version and its workspace. `described` is how the request named it.
+    /// Loads a state version and its workspace. `described` names the resource in a not-found error.
     pub(crate) async fn state_version(
         &self,
         id: StateVersionId,
@@ -97,7 +96,7 @@ impl Reader {
         Ok((version, workspace))
     }
 
-    /// The state version that was announced under this id and has not come yet, if there is one for the user.
+    /// Loads the pending state upload with this ID, if any, requiring permission for `action`.
     pub(crate) async fn state_upload(
         &self,
         id: StateVersionId,
@@ -111,7 +110,7 @@ impl Reader {
         Ok(Some(upload))
     }
 
-    /// The configuration version.
+    /// Loads a configuration version, requiring permission for `action`.
     pub(crate) async fn configuration_version(
         &self,
         id: ConfigurationVersionId,
@@ -123,14 +122,14 @@ impl Reader {
         Ok(version)
     }
 
-    /// The object with this id, if it lies there.
+    /// Loads an object, returning 404 unless it belongs to `parent`.
     pub(crate) async fn object_in<D: ObjectData>(&self, parent: &str, id: Id<D::Kind>) -> Result<Object<D>> {
         let not_found = || ApiError::not_found(id.described());
         let object: Object<D> = present(self.api.store().object(id).await, not_found)?;
         if object.parent == parent { Ok(object) } else { Err(not_found()) }
     }
 
-    /// The workspace that a record lies in, if the user may do this there.
+    /// Loads a record's workspace, requiring permission for `action`.
     pub(crate) async fn within(
         &self,
         workspace: WorkspaceId,
@@ -141,7 +140,7 @@ impl Reader {
         self.allowed(workspace, action, not_found).await
     }
 
-    /// Whoever may see the workspace is told that it takes more; for everybody else there is nothing.
+    /// Checks `action`. The error names the missing permission only if the user may read the workspace.
     async fn allowed(
         &self,
         workspace: Workspace,
@@ -158,7 +157,7 @@ impl Reader {
         }
     }
 
-    /// Those of these workspaces that the user may see, as the configuration is now.
+    /// Loads the given workspaces, omitting those that the user may not read.
     pub(crate) async fn visible_of(
         &self,
         ids: impl IntoIterator<Item = WorkspaceId>,
@@ -169,14 +168,14 @@ impl Reader {
         Ok(found)
     }
 
-    /// The organization's queue, over all workspaces: a position tells of no run that one may not see.
+    /// Returns the unfiltered organization queue. A position does not reveal which runs are ahead.
     pub(crate) async fn queue(&self) -> Result<Arc<OrgQueue>> {
         let store = self.api.store();
         let read = async { store.waiting().await.map(|(runs, locked)| OrgQueue::of(&runs, &locked)) };
         Ok(self.api.queue().get(store, (), read, |_| Some(Extent::All)).await?)
     }
 
-    /// The file of a state, unless it was taken away.
+    /// Returns the digest of the state file, or 404 if it was deleted.
     pub(crate) fn content(&self, version: &StateVersion) -> Result<Digest> {
         match version.backing {
             Backing::Kept => Ok(version.digest),
@@ -187,8 +186,8 @@ impl Reader {
         }
     }
 
-    /// The outputs in the state's file. One with a value that the workspace calls sensitive is sensitive too, whatever the
-    /// configuration says.
+    /// Reads a state's outputs. An output that contains a workspace secret is marked sensitive, even if the
+    /// configuration does not mark it.
     pub(crate) async fn outputs(&self, version: &StateVersion) -> Result<Vec<StateOutput>> {
         let workspace = self.api.store().workspace(version.workspace).await?;
         if version.meta.is_encrypted() {
@@ -224,7 +223,7 @@ impl Reader {
         size: u64,
     ) -> Result<Vec<StateOutput>> {
         let mask = self.api.engine().mask_of(workspace).await?;
-        // as they are read, and as they are written
+        // One copy for parsing and one for the response.
         let share = self.api.budget().take(2 * size).await?;
         let mut outputs = self.api.store().blobs().state_outputs(blob).await?;
         let size: usize = outputs.iter().map(|output| output.name.len() + output.value.get().len()).sum();
@@ -249,7 +248,7 @@ impl Reader {
         version: &StateVersion,
         outputs: Option<&[String]>,
     ) -> wire::StateVersion {
-        // clients send their token there
+        // These URLs are unsigned, because clients send their token.
         let download_url = self.api.url(&format!("/api/v2/state-versions/{}/download", version.id));
         let json_download_url = version
             .json
@@ -258,14 +257,14 @@ impl Reader {
     }
 
     pub(crate) fn state_upload_resource(&self, upload: &StateUpload) -> wire::StateVersion {
-        // the addresses are all that it takes, in the name of who announced it
+        // The signed URLs allow uploading as the creator, so only the creator gets them.
         let is_theirs = upload.created_by == self.user.name;
         let urls = || (self.api.state_upload_url(upload.id), self.api.state_json_upload_url(upload.id));
         state_version::announced(upload, is_theirs.then(urls).unzip())
     }
 }
 
-/// Errors name a missing thing by what the request called it.
+/// Replaces the store's not-found error with one that uses the request's identifier.
 pub(crate) fn present<T>(
     record: std::result::Result<T, store::Error>,
     not_found: impl Fn() -> ApiError,

@@ -1,7 +1,7 @@
-//! The plan as JSON for readers who may not see secrets (docs/reference/api.md, "Plan JSON").
+//! Redacts plan JSON for users who may not see secrets (docs/reference/api.md, "Plan JSON").
 //!
-//! What is let through is named; everything else is left out, since the configuration, the variables and
-//! the planned values hold secrets in the clear with nothing beside them that says so.
+//! Only allowlisted fields are copied, because the configuration, variables and planned values contain unmarked
+//! plaintext secrets.
 
 mod change;
 mod shape;
@@ -22,18 +22,18 @@ use change::Redactor;
 /// Lists of resource changes, whose values are masked.
 const CHANGES: [&str; 2] = ["resource_changes", "resource_drift"];
 
-/// What of a plan is passed on as it is.
+/// Plan fields that are copied unchanged.
 const KEPT: [&str; 5] = ["terraform_version", "relevant_attributes", "applyable", "complete", "errored"];
 
-/// Writes the parts of `terraform show -json` of a plan that everybody who may read the run may read. Values that
-/// terraform marked as sensitive are replaced (see [`Redactor`]); `before_sensitive` and `after_sensitive` say where.
+/// Writes the parts of a plan's JSON that are safe for any user who may read the run. Values marked by
+/// `before_sensitive` or `after_sensitive` are replaced (see [`Redactor`]).
 ///
-/// `schemas` is the object `provider_schemas`, without which terraform can't show the plan. Only saved plans have it.
+/// `schemas` is the `provider_schemas` object, which Terraform needs to render the plan. Only saved plans have it.
 ///
-/// A plan may be large: one change of it is in memory at a time.
+/// Plans can be large, so only one change is in memory at a time.
 ///
 /// # Errors
-/// When the plan can't be read or is not JSON, or nothing can be written.
+/// Fails on invalid plan JSON or an I/O error.
 pub(crate) fn redacted(plan: impl BufRead, schemas: Option<&[u8]>, into: &mut dyn Write) -> io::Result<()> {
     let mut plan = serde_json::Deserializer::from_reader(plan);
     let redactor = &Redactor::new(schemas)?;
@@ -41,14 +41,14 @@ pub(crate) fn redacted(plan: impl BufRead, schemas: Option<&[u8]>, into: &mut dy
     let mut fields = Fields { into, seen: BTreeSet::new(), failed: None };
     let read =
         plan.deserialize_map(Plan { fields: &mut fields, schemas, redactor }).and_then(|()| plan.end());
-    // what could not be written is told by the reader in its own words only
+    // Prefer the original write error, which the deserializer reduces to a string.
     match fields.failed.take() {
         Some(error) => Err(error),
         None => read.map_err(Into::into),
     }
 }
 
-/// The members of the object that is written.
+/// Writes the members of the output object.
 struct Fields<'w> {
     into: &'w mut dyn Write,
     seen: BTreeSet<&'static str>,
@@ -70,7 +70,7 @@ impl Fields<'_> {
         told
     }
 
-    /// Begins a member; false if it is there already.
+    /// Writes a member's key. Returns false if it was already written.
     fn begin<E: serde::de::Error>(&mut self, key: &'static str) -> Result<bool, E> {
         if !self.seen.insert(key) {
             return Ok(false);
@@ -81,13 +81,13 @@ impl Fields<'_> {
         Ok(true)
     }
 
-    /// A member that the plan did not have.
+    /// Writes a default value unless the member was already written.
     fn otherwise<E: serde::de::Error>(&mut self, key: &'static str, value: &[u8]) -> Result<(), E> {
         if self.begin(key)? { self.raw(value) } else { Ok(()) }
     }
 }
 
-/// The whole plan.
+/// The visitor for the top-level plan object.
 struct Plan<'f, 'w> {
     fields: &'f mut Fields<'w>,
     schemas: &'f [u8],
@@ -179,7 +179,7 @@ impl<'de> Visitor<'de> for Items<'_, '_> {
 /// An object, whose values are masked one by one, or left out.
 struct Entries<'f, 'w> {
     fields: &'f mut Fields<'w>,
-    /// `None` for an empty object in its place.
+    /// Masks one value. `None` is written as an empty object.
     masked: &'f dyn Fn(Json) -> Option<Json>,
 }
 

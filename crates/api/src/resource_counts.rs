@@ -1,4 +1,4 @@
-//! How much terraform manages by a state. A client that reads a workspace asks for it each time, and a state never changes.
+//! Caches resource counts by state digest. Every workspace read needs one, and states are immutable.
 
 use std::collections::HashMap;
 use std::sync::{Mutex, PoisonError};
@@ -7,7 +7,7 @@ use store::{Digest, ReadStateError, Records};
 
 use crate::jsonapi::Result;
 
-/// Of so many states; then it begins anew.
+/// The cache is cleared when it reaches this many entries.
 const MOST: usize = 20_000;
 
 #[derive(Debug, Default)]

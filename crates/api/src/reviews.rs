@@ -1,5 +1,5 @@
-//! The reviews that were asked for last. People who decide about a plan look at it together, and each look asks more than once;
-//! to read the plan of a large estate takes a tenth of a second.
+//! Caches recent plan reviews. Approvers request the same review repeatedly, and a large plan takes about 100 ms to
+//! read.
 
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -7,11 +7,11 @@ use std::sync::{Arc, Mutex, PoisonError};
 use ::review::Review;
 use store::Digest;
 
-/// Of so many changes together at most, which take some 10 MB.
+/// The limit on cached changes across all reviews, about 10 MB.
 const MOST_CHANGES: usize = 50_000;
 const MOST: usize = 16;
 
-/// By the digests of their plans, which never change; the newest first.
+/// Reviews keyed by plan digest, newest first. Plans are immutable.
 #[derive(Debug, Default)]
 pub(crate) struct Reviews(Mutex<VecDeque<(Digest, Arc<Review>)>>);
 
@@ -53,7 +53,7 @@ mod tests {
     }
 
     #[test]
-    fn the_newest_are_kept_and_never_too_many() {
+    fn evicts_oldest_reviews_at_capacity() {
         let reviews = Reviews::default();
         for number in 0..MOST + 1 {
             reviews.keep(digest(number), &review(1));

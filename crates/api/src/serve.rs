@@ -1,7 +1,7 @@
-//! Connections: how many there may be, how long each may be silent, and how they end.
+//! The HTTP server: connection limits, timeouts and graceful shutdown.
 //!
-//! Nobody needs a token to open a connection, so nobody may keep one for nothing, no address may have them all, and
-//! connections together may not take the descriptors that the daemon needs for itself.
+//! Opening a connection needs no token, so idle connections time out, each IP address has a limit, and the total leaves
+//! file descriptors for the daemon.
 
 use std::collections::HashMap;
 use std::io;
@@ -32,23 +32,22 @@ use crate::jsonapi::ApiError;
 use crate::tls::Tls;
 use crate::{rates, unread};
 
-/// How long requests that are under way may take after the shutdown has begun.
+/// The grace period for in-flight requests at shutdown.
 const DRAIN: Duration = Duration::from_secs(10);
-/// How long a client that is turned away has to read why.
+/// The time that a rejected client has to read the error.
 const BREATH: Duration = Duration::from_millis(500);
 
-/// How long clients may be silent.
+/// Client inactivity timeouts.
 #[derive(Debug, Clone, Copy)]
 struct Silence {
     /// From the connection to the first byte.
     before_first: Duration,
-    /// From the first byte, or the end of a request, to the end of the next request's head. Go's clients drop an
-    /// idle connection after 90 seconds; this is longer, so that they and not we are the first to close it, and no
-    /// request meets a connection that is just being closed.
+    /// From the first byte, or the end of a request, to the end of the next request's head. Longer than Go's 90-second
+    /// idle timeout, so that clients close first and no request races with a server-side close.
     head: Duration,
-    /// Between two parts of a body.
+    /// Between two chunks of a request body.
     body: Duration,
-    /// While we have something to say and they take nothing.
+    /// For a write that is blocked because the client is not reading.
     write: Duration,
 }
 
@@ -59,11 +58,11 @@ const SILENCE: Silence = Silence {
     write: Duration::from_secs(120),
 };
 
-/// What is kept of a connection in either direction: also the longest head that is read.
+/// The connection buffer size in each direction, and the maximum size of a request head.
 const BUFFER: usize = 64 * 1024;
 
-/// Serves a router, which has [`crate::router`] in it, until the state's shutdown is cancelled: then streams end, other requests
-/// get ten seconds, and this returns. With `tls` it speaks HTTPS, and nothing else.
+/// Serves `router`, which includes [`crate::router`], until the state's shutdown token is cancelled. Streams then end,
+/// and other requests get ten seconds. With `tls`, only HTTPS is accepted.
 pub async fn serve(listener: TcpListener, tls: Option<Tls>, state: ApiState, router: Router) {
     let most = connection_limit();
     let shutdown = state.shutdown().clone();
@@ -76,7 +75,7 @@ pub async fn serve(listener: TcpListener, tls: Option<Tls>, state: ApiState, rou
     serve_within(listener, tls, router, shutdown, most, SILENCE).await;
 }
 
-/// A leader that was replaced would answer from outdated tokens and permissions.
+/// Requires a valid leader lease, because a replaced leader would use outdated tokens and permissions.
 async fn require_lease(State(lease): State<Lease>, request: Request, next: Next) -> Response {
     if lease.becomes_valid().await {
         next.run(request).await
@@ -85,26 +84,25 @@ async fn require_lease(State(lease): State<Lease>, request: Request, next: Next)
     }
 }
 
-/// How many connections there may be.
 #[derive(Debug, Clone, Copy)]
 struct Most {
     of_all: usize,
-    /// From one address.
+    /// The limit per IP address.
     of_one: usize,
 }
 
-/// How many connections each address has.
+/// Open connection counts by IP address.
 #[derive(Clone, Default)]
 struct Addresses(Arc<Mutex<HashMap<IpAddr, usize>>>);
 
-/// A connection, as long as it is counted.
+/// Decrements an address's connection count when dropped.
 struct Counted {
     addresses: Addresses,
     address: IpAddr,
 }
 
 impl Addresses {
-    /// Counts a connection; `None` if the address has as many as it may.
+    /// Registers a connection, or returns `None` if the address is at its limit.
     fn count(&self, address: IpAddr, most: usize) -> Option<Counted> {
         let address = whose(address);
         let mut counts = self.0.lock().unwrap_or_else(PoisonError::into_inner);
@@ -129,7 +127,7 @@ impl Drop for Counted {
     }
 }
 
-/// Who that is: one host has all addresses of a network of IPv6.
+/// Normalizes an address for counting. IPv6 is grouped by /64, because one host can use a whole prefix.
 fn whose(address: IpAddr) -> IpAddr {
     match address.to_canonical() {
         IpAddr::V6(address) => Ipv6Addr::from_bits(address.to_bits() >> 64 << 64).into(),
@@ -137,17 +135,17 @@ fn whose(address: IpAddr) -> IpAddr {
     }
 }
 
-/// How many of those who are turned away are told why at once. The others find the connection closed.
+/// The maximum number of concurrent rejection responses. Further connections are closed silently.
 const TOLD: usize = 32;
 
-/// What an encrypted connection begins with.
+/// The first byte of a TLS handshake.
 const HANDSHAKE: u8 = 0x16;
 
 const TOO_MANY: &str =
     "this address has too many connections: close some, or raise max_connections_per_address\n";
 const ENCRYPTED: &str = "this daemon requires HTTPS: use https:// instead of http://\n";
 
-/// Says why there is no more to be had, and waits a little for the other end to hear of it.
+/// Sends a plaintext HTTP error and waits briefly for the client to close.
 async fn answer_in_clear(mut stream: TcpStream, status: &str, words: &str, patience: Duration) {
     let length = words.len();
     let answer = format!(
@@ -157,12 +155,12 @@ async fn answer_in_clear(mut stream: TcpStream, status: &str, words: &str, patie
     let told = async {
         stream.write_all(answer.as_bytes()).await?;
         stream.shutdown().await?;
-        // what it has sent has to be read, or the answer is lost with it
+        // Drain the request, or closing would reset the connection and lose the response.
         let mut rest = [0; 1024];
         while stream.read(&mut rest).await? > 0 {}
         io::Result::Ok(())
     };
-    // it is gone, or takes its time
+    // Ignore slow or disconnected clients.
     let _ = tokio::time::timeout(patience, told).await;
 }
 
@@ -201,7 +199,7 @@ async fn serve_within(
             tasks::spawn(async move {
                 let _held: (Option<OwnedSemaphorePermit>, Counted) = (slot, counted);
                 let first = tokio::time::timeout(silence.before_first, first_byte(&stream));
-                // clients open connections in advance: one that has asked for nothing has nothing to end
+                // Clients open connections in advance. Unused ones must not delay shutdown.
                 let first = tokio::select! {
                     biased;
                     first = first => first.ok().and_then(io::Result::ok).flatten(),
@@ -252,9 +250,9 @@ async fn limit_head(request: Request, next: Next) -> Response {
     next.run(request).await
 }
 
-/// Waits for the first byte of a connection: none when it has ended.
+/// Peeks at the first byte of a connection. Returns `None` at EOF.
 async fn first_byte(stream: &TcpStream) -> io::Result<Option<u8>> {
-    // not `readable`, which may say so of a connection that has just been made
+    // `readable` can wake spuriously on a new connection.
     let mut first = [0];
     Ok((stream.peek(&mut first).await? > 0).then_some(first[0]))
 }
@@ -312,7 +310,7 @@ mod tests {
             TcpStream::connect(self.address).await.unwrap()
         }
 
-        /// What comes back until the connection is closed.
+        /// Sends `request` and reads until the connection closes.
         async fn answer(&self, request: &str) -> String {
             let mut stream = self.connect().await;
             stream.write_all(request.as_bytes()).await.unwrap();
@@ -331,43 +329,43 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_connection_that_says_nothing_is_closed() {
+    async fn silent_connection_times_out() {
         let served = served(8, Silence { before_first: SHORT, ..silence() }).await;
         assert_eq!(read(&mut served.connect().await).await, "");
     }
 
     #[tokio::test]
-    async fn half_a_head_is_not_waited_for_and_an_idle_connection_is_closed() {
+    async fn partial_head_and_idle_connection_time_out() {
         let served = served(8, Silence { head: SHORT, ..silence() }).await;
         let answer = served.answer("GET / HTTP/1.1\r\nhost: x\r\nhalf-a-he").await;
         assert!(!answer.contains("hello"), "{answer}");
         let answer = served.answer("GET / HTTP/1.1\r\nhost: x\r\n\r\n").await;
         assert!(answer.ends_with("hello"), "{answer}");
-        // an answer may take longer than a head
+        // The head timeout does not apply to handlers.
         let answer = served.answer("GET /slow HTTP/1.1\r\nhost: x\r\n\r\n").await;
         assert!(answer.starts_with("HTTP/1.1 200"), "{answer}");
     }
 
     #[tokio::test]
-    async fn half_a_body_is_not_waited_for() {
+    async fn partial_body_times_out() {
         let served = served(8, Silence { body: SHORT, ..silence() }).await;
         let answer = served.answer("POST /body HTTP/1.1\r\nhost: x\r\ncontent-length: 9\r\n\r\nhalf").await;
         assert!(answer.starts_with("HTTP/1.1 4"), "{answer}");
     }
 
     #[tokio::test]
-    async fn an_answer_that_is_not_read_is_not_held_for_ever() {
+    async fn unread_response_times_out() {
         let served = served(1, Silence { write: SHORT, ..silence() }).await;
         let mut deaf = served.connect().await;
         deaf.write_all(b"GET /large HTTP/1.1\r\nhost: x\r\n\r\n").await.unwrap();
-        // its place is free again, though it is still there
+        // The slot is freed although the client has not disconnected.
         let answer = served.answer("GET / HTTP/1.1\r\nhost: x\r\nconnection: close\r\n\r\n").await;
         assert!(answer.ends_with("hello"), "{answer}");
         drop(deaf);
     }
 
     #[tokio::test]
-    async fn a_complete_head_has_the_same_limit() {
+    async fn rejects_oversized_complete_head() {
         let served = served(8, silence()).await;
         for length in [BUFFER - 100, BUFFER, 100_000] {
             let head = format!(
@@ -379,7 +377,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_head_without_end_is_refused() {
+    async fn rejects_oversized_incomplete_head() {
         let served = served(8, silence()).await;
         let answer =
             served.answer(&format!("GET / HTTP/1.1\r\nhost: x\r\na: {}", "a".repeat(2 * BUFFER))).await;
@@ -387,7 +385,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn no_address_has_all_connections_and_one_that_ends_makes_place() {
+    async fn limits_connections_per_address() {
         let served = served_with(Most { of_all: 8, of_one: 2 }, silence()).await;
         let request = "GET / HTTP/1.1\r\nhost: x\r\nconnection: close\r\n\r\n";
         let first = served.connect().await;
@@ -405,7 +403,7 @@ mod tests {
     }
 
     #[test]
-    fn hosts_are_told_apart_by_what_they_can_not_choose() {
+    fn groups_ipv6_clients_by_prefix() {
         let whose = |address: &str| whose(address.parse().unwrap()).to_string();
         assert_eq!(whose("::ffff:10.0.0.1"), whose("10.0.0.1"));
         assert_eq!(whose("2001:db8:1:2:3:4:5:6"), whose("2001:db8:1:2::1"));
@@ -414,7 +412,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn further_connections_wait_until_one_ends() {
+    async fn excess_connections_wait_for_slot() {
         let served = served(1, silence()).await;
         let mut first = served.connect().await;
         first.write_all(b"GET / HTTP/1.1\r\nhost: x\r\n\r\n").await.unwrap();
@@ -428,7 +426,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_shutdown_lets_requests_end_and_idle_connections_go() {
+    async fn shutdown_drains_requests_and_closes_idle_connections() {
         let served = served(8, silence()).await;
         let mut idle = served.connect().await;
         idle.write_all(b"GET / HTTP/1.1\r\nhost: x\r\n\r\n").await.unwrap();
@@ -436,7 +434,7 @@ mod tests {
         slow.write_all(b"GET /slow HTTP/1.1\r\nhost: x\r\n\r\n").await.unwrap();
         let mut seen = [0; 5];
         idle.read_exact(&mut seen).await.unwrap();
-        // the slow one has been taken up when a later one is answered on the same thread
+        // On a single thread, a later response proves that the slow request has started.
         served.answer("GET / HTTP/1.1\r\nhost: x\r\nconnection: close\r\n\r\n").await;
         served.shutdown.cancel();
         assert!(read(&mut slow).await.starts_with("HTTP/1.1 200"));
@@ -445,10 +443,10 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_connection_that_has_said_nothing_holds_no_shutdown_up() {
+    async fn unused_connection_does_not_delay_shutdown() {
         let served = served(8, Silence { before_first: 6 * DRAIN, ..silence() }).await;
         let mut silent = served.connect().await;
-        // it has been accepted when a later one is answered
+        // A later response proves that the silent connection was accepted.
         served.answer("GET / HTTP/1.1\r\nhost: x\r\nconnection: close\r\n\r\n").await;
         served.shutdown.cancel();
         tokio::time::timeout(DRAIN / 2, served.task).await.expect("it is not waited for").unwrap();

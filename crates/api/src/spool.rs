@@ -1,4 +1,4 @@
-//! Large contents on their way in and out: piece by piece, or through a file without a name.
+//! Streams large request and response bodies, in chunks or through an anonymous temporary file.
 
 use std::io::{self, BufWriter, Write};
 use std::ops::Range;
@@ -15,10 +15,10 @@ use store::{Blob, Blobs};
 
 use crate::jsonapi::{ApiError, Result};
 
-/// What is read from a file at once.
+/// The chunk size for file I/O.
 const PIECE: u64 = 256 * 1024;
 
-/// A document of up to so many bytes is written sooner than another thread wakes up to do it.
+/// Documents up to this size are serialized inline, which is faster than waking a blocking thread.
 const SMALL: usize = 16 * 1024;
 
 /// A body, and its length.
@@ -27,7 +27,7 @@ pub(crate) struct Spooled {
     pub(crate) length: u64,
 }
 
-/// These bytes of a blob, piece by piece.
+/// Streams a byte range of a blob.
 pub(crate) fn blob(blob: Blob, Range { start, end }: Range<u64>) -> Body {
     let pieces = stream::try_unfold((Arc::new(blob), start), move |(blob, offset)| async move {
         if offset >= end {
@@ -46,7 +46,7 @@ pub(crate) fn blob(blob: Blob, Range { start, end }: Range<u64>) -> Body {
     Body::from_stream(pieces)
 }
 
-/// What this writes. A little stays in memory; more goes into a file, from which it is read when somebody does.
+/// Buffers the output of `write` as a response body, spilling to a temporary file if it is large.
 pub(crate) async fn written<E: Into<io::Error>>(
     blobs: &Blobs,
     write: impl FnOnce(&mut Buffered<'_>) -> Result<(), E> + Send + 'static,
@@ -72,7 +72,7 @@ pub(crate) async fn written<E: Into<io::Error>>(
 /// The only writer that documents are serialized to, because each further type would compile every serializer again.
 type Buffered<'w> = BufWriter<&'w mut dyn Write>;
 
-/// A document of any type.
+/// A type-erased serializable document.
 pub(crate) trait Json: Send {
     fn write(&self, into: &mut Buffered<'_>) -> serde_json::Result<()>;
 }
@@ -83,7 +83,7 @@ impl<D: Serialize + Send> Json for D {
     }
 }
 
-/// A document as JSON.
+/// Serializes a document into a response body.
 pub(crate) async fn json(blobs: &Blobs, document: Box<dyn Json>) -> Result<Spooled> {
     match small_json(&*document) {
         Some(bytes) => Ok(Spooled { length: bytes.len() as u64, body: bytes.into() }),
@@ -99,26 +99,26 @@ fn small_json(document: &dyn Json) -> Option<Vec<u8>> {
     into.into_parts().1.ok()
 }
 
-/// Limits of a body.
+/// Limits on a request body.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Limits {
-    /// Its bytes.
+    /// The maximum size in bytes.
     pub(crate) size: u64,
-    /// From its first byte to its last.
+    /// The timeout for receiving the whole body.
     pub(crate) time: Duration,
 }
 
-/// Writes a body somewhere, piece by piece.
+/// Streams a request body into a writer.
 ///
 /// # Errors
-/// 413 and 408 past the limits; 400 when it breaks off; those of the writer.
+/// 413 or 408 if a limit is exceeded, and 400 if the body is incomplete.
 pub(crate) async fn receive<W: Write + Send + 'static>(
     headers: &HeaderMap,
     body: Body,
     limits: Limits,
     into: W,
 ) -> Result<W> {
-    // who says that it will be too much need not send it
+    // Reject early if `Content-Length` exceeds the limit.
     let announced = headers.get(header::CONTENT_LENGTH).and_then(|length| length.to_str().ok()?.parse().ok());
     if announced.is_some_and(|length: u64| length > limits.size) {
         drain(body.into_data_stream());
@@ -129,10 +129,10 @@ pub(crate) async fn receive<W: Write + Send + 'static>(
         .map_err(|_| ApiError::too_slow(limits.time))?
 }
 
-/// Takes an archive: a configuration, or a version of a policy set.
+/// Receives a configuration or policy set archive.
 ///
 /// # Errors
-/// As [`receive`], with the limits of configurations.
+/// As [`receive`], with the configuration upload limits.
 pub(crate) async fn archive(engine: &Engine, headers: &HeaderMap, body: Body) -> Result<Blob> {
     let server = &engine.config().server;
     let limits = Limits { size: server.max_configuration_size, time: server.upload_time_limit };
@@ -141,11 +141,11 @@ pub(crate) async fn archive(engine: &Engine, headers: &HeaderMap, body: Body) ->
     Ok(tasks::spawn_blocking(|| scratch.finish()).await.map_err(io::Error::other)??)
 }
 
-/// How long the rest of a body is read that is not wanted.
+/// The timeout for draining a rejected body.
 const DRAIN_TIME: Duration = Duration::from_secs(10);
 
-/// Reads what still comes and throws it away. A connection that is closed over unread bytes is reset, and then who sends
-/// them may never see the answer that says why.
+/// Discards the rest of a body. Closing a connection with unread bytes resets it, and the client may then miss the
+/// error response.
 fn drain(mut body: BodyDataStream) {
     tasks::spawn(async move {
         let _ =
@@ -187,7 +187,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_document_at_the_buffer_size_is_never_truncated() {
+    fn document_at_buffer_size_is_not_truncated() {
         for length in (SMALL - 4..SMALL + 4).chain([0, 3 * SMALL]) {
             let document = "x".repeat(length);
             let expected = serde_json::to_vec(&document).unwrap();

@@ -1,3 +1,5 @@
+//! State shared by all request handlers.
+
 use std::sync::Arc;
 
 use engine::Engine;
@@ -20,7 +22,7 @@ use crate::reviews::Reviews;
 use crate::steps_cache::StepsCache;
 use crate::until_written::UntilWritten;
 
-/// What the endpoints work with. Clones are cheap and share everything.
+/// State shared by all handlers. Cheap to clone.
 #[derive(Clone)]
 pub struct ApiState(Arc<Inner>);
 
@@ -41,10 +43,10 @@ struct Inner {
 }
 
 impl ApiState {
-    /// Over this engine. Streams end when `shutdown` is cancelled.
+    /// Creates the state for `engine`. Streams end when `shutdown` is cancelled.
     ///
     /// # Errors
-    /// [`AddressKeyError`] when the key of addresses can't be read from or made in the data directory.
+    /// [`AddressKeyError`] if the URL signing key cannot be read or created in the data directory.
     pub fn new(engine: Engine, shutdown: CancellationToken) -> Result<Self, AddressKeyError> {
         let address_key = match engine.shared_url_key() {
             Some(key) => AddressKey::new(key),
@@ -88,12 +90,11 @@ impl ApiState {
         &self.0.address_key
     }
 
-    /// The memory that requests may have together.
+    /// The memory budget shared by all requests.
     pub(crate) fn budget(&self) -> &Budget {
         &self.0.budget
     }
 
-    /// Which logs of applies were read.
     pub(crate) fn applies_read(&self) -> &AppliesRead {
         &self.0.applies_read
     }
@@ -126,33 +127,33 @@ impl ApiState {
         &self.0.shutdown
     }
 
-    /// The absolute address of a path, as clients reach it.
+    /// Returns the public URL for `path`.
     pub(crate) fn url(&self, path: &str) -> String {
         format!("{}{path}", self.0.engine.address())
     }
 
-    /// The address of a log, which carries its own permission for a day.
+    /// Returns a signed URL for reading a log, valid for about a day.
     pub(crate) fn log_read_url(&self, run: RunId, stage: Stage) -> String {
         self.with_secret(&format!("/logs/{run}/{stage}"), Subject::Log(run, stage))
     }
 
-    /// Where the bytes of a state are sent, for a day.
+    /// Returns a signed URL for uploading raw state, valid for about a day.
     pub(crate) fn state_upload_url(&self, id: StateVersionId) -> String {
         self.with_secret(&format!("/uploads/state-versions/{id}/state"), Subject::StateUpload(id))
     }
 
-    /// The same of its JSON.
+    /// Returns a signed URL for uploading JSON state, valid for about a day.
     pub(crate) fn state_json_upload_url(&self, id: StateVersionId) -> String {
         self.with_secret(&format!("/uploads/state-versions/{id}/json-state"), Subject::StateJsonUpload(id))
     }
 
-    /// Where the content of a configuration is sent, for a day.
+    /// Returns a signed URL for uploading a configuration, valid for about a day.
     pub(crate) fn configuration_upload_url(&self, id: ConfigurationVersionId) -> String {
         let path = format!("/uploads/configuration-versions/{id}/content");
         self.with_secret(&path, Subject::ConfigurationUpload(id))
     }
 
-    /// Where the content of a version of a policy set is sent, for a day.
+    /// Returns a signed URL for uploading a policy set version, valid for about a day.
     pub(crate) fn policy_set_upload_url(&self, id: PolicySetVersionId) -> String {
         self.with_secret(&format!("/uploads/policy-set-versions/{id}/content"), Subject::PolicySetUpload(id))
     }

@@ -1,5 +1,4 @@
-//! The certificate with which connections are encrypted. It is read again when its files change: certificates are renewed while
-//! the daemon runs.
+//! TLS termination. The certificate is reloaded when its files change, so renewal needs no restart.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -14,10 +13,10 @@ use tokio_rustls::rustls::server::{ClientHello, ResolvesServerCert};
 use tokio_rustls::rustls::sign::CertifiedKey;
 use tokio_rustls::rustls::{self, ServerConfig};
 
-/// How long nobody looks whether the files have changed.
+/// The minimum interval between checks for changed files.
 const LOOK_EVERY: Duration = Duration::from_secs(1);
 
-/// What a certificate can't be used for.
+/// The certificate or its key cannot be loaded.
 #[derive(Debug, thiserror::Error)]
 #[error("the certificate {} and its key {} can't be used: {why}", cert.display(), key.display())]
 pub struct TlsError {
@@ -26,17 +25,17 @@ pub struct TlsError {
     why: String,
 }
 
-/// Encrypts connections.
+/// A TLS acceptor that reloads its certificate.
 #[derive(Clone)]
 pub struct Tls {
     pub(crate) acceptor: TlsAcceptor,
 }
 
 impl Tls {
-    /// With this certificate and its key, which are PEM files.
+    /// Loads a certificate and its key from PEM files.
     ///
     /// # Errors
-    /// [`TlsError`]: files that can't be read, or don't belong together.
+    /// [`TlsError`] if a file cannot be read, or the key does not match the certificate.
     pub fn new(cert: &Path, key: &Path) -> Result<Self, TlsError> {
         let failed = |why: String| TlsError { cert: cert.to_owned(), key: key.to_owned(), why };
         let files = Files { cert: cert.to_owned(), key: key.to_owned() };
@@ -60,7 +59,7 @@ struct Files {
 }
 
 impl Files {
-    /// When the later of them changed.
+    /// Returns the later of the two modification times.
     fn changed_at(&self) -> io::Result<SystemTime> {
         let changed_at = |path: &Path| std::fs::metadata(path)?.modified();
         Ok(changed_at(&self.cert)?.max(changed_at(&self.key)?))
@@ -94,7 +93,7 @@ struct Current {
     looked_at: Instant,
 }
 
-/// The certificate as its files have it now.
+/// Resolves the current certificate, reloading it if its files changed.
 #[derive(Debug)]
 struct Renewed {
     files: Files,
@@ -110,7 +109,7 @@ impl ResolvesServerCert for Renewed {
         drop(state);
         let mut state = self.state.write().unwrap_or_else(PoisonError::into_inner);
         state.looked_at = Instant::now();
-        // what can't be read, or is half written, leaves the certificate that there is
+        // Keep the current certificate if the files are unreadable or partly written.
         let changed_at = self.files.changed_at().unwrap_or(state.changed_at);
         if changed_at != state.changed_at {
             match self.files.read() {

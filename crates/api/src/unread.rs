@@ -1,7 +1,7 @@
-//! What a request carried and nobody wanted: it was refused before that was read.
+//! Drains request bodies that the handler did not read, typically after a rejection.
 //!
-//! A connection with something unread can't take another request, so it is closed after the answer. A client that did not hear of that
-//! sends its next request there, and gets no answer at all. So a little is read and thrown away, and of more the client is told.
+//! A connection with unread data is closed after the response, so a client that reuses it would lose its next request.
+//! Small bodies are therefore discarded, and larger ones get `Connection: close`.
 
 use std::pin::Pin;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -16,19 +16,18 @@ use axum::response::Response;
 use futures::future::poll_fn;
 use hyper::body::{Frame, SizeHint};
 
-/// The most that is thrown away: more than any document has that clients send.
+/// The maximum number of bytes to drain, which exceeds any document that clients send.
 const MOST: usize = 1 << 20;
 
-/// How long it may take to come.
 const PATIENCE: Duration = Duration::from_secs(2);
 
-/// The body of a request, in the hands of who answers it and of who looks after it.
+/// A request body shared between the handler and the middleware.
 #[derive(Clone)]
 struct Shared(Arc<Mutex<Reading>>);
 
 struct Reading {
     body: Body,
-    /// Whether its end was read.
+    /// Whether the body reached EOF or failed.
     ended: bool,
 }
 
@@ -71,13 +70,13 @@ impl HttpBody for Shared {
     }
 }
 
-/// Has the request answered, and sees to what is left of its body.
+/// Runs the handler, then drains the remaining body or marks the connection for closing.
 pub(crate) async fn look_after(request: Request, next: Next) -> Response {
     let (parts, body) = request.into_parts();
     if body.is_end_stream() {
         return next.run(Request::from_parts(parts, body)).await;
     }
-    // who asks first whether to send it must not be told to by our reading
+    // With `Expect`, reading would send `100 Continue` and solicit the body.
     let waits = parts.headers.contains_key(header::EXPECT);
     let body = Shared::new(body);
     let mut response = next.run(Request::from_parts(parts, Body::new(body.clone()))).await;
@@ -87,7 +86,7 @@ pub(crate) async fn look_after(request: Request, next: Next) -> Response {
     response
 }
 
-/// Whether it came to its end.
+/// Discards the remaining body and returns whether it reached EOF.
 async fn throw_away(body: &Shared) -> bool {
     let rest = async {
         let mut read = 0;
@@ -114,7 +113,7 @@ mod tests {
 
     use super::*;
 
-    /// Whether the client is told that the connection ends.
+    /// Returns whether the response has `Connection: close`.
     async fn is_closed(path: &str, pieces: usize, expect: Option<&str>) -> bool {
         let router = Router::new()
             .route("/read", post(async |body: Bytes| body.len().to_string()))
@@ -131,7 +130,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_connection_goes_on_after_a_refusal_or_the_client_is_told() {
+    async fn unread_body_is_drained_or_closes_connection() {
         assert!(!is_closed("/read", 3, None).await);
         assert!(!is_closed("/nowhere", 3, None).await, "a little is thrown away");
         assert!(is_closed("/nowhere", 40, None).await, "an upload is not");

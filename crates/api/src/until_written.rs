@@ -1,7 +1,7 @@
-//! What clients ask for again and again is read once, and shared until something is written where it was read. So an answer is
-//! never older than its request.
+//! Caches frequently polled reads. A write to the underlying records invalidates an entry, so responses are never
+//! stale.
 //!
-//! It is for what is the same for everybody. Who may see it is decided for each request.
+//! Entries are shared between users, so each request must check permissions itself.
 
 use std::collections::HashMap;
 use std::hash::Hash;
@@ -9,10 +9,10 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use store::{Extent, Records, Revision};
 
-/// Of so many keys; then it begins anew.
+/// The cache is cleared when it reaches this many entries.
 const MOST: usize = 512;
 
-/// Values that follow from the records alone, by key.
+/// A cache of values derived only from store records.
 pub(crate) struct UntilWritten<K, V>(Mutex<HashMap<K, Known<V>>>);
 
 struct Known<V> {
@@ -28,7 +28,8 @@ impl<K, V> Default for UntilWritten<K, V> {
 }
 
 impl<K: Eq + Hash, V> UntilWritten<K, V> {
-    /// What `read` would give. `from` says which records a value was read from, or nothing if it is too large to keep.
+    /// Returns the cached value, or awaits `read`. `from` returns the records that the value depends on, or `None` to
+    /// skip caching.
     pub(crate) async fn get<E>(
         &self,
         records: &Records,
@@ -70,7 +71,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_value_is_shared_until_the_next_write_and_an_error_with_nobody() {
+    async fn caches_successful_reads_until_next_write() {
         let dir = tempfile::tempdir().unwrap();
         let (store, known) = (Store::open(dir.path()).await.unwrap(), UntilWritten::default());
         let get = async |key, read| {
@@ -85,7 +86,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_read_that_a_write_overtakes_is_not_for_those_who_ask_after_it() {
+    async fn concurrent_write_invalidates_read() {
         let dir = tempfile::tempdir().unwrap();
         let (store, known) = (Store::open(dir.path()).await.unwrap(), UntilWritten::default());
         let overtaken = async {

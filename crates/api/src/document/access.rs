@@ -1,4 +1,4 @@
-//! What a team may do in a workspace or a project, between sets of rights and the words of the API: pure.
+//! Pure conversions between permission sets and the API's team access attributes.
 
 use std::ops::{BitAnd, BitOr, Not};
 
@@ -12,7 +12,7 @@ use wire::{
 
 use crate::jsonapi::{ApiError, Fault, Result};
 
-/// The words for one kind of right, lowest first, each with all that it gives.
+/// The levels of one attribute in ascending order, each with the permissions that it grants.
 type Scale<R, const N: usize> = [(&'static str, R); N];
 
 const RUNS: Scale<W, 3> = [
@@ -28,7 +28,7 @@ const STATES: Scale<W, 4> = [
     ("read", W::READ_OUTPUTS.union(W::READ_STATE)),
     ("write", W::READ_OUTPUTS.union(W::READ_STATE).union(W::WRITE_STATE)),
 ];
-/// Mocks are made of the whole plan.
+/// Sentinel mocks contain the unredacted plan.
 const MOCKS: Scale<W, 2> = [("none", W::NONE), ("read", W::READ_PLAN_JSON)];
 
 const SETTINGS: Scale<P, 3> = [
@@ -44,7 +44,7 @@ const VARIABLE_SETS: Scale<P, 3> = [
     ("write", P::READ_VARIABLE_SETS.union(P::MANAGE_VARIABLE_SETS)),
 ];
 
-/// A set of rights.
+/// A set of permission flags.
 trait Rights: Copy + PartialEq + BitAnd<Output = Self> + BitOr<Output = Self> + Not<Output = Self> {}
 impl Rights for W {}
 impl Rights for P {}
@@ -53,13 +53,13 @@ fn contains<R: Rights>(rights: R, some: R) -> bool {
     rights & some == some
 }
 
-/// The highest word of the scale that the rights reach.
+/// Returns the highest level that the permissions satisfy.
 fn word<R: Rights, const N: usize>(scale: Scale<R, N>, rights: R) -> Text {
     let reached = scale.iter().rev().find(|(_, given)| contains(rights, *given));
     reached.map_or("none", |(word, _)| word).into()
 }
 
-/// The rights with this kind of them set to what the word says.
+/// Replaces the permissions covered by `scale` with those of the named level.
 fn set<R: Rights, const N: usize>(
     rights: &mut R,
     scale: Scale<R, N>,
@@ -88,7 +88,7 @@ fn refused(place: &str, why: impl Into<String>) -> ApiError {
     ApiError::invalid(vec![Fault::at(format!("/data/attributes/{place}"), why)])
 }
 
-/// A team's access to a workspace, right by right.
+/// Expands a team's workspace access into individual permissions.
 pub(crate) fn attributes(access: Access) -> TeamAccessAttributes {
     let rights = engine::rights_of(access);
     TeamAccessAttributes {
@@ -106,7 +106,7 @@ pub(crate) fn attributes(access: Access) -> TeamAccessAttributes {
     }
 }
 
-/// Single rights that are given beside a level have to be those of the level: clients send a whole document back.
+/// Checks that individual permissions sent with a fixed level match it. Clients send back whole documents.
 fn given_with(level: AccessLevel, settings: &TeamAccessSettings) -> Result<()> {
     let has = attributes(Access::Level(level));
     let words = [
@@ -127,7 +127,7 @@ fn given_with(level: AccessLevel, settings: &TeamAccessSettings) -> Result<()> {
         Some(name) => {
             let mut subject = name.replace('-', " ");
             subject[..1].make_ascii_uppercase();
-            // as the reference says it
+            // Matches HCP Terraform's message.
             let why = format!(
                 "{subject} is read-only when access level is '{}'; use the 'custom' access level to set this attribute.",
                 level.as_str()
@@ -137,7 +137,7 @@ fn given_with(level: AccessLevel, settings: &TeamAccessSettings) -> Result<()> {
     }
 }
 
-/// What the settings make of an access; `before` is `None` for a new one.
+/// Applies `settings` to a team's workspace access. `before` is `None` on creation.
 pub(crate) fn changed(before: Option<Access>, settings: &TeamAccessSettings) -> Result<Access> {
     let TeamAccessSettings {
         access,
@@ -179,7 +179,7 @@ pub(crate) fn changed(before: Option<Access>, settings: &TeamAccessSettings) -> 
     Ok(Access::Custom(rights.bits()))
 }
 
-/// The fixed levels of a project, with what each gives in it and in its workspaces.
+/// The fixed project access levels, with their project permissions and workspace access level.
 const PROJECT_LEVELS: [(&str, P, AccessLevel); 4] = [
     ("read", P::SEE, AccessLevel::Read),
     ("write", P::SEE, AccessLevel::Write),
@@ -187,7 +187,7 @@ const PROJECT_LEVELS: [(&str, P, AccessLevel); 4] = [
     ("admin", P::ADMIN, AccessLevel::Admin),
 ];
 
-/// A team's access to a project, right by right.
+/// Expands a team's project access into individual permissions.
 pub(crate) fn project_attributes(access: &TeamProjectAccess) -> TeamProjectAccessAttributes {
     let (project, workspaces) = (P::from_bits_truncate(access.project), engine::rights_of(access.workspaces));
     TeamProjectAccessAttributes {
@@ -212,7 +212,7 @@ pub(crate) fn project_attributes(access: &TeamProjectAccess) -> TeamProjectAcces
     }
 }
 
-/// What the settings make of an access to a project; `before` is `None` for a new one.
+/// Applies `settings` to a team's project access. `before` is `None` on creation.
 pub(crate) fn project_changed(
     before: Option<&TeamProjectAccess>,
     settings: &TeamProjectAccessSettings,
@@ -273,7 +273,7 @@ mod tests {
     }
 
     #[test]
-    fn each_single_right_is_given_and_shown_by_its_word() {
+    fn custom_permissions_round_trip() {
         let custom = json!({
             "access": "custom", "runs": "apply", "variables": "write", "state-versions": "read-outputs",
             "sentinel-mocks": "read", "workspace-locking": true, "run-tasks": false, "policy-overrides": false,
@@ -288,7 +288,7 @@ mod tests {
     }
 
     #[test]
-    fn a_level_is_a_level_and_single_rights_need_custom() {
+    fn individual_permissions_require_custom_level() {
         let plan = changed(None, &read(json!({ "access": "plan" }))).unwrap();
         assert_eq!(plan, Access::Level(AccessLevel::Plan));
         assert_eq!((attributes(plan).runs, attributes(plan).variables), ("plan".into(), "read".into()));
@@ -304,7 +304,7 @@ mod tests {
     }
 
     #[test]
-    fn the_access_to_a_project_is_made_of_two() {
+    fn project_access_round_trips() {
         let team = TeamId::generate();
         for (level, ..) in PROJECT_LEVELS {
             let made = project_changed(None, &read(json!({ "access": level })), team).unwrap();

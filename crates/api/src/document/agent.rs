@@ -1,3 +1,5 @@
+//! Agent resources.
+
 use store::Agent;
 use wire::{AgentAttributes, AgentStatus};
 

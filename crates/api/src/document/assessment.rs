@@ -34,7 +34,7 @@ pub(crate) fn resource(workspace: WorkspaceId, assessment: &Assessment) -> wire:
         .link("self", path)
 }
 
-/// The drift of a workspace that is checked for it.
+/// Builds the drift status of a workspace with drift detection enabled.
 pub(crate) fn drift(assessment: Option<&Assessment>) -> Drift {
     Drift {
         status: DriftStatus::of(assessment.and_then(|assessment| assessment.result.as_ref().ok())),

@@ -14,7 +14,7 @@ impl id::Kind for Ingress {
     const NAME: &'static str = "ingress attributes";
 }
 
-/// The document of one that was announced just now, with the address to which its content is sent.
+/// Builds the resource for a newly created version, including its upload URL.
 pub(crate) fn announced(version: &ConfigurationVersion, upload_url: String) -> wire::ConfigurationVersion {
     let mut resource = resource(version);
     resource.attributes.upload_url = Some(upload_url);
@@ -54,7 +54,7 @@ pub(crate) fn resource(version: &ConfigurationVersion) -> wire::ConfigurationVer
     if version.digest().is_some() { resource.link("download", format!("{path}/download")) } else { resource }
 }
 
-/// The commit that it was taken from, if it was.
+/// Describes the version's source commit, if it has one.
 pub(crate) fn ingress_attributes(version: &ConfigurationVersion) -> Option<IngressAttributes> {
     let commit = version.commit.as_ref()?;
     let pinned = commit.pinned.as_deref();
@@ -116,7 +116,7 @@ mod tests {
     }
 
     #[test]
-    fn the_documents_of_configurations_from_git() {
+    fn git_configurations_match_snapshots() {
         let uploaded = version(ConfigurationStatus::Uploaded { digest: Digest::of(b""), size: 10 });
         fixture::snapshot("configuration_version_uploaded", &resource(&uploaded));
         fixture::snapshot("ingress_attributes", &ingress_attributes(&uploaded).unwrap());
@@ -125,7 +125,7 @@ mod tests {
     }
 
     #[test]
-    fn no_timestamp_is_null() {
+    fn omits_unset_timestamps() {
         let pending = ConfigurationVersion { finished_at: None, ..version(ConfigurationStatus::Pending) };
         let document = serde_json::to_value(resource(&pending)).unwrap();
         assert_eq!(document["attributes"]["status-timestamps"], json!({}));

@@ -172,10 +172,10 @@ pub(crate) fn view() -> View<'static> {
     }
 }
 
-/// Holds a document against its snapshot, whatever order its keys come in.
+/// Compares a document with its snapshot, ignoring key order.
 pub(crate) fn snapshot(name: &str, document: &impl Serialize) {
     insta::with_settings!({ sort_maps => true, prepend_module_to_snapshot => false }, {
-        // what is kept as text is JSON to readers
+        // Convert to `Value`, so that raw JSON fields appear as clients see them.
         insta::assert_json_snapshot!(name, serde_json::to_value(document).unwrap());
     });
 }

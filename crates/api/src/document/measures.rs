@@ -1,10 +1,10 @@
-//! How the runs of a workspace went.
+//! Run statistics for a workspace.
 
 use lifecycle::{PolicyOutcome, State};
 use store::Run;
 use wire::WorkspaceMeasures;
 
-/// What these runs say together.
+/// Aggregates failure counts and average durations over `runs`.
 pub(crate) fn of(runs: &[Run], resource_count: Option<u64>) -> WorkspaceMeasures {
     let count = |is_one: fn(&Run) -> bool| Some(runs.iter().filter(|run| is_one(run)).count() as u64);
     WorkspaceMeasures {
@@ -19,7 +19,7 @@ pub(crate) fn of(runs: &[Run], resource_count: Option<u64>) -> WorkspaceMeasures
     }
 }
 
-/// The average time between two stamps of those that have both, in milliseconds; 0 where none has.
+/// Returns the mean milliseconds between two timestamps, or 0 if no run has both.
 fn average(runs: &[Run], from: &str, to: &[&str]) -> Option<u64> {
     let took = |run: &Run| {
         let end = to.iter().find_map(|name| run.timestamps.get(*name))?;
@@ -35,7 +35,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn runs_say_how_they_went_and_how_long_they_took() {
+    fn aggregates_failures_and_durations() {
         let run = |state, stamps: &[(&str, i64)]| Run {
             state,
             timestamps: stamps.iter().map(|(name, at)| ((*name).to_owned(), fixture::at(*at))).collect(),

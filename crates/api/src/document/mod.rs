@@ -1,5 +1,5 @@
-//! The documents of the API, built from records: pure. Run, plan, apply and policy check are four views of
-//! the one run record, so they can't disagree.
+//! Pure conversions from store records to API resources. Run, plan, apply and policy check derive from one run record,
+//! so they are always consistent.
 
 pub(crate) mod access;
 pub(crate) mod agent;

@@ -1,3 +1,5 @@
+//! Organization, entitlement set and capacity resources.
+
 use engine::Directory;
 use lifecycle::OrganizationRights as Rights;
 use lifecycle::id::OrganizationId;
@@ -8,7 +10,7 @@ use wire::{
 
 use super::notes::noted;
 
-/// What the reader may do, and the right that it takes.
+/// Maps each `permissions` key to the permission that it requires.
 const PERMISSIONS: [(&str, Rights); 18] = [
     ("can-access-via-teams", Rights::SEE),
     ("can-traverse", Rights::SEE),
@@ -30,7 +32,7 @@ const PERMISSIONS: [(&str, Rights); 18] = [
     ("can-update-agent-pools", Rights::MANAGE_AGENT_POOLS),
 ];
 
-/// What nobody may do, since there is nothing to do it with.
+/// Permissions for unsupported features, which are always false.
 const MAY_NOT: [&str; 5] = [
     "can-create-module",
     "can-create-provider",
@@ -39,7 +41,7 @@ const MAY_NOT: [&str; 5] = [
     "can-start-trial",
 ];
 
-/// What the daemon does. `operations: false` would make clients run terraform themselves.
+/// Enabled entitlements. `operations: false` would make clients run Terraform locally.
 const DOES: [&str; 8] = [
     "vcs-integrations",
     "operations",
@@ -66,7 +68,7 @@ const DOES_NOT: [&str; 12] = [
     "usage-reporting",
 ];
 
-/// There is none of them.
+/// Limit entitlements, all reported as `null` (unlimited).
 const LIMITS: [&str; 8] = [
     "policy-limit",
     "policy-mandatory-enforcement-limit",
@@ -78,11 +80,11 @@ const LIMITS: [&str; 8] = [
     "versioned-policy-set-limit",
 ];
 
-/// An organization, as this reader sees it. Its id is its name.
+/// Builds the organization resource for `reader`. Its ID is its name.
 pub(crate) fn resource(directory: &Directory, reader: &str, id: OrganizationId) -> Organization {
     let (name, rights) = (directory.organization_name(id), directory.organization_rights(reader, id));
     let kept = directory.organization(id);
-    // that of the config file is changed there
+    // The config file's organization cannot be changed through the API.
     let may = |name, right: Rights| {
         rights.contains(right) && (kept.is_some() || !matches!(name, "can-update" | "can-destroy"))
     };
@@ -127,7 +129,7 @@ pub(crate) fn resource(directory: &Directory, reader: &str, id: OrganizationId) 
         .link("self", format!("/api/v2/organizations/{name}"))
 }
 
-/// What the daemon does and does not.
+/// Builds the entitlement set, which lists supported and unsupported features.
 pub(crate) fn entitlement_set(id: OrganizationId, organization: &str) -> EntitlementSet {
     let does = DOES.map(|name| (name.into(), Some(true))).into_iter();
     let attributes = does
@@ -138,7 +140,7 @@ pub(crate) fn entitlement_set(id: OrganizationId, organization: &str) -> Entitle
         .link("self", format!("/api/v2/organizations/{organization}/entitlement-set"))
 }
 
-/// How many runs work, and how many wait for their turn.
+/// Builds the capacity resource from the numbers of pending and running runs.
 pub(crate) fn capacity(organization: &str, pending: usize, running: usize) -> Capacity {
     Capacity::new(organization, CapacityAttributes { pending, running })
 }

@@ -1,4 +1,4 @@
-//! Policies and policy sets that were made through the API.
+//! API-managed policies and policy sets.
 
 use lifecycle::id::{PolicyId, PolicySetVersionId, ProjectId, WorkspaceId};
 use store::{Object, PolicyKind};
@@ -10,7 +10,7 @@ use wire::{
 
 use super::notes::noted;
 
-/// Policies of OPA know two levels, and call the one that stops a run `mandatory`.
+/// OPA policies have two enforcement levels, and the blocking one is called `mandatory`.
 fn level_name(kind: PolicyKind, level: &str) -> &str {
     match (kind, level) {
         (PolicyKind::Opa, "soft-mandatory") => "mandatory",
@@ -30,7 +30,7 @@ pub(crate) fn policy(policy: &Object<store::Policy>, organization: &str, sets: &
         kind: data.kind.as_str().into(),
         query: data.query.clone(),
         enforcement_level: level.to_owned(),
-        // there is no file before its content has come
+        // There is no file until the code is uploaded.
         enforce: data.code.map(|_| enforce).into_iter().collect(),
         policy_set_count: sets.len(),
         updated_at: policy.updated_at,
@@ -47,13 +47,13 @@ pub(crate) fn policy(policy: &Object<store::Policy>, organization: &str, sets: &
         .link("self", path)
 }
 
-/// What a policy set is linked to, by id.
+/// The IDs of a policy set's related resources.
 #[derive(Default)]
 pub(crate) struct Linked {
     pub(crate) policies: Vec<String>,
     pub(crate) applies_to: Vec<String>,
     pub(crate) leaves_out: Vec<String>,
-    /// The version that was announced last, whether its content came or not.
+    /// The most recently created version, which may not be uploaded yet.
     pub(crate) newest_version: Option<PolicySetVersionId>,
 }
 

@@ -11,11 +11,10 @@ use wire::{
 
 use super::timestamps::renamed;
 
-/// Whether the run has a policy check: it went through one, or will if its plan gets there. `policies`:
-/// whether policy sets apply to its workspace now.
+/// Returns whether the run had a policy check, or will have one after planning. `policies` is whether policy sets
+/// currently apply to its workspace.
 ///
-/// Once the plan has ended, the record alone decides, so that an old run doesn't change with the
-/// configuration.
+/// Once the plan has ended only the record is used, so that configuration changes do not affect old runs.
 pub(crate) fn exists(run: &Run, policies: bool) -> bool {
     match run.state {
         _ if run.policy.is_some() || run.state.stage() == Stage::PolicyCheck => true,
@@ -27,24 +26,24 @@ pub(crate) fn exists(run: &Run, policies: bool) -> bool {
         | State::PlannedAndFinished
         | State::PlannedAndSaved
         | State::Canceled(Stage::Apply) => false,
-        // terraform fails at a check that is unreachable in a run that went well
+        // Terraform fails on an `unreachable` check in a successful run.
         State::NoChanges => false,
-        // it waited for confirmation, and there was no check before that
+        // The run reached confirmation without a check.
         State::Discarded(stage) if stage != Stage::Pending => false,
         _ => policies && !run.is_drift_check(),
     }
 }
 
-/// Its `status`.
+/// Returns the policy check's `status` attribute.
 pub(crate) fn status(run: &Run) -> &'static str {
     match status::policy_check_status(run.state, run.policy.as_ref().map(|policy| policy.outcome)) {
-        // the state of a discarded run does not say whether somebody had overridden it
+        // A discarded run's state does not record whether the check was overridden.
         "soft_failed" if run.timestamps.contains_key("policy-checked-at") => "overridden",
         status => status,
     }
 }
 
-/// The document. `report` is what the check reported, if it did.
+/// Builds the policy check resource, with its report if there is one.
 pub(crate) fn resource(run: &Run, access: WorkspaceRights, report: Option<Value>) -> PolicyCheck {
     let id = run.id.policy_check();
     let path = format!("/api/v2/policy-checks/{id}");
@@ -52,7 +51,7 @@ pub(crate) fn resource(run: &Run, access: WorkspaceRights, report: Option<Value>
     let result = run.policy.as_ref().map(|policy| {
         let counts = policy.counts;
         PolicyResult {
-            // true when no mandatory policy failed
+            // True if no mandatory policy failed.
             result: policy.outcome == PolicyOutcome::Passed,
             passed: counts.passed,
             total_failed: counts.hard_failed + counts.soft_failed + counts.advisory_failed,
@@ -83,7 +82,7 @@ pub(super) fn timestamps(run: &Run) -> Timestamps {
     let reached = outcome.is_some() || run.state.stage() == Stage::PolicyCheck;
     let mut names = Vec::new();
     if reached {
-        // the check is launched by the very change of state that ends the plan
+        // The transition that ends the plan also launches the check.
         names.push(("queued-at", "planned-at"));
     }
     match outcome {
@@ -110,14 +109,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_document_of_a_check_that_waits_for_an_override() {
+    fn soft_failed_check_matches_snapshot() {
         let report = json!({ "format": 1, "duration_ms": 12, "sets": [] });
         let run = fixture::soft_failed_run();
         fixture::snapshot("policy_check_soft_failed", &resource(&run, WorkspaceRights::OWNER, Some(report)));
     }
 
     #[test]
-    fn a_check_that_has_not_said_anything_has_no_result() {
+    fn pending_check_has_no_result() {
         let run = fixture::run_in(State::Pending, None);
         let document = serde_json::to_value(resource(&run, WorkspaceRights::NONE, None)).unwrap();
         assert_eq!(document["attributes"]["status"], "pending");
@@ -126,7 +125,7 @@ mod tests {
     }
 
     #[test]
-    fn only_a_run_in_policy_override_is_overridable() {
+    fn overridable_only_in_policy_override_state() {
         for state in State::all() {
             let run = fixture::run_in(state, Some(PolicyOutcome::SoftFailed));
             let document = serde_json::to_value(resource(&run, WorkspaceRights::OWNER, None)).unwrap();

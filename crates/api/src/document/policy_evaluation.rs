@@ -12,7 +12,7 @@ use wire::{
 
 use super::policy_check;
 
-/// The kind of a set. One without a manifest is of the kind that the API takes where none is given.
+/// Maps an engine to a policy kind. A set without a manifest gets the API's default, Sentinel.
 pub(crate) const fn kind_of(engine: Option<EngineKind>) -> PolicyKind {
     match engine {
         Some(EngineKind::Rego) => PolicyKind::Opa,
@@ -24,7 +24,7 @@ pub(crate) fn evaluation_id(run: &Run, kind: PolicyKind) -> String {
     format!("{}-{}", run.id.sibling::<id::PolicyEvaluation>(), kind.as_str())
 }
 
-/// How far the whole check is, in the words of evaluations.
+/// Maps the policy check's status to a policy evaluation status.
 pub(super) fn status(run: &Run) -> &'static str {
     match policy_check::status(run) {
         _ if matches!(run.state, State::PolicyCheck(_)) => "running",
@@ -33,7 +33,7 @@ pub(super) fn status(run: &Run) -> &'static str {
     }
 }
 
-/// The evaluation of this kind. `reported` are all sets of the check; none until it has ended.
+/// Builds the evaluation for `kind`. `reported` holds all of the check's sets, and is empty until the check ends.
 pub(crate) fn evaluation(
     run: &Run,
     stage: TaskStageId,
@@ -70,7 +70,7 @@ pub(crate) fn evaluation(
     PolicyEvaluation::new(id, attributes).related(relationships).link("self", path)
 }
 
-/// What the set said that stands at this place of the report.
+/// Builds the outcome of the policy set at the given index in the report.
 pub(crate) fn outcome(run: &Run, place: usize, set: &SetReport) -> PolicySetOutcome {
     let id = format!("{}-{place}", run.id.sibling::<id::PolicySetOutcome>());
     let (kind, result_count) = (kind_of(set.engine), count([set]));

@@ -11,7 +11,7 @@ use wire::{
 
 use super::user::entropy;
 
-/// What a project's document shows beside its record.
+/// The context needed to render a project.
 pub(crate) struct View<'a> {
     pub(crate) organization: &'a str,
     pub(crate) rights: Rights,
@@ -68,7 +68,7 @@ pub(crate) fn resource(project: &Object<store::Project>, view: &View) -> Project
     Project::new(project.id, attributes).related(relationships).link("self", path)
 }
 
-/// The id of a tag in an organization: its key makes it.
+/// Derives a tag's ID from its organization and key.
 pub(crate) fn tag_id(organization: OrganizationId, key: &str) -> TagId {
     TagId::from_entropy(entropy("tag", &format!("{organization}/{key}")))
 }

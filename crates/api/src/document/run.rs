@@ -13,26 +13,26 @@ use wire::{
 
 use super::{policy_check, user};
 
-/// What a run's document shows beside the run itself.
+/// The context needed to render a run.
 #[derive(Debug, Clone)]
 pub(crate) struct View<'a> {
-    /// What the reader may do with it.
+    /// The caller's permissions in the run's workspace.
     pub(crate) access: WorkspaceRights,
-    /// Who reads.
+    /// The caller's name.
     pub(crate) reader: &'a str,
-    /// Its workspace as the config file has it now, which says what is sensitive.
+    /// The workspace's current config block, which determines the sensitive variables.
     pub(crate) configured: Option<&'a config::WorkspaceConfig>,
-    /// Its own variables that are not secret.
+    /// The non-sensitive run variables.
     pub(crate) plain_variables: &'a [RunVariable],
     pub(crate) now: Timestamp,
-    /// Whether policy sets apply to its workspace now.
+    /// Whether policy sets currently apply to the workspace.
     pub(crate) policies: bool,
-    /// How many are ahead of it in the organization's queue, those that run included.
+    /// The number of runs ahead in the organization's queue, including running ones.
     pub(crate) position: usize,
-    /// What it waits for in its queue.
+    /// The reason why the run is still queued.
     pub(crate) waits_for: Option<String>,
     pub(crate) workflow: Workflow,
-    /// Its journal; left out of lists, where a link leads to it.
+    /// The run's event IDs. Lists omit them and provide a link.
     pub(crate) events: Option<&'a [RunEventId]>,
 }
 
@@ -81,7 +81,7 @@ pub(crate) fn resource(run: &Run, view: &View) -> wire::Run {
     wire::Run::new(run.id, attributes(run, view)).related(relationships).link("self", path)
 }
 
-/// Somebody's wish that it stops, unless it ended otherwise before that was carried out.
+/// Returns the cancel request, unless the run finished before it took effect.
 fn cancel(run: &Run) -> Option<&Cancel> {
     run.cancel.as_ref().filter(|_| !run.state.is_final() || matches!(run.state, State::Canceled(_)))
 }
@@ -93,13 +93,13 @@ fn attributes(run: &Run, view: &View) -> RunAttributes {
     let is_own = view.reader == run.created_by;
     let access = view.access.on_run(is_own, run.state);
     let may = |action| access.allows(action);
-    // the raw plan has the same values in it, and needs the same right; who decides sees what is not sensitive
+    // The raw plan contains these values, so the same permission applies. Approvers see the non-sensitive ones.
     let all = may(Action::ReadPlanJson) || is_own;
     let open = |name: &str| {
         may(Action::Apply)
             && view.configured.is_some_and(|workspace| !workspace.sensitive_variables.contains_key(name))
     };
-    // only the response to the request that created the run has values in its options
+    // The options contain values only in the creation response.
     let known = || view.plain_variables.iter().chain(&run.options.variables);
     let variable = |key: &String| {
         let plain = known().rfind(|variable| variable.key == *key).filter(|_| all || open(key));
@@ -107,7 +107,7 @@ fn attributes(run: &Run, view: &View) -> RunAttributes {
     };
     let mut timestamps = run.timestamps.clone();
     timestamps.entry("plan-queueable-at".into()).or_insert(run.created_at);
-    // here a run is in a queue as soon as it is put there
+    // Queuing is instantaneous, so `queuing` and `queued` share a timestamp.
     timestamps.extend(super::timestamps::renamed(
         run,
         &[("queuing-at", "plan-queued-at"), ("queuing-apply-at", "apply-queued-at")],
@@ -134,7 +134,7 @@ fn attributes(run: &Run, view: &View) -> RunAttributes {
         allow_empty_apply: run.facts.allow_empty_apply,
         allow_new_state: run.options.allow_new_state,
         auto_apply: run.facts.consent != Consent::None,
-        // nobody's wish, when its workspace was taken away under it
+        // There is no cancel request if the run was canceled because its workspace was removed.
         canceled_at: cancel.map(|cancel| cancel.at).or_else(|| run.timestamps.get("canceled-at").copied()),
         created_at: run.created_at,
         updated_at: run.updated_at,
@@ -180,12 +180,12 @@ fn trigger_reason(run: &Run) -> &'static str {
     }
 }
 
-/// False until the plan has finished, then the truth.
+/// Returns whether the plan has finished with changes.
 pub(crate) fn has_changes(run: &Run) -> bool {
     status::plan_status(run.state) == "finished" && run.plan.as_ref().is_some_and(|plan| plan.has_changes)
 }
 
-/// Whether a run in this state has a place in the organization's queue that is worth finding out.
+/// Returns whether a run in this state has a meaningful position in the organization's queue.
 pub(crate) const fn waits(state: State) -> bool {
     matches!(
         state,
@@ -208,20 +208,20 @@ mod tests {
     }
 
     #[test]
-    fn the_document_of_a_run_that_waits_for_confirmation() {
+    fn planned_run_matches_snapshot() {
         let run = fixture::planned_run();
         fixture::snapshot("run_needs_confirmation", &resource(&run, &fixture::view()));
     }
 
     #[test]
-    fn the_document_of_a_run_that_was_canceled_in_its_apply() {
+    fn canceled_apply_matches_snapshot() {
         let run = fixture::canceled_run();
         let view = View { events: None, policies: false, ..fixture::view() };
         fixture::snapshot("run_canceled", &resource(&run, &view));
     }
 
     #[test]
-    fn when_and_by_whom_a_run_was_canceled_is_told_of_runs_that_were() {
+    fn only_canceled_runs_report_cancellation() {
         let told = |run: &Run| {
             let shown = shown(run, WorkspaceRights::OWNER);
             let by = &shown["relationships"]["canceled-by"]["data"]["id"];
@@ -229,15 +229,15 @@ mod tests {
         };
         let canceled = fixture::canceled_run();
         assert_eq!(told(&canceled), (true, true));
-        // its workspace was taken away, which nobody asked for
+        // Canceled by the workspace's removal, without a request.
         assert_eq!(told(&Run { cancel: None, ..canceled.clone() }), (true, false));
-        // the apply was over before it heard of the wish
+        // The apply finished before the cancel request reached it.
         let late = Run { state: State::Applied, timestamps: BTreeMap::new(), ..canceled };
         assert_eq!(told(&late), (false, false));
     }
 
     #[test]
-    fn values_of_variables_are_shown_to_who_may_read_the_raw_plan_and_to_who_gave_them() {
+    fn variable_values_require_plan_access_or_authorship() {
         let value = |reader: &'static str, access| {
             let view = View { access, reader, ..fixture::view() };
             let run = fixture::planned_run();
@@ -250,7 +250,7 @@ mod tests {
     }
 
     #[test]
-    fn permissions_are_the_readers_and_actions_are_the_runs() {
+    fn actions_do_not_depend_on_permissions() {
         let run = fixture::planned_run();
         let read = shown(&run, WorkspaceRights::READ);
         let owner = shown(&run, WorkspaceRights::OWNER);
@@ -260,7 +260,7 @@ mod tests {
     }
 
     #[test]
-    fn a_policy_check_is_listed_from_the_start_and_never_where_there_are_no_policies() {
+    fn policy_check_is_listed_when_applicable() {
         let listed = |state, policies, outcome: Option<PolicyOutcome>| {
             let run = fixture::run_in(state, outcome);
             let view = View { policies, ..fixture::view() };
@@ -269,12 +269,12 @@ mod tests {
         };
         assert!(listed(State::Pending, true, None));
         assert!(!listed(State::Pending, false, None));
-        // the policies were taken away while it was checked
+        // The policies were removed during the check.
         assert!(listed(State::PolicyOverride, false, Some(PolicyOutcome::SoftFailed)));
-        // policies came after its plan had ended without any
+        // The policies were added after the plan ended.
         assert!(!listed(State::NeedsConfirmation, true, None));
         assert!(!listed(State::Applied, true, None));
-        // stopped in the check, before it said anything
+        // The run stopped before the check produced a result.
         assert!(listed(State::Canceled(Stage::PolicyCheck), true, None));
         assert!(listed(State::PlanErrored(Stage::PolicyCheck), false, None));
     }

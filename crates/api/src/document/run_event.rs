@@ -10,16 +10,16 @@ use wire::{
 
 use super::user;
 
-/// Something that happened to a run, or was said of it, with what may come along.
+/// A run event or comment, with its includable resources.
 pub(crate) struct Moment {
     pub(crate) event: RunEvent,
-    /// Who did or said it.
+    /// The user who acted or commented.
     pub(crate) actor: Option<User>,
-    /// What they said.
+    /// The attached comment.
     pub(crate) comment: Option<CommentResource>,
 }
 
-/// An entry of the journal.
+/// Converts a journal entry to a timeline entry.
 pub(crate) fn happened(entry: &JournalEntry) -> Moment {
     let attributes = RunEventAttributes {
         action: action(entry).into(),
@@ -34,9 +34,9 @@ pub(crate) fn happened(entry: &JournalEntry) -> Moment {
     moment(entry.id, entry.run, attributes, entry.by.user(), said)
 }
 
-/// What the document of a run names of all that happened to it, oldest first.
+/// The IDs of a run's events and comments, oldest first.
 pub(crate) struct History {
-    /// The entries of its journal.
+    /// The IDs of the run's journal entries.
     pub(crate) events: Vec<RunEventId>,
     pub(crate) comments: Vec<Identifier>,
 }
@@ -51,7 +51,7 @@ impl History {
     }
 }
 
-/// What happened to a run and what was said of it, oldest first.
+/// Merges a run's events and comments, oldest first.
 pub(crate) fn moments(run: RunId, journal: &[JournalEntry], comments: &[Object<Comment>]) -> Vec<Moment> {
     let mut moments: Vec<_> = journal.iter().map(happened).collect();
     moments.extend(comments.iter().map(|comment| said(comment, run)));
@@ -59,7 +59,7 @@ pub(crate) fn moments(run: RunId, journal: &[JournalEntry], comments: &[Object<C
     moments
 }
 
-/// A comment that came with no action.
+/// Converts a standalone comment to a timeline entry.
 pub(crate) fn said(comment: &Object<Comment>, run: RunId) -> Moment {
     let Comment { by, body, .. } = &comment.data;
     let attributes = RunEventAttributes {
@@ -99,7 +99,7 @@ fn comment_id(entry: RunEventId) -> CommentId {
     entry.sibling()
 }
 
-/// What a person wrote; the daemon's own reasons are descriptions.
+/// Returns the user's comment. System reasons go in the description instead.
 fn comment_text(entry: &JournalEntry) -> Option<&str> {
     match entry.by {
         Actor::User(_) => entry.why.as_deref(),
@@ -107,7 +107,7 @@ fn comment_text(entry: &JournalEntry) -> Option<&str> {
     }
 }
 
-/// The status that was reached, or what was asked for where that changes no status.
+/// Returns the new status, or the name of the action if no status describes it.
 fn action(entry: &JournalEntry) -> &'static str {
     match entry.rule {
         None => "queued",
@@ -167,7 +167,7 @@ mod tests {
     }
 
     #[test]
-    fn what_happened_is_told_in_words_with_who_did_it() {
+    fn describes_action_and_actor() {
         let user = || Actor::User("owner".into());
         let running = Execution::Running;
         let planning = |execution| State::Planning(Work::Executing(execution));
@@ -257,7 +257,7 @@ mod tests {
     }
 
     #[test]
-    fn the_document_of_an_override_with_its_comment() {
+    fn override_with_comment_matches_snapshot() {
         let by = Actor::User("owner".into());
         let entry =
             entry(by, Some(State::PolicyOverride), State::PolicyChecked, Some(Rule::T13), Some("agreed"));
@@ -267,7 +267,7 @@ mod tests {
     }
 
     #[test]
-    fn the_daemons_own_reason_is_no_comment() {
+    fn system_reason_is_not_comment() {
         let entry = entry(Actor::System, None, State::Pending, None, Some("lost"));
         let moment = happened(&entry);
         assert!(moment.comment.is_none() && moment.actor.is_none());

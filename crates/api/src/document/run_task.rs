@@ -1,4 +1,4 @@
-//! Run tasks and their answers.
+//! Run tasks, task stages and task results.
 
 use std::collections::BTreeMap;
 
@@ -66,22 +66,22 @@ pub(crate) fn in_workspace(
         .link("self", format!("/api/v2/workspaces/{}/tasks/{}", one.parent, one.id))
 }
 
-/// When the run came to the stage.
+/// Returns when the run entered the stage.
 fn begun_at(run: &Run, stage: TaskStage) -> Option<Timestamp> {
     run.timestamps.get(&format!("{}-running-at", stage.as_str().replace('_', "-"))).copied()
 }
 
-/// A stage of a run with all that is asked at it.
+/// A task stage with its task results and policy evaluations.
 pub(crate) struct Asking {
     pub(crate) id: TaskStageId,
     pub(crate) stage: TaskStage,
     pub(crate) results: Vec<Object<TaskResult>>,
-    /// Whether the policy check is shown at it. Its sets may be unknown, and then it has no evaluations.
+    /// Whether the stage includes the policy check. It has no evaluations if the policy sets are unknown.
     pub(crate) has_policies: bool,
     pub(crate) evaluations: Vec<wire::PolicyEvaluation>,
 }
 
-/// How far the run is at the stage. Policies are asked when the run tasks have agreed.
+/// Returns the stage's status. Policies are evaluated after the run tasks pass.
 fn status(run: &Run, asked: &Asking) -> &'static str {
     let of_tasks = status_of_tasks(run, asked);
     if !asked.has_policies || (!asked.results.is_empty() && of_tasks != "passed") {
@@ -108,7 +108,7 @@ fn status_of_tasks(run: &Run, asked: &Asking) -> &'static str {
     }
 }
 
-/// A stage at which the run asks other systems, with what they answered there.
+/// Builds the task stage resource.
 pub(crate) fn stage(run: &Run, asked: &Asking, access: WorkspaceRights) -> wire::TaskStage {
     let Asking { results, evaluations, .. } = asked;
     let evaluated_at = || evaluations.first()?.attributes.status_timestamps.get("running-at").copied();
@@ -138,7 +138,7 @@ pub(crate) fn stage(run: &Run, asked: &Asking, access: WorkspaceRights) -> wire:
         .link("self", format!("/api/v2/task-stages/{}", asked.id))
 }
 
-/// What another system answered, and where it was asked.
+/// Builds the task result resource. `url` is the run task's endpoint.
 pub(crate) fn result(
     run: &Run,
     stage: TaskStageId,

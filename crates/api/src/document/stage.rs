@@ -1,4 +1,4 @@
-//! Plan and apply: what the run's record says about these stages.
+//! Plan and apply resources, derived from the run record.
 
 use lifecycle::access::{Action, WorkspaceRights};
 use lifecycle::{Stage, State, TaskStage, wire as status};
@@ -54,7 +54,7 @@ pub(crate) fn plan(run: &Run, access: WorkspaceRights, log_read_url: String) -> 
 
 /// The apply of a run. `states` are the state versions that it wrote.
 pub(crate) fn apply(run: &Run, states: Vec<Identifier>, log_read_url: String) -> Apply {
-    // what an apply that broke off did in the end is known to its log and its state alone
+    // The plan's counts are accurate only if the apply completed.
     let done = run.plan.as_ref().filter(|_| run.state == State::Applied);
     let attributes = ApplyAttributes {
         status: status::apply_status(run.state).into(),
@@ -94,8 +94,8 @@ fn apply_timestamps(run: &Run) -> Timestamps {
     renamed(run, &names)
 }
 
-/// Whether nothing will be added to the stage's log any more: its status is final. `policies`: whether
-/// policy sets apply to the workspace now.
+/// Returns whether the stage's status is final, so that its log is complete. `policies` is whether policy sets
+/// currently apply to the workspace.
 pub(crate) fn is_over(run: &Run, stage: Stage, policies: bool) -> bool {
     match stage {
         Stage::Pending | Stage::Tasks => run.state != State::Pending,
@@ -126,7 +126,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_documents_of_plan_and_apply() {
+    fn plan_and_apply_match_snapshots() {
         let url = || "https://signalbox.example/logs/run/stage/secret".to_owned();
         let run = fixture::planned_run();
         fixture::snapshot("plan_finished", &plan(&run, WorkspaceRights::OWNER, url()));
@@ -137,7 +137,7 @@ mod tests {
     }
 
     #[test]
-    fn a_log_that_is_over_stays_over_whatever_happens_to_the_run() {
+    fn finished_log_stays_finished() {
         for facts in [Facts::default(), Facts { plan_only: true, ..Facts::default() }] {
             for state in State::all() {
                 for event in Event::all() {
@@ -152,7 +152,7 @@ mod tests {
     }
 
     #[test]
-    fn every_log_of_a_final_run_is_over_and_none_that_is_being_written() {
+    fn log_completion_matches_run_state() {
         for state in State::all() {
             for stage in Stage::EXECUTED {
                 let over = is_over(&fixture::run_in(state, None), stage, true);

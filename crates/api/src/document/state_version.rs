@@ -14,8 +14,7 @@ use wire::{
 use super::user::{self, entropy};
 use crate::jsonapi::Identity;
 
-/// The id of an output: its state version, and a digest of its name. So it needs no record, and is found
-/// again.
+/// An output's ID: its state version and a digest of its name, so that it resolves without a stored record.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct OutputId {
     pub(crate) state_version: StateVersionId,
@@ -30,7 +29,7 @@ impl OutputId {
         Self { state_version, name: digest.chars().take(16).collect() }
     }
 
-    /// What it names, in words.
+    /// Describes the output for error messages.
     pub(crate) fn described(&self) -> String {
         format!("{} {self}", Self::NAME)
     }
@@ -51,7 +50,7 @@ impl std::fmt::Display for OutputId {
     }
 }
 
-/// A text that is not an id of an output.
+/// The error returned when parsing an [`OutputId`] fails.
 #[derive(Debug)]
 pub(crate) struct InvalidOutputId;
 
@@ -66,7 +65,7 @@ impl FromStr for OutputId {
     }
 }
 
-/// The document of a state version. `outputs` are the names of its outputs, where they were read.
+/// Builds the state version resource. `outputs` holds the output names, if loaded.
 pub(crate) fn resource(
     version: &StateVersion,
     outputs: Option<&[String]>,
@@ -106,7 +105,7 @@ pub(crate) fn resource(
         .link("download", download_url)
 }
 
-/// The document of a state that was announced: what is said of it, and where its bytes and its JSON are sent.
+/// Builds the resource for a pending state version, with its raw and JSON upload URLs.
 pub(crate) fn announced(
     upload: &StateUpload,
     (state_url, json_url): (Option<String>, Option<String>),
@@ -140,7 +139,7 @@ pub(crate) fn announced(
         .link("self", path)
 }
 
-/// What these resources of a state come to.
+/// Counts a state's resources by block, module and provider.
 pub(crate) fn contents(resources: &[store::StateResource]) -> StateContents {
     let mut blocks: Vec<ResourceBlock> = Vec::new();
     let (mut modules, mut providers) = (Counts::new(), Counts::new());
@@ -150,7 +149,7 @@ pub(crate) fn contents(resources: &[store::StateResource]) -> StateContents {
         let module = if resource.module.is_empty() { "root" } else { &resource.module };
         *modules.entry(module.to_owned()).or_default().entry(kind.clone()).or_default() += 1;
         *providers.entry(resource.provider.clone()).or_default().entry(kind.clone()).or_default() += 1;
-        // those of one block follow each other
+        // Instances of one block are adjacent.
         match blocks.last_mut() {
             Some(last) if last.name == resource.name && last.r#type == kind && last.module == module => {
                 last.count += 1;
@@ -173,7 +172,7 @@ pub(crate) fn listed_output(version: StateVersionId, output: StateOutput) -> wir
     with_value(version, output, is_shown)
 }
 
-/// The same, as it comes along with its workspace.
+/// Builds an output for inclusion in a workspace document. A sensitive value is `null`.
 pub(crate) fn output_of_workspace(version: StateVersionId, output: StateOutput) -> wire::WorkspaceOutput {
     let output = listed_output(version, output);
     let attributes = WorkspaceOutputAttributes {
@@ -185,13 +184,13 @@ pub(crate) fn output_of_workspace(version: StateVersionId, output: StateOutput) 
     wire::WorkspaceOutput::new(output.id, attributes)
 }
 
-/// A resource in a state. Its address makes its id.
+/// Converts a resource in the state. Its ID derives from its address.
 pub(crate) fn resource_in(version: &StateVersion, resource: store::StateResource) -> wire::StateResource {
     let id = StateResourceId::from_entropy(entropy(
         "state-resource",
         &format!("{}/{}", version.workspace, resource.address),
     ));
-    // `provider["registry.terraform.io/hashicorp/aws"]`, with the module before it where that has one of its own
+    // The format is `provider["registry.terraform.io/hashicorp/aws"]`, optionally prefixed by a module.
     let provider = resource.provider.split('"').nth(1).unwrap_or(&resource.provider);
     let provider = provider.split_once('/').map_or(provider, |(_, provider)| provider);
     let attributes = StateResourceAttributes {
@@ -208,12 +207,12 @@ pub(crate) fn resource_in(version: &StateVersion, resource: store::StateResource
     wire::StateResource::new(id, attributes)
 }
 
-/// An output that was asked for by its id: with its value, even if sensitive.
+/// Builds an output that was requested by ID. Includes the value even if it is sensitive.
 pub(crate) fn single_output(version: StateVersionId, output: StateOutput) -> wire::StateOutput {
     with_value(version, output, true)
 }
 
-/// Takes the output apart: its value may be as large as the state.
+/// Consumes `output` to avoid copying its value, which may be as large as the state.
 fn with_value(version: StateVersionId, output: StateOutput, is_shown: bool) -> wire::StateOutput {
     let id = OutputId::of(version, &output.name);
     let path = format!("/api/v2/state-version-outputs/{id}");
@@ -260,13 +259,13 @@ mod tests {
     }
 
     #[test]
-    fn the_document_of_a_state_version() {
+    fn state_version_matches_snapshot() {
         let url = "https://signalbox.example/download";
         fixture::snapshot("state_version", &resource(&version(), Some(&["password".to_owned()]), url, None));
     }
 
     #[test]
-    fn a_sensitive_value_is_in_no_list_and_only_in_the_single_read() {
+    fn lists_omit_sensitive_output_values() {
         let value = |resource: wire::StateOutput| {
             serde_json::to_value(resource).unwrap()["attributes"]["value"].clone()
         };
@@ -281,7 +280,7 @@ mod tests {
     }
 
     #[test]
-    fn a_state_says_what_is_in_it_by_block_module_and_provider() {
+    fn counts_resources_by_block_module_and_provider() {
         let resource = |module: &str, mode: &str, name: &str| store::StateResource {
             id: None,
             deposed: false,
@@ -308,7 +307,7 @@ mod tests {
     }
 
     #[test]
-    fn an_output_is_found_by_its_id() {
+    fn output_id_round_trips() {
         let id = OutputId::of(version().id, "password");
         assert_eq!(id.to_string().parse::<OutputId>().unwrap(), id);
         assert!(id.names(&output(true)));

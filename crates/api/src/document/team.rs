@@ -14,11 +14,11 @@ use wire::{
 
 use super::user;
 
-/// A team, as this reader sees it.
+/// Builds the team resource for `reader`.
 pub(crate) fn resource(directory: &Directory, reader: &str, team: &KnownTeam) -> Team {
     let members = directory.members_of(team);
     let own = directory.organization_rights(reader, team.organization);
-    // who changes a team has all that it has
+    // Managing a team requires every permission that the team has.
     let manages = !team.of_file && own.contains(Rights::MANAGE_TEAMS | team.rights);
     let permissions = [
         ("can-update-membership", manages),
@@ -51,7 +51,7 @@ pub(crate) fn resource(directory: &Directory, reader: &str, team: &KnownTeam) ->
     Team::new(team.id, attributes).related(relationships).link("self", format!("/api/v2/teams/{}", team.id))
 }
 
-/// The membership of somebody who is known by this handle.
+/// Builds a membership resource. `member` is a user name or an invited email address.
 pub(crate) fn membership(
     directory: &Directory,
     reader: &str,
@@ -72,7 +72,7 @@ pub(crate) fn membership(
     };
     let relationships = MembershipRelationships {
         organization: Relationship::one::<OrganizationAttributes>(directory.organization_name(organization)),
-        // clients read it of who was only invited, too
+        // Clients read this relationship for invited users too.
         user: Relationship::optional(Some(user::identifier(member))),
         teams: Relationship::many(teams.map(|team| Identifier::of::<TeamAttributes>(team.id)).collect()),
     };
@@ -81,7 +81,7 @@ pub(crate) fn membership(
         .link("self", format!("/api/v2/organization-memberships/{id}"))
 }
 
-/// A token; its secret is in the answer that made it alone.
+/// Builds a token resource. `secret` is set only in the creation response.
 pub(crate) fn token(token: &Object<Token>, secret: Option<String>) -> wire::Token {
     let attributes = TokenAttributes {
         created_at: token.created_at,
@@ -102,7 +102,7 @@ pub(crate) fn token(token: &Object<Token>, secret: Option<String>) -> wire::Toke
         .link("self", format!("/api/v2/authentication-tokens/{}", token.id))
 }
 
-/// The keys of `organization-access` that are on, from those that were on and what a body says.
+/// Applies the `given` changes to the enabled `organization-access` keys.
 pub(crate) fn organization_access(
     before: &[String],
     given: BTreeMap<String, Option<bool>>,

@@ -3,7 +3,7 @@
 use store::Run;
 use wire::Timestamps;
 
-/// The run's timestamps under the names that they have in a part of it.
+/// Selects and renames run timestamps. Each pair is `(new name, name in the run)`.
 pub(super) fn renamed(run: &Run, names: &[(&str, &str)]) -> Timestamps {
     let renamed = |(name, of_run): &(&str, &str)| Some(((*name).to_owned(), *run.timestamps.get(*of_run)?));
     names.iter().filter_map(renamed).collect()

@@ -1,13 +1,15 @@
+//! User and account resources.
+
 use lifecycle::id::UserId;
 use store::Digest;
 use wire::{Account, AccountAttributes, Identifier, TwoFactor, User, UserAttributes};
 
-/// The id of a user: users are known by name, so the name makes it, and it is the same on every start.
+/// Derives a stable user ID from the user name.
 pub(crate) fn id(name: &str) -> UserId {
     UserId::from_entropy(entropy("user", name))
 }
 
-/// Bytes for the id of something that is named rather than made.
+/// Derives deterministic ID bytes from a kind and a name.
 pub(crate) fn entropy(kind: &str, name: &str) -> [u8; 16] {
     let digest = Digest::of(format!("{kind}/{name}").as_bytes());
     std::array::from_fn(|index| digest.as_bytes()[index])
@@ -17,17 +19,17 @@ pub(crate) fn identifier(name: &str) -> Identifier {
     Identifier::of::<UserAttributes>(id(name))
 }
 
-/// A user as others see them.
+/// Builds a user's public profile.
 pub(crate) fn resource(name: &str) -> User {
     User::new(id(name), UserAttributes::named(name))
 }
 
-/// Somebody who was invited by their address, and has no name yet.
+/// Builds a user who was invited by email and has no user name yet.
 pub(crate) fn invited(address: &str) -> User {
     User::new(id(address), UserAttributes::named(""))
 }
 
-/// A user as they see themselves: `account/details`.
+/// Builds the `account/details` resource.
 pub(crate) fn account(name: &str, email: Option<String>) -> Account {
     let may_not = ["can-create-organizations", "can-change-email", "can-change-username"];
     let attributes = AccountAttributes {
@@ -49,7 +51,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_user_has_one_id_and_nobody_else_has_it() {
+    fn user_ids_are_stable_and_distinct() {
         assert_eq!(id("owner"), id("owner"));
         assert_ne!(id("owner"), id("operator"));
     }

@@ -13,7 +13,7 @@ use super::user::entropy;
 
 fn attributes(variable: &ShownVariable) -> VariableAttributes {
     let ShownVariable { id, key, category, description, hcl, value, updated_at } = variable.clone();
-    // of one of the config file the value alone tells versions apart
+    // Config file variables have no timestamp, so the value determines the version.
     let version = match updated_at {
         Some(at) => at.as_nanosecond().to_string(),
         None => format!("{value:?}"),
@@ -30,7 +30,7 @@ fn attributes(variable: &ShownVariable) -> VariableAttributes {
     }
 }
 
-/// A variable that a workspace has itself.
+/// Builds the resource for a workspace variable.
 pub(crate) fn of_workspace(workspace: &Workspace, variable: &ShownVariable) -> Variable {
     let path = format!("/api/v2/workspaces/{}", workspace.id);
     let configurable = Relationship::one::<WorkspaceAttributes>(workspace.id).and_related(&path);
@@ -58,7 +58,7 @@ pub(crate) fn of_policy_set(set: PolicySetId, variable: &ShownVariable) -> Varia
         .link("self", format!("{path}/parameters/{}", variable.id))
 }
 
-/// A variable set: what is in it, and what it is given to.
+/// Builds the resource for a variable set. `given_to` lists the workspaces and projects that it applies to.
 pub(crate) fn set(
     set: &Object<store::VariableSet>,
     organization: &str,

@@ -16,35 +16,34 @@ use wire::{
 use super::notes::noted;
 use super::{assessment, user};
 
-/// What a workspace's document shows beside its record.
+/// The context needed to render a workspace.
 #[derive(Debug, Clone)]
 pub(crate) struct View<'a> {
-    /// Where the config file has it, if it does.
+    /// The workspace's location in the config file, if defined there.
     pub(crate) defined_at: Option<String>,
     pub(crate) organization: &'a str,
     pub(crate) access: WorkspaceRights,
-    /// Whether they may delete it although terraform still manages something by its state.
+    /// Whether the caller may delete the workspace while it still manages resources.
     pub(crate) may_force_delete: bool,
     /// Whether settings are shown as they were written, instead of as they take effect.
     pub(crate) as_written: bool,
-    /// Its tag names, with empty values.
+    /// The workspace's tag names, with empty values.
     pub(crate) tags: Option<&'a BTreeMap<String, String>>,
-    /// `None` for one that was taken out of the config file.
+    /// `None` if the workspace was removed from the config file.
     pub(crate) settings: Option<&'a PublicSettings>,
-    /// The run that it shows.
     pub(crate) current_run: Option<&'a Run>,
-    /// The result of its last drift check.
+    /// The result of the last drift check.
     pub(crate) assessment: Option<&'a engine::Assessment>,
-    /// Its current configuration version.
+    /// The current configuration version.
     pub(crate) configuration: Option<lifecycle::id::ConfigurationVersionId>,
 }
 
-/// The run that holds the workspace, if it is the one that it shows: it counts as locked by that run.
+/// Returns the current run if it holds the workspace, which then appears locked by that run.
 pub(crate) fn holder(current_run: Option<&Run>) -> Option<RunId> {
     current_run.filter(|run| lifecycle::queue::holder(&[run.entry()]).is_some()).map(|run| run.id)
 }
 
-/// Whoever may manage a workspace changes it here only if the config file does not have it.
+/// Computes the `permissions` attribute. Config file workspaces cannot be updated through the API.
 fn permissions(
     access: WorkspaceRights,
     workspace: &Workspace,
@@ -163,7 +162,7 @@ fn attributes(workspace: &Workspace, view: &View) -> WorkspaceAttributes {
         queue_all_runs: is_noted("queue-all-runs", false),
         speculative_enabled: is_noted("speculative-enabled", true),
         structured_run_output_enabled: view.as_written && is_noted("structured-run-output-enabled", false),
-        // with `latest` no client compares its own version with it
+        // `latest` makes clients skip their version check.
         terraform_version: written("terraform-version")
             .unwrap_or_else(|| version.unwrap_or("latest").to_owned()),
         trigger_prefixes: list("trigger-prefixes"),
@@ -230,7 +229,7 @@ fn commands(settings: &PublicSettings, access: WorkspaceRights) -> wire::Command
     }
 }
 
-/// Where the configuration comes from, without what others must not see.
+/// Returns the configuration source with credentials removed.
 fn source(source: &Source) -> WorkspaceSource {
     match source {
         Source::Git { url, reference } => {
@@ -301,13 +300,13 @@ mod tests {
     }
 
     #[test]
-    fn the_document_of_a_workspace_that_a_run_holds() {
+    fn held_workspace_matches_snapshot() {
         let run = fixture::planned_run();
         fixture::snapshot("workspace_held", &document(&fixture::workspace(), Some(&run)));
     }
 
     #[test]
-    fn a_workspace_is_locked_by_its_user_or_else_by_the_run_that_holds_it() {
+    fn locked_by_reports_user_or_run() {
         let locked = |lock: bool, state: Option<State>| {
             let mut workspace = fixture::workspace();
             workspace.lock =
@@ -325,7 +324,7 @@ mod tests {
     }
 
     #[test]
-    fn a_source_is_shown_without_credentials() {
+    fn source_omits_credentials() {
         let url = "https://user:pw@git.example/infra.git".into();
         let git = Source::Git { url, reference: "main".into() };
         let shown = json!({ "kind": "git", "url": "https://git.example/infra.git", "ref": "main" });
@@ -333,7 +332,7 @@ mod tests {
     }
 
     #[test]
-    fn clients_compare_no_version_with_one_that_is_not_known() {
+    fn unknown_version_is_reported_as_latest() {
         let version = |terraform_version| {
             let settings = settings(terraform_version);
             let view = View {

@@ -1,10 +1,10 @@
-//! What is in the current state of a workspace.
+//! The resource addresses in a workspace's current state.
 
 use crate::jsonapi::Result;
 use crate::operation::{Ask, OnWorkspace, Plain};
 use crate::routes::states::current_state;
 
-/// The addresses of its resources, as `terraform state list` prints them: all of them, unlike the list of the dialect.
+/// Lists all addresses, as `terraform state list` does. The Terraform Enterprise resource list is paginated.
 pub(super) async fn list(on: OnWorkspace, _: Ask) -> Result<Plain<Vec<String>>> {
     let version = current_state(&on).await?;
     let resources = on.reader.api.store().blobs().state_resources(version.digest).await?;

@@ -17,7 +17,7 @@ use crate::operation::{
 };
 use crate::spool::{self, Limits};
 
-const JOB: Parameter = Parameter::new("job", "The claim, as RUN.STAGE.EPOCH.");
+const JOB: Parameter = Parameter::new("job", "The claimed job, as RUN.STAGE.EPOCH.");
 const EXECUTION: Parameter = Parameter::new("execution", "A random ID for this execution of the job.");
 const SHA256: Parameter = Parameter::new("sha256", "The digest of the file.");
 const OFFSET: Parameter = Parameter::new("offset", "The position of the chunk in the job's output.");
@@ -33,7 +33,7 @@ pub(super) fn operations() -> Vec<Operation> {
     const FILES: &str = "/api/signalbox/v1/agent/file";
     vec![
         post("/api/signalbox/v1/agent/poll", PoolToken)
-            .says("Renews an agent's leases, and waits for a job or an order.")
+            .says("Renews an agent's leases, and long-polls for jobs and instructions.")
             .conflicts()
             .unaudited(OF_JOB)
             .to(poll),
@@ -45,7 +45,7 @@ pub(super) fn operations() -> Vec<Operation> {
             .unaudited(OF_JOB)
             .to(start),
         post("/api/signalbox/v1/agent/launch", PoolToken)
-            .says("Allows one execution of a started job.")
+            .says("Authorizes a single execution of a started job.")
             .parameters(&[JOB, EXECUTION])
             .conflicts()
             .refuses()
@@ -58,13 +58,13 @@ pub(super) fn operations() -> Vec<Operation> {
             .unaudited(OF_JOB)
             .to(checkpoint),
         get(FILES, PoolToken)
-            .says("Downloads an input of a job.")
+            .says("Downloads a job's input file.")
             .parameters(&[JOB, SHA256])
             .conflicts()
             .refuses()
             .to(download),
         put(FILES, PoolToken)
-            .says("Uploads a file of a job's result.")
+            .says("Uploads a job's output file.")
             .parameters(&[JOB])
             .conflicts()
             .unaudited(OF_JOB)

@@ -9,7 +9,7 @@ use wire::{EffectiveVariable, EffectiveVariables};
 use crate::jsonapi::Result;
 use crate::operation::{Ask, OnWorkspace, Plain};
 
-/// By whether they are environment variables, and by key.
+/// Variable definitions, keyed by `(is_environment, key)`.
 #[derive(Default)]
 struct Definitions(BTreeMap<(bool, String), EffectiveVariable>);
 

@@ -1,7 +1,7 @@
-//! Everything that changes and that the user may see.
+//! The stream of all changes visible to the user.
 //!
-//! Changes of runs come from the journal, so that a reader who comes back misses none; changes of
-//! workspaces are hints, and are lost to a reader who is away.
+//! Run changes come from the journal, so a reconnecting client misses none. Workspace changes are hints and are not
+//! replayed.
 
 use std::collections::HashMap;
 
@@ -19,14 +19,14 @@ use crate::jsonapi::{Result, User};
 use crate::operation::{Ask, EventStream, OnWhatIsVisible, Raw};
 use crate::reader::Reader;
 
-/// Entries of the journal that are read at once.
+/// The number of journal entries read per query.
 const BATCH: u32 = 500;
 
-/// Runs whose workspace is remembered.
+/// The capacity of the run-to-workspace cache.
 const REMEMBERED: usize = 10_000;
 
-/// `change` events: `data` has the run, its workspace and its new status; `id` is the place in the journal.
-/// A reader who names the last one it saw gets everything since.
+/// Streams `change` events. `data` has the run, its workspace and its new status; `id` is the journal position, from
+/// which a client can resume.
 pub(super) async fn stream(on: OnWhatIsVisible, ask: Ask) -> Result<Raw<EventStream<ChangeEvent>>> {
     let Reader { api, user } = on.reader;
     let changes = api.store().changes();
@@ -64,7 +64,7 @@ impl Watcher {
         }
     }
 
-    /// Sends what the journal has had since.
+    /// Sends the journal entries after `self.seen`.
     async fn pass_on(&mut self, outlet: &Outlet) -> Result<(), Broken> {
         loop {
             let entries = self.api.store().journal_after(self.seen, BATCH).await?;
@@ -98,7 +98,7 @@ impl Watcher {
         Ok(workspace)
     }
 
-    /// As the configuration is now, which may have changed since the stream began.
+    /// Checks read access against the current configuration, which may have changed since the stream began.
     async fn sees(&self, workspace: WorkspaceId) -> Result<bool, Broken> {
         let user = self.user.now(self.api.engine()).ok_or(Broken)?;
         let workspace: Workspace = self.api.store().workspace(workspace).await?;
@@ -106,7 +106,7 @@ impl Watcher {
     }
 }
 
-/// The newest place in the journal, found by halving: places only ever grow.
+/// Finds the latest journal position by binary search. Positions increase monotonically.
 async fn newest(store: &Records) -> Result<i64> {
     let is_past = async |seq: i64| Ok::<_, store::Error>(store.journal_after(seq, 1).await?.is_empty());
     let (mut before, mut past) = (0, 1);

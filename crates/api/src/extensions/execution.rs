@@ -1,4 +1,4 @@
-//! What a stage took.
+//! The duration and resource usage of a stage.
 
 use executor::{StepEnd, StepResult};
 use wire::ExecutedStep;
@@ -6,7 +6,7 @@ use wire::ExecutedStep;
 use crate::jsonapi::Result;
 use crate::operation::{Ask, OnStage, Plain};
 
-/// Step by step, those that began; nothing before the stage has ended.
+/// Lists the steps that started. Returns `None` until the stage has ended.
 pub(super) async fn show(on: OnStage, _: Ask) -> Result<Option<Plain<Vec<ExecutedStep>>>> {
     let result = on.reader.api.engine().execution(on.run, on.stage).await;
     Ok(result.map(|result| Plain(result.steps.iter().filter_map(step).collect())))

@@ -1,4 +1,4 @@
-//! The settings of a config file workspace that the Terraform Enterprise API has no place for.
+//! Config file workspace settings that have no equivalent in the Terraform Enterprise API.
 
 use config::{VcsConfig, WorkspaceConfig};
 

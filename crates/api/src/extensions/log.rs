@@ -1,4 +1,4 @@
-//! A log as it grows. Offsets are of the file itself: no marks.
+//! Log streaming. Offsets refer to the raw file, without STX and ETX markers.
 
 use std::sync::Arc;
 
@@ -20,8 +20,8 @@ use crate::log;
 use crate::operation::{Ask, EventStream, OnStage, Plain, Raw};
 use crate::reader::Reader;
 
-/// `log` events: `id` is the offset after the piece, `data` has its `offset` and its bytes in base64. Then
-/// one `end` with the length of the whole.
+/// Streams `log` events, then one `end` event with the total length. `id` is the offset after the chunk; `data` has the
+/// chunk's `offset` and its bytes in base64.
 pub(super) async fn stream(on: OnStage, ask: Ask) -> Result<Raw<EventStream<LogEvent>>> {
     let offset = sse::resume(&ask.headers, &ask.query, "offset")?.unwrap_or(0);
     let (run, stage, Reader { api, user }) = (on.run, on.stage, on.reader);
@@ -35,13 +35,13 @@ pub(super) const OF_PART: [Parameter; 3] = [
     Parameter::new("limit", "The maximum number of bytes. The default and the limit are 65536."),
 ];
 
-/// A part of the log as it is now. Nobody waits for more.
+/// Returns part of the log without waiting for more output.
 pub(super) async fn part(on: OnStage, ask: Ask) -> Result<Plain<LogPart>> {
     let OnStage { reader, run, stage, .. } = on;
     let limit = ask.query.number::<u64>("limit")?.unwrap_or(log::MAX_LIMIT).min(log::MAX_LIMIT);
     let last = ask.query.number::<u64>("last")?;
     let offset = ask.query.number::<u64>("offset")?;
-    // the record before the file: when it says that the stage is over, the file is complete
+    // Read the run before the file: if the stage has finished, the file is complete.
     let (run, workspace) = reader.run(run).await?;
     let complete = is_over(&run, stage, reader.user.policies(&workspace));
     let file = reader.api.engine().open_log(&run, stage).await?.map(Arc::new);
@@ -54,7 +54,7 @@ pub(super) async fn part(on: OnStage, ask: Ask) -> Result<Plain<LogPart>> {
         Some(file) if limit > 0 => log::read(file, offset, limit).await?.to_vec(),
         _ => Vec::new(),
     };
-    // what has come since is of the next part
+    // Bytes appended after `length` was read belong to the next part.
     bytes.truncate(usize::try_from(length - offset).unwrap_or(usize::MAX));
     Ok(Plain(LogPart { data: BASE64_STANDARD.encode(bytes), offset, length, complete }))
 }
@@ -64,9 +64,9 @@ struct Follower {
     user: User,
     run: RunId,
     stage: Stage,
-    /// Kept open from when there is one: it stays the same file, whatever its name.
+    /// Held open once the log exists, so that a rename does not affect the stream.
     file: Option<Arc<Log>>,
-    /// While its stage works.
+    /// Set while the stage is running.
     tail: Option<LogTail>,
     offset: u64,
 }
@@ -76,12 +76,12 @@ impl Follower {
         let mut changes = self.api.store().changes();
         let following = self.api.followers().join();
         loop {
-            // the record before the file: when it says that the stage is over, the file is complete
+            // Read the run before the file: if the stage has finished, the file is complete.
             let user = self.user.now(self.api.engine()).ok_or(Broken)?;
             let reader = Reader { api: self.api.clone(), user };
             let (run, workspace) = reader.run(self.run).await?;
             let over = is_over(&run, self.stage, reader.user.policies(&workspace));
-            // and the tail before the file, so that nothing is written unseen in between
+            // Start tailing before reading the file, so that no write is missed.
             let works = run.state.execution().is_some_and(|(stage, _)| stage == self.stage);
             self.tail = works.then(|| self.tail.take().unwrap_or_else(|| self.tail_log()));
             let length = self.pass_on(&run, over, &outlet).await?;
@@ -108,7 +108,7 @@ impl Follower {
         self.api.engine().tail_log(self.run, self.stage)
     }
 
-    /// Sends what has come since, and says how long the file is.
+    /// Sends the output after `self.offset` and returns the file's length.
     async fn pass_on(&mut self, run: &Run, over: bool, outlet: &Outlet) -> Result<u64, Broken> {
         if self.file.is_none() {
             self.file = self.api.engine().open_log(run, self.stage).await?.map(Arc::new);

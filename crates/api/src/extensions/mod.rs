@@ -1,5 +1,4 @@
-//! What the dialect lacks, under `/api/signalbox/v1`: streams over SSE, a plan for who decides about it, and the run
-//! as policies see it.
+//! Signalbox's extensions to the Terraform Enterprise API, under `/api/signalbox/v1`.
 
 mod addresses;
 mod agent;
@@ -41,22 +40,22 @@ const OFFSET: [Parameter; 1] =
 pub(crate) fn operations() -> Vec<Operation> {
     let all = vec![
         get("/api/signalbox/v1/runs/{run}/logs/{stage}/stream", Action::Read)
-            .says("Follows a log: log events, then end.")
+            .says("Streams a log as `log` events, followed by an `end` event.")
             .parameters(&OFFSET)
             .to(log::stream),
         get("/api/signalbox/v1/runs/{run}/logs/{stage}", Action::Read)
-            .says("Reads a part of a log as it is now.")
+            .says("Reads part of a log without waiting for more output.")
             .parameters(&log::OF_PART)
             .to(log::part),
         get("/api/signalbox/v1/runs/{run}/executions/{stage}", Action::Read)
             .says("Reads the duration and result of each step of a stage.")
             .to(execution::show),
         get("/api/signalbox/v1/runs/{run}/events", Action::Read)
-            .says("Follows a run: run events, the last is final.")
+            .says("Streams `run` events until the run reaches a final state.")
             .includes(&RUN_INCLUDES)
             .to(run::stream),
         get("/api/signalbox/v1/events", Visible)
-            .says("Follows all changes: change events.")
+            .says("Streams `change` events for all visible runs and workspaces.")
             .parameters(&AFTER)
             .to(events::stream),
         get("/api/signalbox/v1/runs/{run}/review", Action::Read)
@@ -82,10 +81,10 @@ pub(crate) fn operations() -> Vec<Operation> {
             .says("Counts the workspaces by the status of their runs.")
             .to(workspace_counts::show),
         get("/api/signalbox/v1/organizations/{organization}/workspace-notices", Visible)
-            .says("Lists the workspaces that are held, or were removed and still have resources.")
+            .says("Lists workspaces that a config conflict blocks, or that were removed with resources.")
             .to(workspace_notices::list),
         get("/api/signalbox/v1/organizations/{organization}/search", Visible)
-            .says("Finds the workspaces that hold a resource, or use a provider, a module or an engine version.")
+            .says("Searches workspaces by resource address, provider, module or engine version.")
             .parameters(&search::PARAMETERS)
             .to(search::search),
         get("/api/signalbox/v1/workspaces/{workspace}/addresses", Action::ReadState)
@@ -97,13 +96,13 @@ pub(crate) fn operations() -> Vec<Operation> {
             .says("Lists the variables of the next run, each with its source and what it overrides.")
             .to(effective_variables::list),
         get("/api/signalbox/v1/workspaces/{workspace}/file-settings", Action::Read)
-            .says("Reads the teams, hooks, VCS settings and schedules that the config file gives a workspace.")
+            .says("Reads a workspace's teams, hooks, VCS settings and schedules from the config file.")
             .to(file_settings::show),
         get("/api/signalbox/v1/workspaces/{workspace}/limits", Action::Read)
             .says("Reads the size limit for states.")
             .to(limits::show),
         get("/api/signalbox/v1/runs/{run}/tfrun", Action::ReadPlanJson)
-            .says("Reads a run as policies see it.")
+            .says("Reads the run data that is passed to policies.")
             .to(tfrun::show),
         post("/api/signalbox/v1/organizations/{organization}/vcs/sync", Visible)
             .says("Polls the repositories of the workspaces in which the caller may queue runs.")
@@ -121,7 +120,7 @@ pub(crate) fn operations() -> Vec<Operation> {
             .conflicts()
             .to(vcs::plan::<true>),
         get("/api/signalbox/v1/config", OrganizationRights::OWN)
-            .says("Reads whether the last reload of the config file was rejected.")
+            .says("Reads the status of the last config file reload.")
             .to(config_file::status),
         post("/api/signalbox/v1/config/diff", OrganizationRights::OWN)
             .says(

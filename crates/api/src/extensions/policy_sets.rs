@@ -6,7 +6,7 @@ use wire::ConfiguredPolicySet;
 use crate::jsonapi::Result;
 use crate::operation::{Ask, OnOrganization, Plain};
 
-/// In the order of the file; those of its organization.
+/// Lists the sets in file order. Only the config file's organization has any.
 pub(super) async fn configured(on: OnOrganization, _: Ask) -> Result<Plain<Vec<ConfiguredPolicySet>>> {
     let config = on.reader.api.engine().config();
     let of_file = config.policy_sets.values().filter(|_| on.id == OrganizationId::OF_FILE);

@@ -1,4 +1,4 @@
-//! What a plan would do, for who decides about it.
+//! Plan summaries for reviewers.
 
 use std::io::Read;
 use std::sync::Arc;
@@ -10,7 +10,7 @@ use crate::jsonapi::{ApiError, Parameter, Result};
 use crate::operation::{Ask, OnRun, Plain};
 use crate::routes::plan_json;
 
-/// Of the plan in which what the workspace calls sensitive is masked. Nothing while there is no plan yet.
+/// Summarizes the plan with the workspace's secrets masked. Returns `None` if there is no plan yet.
 pub(super) async fn show(on: OnRun, _: Ask) -> Result<Option<Plain<Review>>> {
     let Some(digest) = plan_json::shown(&on.run)? else { return Ok(None) };
     review(&on, digest).await.map(|review| Some(Plain(Review::clone(&review))))
@@ -19,10 +19,10 @@ pub(super) async fn show(on: OnRun, _: Ask) -> Result<Option<Plain<Review>>> {
 pub(super) const OF_VALUES: [Parameter; 3] = [
     Parameter::new("first", "The index of the first change in the review, from 0."),
     Parameter::new("count", "The number of changes. The default is 1, and the limit is 100."),
-    Parameter::new("list", "changes, drift or outputs."),
+    Parameter::new("list", "The list to read: changes (the default), drift or outputs."),
 ];
 
-/// The values of some of the changes in a review, in its order.
+/// Returns the values for a range of a review's changes, in review order.
 pub(super) async fn values(on: OnRun, ask: Ask) -> Result<Option<Plain<Vec<Values>>>> {
     let Some(digest) = plan_json::shown(&on.run)? else { return Ok(None) };
     let first = ask.query.number::<usize>("first")?.unwrap_or(0);
@@ -49,7 +49,7 @@ pub(super) async fn values(on: OnRun, ask: Ask) -> Result<Option<Plain<Vec<Value
 
 async fn review(on: &OnRun, digest: Digest) -> Result<Arc<Review>> {
     let reviews = on.reader.api.reviews();
-    // plans that differ only in their secrets have the same masked digest
+    // Plans that differ only in their secrets have the same masked digest.
     let original = plan_json::whole(&on.run)?.unwrap_or(digest);
     let key = Digest::of(&[*original.as_bytes(), *digest.as_bytes()].concat());
     if let Some(review) = reviews.get(key) {
@@ -60,7 +60,7 @@ async fn review(on: &OnRun, digest: Digest) -> Result<Arc<Review>> {
     Ok(review)
 }
 
-/// Goes through the JSON of a plan, which may be large.
+/// Streams the plan JSON, which may be large, through `what` on a blocking thread.
 async fn read<T: Send + 'static>(
     on: &OnRun,
     digest: Digest,

@@ -1,4 +1,4 @@
-//! A run as it changes.
+//! The event stream of a single run.
 
 use tokio::time::timeout;
 use wire::{One, RunAttributes};
@@ -10,8 +10,8 @@ use crate::jsonapi::Result;
 use crate::operation::{Ask, EventStream, OnRun, Raw};
 use crate::reader::Reader;
 
-/// `run` events: `id` is the version of the record, `data` the run's document. The first is the run as it
-/// is now, the last is final. While it is queued it is told again whenever it waits for something else.
+/// Streams `run` events from the current state to a final one. `id` is the record's version and `data` is the run
+/// document. A queued run is also resent when its wait reason changes.
 pub(super) async fn stream(on: OnRun, ask: Ask) -> Result<Raw<EventStream<One<RunAttributes>>>> {
     let (id, include) = (on.run.id, ask.include);
     let Reader { api, user } = on.reader;
@@ -32,7 +32,7 @@ pub(super) async fn stream(on: OnRun, ask: Ask) -> Result<Raw<EventStream<One<Ru
             if run.state.is_final() {
                 return Ok(());
             }
-            // what a queued run waits for changes with the other runs of its workspace
+            // A queued run's wait reason depends on the other runs in its workspace.
             let place = if is_queued(run.state) { Some(run.workspace) } else { None };
             if let Ok(changed) = timeout(REREAD, changed(&mut changes, id, place)).await {
                 changed?;

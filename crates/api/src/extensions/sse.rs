@@ -1,5 +1,4 @@
-//! A stream of server-sent events: a task that writes, and ends when its reader hangs up or the daemon
-//! stops.
+//! Server-sent event streams. Each is written by a task that ends on client disconnect or daemon shutdown.
 
 use std::convert::Infallible;
 use std::time::Duration;
@@ -17,17 +16,17 @@ use crate::changes::Closed;
 use crate::jsonapi::{ApiError, Query, Result};
 use crate::operation::{EventStream, Raw};
 
-/// Events that wait for a reader that is slow; then the writer waits.
+/// The number of events buffered for a slow client before the writer blocks.
 const WAITING: usize = 8;
 
-/// How often something is read again though nobody said that it had changed.
+/// The polling interval in the absence of change notifications.
 pub(super) const REREAD: Duration = Duration::from_secs(5);
 
-/// Where a stream's events go.
+/// The sending half of an event stream.
 #[derive(Clone)]
 pub(super) struct Outlet(mpsc::Sender<Event>);
 
-/// Why a stream ends before its end: the reader comes back and goes on from where it was.
+/// The stream ended early. The client is expected to reconnect and resume.
 pub(super) struct Broken;
 
 impl From<ApiError> for Broken {
@@ -55,7 +54,7 @@ impl From<Closed> for Broken {
 }
 
 impl Outlet {
-    /// Sends an event; waits while the reader is slow.
+    /// Sends an event, waiting if the buffer is full.
     pub(super) async fn send(
         &self,
         event: &str,
@@ -70,7 +69,7 @@ impl Outlet {
     }
 }
 
-/// The answer whose events `work` writes.
+/// Spawns `work` and returns a response that streams its events.
 pub(super) fn response<D, W, F>(api: &ApiState, work: W) -> Raw<EventStream<D>>
 where
     W: FnOnce(Outlet) -> F,
@@ -91,7 +90,7 @@ where
     (unbuffered, Sse::new(events).keep_alive(KeepAlive::default())).into_response().into()
 }
 
-/// Where a reader goes on: `Last-Event-ID`, or else this parameter.
+/// Returns the resume position from `Last-Event-ID`, falling back to the query parameter.
 pub(super) fn resume<T: std::str::FromStr>(
     headers: &HeaderMap,
     query: &Query,
@@ -111,7 +110,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_last_event_id_goes_before_the_parameter() {
+    fn last_event_id_overrides_query_parameter() {
         let resumed = |id: Option<&'static str>, query: &str| {
             let headers =
                 id.map(|id| (HeaderName::from_static("last-event-id"), HeaderValue::from_static(id)));

@@ -1,12 +1,12 @@
-//! The run as policies see it.
+//! The run data that is passed to policies.
 
 use serde_json::Value;
 
 use crate::jsonapi::Result;
 use crate::operation::{Ask, OnRun, Plain};
 
-/// The document behind `tfrun` and `input.run`, for those who may read the plan that it belongs to: it names
-/// the variables.
+/// Returns the document behind `tfrun` and `input.run`. It lists variables, so it requires permission to read the plan
+/// JSON.
 pub(super) async fn show(on: OnRun, _: Ask) -> Result<Plain<Value>> {
     Ok(Plain(on.reader.api.engine().run_document(&on.run, &on.workspace).await?))
 }

@@ -1,4 +1,4 @@
-//! How many workspaces there are.
+//! Workspace counts by run status.
 
 use lifecycle::wire as status;
 use wire::WorkspaceCounts;
@@ -6,7 +6,7 @@ use wire::WorkspaceCounts;
 use crate::jsonapi::Result;
 use crate::operation::{Ask, InOrganization, Plain};
 
-/// Of those that the user may see.
+/// Counts the workspaces visible to the user.
 pub(super) async fn show(on: InOrganization, _: Ask) -> Result<Plain<WorkspaceCounts>> {
     let InOrganization { reader, id, .. } = on;
     let mut counts = WorkspaceCounts::default();

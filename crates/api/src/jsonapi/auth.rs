@@ -1,5 +1,4 @@
-//! Who asks. A missing or unknown token is 401; everything else that one may not do is 404, and is
-//! decided where it is done.
+//! Authentication. A missing or unknown token is a 401. Permissions are checked later, and a denial is a 404.
 
 use std::sync::Arc;
 
@@ -14,7 +13,7 @@ use store::{Visibility, Workspace};
 
 use super::ApiError;
 
-/// The user whose token came with the request, and who may do what as the request is answered.
+/// The authenticated user, with a snapshot of the authorization data.
 #[derive(Clone)]
 pub(crate) struct User {
     pub(crate) name: String,
@@ -30,23 +29,23 @@ impl User {
         Some(Self { name, directory: engine.directory(), is_terraform, token })
     }
 
-    /// The user whose token came along.
+    /// Authenticates the request's bearer token.
     ///
     /// # Errors
-    /// 401 without a token, or for one that is nobody's.
+    /// 401 if the token is missing or unknown.
     pub(crate) fn admit(engine: &Engine, headers: &HeaderMap) -> Result<Self, ApiError> {
         let token = bearer(headers).ok_or_else(ApiError::unauthorized)?;
-        // looked up by digest: how long that takes tells nothing about the token
+        // The lookup is by digest, so its timing reveals nothing about the token.
         Self::of(TokenDigest::of(token), headers.contains_key("terraform-version"), engine)
             .ok_or_else(ApiError::unauthorized)
     }
 
-    /// The user as things are now; `None` if their token is no longer good. For what goes on longer than a request.
+    /// Reauthenticates the user during a long-lived stream. Returns `None` if the token is no longer valid.
     pub(crate) fn now(&self, engine: &Engine) -> Option<Self> {
         Self::of(self.token, self.is_terraform, engine)
     }
 
-    /// How the audit log identifies their token.
+    /// Returns the token's ID for the audit log.
     pub(crate) fn token_id(&self) -> Option<String> {
         self.directory.token_id(&self.token)
     }
@@ -56,24 +55,24 @@ impl User {
         self.directory.has_policies(workspace)
     }
 
-    /// The organization of that name, if they may see it.
+    /// Looks up an organization by name, if it is visible to the user.
     pub(crate) fn organization(&self, name: &str) -> Result<OrganizationId, ApiError> {
         let found = self.directory.organization_named(name);
         let seen = found.filter(|id| self.rights(*id).contains(OrganizationRights::SEE));
         seen.ok_or_else(|| ApiError::not_found(format_args!("organization {name:.64}")))
     }
 
-    /// What they may do in the organization.
+    /// Returns the user's permissions in the organization.
     pub(crate) fn rights(&self, organization: OrganizationId) -> OrganizationRights {
         self.directory.organization_rights(&self.name, organization)
     }
 
-    /// The workspaces of the organization that they may see.
+    /// Returns a filter for the workspaces that the user may read.
     pub(crate) fn visible(&self, organization: OrganizationId) -> Visibility {
         self.directory.visible(&self.name, organization)
     }
 
-    /// What they may do in the workspace.
+    /// Returns the user's permissions in the workspace.
     pub(crate) fn access(&self, workspace: &Workspace) -> WorkspaceRights {
         self.directory.workspace_rights(&self.name, workspace)
     }
@@ -90,7 +89,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_a_bearer_token_counts() {
+    fn accepts_only_bearer_tokens() {
         let table = [
             ("Bearer abc", Some("abc")),
             ("bearer  abc ", Some("abc")),

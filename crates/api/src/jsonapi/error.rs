@@ -1,5 +1,5 @@
-//! Refusals as error documents (docs/reference/api.md, "Errors"). A body says what is wrong and where, never how the
-//! daemon works inside.
+//! JSON:API error responses (docs/reference/api.md, "Errors"). They describe the problem and its location without
+//! exposing internals.
 
 use axum::Json;
 use axum::http::{StatusCode, header};
@@ -14,7 +14,7 @@ use super::MEDIA_TYPE;
 /// The result of an endpoint.
 pub(crate) type Result<T, E = ApiError> = std::result::Result<T, E>;
 
-/// One mistake.
+/// One entry in an error response.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Fault {
     detail: String,
@@ -22,20 +22,20 @@ pub(crate) struct Fault {
 }
 
 impl Fault {
-    /// At a place in the body, as a JSON pointer.
+    /// Creates an entry with a JSON pointer into the request body.
     pub(crate) fn at(pointer: impl Into<String>, detail: impl Into<String>) -> Self {
         Self { detail: detail.into(), source: Some(ErrorSource::Pointer(pointer.into())) }
     }
 }
 
-/// Why a request was not done.
+/// An error response.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct ApiError {
     status: StatusCode,
     faults: Vec<Fault>,
-    /// Whether the words are in the status line too.
+    /// Whether the message is also sent as the HTTP reason phrase.
     in_status_line: bool,
-    /// Of the content, for who asked for a range of it.
+    /// The content length for the `Content-Range` header of a 416.
     length: Option<u64>,
 }
 
@@ -48,44 +48,44 @@ impl ApiError {
         Self { status, faults, in_status_line: false, length: None }
     }
 
-    /// The same with its words in the status line too: of what is refused of an upload, go-tfe shows nothing else.
+    /// Also sends the message as the HTTP reason phrase, which is all that go-tfe shows for a failed upload.
     pub(crate) fn in_status_line(self) -> Self {
         Self { in_status_line: true, ..self }
     }
 
-    /// 400: the request can't be understood.
+    /// 400: the request is malformed.
     pub(crate) fn bad_request(detail: impl Into<String>) -> Self {
         Self::new(StatusCode::BAD_REQUEST, detail)
     }
 
-    /// 400: a query parameter can't be understood.
+    /// 400: a query parameter is invalid.
     pub(crate) fn bad_parameter(parameter: &str, detail: impl Into<String>) -> Self {
         let source = Some(ErrorSource::Parameter(parameter.to_owned()));
         Self::with(StatusCode::BAD_REQUEST, vec![Fault { detail: detail.into(), source }])
     }
 
-    /// 401: no token, or one that is nobody's. For nothing else.
+    /// 401: used only for a missing or unknown token.
     pub(crate) fn unauthorized() -> Self {
         Self::new(StatusCode::UNAUTHORIZED, runner::protocol::UNAUTHORIZED)
     }
 
-    /// 404: it is not there, or they may not see it. Which of these is not told. `what`: as it was asked for.
+    /// 404: the resource is missing or hidden, without revealing which. `what` is its identifier in the request.
     pub(crate) fn not_found(what: impl std::fmt::Display) -> Self {
         Refusal::not_found(what).into()
     }
 
-    /// 404: the token was given for something else.
+    /// 404: the token was issued for another purpose.
     pub(crate) fn other_purpose(purpose: &str) -> Self {
         Self::new(StatusCode::NOT_FOUND, format!("{purpose}; for other requests, use a team or user token"))
     }
 
-    /// 404: an address that carried its own permission, which is over.
+    /// 404: a signed log URL has expired.
     pub(crate) fn expired() -> Self {
         let detail = "this URL has expired; read the plan or the apply again for a new one";
         Self::new(StatusCode::NOT_FOUND, detail)
     }
 
-    /// The same, of an address for an upload.
+    /// 404: a signed upload URL has expired.
     pub(crate) fn upload_expired(what: &str) -> Self {
         let detail = format!("this URL has expired; create the {what} again for a new one");
         Self::new(StatusCode::NOT_FOUND, detail)
@@ -96,18 +96,18 @@ impl ApiError {
         Self::new(StatusCode::NOT_FOUND, "there is no such endpoint")
     }
 
-    /// 404 for what is not served.
+    /// 404 with a custom message.
     pub(crate) fn absent(why: &str) -> Self {
         Self::new(StatusCode::NOT_FOUND, why)
     }
 
-    /// 416.
+    /// 416: the range starts past the end of the content.
     pub(crate) fn past_the_end(length: u64) -> Self {
         let words = format!("the range begins past the end: there are {length} bytes");
         Self { length: Some(length), ..Self::new(StatusCode::RANGE_NOT_SATISFIABLE, words) }
     }
 
-    /// 409: not now.
+    /// 409: the request conflicts with the current state.
     pub(crate) fn conflict(detail: impl Into<String>) -> Self {
         Self::new(StatusCode::CONFLICT, detail)
     }
@@ -119,7 +119,7 @@ impl ApiError {
         )
     }
 
-    /// 413.
+    /// 413: the body exceeds `limit` bytes.
     pub(crate) fn too_large(limit: u64) -> Self {
         Self::new(StatusCode::PAYLOAD_TOO_LARGE, format!("the body is larger than {limit} bytes"))
     }
@@ -139,13 +139,13 @@ impl ApiError {
         self.faults.first().filter(|_| is_rejected).map(|fault| fault.detail.as_str())
     }
 
-    /// 408.
+    /// 408: the body did not arrive in time.
     pub(crate) fn too_slow(limit: std::time::Duration) -> Self {
         let detail = format!("the body did not arrive within {} seconds", limit.as_secs());
         Self::new(StatusCode::REQUEST_TIMEOUT, detail)
     }
 
-    /// 429: this token has asked too often. It may again within a second.
+    /// 429: the token exceeded its rate limit, which resets within a second.
     pub(crate) fn too_often(limit: u32) -> Self {
         let detail = format!(
             "this token is limited to {limit} requests per second; wait for X-RateLimit-Reset seconds, or raise \
@@ -163,7 +163,7 @@ impl ApiError {
         )
     }
 
-    /// 503: too much is asked for at once.
+    /// 503: the memory budget is exhausted.
     pub(crate) fn busy() -> Self {
         Self::new(
             StatusCode::SERVICE_UNAVAILABLE,
@@ -171,7 +171,7 @@ impl ApiError {
         )
     }
 
-    /// 415.
+    /// 415: the content type is not supported.
     pub(crate) fn media_type(given: &str) -> Self {
         let detail = format!(
             "the body has the content type {given:?}; use application/vnd.api+json or application/json"
@@ -179,12 +179,12 @@ impl ApiError {
         Self::new(StatusCode::UNSUPPORTED_MEDIA_TYPE, detail)
     }
 
-    /// 422: understood, and not right.
+    /// 422: validation failed.
     pub(crate) fn invalid(faults: Vec<Fault>) -> Self {
         Self::with(StatusCode::UNPROCESSABLE_ENTITY, faults)
     }
 
-    /// 422: what the daemon does not do.
+    /// 422: the feature is not supported.
     pub(crate) fn not_supported(what: impl Into<String>) -> Self {
         Self::new(StatusCode::UNPROCESSABLE_ENTITY, what)
     }
@@ -195,7 +195,7 @@ impl ApiError {
         outage.map_or_else(Self::internal, Self::from)
     }
 
-    /// 500, for what is in the daemon's own log alone.
+    /// 500: the details are only in the daemon's log.
     pub(crate) fn internal() -> Self {
         Self::new(StatusCode::INTERNAL_SERVER_ERROR, "internal error; see the daemon's log")
     }
@@ -245,7 +245,7 @@ impl From<store::ReadStateError> for ApiError {
                 Self::not_found("the resources of a state that OpenTofu encrypted")
             }
             store::ReadStateError::Invalid(invalid) => {
-                // the cause may quote the state, which this user may not be allowed to read
+                // The cause may quote the state, which this user may not be allowed to read.
                 tracing::error!(error = %invalid, "a stored state can't be read");
                 Self::invalid_state()
             }
@@ -256,7 +256,7 @@ impl From<store::ReadStateError> for ApiError {
 impl From<Refusal> for ApiError {
     fn from(refusal: Refusal) -> Self {
         match refusal {
-            // the dialect knows no other status for what one may see and not do
+            // The Terraform Enterprise API uses 404 for forbidden actions too.
             Refusal::NotFound { .. } | Refusal::NotAuthorized { .. } | Refusal::Forbidden { .. } => {
                 Self::new(StatusCode::NOT_FOUND, refusal.to_string())
             }
@@ -299,9 +299,9 @@ fn title(status: StatusCode) -> &'static str {
     }
 }
 
-/// The words as they may stand in a status line.
+/// Converts the message to a valid HTTP reason phrase.
 fn reason(fault: &Fault) -> Option<ReasonPhrase> {
-    /// A line that people read at a terminal.
+    /// Short enough to read in a terminal.
     const LONGEST: usize = 500;
     let plain = |c: char| if c == ' ' || c.is_ascii_graphic() { c } else { '?' };
     let words: String = fault.detail.chars().map(plain).take(LONGEST).collect();
@@ -337,7 +337,7 @@ mod tests {
     use lifecycle::{Event, Illegal, State};
 
     #[test]
-    fn each_refusal_has_its_status() {
+    fn maps_errors_to_status_codes() {
         let illegal = Illegal { state: State::Applied, event: Event::Confirm };
         let full = |kind| store::Error::Database { kind, reason: "disk I/O error at 0x1".into() };
         let table = [
@@ -368,7 +368,7 @@ mod tests {
     }
 
     #[test]
-    fn a_full_disk_is_told_in_words_that_somebody_can_act_on() {
+    fn full_disk_error_is_actionable() {
         let database = store::Error::Database { kind: store::DatabaseFailure::Full, reason: "13".into() };
         let file = std::io::Error::from(std::io::ErrorKind::StorageFull);
         for error in [ApiError::from(database), file.into()] {
@@ -378,7 +378,7 @@ mod tests {
     }
 
     #[test]
-    fn what_failed_inside_is_not_told() {
+    fn internal_errors_hide_details() {
         for error in [ApiError::from(std::io::Error::other("/var/lib/secret")), store::Error::Closed.into()] {
             let told = format!("{error:?}");
             assert!(!told.contains("secret") && !told.contains("closed"), "{told}");

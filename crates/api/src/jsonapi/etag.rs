@@ -1,4 +1,4 @@
-//! Documents that a client has already: who polls sends back what it was told of the last one, and gets a line in place of it.
+//! `ETag` and `If-None-Match` support, so that polling clients do not download unchanged documents.
 
 use axum::body::{Body, HttpBody as _, to_bytes};
 use axum::extract::Request;
@@ -9,10 +9,10 @@ use store::Digest;
 
 use super::MEDIA_TYPE;
 
-/// Larger ones are made in files, and passed on from there.
+/// Larger documents are streamed from a file and get no `ETag`.
 const LARGEST: u64 = 256 * 1024;
 
-/// Answers with 304 where the document is the one that the client names.
+/// Adds an `ETag`, and responds with 304 if it matches `If-None-Match`.
 pub(super) async fn compare(request: Request, next: Next) -> Response {
     let known = request.headers().get(header::IF_NONE_MATCH).cloned();
     let is_read = request.method() == Method::GET;
@@ -23,7 +23,7 @@ pub(super) async fn compare(request: Request, next: Next) -> Response {
         return response;
     }
     let (mut parts, body) = response.into_parts();
-    // it lies in memory
+    // The body is already in memory.
     let Ok(bytes) = to_bytes(body, usize::MAX).await else {
         return StatusCode::INTERNAL_SERVER_ERROR.into_response();
     };

@@ -1,5 +1,4 @@
-//! What every answer goes through: headers, a span without secrets, and a panic that
-//! tells nothing.
+//! Middleware for all routes: common headers, tracing, ETags and panic handling.
 
 use std::any::Any;
 
@@ -15,10 +14,10 @@ use tracing::Span;
 
 use super::{ApiError, etag};
 
-/// On every answer, since clients take it from any. The version of the server belongs to
-/// the name "Terraform Enterprise": without it clients fail to read a number.
+/// Headers for every response, because clients may read them from any. With the app name "Terraform Enterprise",
+/// clients fail unless there is a version to parse.
 ///
-/// The last one has a `terraform apply` that runs elsewhere bring its state every so many seconds: what it has made is known when it dies.
+/// The snapshot interval makes a local `terraform apply` upload its state periodically, in case it crashes.
 const HEADERS: [(HeaderName, HeaderValue); 4] = [
     (HeaderName::from_static("tfp-api-version"), HeaderValue::from_static("2.6")),
     (HeaderName::from_static("tfp-appname"), HeaderValue::from_static("Terraform Enterprise")),
@@ -26,13 +25,13 @@ const HEADERS: [(HeaderName, HeaderValue); 4] = [
     (HeaderName::from_static("x-terraform-snapshot-interval"), HeaderValue::from_static("60")),
 ];
 
-/// What a request is called in the daemon's log and in its answer, so that one leads to the other.
+/// An ID that correlates a response with the daemon's log.
 #[derive(Clone)]
 struct RequestId(String);
 
 async fn named(mut request: Request, next: Next) -> Response {
     let mut id = [0; 8];
-    // without randomness two have one name
+    // On failure, request IDs are merely not unique.
     let _ = getrandom::fill(&mut id);
     let id = text::hex(&id);
     request.extensions_mut().insert(RequestId(id.clone()));
@@ -43,11 +42,11 @@ async fn named(mut request: Request, next: Next) -> Response {
     response
 }
 
-/// The router with all of it.
+/// Wraps the router in the common middleware.
 pub(crate) fn layered(router: Router) -> Router {
     let trace = TraceLayer::new_for_http()
         .make_span_with(|request: &Request| {
-            // the pattern and not the address: that may carry the secret of a log
+            // Log the route pattern, because the URL may contain a signature.
             let route = request.extensions().get::<MatchedPath>().map_or("none", MatchedPath::as_str);
             let id = request.extensions().get::<RequestId>().map_or("", |id| &id.0);
             tracing::info_span!("http", request = id, method = %request.method(), route)
@@ -88,7 +87,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn a_document_that_is_known_is_not_sent_again() {
+    async fn matching_etag_returns_304() {
         let document = async || ([(header::CONTENT_TYPE, crate::jsonapi::MEDIA_TYPE)], "{}");
         let router = layered(Router::new().route("/it", get(document)));
         let ask = async |known: &str| {
@@ -104,7 +103,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_panic_is_500_without_its_words() {
+    async fn panic_returns_500_without_message() {
         async fn broken() -> &'static str {
             assert_eq!(std::hint::black_box("hunter2"), "", "the secret is");
             ""

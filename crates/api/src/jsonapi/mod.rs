@@ -1,4 +1,4 @@
-//! The dialect: errors, queries, users, addresses that carry a secret. Nothing here knows an operation.
+//! JSON:API infrastructure shared by all operations: errors, queries, authentication and signed URLs.
 
 mod auth;
 mod error;

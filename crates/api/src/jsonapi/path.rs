@@ -1,4 +1,4 @@
-//! What stands in a path.
+//! Parsing of resource IDs in paths.
 
 use std::str::FromStr;
 
@@ -6,9 +6,9 @@ use lifecycle::id::Kind;
 
 use super::ApiError;
 
-/// What names something of one kind.
+/// A typed resource ID.
 pub(crate) trait Identity: FromStr {
-    /// What people call what it names: `run`.
+    /// The human-readable resource type, such as `run`.
     const NAME: &'static str;
 }
 
@@ -16,7 +16,7 @@ impl<K: Kind> Identity for lifecycle::id::Id<K> {
     const NAME: &'static str = K::NAME;
 }
 
-/// The id that a text is. What is not an id of that kind is not found.
+/// Parses an ID. A malformed ID is a 404.
 pub(crate) fn identity<T: Identity>(text: &str) -> Result<T, ApiError> {
     text.parse().map_err(|_| ApiError::not_found(format_args!("{} {text:.64}", T::NAME)))
 }

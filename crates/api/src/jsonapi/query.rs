@@ -14,14 +14,14 @@ use super::{ApiError, Result};
 const DEFAULT_PAGE_SIZE: u32 = 20;
 const MAX_PAGE_SIZE: u32 = 100;
 
-/// A parameter of a query, beside `include` and pages.
+/// A query parameter other than `include` and pagination.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Parameter {
-    /// As it stands in the query.
+    /// The parameter's name.
     pub name: &'static str,
-    /// What it does.
+    /// The parameter's description.
     pub about: &'static str,
-    /// Whether the operation is refused without it.
+    /// Whether the parameter is required.
     pub needed: bool,
 }
 
@@ -40,11 +40,11 @@ impl Parameter {
 pub(crate) struct Query {
     path: String,
     pairs: Vec<(String, String)>,
-    /// What the operation declares, where it is known.
+    /// The parameters that the operation declares, if known.
     declared: Option<Arc<[Parameter]>>,
 }
 
-/// What an operation declares otherwise than as a parameter.
+/// Parameters that need no explicit declaration.
 const ALWAYS: [&str; 3] = ["include", "page[number]", "page[size]"];
 
 impl Query {
@@ -70,7 +70,7 @@ impl Query {
         values.map(|(_, value)| value.trim()).next_back()
     }
 
-    /// The parts of a comma list.
+    /// Splits a comma-separated parameter.
     pub(crate) fn list(&self, name: &str) -> Option<Vec<&str>> {
         let parts: Vec<_> =
             self.get(name)?.split(',').map(str::trim).filter(|part| !part.is_empty()).collect();
@@ -85,7 +85,7 @@ impl Query {
         self.numbered("filter[tagged]").filter_map(tag).collect()
     }
 
-    /// The parameters `PREFIX[N][PART]`: for each number, in their order, the values by their parts.
+    /// Groups `PREFIX[N][PART]` parameters into one map from `PART` to value per `N`, in ascending order.
     pub(crate) fn numbered(&self, prefix: &str) -> impl Iterator<Item = BTreeMap<&str, &str>> {
         let mut groups: BTreeMap<u32, BTreeMap<&str, &str>> = BTreeMap::new();
         for (name, value) in self.pairs.iter().filter(|(_, value)| !value.is_empty()) {
@@ -99,7 +99,7 @@ impl Query {
         groups.into_values()
     }
 
-    /// A number, or 400.
+    /// Parses a numeric parameter, failing with 400 if it is invalid.
     pub(crate) fn number<T: std::str::FromStr>(&self, name: &str) -> Result<Option<T>> {
         let parse = |text: &str| {
             let unreadable =
@@ -109,8 +109,7 @@ impl Query {
         self.get(name).map(parse).transpose()
     }
 
-    /// `page[number]` from 1 on, and `page[size]`, of which no more than 100 are given. 0 is what Go clients have for
-    /// what was not set, and a page beyond the last is empty.
+    /// Parses the 1-based `page[number]`, and `page[size]`, capped at 100. Zero means unset, as in Go clients.
     pub(crate) fn page(&self) -> Result<PageRequest> {
         let given = |name| -> Result<Option<u32>> {
             let number: Option<u64> = self.number(name)?;
@@ -121,8 +120,8 @@ impl Query {
         Ok(PageRequest { number, size })
     }
 
-    /// `include`, in either spelling of its names, if each is one of these. From terraform others are passed over: one that is newer
-    /// than the daemon asks for what was not there yet, and fails if it may not. So they are where nothing can come along.
+    /// Parses `include`, accepting hyphens or underscores. Unknown names are rejected, unless `known` is empty or the
+    /// client is Terraform, whose newer versions may request includes that the daemon lacks.
     pub(crate) fn include(&self, known: &[&str], from_terraform: bool) -> Result<Include> {
         let mut names: BTreeSet<String> =
             self.list("include").unwrap_or_default().iter().map(|name| name.replace('-', "_")).collect();
@@ -137,7 +136,7 @@ impl Query {
         }
     }
 
-    /// The addresses of the other pages.
+    /// Builds the pagination links.
     pub(crate) fn links(&self, pagination: &Pagination) -> PageLinks {
         let to = |number: u32| {
             let kept = self.pairs.iter().filter(|(key, _)| key != "page[number]" && key != "page[size]");
@@ -158,7 +157,7 @@ impl Query {
     }
 }
 
-/// Cuts the page out of a whole list.
+/// Extracts one page from a complete list.
 pub(crate) fn cut<T>(page: PageRequest, all: Vec<T>) -> store::Page<T> {
     let total = all.len() as u64;
     let (number, size) = (page.number as usize, page.size as usize);
@@ -166,11 +165,11 @@ pub(crate) fn cut<T>(page: PageRequest, all: Vec<T>) -> store::Page<T> {
     store::Page { items, total }
 }
 
-/// What is to come along.
+/// The related resources requested with `include`.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Include {
     names: BTreeSet<String>,
-    /// Terraform is told of policies by the policy check alone: it would print an evaluation too, and ask twice.
+    /// Terraform gets only the policy check. Given an evaluation too, it would print both and prompt twice.
     pub(crate) for_terraform: bool,
 }
 
@@ -184,7 +183,7 @@ impl Include {
         self.names.contains(name)
     }
 
-    /// Whether this, or something reached through it, is asked for.
+    /// Returns whether `name` or a path nested under it was requested.
     pub(crate) fn reaches(&self, name: &str) -> bool {
         self.names
             .iter()
@@ -192,7 +191,7 @@ impl Include {
     }
 }
 
-/// What is said about a page of a list of so many.
+/// Builds the pagination metadata for `total_count` items.
 pub(crate) fn pagination(page: PageRequest, total_count: u64) -> Pagination {
     let total_pages = u32::try_from(total_count.div_ceil(u64::from(page.size))).unwrap_or(u32::MAX);
     Pagination {
@@ -202,7 +201,7 @@ pub(crate) fn pagination(page: PageRequest, total_count: u64) -> Pagination {
     }
 }
 
-/// What is said about a page of a list that is not counted.
+/// Builds the pagination metadata for a list whose total is unknown.
 pub(crate) fn uncounted(page: PageRequest, more: bool) -> Pagination {
     Pagination {
         current_page: page.number,
@@ -223,7 +222,7 @@ mod tests {
     }
 
     #[test]
-    fn empty_parameters_are_absent_and_unknown_ones_do_no_harm() {
+    fn ignores_empty_and_unknown_parameters() {
         let query = query("filter%5Bstatus%5D=&filter[source]=a,,b%20&TagBindings=%7B%7D&q=x&q=");
         assert_eq!(query.get("filter[status]"), None);
         assert_eq!(query.list("filter[source]"), Some(vec!["a", "b"]));
@@ -232,7 +231,7 @@ mod tests {
     }
 
     #[test]
-    fn a_page_is_twenty_unless_asked_otherwise_and_never_over_a_hundred() {
+    fn page_size_has_default_and_cap() {
         let page = |text| query(text).page().map(|page| (page.number, page.size)).ok();
         assert_eq!(page(""), Some((1, 20)));
         assert_eq!(page("page%5Bnumber%5D=3&page[size]=7"), Some((3, 7)));
@@ -247,7 +246,7 @@ mod tests {
     }
 
     #[test]
-    fn pages_know_their_neighbours_and_end_with_null() {
+    fn computes_previous_and_next_pages() {
         let table = [
             ((1, 20), 0, (None, None, 0)),
             ((1, 20), 41, (None, Some(2), 3)),
@@ -266,7 +265,7 @@ mod tests {
     }
 
     #[test]
-    fn a_link_to_another_page_keeps_the_filters() {
+    fn page_links_preserve_filters() {
         let query = query("filter[status]=planned&page[number]=2&page[size]=1");
         let links = query.links(&pagination(query.page().unwrap(), 3));
         let next = links.next.unwrap();
@@ -275,13 +274,13 @@ mod tests {
     }
 
     #[test]
-    fn a_page_past_the_end_is_empty() {
+    fn page_past_end_is_empty() {
         let cut = |number| cut(PageRequest { number, size: 2 }, vec![1, 2, 3]).items;
         assert_eq!((cut(1), cut(2), cut(3), cut(u32::MAX)), (vec![1, 2], vec![3], vec![], vec![]));
     }
 
     #[test]
-    fn both_spellings_of_an_include_are_taken_and_others_refused() {
+    fn normalizes_and_validates_includes() {
         let known = ["created_by", "current_run.plan"];
         let include = |text| query(text).include(&known, false);
         assert!(include("include=created-by").unwrap().has("created_by"));

@@ -1,8 +1,8 @@
-//! Addresses that carry their own permission: a keyed digest in the path (docs/reference/api.md, "Signed URLs", "State versions").
+//! Signed URLs (docs/reference/api.md, "Signed URLs", "State versions").
 //!
-//! Clients fetch logs and send states without a token, and replace the query of a log's address, so the secret has to
-//! stand in the path. It is a time, and HMAC-SHA256 over the subject of the address and that time with a key of this data
-//! directory: it can't be guessed, gives nothing else away, and is good until then. Each document gives a new one.
+//! Clients fetch logs and upload state without a token, and replace a log URL's query, so the signature must be in the
+//! path. It consists of an expiry time and an HMAC-SHA256 of the subject and that time, under the daemon's signing key.
+//! URLs are signed afresh for each response.
 
 use std::fmt;
 use std::fs::{self, File, OpenOptions};
@@ -19,34 +19,29 @@ use sha2::Sha256;
 const FILE: &str = "log-key";
 const LENGTH: usize = 32;
 
-/// How long an address is good at least, in seconds: the terraform CLI asks for it once and follows a whole plan by
-/// it. As long as those of Terraform Enterprise.
+/// The minimum URL lifetime in seconds, as in Terraform Enterprise. The CLI uses one URL for an entire plan.
 const GOOD_FOR: i64 = 25 * 3600;
-/// The times at which addresses expire are multiples of this.
+/// Expiry times are rounded up to a multiple of this many seconds.
 const ROUND: i64 = 3600;
 /// The lifetime of a module's URL, in seconds. Terraform uses it at once.
 const MODULE_LIFETIME: i64 = 300;
 
-/// What a secret is worth.
+/// The result of verifying a URL's signature.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Secret {
     Good,
-    /// It was good once.
+    /// The signature is authentic but has expired.
     Expired,
     Wrong,
 }
 
-/// What an address is about.
+/// The resource that a signed URL grants access to.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Subject {
     Log(RunId, Stage),
-    /// Where the bytes of a state are sent.
     StateUpload(StateVersionId),
-    /// The same of its JSON.
     StateJsonUpload(StateVersionId),
-    /// Where the content of a configuration is sent.
     ConfigurationUpload(ConfigurationVersionId),
-    /// Where the content of a version of a policy set is sent.
     PolicySetUpload(PolicySetVersionId),
     ModuleArchive(ModuleVersionId),
 }
@@ -64,7 +59,7 @@ impl fmt::Display for Subject {
     }
 }
 
-/// The key of addresses can't be read or made.
+/// The URL signing key cannot be read or created.
 #[derive(Debug, thiserror::Error)]
 #[error("{}: {source}: the data directory has to be readable and writable", path.display())]
 pub struct AddressKeyError {
@@ -72,7 +67,7 @@ pub struct AddressKeyError {
     source: io::Error,
 }
 
-/// The key of addresses.
+/// The URL signing key.
 #[derive(Clone)]
 pub(crate) struct AddressKey([u8; LENGTH]);
 
@@ -81,7 +76,7 @@ impl AddressKey {
         Self(key)
     }
 
-    /// The key of this data directory, made when it is first asked for.
+    /// Loads the key from the data directory, creating it on first use.
     pub(crate) fn load_or_create(data_dir: &Path) -> Result<Self, AddressKeyError> {
         let path = data_dir.join(FILE);
         match fs::read(&path) {
@@ -91,7 +86,7 @@ impl AddressKey {
                 Ok(Self(key))
             }
             Err(source) if source.kind() != io::ErrorKind::NotFound => Err(AddressKeyError { path, source }),
-            // absent, or cut short by a crash: no address that was given out depends on half a key
+            // The key is missing or was truncated by a crash. No URL was ever signed with a partial key.
             _ => Self::create(&path).map_err(|source| AddressKeyError { path, source }),
         }
     }
@@ -115,8 +110,8 @@ impl AddressKey {
         mac
     }
 
-    /// The secret of the address of this, given out at this time. One in a document stays the same for an hour, so that
-    /// documents that say the same are the same.
+    /// Signs `subject`. Except for modules, the signature is stable for an hour, so that unchanged documents stay
+    /// identical.
     pub(crate) fn secret(&self, subject: Subject, now: Timestamp) -> String {
         let expires = match subject {
             Subject::ModuleArchive(_) => now.as_second() + MODULE_LIFETIME,
@@ -126,7 +121,7 @@ impl AddressKey {
         format!("{expires}-{}", text::hex(&mac))
     }
 
-    /// What a secret is worth at this time, found out in a time that does not depend on where it differs.
+    /// Verifies a signature in constant time, and checks its expiry.
     pub(crate) fn check(&self, subject: Subject, secret: &str, now: Timestamp) -> Secret {
         let Some((expires, mac)) = secret.split_once('-') else { return Secret::Wrong };
         match expires.parse() {
@@ -165,7 +160,7 @@ mod tests {
     }
 
     #[test]
-    fn a_secret_opens_one_log_and_no_other() {
+    fn signature_is_valid_for_one_log() {
         let key = AddressKey([7; LENGTH]);
         let secret = key.secret(log(1), at(0));
         let check =
@@ -185,7 +180,7 @@ mod tests {
     }
 
     #[test]
-    fn a_secret_is_good_for_a_day_and_an_hour_and_then_known_to_have_expired() {
+    fn signature_expires_after_lifetime() {
         let key = AddressKey([7; LENGTH]);
         for given in [0, 1, 3599, 3600] {
             let secret = key.secret(log(1), at(given));
@@ -199,7 +194,7 @@ mod tests {
     }
 
     #[test]
-    fn the_key_stays_and_only_its_owner_can_read_it() {
+    fn key_is_persistent_and_private() {
         let folder = tempfile::tempdir().unwrap();
         let secret = || AddressKey::load_or_create(folder.path()).unwrap().secret(log(1), at(0));
         let first = secret();
@@ -213,7 +208,7 @@ mod tests {
     }
 
     #[test]
-    fn a_data_directory_that_is_not_there_is_named() {
+    fn error_names_missing_data_directory() {
         let error = AddressKey::load_or_create(Path::new("/nonexistent/data")).err().unwrap();
         assert!(error.to_string().contains("/nonexistent/data"), "{error}");
     }

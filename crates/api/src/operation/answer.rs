@@ -1,4 +1,4 @@
-//! What operations answer with: the status, the media type and the schema follow from the type.
+//! Handler return types. Each type determines the response's status, media type and schema.
 
 use std::marker::PhantomData;
 
@@ -16,37 +16,37 @@ use crate::jsonapi::{MEDIA_TYPE, Result};
 use crate::range::Wanted;
 use crate::spool::{self, Json, Spooled};
 
-/// What makes a schema, and puts those that it refers to into the generator.
+/// A function that builds a schema and registers the schemas it references with the generator.
 pub type SchemaOf = fn(&mut SchemaGenerator) -> Schema;
 
-/// One way in which an operation succeeds.
+/// A successful response of an operation.
 pub struct Success {
-    /// The status.
+    /// The HTTP status code.
     pub status: StatusCode,
-    /// What its body is, if there is one.
+    /// The response body, if any.
     pub content: Option<Content>,
 }
 
-/// What a body is.
+/// The OpenAPI description of a response body.
 pub struct Content {
-    /// Its media type.
+    /// The body's media type.
     pub media_type: &'static str,
-    /// Its schema; none for what is not JSON of ours.
+    /// The JSON schema, or `None` for opaque content.
     pub schema: Option<SchemaOf>,
 }
 
-/// What a handler gives back.
+/// A handler's return value.
 pub(crate) trait Answer: Sized + Send {
-    /// Whether it is a page of a list, so that the request may choose which.
+    /// Whether the response is paginated.
     const PAGED: bool = false;
 
-    /// The ways in which it succeeds; none for what is always refused.
+    /// Lists the possible success responses. Empty if the operation always fails.
     fn successes() -> Vec<Success>;
 
     fn into_reply(self) -> Reply;
 }
 
-/// An [`Answer`] of any type.
+/// A type-erased [`Answer`].
 pub(crate) enum Reply {
     Ready(Response),
     Json { status: StatusCode, media_type: HeaderValue, document: Box<dyn Json> },
@@ -90,12 +90,12 @@ fn document_schema(mut data: Schema, generator: &mut SchemaGenerator) -> Schema 
     document
 }
 
-/// A body, with headers that say what it is and how long.
+/// Builds a response with `Content-Type` and `Content-Length`.
 fn of(media_type: HeaderValue, Spooled { body, length }: Spooled) -> impl IntoResponse {
     ([(header::CONTENT_TYPE, media_type), (header::CONTENT_LENGTH, length.into())], body)
 }
 
-/// A resource.
+/// A single resource.
 impl<A: Attributes> Answer for Document<Resource<A>> {
     fn successes() -> Vec<Success> {
         document::<Resource<A>>()
@@ -106,7 +106,7 @@ impl<A: Attributes> Answer for Document<Resource<A>> {
     }
 }
 
-/// A list as a whole.
+/// An unpaginated list.
 impl<A: Attributes> Answer for Document<Vec<Resource<A>>> {
     fn successes() -> Vec<Success> {
         document::<Vec<Resource<A>>>()
@@ -146,7 +146,7 @@ impl<A: Attributes> Answer for Page<A> {
     }
 }
 
-/// What was made.
+/// `201 Created` with the new resource.
 pub(crate) struct Created<T>(pub(crate) T);
 
 impl<T: Answer + Send> Answer for Created<T> {
@@ -160,7 +160,7 @@ impl<T: Answer + Send> Answer for Created<T> {
     }
 }
 
-/// It is recorded; the rest happens by itself.
+/// `202 Accepted`: the request is recorded and will be processed asynchronously.
 pub(crate) struct Accepted;
 
 impl Answer for Accepted {
@@ -173,7 +173,7 @@ impl Answer for Accepted {
     }
 }
 
-/// It is done, and there is nothing to say: 200, which clients expect of an upload.
+/// An empty `200 OK`, which clients expect after an upload.
 pub(crate) struct Nothing;
 
 impl Answer for Nothing {
@@ -186,7 +186,7 @@ impl Answer for Nothing {
     }
 }
 
-/// There is nothing to say.
+/// `204 No Content`.
 pub(crate) struct NoContent;
 
 impl Answer for NoContent {
@@ -212,7 +212,7 @@ impl Answer for ModuleLocation {
     }
 }
 
-/// JSON that is not a document.
+/// Plain JSON, without a JSON:API envelope.
 pub(crate) struct Plain<T>(pub(crate) T);
 
 impl<T: Serialize + JsonSchema + Send + 'static> Answer for Plain<T> {
@@ -225,7 +225,7 @@ impl<T: Serialize + JsonSchema + Send + 'static> Answer for Plain<T> {
     }
 }
 
-/// Nothing, while it may still come.
+/// `None` becomes a 204, meaning that the content is not available yet.
 impl<T> Answer for Option<Plain<T>>
 where
     Plain<T>: Answer,
@@ -242,7 +242,7 @@ where
     }
 }
 
-/// A body of that media type, passed on as it is.
+/// A prebuilt response with media type `M`.
 pub(crate) struct Raw<M> {
     response: Response,
     media: PhantomData<fn() -> M>,
@@ -257,10 +257,10 @@ impl<M> From<Response> for Raw<M> {
 /// The media type of a [`Raw`].
 pub(crate) trait Media: 'static {
     const TYPE: &'static str;
-    /// Whether a request may ask for a part.
+    /// Whether range requests are supported.
     const RANGED: bool = false;
 
-    /// Of what is not passed on blindly.
+    /// The content's schema, or `None` if it is opaque.
     fn schema() -> Option<SchemaOf> {
         None
     }
@@ -270,11 +270,11 @@ pub(crate) trait Media: 'static {
 pub(crate) enum TerraformJson {}
 /// A tar.gz.
 pub(crate) enum Archive {}
-/// Bytes of any kind.
+/// Arbitrary bytes.
 pub(crate) enum Binary {}
-/// Text.
+/// UTF-8 text.
 pub(crate) enum PlainText {}
-/// Events, as they happen. The schema is that of their data.
+/// Server-sent events whose data has type `D`.
 pub(crate) struct EventStream<D>(PhantomData<fn() -> D>);
 
 /// One JSON document per line. The schema is that of a line.
@@ -312,7 +312,7 @@ impl<D: JsonSchema + 'static> Media for EventStream<D> {
     }
 }
 
-/// A content of which a request may ask for a part.
+/// A response that supports range requests.
 pub(crate) type Download<M> = Raw<Ranged<M>>;
 pub(crate) struct Ranged<M>(PhantomData<fn() -> M>);
 
@@ -322,7 +322,7 @@ impl<M: Media> Media for Ranged<M> {
 }
 
 impl<M: Media> Download<M> {
-    /// A blob, passed on piece by piece after all of it was verified: somebody may bring it back.
+    /// Streams a blob after verifying its checksum, because the download may later be used for a restore.
     pub(crate) async fn blob(api: &ApiState, request: &HeaderMap, digest: Digest) -> Result<Self> {
         let blob = api.store().blobs().open_verified(digest).await?;
         let wanted = Wanted::of(request, blob.len(), Some(format!("\"{digest}\"")))?;
@@ -358,7 +358,7 @@ impl<M: Media> Answer for Raw<M> {
     }
 }
 
-/// Nothing, while it may still come.
+/// `None` becomes a 204, meaning that the content is not available yet.
 impl<M: Media> Answer for Option<Raw<M>> {
     fn successes() -> Vec<Success> {
         Raw::<M>::successes().into_iter().chain(NoContent::successes()).collect()
@@ -379,7 +379,7 @@ pub(super) fn erase<A: Answer + 'static>(answer: BoxFuture<'static, Result<A>>) 
     Box::pin(async move { Ok(answer.await?.into_reply()) })
 }
 
-/// The response to a request that came as far as its handler.
+/// Awaits a handler and serializes its reply.
 pub(super) async fn respond(api: &ApiState, reply: Replying) -> Result<Response> {
     Ok(match reply.await? {
         Reply::Ready(response) => response,
@@ -396,7 +396,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_document_has_its_derived_schema() {
+    fn document_schema_matches_derived_schema() {
         fn check<D: JsonSchema>() {
             let generator = &mut SchemaGenerator::default();
             let schema = document_schema(generator.subschema_for::<D>(), generator);

@@ -1,4 +1,4 @@
-//! Which operations the audit log records, and what it records of them (docs/security/audit-log.md).
+//! Audit logging of API operations (docs/security/audit-log.md).
 
 use std::collections::BTreeSet;
 use std::sync::OnceLock;
@@ -19,9 +19,9 @@ use crate::jsonapi::ApiError;
 pub enum Audit {
     /// Each successful request is recorded.
     Recorded,
-    /// It would be recorded, but its declaration gives this reason not to.
+    /// The operation opts out of auditing, for this reason.
     Exempt(&'static str),
-    /// It changes nothing and has no access to state.
+    /// The operation is read-only and has no access to state.
     NotNeeded,
 }
 
@@ -37,13 +37,13 @@ impl Audit {
 /// Why an operation that needs access to state is exempt.
 pub(crate) const NO_STATE_VALUES: &str = "returns only metadata and non-sensitive outputs";
 
-/// Who sent a request.
+/// The caller, as identified in the audit log.
 pub(crate) struct Actor {
     pub(super) name: String,
     pub(super) token: Option<String>,
 }
 
-/// Describes the requests of one recorded operation.
+/// Builds and records the audit events of one operation.
 pub(super) struct Auditor {
     method: Method,
     path: &'static str,
@@ -56,7 +56,7 @@ impl Auditor {
         Self { method, path, schema, known_attributes: OnceLock::new() }
     }
 
-    /// `variables` are those of the path, and `subjects` are the IDs that its scope adds.
+    /// Builds an event from the path `variables` and the additional IDs (`subjects`) that the scope supplies.
     pub(super) fn event(
         &self,
         actor: Actor,

@@ -1,5 +1,4 @@
-//! Bodies: JSON, of either media type, up to a limit. What is not JSON is 400, what has the wrong type 422 with its
-//! place.
+//! Request body parsing. Malformed JSON is a 400; a type mismatch is a 422 with a JSON pointer.
 
 use std::io::{self, BufReader};
 use std::time::Duration;
@@ -21,40 +20,39 @@ use crate::json_values::{Counted, Values, too_many};
 use crate::jsonapi::{ApiError, Result};
 use crate::spool::{self, Limits};
 
-/// The largest body of JSON that is read.
+/// The maximum size of a JSON body.
 const LIMIT: u64 = 1024 * 1024;
 
-/// The largest body that is read where it has a state in it, in base64: a state of 48 MiB. Larger ones are uploaded.
+/// The maximum size of a body with inline base64 state, enough for a 48 MiB state. Larger states use an upload URL.
 const STATE_LIMIT: u64 = 64 * 1024 * 1024;
 
-/// A body of JSON that does not need a share of the [`budget`](crate::budget).
+/// JSON bodies up to this size do not count against the [`budget`](crate::budget).
 const SMALL: u64 = 16 * 1024;
 
-/// How many times its length a body of JSON takes in memory while it is read, if it is made to take much
-/// ([`json_values`](crate::json_values)).
+/// The worst-case ratio of parsed size to encoded size (see [`json_values`](crate::json_values)).
 const WEIGHT: u64 = 16;
 
-/// How long a body of JSON may take.
+/// The timeout for receiving a JSON body.
 const TIME: Duration = Duration::from_secs(60);
 
-/// How a body is described.
+/// The OpenAPI description of a request body.
 pub struct BodyInfo {
-    /// Whether it may be left out.
+    /// Whether the body is required.
     pub required: bool,
-    /// Of its JSON; none for bytes of any kind.
+    /// The JSON schema, or `None` for a binary body.
     pub schema: Option<SchemaOf>,
 }
 
-/// What a request carries.
+/// A type that can be extracted from a request body.
 pub(crate) trait Body: Sized + Send + 'static {
-    /// `None` for a body that is not read.
+    /// Describes the body. `None` if the body is ignored.
     fn info() -> Option<BodyInfo>;
 
-    /// Also returns what the audit log records of it.
+    /// Reads the body, and returns it with a summary for the audit log.
     fn read(api: &ApiState, request: Request) -> impl Future<Output = Result<(Self, Outline)>> + Send;
 }
 
-/// A body that is not read: whatever is sent does no harm.
+/// Ignores the request body.
 impl Body for () {
     fn info() -> Option<BodyInfo> {
         None
@@ -65,7 +63,7 @@ impl Body for () {
     }
 }
 
-/// Bytes of any kind and number, which the handler takes as they come.
+/// A raw body that the handler streams itself.
 pub(crate) struct Upload(pub(crate) axum::body::Body);
 
 impl Body for Upload {
@@ -78,7 +76,7 @@ impl Body for Upload {
     }
 }
 
-/// JSON, of either media type.
+/// A body sent as `application/json` or `application/vnd.api+json`.
 pub(crate) trait JsonBody: Sized + Send + 'static {
     fn info() -> BodyInfo;
 
@@ -107,7 +105,7 @@ async fn receive_json(api: &ApiState, request: Request) -> Result<Received> {
     let (head, body) = request.into_parts();
     let announced = head.headers.get(header::CONTENT_LENGTH);
     let announced = announced.and_then(|length| length.to_str().ok()?.parse::<u64>().ok());
-    // before the first byte is read, so that nobody has half a body in memory and waits for more
+    // Reserve memory before reading, so that no request waits for budget while holding a partial body.
     let share = match announced {
         Some(length) if length <= SMALL => None,
         length => Some(api.budget().take(WEIGHT * length.unwrap_or(LIMIT).min(LIMIT)).await?),
@@ -131,7 +129,7 @@ impl JsonBody for CreateRun {
     }
 }
 
-/// Samples of the public reference leave `attributes` out where all have defaults.
+/// HCP Terraform's documented samples omit `attributes` when all have defaults.
 impl<A: DeserializeOwned + Serialize + Default + JsonSchema + Send + 'static> JsonBody for wire::Body<A> {
     fn info() -> BodyInfo {
         BodyInfo { required: true, schema: Some(SchemaGenerator::subschema_for::<Self>) }
@@ -149,7 +147,7 @@ fn without_null_members(mut document: Value) -> Value {
     document
 }
 
-/// Where everything has a default, the whole body may be left out.
+/// A document that may be omitted because every attribute has a default.
 impl<A: DeserializeOwned + Serialize + Default + JsonSchema + Send + 'static> JsonBody
     for Option<wire::Body<A>>
 {
@@ -158,7 +156,7 @@ impl<A: DeserializeOwned + Serialize + Default + JsonSchema + Send + 'static> Js
     }
 
     fn parse(bytes: &[u8]) -> Result<Self> {
-        // some clients send `null` or `{}` for nothing
+        // Some clients send `null` or `{}` for an empty body.
         if matches!(bytes.trim_ascii(), b"" | b"null" | b"{}") {
             return Ok(None);
         }
@@ -166,7 +164,7 @@ impl<A: DeserializeOwned + Serialize + Default + JsonSchema + Send + 'static> Js
     }
 }
 
-/// The resources that a relationship gets or loses.
+/// The resources to add to or remove from a relationship.
 impl JsonBody for wire::RelatedTo {
     fn info() -> BodyInfo {
         BodyInfo { required: true, schema: Some(SchemaGenerator::subschema_for::<Self>) }
@@ -177,7 +175,7 @@ impl JsonBody for wire::RelatedTo {
     }
 }
 
-/// A state may come along, in which case the body is large: it lies in a file until there is memory for it.
+/// A new state version. Inline state can be large, so the body is spooled to disk until memory is available.
 pub(crate) struct StateBody(pub(crate) NewStateVersion);
 
 impl Body for StateBody {
@@ -193,7 +191,7 @@ impl Body for StateBody {
         let scratch = spool::receive(&head.headers, body, limits, scratch).await?;
         check_media_type(&head.headers)?;
         let blob = tasks::spawn_blocking(|| scratch.finish()).await.map_err(io::Error::other)??;
-        // the text as it is read, and the same text as it is kept
+        // One copy for the parser's buffer and one for the parsed string.
         let share = api.budget().take(2 * blob.len()).await?;
         let (value, state) =
             tasks::spawn_blocking(move || state_apart(&blob)).await.map_err(io::Error::other)??;
@@ -203,7 +201,7 @@ impl Body for StateBody {
     }
 }
 
-/// The document, and the state that it holds, if it is a text. What clients send besides is in the state as well.
+/// Parses the document and splits off its inline state. Drops the JSON state attributes, which are redundant.
 fn state_apart(body: &Blob) -> Result<(Value, Option<String>)> {
     let reader = Counted { inner: body.reader(), values: Values::default() };
     let mut value: Value = match serde_json::from_reader(BufReader::with_capacity(64 * 1024, reader)) {
@@ -232,7 +230,7 @@ fn state_apart(body: &Blob) -> Result<(Value, Option<String>)> {
     Ok((value, state))
 }
 
-/// `{"comment": "…"}`, `{}`, `null` or nothing.
+/// Accepts `{"comment": "…"}`, `{}`, `null` or an empty body.
 impl JsonBody for wire::Comment {
     fn info() -> BodyInfo {
         BodyInfo { required: false, schema: Some(SchemaGenerator::subschema_for::<Self>) }
@@ -270,7 +268,7 @@ impl<T: PlainBody> JsonBody for T {
     }
 }
 
-/// Without a type it is taken to be JSON.
+/// Rejects non-JSON bodies. A missing `Content-Type` is treated as JSON.
 fn check_media_type(headers: &HeaderMap) -> Result<()> {
     let Some(given) = headers.get(header::CONTENT_TYPE) else { return Ok(()) };
     let given = String::from_utf8_lossy(given.as_bytes());
@@ -323,7 +321,7 @@ mod tests {
     }
 
     #[test]
-    fn a_body_of_the_wrong_shape_is_refused_with_its_place() {
+    fn type_mismatch_reports_json_pointer() {
         let table = [
             (r#"{"data":{"attributes":{"message":"a","unknown":{"x":1}}}}"#, None),
             (r#"{"data":{"attributes":{"message":["a"]}}}"#, Some((422, "/data/attributes/message"))),
@@ -341,7 +339,7 @@ mod tests {
     }
 
     #[test]
-    fn where_a_body_may_be_missing_nothing_is_as_good_as_an_empty_one() {
+    fn optional_body_accepts_empty_forms() {
         for nothing in ["", "{}", "null", " \n", r#"{"comment":null}"#, r#"{"comment":" "}"#] {
             assert_eq!(refusal::<LockReason>(nothing), None, "{nothing:?}");
             let comment = Comment::parse(nothing.as_bytes());
@@ -352,13 +350,13 @@ mod tests {
     }
 
     #[test]
-    fn a_body_nested_without_end_is_refused_and_not_followed() {
+    fn rejects_deeply_nested_body() {
         let deep = "[".repeat(1024 * 1024);
         assert_eq!(CreateRun::parse(deep.as_bytes()).unwrap_err().status(), 400);
     }
 
     #[test]
-    fn both_json_types_are_read_and_others_refused() {
+    fn accepts_only_json_media_types() {
         let check = |given: &str| {
             check_media_type(&HeaderMap::from_iter([(header::CONTENT_TYPE, given.parse().unwrap())]))
         };

@@ -1,13 +1,13 @@
-//! Declarations of operations. All that is known of an operation stands in its declaration and in the types of its
-//! handler; the route, the check of the right, the description and the row of the authorisation matrix follow from it.
+//! Operation declarations. The route, permission check, OpenAPI description and authorization test of an operation all
+//! derive from its declaration and its handler's types.
 //!
 //! ```text
-//! get("/api/v2/runs/{run}", Action::Read).says("Reads a run.").includes(&RUN_INCLUDES).to(read)
-//! async fn read(on: OnRun, ask: Ask) -> Result<One<RunAttributes>>
+//! get("/api/v2/runs/{run}", Action::Read).summary("Reads a run.").includes(&RUN_INCLUDES).to(read)
+//! async fn read(on: OnRun, request: AuthorizedRequest) -> Result<One<RunAttributes>>
 //! ```
 //!
-//! Each request goes the same way: the caller is let in ([`Requirement::admit`]), what the path names is found for them
-//! with the declared right ([`Scope::resolve`]), the query is read, the body is read, and only then the handler runs.
+//! Each request is authenticated ([`Requirement::admit`]), and its path is resolved with the declared permission
+//! ([`Scope::resolve`]). The query and body are then parsed, and only then does the handler run.
 
 mod answer;
 mod audit;
@@ -49,43 +49,43 @@ pub(crate) use right::{
 pub use scope::Variable;
 pub(crate) use scope::*;
 
-/// One thing that a client can ask for.
+/// An API endpoint: its route, required permission and OpenAPI metadata.
 pub struct Operation {
-    /// The kind of what it is about: `Runs`.
+    /// The OpenAPI tag, such as `Runs`.
     pub group: &'static str,
-    /// The method.
+    /// The HTTP method.
     pub method: Method,
     /// The path, with its variables in braces.
     pub path: &'static str,
-    /// What it does, in a sentence.
+    /// A one-sentence summary.
     pub summary: &'static str,
-    /// What a caller needs.
+    /// The permission that the caller needs.
     pub right: Right,
-    /// What it is about, in words.
+    /// The name of the handler's scope.
     pub scope: &'static str,
-    /// The variables that the scope takes from the path, in their order.
+    /// The path parameters, in order.
     pub variables: Vec<Variable>,
-    /// What may come along.
+    /// The supported `include` values.
     pub includes: &'static [&'static str],
-    /// Whether it gives a page of a list.
+    /// Whether the response is paginated.
     pub paged: bool,
-    /// The other parameters of its query.
+    /// The query parameters other than `include` and pagination.
     pub parameters: Arc<[Parameter]>,
-    /// What a request carries.
+    /// The request body, if any.
     pub body: Option<BodyInfo>,
-    /// How it succeeds; none for what is always refused.
+    /// The success responses. Empty if the operation always fails.
     pub successes: Vec<Success>,
-    /// The statuses with which it refuses, but for those of a daemon that fails.
+    /// The possible client error statuses.
     pub refusals: BTreeSet<StatusCode>,
-    /// Whether one of them is for good, whatever the request says.
+    /// Whether a well-formed request can be permanently rejected with 422.
     pub refuses: bool,
-    /// Whether the audit log records it.
+    /// Whether requests are recorded in the audit log.
     pub audit: Audit,
     route: MethodRouter<ApiState>,
 }
 
 impl Operation {
-    /// Its route. Nothing else makes one.
+    /// Returns the operation's axum route. All API routes are built this way.
     pub(crate) fn route(&self) -> MethodRouter<ApiState> {
         self.route.clone()
     }
@@ -95,7 +95,7 @@ impl Operation {
     }
 }
 
-/// What the types of a handler say about its operation. As values, so that the code that reads them is compiled once.
+/// Metadata derived from a handler's types. Stored as values to avoid monomorphizing the code that reads it.
 struct Signature {
     scope: &'static str,
     variables: Vec<Variable>,
@@ -118,7 +118,7 @@ pub(crate) struct Declaration<R> {
     audit: Audit,
 }
 
-/// The address of an operation of which nothing is said yet.
+/// The first builder step for an operation: its method, path and permission.
 pub(crate) struct Address<R> {
     method: Method,
     filter: MethodFilter,
@@ -137,7 +137,7 @@ macro_rules! methods {
 methods! { get GET post POST put PUT patch PATCH delete DELETE }
 
 impl<R: Requirement> Address<R> {
-    /// What the operation does, in a sentence.
+    /// Sets the one-sentence OpenAPI summary.
     pub(crate) fn says(self, summary: &'static str) -> Declaration<R> {
         let parameters = Arc::default();
         Declaration {
@@ -155,42 +155,42 @@ impl<R: Requirement> Address<R> {
 }
 
 impl<R: Requirement<Caller: Bearer>> Declaration<R> {
-    /// What may come along. Anything else is refused.
+    /// Sets the supported `include` values. Others are rejected.
     pub(crate) fn includes(self, includes: &'static [&'static str]) -> Self {
         Self { includes, ..self }
     }
 
-    /// Parameters of the query that the handler reads. Any others are ignored, since clients send them.
+    /// Declares the query parameters that the handler reads. Others are ignored, because clients send them.
     pub(crate) fn parameters(self, parameters: &[Parameter]) -> Self {
         Self { parameters: self.parameters.iter().chain(parameters).copied().collect(), ..self }
     }
 
-    /// Clients ask for it on their way to a workspace or a module, so the tokens of runs and run tasks reach its scope.
+    /// Allows run and run task tokens, because clients call this operation while locating a workspace or module.
     pub(crate) fn on_the_way(self) -> Self {
         Self { on_the_way: true, ..self }
     }
 
-    /// The audit log omits it for this reason, although it is not a GET or needs access to state.
+    /// Exempts the operation from the audit log, although it is not a GET or needs access to state.
     pub(crate) fn unaudited(self, reason: &'static str) -> Self {
         Self { audit: Audit::Exempt(reason), ..self }
     }
 
-    /// It may be impossible now: 409.
+    /// Declares that the operation can return 409.
     pub(crate) fn conflicts(self) -> Self {
         Self { conflicts: true, ..self }
     }
 
-    /// Another system has to do its part, or else it is refused: 400.
+    /// Declares that the operation calls an external service, and returns 400 if that fails.
     pub(crate) fn asks_others(self) -> Self {
         Self { asks_others: true, ..self }
     }
 
-    /// It may be refused for good, whatever the request says: 422. So is what would change the config file.
+    /// Declares that a well-formed request can return 422, for example if the config file manages the resource.
     pub(crate) fn refuses(self) -> Self {
         Self { refuses: true, ..self }
     }
 
-    /// Carried out by this handler. Its scope has to fit the right; the body and the answer describe themselves.
+    /// Attaches the handler, whose scope must match the permission. Its types supply the request and response schemas.
     pub(crate) fn to<S, B, A, H, F>(self, handler: H) -> Operation
     where
         S: Scope<Right = R>,
@@ -251,7 +251,7 @@ impl<R: Requirement<Caller: Bearer>> Declaration<R> {
         }
     }
 
-    /// What can be wrong follows from what there is.
+    /// Derives the possible client error statuses from the declaration and the handler's signature.
     fn refusals(&self, signature: &Signature) -> BTreeSet<StatusCode> {
         let reads_query = signature.paged || !self.includes.is_empty() || !self.parameters.is_empty();
         let reads_body = signature.body.is_some();

@@ -1,4 +1,4 @@
-//! What the audit log takes from a request body: names of attributes, IDs of related records, and values that cannot be secret.
+//! Summarizes a request body for the audit log: attribute names, related IDs, and values that cannot be secret.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -7,7 +7,7 @@ use serde_json::Value;
 
 use super::answer::SchemaOf;
 
-/// No ID, user name or relationship name is longer.
+/// The maximum length of an ID, user name or relationship name.
 const LONGEST: usize = 256;
 
 /// The attributes whose text is a level, a mode, a version or a date.
@@ -77,7 +77,7 @@ impl Outline {
         }
     }
 
-    /// The flags and levels among the attributes that the operation knows.
+    /// Returns the non-secret values of the attributes in `known`.
     pub(super) fn facts(&self, known: &BTreeSet<String>) -> BTreeMap<String, Value> {
         let mut facts = self.facts.clone();
         facts.retain(|path, _| {
@@ -92,7 +92,7 @@ impl Outline {
         self.related.extend(ids.map(str::to_owned));
     }
 
-    /// The relationships, and the attributes that the operation knows. It ignores the others.
+    /// Returns the names of all relationships, and of the attributes in `known`.
     pub(super) fn names(&self, known: &BTreeSet<String>) -> Vec<String> {
         let attributes = self.attributes.iter().filter(|name| known.contains(*name));
         BTreeSet::from_iter(attributes.chain(&self.relationships)).into_iter().cloned().collect()

@@ -1,5 +1,5 @@
-//! Tokens that the daemon hands out by itself are good for their purpose alone, whatever else the same rights would let a person
-//! see. An operation that is added later is closed to them, unless it is about what they were given for.
+//! Restricts run and run task tokens to their purpose, even where a user with the same permissions could see more.
+//! Unrelated operations are denied by default.
 
 use engine::Who;
 use lifecycle::id::RunId;
@@ -10,19 +10,20 @@ use crate::ApiState;
 use crate::jsonapi::{ApiError, Result};
 use crate::reader::Reader;
 
-/// What a token was given for.
+/// The purpose for which a token was issued.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Purpose {
-    /// All that its rights allow.
+    /// Limited only by the token's permissions.
     Any,
-    /// A run's: any module and provider in it has the token, and who shares a state with it shares no more than that.
+    /// A run's token. Any module or provider in the run can use it, so it may only read shared state.
     States,
-    /// A run task's, for this run: another system has it.
+    /// A run task's token, held by an external service and limited to this run.
     Review(RunId),
 }
 
 impl Purpose {
-    /// Lets it on to an operation that takes this right; `on_the_way`: see [`Declaration::on_the_way`](super::Declaration::on_the_way).
+    /// Checks that the token may call an operation that requires this permission. See also
+    /// [`Declaration::on_the_way`](super::Declaration::on_the_way).
     pub(super) fn admit(self, right: Right, on_the_way: bool) -> Result<()> {
         match (self, right) {
             _ if on_the_way => Ok(()),
@@ -36,7 +37,7 @@ impl Purpose {
         }
     }
 
-    /// Checks what the request turned out to be about: `run` is the run that it belongs to, if any.
+    /// Checks that the token may access the resolved resource, which belongs to `run`, if any.
     pub(super) fn admit_subject(self, run: Option<RunId>, on_the_way: bool) -> Result<()> {
         match self {
             Self::Review(own) if !on_the_way && run != Some(own) => Err(ApiError::other_purpose(REVIEW)),
@@ -44,14 +45,14 @@ impl Purpose {
         }
     }
 
-    /// Whether this may come along with what it reads. A run would bring the addresses of its logs.
+    /// Returns whether the token may use this `include`. An included run would expose its signed log URLs.
     pub(super) fn includes(self, name: &str, on_the_way: bool) -> bool {
         let is_harmless =
             ["outputs", "current_state_version", "organization", "entitlement_set"].contains(&name);
         match self {
             Self::Any => true,
             Self::States => is_harmless,
-            // what its own run includes belongs to that run
+            // Resources included from the task's own run belong to that run.
             Self::Review(_) => is_harmless || !on_the_way,
         }
     }
@@ -59,11 +60,11 @@ impl Purpose {
 
 const REVIEW: &str = "the token of a run task reads only the run that it was issued for";
 
-/// A caller who was let in.
+/// An authenticated caller.
 pub(crate) trait Bearer {
     fn purpose(&self) -> Purpose;
 
-    /// Who the audit log names.
+    /// Returns the identity to record in the audit log.
     fn actor(&self) -> Actor;
 }
 

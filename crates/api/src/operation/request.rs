@@ -1,6 +1,6 @@
-//! The way of a request to its handler.
+//! Request dispatch: authentication, authorization and parsing.
 //!
-//! There are hundreds of operations, so as little as possible here is generic: axum's routing is compiled once for all of them.
+//! There are hundreds of operations, so generic code is minimized and axum's routing is compiled only once.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -25,25 +25,25 @@ use crate::applies_read::is_terraform;
 use crate::jsonapi::{ApiError, Include, Parameter, Query, Result, pagination, uncounted};
 use crate::{ApiState, budget};
 
-/// A request that was let in, beside what it is about.
+/// An authorized request, passed to the handler along with its scope.
 pub(crate) struct Ask<B = ()> {
     pub(crate) headers: HeaderMap,
     pub(crate) query: Query,
-    /// What is to come along, if the operation declares anything.
+    /// The related resources to include.
     pub(crate) include: Include,
-    /// The page that is asked for, if the answer is one.
+    /// The requested page, for paginated operations.
     pub(crate) page: PageRequest,
     pub(crate) body: B,
 }
 
 impl<B> Ask<B> {
-    /// The answer with the page that was asked for, of a list of so many.
+    /// Builds the requested page of a list of `total` items.
     pub(crate) fn paged<A: Attributes>(&self, total: u64, resources: Vec<Resource<A>>) -> Page<A> {
         let pagination = pagination(self.page, total);
         Page::new(resources, self.query.links(&pagination), pagination)
     }
 
-    /// The answer with the page that was asked for, of a list that is not counted.
+    /// Builds the requested page of a list whose total is unknown.
     pub(crate) fn sliced<A: Attributes>(&self, more: bool, resources: Vec<Resource<A>>) -> Page<A> {
         let pagination = uncounted(self.page, more);
         Page::new(resources, self.query.links(&pagination), pagination)
@@ -57,7 +57,7 @@ impl Ask {
     }
 }
 
-/// What an operation's declaration says about its requests.
+/// The parts of an operation's declaration that are needed at request time.
 pub(super) struct Rules {
     pub(super) path: &'static str,
     pub(super) right: Right,
@@ -70,18 +70,18 @@ pub(super) struct Rules {
     pub(super) statuses: BTreeSet<StatusCode>,
 }
 
-/// Admits a request and reads its body. It borrows its arguments, so that each instance has less to drop.
+/// Authorizes a request and reads its body. Borrows its arguments to reduce the drop code in each instantiation.
 pub(super) type Serve = Arc<
     dyn for<'r> Fn(&'r Rules, &'r ApiState, &'r mut Request) -> BoxFuture<'r, Result<Call>> + Send + Sync,
 >;
 
-/// A handler, together with the conversion of its answer.
+/// A handler with a type-erased return value.
 pub(super) type Handler<S, B> = Arc<dyn Fn(S, Ask<B>) -> Replying + Send + Sync>;
 
-/// Who made an audited request, the variables of its path, and the further IDs of its scope.
+/// The actor, path parameters and additional scope IDs of an audited request.
 type Audited = (Actor, Vec<(String, String)>, Vec<String>);
 
-/// An admitted request, whose handler has not been polled yet.
+/// An authorized request, whose handler has not been polled yet.
 pub(super) struct Call {
     audited: Option<Box<Audited>>,
     outline: Outline,
@@ -165,7 +165,7 @@ impl Rules {
 /// The variables of the path, with their decoded values.
 async fn names(request: &mut Request) -> Result<Vec<(String, String)>> {
     let names = request.extract_parts::<Path<Vec<(String, String)>>>().await;
-    // what is not text names nothing
+    // A segment that is not valid UTF-8 cannot match any resource.
     let Path(names) = names.map_err(|_| ApiError::no_such_endpoint())?;
     Ok(names)
 }

@@ -1,4 +1,4 @@
-//! What a caller needs, and how they are let in.
+//! The permissions that operations require, and how each kind of caller is authenticated.
 
 use std::fmt;
 
@@ -11,35 +11,35 @@ use crate::ApiState;
 use crate::jsonapi::{Result, User};
 use crate::reader::Reader;
 
-/// What a caller of an operation needs.
+/// The permission required to call an operation.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Right {
-    /// Nothing: anybody is answered.
+    /// No authentication.
     Public,
-    /// The secret that is a part of the address.
+    /// A signed URL.
     SecretInPath,
     /// A signature of the body, which the handler verifies.
     Signature,
     /// The token of an agent pool, or of one of its jobs.
     Agent,
-    /// A valid token, whoever's.
+    /// Any valid token.
     Token,
-    /// A valid token, and what the path names is the caller's own.
+    /// A valid token whose holder owns the addressed resource.
     Own,
-    /// The token that came with a question about a run, for its answer.
+    /// The callback token that was sent with a run task request.
     Asked,
-    /// A valid token; of what lies in workspaces they get what they may read.
+    /// Any valid token. Results are limited to workspaces that the caller may read.
     Visible,
-    /// A valid token, and this right in the workspace that the scope lies in.
+    /// Permission for this action in the resource's workspace.
     In(Action),
-    /// A valid token, and these rights in the organization.
+    /// These permissions in the organization.
     Organization(OrganizationRights),
-    /// A valid token, and these rights in the project.
+    /// These permissions in the project.
     Project(ProjectRights),
 }
 
 impl Right {
-    /// Whether it takes a token.
+    /// Returns whether a bearer token is required.
     pub const fn has_token(self) -> bool {
         !matches!(self, Self::Public | Self::SecretInPath | Self::Signature)
     }
@@ -67,14 +67,14 @@ fn names<R>(rights: impl Iterator<Item = (&'static str, R)>) -> String {
     rights.map(|(name, _)| name.to_lowercase().replace('_', "-")).collect::<Vec<_>>().join("+")
 }
 
-/// A [`Right`] as a declaration names it: its type decides who gets as far as the scope, and which scopes fit.
+/// A type-level [`Right`], which determines how callers are authenticated and which scopes a handler may take.
 pub(crate) trait Requirement: Copy + Send + Sync + 'static {
-    /// What is known of a caller who was let in.
+    /// The authenticated caller.
     type Caller: Send;
 
     fn right(self) -> Right;
 
-    /// Lets the caller in, or refuses them with 401.
+    /// Authenticates the caller, or fails with 401.
     fn admit(api: &ApiState, headers: &HeaderMap) -> Result<Self::Caller>;
 }
 

@@ -61,7 +61,7 @@ impl Redactor {
 
     fn change(&self, change: &Json, shape: Shape<'_>) -> Json {
         let Some(members) = change.as_object() else { return Json::Null };
-        // Terraform always writes the marks. Without them nothing is known, and nothing is shown.
+        // Terraform always writes sensitivity marks. If they are missing, hide the whole value.
         let side = |value, marks| match change.get(marks) {
             Some(marks) => Side { value: change.member(value), marks },
             None => Side::NONE,
@@ -79,7 +79,7 @@ impl Redactor {
                 "before" => std::mem::take(&mut old),
                 "after" => std::mem::take(&mut new),
                 "after_unknown" => without_sensitive_keys(value, after.marks, shape),
-                // an identity has no marks at all
+                // Identities have no sensitivity marks, so drop them.
                 "before_identity" | "after_identity" => return None,
                 _ => value.clone(),
             };
@@ -168,7 +168,7 @@ impl<'v> Secrets<'v> {
     fn placeholder(&mut self, value: &'v Json, shape: Shape<'_>, path: &str) -> Json {
         match value {
             _ if self.as_null => Json::Null,
-            // terraform treats these as unset, and does not print them
+            // Terraform treats these as unset, and does not print them.
             Json::Null => Json::Null,
             Json::Text(text) if text.is_empty() => value.clone(),
             Json::List(blocks) if shape.is_blocks() => {

@@ -1,3 +1,5 @@
+//! Tests for plan redaction.
+
 use serde_json::{Value, json};
 
 use super::*;
@@ -9,7 +11,7 @@ fn shown(plan: &str) -> String {
 }
 
 #[test]
-fn what_a_plan_does_not_have_is_there_and_empty_and_what_is_none_is_refused() {
+fn defaults_missing_fields_and_rejects_invalid_plans() {
     let empty = json!({
         "resource_changes": [], "resource_drift": [], "output_changes": {}, "variables": {},
         "plan_format_version": null, "provider_format_version": "1.0", "provider_schemas": {},
@@ -23,13 +25,12 @@ fn what_a_plan_does_not_have_is_there_and_empty_and_what_is_none_is_refused() {
     }
 }
 
-/// Every text in it.
 fn texts(value: &Value) -> String {
     value.to_string()
 }
 
 #[test]
-fn nothing_that_is_sensitive_is_left_and_the_rest_is() {
+fn redacts_only_sensitive_values() {
     let change = |before: Value, before_sensitive: Value, after: Value, after_sensitive: Value| {
         json!({
             "actions": ["update"], "before": before, "after": after, "after_unknown": {},
@@ -83,7 +84,7 @@ fn nothing_that_is_sensitive_is_left_and_the_rest_is() {
 }
 
 #[test]
-fn numbers_of_a_plan_are_passed_on_digit_by_digit() {
+fn preserves_number_precision() {
     let plan = r#"{"output_changes":{"n":{"after":12345678901234567890123,"after_sensitive":false}}}"#;
     let shown = shown(plan);
     assert!(shown.contains(r#""after":12345678901234567890123"#), "{shown}");
@@ -100,7 +101,7 @@ fn redacted_change(block: &Value, change: &Value) -> Value {
 }
 
 #[test]
-fn a_placeholder_has_the_type_of_its_value_and_differs_only_if_the_value_does() {
+fn placeholders_preserve_type_and_equality() {
     let (first, second) = ("(sensitive value)", "(sensitive value 2)");
     for (kind, old, new, expected) in [
         (json!("string"), json!("SECRET1"), json!("SECRET2"), json!([first, second])),
@@ -135,7 +136,7 @@ fn a_placeholder_has_the_type_of_its_value_and_differs_only_if_the_value_does() 
 }
 
 #[test]
-fn a_secret_is_hidden_where_only_the_other_side_marks_it_and_its_keys_are_hidden_everywhere() {
+fn redacts_secrets_marked_on_either_side() {
     let change = json!({
         "before": { "a": "SECRET", "list": ["SECRET-item"], "map": {} },
         "after": { "a": "SECRET", "list": ["open", "SECRET-item"], "map": {} },
@@ -151,7 +152,7 @@ fn a_secret_is_hidden_where_only_the_other_side_marks_it_and_its_keys_are_hidden
 }
 
 #[test]
-fn sensitive_blocks_keep_their_number() {
+fn preserves_sensitive_block_count() {
     let body = json!({ "attributes": { "key": { "type": "string" } } });
     let block = json!({ "block_types": { "auth": { "nesting_mode": "set", "block": body } } });
     let change = json!({

@@ -22,13 +22,13 @@ const ALLOWED: &str = "filter[allowed_workspaces][name]";
 const ALLOWED_PROJECT: &str = "filter[allowed_projects][name]";
 const SORT: &str = "sort";
 const FILTERS: [Parameter; 4] = [
-    Parameter::new("q", "A part of the name."),
+    Parameter::new("q", "Filters by name substring."),
     Parameter::new(ALLOWED, "Only the pools that the workspace with this name may use."),
     Parameter::new(
         ALLOWED_PROJECT,
         "Only the pools that the workspaces of the project with this name may use.",
     ),
-    Parameter::new(SORT, "name (the default) or created-at. A leading - reverses the order."),
+    Parameter::new(SORT, "The sort key: name (the default) or created-at. A leading - reverses it."),
 ];
 
 pub(super) fn operations() -> Vec<Operation> {
@@ -41,17 +41,17 @@ pub(super) fn operations() -> Vec<Operation> {
         get(ALL, SEE).says("Lists the agent pools.").parameters(&FILTERS).to(list),
         post(ALL, MANAGE).says("Creates an agent pool.").to(create),
         get(ONE, SEE).says("Reads an agent pool.").to(read),
-        patch(ONE, MANAGE).says("Changes an agent pool.").to(change),
+        patch(ONE, MANAGE).says("Updates an agent pool.").to(change),
         delete(ONE, MANAGE).says("Deletes an unused agent pool with its tokens.").refuses().to(remove),
         get("/api/v2/agent-pools/{agent_pool}/agents", SEE)
             .says("Lists the agents of a pool.")
             .to(list_agents),
         get(TOKENS, MANAGE).says("Lists the tokens of an agent pool.").to(list_tokens),
-        post(TOKENS, MANAGE).says("Creates a token with which agents join the pool.").to(create_token),
+        post(TOKENS, MANAGE).says("Creates an agent token for a pool.").to(create_token),
     ]
 }
 
-/// What a pool is linked to, by the relationship that says so.
+/// Maps a pool's relationship names to store links.
 const LINKS: [(&str, Link); 3] = [
     ("allowed-workspaces", Link::AgentPoolWorkspace),
     ("allowed-projects", Link::AgentPoolProject),
@@ -119,7 +119,7 @@ impl Reader {
         Ok(())
     }
 
-    /// The pools with this link to that.
+    /// Returns the pools linked to the resource `to`.
     async fn linked_pools(&self, link: Link, to: String) -> Result<Vec<AgentPoolId>> {
         let ids = self.api.store().linking(link, to).await?;
         Ok(ids.iter().filter_map(|id| id.parse().ok()).collect())
@@ -183,7 +183,7 @@ async fn list(on: OnOrganization, ask: Ask) -> Result<Page<AgentPoolAttributes>>
     Ok(ask.paged(cut.total, documents))
 }
 
-/// What the settings make of a pool.
+/// Validates `settings` and applies them to a pool.
 fn apply(settings: AgentPoolSettings, pool: &mut Object<AgentPool>) -> Result<()> {
     let name = settings.name.apply(pool.name.take()).unwrap_or_default();
     engine::check_name(&name, 90)?;
@@ -202,7 +202,7 @@ async fn create(
     apply(data.attributes, &mut new)?;
     let made = engine.keep(new).await?;
     if let Err(refused) = on.reader.link_agent_pool(&made, &data.relationships).await {
-        // all of it, or nothing
+        // Roll back the creation.
         engine.discard::<AgentPool>(made.id).await?;
         return Err(refused);
     }

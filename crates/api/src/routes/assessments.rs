@@ -14,7 +14,7 @@ pub(super) fn operations() -> Vec<Operation> {
             .says("Reads the result of a drift check.")
             .to(read),
         get("/api/v2/assessment-results/{assessment_result}/json-output", Action::ReadPlanJson)
-            .says("Reads the plan of a drift check as terraform shows it.")
+            .says("Reads a drift check's plan in `terraform show -json` format.")
             .to(json_output::<id::Assessment>),
         get("/api/v2/workspaces/{workspace}/current-assessment-result", Action::Read)
             .says("Reads the result of a workspace's last drift check.")

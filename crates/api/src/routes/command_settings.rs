@@ -27,7 +27,7 @@ impl CommandPatch {
         headers: &HeaderMap,
     ) -> Result<Self, Refusal> {
         let mut body = body.clone();
-        // `tofu init` sets a new workspace to its own version, which is not a version of Terraform
+        // `tofu init` sets a new workspace to its own version, which is not a Terraform version.
         let is_tofu = headers.get(USER_AGENT).is_some_and(|agent| agent.as_bytes().starts_with(b"OpenTofu/"));
         if is_tofu && body.engine.is_kept() && matches!(body.terraform_version, Patch::Set(_)) {
             body.engine = Patch::Set(versions::Engine::Tofu.to_string());

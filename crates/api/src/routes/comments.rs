@@ -1,4 +1,4 @@
-//! What people say of runs: with an action, or beside one.
+//! Run comments, either standalone or attached to an action.
 
 use lifecycle::access::Action;
 use lifecycle::id::{CommentId, RunEventId, RunId};
@@ -20,14 +20,14 @@ pub(super) fn operations() -> Vec<Operation> {
 }
 
 impl Reader {
-    /// What happened to a run and what was said of it, the oldest first.
+    /// Loads a run's events and comments, oldest first.
     pub(crate) async fn moments(&self, run: RunId) -> Result<Vec<Moment>> {
         let store = self.api.store();
         let journal = store.journal(run).await?;
         Ok(run_event::moments(run, &journal, &store.all_matching(&ObjectFilter::within(run)).await?))
     }
 
-    /// The moment with this id: an entry of the journal, or a comment that is a record of its own. `asked`: what is not found.
+    /// Loads a journal entry or standalone comment by ID. `asked` names the resource in a not-found error.
     pub(crate) async fn moment(&self, id: RunEventId, right: Action, asked: &str) -> Result<Moment> {
         let not_found = || ApiError::not_found(asked);
         let (moment, run) = match self.api.store().journal_entry(id).await {

@@ -1,4 +1,4 @@
-//! Configuration versions: announced, uploaded and read.
+//! Creating, uploading and reading configuration versions.
 
 use lifecycle::BackingChange;
 use lifecycle::id::{ConfigurationVersionId, WorkspaceId};
@@ -20,12 +20,12 @@ use crate::spool;
 
 const INCLUDES: [&str; 1] = ["ingress_attributes"];
 
-/// What can be done about the content of a version, by the last word of the address.
+/// The backing data actions: path, change and summary.
 const BACKING: [(&str, BackingChange, &str); 4] = [
     (
         "/api/v2/configuration-versions/{configuration_version}/actions/archive",
         BackingChange::Archive,
-        "Removes the content of a configuration version that no run needs.",
+        "Archives an unused configuration version, deleting its content.",
     ),
     (
         "/api/v2/configuration-versions/{configuration_version}/actions/soft_delete_backing_data",
@@ -64,7 +64,7 @@ pub(super) fn operations() -> Vec<Operation> {
             .includes(&INCLUDES)
             .to(read),
         get("/api/v2/configuration-versions/{configuration_version}/download", Action::Read)
-            .says("Reads the content of a configuration version.")
+            .says("Downloads the content of a configuration version.")
             .to(download),
         get("/api/v2/configuration-versions/{configuration_version}/ingress-attributes", Action::Read)
             .says("Reads the commit of a configuration version.")
@@ -115,15 +115,15 @@ async fn receive(on: OnConfigurationUpload, ask: Ask<Upload>) -> Result<Nothing>
     received.map_err(ApiError::in_status_line)
 }
 
-/// Terraform shows only the status code of a failed upload, and polls an errored version until it times out. So it is told that a
-/// rejected upload succeeded, and gets the reason when it creates the run.
+/// Terraform shows only the status code of a failed upload, and polls an errored version until it times out. A rejected
+/// upload from Terraform therefore appears to succeed, and run creation reports the reason.
 fn is_terraform(source: &str) -> bool {
     source.starts_with("terraform")
 }
 
 async fn take(on: &OnConfigurationUpload, ask: Ask<Upload>) -> Result<Nothing> {
     let engine = on.api.engine();
-    // who sends it again did not hear that it had come, and what was to follow may not have
+    // This is a retry of a completed upload, whose run may not have been queued yet.
     if on.version.digest().is_some() {
         engine.queue_run_of(&on.version).await?;
         return Ok(Nothing);
@@ -154,7 +154,7 @@ async fn download(on: OnConfigurationVersion, ask: Ask) -> Result<Download<Archi
     content(&on.reader.api, &ask, &on.version).await
 }
 
-/// The tar.gz.
+/// Streams the configuration archive.
 async fn content(api: &ApiState, ask: &Ask, version: &ConfigurationVersion) -> Result<Download<Archive>> {
     let missing = || ApiError::not_found(format_args!("the content of {}", version.id.described()));
     Download::blob(api, &ask.headers, version.digest().ok_or_else(missing)?).await
@@ -171,7 +171,7 @@ async fn ingress_attributes(on: OnConfigurationVersion, _: Ask) -> Result<One<In
     configuration_version::ingress_attributes(&on.version).map(One::from).ok_or_else(missing)
 }
 
-/// What the run took; nothing before its plan has it.
+/// Loads the run's configuration version. Returns 404 until the configuration has been fetched.
 async fn taken(on: &OnRun) -> Result<ConfigurationVersion> {
     let missing = || ApiError::not_found(format_args!("a configuration version of {}", on.run.id));
     let id = on.run.configuration_version.ok_or_else(missing)?;
@@ -186,8 +186,8 @@ async fn download_of_run(on: OnRun, ask: Ask) -> Result<Download<Archive>> {
     content(&on.reader.api, &ask, &taken(&on).await?).await
 }
 
-/// The configuration version that a request for a run in this workspace names. One of another workspace is answered as
-/// one that is not there: whether it is, is for those to know who may read that workspace.
+/// Loads the configuration version for a new run. One from another workspace is reported as missing, to avoid revealing
+/// its existence.
 pub(super) async fn named(
     api: &ApiState,
     id: ConfigurationVersionId,

@@ -8,7 +8,7 @@ use crate::jsonapi::Result;
 
 const POOL: &str = "agent-pool-id";
 
-/// The workspace's own mode after the change; `None`: it inherits one.
+/// Returns the workspace's execution mode after the update, or `None` if it is inherited.
 pub(super) fn changed(
     body: &WorkspaceSettings,
     current: Option<ExecutionMode>,
@@ -60,7 +60,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_mode_agent_and_a_pool_go_together() {
+    fn agent_mode_and_pool_require_each_other() {
         let (old, new) = (AgentPoolId::generate(), AgentPoolId::generate());
         let (remote, on_old) = (Some(ExecutionMode::Remote), Some(ExecutionMode::Agent(old)));
         for (current, body, expected) in [

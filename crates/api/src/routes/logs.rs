@@ -1,4 +1,4 @@
-//! Logs without a token: the secret is in the path (docs/reference/api.md, "Signed URLs").
+//! Log access through signed URLs, without a token (docs/reference/api.md, "Signed URLs").
 
 use std::time::Duration;
 
@@ -28,15 +28,13 @@ pub(super) fn operations() -> Vec<Operation> {
     ]
 }
 
-/// How long who has read all there is waits for more, before the answer says that there is nothing: proxies close what is
-/// silent for a minute, and some clients what is for half of one.
+/// The long-poll timeout. Proxies close idle requests after a minute, and some clients after 30 seconds.
 const PATIENCE: Duration = Duration::from_secs(15);
-/// For how long what is written comes together in one answer.
+/// The delay for batching new output into one response.
 const GATHERED: Duration = Duration::from_millis(50);
 
-/// At the end of a log that goes on, the answer waits until there is more. So a client that polls sees what terraform prints as it
-/// is printed, and the end of a plan before its apply has gone far: terraform shows no log of an apply that has failed before it
-/// asked.
+/// Reads a log, long-polling at the end of an unfinished one. Clients thus see output and the end of a plan promptly.
+/// This matters because Terraform shows no log for an apply that failed before it first polled.
 async fn read(on: OnLogAddress, ask: Ask) -> Result<Download<PlainText>> {
     let OnLogAddress { api, mut run, stage, .. } = on;
     let offset = ask.query.number("offset")?.unwrap_or(0);
@@ -44,10 +42,10 @@ async fn read(on: OnLogAddress, ask: Ask) -> Result<Download<PlainText>> {
     let mut changes = api.store().changes();
     let mut patience = std::pin::pin!(sleep(PATIENCE));
     let (file, framed) = loop {
-        // the record was read before the file: when it says that the stage is over, the file is complete
+        // Read the run before the file: if the stage has finished, the file is complete.
         let policies = stage == Stage::PolicyCheck && policies(&api, &run).await?;
         let over = stage::is_over(&run, stage, policies);
-        // and the tail before the file, so that nothing is written unseen in between
+        // Start tailing before reading the file, so that no write is missed.
         let works = run.state.execution().is_some_and(|(working, _)| working == stage);
         let mut tail = works.then(|| api.engine().tail_log(run.id, stage));
         let file = api.engine().open_log(&run, stage).await?;
@@ -63,7 +61,7 @@ async fn read(on: OnLogAddress, ask: Ask) -> Result<Download<PlainText>> {
         }
         run = api.store().run(run.id).await?;
     };
-    // a range is one of what the query names
+    // `Range` is relative to the part selected by `offset` and `limit`.
     let wanted = Wanted::of(&ask.headers, framed.part(offset, limit).len(), None)?;
     let bytes = wanted.bytes();
     let part = framed.part(offset + bytes.start, Some(bytes.end - bytes.start));

@@ -1,4 +1,4 @@
-//! Discovery, ping, "who am I", and the description of all this.
+//! Service discovery, health checks, account details and the OpenAPI document.
 
 use std::collections::BTreeMap;
 use std::sync::OnceLock;
@@ -34,9 +34,9 @@ pub(super) fn operations() -> Vec<Operation> {
             .says("Checks that the daemon can write to its data directory, and reach its database.")
             .to(ready),
         get("/api/v2/ping", Public).says("Checks that the API is available.").to(ping),
-        get("/api/v2/openapi.json", Public).says("Describes all operations.").to(description),
+        get("/api/v2/openapi.json", Public).says("Returns this OpenAPI document.").to(description),
         get("/api/v2/account/details", Token)
-            .says("Reads the account of the token.")
+            .says("Reads the authenticated user's account.")
             .on_the_way()
             .to(account),
         patch("/api/v2/account/update", Token)

@@ -1,4 +1,4 @@
-//! The operations of the dialect, one module for each kind of resource.
+//! The Terraform Enterprise API operations, with one module per resource type.
 
 mod agent_pools;
 mod assessments;
@@ -56,7 +56,7 @@ pub(crate) fn operations() -> Vec<Operation> {
         ("Tags", tags::operations()),
         ("Tags", reserved_tag_keys::operations()),
         ("Teams and members", teams::operations()),
-        ("Access of teams", team_access::operations()),
+        ("Team access", team_access::operations()),
         ("Tokens", tokens::operations()),
         ("Variables", variables::operations()),
         ("Variable sets", variable_sets::operations()),

@@ -1,4 +1,4 @@
-//! Notifications: who is told what happens to the runs of a workspace, or of all workspaces of a project.
+//! Notification configurations for workspaces and projects.
 
 use engine::{NotificationChange, ShownNotification};
 use lifecycle::access::{Action, ProjectRights};
@@ -31,8 +31,8 @@ pub(super) fn operations() -> Vec<Operation> {
             .says("Creates a notification for all workspaces of a project.")
             .to(create_for_project),
         get(ONE, Action::Manage).says("Reads a notification, without its token.").to(read),
-        patch(ONE, Action::Manage).says("Changes a notification.").to(change),
-        delete(ONE, Action::Manage).says("Removes a notification.").refuses().to(remove),
+        patch(ONE, Action::Manage).says("Updates a notification.").to(change),
+        delete(ONE, Action::Manage).says("Deletes a notification.").refuses().to(remove),
         post(ENABLE, Action::Manage)
             .says("Enables a notification, if its URL accepts a test message.")
             .asks_others()
@@ -118,7 +118,7 @@ impl Reader {
     }
 }
 
-/// What a body makes of a notification.
+/// Converts the request attributes to a [`NotificationChange`].
 fn change_of(settings: NotificationSettings) -> Result<NotificationChange> {
     let NotificationSettings { name, destination_type, enabled, url, token, triggers } = settings;
     let destination = match destination_type {
@@ -138,7 +138,7 @@ fn change_of(settings: NotificationSettings) -> Result<NotificationChange> {
         destination,
         enabled: enabled.apply(None),
         url: url.apply(None),
-        // it reads as `null`, so only an empty string removes it
+        // The token reads back as `null`, so only an empty string removes it.
         token: token.apply(None),
         triggers: triggers.apply(None),
     })

@@ -1,4 +1,4 @@
-//! Organizations: that of the config file, and those that were made through the API.
+//! Organizations, both from the config file and API-managed.
 
 use lifecycle::OrganizationRights;
 use lifecycle::id::OrganizationId;
@@ -21,9 +21,9 @@ use crate::operation::{
 use crate::reader::Reader;
 
 const SEARCH: [Parameter; 3] = [
-    Parameter::new("q", "A part of the name or email address."),
-    Parameter::new("q[name]", "A part of the name."),
-    Parameter::new("q[email]", "A part of the email address."),
+    Parameter::new("q", "Filters by name or email address substring."),
+    Parameter::new("q[name]", "Filters by name substring."),
+    Parameter::new("q[email]", "Filters by email address substring."),
 ];
 
 pub(super) fn operations() -> Vec<Operation> {
@@ -43,7 +43,7 @@ pub(super) fn operations() -> Vec<Operation> {
             .on_the_way()
             .includes(&["entitlement_set", "default_project"])
             .to(read),
-        patch(ONE, OrganizationRights::OWN).says("Changes an organization.").refuses().to(change),
+        patch(ONE, OrganizationRights::OWN).says("Updates an organization.").refuses().to(change),
         delete(ONE, OrganizationRights::OWN)
             .says("Deletes an organization with its workspaces.")
             .conflicts()
@@ -71,7 +71,7 @@ pub(super) fn operations() -> Vec<Operation> {
 impl Reader {
     /// An organization, as the user sees it.
     pub(crate) fn organization_resource(&self, id: OrganizationId) -> wire::Organization {
-        // as it is now: the request may have changed it
+        // Use a fresh snapshot, because this request may have changed the organization.
         organization::resource(&self.api.engine().directory(), &self.user.name, id)
     }
 }
@@ -94,7 +94,7 @@ async fn list(on: OnAccount, ask: Ask) -> Result<Page<OrganizationAttributes>> {
     Ok(ask.paged(cut.total, cut.items.into_iter().map(|id| on.reader.organization_resource(id)).collect()))
 }
 
-/// The execution mode of that name, as far as there is one.
+/// Parses a non-agent execution mode.
 pub(super) fn execution_mode(pointer: &str, mode: &str) -> Result<ExecutionMode> {
     match mode {
         "remote" => Ok(ExecutionMode::Remote),
@@ -113,7 +113,7 @@ pub(super) fn refused(pointer: &str, why: &str) -> ApiError {
     ApiError::invalid(vec![Fault::at(format!("/data/attributes/{pointer}"), why)])
 }
 
-/// What the settings make of an organization.
+/// Validates `settings` and applies them to an organization.
 fn apply(settings: OrganizationSettings, organization: &mut store::Organization) -> Result<()> {
     let OrganizationSettings {
         name: _,
@@ -134,7 +134,7 @@ fn apply(settings: OrganizationSettings, organization: &mut store::Organization)
         stacks_enabled,
         owners_team_saml_role_id,
     } = settings;
-    // storing these would promise a protection that does not exist
+    // Accepting these would imply a protection that does not exist.
     for (name, patch, why) in [
         (
             "assessments-enforced",

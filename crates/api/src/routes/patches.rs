@@ -1,4 +1,4 @@
-//! Applies the kinds of attributes that several resources have.
+//! Helpers for patching attributes that several resources share.
 
 use std::collections::BTreeMap;
 
@@ -15,7 +15,7 @@ pub(super) fn note<const N: usize>(notes: &mut BTreeMap<String, Value>, patches:
     }
 }
 
-/// The note for a text that is stored normalized: its original spelling, if that differs.
+/// Returns a patch that preserves a value's original spelling if it differs from the normalized form.
 pub(super) fn spelling(written: Patch<String>, normalized: &str) -> Patch<Value> {
     match written {
         Patch::Set(text) if text == normalized => Patch::Clear,

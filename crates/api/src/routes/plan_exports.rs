@@ -1,5 +1,5 @@
-//! Exports of plans: mocks for Sentinel, made anew each time that they are downloaded. So there is nothing to keep, and the id of an
-//! export is that of its plan with another beginning.
+//! Plan exports (Sentinel mocks). They are generated on download and never stored, so an export's ID is its plan's ID
+//! with another prefix.
 
 use std::io;
 
@@ -20,7 +20,7 @@ use crate::operation::{
     delete, get, post,
 };
 
-/// The largest plan that mocks are made of here. They take some twelve times its memory.
+/// The maximum size of an exportable plan. Generating mocks takes about twelve times as much memory.
 const LARGEST: u64 = 4 << 20;
 
 pub(super) fn operations() -> Vec<Operation> {

@@ -1,4 +1,4 @@
-//! Where the JSON of a plan is.
+//! Locates and opens a run's plan JSON.
 
 use std::io::{BufReader, Read};
 
@@ -8,7 +8,7 @@ use store::{Blob, Blobs, Digest, Run};
 
 use crate::jsonapi::{ApiError, Result};
 
-/// With everything in it in the clear; `None` while it may still come.
+/// Returns the digest of the unmasked plan JSON, or `None` if the plan has not finished.
 pub(crate) fn whole(run: &Run) -> Result<Option<Digest>> {
     match run.plan.as_ref().and_then(|plan| plan.plan_json) {
         Some(digest) => Ok(Some(digest)),
@@ -17,13 +17,13 @@ pub(crate) fn whole(run: &Run) -> Result<Option<Digest>> {
     }
 }
 
-/// The one that documents are made of for everybody who may see the run: without what its workspace calls sensitive.
+/// Returns the digest of the plan JSON with workspace secrets masked, from which readers' views are built.
 pub(crate) fn shown(run: &Run) -> Result<Option<Digest>> {
     let whole = whole(run)?;
     Ok(run.plan.as_ref().and_then(|plan| plan.masked_plan_json).or(whole))
 }
 
-/// The plan that a review or a redacted plan is made from: [`shown`], but different secrets stay different.
+/// The input for reviews and redaction: like [`shown`], but distinct secrets get distinct masks.
 pub(crate) struct Reviewed {
     shown: Blob,
     /// The unmasked plan, if `shown` is masked.
@@ -34,7 +34,7 @@ impl Reviewed {
     /// `digest` is the result of [`shown`].
     pub(crate) async fn open(blobs: &Blobs, run: &Run, digest: Digest) -> Result<Self> {
         let open = async |digest| {
-            // never a 404, which clients read as "this run has no plan"
+            // Never return 404, which clients read as "this run has no plan".
             blobs.open_verified(digest).await.map_err(|error| match error {
                 store::Error::NotFound(_) => {
                     tracing::error!(%error, run = %run.id, "the JSON of a plan is missing");
@@ -55,7 +55,7 @@ impl Reviewed {
         self.shown.len()
     }
 
-    /// Blocks.
+    /// Returns a blocking reader over the plan JSON.
     pub(crate) fn reader(&self) -> BufReader<Box<dyn Read + '_>> {
         let plan: Box<dyn Read + '_> = match &self.original {
             Some(original) => Box::new(MaskedPlan::new(original.reader(), self.shown.reader())),

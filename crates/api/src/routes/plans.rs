@@ -16,19 +16,19 @@ pub(super) fn operations() -> Vec<Operation> {
         get("/api/v2/applies/{apply}", Action::Read).says("Reads an apply.").to(apply::<id::Apply>),
         get("/api/v2/runs/{run}/apply", Action::Read).says("Reads the apply of a run.").to(apply::<id::Run>),
         get("/api/v2/plans/{plan}/json-output", Action::ReadPlanJson)
-            .says("Reads a plan as terraform shows it.")
+            .says("Reads a plan in `terraform show -json` format.")
             .to(json_output::<id::Plan>),
         get("/api/v2/runs/{run}/plan/json-output", Action::ReadPlanJson)
-            .says("Reads the plan of a run as terraform shows it.")
+            .says("Reads a run's plan in `terraform show -json` format.")
             .to(json_output::<id::Run>),
         get("/api/v2/plans/{plan}/json-output-redacted", Action::Read)
             .says("Reads a plan without its sensitive values.")
             .to(json_output_redacted),
         get("/api/v2/plans/{plan}/json-schema", Action::Read)
-            .says("Reads the schemas of the providers of a plan.")
+            .says("Reads a plan's provider schemas.")
             .to(schemas::<id::Plan>),
         get("/api/v2/runs/{run}/plan/json-schema", Action::Read)
-            .says("Reads the schemas of the providers of the plan of a run.")
+            .says("Reads the provider schemas of a run's plan.")
             .to(schemas::<id::Run>),
     ]
 }
@@ -41,7 +41,7 @@ async fn apply<K: Kind + 'static>(on: OnRun<K>, _: Ask) -> Result<One<ApplyAttri
     Ok(on.reader.apply_resource(&on.run).await?.into())
 }
 
-/// With everything in it in the clear.
+/// Returns the unredacted plan JSON.
 pub(super) async fn json_output<K: Kind + 'static>(
     on: OnRun<K>,
     ask: Ask,
@@ -52,7 +52,7 @@ pub(super) async fn json_output<K: Kind + 'static>(
     }
 }
 
-/// As `terraform providers schema -json` gives them, for who shows a plan.
+/// Returns the provider schemas needed to render a plan, from `terraform providers schema -json`.
 async fn schemas<K: Kind + 'static>(on: OnRun<K>, ask: Ask) -> Result<Option<Download<TerraformJson>>> {
     match on.run.plan.as_ref().and_then(|plan| plan.provider_schemas) {
         Some(digest) => Download::blob(&on.reader.api, &ask.headers, digest).await.map(Some),
@@ -60,7 +60,7 @@ async fn schemas<K: Kind + 'static>(on: OnRun<K>, ask: Ask) -> Result<Option<Dow
     }
 }
 
-/// Without what is sensitive: for everybody who may see the run.
+/// Returns the redacted plan JSON, which any user who may read the run can access.
 async fn json_output_redacted(on: OnRun<id::Plan>, _: Ask) -> Result<Option<Raw<TerraformJson>>> {
     let Some(digest) = plan_json::shown(&on.run)? else { return Ok(None) };
     let blobs = on.reader.api.store().blobs();

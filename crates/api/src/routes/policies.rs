@@ -1,4 +1,4 @@
-//! Policies that are made through the API.
+//! API-managed policies.
 
 use engine::{MAX_POLICY, enforcement_level};
 use lifecycle::OrganizationRights;
@@ -16,8 +16,8 @@ use crate::reader::Reader;
 use crate::spool::{self, Limits};
 
 const FILTERS: [Parameter; 2] = [
-    Parameter::new("search[name]", "A part of the name."),
-    Parameter::new("filter[kind]", "sentinel or opa."),
+    Parameter::new("search[name]", "Filters by name substring."),
+    Parameter::new("filter[kind]", "The policy kind: sentinel or opa."),
 ];
 
 pub(super) fn operations() -> Vec<Operation> {
@@ -29,8 +29,8 @@ pub(super) fn operations() -> Vec<Operation> {
         get(ALL, SEE).says("Lists the policies.").parameters(&FILTERS).to(list),
         post(ALL, MANAGE).says("Creates a policy. Its code is uploaded separately.").to(create),
         get(ONE, SEE).says("Reads a policy, without its code.").to(read),
-        patch(ONE, MANAGE).says("Changes a policy.").to(change),
-        delete(ONE, MANAGE).says("Removes a policy.").to(remove),
+        patch(ONE, MANAGE).says("Updates a policy.").to(change),
+        delete(ONE, MANAGE).says("Deletes a policy.").to(remove),
         put("/api/v2/policies/{policy}/upload", MANAGE).says("Uploads the code of a policy.").to(upload),
         get("/api/v2/policies/{policy}/download", MANAGE)
             .says("Downloads the code of a policy.")
@@ -45,7 +45,7 @@ impl Reader {
     }
 }
 
-/// The kind of that word.
+/// Parses the `kind` attribute, which cannot change once set.
 pub(super) fn kind(word: Patch<String>, known: Option<PolicyKind>) -> Result<PolicyKind> {
     let Patch::Set(word) = word else { return Ok(known.unwrap_or_default()) };
     let named = match word.as_str() {
@@ -61,7 +61,7 @@ pub(super) fn kind(word: Patch<String>, known: Option<PolicyKind>) -> Result<Pol
     }
 }
 
-/// A name that is the name of a file as well.
+/// Validates a name, which is also used as a file name.
 pub(super) fn checked_name(name: &str) -> Result<()> {
     Ok(engine::check_name(name, 90)?)
 }
@@ -73,7 +73,7 @@ fn apply(settings: PolicySettings, is_new: bool, name: &mut Option<String>, data
     checked_name(name.as_deref().unwrap_or_default())?;
     data.kind = kind(word, (!is_new).then_some(data.kind))?;
     data.description = description.apply(Some(std::mem::take(&mut data.description))).unwrap_or_default();
-    // what is sent along with a policy of Sentinel has no meaning there
+    // Sentinel policies have no query, so ignore it.
     data.query = query.apply(data.query.take()).filter(|_| data.kind == PolicyKind::Opa);
     let older = match enforce {
         Patch::Set(all) => all.into_iter().next().map(|one| one.mode),

@@ -15,7 +15,6 @@ use crate::operation::{Action, Ask, OnRun, Operation, Page, PlainText, Raw, get,
 use crate::reader::Reader;
 use crate::{ApiState, log};
 
-/// What may come along with a policy check.
 const INCLUDES: [&str; 2] = ["run", "run.workspace"];
 
 pub(super) fn operations() -> Vec<Operation> {
@@ -56,7 +55,7 @@ async fn of<K>(on: &OnRun<K>, run: &Run) -> Result<Option<PolicyCheck>> {
     Ok(Some(check))
 }
 
-/// What the check reported. The outcome and its counts are in the run's record: they stand without it.
+/// Loads the policy report. An unreadable report yields `None`, since the run record has the outcome and counts.
 pub(super) async fn report<T: DeserializeOwned + Send + 'static>(
     api: &ApiState,
     run: &Run,
@@ -70,7 +69,7 @@ pub(super) async fn report<T: DeserializeOwned + Send + 'static>(
         Ok(blob) => blob,
         Err(error) => return unreadable(&error),
     };
-    // a tree takes several times what its text does
+    // Parsed JSON takes several times its encoded size.
     let size = 4 * blob.len();
     let share = api.budget().take(size).await?;
     let parse = move || serde_json::from_reader(BufReader::with_capacity(64 * 1024, blob.reader()));
@@ -123,7 +122,7 @@ async fn included(reader: &Reader, run: &Run, workspace: &Workspace, include: &I
     Ok(included)
 }
 
-/// The log of the check, without marks; empty until it says something.
+/// Returns the check's log so far, without STX and ETX markers.
 async fn output(on: OnPolicyCheck, _: Ask) -> Result<Raw<PlainText>> {
     found(&on, &on.run).await?;
     let file = on.reader.api.engine().open_log(&on.run, Stage::PolicyCheck).await?;

@@ -1,4 +1,4 @@
-//! What each policy set said of a run (docs/reference/api.md, "Policy evaluations").
+//! The outcome of each policy set for a run (docs/reference/api.md, "Policy evaluations").
 
 use std::collections::BTreeMap;
 
@@ -34,11 +34,11 @@ pub(super) fn operations() -> Vec<Operation> {
 }
 
 impl Reader {
-    /// The sets of the run's check; none until it has ended.
+    /// Returns the report of each policy set. Empty until the check has ended.
     async fn reported(&self, run: &Run) -> Result<Vec<SetReport>> {
         match report::<PolicyReport>(&self.api, run).await? {
             Some(report) => Ok(report.sets),
-            // counts of zero would say that nothing has failed
+            // Zero counts would wrongly suggest that no policy failed.
             None if run.policy.is_some() => {
                 Err(ApiError::not_found(format_args!("the report of {}", run.id.policy_check().described())))
             }
@@ -46,7 +46,7 @@ impl Reader {
         }
     }
 
-    /// The kinds of the sets that were reported, or else of those that apply now; each once.
+    /// Returns the distinct kinds of the reported sets or, without a report, of the sets that currently apply.
     async fn kinds(&self, reported: &[SetReport], workspace: &Workspace) -> Result<Vec<PolicyKind>> {
         let mut kinds: Vec<_> = reported.iter().map(|set| kind_of(set.engine)).collect();
         if kinds.is_empty() {
@@ -81,7 +81,7 @@ impl Reader {
 fn fits(policy: &EvaluatedPolicy, filter: &BTreeMap<&str, &str>) -> bool {
     filter.iter().all(|(part, wanted)| match *part {
         "status" => policy.status == *wanted,
-        // go-tfe and the reference's documents spell it differently
+        // The spelling differs between go-tfe and the HCP Terraform docs.
         "enforcement_level" | "enforcementLevel" => policy.enforcement_level == *wanted,
         _ => true,
     })
@@ -100,7 +100,7 @@ async fn list(on: OnRunPart<id::PolicyEvaluation>, ask: Ask) -> Result<Page<Poli
         outcomes.retain_mut(|set| {
             let PolicySetOutcomeAttributes { outcomes, error, .. } = &mut set.attributes;
             outcomes.retain(|policy| filters.iter().any(|filter| fits(policy, filter)));
-            // no filter hides a set that could not be loaded
+            // A set that failed to load is never filtered out.
             !outcomes.is_empty() || error.is_some()
         });
     }

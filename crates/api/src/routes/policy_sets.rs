@@ -1,4 +1,4 @@
-//! Policy sets that are made through the API: of single policies, or of versions that are sent as a whole.
+//! API-managed policy sets, consisting of individual policies or uploaded versions.
 
 use std::collections::BTreeSet;
 
@@ -24,8 +24,8 @@ use crate::reader::Reader;
 use crate::spool;
 
 const FILTERS: [Parameter; 2] = [
-    Parameter::new("search[name]", "A part of the name."),
-    Parameter::new("filter[kind]", "sentinel or opa."),
+    Parameter::new("search[name]", "Filters by name substring."),
+    Parameter::new("filter[kind]", "The policy kind: sentinel or opa."),
 ];
 
 const INCLUDES: [&str; 7] = [
@@ -54,8 +54,8 @@ pub(super) fn operations() -> Vec<Operation> {
         get(ALL, SEE).says("Lists the policy sets.").includes(&INCLUDES).parameters(&FILTERS).to(list),
         post(ALL, MANAGE).says("Creates a policy set.").to(create),
         get(ONE, SEE).says("Reads a policy set.").includes(&INCLUDES).to(read),
-        patch(ONE, MANAGE).says("Changes a policy set.").to(change),
-        delete(ONE, MANAGE).says("Removes a policy set.").to(remove),
+        patch(ONE, MANAGE).says("Updates a policy set.").to(change),
+        delete(ONE, MANAGE).says("Deletes a policy set.").to(remove),
         post(POLICIES, MANAGE).says("Adds policies to a set.").to(add_policies),
         delete(POLICIES, MANAGE).says("Removes policies from a set.").to(remove_policies),
         post(WORKSPACES, MANAGE).says("Applies a policy set to workspaces.").to(apply_to),
@@ -70,7 +70,7 @@ pub(super) fn operations() -> Vec<Operation> {
         post(PARAMETERS, MANAGE).says("Creates a parameter of a policy set.").to(create_parameter),
         get(PARAMETER, SEE).says("Reads a parameter of a policy set.").to(read_parameter),
         patch(PARAMETER, MANAGE)
-            .says("Changes a parameter of a policy set.")
+            .says("Updates a parameter of a policy set.")
             .conflicts()
             .to(change_parameter),
         delete(PARAMETER, MANAGE).says("Deletes a parameter of a policy set.").to(remove_parameter),
@@ -106,7 +106,7 @@ impl Reader {
         Ok(policy::set(one, self.user.directory.organization_name(one.organization), &linked))
     }
 
-    /// What comes along with these sets, as far as the user may see it.
+    /// Loads the requested related resources that the user may read.
     async fn along_policy_sets(
         &self,
         organization: OrganizationId,
@@ -153,7 +153,7 @@ impl Reader {
         Ok(included)
     }
 
-    /// Links the set to what a body names.
+    /// Replaces the set's relationships with those in the body.
     async fn relate_policy_set(&self, set: &Object<PolicySet>, related: &Related) -> Result<()> {
         let engine = self.api.engine();
         let ids = |name: &str| related.get(name).map(RelatedTo::ids);
@@ -169,7 +169,7 @@ impl Reader {
             if given.is_empty() {
                 continue;
             }
-            // of a kind that is not named all stay: nobody meant to let them go unchecked
+            // Preserve omitted relationships, so that policies are not detached by accident.
             let known = self.api.store().linked(link, [set.id]).await?.remove(&set.id.to_string());
             let is_named = |id: &String| given.iter().any(|(kind, _)| id.starts_with(kind));
             let stays = known.unwrap_or_default().into_iter().filter(|id| !is_named(id));
@@ -209,7 +209,7 @@ async fn create(
     let engine = on.reader.api.engine();
     let made = engine.keep(Object::new(on.id, on.id, name, set, engine.now())).await?;
     if let Err(refused) = on.reader.relate_policy_set(&made, &data.relationships).await {
-        // all of it, or nothing
+        // Roll back the creation.
         engine.discard::<PolicySet>(made.id).await?;
         return Err(refused);
     }
@@ -279,7 +279,7 @@ async fn list_parameters(on: OnPolicySet, ask: Ask) -> Result<Page<VariableAttri
     Ok(ask.paged(found.total, documents.collect()))
 }
 
-/// What clients call the category here, policies know no other.
+/// Converts parameter attributes, ignoring the `policy-set` category that clients send.
 fn parameter_of(mut settings: VariableSettings) -> Result<engine::VariableChange> {
     if settings.category == Patch::Set("policy-set".to_owned()) {
         settings.category = Patch::Keep;
@@ -333,7 +333,7 @@ async fn announce(on: OnPolicySet, _: Ask) -> Result<Created<One<PolicySetVersio
 
 async fn read_version(on: OnPolicySetVersion, _: Ask) -> Result<One<PolicySetVersionAttributes>> {
     let document = policy::version(&on.version);
-    // the address is all that it takes to say what is forbidden
+    // The upload URL alone allows replacing the policies, so only policy managers get it.
     let Reader { api, user } = &on.reader;
     let rights = user.directory.organization_rights(&user.name, on.version.organization);
     let is_open = on.version.data.content.is_none() && rights.contains(OrganizationRights::MANAGE_POLICIES);
@@ -348,7 +348,7 @@ async fn receive(on: OnPolicySetUpload, ask: Ask<Upload>) -> Result<Nothing> {
 
 async fn take(on: &OnPolicySetUpload, ask: Ask<Upload>) -> Result<Nothing> {
     let engine = on.api.engine();
-    // who sends it again did not hear that it had come
+    // This is a retry of a completed upload.
     if on.version.data.content.is_some() {
         return Ok(Nothing);
     }

@@ -1,4 +1,4 @@
-//! Projects: workspaces that belong together.
+//! Projects and their tag bindings.
 
 use std::collections::HashMap;
 
@@ -27,9 +27,9 @@ use crate::operation::{
 use crate::reader::Reader;
 
 const FILTERS: [Parameter; 3] = [
-    Parameter::new("q", "A part of the name."),
+    Parameter::new("q", "Filters by name substring."),
     Parameter::new("filter[names]", "Names, separated by commas."),
-    Parameter::new("sort", "name, which is also the default order."),
+    Parameter::new("sort", "The sort key. Only name, the default, is supported."),
 ];
 
 pub(super) fn operations() -> Vec<Operation> {
@@ -42,7 +42,7 @@ pub(super) fn operations() -> Vec<Operation> {
         get(ALL, OrganizationRights::SEE).says("Lists the projects.").parameters(&FILTERS).to(list),
         post(ALL, OrganizationRights::MANAGE_PROJECTS).says("Creates a project.").to(create),
         get(ONE, ProjectRights::READ).says("Reads a project.").includes(&["effective_tag_bindings"]).to(read),
-        patch(ONE, ProjectRights::UPDATE).says("Changes a project.").to(change),
+        patch(ONE, ProjectRights::UPDATE).says("Updates a project.").to(change),
         delete(ONE, ProjectRights::DELETE).says("Deletes a project without workspaces.").refuses().to(remove),
         post("/api/v2/projects/{project}/relationships/workspaces", ProjectRights::CREATE_WORKSPACES)
             .says("Moves workspaces into a project.")
@@ -119,7 +119,7 @@ async fn list(on: OnOrganization, ask: Ask) -> Result<Page<ProjectAttributes>> {
     Ok(ask.paged(found.total, on.reader.project_documents(&found.items).await?))
 }
 
-/// What the settings make of a project.
+/// Validates `settings` and applies them to a project.
 fn apply(
     settings: ProjectSettings,
     inherited: ExecutionMode,

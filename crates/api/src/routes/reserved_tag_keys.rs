@@ -1,4 +1,4 @@
-//! Keys of tags that an organization keeps for a purpose of its own.
+//! An organization's reserved tag keys.
 
 use lifecycle::OrganizationRights;
 use store::{Object, ObjectFilter, ReservedTagKey};
@@ -15,10 +15,8 @@ pub(super) fn operations() -> Vec<Operation> {
     const ONE: &str = "/api/v2/reserved-tag-keys/{reserved_tag_key}";
     vec![
         get(ALL, OrganizationRights::SEE).says("Lists the reserved tag keys.").to(list),
-        post(ALL, MANAGE)
-            .says("Reserves a tag key. Projects can fix its value for their workspaces.")
-            .to(create),
-        patch(ONE, MANAGE).says("Changes a reserved tag key.").to(change),
+        post(ALL, MANAGE).says("Reserves a tag key, optionally preventing workspace overrides.").to(create),
+        patch(ONE, MANAGE).says("Updates a reserved tag key.").to(change),
         delete(ONE, MANAGE).says("Releases a reserved tag key.").to(remove),
     ]
 }

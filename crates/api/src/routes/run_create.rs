@@ -1,5 +1,5 @@
-//! `POST runs`: what a client asks for, as the engine takes it. What can't be done is refused with its place; nothing
-//! is accepted and then ignored.
+//! Converts a `POST /runs` body to an engine request. Unsupported options are rejected with a JSON pointer rather than
+//! ignored.
 
 use axum::http::HeaderMap;
 use axum::http::header::USER_AGENT;
@@ -13,7 +13,7 @@ use crate::applies_read::{has_cloud_block, is_terraform};
 use crate::document::source::COMMAND_LINE;
 use crate::jsonapi::{ApiError, Fault, Result, identity};
 
-/// What was asked for, before the configuration version is known.
+/// A validated request whose configuration version has not been loaded yet.
 #[derive(Debug)]
 pub(super) struct Wanted {
     pub(super) workspace: WorkspaceId,
@@ -27,10 +27,10 @@ pub(super) const CONFIGURATION_VERSION: &str = "/data/relationships/configuratio
 /// The source of runs that terraform starts with `backend "remote"`.
 const REMOTE_BACKEND: &str = "terraform";
 
-/// What the body asks for.
+/// Validates the request body.
 ///
 /// # Errors
-/// 422 with every mistake in it; 404 for a workspace whose id can't be one.
+/// 422 listing every invalid field, or 404 for a malformed workspace ID.
 pub(super) fn wanted(body: CreateRun) -> Result<Wanted> {
     let Some(data) = body.data else {
         return Err(ApiError::invalid(vec![Fault::at("/data", "the data of the run is missing")]));
@@ -56,7 +56,7 @@ pub(super) fn wanted(body: CreateRun) -> Result<Wanted> {
     }
 }
 
-/// Every attribute that asks for what is not done here.
+/// Returns an error for each unsupported option that is enabled.
 fn unsupported(run: &NewRun) -> Vec<Fault> {
     let table = [
         (
@@ -80,15 +80,15 @@ fn unsupported(run: &NewRun) -> Vec<Fault> {
 }
 
 impl Wanted {
-    /// The user's name is part of the ID, so that no one can add a run to another's change.
+    /// Derives the change ID. It includes the user's name, so that users cannot add runs to each other's changes.
     pub(super) fn change(&self, user: &str) -> Option<ChangeId> {
         self.extras.change_key.as_ref().map(|key| store::change_id(&["command", user, key]))
     }
 
-    /// The request to the engine. `version` is the configuration version that was named.
+    /// Builds the engine request, given the requested configuration `version`.
     ///
     /// # Errors
-    /// 422 for a version that can't be run, or a plan-only one in a run that is not.
+    /// 422 if the version has no usable content, or is speculative and the run is not plan-only.
     pub(super) fn request(self, version: Option<&ConfigurationVersion>, source: &str) -> Result<RunRequest> {
         let run = self.run;
         let invalid = |pointer: &str, detail: &str| Err(ApiError::invalid(vec![Fault::at(pointer, detail)]));
@@ -159,7 +159,7 @@ impl Wanted {
     }
 }
 
-/// Where a run comes from, by the headers that the terraform CLI sends, and our own.
+/// Infers a run's source from the Terraform or Signalbox CLI's request headers.
 pub(super) fn source(headers: &HeaderMap) -> &'static str {
     if has_cloud_block(headers) {
         "terraform+cloud"
@@ -214,7 +214,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_not_done_is_refused_all_at_once_with_its_places() {
+    fn reports_all_unsupported_options() {
         let everything = json!({
             "debugging-mode": true, "invoke-action-addrs": ["a"], "policy-paths": ["p"],
         });
@@ -223,7 +223,7 @@ mod tests {
     }
 
     #[test]
-    fn what_clients_send_to_switch_it_off_is_fine() {
+    fn accepts_disabled_unsupported_options() {
         let off = json!({
             "save-plan": false, "allow-config-generation": false, "debugging-mode": null, "terraform-version": "",
             "invoke-action-addrs": [], "policy-paths": null, "target-addrs": null, "variables": [], "unknown": 1,
@@ -232,7 +232,7 @@ mod tests {
     }
 
     #[test]
-    fn every_attribute_reaches_the_engine() {
+    fn forwards_all_attributes_to_engine() {
         let attributes = json!({
             "message": "why", "is-destroy": true, "auto-apply": false, "plan-only": true, "refresh": false,
             "refresh-only": true, "allow-empty-apply": true, "target-addrs": ["a.b"], "replace-addrs": ["c.d"],
@@ -261,7 +261,7 @@ mod tests {
     }
 
     #[test]
-    fn nothing_given_is_a_plain_run() {
+    fn missing_attributes_use_defaults() {
         let request = wanted(body(Value::Null)).unwrap().request(None, "terraform+cloud").unwrap();
         assert_eq!(request.options.message, "Queued manually using Terraform");
         assert_eq!(request.options.plan, PlanOptions::default());
@@ -269,7 +269,7 @@ mod tests {
     }
 
     #[test]
-    fn a_run_without_a_message_says_by_what_it_was_queued() {
+    fn default_message_names_source() {
         for (source, message) in [
             ("terraform", "Queued manually using Terraform"),
             ("terraform+cloud", "Queued manually using Terraform"),
@@ -297,7 +297,7 @@ mod tests {
     }
 
     #[test]
-    fn a_run_of_a_speculative_configuration_is_plan_only() {
+    fn speculative_configuration_forces_plan_only() {
         let uploaded = || ConfigurationStatus::Uploaded { digest: Digest::of(b""), size: 0 };
         let request = |attributes, version: &ConfigurationVersion| {
             wanted(body(attributes)).unwrap().request(Some(version), "tfe-api")
@@ -310,7 +310,7 @@ mod tests {
     }
 
     #[test]
-    fn only_what_was_uploaded_can_run() {
+    fn requires_uploaded_configuration() {
         let request = |version: &ConfigurationVersion| {
             wanted(body(json!({}))).unwrap().request(Some(version), "tfe-api").map(|_| ())
         };
@@ -323,7 +323,7 @@ mod tests {
     }
 
     #[test]
-    fn a_run_without_a_workspace_is_refused() {
+    fn rejects_run_without_workspace() {
         for document in
             [json!({ "data": {} }), json!({ "data": { "relationships": { "workspace": { "data": null } } } })]
         {
@@ -335,7 +335,7 @@ mod tests {
     }
 
     #[test]
-    fn the_source_is_told_by_the_headers_of_the_cli() {
+    fn infers_source_from_headers() {
         let with = |pairs: &[(&'static str, &'static str)]| {
             let pairs =
                 pairs.iter().map(|(name, value)| (name.parse().unwrap(), HeaderValue::from_static(value)));

@@ -16,26 +16,26 @@ use crate::operation::{Ask, InOrganization, OnWorkspace, Page};
 /// The statuses of `filter[status_group]=discardable`.
 const DISCARDABLE: [&str; 3] = ["planned", "policy_checked", "policy_override"];
 
-/// What lists of runs are filtered by.
+/// The filters for run lists.
 pub(super) const PARAMETERS: [Parameter; 9] = [
     Parameter::new("filter[status]", "Statuses, separated by commas."),
-    Parameter::new("filter[status_group]", "final, non_final or discardable."),
+    Parameter::new("filter[status_group]", "The status group: final, non_final or discardable."),
     Parameter::new(
         "filter[operation]",
         "Operations, separated by commas. The default is all except plan_only.",
     ),
     Parameter::new("filter[source]", "Sources, separated by commas."),
-    Parameter::new("filter[timeframe]", "The year in which runs were queued, or year for the last one."),
+    Parameter::new("filter[timeframe]", "The year of creation, or `year` for the last 365 days."),
     Parameter::new(
         "filter[agent_pool_names]",
         "Names of agent pools, separated by commas, as they were when the runs were queued.",
     ),
     Parameter::new("search[user]", "The user who queued the run."),
     Parameter::new("search[commit]", "A prefix of the run's commit hash."),
-    Parameter::new("search[basic]", "A part of the id, the message, the user or the commit."),
+    Parameter::new("search[basic]", "Searches the run ID, message, user and commit."),
 ];
 
-/// What the list over all workspaces is filtered by as well.
+/// Additional filters for the organization-wide list.
 pub(super) const OF_ORGANIZATION: [Parameter; 1] =
     [Parameter::new("filter[workspace_names]", "Workspace names, separated by commas.")];
 
@@ -67,7 +67,7 @@ pub(super) async fn of_organization(
     Ok(ask.sliced(found.more, resources).including(included))
 }
 
-/// The filter that a query asks for. A status that is never given finds nothing.
+/// Parses the run filter from the query. An unknown status matches no runs.
 fn filter(query: &Query, now: Timestamp, timeframe: Option<&str>) -> Result<RunFilter> {
     let (created_from, created_before) = match query.get("filter[timeframe]").or(timeframe) {
         Some(text) => period(text, now)?,
@@ -92,7 +92,7 @@ fn filter(query: &Query, now: Timestamp, timeframe: Option<&str>) -> Result<RunF
     })
 }
 
-/// Without a filter all but plan-only runs.
+/// Parses `filter[operation]`, which defaults to all but plan-only runs.
 fn operations(query: &Query) -> Vec<Operation> {
     match query.list("filter[operation]") {
         None => Operation::ALL.into_iter().filter(|operation| *operation != Operation::PlanOnly).collect(),
@@ -128,7 +128,7 @@ fn all_states(keep: impl Fn(State) -> bool) -> Vec<State> {
     State::all().into_iter().filter(|state| keep(*state)).collect()
 }
 
-/// A year by its number, or the last one by the word `year`.
+/// Parses a calendar year, or `year` for the last 365 days.
 fn period(text: &str, now: Timestamp) -> Result<(Option<Timestamp>, Option<Timestamp>)> {
     if text == "year" {
         return Ok((now.checked_sub(jiff::SignedDuration::from_hours(365 * 24)).ok(), None));
@@ -161,7 +161,7 @@ mod tests {
     }
 
     #[test]
-    fn plan_only_runs_are_left_out_unless_asked_for() {
+    fn excludes_plan_only_runs_by_default() {
         let without = found("filter[operation]=").operations.unwrap();
         assert!(!without.contains(&Operation::PlanOnly) && without.len() == 5);
         assert_eq!(found("filter[operation]=plan_only").operations, Some(vec![Operation::PlanOnly]));
@@ -171,7 +171,7 @@ mod tests {
     }
 
     #[test]
-    fn statuses_and_groups_become_states() {
+    fn maps_status_filters_to_states() {
         assert_eq!(found("").states, None);
         assert_eq!(
             found("filter[status]=pending,planned").states,
@@ -192,7 +192,7 @@ mod tests {
     }
 
     #[test]
-    fn a_timeframe_is_a_year_or_the_last_one() {
+    fn parses_timeframe() {
         let at = |text: &str| Some(text.parse::<Timestamp>().unwrap());
         let year = found("filter[timeframe]=2025");
         assert_eq!(year.created_from, at("2025-01-01T00:00:00Z"));
@@ -205,7 +205,7 @@ mod tests {
     }
 
     #[test]
-    fn the_other_filters_are_taken_as_they_are() {
+    fn parses_source_search_and_pool_filters() {
         let filter =
             found("filter[source]=tfe-api,terraform&search[user]=op&search[commit]=0a1b&search[basic]=net");
         assert_eq!(

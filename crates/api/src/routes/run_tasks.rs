@@ -1,4 +1,4 @@
-//! Run tasks: which other systems are asked about runs, and in which workspaces.
+//! Run tasks and their attachments to workspaces.
 
 use engine::RunTaskChange;
 use lifecycle::access::Action;
@@ -20,7 +20,7 @@ use crate::operation::{
 use crate::reader::Reader;
 
 const INCLUDES: [&str; 2] = ["workspace_tasks", "workspace_tasks.workspace"];
-const SEARCH: [Parameter; 1] = [Parameter::new("q", "A part of the name.")];
+const SEARCH: [Parameter; 1] = [Parameter::new("q", "Filters by name substring.")];
 
 pub(super) fn operations() -> Vec<Operation> {
     const SEE: OrganizationRights = OrganizationRights::SEE;
@@ -33,7 +33,7 @@ pub(super) fn operations() -> Vec<Operation> {
         get(ALL, SEE).says("Lists the run tasks.").includes(&INCLUDES).parameters(&SEARCH).to(list),
         post(ALL, MANAGE).says("Creates a run task.").to(create),
         get(ONE, SEE).says("Reads a run task, without its HMAC key.").includes(&INCLUDES).to(read),
-        patch(ONE, MANAGE).says("Changes a run task.").to(change),
+        patch(ONE, MANAGE).says("Updates a run task.").to(change),
         delete(ONE, MANAGE)
             .says("Deletes a run task, and detaches it from all workspaces.")
             .refuses()
@@ -50,7 +50,7 @@ pub(super) fn operations() -> Vec<Operation> {
             .says("Reads a workspace's settings for a run task.")
             .to(read_in_workspace),
         patch(ONE_IN_WORKSPACE, Action::ManageRunTasks)
-            .says("Changes a workspace's settings for a run task.")
+            .says("Updates a workspace's settings for a run task.")
             .to(change_in_workspace),
         delete(ONE_IN_WORKSPACE, Action::ManageRunTasks)
             .says("Detaches a run task from a workspace.")
@@ -72,7 +72,7 @@ impl Reader {
 }
 
 impl Reader {
-    /// The workspaces in which the task is asked, as far as the user sees them.
+    /// Lists the task's attachments to workspaces that the user may read.
     async fn attached(
         &self,
         task: RunTaskId,
@@ -123,7 +123,7 @@ fn everywhere(configuration: GlobalTask) -> Result<Option<(TaskTerms, bool)>> {
     Ok(Some((terms, configuration.enabled)))
 }
 
-/// What a body makes of a run task.
+/// Converts the request attributes to a [`RunTaskChange`].
 fn change_of(settings: RunTaskSettings) -> Result<RunTaskChange> {
     let RunTaskSettings { name, url, description, enabled, hmac_key, global_configuration } = settings;
     let text = |patch: Patch<String>| match patch {
@@ -136,7 +136,7 @@ fn change_of(settings: RunTaskSettings) -> Result<RunTaskChange> {
         url: text(url),
         description: text(description),
         enabled: enabled.apply(None),
-        // it reads as `null`, so only an empty string removes it
+        // The key reads back as `null`, so only an empty string removes it.
         hmac_key: hmac_key.apply(None),
         everywhere: match global_configuration {
             Patch::Keep => None,
@@ -146,7 +146,7 @@ fn change_of(settings: RunTaskSettings) -> Result<RunTaskChange> {
     })
 }
 
-/// What a body makes of the terms on which a task is asked.
+/// Applies `settings` to a workspace task's stages and enforcement level.
 fn terms(settings: WorkspaceTaskSettings, before: Option<TaskTerms>) -> Result<TaskTerms> {
     let WorkspaceTaskSettings { enforcement_level, stage, stages: all } = settings;
     let before = before.unwrap_or_default();

@@ -1,4 +1,4 @@
-//! Run triggers: an apply in one workspace queues a run in another. Those of the config file are changed there.
+//! Run triggers: an apply in one workspace queues a run in another. Config file triggers are read-only.
 
 use lifecycle::access::Action;
 use lifecycle::id::{RunTriggerId, WorkspaceId};
@@ -34,11 +34,11 @@ pub(super) fn operations() -> Vec<Operation> {
             .refuses()
             .to(create),
         get(ONE, Action::Read).says("Reads a run trigger.").includes(&INCLUDES).to(read),
-        delete(ONE, Action::Manage).says("Removes a run trigger.").to(remove),
+        delete(ONE, Action::Manage).says("Deletes a run trigger.").to(remove),
     ]
 }
 
-/// A trigger, wherever it was made.
+/// A trigger from the config file or the API, with both workspaces loaded.
 struct Known {
     id: RunTriggerId,
     source: Workspace,
@@ -67,7 +67,7 @@ impl Reader {
     async fn trigger(&self, trigger: &Object<RunTrigger>) -> Result<Option<Known>> {
         let store = self.api.store();
         let Ok(target) = trigger.parent.parse::<WorkspaceId>() else { return Ok(None) };
-        // one that is gone triggers nothing
+        // Skip triggers whose workspaces were deleted.
         let there = async |id| match store.workspace(id).await {
             Err(store::Error::NotFound(_)) => Ok(None),
             found => found.map(Some),
@@ -80,7 +80,7 @@ impl Reader {
         Ok(is_there.then_some(known))
     }
 
-    /// What the config file says: pairs of a source and a target.
+    /// Returns the workspace's inbound or outbound triggers from the config file.
     async fn triggers_of_file(&self, workspace: &Workspace, inbound: bool) -> Result<Vec<Known>> {
         if workspace.origin != Origin::ConfigFile {
             return Ok(Vec::new());

@@ -1,4 +1,4 @@
-//! Runs: create, read, list, act, and what happened to them.
+//! Runs, run actions and run events.
 
 use engine::RunAction;
 use jiff::Timestamp;
@@ -29,7 +29,7 @@ pub(super) fn operations() -> Vec<Operation> {
             .conflicts()
             .to(|on, ask| act(on, ask, RunAction::Apply)),
         post("/api/v2/runs/{run}/actions/discard", Action::Discard)
-            .says("Declines a run.")
+            .says("Discards a run.")
             .conflicts()
             .to(|on, ask| act(on, ask, RunAction::Discard)),
         post("/api/v2/runs/{run}/actions/cancel", Action::Cancel)
@@ -37,7 +37,7 @@ pub(super) fn operations() -> Vec<Operation> {
             .conflicts()
             .to(|on, ask| act(on, ask, RunAction::Cancel)),
         post("/api/v2/runs/{run}/actions/force-cancel", Action::ForceCancel)
-            .says("Kills a run that was cancelled.")
+            .says("Force-cancels a run that has not stopped after a cancel request.")
             .conflicts()
             .to(|on, ask| act(on, ask, RunAction::ForceCancel)),
         post("/api/v2/runs/{run}/actions/force-execute", Action::Apply)
@@ -82,7 +82,7 @@ async fn read(on: OnRun, ask: Ask) -> Result<One<RunAttributes>> {
     Ok(document)
 }
 
-/// The engine checks the right again, in the call that acts.
+/// Performs a run action. The engine rechecks the permission in the same call.
 async fn act(on: OnRun, ask: Ask<Comment>, action: RunAction) -> Result<Accepted> {
     let (engine, user) = (on.reader.api.engine(), &on.reader.user.name);
     engine.act(user, on.run.id, action, ask.body.comment).await?;

@@ -1,4 +1,4 @@
-//! SSH keys, with which the runs of workspaces get code.
+//! SSH keys that runs use to fetch code.
 
 use lifecycle::OrganizationRights;
 use lifecycle::access::Action;
@@ -18,10 +18,10 @@ pub(super) fn operations() -> Vec<Operation> {
     const ONE: &str = "/api/v2/ssh-keys/{ssh_key}";
     vec![
         get(ALL, SEE).says("Lists the names of the SSH keys.").to(list),
-        post(ALL, MANAGE).says("Stores a private SSH key.").to(create),
+        post(ALL, MANAGE).says("Creates an SSH key.").to(create),
         get(ONE, SEE).says("Reads the name of an SSH key.").to(read),
         patch(ONE, MANAGE).says("Renames an SSH key.").to(change),
-        delete(ONE, MANAGE).says("Removes an SSH key that no workspace uses.").conflicts().to(remove),
+        delete(ONE, MANAGE).says("Deletes an SSH key that no workspace uses.").conflicts().to(remove),
         patch("/api/v2/workspaces/{workspace}/relationships/ssh-key", Action::Manage)
             .says("Assigns an SSH key to a workspace, or unassigns it.")
             .refuses()

@@ -1,4 +1,4 @@
-//! Whose runs may read the state of a workspace.
+//! Remote state consumers: the workspaces whose runs may read a workspace's state.
 
 use lifecycle::access::Action;
 use lifecycle::id::WorkspaceId;

@@ -1,4 +1,4 @@
-//! The states that people bring: in the body of a request, or in two steps: announced, and then sent.
+//! State uploads, either inline in the request or through a pending version's upload URL.
 
 use std::io::{self, Write};
 
@@ -35,7 +35,7 @@ pub(super) fn operations() -> Vec<Operation> {
     ]
 }
 
-/// With the state in the body, or without it: then its bytes come to the address in the answer.
+/// Creates a state version. Without inline state, the response contains an upload URL.
 async fn create(on: OnWorkspace, ask: Ask<StateBody>) -> Result<Created<One<StateVersionAttributes>>> {
     let NewStateVersion { state, md5, serial, lineage, force } = ask.body.0;
     let Reader { api, user } = &on.reader;
@@ -67,7 +67,7 @@ async fn create(on: OnWorkspace, ask: Ask<StateBody>) -> Result<Created<One<Stat
     Ok(Created(on.reader.state_version_resource(&version, Some(&outputs)).into()))
 }
 
-/// What is written is counted in the sum.
+/// A writer that computes the MD5 of its input.
 struct Summed<W> {
     into: W,
     sum: Md5,
@@ -85,7 +85,7 @@ impl<W: Write> Write for Summed<W> {
     }
 }
 
-/// What is sent, in a file, and its MD5.
+/// Spools an upload and returns it with its MD5.
 async fn received(api: &ApiState, ask: Ask<Upload>) -> Result<(Blob, String)> {
     let server = &api.engine().config().server;
     let limits = Limits { size: server.max_state_size, time: server.upload_time_limit };
@@ -101,7 +101,7 @@ async fn receive(on: OnStateUpload<RawState>, ask: Ask<Upload>) -> Result<Nothin
     let engine = on.api.engine();
     let upload = match on.api.store().state_upload(on.id).await {
         Ok(upload) => upload,
-        // who sends it again did not hear that it had come
+        // This is a retry of a completed upload.
         Err(store::Error::NotFound(_)) if on.api.store().state_version(on.id).await.is_ok() => {
             return Ok(Nothing);
         }

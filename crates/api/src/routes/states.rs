@@ -26,7 +26,7 @@ const WORKSPACE: [Parameter; 2] = [
     Parameter::needed("filter[workspace][name]", "The name of the workspace."),
 ];
 
-/// What can be done about the file of a state, by the last word of the address.
+/// The backing data actions: path, change and summary.
 const BACKING: [(&str, BackingChange, &str); 3] = [
     (
         "/api/v2/state-versions/{state_version}/actions/soft_delete_backing_data",
@@ -51,7 +51,7 @@ pub(super) fn operations() -> Vec<Operation> {
     });
     let others = vec![
         get("/api/v2/state-versions", Action::ReadState)
-            .says("Lists the state versions of a workspace that the query names.")
+            .says("Lists state versions by organization and workspace name.")
             .includes(&INCLUDES)
             .parameters(&WORKSPACE)
             .parameters(&STATUS)
@@ -88,10 +88,10 @@ pub(super) fn operations() -> Vec<Operation> {
             .unaudited(NO_STATE_VALUES)
             .to(read),
         get("/api/v2/state-versions/{state_version}/download", Action::ReadState)
-            .says("Reads a state as terraform wrote it.")
+            .says("Downloads the raw state file.")
             .to(download),
         get("/api/v2/state-versions/{state_version}/json-download", Action::ReadState)
-            .says("Reads a state in the format of terraform show -json, if that was uploaded.")
+            .says("Downloads a state in `terraform show -json` format, if available.")
             .to(download_json),
         get("/api/v2/state-versions/{state_version}/outputs", Action::ReadOutputs)
             .says("Lists the outputs of a state version.")
@@ -149,7 +149,7 @@ async fn document(
     Ok(Document::from(resource).including(included))
 }
 
-/// What is in a state that is not too large to be gone through for it.
+/// Summarizes a state's resources, unless it is too large, encrypted or deleted.
 async fn contents(reader: &Reader, version: &StateVersion) -> Result<StateContents> {
     const LARGEST: u64 = 8 << 20;
     if version.size > LARGEST || version.meta.is_encrypted() || version.backing != Backing::Kept {
@@ -159,7 +159,7 @@ async fn contents(reader: &Reader, version: &StateVersion) -> Result<StateConten
     Ok(resources.map(|resources| state_version::contents(&resources)).unwrap_or_default())
 }
 
-/// The commit that the run was made of which wrote the state.
+/// Returns the commit of the run that wrote the state.
 async fn commit(reader: &Reader, version: &StateVersion) -> Result<Option<store::Commit>> {
     let store = reader.api.store();
     let Some(run) = version.run else { return Ok(None) };
@@ -168,7 +168,7 @@ async fn commit(reader: &Reader, version: &StateVersion) -> Result<Option<store:
 }
 
 async fn page(reader: &Reader, workspace: &Workspace, ask: &Ask) -> Result<Page<StateVersionAttributes>> {
-    // only whole states are kept
+    // Only finalized versions are listed.
     if ask.query.list("filter[status]").is_some_and(|statuses| !statuses.contains(&"finalized")) {
         return Ok(ask.paged(0, vec![]));
     }
@@ -176,7 +176,7 @@ async fn page(reader: &Reader, workspace: &Workspace, ask: &Ask) -> Result<Page<
     let mut included = Included::default();
     let mut resources = Vec::with_capacity(found.items.len());
     for version in &found.items {
-        // the outputs of each are in its file: read only where they are asked for
+        // Listing outputs reads each state file, so do it only on request.
         let names = if ask.include.has("outputs") { Some(reader.output_names(version).await?) } else { None };
         include(reader, version, workspace, &ask.include, &mut included).await?;
         resources.push(reader.state_version_resource(version, names.as_deref()));
@@ -204,7 +204,7 @@ async fn list(on: OnWorkspace, ask: Ask) -> Result<Page<StateVersionAttributes>>
     page(&on.reader, &on.workspace, &ask).await
 }
 
-/// What a body says that asks for nothing but relationships.
+/// A rollback request, of which only the relationships are used.
 type RollBack = Body<serde_json::Map<String, serde_json::Value>>;
 
 async fn roll_back(on: OnWorkspace, ask: Ask<RollBack>) -> Result<One<StateVersionAttributes>> {
@@ -236,7 +236,7 @@ async fn read(on: OnAnyStateVersion, ask: Ask) -> Result<One<StateVersionAttribu
     }
 }
 
-/// The current one, if the daemon keeps any.
+/// Returns the current state version, or 404 if there is none or an external backend stores it.
 pub(crate) async fn current_state(on: &OnWorkspace) -> Result<StateVersion> {
     if let Some(StateKeeper::Backend(kind)) = &on.workspace.state_keeper {
         return Err(ApiError::not_found(format_args!(

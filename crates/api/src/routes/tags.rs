@@ -17,8 +17,8 @@ use crate::operation::{
 use crate::reader::Reader;
 
 const SEARCH: [Parameter; 2] = [
-    Parameter::new("q", "A part of the name."),
-    Parameter::new("filter[exclude][taggable][id]", "A workspace whose tags are left out."),
+    Parameter::new("q", "Filters by name substring."),
+    Parameter::new("filter[exclude][taggable][id]", "Excludes the tags of the workspace with this ID."),
 ];
 
 pub(super) fn operations() -> Vec<Operation> {
@@ -30,7 +30,7 @@ pub(super) fn operations() -> Vec<Operation> {
         ("Lists the tag bindings of a workspace.", "Adds tag bindings to a workspace.");
     vec![
         get(OF_ORGANIZATION, OrganizationRights::SEE)
-            .says("Lists the tags that workspaces of the organization have.")
+            .says("Lists the workspace tags in an organization.")
             .parameters(&SEARCH)
             .to(list),
         delete(OF_ORGANIZATION, OrganizationRights::MANAGE_WORKSPACES)
@@ -54,7 +54,7 @@ pub(super) fn operations() -> Vec<Operation> {
     ]
 }
 
-/// Tags as a body gives them: with a key and a value, or with a name.
+/// Parses the tags in a body, given as key-value pairs or names.
 pub(super) fn bindings(related: &RelatedTo) -> Result<BTreeMap<String, String>> {
     let mut tags = BTreeMap::new();
     for (place, linked) in related.all().iter().enumerate() {
@@ -88,7 +88,7 @@ pub(super) fn take_names(tags: &mut BTreeMap<String, String>) -> BTreeSet<String
 
 pub(super) async fn bindings_of(reader: &Reader, owner: impl ToString) -> Result<Many<TagBindingAttributes>> {
     let owner = owner.to_string();
-    // Terraform rewrites a tag of its `cloud` block unless it is both a name and a binding
+    // Terraform rewrites a tag of its `cloud` block unless it is both a name and a binding.
     let tags = if reader.user.is_terraform {
         reader.api.store().tags([&owner]).await?.remove(&owner).unwrap_or_default()
     } else {
@@ -114,7 +114,7 @@ async fn list(on: OnOrganization, ask: Ask) -> Result<Page<TagAttributes>> {
     Ok(ask.paged(cut.total, documents))
 }
 
-/// The key of the tag with this id, among those of its organization.
+/// Looks up a tag's key by ID.
 fn key_of(tags: &[(String, i64)], organization: OrganizationId, id: TagId) -> Result<String> {
     let found = tags.iter().find(|(key, _)| project::tag_id(organization, key) == id);
     found.map(|(key, _)| key.clone()).ok_or_else(|| ApiError::not_found(id.described()))
@@ -166,7 +166,7 @@ async fn remove(on: OnWorkspace, ask: Ask<RelatedTo>) -> Result<NoContent> {
     Ok(NoContent)
 }
 
-/// The tags that a body names, by name or by id.
+/// Resolves the tags in a body, given by name or ID.
 async fn named(on: &OnWorkspace, related: &RelatedTo) -> Result<BTreeSet<String>> {
     let (by_id, by_name): (Vec<_>, Vec<_>) = related
         .all()

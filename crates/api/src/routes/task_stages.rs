@@ -1,4 +1,4 @@
-//! The stages at which runs ask other systems and policies, and what those answer.
+//! Task stages, with their run task results and policy evaluations.
 
 use std::collections::BTreeMap;
 
@@ -21,7 +21,6 @@ use crate::operation::{
 };
 use crate::reader::Reader;
 
-/// What may come along with a stage.
 const INCLUDES: [&str; 4] = ["run", "run.workspace", "task_results", "policy_evaluations"];
 
 pub(super) fn operations() -> Vec<Operation> {
@@ -55,7 +54,7 @@ pub(super) fn operations() -> Vec<Operation> {
 }
 
 impl Reader {
-    /// The stages of a run in the order in which it comes to them, and whether policies are shown at the one after the plan.
+    /// Returns a run's task stage IDs in execution order, and whether the post-plan stage includes policies.
     pub(crate) async fn task_stage_ids(
         &self,
         run: &Run,
@@ -64,7 +63,7 @@ impl Reader {
     ) -> Result<(BTreeMap<TaskStage, TaskStageId>, bool)> {
         let mut stages = self.recorded_stages(run).await?;
         let apply = self.user.policies(workspace);
-        // who waits for the stage of a run without changes is told that it is unreachable
+        // A run without changes keeps the stage, so that polling clients see it become `unreachable`.
         let policies = !include.for_terraform
             && (policy_check::exists(run, apply) || (apply && run.state == State::NoChanges));
         if policies {
@@ -73,14 +72,14 @@ impl Reader {
         Ok((stages, policies))
     }
 
-    /// Those at which run tasks are asked.
+    /// Returns the stages that have run tasks.
     async fn recorded_stages(&self, run: &Run) -> Result<BTreeMap<TaskStage, TaskStageId>> {
         let stages: Vec<Object<AskedStage>> =
             self.api.store().all_matching(&ObjectFilter::within(run.id)).await?;
         Ok(stages.iter().map(|one| (one.data.stage, one.id)).collect())
     }
 
-    /// The stages of a run, each with its answers.
+    /// Loads a run's task stages with their results.
     pub(crate) async fn task_stages(
         &self,
         run: &Run,

@@ -1,4 +1,4 @@
-//! What teams may do in workspaces and projects.
+//! Team access to workspaces and projects.
 
 use engine::rights_of;
 use lifecycle::OrganizationRights;
@@ -19,8 +19,8 @@ use crate::operation::{
 };
 use crate::reader::Reader;
 
-const OF_WORKSPACE: [Parameter; 1] = [Parameter::needed("filter[workspace][id]", "The id of the workspace.")];
-const OF_PROJECT: [Parameter; 1] = [Parameter::needed("filter[project][id]", "The id of the project.")];
+const OF_WORKSPACE: [Parameter; 1] = [Parameter::needed("filter[workspace][id]", "The ID of the workspace.")];
+const OF_PROJECT: [Parameter; 1] = [Parameter::needed("filter[project][id]", "The ID of the project.")];
 
 pub(super) fn operations() -> Vec<Operation> {
     const SEE: ProjectRights = ProjectRights::READ_ACCESS;
@@ -37,7 +37,7 @@ pub(super) fn operations() -> Vec<Operation> {
             .refuses()
             .to(create),
         get(ONE, Action::Read).says("Reads a team's access to a workspace.").to(read),
-        patch(ONE, Action::Manage).says("Changes a team's access to a workspace.").refuses().to(change),
+        patch(ONE, Action::Manage).says("Updates a team's access to a workspace.").refuses().to(change),
         delete(ONE, Action::Manage).says("Revokes a team's access to a workspace.").refuses().to(remove),
         get("/api/v2/team-projects", SEE)
             .says("Lists the team access of a project.")
@@ -45,12 +45,12 @@ pub(super) fn operations() -> Vec<Operation> {
             .to(list_of_project),
         post("/api/v2/team-projects", GIVE).says("Grants a team access to a project.").to(create_in_project),
         get(OF_PROJECTS, SEE).says("Reads a team's access to a project.").to(read_of_project),
-        patch(OF_PROJECTS, GIVE).says("Changes a team's access to a project.").to(change_of_project),
+        patch(OF_PROJECTS, GIVE).says("Updates a team's access to a project.").to(change_of_project),
         delete(OF_PROJECTS, GIVE).says("Revokes a team's access to a project.").to(remove_of_project),
     ]
 }
 
-/// The id of what the body names, with its place if there is none.
+/// Parses the ID of a required relationship. A missing one is a 422.
 fn named<T: crate::jsonapi::Identity>(related: &Related, name: &str) -> Result<T> {
     let missing = || {
         let place = format!("/data/relationships/{name}");
@@ -59,7 +59,7 @@ fn named<T: crate::jsonapi::Identity>(related: &Related, name: &str) -> Result<T
     identity(related.id(name).ok_or_else(missing)?)
 }
 
-/// The team that a body names, which has to be of the same organization.
+/// Resolves the `team` relationship, which must be in the same organization.
 fn team(reader: &Reader, related: &Related, organization: OrganizationId) -> Result<TeamId> {
     let id: TeamId = named(related, "team")?;
     let team = reader.api.engine().team_for(&reader.user.name, id, OrganizationRights::SEE)?;
@@ -150,14 +150,14 @@ async fn list_of_project(on: OnProjectAsked, ask: Ask) -> Result<Page<TeamProjec
     Ok(ask.paged(found.total, found.items.iter().map(document_of_project).collect()))
 }
 
-/// Refuses who has less in the project than they want to give.
+/// Checks that the caller holds every permission being granted.
 fn may_give(reader: &Reader, project: &Object<store::Project>, given: &TeamProjectAccess) -> Result<()> {
     let (directory, name) = (reader.api.engine().directory(), &reader.user.name);
     let own = directory.project_rights(name, project.organization, project.id);
     let in_workspaces = directory.rights_in_workspaces_of(name, project.organization, project.id);
     let place = format!("project {}", project.name());
     let in_project = ProjectRights::from_bits_truncate(given.project);
-    // whoever has less in the project gives nothing in its workspaces either
+    // A caller who lacks the project permissions cannot grant workspace permissions either.
     let in_workspaces = if own.contains(in_project) { in_workspaces } else { Default::default() };
     Ok(reader.api.engine().may_give(in_workspaces, rights_of(given.workspaces), &place)?)
 }

@@ -1,4 +1,4 @@
-//! Teams, who is in them, and who belongs to an organization.
+//! Teams, team members and organization memberships.
 
 use engine::membership_id;
 use lifecycle::OrganizationRights;
@@ -19,12 +19,12 @@ use crate::operation::{
 use crate::reader::Reader;
 
 const OF_TEAMS: [Parameter; 2] = [
-    Parameter::new("q", "A part of the name."),
+    Parameter::new("q", "Filters by name substring."),
     Parameter::new("filter[names]", "Names, separated by commas."),
 ];
 const OF_MEMBERS: [Parameter; 3] = [
-    Parameter::new("q", "A part of the name or email address."),
-    Parameter::new("filter[status]", "active or invited."),
+    Parameter::new("q", "Filters by name or email address substring."),
+    Parameter::new("filter[status]", "The membership status: active or invited."),
     Parameter::new("filter[email]", "Email addresses, separated by commas."),
 ];
 const OF_TEAM: [&str; 2] = ["users", "organization_memberships"];
@@ -42,13 +42,13 @@ pub(super) fn operations() -> Vec<Operation> {
     const MEMBERSHIP: &str = "/api/v2/organization-memberships/{organization_membership}";
     vec![
         get(ALL, SEE)
-            .says("Lists the teams that the caller sees.")
+            .says("Lists the teams visible to the caller.")
             .includes(&OF_TEAM)
             .parameters(&OF_TEAMS)
             .to(list),
         post(ALL, TEAMS).says("Creates a team.").to(create),
         get(ONE, SEE).says("Reads a team.").includes(&OF_TEAM).to(read),
-        patch(ONE, TEAMS).says("Changes a team.").refuses().to(change),
+        patch(ONE, TEAMS).says("Updates a team.").refuses().to(change),
         delete(ONE, TEAMS).says("Deletes a team and its access.").conflicts().refuses().to(remove),
         post(USERS, TEAMS).says("Adds users to a team, by name.").refuses().to(add_users),
         delete(USERS, TEAMS).says("Removes users from a team.").conflicts().refuses().to(remove_users),
@@ -77,7 +77,7 @@ pub(super) fn operations() -> Vec<Operation> {
 
 impl Reader {
     fn teams(&self, ids: &[TeamId], include: &Include) -> (Vec<wire::Team>, Included) {
-        // as it is now: the request may have changed it
+        // Use a fresh snapshot, because this request may have changed the teams.
         let directory = self.api.engine().directory();
         let (mut documents, mut included) = (Vec::new(), Included::default());
         for known in ids.iter().filter_map(|id| directory.team(*id)) {
@@ -153,7 +153,7 @@ async fn list(on: OnOrganization, ask: Ask) -> Result<Page<TeamAttributes>> {
     Ok(ask.paged(cut.total, documents).including(included))
 }
 
-/// What the settings make of a team, and whether they say what it may do in the organization.
+/// Applies `settings` to a team, and returns whether its organization access changed.
 fn apply(settings: TeamSettings, name: &mut String, data: &mut Team) -> Result<bool> {
     let TeamSettings {
         name: new_name,
@@ -200,7 +200,7 @@ fn may_give_access(on: &Reader, organization: OrganizationId, gives: bool) -> Re
 }
 
 async fn create(on: OnOrganization, ask: Ask<Body<TeamSettings>>) -> Result<Created<One<TeamAttributes>>> {
-    // as the reference has it, where a body says nothing else
+    // HCP Terraform's defaults.
     let data = Team { secret: true, allow_member_token_management: true, ..Team::default() };
     let (mut name, mut data) = (String::new(), data);
     let gives = apply(ask.body.data.attributes, &mut name, &mut data)?;
@@ -239,7 +239,7 @@ async fn change_members(on: &OnTeam, handles: Vec<String>, how: Relink) -> Resul
     Ok(NoContent)
 }
 
-/// Users are named by name here, whatever stands in `id` elsewhere; their ids are taken as well.
+/// Returns the user names in the body. On this endpoint `id` holds a user name, but user IDs are also accepted.
 fn named(on: &OnTeam, related: &RelatedTo) -> Vec<String> {
     let config = &on.reader.user.directory.config;
     let name = |id: String| match id.parse::<UserId>() {
@@ -259,7 +259,7 @@ async fn remove_users(on: OnTeam, ask: Ask<RelatedTo>) -> Result<NoContent> {
     change_members(&on, named(&on, &ask.body), Relink::Remove).await
 }
 
-/// Who is meant by the ids of memberships.
+/// Resolves membership IDs to user names or invited email addresses.
 fn members(on: &OnTeam, related: &RelatedTo) -> Result<Vec<String>> {
     let members = on.reader.user.directory.members(on.team.organization);
     let member = |id: String| {
@@ -322,7 +322,7 @@ async fn invite(
         let added =
             engine.change_members(&on.reader.user.name, &team, vec![handle.clone()], Relink::Add).await;
         if let Err(refused) = added {
-            // all of it, or nothing
+            // Roll back the invitation.
             engine.remove_member(&on.reader.user.name, on.id, &handle).await?;
             return Err(refused.into());
         }

@@ -1,4 +1,4 @@
-//! Tokens of people, teams and organizations.
+//! User, team and organization tokens.
 
 use engine::{TokenRequest, Who};
 use lifecycle::OrganizationRights;
@@ -14,11 +14,11 @@ use crate::reader::Reader;
 
 const SORT: &str = "sort";
 const SEARCH: [Parameter; 2] = [
-    Parameter::new("q", "A part of the team's name."),
-    Parameter::new(SORT, "expired-at. A leading - reverses the order."),
+    Parameter::new("q", "Filters by team name substring."),
+    Parameter::new(SORT, "The sort key: expired-at. A leading - reverses the order."),
 ];
 
-const KIND: Parameter = Parameter::new("token", "Refused: there is no token for audit trails.");
+const KIND: Parameter = Parameter::new("token", "Unsupported: audit trail token requests return 400.");
 
 pub(super) fn operations() -> Vec<Operation> {
     const OWN: OrganizationRights = OrganizationRights::OWN;
@@ -149,7 +149,7 @@ async fn of_all_teams(on: OnOrganization, ask: Ask) -> Result<Page<TokenAttribut
     let teams = on.reader.user.directory.teams_in(on.id).into_iter();
     let teams = teams.filter(|team| text.as_ref().is_none_or(|text| team.name.to_lowercase().contains(text)));
     let mut tokens: Vec<_> = teams.flat_map(|team| all(&on.reader, Who::Team(team.id))).collect();
-    // one that never ends comes last
+    // Tokens without an expiry sort last.
     let end = |token: &wire::Token| token.attributes.expired_at.unwrap_or(jiff::Timestamp::MAX);
     match ask.query.get(SORT) {
         Some("expired-at") => tokens.sort_by_key(end),
@@ -160,8 +160,8 @@ async fn of_all_teams(on: OnOrganization, ask: Ask) -> Result<Page<TokenAttribut
     Ok(ask.paged(cut.total, cut.items))
 }
 
-/// Whose token is meant. Who asks for one that can only read audit trails must not get, replace or remove the one that manages
-/// everything.
+/// Returns the organization as the token's owner. Rejects requests for an audit trail token, which must not read,
+/// replace or revoke the full-access token.
 fn organization(on: &OnOrganization, query: &Query) -> Result<Who<'static>> {
     match query.get(KIND.name) {
         None => Ok(Who::Organization(on.id)),

@@ -22,7 +22,7 @@ use crate::operation::{
 use crate::reader::Reader;
 
 const FILTERS: [Parameter; 2] = [
-    Parameter::new("q", "A part of the name."),
+    Parameter::new("q", "Filters by name substring."),
     Parameter::new("filter[global]", "true for global sets, false for the others."),
 ];
 
@@ -45,25 +45,25 @@ pub(super) fn operations() -> Vec<Operation> {
             .to(list),
         post(ALL, MANAGE).says("Creates a variable set, in the organization or in a project.").to(create),
         get("/api/v2/workspaces/{workspace}/varsets", Action::ReadVariables)
-            .says("Lists the variable sets that a workspace has.")
+            .says("Lists the variable sets that apply to a workspace.")
             .includes(&INCLUDES)
             .to(of_workspace),
         get("/api/v2/workspaces/{workspace}/applicable-varsets", Action::ReadVariables)
-            .says("Lists the variable sets that a workspace has.")
+            .says("Lists the variable sets that apply to a workspace.")
             .includes(&INCLUDES)
             .to(of_workspace),
         get("/api/v2/projects/{project}/varsets", lifecycle::access::ProjectRights::READ_VARIABLE_SETS)
-            .says("Lists the variable sets that a project has.")
+            .says("Lists the variable sets attached to a project.")
             .includes(&INCLUDES)
             .to(of_project),
         get(ONE, READ).says("Reads a variable set.").includes(&INCLUDES).to(read),
-        patch(ONE, MANAGE).says("Changes a variable set.").to(change),
-        delete(ONE, MANAGE).says("Removes a variable set.").refuses().to(remove),
+        patch(ONE, MANAGE).says("Updates a variable set.").to(change),
+        delete(ONE, MANAGE).says("Deletes a variable set.").refuses().to(remove),
         get(VARIABLES, READ).says("Lists the variables of a set.").to(list_variables),
         post(VARIABLES, MANAGE).says("Creates a variable in a set.").to(create_variable),
         get(VARIABLE, READ).says("Reads a variable of a set.").to(read_variable),
-        patch(VARIABLE, MANAGE).says("Changes a variable of a set.").conflicts().to(change_variable),
-        delete(VARIABLE, MANAGE).says("Removes a variable of a set.").refuses().to(remove_variable),
+        patch(VARIABLE, MANAGE).says("Updates a variable of a set.").conflicts().to(change_variable),
+        delete(VARIABLE, MANAGE).says("Deletes a variable of a set.").refuses().to(remove_variable),
         post(WORKSPACES, MANAGE).says("Attaches a variable set to workspaces.").to(give),
         delete(WORKSPACES, MANAGE).says("Detaches a variable set from workspaces.").to(take),
         post(PROJECTS, MANAGE).says("Attaches a variable set to projects.").to(give),
@@ -72,7 +72,7 @@ pub(super) fn operations() -> Vec<Operation> {
 }
 
 impl Reader {
-    /// The documents of variable sets, and what comes along with them.
+    /// Builds variable set resources and their included resources.
     async fn variable_sets(
         &self,
         sets: &[Object<VariableSet>],
@@ -154,7 +154,7 @@ async fn of_project(on: OnProject, ask: Ask) -> Result<Page<VariableSetAttribute
     page(&on.reader, &ask, found).await
 }
 
-/// What the settings make of a variable set in this place.
+/// Applies `settings` to a variable set owned by `parent`.
 fn apply(
     settings: VariableSetSettings,
     parent: &str,
@@ -174,7 +174,7 @@ fn apply(
     Ok(())
 }
 
-/// Gives the set to the workspaces and the projects that a body names, and takes it from others of each kind that it names.
+/// Replaces the set's workspaces and projects. A relationship that the body omits is unchanged.
 async fn relate(on: &Reader, set: &Object<VariableSet>, related: &Related) -> Result<()> {
     let store = on.api.store();
     let mut now =
@@ -194,7 +194,7 @@ async fn relate(on: &Reader, set: &Object<VariableSet>, related: &Related) -> Re
     Ok(())
 }
 
-/// The variables that a body makes together with their set.
+/// Parses the variables to create along with a set.
 fn new_variables(related: &Related) -> Result<Vec<engine::VariableChange>> {
     let described = related.get("vars").map(RelatedTo::all).unwrap_or_default();
     let read = |(place, linked): (usize, &wire::Linked)| {
@@ -213,7 +213,7 @@ async fn create(
     ask: Ask<Body<VariableSetSettings>>,
 ) -> Result<Created<One<VariableSetAttributes>>> {
     let data = ask.body.data;
-    // the parent is a project, or the organization by its name
+    // The parent is either a project ID or the organization's name.
     let project = data.relationships.id("parent").filter(|id| id.starts_with("prj-"));
     let parent = on.parent(project.map(identity).transpose()?).await?;
     let (mut name, mut set) = (None, VariableSet::default());
@@ -228,7 +228,7 @@ async fn create(
         relate(&on.reader, &made, &data.relationships).await
     };
     if let Err(refused) = filled.await {
-        // all of it, or nothing
+        // Roll back the creation.
         engine.discard::<VariableSet>(made.id).await?;
         return Err(refused);
     }

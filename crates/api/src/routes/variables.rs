@@ -1,4 +1,4 @@
-//! Variables of workspaces. Those of the config file are shown, and changed there.
+//! Workspace variables. Those defined in the config file are read-only.
 
 use engine::{Engine, ShownVariable, VariableChange};
 use lifecycle::id::WorkspaceId;
@@ -27,8 +27,8 @@ pub(super) fn operations() -> Vec<Operation> {
         get(ALL, Action::ReadVariables).says("Lists the variables of a workspace.").to(list),
         post(ALL, Action::WriteVariables).says("Creates a variable in a workspace.").refuses().to(create),
         get(ONE, Action::ReadVariables).says("Reads a variable.").to(read),
-        patch(ONE, Action::WriteVariables).says("Changes a variable.").conflicts().refuses().to(change),
-        delete(ONE, Action::WriteVariables).says("Removes a variable.").refuses().to(remove),
+        patch(ONE, Action::WriteVariables).says("Updates a variable.").conflicts().refuses().to(change),
+        delete(ONE, Action::WriteVariables).says("Deletes a variable.").refuses().to(remove),
         get("/api/v2/workspaces/{workspace}/all-vars", Action::ReadVariables)
             .says("Lists the effective variables of a workspace, including those of its variable sets.")
             .to(list_all),
@@ -37,11 +37,11 @@ pub(super) fn operations() -> Vec<Operation> {
             .parameters(&WORKSPACE)
             .to(list_named),
         post("/api/v2/vars", Action::WriteVariables)
-            .says("Creates a variable in the workspace that the body names, for older clients.")
+            .says("Creates a variable in the workspace given in the body, for older clients.")
             .refuses()
             .to(create_named),
         patch(ALONE, Action::WriteVariables)
-            .says("Changes a variable, for older clients.")
+            .says("Updates a variable, for older clients.")
             .conflicts()
             .refuses()
             .to(|OnVariableAlone(on), ask| change(on, ask)),
@@ -52,10 +52,10 @@ pub(super) fn operations() -> Vec<Operation> {
     ]
 }
 
-/// Characters of a description, as in the reference.
+/// The maximum description length in characters, as in HCP Terraform.
 const MOST: usize = 512;
 
-/// What a body makes of a variable.
+/// Validates the request attributes and converts them to a [`VariableChange`].
 pub(super) fn change_of(settings: VariableSettings) -> Result<VariableChange> {
     let VariableSettings { key, value, description, sensitive, category, hcl } = settings;
     fn given<T: Default>(patch: Patch<T>) -> Option<T> {
@@ -113,7 +113,8 @@ async fn list_all(on: OnWorkspace, _: Ask) -> Result<Many<VariableAttributes>> {
     let engine = on.reader.api.engine();
     let own = engine.variables_of(&on.workspace).await?;
     let inherited = engine.inherited_variables(&on.workspace).await?;
-    // a set that is stronger has some of its own; terraform 1.14 takes the first of a name, and later ones the last
+    // Omit variables that a priority set overrides. Terraform 1.14 uses the first duplicate, and later versions the
+    // last.
     let counts = |own: &&ShownVariable| {
         !inherited.iter().any(|(_, one)| (one.category, &one.key) == (own.category, &own.key))
     };
@@ -133,7 +134,7 @@ async fn read(on: OnVariable, _: Ask) -> Result<One<VariableAttributes>> {
     Ok(variable::of_workspace(&on.workspace, &on.variable).into())
 }
 
-/// The record of a variable that was made here.
+/// Loads the record of an API-managed variable.
 async fn record(engine: &Engine, on: &OnVariable) -> Result<Object<store::Variable>> {
     engine.not_in_file(&on.workspace)?;
     Ok(engine.store().object(on.variable.id).await?)

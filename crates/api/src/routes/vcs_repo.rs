@@ -1,4 +1,4 @@
-//! What a body makes of a workspace's `vcs-repo`.
+//! Applies a request's `vcs-repo` attribute to a workspace.
 
 use engine::{Engine, Refusal};
 use lifecycle::id::{OAuthTokenId, OrganizationId};
@@ -36,7 +36,7 @@ impl RepositoryPatch {
         })
     }
 
-    /// Applies it after the other settings, whose trigger patterns it also checks.
+    /// Applies the patch. Call this after applying the other settings, because it also validates trigger patterns.
     pub(super) fn apply(self, settings: &mut Settings) -> Result<(), Refusal> {
         match &self.patch {
             Patch::Keep => {}

@@ -1,4 +1,4 @@
-//! Webhooks from forges. A genuine one makes the next fetch happen now, and nothing else.
+//! Incoming VCS webhooks. A verified webhook only triggers an immediate fetch.
 
 use std::io::{self, Read as _};
 use std::time::Duration;
@@ -15,7 +15,7 @@ const LIMITS: Limits = Limits { size: MAX_BYTES, time: Duration::from_secs(10) }
 pub(super) fn operations() -> Vec<Operation> {
     vec![
         post("/webhooks/vcs/{connection}", Signed)
-            .says("Receives a webhook from a forge.")
+            .says("Receives a webhook from a VCS provider.")
             .unaudited("only brings the next poll forward")
             .to(receive),
     ]
@@ -33,7 +33,7 @@ async fn receive(on: OnConnection, ask: Ask<Upload>) -> Result<Accepted> {
     if connection.webhook_secrets.is_empty() {
         return Err(refused("this connection accepts no webhooks; set its webhook secret"));
     }
-    // The sender is unknown until the whole body is here, so a large one waits on disk.
+    // The sender is unauthenticated until the whole body arrives, so spool large bodies to disk.
     let scratch = spool::receive(&headers, body, LIMITS, api.store().blobs().scratch()).await?;
     let blob = tasks::spawn_blocking(|| scratch.finish()).await.map_err(io::Error::other)??;
     let _share = api.budget().take(2 * blob.len()).await?;

@@ -1,4 +1,4 @@
-//! The list of workspaces, its filters and its orders.
+//! Workspace listing, filtering and sorting.
 
 use lifecycle::access::Action;
 use lifecycle::wire as status;
@@ -9,12 +9,12 @@ use crate::jsonapi::{ApiError, Parameter, Query, Result};
 use crate::operation::{Ask, InOrganization, Page};
 
 pub(super) const PARAMETERS: [Parameter; 10] = [
-    Parameter::new("search[name]", "A part of the name."),
-    Parameter::new("search[wildcard-name]", "The name, with a * at its beginning, its end or both."),
+    Parameter::new("search[name]", "Filters by name substring."),
+    Parameter::new("search[wildcard-name]", "A name pattern with a leading or trailing `*`, or both."),
     Parameter::new("search[tags]", "Required tags, separated by commas."),
     Parameter::new("search[exclude-tags]", "Excluded tags, separated by commas."),
     Parameter::new("filter[tagged][0][key]", "A required tag key. Use the indexes 1, 2, … for more."),
-    Parameter::new("filter[tagged][0][value]", "The value of that tag."),
+    Parameter::new("filter[tagged][0][value]", "The required value of the tag with the same index."),
     Parameter::new("filter[project][id]", "Project IDs, separated by commas."),
     Parameter::new("filter[current-run][status]", "Statuses of the current run, separated by commas."),
     Parameter::new("filter[organization][name]", "The name of the organization, as in the path."),
@@ -24,7 +24,7 @@ pub(super) const PARAMETERS: [Parameter; 10] = [
     ),
 ];
 
-/// A list that a query asks for.
+/// The filter and sort order parsed from a query.
 #[derive(Debug, PartialEq)]
 struct List {
     filter: WorkspaceFilter,
@@ -62,7 +62,7 @@ impl List {
             states,
             tags: with,
             without_tags: query.list("search[exclude-tags]").map(owned).unwrap_or_default(),
-            // what is no id of a project names none
+            // A malformed project ID matches nothing.
             projects: projects.map(|ids| ids.iter().filter_map(|id| id.parse().ok()).collect()),
             ..WorkspaceFilter::default()
         };
@@ -87,7 +87,7 @@ pub(super) async fn list(
     let List { filter, order, descending } = List::parse(&ask.query)?;
     let filter = WorkspaceFilter { visible: reader.user.visible(id), ..filter };
     let mut found = reader.api.store().list_workspaces(&filter, order, descending, ask.page).await?;
-    // the configuration may have changed since its workspaces were brought in line with it
+    // Recheck access, because the configuration may have changed since it was synced to the store.
     found.items.retain(|workspace| reader.user.access(workspace).allows(Action::Read));
     let (resources, included) = reader.workspace_documents(&found.items, &ask.include).await?;
     Ok(ask.paged(found.total, resources).including(included))
@@ -104,7 +104,7 @@ mod tests {
     }
 
     #[test]
-    fn workspaces_are_searched_by_name_and_by_the_status_of_their_run() {
+    fn parses_name_and_status_filters() {
         let names = |query: &str| parse(query).unwrap().filter.names;
         assert_eq!(names("search[name]="), []);
         assert_eq!(names("search[name]=WORK-pr"), [NamePattern::Contains("WORK-pr".into())]);
@@ -120,7 +120,7 @@ mod tests {
     }
 
     #[test]
-    fn workspaces_are_filtered_by_tags_with_and_without_values_and_by_projects() {
+    fn parses_tag_and_project_filters() {
         let filter = |query: &str| parse(query).unwrap().filter;
         let tag = |key: &str, value: Option<&str>| (key.to_owned(), value.map(str::to_owned));
         assert_eq!(filter("search[tags]=a,b").tags, [tag("a", None), tag("b", None)]);
@@ -132,7 +132,7 @@ mod tests {
     }
 
     #[test]
-    fn workspaces_are_sorted_either_way_and_by_known_orders_only() {
+    fn parses_and_validates_sort_order() {
         let sorted = |by: &str| parse(&format!("sort={by}")).map(|list| (list.order, list.descending)).ok();
         assert_eq!(parse("").map(|list| (list.order, list.descending)).ok(), sorted("name"));
         assert_eq!(sorted("name"), Some((WorkspaceOrder::Name, false)));

@@ -1,4 +1,4 @@
-//! What a body makes of a workspace's settings: pure. Each setting is honoured or refused with its place.
+//! Applies request attributes to workspace settings, without I/O. Invalid attributes are rejected with a JSON pointer.
 
 use serde_json::Value;
 use store::{ExecutionMode, Settings};
@@ -18,7 +18,7 @@ fn set(place: &mut bool, patch: Patch<bool>, default: bool) {
     }
 }
 
-/// Applies them. `inherited` is the execution mode of the project or organization.
+/// Applies `body` to `settings`. `inherited` is the execution mode of the project or organization.
 pub(super) fn apply(
     body: WorkspaceSettings,
     inherited: ExecutionMode,
@@ -40,7 +40,7 @@ pub(super) fn apply(
         assessments_enabled,
         auto_destroy_at,
         auto_destroy_activity_duration,
-        // see `vcs_repo`
+        // Handled in `vcs_repo`.
         vcs_repo: _,
         agent_pool_id: _,
         file_triggers_enabled,
@@ -52,7 +52,7 @@ pub(super) fn apply(
         source_name,
         source_url,
         setting_overwrites,
-        // see `command_settings`
+        // Handled in `command_settings`.
         engine: _,
         var_files: _,
         backend_config_files: _,
@@ -118,7 +118,7 @@ pub(super) fn apply(
     Ok(())
 }
 
-/// A folder within the configuration, with `/` between its parts.
+/// Normalizes a working directory, which must be inside the configuration.
 fn working_directory_of(text: &str) -> Result<String> {
     let parts: Vec<&str> = text.trim().split('/').filter(|part| !part.is_empty() && *part != ".").collect();
     if text.contains('\0') || parts.contains(&"..") {
@@ -127,7 +127,7 @@ fn working_directory_of(text: &str) -> Result<String> {
     Ok(parts.join("/"))
 }
 
-/// The versions that runs may use; `None` for whichever is there.
+/// Parses a version constraint. `None` allows any version.
 fn version_of(asked: &str) -> Result<Option<Constraint>> {
     match asked.trim() {
         "" | "latest" => Ok(None),
@@ -155,7 +155,7 @@ mod tests {
     }
 
     #[test]
-    fn each_setting_is_honoured_or_refused_with_its_place() {
+    fn applies_or_rejects_each_setting() {
         let plain = Settings::default;
         let notes = |name: &str, value: Value| [(name.to_owned(), value)].into();
         let honoured = [
@@ -220,7 +220,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_absent_stays_and_null_takes_away() {
+    fn omitted_attributes_persist_and_null_resets() {
         let before = Settings {
             auto_apply: true,
             forbid_destroy: true,

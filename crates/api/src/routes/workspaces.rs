@@ -1,4 +1,4 @@
-//! Workspaces: those of the config file are read only, and say where they are changed.
+//! Workspaces. Those defined in the config file are read-only, and errors point to their definition.
 
 use engine::WorkspaceRequest;
 use lifecycle::access::ProjectRights;
@@ -48,21 +48,21 @@ pub(super) fn operations() -> Vec<Operation> {
             .parameters(&workspace_list::PARAMETERS)
             .to(workspace_list::list),
         post(ALL, ProjectRights::CREATE_WORKSPACES)
-            .says("Creates a workspace. Needs that permission in its project.")
+            .says("Creates a workspace in the given project, or in the default project.")
             .to(create),
         get(NAMED, Action::Read)
             .says("Reads a workspace by its name.")
             .on_the_way()
             .includes(&INCLUDES)
             .to(read::<ByName>),
-        patch(NAMED, Action::Manage).says("Changes a workspace.").refuses().to(change::<ByName>),
+        patch(NAMED, Action::Manage).says("Updates a workspace.").refuses().to(change::<ByName>),
         delete(NAMED, Action::Delete)
             .says("Deletes a workspace, even if it manages resources.")
             .conflicts()
             .refuses()
             .to(remove::<ByName>),
         get(ONE, Action::Read).says("Reads a workspace.").on_the_way().includes(&INCLUDES).to(read::<ById>),
-        patch(ONE, Action::Manage).says("Changes a workspace.").refuses().to(change::<ById>),
+        patch(ONE, Action::Manage).says("Updates a workspace.").refuses().to(change::<ById>),
         delete(ONE, Action::Delete)
             .says("Deletes a workspace, even if it manages resources.")
             .conflicts()
@@ -156,7 +156,7 @@ async fn change<By>(
     engine.not_in_file(&on.workspace)?;
     let name = attributes.name.clone();
     let inherited = user.directory.default_execution_mode(on.workspace.organization, on.workspace.project);
-    // what is refused is refused before anything is changed
+    // Validate the request before changing anything.
     let mode = engine.public_settings(&[&on.workspace]).await?.remove(&on.workspace.id);
     let mode = mode.filter(|settings| settings.own_execution_mode).map(|settings| settings.execution_mode);
     let mut trial = Settings { execution_mode: mode, ..Settings::default() };
@@ -181,7 +181,7 @@ async fn change<By>(
                 "the execution mode was changed by another request; try again".to_owned(),
             ));
         }
-        // it was refused above if it is at all
+        // Already validated above.
         let _ = workspace_settings::apply(attributes, inherited, settings);
         repository.apply(settings)?;
         commands.apply(settings)

@@ -27,7 +27,7 @@ fn names(entry: &Value) -> BTreeSet<&str> {
 }
 
 #[test]
-fn every_change_is_recorded_or_exempt_for_a_reviewed_reason() {
+fn mutations_are_audited_or_exempt() {
     let mut listed = String::new();
     for operation in api::operations() {
         let (method, path) = (&operation.method, operation.path);
@@ -42,7 +42,7 @@ fn every_change_is_recorded_or_exempt_for_a_reviewed_reason() {
 }
 
 #[tokio::test]
-async fn an_entry_has_names_but_no_values() {
+async fn entries_omit_variable_values() {
     let server = Seeding::begin().await.start().await;
     let workspace = made(&server, "acme", &json!({ "name": "app" })).await;
     assert_eq!(last(&server).await["resources"], json!([{ "id": workspace, "name": "app" }]));
@@ -73,7 +73,7 @@ async fn an_entry_has_names_but_no_values() {
 }
 
 #[tokio::test]
-async fn tokens_and_grants_are_traced_from_creation_to_use() {
+async fn entries_identify_tokens_and_grants() {
     let server = Seeding::begin().await.start().await;
     let workspace = made(&server, "acme", &json!({ "name": "app" })).await;
     let team = engine::team_of_file("admins");
@@ -97,7 +97,7 @@ async fn tokens_and_grants_are_traced_from_creation_to_use() {
 }
 
 #[tokio::test]
-async fn the_export_resumes_from_a_cursor_or_a_time() {
+async fn export_resumes_from_cursor_or_time() {
     let seeding = Seeding::begin().await;
     let events = (0..1200).map(|n| AuditEvent { target: n.to_string(), ..AuditEvent::default() });
     seeding.store.record_config_audit(events.collect(), String::new()).await.unwrap();
@@ -116,7 +116,7 @@ async fn the_export_resumes_from_a_cursor_or_a_time() {
 }
 
 #[tokio::test]
-async fn entries_expire_after_400_days_and_damaged_ones_are_reported() {
+async fn expires_old_entries_and_reports_damaged_ones() {
     let server = Seeding::begin().await.start().await;
     let ago = |days: i64| jiff::Timestamp::now() - jiff::SignedDuration::from_hours(24 * days);
     let (old, young) = (ago(401), ago(399));

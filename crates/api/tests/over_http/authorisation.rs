@@ -1,5 +1,5 @@
-//! Who may do what: each operation, asked for by each kind of caller. What is expected follows from the declared right;
-//! the snapshot shows the whole of it.
+//! The authorization matrix: every operation, called by every kind of caller. Expectations derive from the declared
+//! permission, and a snapshot records the results.
 
 mod world;
 
@@ -17,7 +17,7 @@ use serde_json::Value;
 use tower::ServiceExt as _;
 use world::{RUN, World};
 
-/// Who asks, what the heading says, and what they may do in the workspace; `None` where the token is not good.
+/// Each caller's user name, column heading and workspace permissions (`None` without a valid token).
 const CALLERS: [(&str, &str, Option<WorkspaceRights>); 9] = [
     ("", "none", None),
     ("nobody", "wrong", None),
@@ -30,11 +30,11 @@ const CALLERS: [(&str, &str, Option<WorkspaceRights>); 9] = [
     (RUN, "run", Some(OF_RUN)),
 ];
 
-/// It reads states, and how they came about.
+/// The permissions of a run token.
 const OF_RUN: WorkspaceRights =
     WorkspaceRights::READ_RUNS.union(WorkspaceRights::READ_OUTPUTS).union(WorkspaceRights::READ_STATE);
 
-/// What a caller has in the organization who has these rights in the workspace: all of them belong to it.
+/// Returns a test caller's organization permissions. All callers are members.
 fn in_organization(rights: WorkspaceRights) -> OrganizationRights {
     if rights == WorkspaceRights::OWNER { OrganizationRights::OWNER } else { OrganizationRights::MEMBER }
 }
@@ -43,14 +43,14 @@ fn in_project(rights: WorkspaceRights) -> ProjectRights {
     in_organization(rights).in_projects()
 }
 
-/// The statuses with which a caller who has these rights is answered.
+/// Returns the acceptable statuses for a caller with these permissions.
 fn expected(operation: &Operation, rights: Option<WorkspaceRights>) -> BTreeSet<StatusCode> {
     let done = || {
         let successes = operation.successes.iter().map(|success| success.status);
         let not_now = operation.refusals.get(&StatusCode::CONFLICT).copied();
         let never = operation.successes.is_empty() || operation.refuses;
         let never = never.then_some(StatusCode::UNPROCESSABLE_ENTITY);
-        // nobody answers where the messages go
+        // Nothing listens at the notification's URL.
         let unanswered = ["/actions/verify", "/actions/enable"]
             .iter()
             .any(|end| operation.path.ends_with(end))
@@ -62,31 +62,31 @@ fn expected(operation: &Operation, rights: Option<WorkspaceRights>) -> BTreeSet<
         (Right::Signature, _) => BTreeSet::from([StatusCode::BAD_REQUEST]),
         (Right::Agent, _) | (_, None) => BTreeSet::from([StatusCode::UNAUTHORIZED]),
         (Right::Token | Right::Visible, Some(_)) => done(),
-        // all of it is the owner's
+        // The user and token fixtures belong to the owner.
         (Right::Own, Some(rights)) if rights == WorkspaceRights::OWNER => done(),
         (Right::In(action), Some(rights)) if rights.allows(action) => done(),
         (Right::Organization(needs), Some(rights)) if in_organization(rights).contains(needs) => done(),
         (Right::Project(needs), Some(rights)) if in_project(rights).contains(needs) => done(),
-        // nobody here was asked
+        // No caller holds a run task token.
         (Right::Asked | Right::Own | Right::In(_) | Right::Organization(_) | Right::Project(_), Some(_)) => {
             BTreeSet::from([StatusCode::NOT_FOUND])
         }
     }
 }
 
-/// The state of the run that an operation finds: one in which it can be carried out.
+/// Returns a run state in which the operation can succeed.
 fn suitable(operation: &Operation) -> State {
     let is_about = |name: &str| operation.variables.iter().any(|variable| variable.name == name);
     match operation.method {
         Method::GET => State::PolicyOverride,
         _ if is_about("policy_check") || is_about("task_stage") => State::PolicyOverride,
-        // nothing holds the workspace
+        // A finished run does not lock the workspace.
         _ if is_about("workspace") || is_upload(operation) => State::Applied,
         _ => State::NeedsConfirmation,
     }
 }
 
-/// All that the token of a run is good for.
+/// Returns whether a run token may call the operation.
 fn is_for_runs(operation: &Operation) -> bool {
     const ON_THE_WAY: [&str; 6] = [
         "/api/v2/account/details",
@@ -105,19 +105,19 @@ fn is_upload(operation: &Operation) -> bool {
     operation.path.starts_with("/uploads")
 }
 
-/// What takes the caller's own lock.
+/// Returns whether the caller must lock the workspace first.
 fn needs_lock(operation: &Operation) -> bool {
     operation.method == Method::POST
         && ["/unlock", "/force-unlock", "/state-versions"].iter().any(|end| operation.path.ends_with(end))
 }
 
-/// Asks for the operation as this caller, checks what came of it, and gives the status and whether anything changed.
+/// Calls the operation as one caller and checks the result. Returns the status and whether the fixture must be rebuilt.
 async fn check(
     world: &World,
     operation: &Operation,
     (user, heading, rights): (&str, &str, Option<WorkspaceRights>),
 ) -> (StatusCode, bool) {
-    // what was read after the last question is what is there before this one
+    // Reuse the dump taken after the previous request.
     let known = world.known.take();
     let untouched = if known.is_empty() { world.records().await } else { known };
     if needs_lock(operation) {
@@ -154,7 +154,7 @@ async fn check(
     if !status.is_success() {
         assert_eq!(after, before, "{name}: refused, and it changed something");
     }
-    // who may see the workspace is told what it takes, and nobody else
+    // Only callers who can see the resource learn which permission is required.
     let sees = rights.is_some_and(|rights| match operation.right {
         Right::Own | Right::Asked => false,
         Right::Organization(_) => in_organization(rights).contains(OrganizationRights::SEE),
@@ -165,7 +165,7 @@ async fn check(
         assert_eq!(words.contains(": it requires "), sees, "{name}: {words}");
         assert_eq!(words.contains("not found"), !sees, "{name}: {words}");
     }
-    // one thing more is in nobody's way
+    // An additional resource does not affect later cases.
     let is_one_more = status == StatusCode::CREATED
         && !["/runs", "-versions"].iter().any(|end| operation.path.ends_with(end));
     let changed = after != untouched && !is_one_more;
@@ -174,7 +174,7 @@ async fn check(
 }
 
 #[tokio::test]
-async fn each_operation_is_for_who_has_its_right_and_for_nobody_else() {
+async fn operations_enforce_declared_permissions() {
     let mut worlds: HashMap<State, World> = HashMap::new();
     let mut matrix = format!("{:<108}", "");
     CALLERS.iter().for_each(|(_, heading, _)| write!(matrix, " {heading:>6}").unwrap());
@@ -199,7 +199,7 @@ async fn each_operation_is_for_who_has_its_right_and_for_nobody_else() {
 
 /// Each operation is requested while the audit log cannot be written, and then while it can.
 #[tokio::test]
-async fn no_recorded_operation_succeeds_without_its_audit_entry() {
+async fn audited_operations_fail_without_audit_entry() {
     const BREAK: &str =
         "CREATE TRIGGER no_log BEFORE INSERT ON audit_log BEGIN SELECT RAISE(ABORT, 'no'); END";
     let mut refused = Vec::new();
@@ -242,7 +242,7 @@ async fn no_recorded_operation_succeeds_without_its_audit_entry() {
 }
 
 #[tokio::test]
-async fn the_rights_of_the_matrix_are_those_of_its_callers() {
+async fn matrix_permissions_match_callers() {
     let server = Seeding::begin().await.start().await;
     let network = server.engine.store().workspace_by_name("network").await.unwrap().unwrap();
     for (user, _, rights) in CALLERS {
@@ -252,7 +252,7 @@ async fn the_rights_of_the_matrix_are_those_of_its_callers() {
 }
 
 #[tokio::test]
-async fn for_the_token_of_a_run_outputs_come_along_and_no_address_of_a_log() {
+async fn run_token_cannot_include_log_urls() {
     let world = World::new(State::PolicyOverride).await;
     let address = format!("/api/v2/workspaces/{}?include=outputs,current_run.plan", world.run.workspace);
     assert!(world.server.get("reader", &address).await.ok(200).to_string().contains("log-read-url"));

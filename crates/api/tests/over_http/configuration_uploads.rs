@@ -1,4 +1,4 @@
-//! Configurations that are announced, and then sent.
+//! Creating and uploading configuration versions.
 
 use crate::support::{Answer, Seeding, Server, new_run};
 use axum::body::Body;
@@ -57,7 +57,7 @@ impl Uploads {
 }
 
 #[tokio::test]
-async fn a_configuration_that_was_announced_can_be_run_when_its_content_has_come() {
+async fn uploaded_configuration_can_be_run() {
     let uploads = Uploads::new().await;
     let announced = uploads.announce(json!({ "auto-queue-runs": false, "speculative": true })).await;
     assert_eq!(announced["data"]["attributes"]["status"], "pending");
@@ -65,7 +65,7 @@ async fn a_configuration_that_was_announced_can_be_run_when_its_content_has_come
     assert_eq!(pending["attributes"]["upload-url"], Value::Null, "it is for who announced it");
     let content = archive(&["main.tf"]);
     uploads.put(&announced, content.clone()).await.ok(200);
-    // who did not hear of it sends it again
+    // Retrying the upload is idempotent.
     uploads.put(&announced, content.clone()).await.ok(200);
     let uploaded = uploads.read(&announced).await;
     assert_eq!(uploaded["attributes"]["status"], "uploaded");
@@ -81,9 +81,9 @@ async fn a_configuration_that_was_announced_can_be_run_when_its_content_has_come
 }
 
 #[tokio::test]
-async fn unless_told_otherwise_a_run_is_queued_when_the_content_has_come() {
+async fn upload_queues_run_by_default() {
     let uploads = Uploads::new().await;
-    // as the samples of the public reference have it
+    // HCP Terraform's documented samples omit `attributes`.
     let body = json!({ "data": { "type": "configuration-versions" } }).to_string();
     let announced = uploads.server.post("planner", &uploads.path, body).await.ok(201);
     assert_eq!(announced["data"]["attributes"]["auto-queue-runs"], true);
@@ -99,7 +99,7 @@ async fn unless_told_otherwise_a_run_is_queued_when_the_content_has_come() {
 }
 
 #[tokio::test]
-async fn what_no_run_could_take_is_refused_in_words_that_terraform_shows() {
+async fn invalid_archive_is_rejected_with_reason() {
     let uploads = Uploads::new().await;
     for (content, why) in [
         (archive(&["../main.tf"]), "is outside of it"),
@@ -120,7 +120,7 @@ async fn what_no_run_could_take_is_refused_in_words_that_terraform_shows() {
 }
 
 #[tokio::test]
-async fn an_address_is_for_one_configuration_and_for_no_more_than_the_limit() {
+async fn upload_checks_signature_and_size() {
     let uploads = Uploads::new().await;
     let first = uploads.announce(json!({})).await;
     let mut second = uploads.announce(json!({})).await;
@@ -140,7 +140,7 @@ async fn an_address_is_for_one_configuration_and_for_no_more_than_the_limit() {
 }
 
 #[tokio::test]
-async fn where_a_workspace_has_a_source_an_uploaded_configuration_can_only_be_planned() {
+async fn workspace_with_source_accepts_only_speculative_uploads() {
     let server = Seeding::begin().await.start().await;
     let path = format!("/api/v2/workspaces/{}/configuration-versions", server.workspace("network").await);
     for (speculative, status) in [(true, 201), (false, 422)] {
@@ -150,7 +150,7 @@ async fn where_a_workspace_has_a_source_an_uploaded_configuration_can_only_be_pl
 }
 
 #[tokio::test]
-async fn content_that_no_run_needs_is_taken_away_and_brought_back_until_it_is_archived() {
+async fn soft_deleted_content_is_restorable_until_archived() {
     let uploads = Uploads::new().await;
     let mut versions = Vec::new();
     for file in ["main.tf", "more.tf"] {
@@ -170,7 +170,7 @@ async fn content_that_no_run_needs_is_taken_away_and_brought_back_until_it_is_ar
     let [older, current] = &versions[..] else { unreachable!() };
     let refused = act("owner", current, "archive").await;
     refused.ok(409);
-    // clients look for these words
+    // Clients match on these strings.
     for words in ["transition not allowed", "configuration could not be archived because it is current"] {
         assert!(refused.text().contains(words), "{}", refused.text());
     }
@@ -186,7 +186,7 @@ async fn content_that_no_run_needs_is_taken_away_and_brought_back_until_it_is_ar
 }
 
 #[tokio::test]
-async fn the_current_configuration_is_the_one_that_the_next_run_would_take() {
+async fn current_configuration_skips_speculative_versions() {
     let uploads = Uploads::new().await;
     let next = uploads.announce(json!({ "auto-queue-runs": false })).await;
     let trial = uploads.announce(json!({ "auto-queue-runs": false, "speculative": true })).await;

@@ -1,4 +1,4 @@
-//! What docs/reference/api-coverage.md says of each of HashiCorp's operations is so.
+//! Checks docs/reference/api-coverage.md against the served operations.
 
 use std::collections::HashSet;
 
@@ -7,7 +7,7 @@ use crate::support::{Seeding, request};
 const LIST: &str = include_str!("../../../../docs/reference/api-coverage.md");
 
 #[tokio::test]
-async fn each_operation_is_served_or_refused_as_listed() {
+async fn operations_match_coverage_document() {
     let server = Seeding::begin().await.start().await;
     let starred = |path: &str| {
         let parts: Vec<_> =

@@ -1,4 +1,4 @@
-//! Logs: as terraform's clients poll them, and as streams.
+//! Log polling, log streaming and event streams.
 
 use std::time::Duration;
 
@@ -16,7 +16,7 @@ use tower::ServiceExt as _;
 const PLANNED: Event = Event::PlanEnded { outcome: PlanOutcome::Changes, policies: false };
 const PLANNING: State = State::Planning(Work::Executing(Execution::Running));
 
-/// A server with a run whose plan is under way.
+/// Starts a server with a run that is planning.
 async fn planning() -> (Server, RunId) {
     let seeding = Seeding::begin().await;
     let run = seeding.run(Seed::new("network", PLANNING)).await;
@@ -30,7 +30,7 @@ async fn log_path(server: &Server, run: RunId) -> String {
 }
 
 #[tokio::test]
-async fn a_log_is_polled_to_its_end_mark_without_a_lost_or_doubled_byte() {
+async fn polling_returns_each_log_byte_once() {
     let (server, run) = planning().await;
     let path = log_path(&server, run).await;
     let mut got = Vec::new();
@@ -45,7 +45,7 @@ async fn a_log_is_polled_to_its_end_mark_without_a_lost_or_doubled_byte() {
         }
         let end = if step < 5 { &[][..] } else { &[3][..] };
         let expected = [&[2][..], &written, end].concat();
-        // who asks at the end of a log that goes on waits for more
+        // Stop at the known length, because a read at the end of an unfinished log blocks.
         while got.len() < expected.len() {
             let answer = server.get("", &format!("{path}?limit=37&offset={}", got.len())).await;
             assert_eq!(answer.status, 200);
@@ -54,7 +54,7 @@ async fn a_log_is_polled_to_its_end_mark_without_a_lost_or_doubled_byte() {
         }
         assert_eq!(got, expected, "after step {step}");
     }
-    // without a query: all of it
+    // Without a query, the whole log is returned.
     assert_eq!(server.get("", &path).await.bytes, got);
     assert_eq!(server.get("", &format!("{path}?limit=1000000&offset=3")).await.bytes, got[3..]);
     assert_eq!(server.get("", &format!("{path}?limit=5&offset=99999999")).await.ok(200), Value::Null);
@@ -62,7 +62,7 @@ async fn a_log_is_polled_to_its_end_mark_without_a_lost_or_doubled_byte() {
 }
 
 #[tokio::test]
-async fn the_secret_in_the_path_is_what_opens_a_log() {
+async fn log_url_requires_valid_signature() {
     let (server, run) = planning().await;
     let path = log_path(&server, run).await;
     let (front, secret) = path.rsplit_once('/').unwrap();
@@ -71,12 +71,12 @@ async fn the_secret_in_the_path_is_what_opens_a_log() {
         assert_eq!(server.get("owner", &path).await.status, 404, "{path}");
     }
     assert_eq!(server.get("", &path).await.bytes, [2]);
-    // the same for an hour: this test does not run at its turn
+    // The URL is stable within an hour. This assumes that the test does not cross an hour boundary.
     assert_eq!(log_path(&server, run).await, path);
 }
 
 #[tokio::test]
-async fn a_stage_that_never_ran_has_an_empty_log_that_ends() {
+async fn skipped_stage_has_complete_empty_log() {
     let seeding = Seeding::begin().await;
     let run = seeding.run(Seed::new("network", State::Discarded(Stage::Pending))).await;
     let server = seeding.start().await;
@@ -135,10 +135,10 @@ fn piece(event: &Sent) -> (u64, Vec<u8>) {
 }
 
 #[tokio::test]
-async fn a_stream_brings_every_byte_as_it_is_written_and_then_the_end() {
+async fn log_stream_delivers_output_and_resumes() {
     let (server, run) = planning().await;
     let path = format!("/api/signalbox/v1/runs/{run}/logs/plan/stream");
-    // a character may be cut in the middle
+    // A chunk may end inside a UTF-8 character.
     server.write_log(run, Stage::Plan, b"first \xc3");
     let mut stream = Stream::open(&server, "reader", &path, None).await;
     let first = stream.next().await.unwrap();
@@ -154,7 +154,7 @@ async fn a_stream_brings_every_byte_as_it_is_written_and_then_the_end() {
     assert_eq!((end.name.as_str(), end.data["offset"].as_u64()), ("end", Some(21)));
     assert!(stream.next().await.is_none());
 
-    // a reader who comes back gets what it has not seen
+    // A reconnecting client resumes at its offset.
     for (last, query) in [(second.id.as_deref(), ""), (None, "?offset=16")] {
         let mut resumed = Stream::open(&server, "reader", &format!("{path}{query}"), last).await;
         assert_eq!(piece(&resumed.next().await.unwrap()), (16, b"last\n".to_vec()));
@@ -164,7 +164,7 @@ async fn a_stream_brings_every_byte_as_it_is_written_and_then_the_end() {
 }
 
 #[tokio::test]
-async fn a_large_log_is_streamed_in_pieces_that_add_up() {
+async fn large_log_streams_in_contiguous_chunks() {
     let (server, run) = planning().await;
     let whole: Vec<u8> = (0..100_000_u32).flat_map(u32::to_le_bytes).collect();
     server.write_log(run, Stage::Plan, &whole);
@@ -185,7 +185,7 @@ async fn a_large_log_is_streamed_in_pieces_that_add_up() {
 }
 
 #[tokio::test]
-async fn a_run_is_watched_until_it_is_over() {
+async fn run_stream_ends_at_final_state() {
     let seeding = Seeding::begin().await;
     let run = seeding.planned("network", b"{}").await;
     let server = seeding.start().await;
@@ -209,7 +209,7 @@ async fn a_run_is_watched_until_it_is_over() {
 }
 
 #[tokio::test]
-async fn changes_are_told_to_who_may_see_them_and_again_to_who_was_away() {
+async fn change_stream_filters_and_replays_events() {
     let seeding = Seeding::begin().await;
     let seen = seeding.planned("network", b"{}").await;
     let hidden = seeding.run(Seed::new("secret", State::NeedsConfirmation)).await;
@@ -239,7 +239,7 @@ async fn changes_are_told_to_who_may_see_them_and_again_to_who_was_away() {
 }
 
 #[tokio::test]
-async fn streams_end_when_the_daemon_stops() {
+async fn streams_end_on_shutdown() {
     let (server, run) = planning().await;
     let mut streams = Vec::new();
     for path in ["events".to_owned(), format!("runs/{run}/events"), format!("runs/{run}/logs/plan/stream")] {

@@ -1,4 +1,5 @@
-//! The API over a real engine and a real store, request by request. One program, since linking it takes longer than running it.
+//! API integration tests against a real engine and store. They share one binary, because linking takes longer than
+//! running them.
 
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, reason = "helpers of tests are tests")]
 #![allow(unreachable_pub, reason = "there is nobody outside")]

@@ -1,4 +1,4 @@
-//! The OpenAPI document: complete, and sound in itself.
+//! Checks that the OpenAPI document is complete and consistent.
 
 use std::collections::BTreeSet;
 
@@ -10,7 +10,7 @@ async fn document() -> Value {
     server.get("", "/api/v2/openapi.json").await.ok(200)
 }
 
-/// Every operation of the document: its path, its method, and what is said of it.
+/// Returns each operation's path, method and definition.
 fn operations(document: &Value) -> Vec<(&str, &str, &Value)> {
     let paths = document["paths"].as_object().unwrap();
     let of_path = |(path, methods)| -> Vec<_> {
@@ -21,7 +21,7 @@ fn operations(document: &Value) -> Vec<(&str, &str, &Value)> {
     paths.iter().map(|(path, methods)| (path.as_str(), methods)).flat_map(of_path).collect()
 }
 
-/// Every value in the document that is an object, with its place as a JSON pointer.
+/// Collects all objects in the document, with their JSON pointers.
 fn objects<'d>(value: &'d Value, at: &str, found: &mut Vec<(String, &'d Value)>) {
     match value {
         Value::Object(members) => {
@@ -38,7 +38,7 @@ fn objects<'d>(value: &'d Value, at: &str, found: &mut Vec<(String, &'d Value)>)
 }
 
 #[tokio::test]
-async fn every_operation_is_described_and_no_other() {
+async fn documents_exactly_declared_operations() {
     let document = document().await;
     let described: BTreeSet<_> = operations(&document)
         .into_iter()
@@ -65,7 +65,7 @@ async fn every_reference_resolves() {
         let pointer = reference.strip_prefix('#').unwrap_or_else(|| panic!("{at}: {reference} is elsewhere"));
         assert!(document.pointer(pointer).is_some_and(Value::is_object), "{at}: {reference}");
     }
-    // and nothing is defined that nothing refers to
+    // Every schema must be referenced.
     let referred: BTreeSet<_> = references.iter().map(|(_, reference)| *reference).collect();
     for name in document["components"]["schemas"].as_object().unwrap().keys() {
         assert!(referred.contains(format!("#/components/schemas/{name}").as_str()), "{name} is not used");
@@ -73,7 +73,7 @@ async fn every_reference_resolves() {
 }
 
 #[tokio::test]
-async fn the_variables_of_each_path_are_its_parameters() {
+async fn path_templates_match_parameters() {
     let document = document().await;
     for (path, method, operation) in operations(&document) {
         let in_path: Vec<_> =
@@ -93,7 +93,7 @@ async fn the_variables_of_each_path_are_its_parameters() {
 }
 
 #[tokio::test]
-async fn what_the_specification_asks_for_is_there() {
+async fn document_has_required_openapi_fields() {
     let document = document().await;
     assert_eq!(document["openapi"], "3.1.0");
     for needed in ["title", "version"] {
@@ -125,7 +125,7 @@ async fn what_the_specification_asks_for_is_there() {
 }
 
 #[tokio::test]
-async fn what_is_answered_has_the_shape_that_is_described() {
+async fn responses_match_their_schemas() {
     let seeding = Seeding::begin().await;
     let run = seeding.planned("network", b"{}").await;
     let server = seeding.start().await;
@@ -151,7 +151,7 @@ async fn what_is_answered_has_the_shape_that_is_described() {
     }
 }
 
-/// Checks that each member is described, that none is missing which has to be there, and the types of all of them.
+/// Asserts that `value` has the schema's types and required members, and no undeclared members.
 fn fits(value: &Value, schema: &Value, document: &Value, at: &str) {
     if let Some(reference) = schema["$ref"].as_str() {
         return fits(value, document.pointer(reference.strip_prefix('#').unwrap()).unwrap(), document, at);

@@ -1,11 +1,11 @@
-//! Organizations, projects, workspaces and tags that are made through the API.
+//! API-managed organizations, projects, workspaces and tags.
 
 use crate::support::{Seeding, body, made, new_run, send};
 use axum::http::Method;
 use serde_json::{Value, json};
 
 #[tokio::test]
-async fn several_organizations_live_in_one_daemon_and_keep_their_names_apart() {
+async fn organizations_are_isolated() {
     let server = Seeding::begin().await.start().await;
     let organization = body("organizations", &json!({ "name": "globex", "email": "ada@example.com" }));
     server.post("operator", "/api/v2/organizations", organization.clone()).await.ok(404);
@@ -16,7 +16,7 @@ async fn several_organizations_live_in_one_daemon_and_keep_their_names_apart() {
     assert_eq!(again.status, 422);
     assert_eq!(again.pointers(), ["/data/attributes/name"]);
 
-    // the same name as a workspace of the config file, and another workspace
+    // A workspace name can be reused in another organization.
     let network = made(&server, "globex", &json!({ "name": "network" })).await;
     assert_ne!(network, server.workspace("network").await.to_string());
     let read = server.get("owner", "/api/v2/organizations/globex/workspaces/network").await.ok(200);
@@ -28,7 +28,7 @@ async fn several_organizations_live_in_one_daemon_and_keep_their_names_apart() {
     };
     assert_eq!((listed("globex").await, listed("acme").await), (json!(1), json!(4)));
 
-    // nobody else finds it
+    // Non-members cannot see the organization.
     server.get("operator", "/api/v2/organizations/globex").await.ok(404);
     server.get("operator", &format!("/api/v2/workspaces/{network}")).await.ok(404);
     let seen = server.get("operator", "/api/v2/organizations").await.ok(200);
@@ -44,7 +44,7 @@ async fn several_organizations_live_in_one_daemon_and_keep_their_names_apart() {
 }
 
 #[tokio::test]
-async fn what_the_config_file_has_is_changed_there_and_the_refusal_says_where() {
+async fn config_file_resources_are_read_only() {
     let server = Seeding::begin().await.start().await;
     for (method, path, body) in [
         (Method::PATCH, "organizations/acme", body("organizations", &json!({ "email": "x@example.com" }))),
@@ -67,7 +67,7 @@ async fn what_the_config_file_has_is_changed_there_and_the_refusal_says_where() 
 }
 
 #[tokio::test]
-async fn a_workspace_is_made_changed_and_deleted_and_its_name_is_free_again() {
+async fn workspace_crud_frees_name_on_delete() {
     let server = Seeding::begin().await.start().await;
     let new = body("workspaces", &json!({ "name": "edge" }));
     let refused = server.post("admin", "/api/v2/organizations/acme/workspaces", new).await;
@@ -82,7 +82,7 @@ async fn a_workspace_is_made_changed_and_deleted_and_its_name_is_free_again() {
     assert_eq!(attributes["name"], "rim");
     assert_eq!(attributes["description"], Value::Null);
     assert_eq!((&attributes["auto-apply"], &attributes["operations"]), (&json!(true), &json!(false)));
-    // a refusal changes nothing, whatever stands beside it
+    // A rejected update does not apply its valid attributes either.
     let half = body("workspaces", &json!({ "auto-apply": false, "execution-mode": "agent" }));
     let half = send(&server, Method::PATCH, "owner", &format!("workspaces/{id}"), half).await;
     assert_eq!(
@@ -91,7 +91,7 @@ async fn a_workspace_is_made_changed_and_deleted_and_its_name_is_free_again() {
     );
     let read = server.get("owner", &format!("/api/v2/workspaces/{id}")).await.ok(200);
     assert_eq!(read["data"]["attributes"]["auto-apply"], true);
-    // nothing runs here
+    // Local execution mode rejects runs.
     let refused = server.post("owner", "/api/v2/runs", new_run(id.parse().unwrap(), json!({}))).await.ok(422);
     assert!(refused["errors"][0]["detail"].as_str().unwrap().contains("execution mode local"));
 
@@ -108,7 +108,7 @@ async fn a_workspace_is_made_changed_and_deleted_and_its_name_is_free_again() {
 }
 
 #[tokio::test]
-async fn workspaces_are_found_by_their_tags_and_their_project() {
+async fn filters_workspaces_by_tag_and_project() {
     let server = Seeding::begin().await.start().await;
     let project = body("projects", &json!({ "name": "The edge" }));
     let project = server.post("owner", "/api/v2/organizations/acme/projects", project).await.ok(201);
@@ -157,7 +157,7 @@ async fn workspaces_are_found_by_their_tags_and_their_project() {
         .ok(204);
     assert!(found("search[tags]=cdn").await.is_empty());
 
-    // a project with workspaces stays
+    // A project with workspaces cannot be deleted.
     let full = send(&server, Method::DELETE, "owner", &format!("projects/{project}"), "").await;
     assert!(full.status == 422 && full.text().contains("1 workspace"), "{}", full.text());
     send(&server, Method::DELETE, "owner", &format!("workspaces/{id}"), "").await.ok(204);
@@ -165,7 +165,7 @@ async fn workspaces_are_found_by_their_tags_and_their_project() {
 }
 
 #[tokio::test]
-async fn a_project_fixes_the_value_of_a_reserved_tag_for_its_workspaces() {
+async fn reserved_tag_prevents_workspace_override() {
     let server = Seeding::begin().await.start().await;
     let keys = "/api/v2/organizations/acme/reserved-tag-keys";
     let reserve =
@@ -194,7 +194,7 @@ async fn a_project_fixes_the_value_of_a_reserved_tag_for_its_workspaces() {
     let project = server.get("owner", &format!("/api/v2/workspaces/{edge}")).await.ok(200);
     let project = project["data"]["relationships"]["project"]["data"]["id"].as_str().unwrap().to_owned();
     set(&format!("projects/{project}/tag-bindings"), tags("prod", "ops")).await.ok(200);
-    // the project's holds, whatever the workspace said before
+    // The project's value overrides the workspace's existing one.
     let effective = async || {
         let path = format!("/api/v2/workspaces/{edge}/effective-tag-bindings");
         let bindings = server.get("owner", &path).await.ok(200);
@@ -217,7 +217,7 @@ async fn a_project_fixes_the_value_of_a_reserved_tag_for_its_workspaces() {
 }
 
 #[tokio::test]
-async fn a_safeguard_that_is_not_there_is_refused() {
+async fn rejects_unsupported_security_settings() {
     let server = Seeding::begin().await.start().await;
     for (name, value) in [
         ("collaborator-auth-policy", json!("two_factor_mandatory")),
@@ -234,7 +234,7 @@ async fn a_safeguard_that_is_not_there_is_refused() {
 }
 
 #[tokio::test]
-async fn a_workspace_that_leaves_a_project_loses_access_to_its_shared_state() {
+async fn leaving_project_revokes_shared_state_access() {
     let server = Seeding::begin().await.start().await;
     let consumer = made(&server, "acme", &json!({ "name": "consumer" })).await;
     let shared = made(&server, "acme", &json!({ "name": "shared" })).await;

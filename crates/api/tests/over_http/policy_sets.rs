@@ -1,10 +1,10 @@
-//! Policy sets that are made through the API.
+//! API-managed policy sets.
 
 use crate::support::{Seeding, body};
 use serde_json::json;
 
 #[tokio::test]
-async fn what_a_set_names_comes_along_as_far_as_one_may_see_it() {
+async fn includes_only_visible_related_resources() {
     let server = Seeding::begin().await.start().await;
     let network = server.workspace("network").await;
     let policy = body("policies", &json!({ "name": "tags", "enforcement-level": "advisory" }));

@@ -1,4 +1,4 @@
-//! Parts of downloads and logs.
+//! Range requests for downloads and logs.
 
 use axum::http::Method;
 use lifecycle::Stage;
@@ -14,8 +14,8 @@ async fn get(server: &Server, path: &str, headers: &[(&'static str, &str)]) -> A
 }
 
 #[tokio::test]
-async fn a_part_of_a_download_or_a_log_is_given_to_who_asks_for_it() {
-    // of several pieces, and of one length with the marks of a log
+async fn downloads_and_logs_support_ranges() {
+    // Spans several chunks. The log omits two bytes to make room for its markers.
     let content: Vec<u8> = (0..60_000).flat_map(|line| format!("{line:9}\n").into_bytes()).collect();
     let seeding = Seeding::begin().await;
     let run = seeding.planned("network", &content).await;
@@ -49,7 +49,7 @@ async fn a_part_of_a_download_or_a_log_is_given_to_who_asks_for_it() {
 }
 
 #[tokio::test]
-async fn a_download_goes_on_only_if_it_is_the_same_content() {
+async fn if_range_requires_matching_etag() {
     let seeding = Seeding::begin().await;
     let run = seeding.planned("network", b"{}").await;
     let server = seeding.start().await;

@@ -1,4 +1,4 @@
-//! What every request goes through: tokens, bodies, headers, and who may see what.
+//! Behavior common to all requests: authentication, body parsing, headers and visibility.
 
 use crate::support::{Seed, Seeding, new_run, request, token};
 use axum::body::Body;
@@ -7,7 +7,7 @@ use lifecycle::State;
 use serde_json::json;
 
 #[tokio::test]
-async fn without_a_good_token_there_is_401_and_nothing_else() {
+async fn missing_or_invalid_token_returns_401() {
     let server = Seeding::begin().await.start().await;
     let bad = ["", "Basic b3duZXI=", "Bearer nobody", "Bearer "];
     for path in [
@@ -34,7 +34,7 @@ async fn without_a_good_token_there_is_401_and_nothing_else() {
 }
 
 #[tokio::test]
-async fn a_slash_at_the_end_makes_no_difference() {
+async fn ignores_trailing_slash() {
     let server = Seeding::begin().await.start().await;
     for path in
         ["/api/v2/organizations/acme/workspaces/", "/api/v2/organizations/acme/workspaces/?page%5Bsize%5D=1"]
@@ -59,7 +59,7 @@ async fn discovery_ping_and_health_need_no_token() {
 }
 
 #[tokio::test]
-async fn every_answer_carries_the_headers_that_clients_read() {
+async fn responses_include_version_headers() {
     let server = Seeding::begin().await.start().await;
     for (user, path) in [
         ("", "/api/v2/ping"),
@@ -75,7 +75,7 @@ async fn every_answer_carries_the_headers_that_clients_read() {
 }
 
 #[tokio::test]
-async fn what_is_not_there_and_what_one_may_not_see_are_the_same_404() {
+async fn hidden_and_missing_resources_return_same_404() {
     let seeding = Seeding::begin().await;
     let run = seeding.run(Seed::new("secret", State::NeedsConfirmation)).await;
     let server = seeding.start().await;
@@ -109,7 +109,7 @@ async fn what_is_not_there_and_what_one_may_not_see_are_the_same_404() {
         let error = server.get("operator", &path).await.ok(404);
         assert_eq!(error["errors"][0]["status"], "404", "{path}");
     }
-    // the very same words for what is hidden and for what is not there
+    // Hidden and missing resources get the same message.
     let words = async |path: &str| {
         let error = server.get("operator", path).await.ok(404)["errors"][0]["detail"].clone();
         error.as_str().unwrap().split(" not found").next().unwrap().to_owned()
@@ -155,7 +155,7 @@ async fn what_is_not_there_and_what_one_may_not_see_are_the_same_404() {
 }
 
 #[tokio::test]
-async fn who_may_read_may_do_no_more_than_that() {
+async fn read_access_denies_privileged_actions() {
     let seeding = Seeding::begin().await;
     let run = seeding.planned("network", b"{}").await;
     let server = seeding.start().await;
@@ -169,7 +169,7 @@ async fn who_may_read_may_do_no_more_than_that() {
         }
         server.post(user, &format!("/api/v2/workspaces/{network}/actions/lock"), "{}").await.ok(404);
     }
-    // they know that it is there, so they are told by its name what it takes
+    // The user can see the workspace, so the error names it and the required access.
     let refused = server.post("planner", &format!("{run_path}/actions/apply"), "{}").await.ok(404);
     let words = "you are not authorized to do this in workspace network: it requires write access";
     assert_eq!(refused["errors"][0]["detail"], words);
@@ -186,7 +186,7 @@ async fn who_may_read_may_do_no_more_than_that() {
 }
 
 #[tokio::test]
-async fn a_body_that_can_not_be_read_is_refused_by_what_is_wrong_with_it() {
+async fn invalid_bodies_get_specific_errors() {
     let server = Seeding::begin().await.start().await;
     let network = server.workspace("network").await;
     let post = async |body: String| server.post("operator", "/api/v2/runs", body).await;
@@ -220,7 +220,7 @@ async fn a_body_that_can_not_be_read_is_refused_by_what_is_wrong_with_it() {
 }
 
 #[tokio::test]
-async fn the_body_of_a_state_is_read_only_from_who_may_write_it() {
+async fn checks_permission_before_reading_state_body() {
     let server = Seeding::begin().await.start().await;
     let path = format!("/api/v2/workspaces/{}/state-versions", server.workspace("network").await);
     for (user, status) in [("operator", 400), ("planner", 404), ("stranger", 404)] {
@@ -229,7 +229,7 @@ async fn the_body_of_a_state_is_read_only_from_who_may_write_it() {
 }
 
 #[tokio::test]
-async fn what_the_daemon_does_not_do_is_refused_in_words() {
+async fn rejects_unsupported_workspace_requests() {
     let server = Seeding::begin().await.start().await;
     let network = server.workspace("network").await;
     let path = format!("/api/v2/workspaces/{network}");
@@ -237,13 +237,13 @@ async fn what_the_daemon_does_not_do_is_refused_in_words() {
     server.send(request(Method::PATCH, "owner", &path, Some("{}".into()))).await.ok(422);
     server.send(request(Method::DELETE, "owner", &path, None)).await.ok(422);
     server.send(request(Method::PUT, "owner", &path, None)).await.ok(404);
-    // and not told to who may not see it
+    // Users who cannot see the workspace get a 404 instead.
     server.post("stranger", &format!("{path}/configuration-versions"), "{}").await.ok(404);
     server.send(request(Method::DELETE, "stranger", &path, None)).await.ok(404);
 }
 
 #[tokio::test]
-async fn the_organization_says_what_it_can_do() {
+async fn lists_organizations_and_entitlements() {
     let server = Seeding::begin().await.start().await;
     let organizations = server.get("reader", "/api/v2/organizations").await.ok(200);
     assert_eq!(organizations["data"][0]["id"], "acme");
@@ -259,7 +259,7 @@ async fn the_organization_says_what_it_can_do() {
 }
 
 #[tokio::test]
-async fn a_token_is_read_in_any_case_of_its_scheme() {
+async fn bearer_scheme_is_case_insensitive() {
     let server = Seeding::begin().await.start().await;
     let request =
         Request::get("/api/v2/account/details").header("authorization", format!("bearer {}", token("owner")));

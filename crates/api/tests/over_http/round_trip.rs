@@ -20,12 +20,12 @@ fn contains(read: &Value, written: &Value) -> bool {
 }
 
 struct Case {
-    /// Where it is created.
+    /// The path for creating the resource.
     collection: String,
-    /// Where it is changed and read, without its ID.
+    /// The path for reading and updating the resource, without its ID.
     item: String,
     relationships: Value,
-    /// The attributes to create it with, then those of each update.
+    /// The attributes for creation, followed by those of each update.
     writes: Vec<Value>,
     /// Attributes that are never returned.
     write_only: &'static [&'static str],
@@ -54,11 +54,11 @@ impl Case {
             assert!(answer.status.is_success(), "{attributes}: {}", answer.text());
             answer.json()["data"]["id"].as_str().unwrap().clone_into(&mut id);
             let read = match self.item.as_str() {
-                // these can only be listed
+                // These can only be listed.
                 "reserved-tag-keys" => json!({ "data": get(server, &self.collection).await["data"][0] }),
                 item => get(server, &format!("{item}/{id}")).await,
             };
-            // what an update omits must stay
+            // Attributes that an update omits must be preserved.
             expected.extend(attributes.as_object().unwrap().clone());
             for (name, written) in &expected {
                 untested.remove(name);
@@ -89,7 +89,7 @@ async fn create(server: &Server, path: &str, attributes: Value) -> Value {
     send(server, Method::POST, "owner", path, body.to_string()).await.ok(201)["data"].take()
 }
 
-/// A daemon that may contact loopback addresses, and the URL of a socket that never answers.
+/// Starts a daemon that may contact loopback addresses, and a listener that never responds.
 async fn with_silent_peer() -> (Server, TcpListener, String) {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let url = format!("http://{}/", listener.local_addr().unwrap());
@@ -338,7 +338,7 @@ async fn integration_attributes_read_back() {
 }
 
 #[tokio::test]
-async fn a_workspace_keeps_inheriting_the_execution_mode_of_its_project() {
+async fn workspace_inherits_project_execution_mode() {
     let server = Seeding::begin().await.start().await;
     let project = format!("projects/{}", lifecycle::id::OrganizationId::OF_FILE.default_project());
     let set = async |attributes: Value| {
@@ -366,7 +366,7 @@ async fn a_workspace_keeps_inheriting_the_execution_mode_of_its_project() {
 }
 
 #[tokio::test]
-async fn the_terraform_cli_reads_settings_as_they_take_effect() {
+async fn terraform_cli_reads_effective_settings() {
     let server = Seeding::begin().await.start().await;
     let written = json!({
         "name": "app", "terraform-version": "~> 0.99.0", "working-directory": "/envs/prod/",

@@ -1,4 +1,4 @@
-//! Runs, from being queued to what people do with them.
+//! Creating, listing and acting on runs.
 
 use std::collections::{HashMap, HashSet};
 
@@ -22,7 +22,7 @@ fn run_id(document: &Value) -> RunId {
 }
 
 #[tokio::test]
-async fn a_run_is_queued_with_all_that_clients_look_for_at_once() {
+async fn created_run_has_expected_fields() {
     let server = locked().await;
     let network = server.workspace("network").await;
     let created =
@@ -66,7 +66,7 @@ async fn a_run_is_queued_with_all_that_clients_look_for_at_once() {
 }
 
 #[tokio::test]
-async fn runs_are_listed_newest_first_by_page_and_without_plan_only_ones() {
+async fn run_lists_are_ordered_paginated_and_filtered() {
     let server = locked().await;
     let network = server.workspace("network").await;
     let mut ids = Vec::new();
@@ -121,7 +121,7 @@ async fn runs_are_listed_newest_first_by_page_and_without_plan_only_ones() {
     assert_eq!(last["meta"]["pagination"]["next-page"], Value::Null);
     server.get("reader", &format!("{path}?page[number]=x")).await.ok(400);
 
-    // the queue counts the runs ahead, also for somebody who can't see them
+    // Queue positions count all runs ahead, but only visible runs are listed.
     let queue = server.get("reader", "/api/v2/organizations/acme/runs/queue").await.ok(200);
     let positions: Vec<_> = queue["data"]
         .as_array()
@@ -139,7 +139,7 @@ async fn runs_are_listed_newest_first_by_page_and_without_plan_only_ones() {
 }
 
 #[tokio::test]
-async fn an_action_is_accepted_with_every_body_that_clients_send() {
+async fn run_actions_accept_optional_comment_body() {
     let server = locked().await;
     let network = server.workspace("network").await;
     for body in ["", "{}", "null", r#"{"comment":"no longer wanted"}"#, r#"{"comment":null}"#] {
@@ -167,7 +167,7 @@ async fn an_action_is_accepted_with_every_body_that_clients_send() {
 }
 
 #[tokio::test]
-async fn runs_make_way_for_one_that_goes_first_and_say_for_which() {
+async fn force_execute_discards_earlier_runs() {
     let server = locked().await;
     let network = server.workspace("network").await;
     let queue =
@@ -184,14 +184,14 @@ async fn runs_make_way_for_one_that_goes_first_and_say_for_which() {
     }
     let events = server.get("reader", &format!("{}/run-events?include=comment", path(&first))).await.ok(200);
     assert_eq!(events["included"][0]["attributes"]["body"], format!("{second} goes first"));
-    // nobody is ahead of it any more, and what is over goes nowhere
+    // A run that is already first or has finished cannot be force-executed.
     for run in [&second, &first] {
         go_first("operator", run).await.ok(409);
     }
 }
 
 #[tokio::test]
-async fn an_action_that_is_not_legal_now_is_409_and_changes_nothing() {
+async fn illegal_action_returns_409_without_changes() {
     let seeding = Seeding::begin().await;
     let run = seeding.run(Seed::new("network", State::Discarded(Stage::Plan))).await;
     let server = seeding.start().await;
@@ -205,7 +205,7 @@ async fn an_action_that_is_not_legal_now_is_409_and_changes_nothing() {
 }
 
 #[tokio::test]
-async fn a_plan_is_confirmed_by_who_may_apply_and_read_by_who_may_read() {
+async fn readers_view_plan_and_writers_confirm() {
     let plan_json = json!({ "format_version": "1.2", "resource_changes": [{ "change": {
         "before": null, "after": { "input": "hunter2", "id": "x" },
         "before_sensitive": false, "after_sensitive": { "input": true },
@@ -255,7 +255,7 @@ impl Identified for Value {
 }
 
 #[tokio::test]
-async fn a_failed_policy_is_overridden_by_an_owner_alone() {
+async fn only_owner_overrides_failed_policy() {
     let seeding = Seeding::begin().await;
     let run = seeding.soft_failed().await;
     let server = seeding.start().await;
@@ -304,7 +304,7 @@ async fn a_failed_policy_is_overridden_by_an_owner_alone() {
         .ok(200);
     let texts = events["included"].to_string();
     assert!(texts.contains("agreed") && texts.contains("owner"), "{texts}");
-    // a run without policies has no check
+    // A run without policies has no check.
     let none = server
         .post("owner", "/api/v2/runs", new_run(server.workspace("secret").await, json!({})))
         .await
@@ -312,7 +312,7 @@ async fn a_failed_policy_is_overridden_by_an_owner_alone() {
     server.get("owner", &format!("/api/v2/policy-checks/{}", run_id(&none).policy_check())).await.ok(404);
 }
 
-/// Follows every relationship through what is included, as the decoder of the Go clients does.
+/// Follows relationships through the included resources, as go-tfe's decoder does, and panics on a cycle.
 fn depth(
     resource: &Value,
     included: &HashMap<(String, String), Value>,
@@ -345,7 +345,7 @@ fn assert_no_circle(document: &Value, path: &str) {
 }
 
 #[tokio::test]
-async fn no_circle_leads_through_what_is_included() {
+async fn included_resources_have_no_cycles() {
     let seeding = Seeding::begin().await;
     let run = seeding.planned("network", b"{}").await;
     let server = seeding.start().await;
@@ -368,7 +368,7 @@ async fn no_circle_leads_through_what_is_included() {
 }
 
 #[tokio::test]
-async fn run_plan_and_apply_say_the_same_at_every_step() {
+async fn run_plan_and_apply_statuses_agree() {
     let seeding = Seeding::begin().await;
     let run = seeding.planned("network", b"{}").await;
     let server = seeding.start().await;
@@ -385,7 +385,7 @@ async fn run_plan_and_apply_say_the_same_at_every_step() {
 }
 
 #[tokio::test]
-async fn a_configuration_version_of_another_workspace_is_answered_as_one_that_is_not_there() {
+async fn foreign_configuration_version_appears_missing() {
     let seeding = Seeding::begin().await;
     let elsewhere = NewConfigurationVersion {
         id: ConfigurationVersionId::generate(),
@@ -409,7 +409,7 @@ async fn a_configuration_version_of_another_workspace_is_answered_as_one_that_is
 }
 
 #[tokio::test]
-async fn a_plan_is_exported_as_mocks_without_what_is_sensitive() {
+async fn plan_export_masks_sensitive_values() {
     let plan_json = json!({ "format_version": "1.2", "terraform_version": "1.11.4", "resource_changes": [{
         "address": "terraform_data.a", "mode": "managed", "type": "terraform_data", "name": "a",
         "provider_name": "terraform.io/builtin/terraform",
@@ -450,7 +450,7 @@ async fn a_plan_is_exported_as_mocks_without_what_is_sensitive() {
 }
 
 #[tokio::test]
-async fn who_polls_a_run_sees_each_change_at_once_and_shows_it_to_nobody_else() {
+async fn cached_run_stays_fresh_and_authorized() {
     let server = locked().await;
     let network = server.workspace("network").await;
     let queue = async || {

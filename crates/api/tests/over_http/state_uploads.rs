@@ -1,4 +1,4 @@
-//! States in two steps: announced, and then sent.
+//! Creating and uploading state versions.
 
 use crate::support::{Answer, Seeding, Server};
 use axum::body::Body;
@@ -10,7 +10,7 @@ fn state(serial: u64) -> String {
         .to_string()
 }
 
-/// MD5 of `state(1)`, by another implementation.
+/// The MD5 of `state(1)`, computed independently.
 const MD5: &str = "6f4fa95a7b222189d7e738fe2dd9bf34";
 
 struct Uploads {
@@ -19,7 +19,7 @@ struct Uploads {
 }
 
 impl Uploads {
-    /// With the workspace locked by `admin`.
+    /// Starts a server with the workspace locked by `admin`.
     async fn new() -> Self {
         let server = Seeding::begin().await.start().await;
         let workspace = format!("/api/v2/workspaces/{}", server.workspace("network").await);
@@ -52,17 +52,17 @@ fn url<'v>(announced: &'v Value, of: &str) -> &'v Value {
 }
 
 #[tokio::test]
-async fn a_state_that_was_announced_is_the_current_one_when_its_bytes_have_come() {
+async fn pending_state_becomes_current_after_upload() {
     let uploads = Uploads::new().await;
     let announced = uploads.announced(json!({ "serial": 1, "lineage": "abc", "md5": MD5 })).await;
     let pending = uploads.read(&announced).await;
     assert_eq!(pending["data"]["attributes"]["status"], "pending");
     assert_eq!(pending["data"]["attributes"]["hosted-state-download-url"], Value::Null);
     uploads.server.get("reader", &format!("{}/current-state-version", uploads.workspace)).await.ok(404);
-    // its JSON may come first
+    // The JSON state may be uploaded first.
     uploads.put(url(&announced, "json-state"), r#"{"format_version":"1.0"}"#).await.ok(200);
     uploads.put(url(&announced, "state"), state(1)).await.ok(200);
-    // who did not hear of it sends it again
+    // Retrying the upload is idempotent.
     uploads.put(url(&announced, "state"), state(1)).await.ok(200);
     let kept = uploads.read(&announced).await;
     assert_eq!(kept["data"]["attributes"]["status"], "finalized");
@@ -76,7 +76,7 @@ async fn a_state_that_was_announced_is_the_current_one_when_its_bytes_have_come(
 }
 
 #[tokio::test]
-async fn bytes_that_are_not_what_was_announced_are_refused_and_it_is_announced_still() {
+async fn mismatched_upload_leaves_version_pending() {
     let uploads = Uploads::new().await;
     let announced = uploads.announced(json!({ "serial": 1, "lineage": "abc", "md5": MD5 })).await;
     let at = url(&announced, "state");
@@ -100,7 +100,7 @@ async fn bytes_that_are_not_what_was_announced_are_refused_and_it_is_announced_s
 }
 
 #[tokio::test]
-async fn what_would_be_refused_when_it_comes_is_not_announced() {
+async fn rejects_conflicting_state_before_upload() {
     let uploads = Uploads::new().await;
     let announced = uploads.announced(json!({ "serial": 5, "lineage": "abc" })).await;
     uploads.put(url(&announced, "state"), state(5)).await.ok(200);
@@ -110,12 +110,12 @@ async fn what_would_be_refused_when_it_comes_is_not_announced() {
     let next = uploads.announced(json!({ "serial": 6, "lineage": "abc" })).await;
     uploads.server.post("admin", &format!("{}/actions/unlock", uploads.workspace), "").await.ok(200);
     uploads.announce(json!({ "serial": 6, "lineage": "abc" })).await.ok(409);
-    // a run could be changing the state by now
+    // The workspace is unlocked, so a run could be changing the state.
     uploads.put(url(&next, "state"), state(6)).await.ok(409);
 }
 
 #[tokio::test]
-async fn an_address_is_for_one_state_and_one_purpose() {
+async fn upload_signature_binds_version_and_format() {
     let uploads = Uploads::new().await;
     let first = uploads.announced(json!({})).await;
     let second = uploads.announced(json!({})).await;
@@ -130,7 +130,7 @@ async fn an_address_is_for_one_state_and_one_purpose() {
 }
 
 #[tokio::test]
-async fn what_will_be_too_large_is_refused_before_it_is_read() {
+async fn rejects_oversized_content_length() {
     let uploads = Uploads::new().await;
     let announced = uploads.announced(json!({})).await;
     let path = url(&announced, "state").as_str().unwrap().strip_prefix("https://signalbox.example").unwrap();
@@ -141,7 +141,7 @@ async fn what_will_be_too_large_is_refused_before_it_is_read() {
 }
 
 #[tokio::test]
-async fn a_state_in_the_body_is_taken_at_once() {
+async fn inline_state_is_finalized_immediately() {
     use base64::Engine as _;
     let uploads = Uploads::new().await;
     let inline = base64::prelude::BASE64_STANDARD.encode(state(1));
@@ -156,7 +156,7 @@ async fn a_state_in_the_body_is_taken_at_once() {
 }
 
 #[tokio::test]
-async fn an_earlier_state_with_a_secret_in_it_is_taken_away() {
+async fn deletes_backing_data_of_older_state() {
     let uploads = Uploads::new().await;
     let mut versions = Vec::new();
     for serial in [1, 2] {
@@ -175,7 +175,7 @@ async fn an_earlier_state_with_a_secret_in_it_is_taken_away() {
     for path in ["download", "outputs"] {
         uploads.server.get("reader", &format!("{older}/{path}")).await.ok(404);
     }
-    // its record stays
+    // The version's record remains.
     let read = uploads.server.get("reader", older).await.ok(200);
     let attributes = &read["data"]["attributes"];
     assert_eq!((&attributes["status"], &attributes["serial"]), (&json!("discarded"), &json!(1)));
@@ -190,7 +190,7 @@ async fn an_earlier_state_with_a_secret_in_it_is_taken_away() {
 }
 
 #[tokio::test]
-async fn a_workspace_stays_usable_with_an_invalid_state_from_an_earlier_release() {
+async fn workspace_with_invalid_state_stays_usable() {
     for (member, endpoint) in [("resources", "resources"), ("outputs", "current-state-version-outputs")] {
         let mut stored: Value = serde_json::from_str(&state(1)).unwrap();
         stored[member] = json!("invalid");

@@ -43,7 +43,7 @@ async fn names_and_bindings_change_independently() {
 }
 
 #[tokio::test]
-async fn patching_the_relationship_replaces_bindings_and_the_collection_adds() {
+async fn relationship_patch_replaces_and_collection_patch_adds() {
     let server = Seeding::begin().await.start().await;
     let workspace = format!("workspaces/{}", made(&server, "acme", &json!({ "name": "app" })).await);
     for owner in [workspace, format!("projects/{}", OrganizationId::OF_FILE.default_project())] {
@@ -84,9 +84,9 @@ async fn only_inherited_bindings_name_their_project() {
     assert!(inherited(&get(&server, &format!("{project}/effective-tag-bindings")).await["data"]).is_empty());
 }
 
-/// Terraform repeats the request, which needs admin access, until its tag is in both places.
+/// Terraform repeats this request, which needs admin access, until its tag is both a name and a binding.
 #[tokio::test]
-async fn for_the_terraform_cli_a_binding_without_a_value_is_a_name() {
+async fn terraform_valueless_binding_becomes_tag_name() {
     let server = Seeding::begin().await.start().await;
     let path = format!("workspaces/{}", made(&server, "acme", &json!({ "name": "app" })).await);
     let body = bindings(&[("shop", ""), ("env", "prod")]).to_string();

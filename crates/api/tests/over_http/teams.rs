@@ -1,4 +1,4 @@
-//! Teams, members, what they may do, and tokens.
+//! Teams, memberships, team access and tokens.
 
 use crate::support::{Answer, Seeding, Server, body, made, new_run, send};
 use axum::http::{Method, Request, header};
@@ -22,7 +22,7 @@ async fn put_into(server: &Server, team: &str, user: &str) {
     post(server, &format!("teams/{team}/relationships/users"), &users).await.ok(204);
 }
 
-/// The status with which whoever has this secret is answered.
+/// Sends a request with `secret` as the bearer token, and returns the status.
 async fn with(server: &Server, secret: &str, method: Method, path: &str, body: String) -> u16 {
     let request = Request::builder().method(method).uri(format!("/api/v2/{path}"));
     let request = request
@@ -32,7 +32,7 @@ async fn with(server: &Server, secret: &str, method: Method, path: &str, body: S
 }
 
 #[tokio::test]
-async fn a_team_has_in_a_workspace_what_it_was_given_and_loses_it_with_its_members() {
+async fn workspace_access_follows_team_membership() {
     let server = Seeding::begin().await.start().await;
     let workspace = made(&server, "acme", &json!({ "name": "edge" })).await;
     let seen = format!("/api/v2/workspaces/{workspace}");
@@ -60,7 +60,7 @@ async fn a_team_has_in_a_workspace_what_it_was_given_and_loses_it_with_its_membe
     let users = json!({ "data": [{ "type": "users", "id": "stranger" }] }).to_string();
     send(&server, Method::DELETE, "owner", &format!("teams/{team}/relationships/users"), users).await.ok(204);
     server.get("stranger", &seen).await.ok(404);
-    // with a team goes what it may do
+    // Deleting a team deletes its grants.
     send(&server, Method::DELETE, "owner", &format!("teams/{team}"), "").await.ok(204);
     let left = format!("team-workspaces?filter[workspace][id]={workspace}");
     let left = send(&server, Method::GET, "owner", &left, "").await.ok(200);
@@ -68,7 +68,7 @@ async fn a_team_has_in_a_workspace_what_it_was_given_and_loses_it_with_its_membe
 }
 
 #[tokio::test]
-async fn nobody_gives_what_they_do_not_have() {
+async fn team_managers_cannot_escalate_privileges() {
     let server = Seeding::begin().await.start().await;
     let managers = json!({ "name": "managers", "organization-access": { "manage-teams": true } });
     let managers = make(&server, "organizations/acme/teams", &managers).await;
@@ -78,7 +78,7 @@ async fn nobody_gives_what_they_do_not_have() {
     let reader = async |method: Method, path: &str, body: String| {
         send(&server, method, "reader", path, body).await.status.as_u16()
     };
-    // a plain team they make and fill, one that can more they do not touch
+    // A manager can create an unprivileged team, but cannot manage a more privileged one.
     let plain = body("teams", &json!({ "name": "plain" }));
     assert_eq!(reader(Method::POST, "organizations/acme/teams", plain).await, 201);
     let themselves = json!({ "data": [{ "type": "users", "id": "reader" }] }).to_string();
@@ -89,7 +89,7 @@ async fn nobody_gives_what_they_do_not_have() {
         404
     );
     assert_eq!(reader(Method::DELETE, &format!("teams/{strong}"), String::new()).await, 404);
-    // nor do they act for a team whose members the config file names
+    // A manager cannot create tokens for a config file team.
     let admins = format!("teams/{}/authentication-token", engine::team_of_file("admins"));
     assert_eq!(reader(Method::POST, &admins, String::new()).await, 404);
     let more = body("teams", &json!({ "organization-access": { "manage-workspaces": true } }));
@@ -97,7 +97,7 @@ async fn nobody_gives_what_they_do_not_have() {
 }
 
 #[tokio::test]
-async fn teams_of_the_config_file_are_changed_there() {
+async fn config_file_teams_are_read_only() {
     let server = Seeding::begin().await.start().await;
     let teams =
         send(&server, Method::GET, "reader", "organizations/acme/teams?include=users", "").await.ok(200);
@@ -122,7 +122,7 @@ async fn teams_of_the_config_file_are_changed_there() {
 }
 
 #[tokio::test]
-async fn a_token_lets_in_whose_it_is_until_it_is_taken_back() {
+async fn user_token_authenticates_until_revoked() {
     let server = Seeding::begin().await.start().await;
     let account = server.get("reader", "/api/v2/account/details").await.ok(200);
     let own = format!("users/{}/authentication-tokens", account["data"]["id"].as_str().unwrap());
@@ -132,7 +132,7 @@ async fn a_token_lets_in_whose_it_is_until_it_is_taken_back() {
     assert_eq!(with(&server, secret, Method::GET, "account/details", String::new()).await, 200);
     let listed = send(&server, Method::GET, "reader", &own, "").await.ok(200);
     assert_eq!(listed["data"][0]["attributes"]["token"], Value::Null);
-    // others neither see it nor make one for them
+    // Other users can neither create nor revoke this user's tokens.
     assert_eq!(send(&server, Method::POST, "owner", &own, "").await.status, 404);
     let one = format!("authentication-tokens/{}", new["data"]["id"].as_str().unwrap());
     assert_eq!(send(&server, Method::DELETE, "admin", &one, "").await.status, 404);
@@ -144,7 +144,7 @@ async fn a_token_lets_in_whose_it_is_until_it_is_taken_back() {
 }
 
 #[tokio::test]
-async fn a_team_and_an_organization_have_tokens_of_their_own() {
+async fn issues_team_and_organization_tokens() {
     let server = Seeding::begin().await.start().await;
     let team = engine::team_of_file("planners");
     let token = async |path: String| {
@@ -155,13 +155,13 @@ async fn a_team_and_an_organization_have_tokens_of_their_own() {
     let network = server.workspace("network").await;
     let run = || new_run(network, json!({ "plan-only": true }));
     assert_eq!(with(&server, &first, Method::POST, "runs", run()).await, 201);
-    // the one token of a team is replaced, others come beside it
+    // The singular endpoint replaces the team's tokens; the plural one adds a token.
     let second = token(format!("teams/{team}/authentication-token")).await;
     token(format!("teams/{team}/authentication-tokens")).await;
     assert_eq!(with(&server, &first, Method::GET, "account/details", String::new()).await, 401);
     assert_eq!(with(&server, &second, Method::GET, "account/details", String::new()).await, 200);
 
-    // and makes none that would outlive it
+    // A team token cannot create user tokens, which would outlive it.
     let request = Request::builder().uri("/api/v2/account/details");
     let request = request.header(header::AUTHORIZATION, format!("Bearer {second}"));
     let account = server.send(request.body(String::new().into()).unwrap()).await.ok(200);
@@ -169,7 +169,7 @@ async fn a_team_and_an_organization_have_tokens_of_their_own() {
     assert_eq!(with(&server, &second, Method::POST, &own, String::new()).await, 404);
 
     let of_organization = token("organizations/acme/authentication-token".to_owned()).await;
-    // and is not what is meant by a token that only reads
+    // Requests for an audit trail token must not affect the organization token.
     for method in [Method::POST, Method::GET, Method::DELETE] {
         send(&server, method, "owner", "organizations/acme/authentication-token?token=audit-trails", "")
             .await
@@ -185,7 +185,7 @@ async fn a_team_and_an_organization_have_tokens_of_their_own() {
 }
 
 #[tokio::test]
-async fn who_was_invited_belongs_to_the_organization_as_soon_as_there_is_a_user_with_that_address() {
+async fn invitation_activates_for_known_email() {
     let server = Seeding::begin().await.start().await;
     make(&server, "organizations", &json!({ "name": "globex", "email": "ada@example.com" })).await;
     let team = make(&server, "organizations/globex/teams", &json!({ "name": "edge" })).await;
@@ -195,7 +195,7 @@ async fn who_was_invited_belongs_to_the_organization_as_soon_as_there_is_a_user_
         json!({ "data": { "attributes": { "email": email }, "relationships": teams } })
     };
     server.get("stranger", "/api/v2/organizations/globex").await.ok(404);
-    // the config file of the tests gives this address to `stranger`
+    // The test config assigns this email address to `stranger`.
     let known = post(&server, members, &invite("Stranger@example.com")).await.ok(201);
     assert_eq!(known["data"]["attributes"]["status"], "active");
     assert_eq!(known["data"]["relationships"]["teams"]["data"][0]["id"], json!(team));
@@ -217,7 +217,7 @@ async fn who_was_invited_belongs_to_the_organization_as_soon_as_there_is_a_user_
 }
 
 #[tokio::test]
-async fn agent_pools_are_stored_and_their_tokens_authenticate_no_user() {
+async fn manages_agent_pools_and_their_tokens() {
     let server = Seeding::begin().await.start().await;
     let pools = "organizations/acme/agent-pools";
     let workspace = made(&server, "acme", &json!({ "name": "edge" })).await;

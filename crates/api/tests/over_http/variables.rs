@@ -14,7 +14,7 @@ async fn make(server: &Server, path: &str, attributes: &Value) -> String {
 }
 
 #[tokio::test]
-async fn a_variable_is_made_changed_and_removed_and_is_unique_with_its_category() {
+async fn variable_crud_validates_keys_and_values() {
     let server = Seeding::begin().await.start().await;
     let workspace = made(&server, "acme", &json!({ "name": "edge" })).await;
     let all = format!("workspaces/{workspace}/vars");
@@ -56,13 +56,13 @@ async fn a_variable_is_made_changed_and_removed_and_is_unique_with_its_category(
 }
 
 #[tokio::test]
-async fn a_sensitive_value_is_written_and_never_read() {
+async fn sensitive_values_are_write_only() {
     let server = Seeding::begin().await.start().await;
     let workspace = made(&server, "acme", &json!({ "name": "edge" })).await;
     let all = format!("workspaces/{workspace}/vars");
     let id = make(&server, &all, &json!({ "key": "password", "value": "hunter4", "sensitive": true })).await;
     let one = format!("{all}/{id}");
-    // another description, and the value stays what it was
+    // Updating the description does not reveal the value.
     let changed = variable(&json!({ "description": "of the database" }));
     let changed = send(&server, Method::PATCH, "owner", &one, changed).await.ok(200);
     assert_eq!(changed["data"]["attributes"]["value"], Value::Null);
@@ -80,7 +80,7 @@ async fn a_sensitive_value_is_written_and_never_read() {
 }
 
 #[tokio::test]
-async fn variables_of_the_config_file_are_shown_and_changed_there() {
+async fn config_file_variables_are_read_only() {
     let server = Seeding::begin().await.start().await;
     let all = format!("workspaces/{}/vars", server.workspace("network").await);
     let listed = send(&server, Method::GET, "reader", &all, "").await.ok(200);
@@ -99,7 +99,7 @@ async fn variables_of_the_config_file_are_shown_and_changed_there() {
 }
 
 #[tokio::test]
-async fn a_variable_set_reaches_what_it_is_given_to() {
+async fn variable_set_applies_to_attached_resources() {
     let server = Seeding::begin().await.start().await;
     let edge = made(&server, "acme", &json!({ "name": "edge" })).await;
     let project = make(&server, "organizations/acme/projects", &json!({ "name": "The edge" })).await;
@@ -129,7 +129,7 @@ async fn a_variable_set_reaches_what_it_is_given_to() {
     assert_eq!(of(format!("projects/{project}/varsets")).await, [id]);
     send(&server, Method::DELETE, "owner", &projects, to_project).await.ok(204);
     assert!(of(format!("projects/{project}/varsets")).await.is_empty());
-    // a body that names workspaces replaces those, and nothing else
+    // Updating `workspaces` replaces only that relationship.
     let nowhere = json!({ "data": { "relationships": { "workspaces": { "data": [] } } } }).to_string();
     send(&server, Method::PATCH, "owner", &format!("varsets/{id}"), nowhere).await.ok(200);
     assert!(of(format!("workspaces/{edge}/varsets")).await.is_empty());
@@ -138,7 +138,7 @@ async fn a_variable_set_reaches_what_it_is_given_to() {
 }
 
 #[tokio::test]
-async fn a_variable_set_of_a_project_reaches_nothing_outside_of_it() {
+async fn project_variable_set_stays_within_project() {
     let server = Seeding::begin().await.start().await;
     let edge = made(&server, "acme", &json!({ "name": "edge" })).await;
     let project = make(&server, "organizations/acme/projects", &json!({ "name": "The edge" })).await;
@@ -172,13 +172,13 @@ async fn a_variable_set_of_a_project_reaches_nothing_outside_of_it() {
         sets["data"].as_array().unwrap().len()
     };
     assert_eq!(reached().await, 1);
-    // it does not go along
+    // A workspace that leaves the project loses the set.
     send(&server, Method::PATCH, "owner", &one, moved(&before)).await.ok(200);
     assert_eq!(reached().await, 0);
 }
 
 #[tokio::test]
-async fn a_set_that_can_not_be_made_whole_is_not_made() {
+async fn failed_variable_set_creation_rolls_back() {
     let server = Seeding::begin().await.start().await;
     let body = json!({ "data": {
         "attributes": { "name": "credentials" },
@@ -192,7 +192,7 @@ async fn a_set_that_can_not_be_made_whole_is_not_made() {
 }
 
 #[tokio::test]
-async fn older_clients_change_and_remove_a_variable_by_its_id_alone() {
+async fn legacy_endpoints_update_and_delete_variables() {
     let server = Seeding::begin().await.start().await;
     let all = format!("workspaces/{}/vars", made(&server, "acme", &json!({ "name": "made" })).await);
     let new =

@@ -7,12 +7,12 @@ use serde_json::{Value, json};
 use store::{NewStateVersion, StateMeta};
 
 #[tokio::test]
-async fn a_workspace_is_read_by_name_and_by_id() {
+async fn reads_workspace_by_name_and_id() {
     let server = Seeding::begin().await.start().await;
     let id = server.workspace("network").await;
     let by_id = loop {
         let read = server.get("reader", &format!("/api/v2/workspaces/{id}")).await.ok(200);
-        // terraform is asked for it while the server starts
+        // The version is detected in the background at startup.
         if read["data"]["attributes"]["terraform-version"] != "latest" {
             break read;
         }
@@ -27,7 +27,7 @@ async fn a_workspace_is_read_by_name_and_by_id() {
     for lists in ["trigger-prefixes", "trigger-patterns", "tag-names"] {
         assert_eq!(attributes[lists], json!([]));
     }
-    // with one the terraform CLI would refuse to apply
+    // The Terraform CLI refuses to apply if `vcs-repo` is set.
     assert_eq!(attributes["vcs-repo"], json!(null));
     assert_eq!(attributes["signalbox"]["source"]["url"], "https://git.example/infra.git");
     assert!(!by_id.to_string().contains("hunter2"));
@@ -36,7 +36,7 @@ async fn a_workspace_is_read_by_name_and_by_id() {
         .await
         .ok(200);
     let mut listed = by_id["data"].clone();
-    // lists are shorter
+    // Lists omit some relationships and statistics.
     for alone in ["vars", "latest-run"] {
         assert!(listed["relationships"].as_object_mut().unwrap().remove(alone).is_some(), "{alone}");
     }
@@ -50,7 +50,7 @@ async fn a_workspace_is_read_by_name_and_by_id() {
 }
 
 #[tokio::test]
-async fn a_lock_belongs_to_who_took_it_and_admins_may_break_it() {
+async fn unlock_requires_holder_or_admin_force() {
     let server = Seeding::begin().await.start().await;
     let id = server.workspace("network").await;
     let act = async |user: &str, action: &str, body: &str| {
@@ -73,7 +73,7 @@ async fn a_lock_belongs_to_who_took_it_and_admins_may_break_it() {
 }
 
 #[tokio::test]
-async fn a_run_that_waits_for_a_person_locks_its_workspace() {
+async fn run_awaiting_confirmation_locks_workspace() {
     let seeding = Seeding::begin().await;
     let run = seeding.planned("network", b"{}").await;
     let server = seeding.start().await;
@@ -87,7 +87,7 @@ async fn a_run_that_waits_for_a_person_locks_its_workspace() {
     assert_eq!(held["included"][0]["id"], json!(run.id));
     let refused = server.post("operator", &format!("/api/v2/workspaces/{id}/actions/lock"), "").await.ok(409);
     assert!(refused["errors"][0]["detail"].as_str().unwrap().contains("is locked by Run"));
-    // what is queued behind it is ahead of nobody, and is told who holds the place
+    // A run queued behind it does not become the current run.
     let behind = server.post("operator", "/api/v2/runs", new_run(id, json!({}))).await.ok(201);
     assert_eq!(behind["data"]["attributes"]["status"], "pending");
     let current = server.get("reader", &format!("/api/v2/workspaces/{id}")).await.ok(200);
@@ -95,7 +95,7 @@ async fn a_run_that_waits_for_a_person_locks_its_workspace() {
 }
 
 #[tokio::test]
-async fn states_are_read_with_their_outputs_and_without_what_is_sensitive() {
+async fn state_output_lists_hide_sensitive_values() {
     let state = json!({
         "version": 4, "serial": 3, "lineage": "abc", "terraform_version": "1.11.4",
         "outputs": {

@@ -12,9 +12,9 @@ use crate::ApiState;
 use crate::routes::plan_json::{self, Reviewed};
 
 const MAX_PLAN_BYTES: u64 = 64 << 20;
-/// For the changed resources and outputs of one plan.
+/// Size limit for the changed resources and outputs of one plan.
 const MAX_CHANGED_BYTES: usize = 2 << 20;
-/// For all distinct steps and values together.
+/// Size limit for all distinct steps and values together.
 const MAX_GROUP_BYTES: usize = 12 << 20;
 const READ_AT_ONCE: usize = 4;
 

@@ -16,12 +16,12 @@ use crate::jsonapi::{ApiError, Parameter, Result, User};
 use crate::operation::{Action, Ask, InChange, InOrganization, Plain};
 
 pub(super) const OF_LIST: [Parameter; 2] = [
-    Parameter::new("page[number]", "The page, from 1."),
+    Parameter::new("page[number]", "The page number, starting at 1."),
     Parameter::new("page[size]", "The number of changes on a page, up to 100."),
 ];
 
 pub(super) const OF_REVIEW: [Parameter; 1] =
-    [Parameter::new("groups", "With false, the plans are not read. Use it to poll for progress.")];
+    [Parameter::new("groups", "Set to false to skip plan grouping when polling for progress.")];
 
 pub(super) async fn list(
     InOrganization { reader, id, .. }: InOrganization,

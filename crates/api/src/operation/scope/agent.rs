@@ -1,4 +1,4 @@
-//! An agent that has shown its pool's token, or the token of a single job.
+//! The scope of an agent, authenticated by a pool token or a single-job token.
 
 use axum::http::HeaderMap;
 use engine::{AgentCaller, AgentError};
@@ -11,7 +11,7 @@ use super::{Names, Scope, Variable};
 use crate::ApiState;
 use crate::jsonapi::{ApiError, Result, bearer};
 
-/// The caller. The engine checks that each job is its own.
+/// The calling agent. The engine checks job ownership.
 pub(crate) struct OnAgent {
     pub(crate) api: ApiState,
     pub(crate) caller: AgentCaller,

@@ -1,4 +1,4 @@
-//! What belongs to workspaces and organizations beside their runs.
+//! Scopes for run triggers, notifications, SSH keys, reserved tag keys, agent pools and comments.
 
 use lifecycle::OrganizationRights;
 use lifecycle::id::{AgentPoolId, CommentId, NotificationId, ReservedTagKeyId, RunTriggerId, SshKeyId};
@@ -9,7 +9,7 @@ use super::{Names, Scope, Variable, id_variable};
 use crate::jsonapi::{ApiError, Result};
 use crate::reader::{Reader, present};
 
-/// A run trigger, for whoever has the declared right in the workspace that it triggers.
+/// A run trigger. Requires the declared permission in the triggered workspace.
 pub(crate) struct OnRunTrigger {
     pub(crate) reader: Reader,
     pub(crate) trigger: Object<RunTrigger>,
@@ -35,7 +35,8 @@ impl Scope for OnRunTrigger {
     }
 }
 
-/// A notification, for whoever has the declared right in its workspace, or manages its project.
+/// A notification configuration. Requires the declared permission in its workspace, or permission to update its
+/// project.
 pub(crate) struct OnNotification {
     pub(crate) reader: Reader,
     pub(crate) notification: Object<Notification>,
@@ -65,7 +66,7 @@ impl Scope for OnNotification {
     }
 }
 
-/// An SSH key, for whoever has the declared right in its organization.
+/// An SSH key. Requires the declared permission in its organization.
 pub(crate) struct OnSshKey {
     pub(crate) reader: Reader,
     pub(crate) key: Object<SshKey>,
@@ -89,7 +90,7 @@ impl Scope for OnSshKey {
     }
 }
 
-/// A reserved key of tags, for whoever has the declared right in its organization.
+/// A reserved tag key. Requires the declared permission in its organization.
 pub(crate) struct OnReservedTagKey {
     pub(crate) reader: Reader,
     pub(crate) key: Object<ReservedTagKey>,
@@ -113,7 +114,7 @@ impl Scope for OnReservedTagKey {
     }
 }
 
-/// An agent pool, for whoever has the declared right in its organization.
+/// An agent pool. Requires the declared permission in its organization.
 pub(crate) struct OnAgentPool {
     pub(crate) reader: Reader,
     pub(crate) pool: Object<AgentPool>,
@@ -137,7 +138,7 @@ impl Scope for OnAgentPool {
     }
 }
 
-/// A comment, for whoever has the declared right in the workspace of its run.
+/// A run comment. Requires the declared permission in its workspace.
 pub(crate) struct OnComment {
     pub(crate) comment: wire::CommentResource,
     _checked: (),

@@ -1,7 +1,7 @@
-//! What operations are about: found by what the path names, for a caller who has the declared right.
+//! Scopes: the resource that a request path addresses, resolved and authorized for the caller.
 //!
-//! A handler gets a scope and nothing else to begin with, so it can't run for anybody who lacks the right: only
-//! [`Scope::resolve`] makes one, since each has a field that is private to this module.
+//! Every handler takes a scope. Private fields ensure that only [`Scope::resolve`] constructs one, so a handler cannot
+//! skip the permission check.
 
 mod agent;
 mod beside;
@@ -43,12 +43,12 @@ pub(crate) use version::{
 };
 pub(crate) use workspace::{ById, ByName, OnNamedWorkspace, OnTag, OnWorkspace};
 
-/// A variable of a path.
+/// A path parameter.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Variable {
-    /// As it stands in the path, without its braces.
+    /// The parameter's name, without braces.
     pub name: String,
-    /// What goes there.
+    /// The parameter's description.
     pub about: String,
 }
 
@@ -57,10 +57,10 @@ fn path_variable(name: &str, about: &str) -> Variable {
 }
 
 fn id_variable<T: Identity>() -> Variable {
-    path_variable(&T::NAME.to_lowercase().replace(' ', "_"), &format!("The id of the {}.", T::NAME))
+    path_variable(&T::NAME.to_lowercase().replace(' ', "_"), &format!("The ID of the {}.", T::NAME))
 }
 
-/// The values of a path's variables, in their order.
+/// The values of a request's path parameters, in order.
 pub(crate) struct Names(VecDeque<String>);
 
 impl Names {
@@ -77,22 +77,22 @@ impl Names {
     }
 }
 
-/// What an operation is about.
+/// The resource that an operation acts on.
 pub(crate) trait Scope: Sized + Send + 'static {
-    /// The kind of right that it is checked with.
+    /// The kind of permission that guards the resource.
     type Right: Requirement;
-    /// In words.
+    /// A human-readable name for the scope.
     const NAME: &'static str;
 
-    /// The variables of the path, in their order.
+    /// Returns the path parameters, in order.
     fn variables() -> Vec<Variable>;
 
-    /// Whether there may be nothing there for the caller.
+    /// Returns whether resolving the scope can fail with 404.
     fn may_be_absent() -> bool {
         !Self::variables().is_empty()
     }
 
-    /// The run that it belongs to. The token of a run task reaches nothing else.
+    /// Returns the run that the resource belongs to. A run task token is limited to its own run.
     fn run(&self) -> Option<lifecycle::id::RunId> {
         None
     }
@@ -102,7 +102,7 @@ pub(crate) trait Scope: Sized + Send + 'static {
         self.run().iter().map(ToString::to_string).collect()
     }
 
-    /// Finds it, if the caller has the right; otherwise it is refused as not found.
+    /// Looks up the resource and checks the permission. Either failure is a 404.
     fn resolve(
         caller: <Self::Right as Requirement>::Caller,
         names: Names,
@@ -110,7 +110,7 @@ pub(crate) trait Scope: Sized + Send + 'static {
     ) -> impl Future<Output = Result<Self>> + Send;
 }
 
-/// The daemon, for anybody.
+/// The scope of unauthenticated operations.
 pub(crate) struct Anybody {
     pub(crate) api: ApiState,
     _checked: (),
@@ -129,7 +129,7 @@ impl Scope for Anybody {
     }
 }
 
-/// The caller.
+/// The caller's account.
 pub(crate) struct OnAccount {
     pub(crate) reader: Reader,
     _checked: (),

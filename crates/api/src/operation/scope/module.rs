@@ -41,7 +41,7 @@ impl Scope for OnModule {
     }
 }
 
-/// A version number of such a module.
+/// A version of a registry module.
 pub(crate) struct OnModuleVersion {
     pub(crate) api: ApiState,
     pub(crate) module: RegistryModule,

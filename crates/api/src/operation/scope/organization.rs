@@ -1,4 +1,4 @@
-//! Organizations, and what lies in them.
+//! Scopes for organizations and projects.
 
 use lifecycle::OrganizationRights;
 use lifecycle::access::ProjectRights;
@@ -10,7 +10,7 @@ use super::{Names, Scope, Variable, id_variable, path_variable};
 use crate::jsonapi::{ApiError, Result};
 use crate::reader::Reader;
 
-/// An organization, for whoever has the declared right in it.
+/// An organization in which the caller has the declared permission.
 pub(crate) struct OnOrganization {
     pub(crate) reader: Reader,
     pub(crate) id: OrganizationId,
@@ -38,7 +38,7 @@ impl Scope for OnOrganization {
     }
 }
 
-/// The daemon as a whole: for whoever has the declared right in the organization of the config file.
+/// The daemon itself. Requires the declared permission in the config file's organization.
 pub(crate) struct OnDaemon {
     pub(crate) reader: Reader,
     _checked: (),
@@ -63,7 +63,7 @@ impl Scope for OnDaemon {
     }
 }
 
-/// A project that the body names, or the default one of the organization: to be asked for, with the declared right.
+/// A project given in the body, or the default project. The handler must authorize it with [`Self::project`].
 pub(crate) struct OnNamedProject {
     pub(crate) reader: Reader,
     pub(crate) organization: OrganizationId,
@@ -72,7 +72,7 @@ pub(crate) struct OnNamedProject {
 }
 
 impl OnNamedProject {
-    /// The project of that id, if the caller has the right there.
+    /// Looks up the project, or the default one, and checks the declared permission.
     pub(crate) async fn project(&self, id: Option<ProjectId>) -> Result<Object<Project>> {
         let id = id.unwrap_or_else(|| self.organization.default_project());
         let project = self.reader.api.engine().project_for(&self.reader.user.name, id, self.right).await?;
@@ -98,7 +98,7 @@ impl Scope for OnNamedProject {
     }
 }
 
-/// What lies in the organization, as far as the caller may read it.
+/// An organization whose contents the handler must filter by the caller's read access.
 pub(crate) struct InOrganization {
     pub(crate) reader: Reader,
     pub(crate) id: OrganizationId,
@@ -141,7 +141,7 @@ impl Scope for InChange {
     }
 }
 
-/// A project, for whoever has the declared right in it.
+/// A project in which the caller has the declared permission.
 pub(crate) struct OnProject {
     pub(crate) reader: Reader,
     pub(crate) project: Object<Project>,
@@ -162,7 +162,7 @@ impl Scope for OnProject {
     }
 }
 
-/// Whatever the caller may read, at each moment anew: a stream outlives the rights that it began with.
+/// All workspaces that the caller may read. Handlers must recheck access, because it can change during a stream.
 pub(crate) struct OnWhatIsVisible {
     pub(crate) reader: Reader,
     _checked: (),

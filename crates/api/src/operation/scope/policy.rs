@@ -1,4 +1,4 @@
-//! Policies and policy sets that were made through the API.
+//! Scopes for API-managed policies and policy sets.
 
 use jiff::Timestamp;
 use lifecycle::OrganizationRights;
@@ -11,7 +11,7 @@ use crate::ApiState;
 use crate::jsonapi::{ApiError, Result, Secret, Subject};
 use crate::reader::{Reader, present};
 
-/// The object of that id, for whoever has the right in its organization.
+/// Loads the object in the path and checks the permission in its organization.
 async fn found<D: store::ObjectData>(
     reader: &Reader,
     names: &mut Names,
@@ -24,7 +24,7 @@ async fn found<D: store::ObjectData>(
     Ok(object)
 }
 
-/// A policy, for whoever has the declared right in its organization.
+/// A policy. Requires the declared permission in its organization.
 pub(crate) struct OnPolicy {
     pub(crate) reader: Reader,
     pub(crate) policy: Object<Policy>,
@@ -45,7 +45,7 @@ impl Scope for OnPolicy {
     }
 }
 
-/// A policy set, for whoever has the declared right in its organization.
+/// A policy set. Requires the declared permission in its organization.
 pub(crate) struct OnPolicySet {
     pub(crate) reader: Reader,
     pub(crate) set: Object<PolicySet>,
@@ -79,7 +79,7 @@ impl Scope for OnParameter {
     const NAME: &'static str = "parameter of a policy set";
 
     fn variables() -> Vec<Variable> {
-        vec![id_variable::<PolicySetId>(), path_variable("parameter", "The id of the parameter.")]
+        vec![id_variable::<PolicySetId>(), path_variable("parameter", "The ID of the parameter.")]
     }
 
     async fn resolve(reader: Reader, mut names: Names, right: OrganizationRights) -> Result<Self> {
@@ -90,7 +90,7 @@ impl Scope for OnParameter {
     }
 }
 
-/// A version of a policy set, for whoever has the declared right in its organization.
+/// A policy set version. Requires the declared permission in its organization.
 pub(crate) struct OnPolicySetVersion {
     pub(crate) reader: Reader,
     pub(crate) version: Object<PolicySetVersion>,
@@ -111,7 +111,7 @@ impl Scope for OnPolicySetVersion {
     }
 }
 
-/// A version of a policy set whose content is sent.
+/// A pending policy set upload, authorized by its signed URL.
 pub(crate) struct OnPolicySetUpload {
     pub(crate) api: ApiState,
     pub(crate) version: Object<PolicySetVersion>,

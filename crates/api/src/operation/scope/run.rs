@@ -1,4 +1,4 @@
-//! Runs, their parts, and what happened to them.
+//! Scopes for runs, their stages and their events.
 
 use std::marker::PhantomData;
 
@@ -14,7 +14,7 @@ use crate::document::run_event::Moment;
 use crate::jsonapi::{ApiError, Result, Secret, Subject};
 use crate::reader::Reader;
 
-/// A run with its workspace. A plan, an apply and a policy check are parts of their run, and name it.
+/// A run and its workspace. Plan, apply and policy check IDs also resolve to their run.
 pub(crate) struct OnRun<K = id::Run> {
     pub(crate) reader: Reader,
     pub(crate) run: Run,
@@ -40,10 +40,10 @@ impl<K: Kind + 'static> Scope for OnRun<K> {
     }
 }
 
-/// One of several parts of a run that are of a kind. Its id names the run, and behind a `-` which of them it is.
+/// A child resource of a run. Its ID identifies the run, followed by `-` and a suffix that selects the child.
 pub(crate) struct OnRunPart<K> {
     pub(crate) of: OnRun<K>,
-    /// There may be no such part in the run.
+    /// The requested ID, which is not yet known to exist.
     pub(crate) id: String,
 }
 
@@ -81,10 +81,10 @@ pub(crate) struct OnStage {
 }
 
 fn stage_variable() -> Variable {
-    path_variable("stage", "plan, policy-check or apply.")
+    path_variable("stage", "The stage: plan, policy-check or apply.")
 }
 
-/// A stage that has a log, by its name in paths.
+/// Parses a path segment as a stage that has a log.
 pub(crate) fn stage_of(name: &str) -> Option<Stage> {
     Stage::EXECUTED.into_iter().find(|stage| stage.as_str() == name)
 }
@@ -110,7 +110,7 @@ impl Scope for OnStage {
     }
 }
 
-/// Something that happened to a run, or was said of it.
+/// A run event or comment.
 pub(crate) struct OnRunEvent {
     pub(crate) moment: Moment,
     _checked: (),
@@ -131,7 +131,7 @@ impl Scope for OnRunEvent {
     }
 }
 
-/// The log of a stage, by an address that carries its own permission.
+/// A stage's log, authorized by its signed URL.
 pub(crate) struct OnLogAddress {
     pub(crate) api: ApiState,
     pub(crate) run: Run,

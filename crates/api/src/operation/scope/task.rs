@@ -1,4 +1,4 @@
-//! Run tasks and their answers.
+//! Scopes for run tasks and their results.
 
 use engine::Who;
 use lifecycle::OrganizationRights;
@@ -10,7 +10,7 @@ use super::{Names, Scope, Variable, id_variable};
 use crate::jsonapi::{ApiError, Result};
 use crate::reader::{Reader, present};
 
-/// A run task, for whoever has the declared right in its organization.
+/// A run task. Requires the declared permission in its organization.
 pub(crate) struct OnRunTask {
     pub(crate) reader: Reader,
     pub(crate) task: Object<RunTask>,
@@ -34,7 +34,7 @@ impl Scope for OnRunTask {
     }
 }
 
-/// A run task in a workspace, for whoever has the declared right there.
+/// A workspace run task. Requires the declared permission in its workspace.
 pub(crate) struct OnWorkspaceTask {
     pub(crate) reader: Reader,
     pub(crate) workspace: Workspace,
@@ -57,12 +57,12 @@ impl Scope for OnWorkspaceTask {
     }
 }
 
-/// A stage at which a run asks other systems, for whoever has the declared right in its workspace.
+/// A run's task stage. Requires the declared permission in its workspace.
 pub(crate) struct OnTaskStage {
     pub(crate) reader: Reader,
     pub(crate) run: Run,
     pub(crate) workspace: Workspace,
-    /// There may be no such stage in the run.
+    /// The requested stage, which is not yet known to exist.
     pub(crate) stage: TaskStageId,
     _checked: (),
 }
@@ -83,7 +83,7 @@ impl Scope for OnTaskStage {
         let id: TaskStageId = names.id()?;
         let not_found = || ApiError::not_found(id.described());
         let run = match reader.api.store().object::<AskedStage>(id).await {
-            // one at which only policies are asked has no record, and is named after its run
+            // A policy-only stage has no record, and its ID derives from the run's.
             Err(store::Error::NotFound(_)) => id.sibling(),
             stage => stage?.parent.parse().map_err(|_| not_found())?,
         };
@@ -93,7 +93,7 @@ impl Scope for OnTaskStage {
     }
 }
 
-/// What another system answered, for whoever has the declared right in the workspace of the run.
+/// A run task result. Requires the declared permission in its workspace.
 pub(crate) struct OnTaskResult {
     pub(crate) reader: Reader,
     pub(crate) run: Run,
@@ -124,7 +124,7 @@ impl Scope for OnTaskResult {
     }
 }
 
-/// The answer that is waited for, for the system that was asked.
+/// A task result, accessible only with the callback token that was issued for it.
 pub(crate) struct OnOwnAnswer {
     pub(crate) reader: Reader,
     pub(crate) run: Run,

@@ -1,4 +1,4 @@
-//! Teams, what they may do, people and tokens.
+//! Scopes for teams, team access, users and tokens.
 
 use engine::{KnownTeam, Who, membership_id};
 use lifecycle::OrganizationRights;
@@ -14,7 +14,7 @@ use crate::document::user;
 use crate::jsonapi::{ApiError, Result};
 use crate::reader::{Reader, present};
 
-/// A team, for whoever sees it and has the declared right in its organization.
+/// A team visible to the caller. Requires the declared permission in its organization.
 pub(crate) struct OnTeam {
     pub(crate) reader: Reader,
     pub(crate) team: KnownTeam,
@@ -35,7 +35,8 @@ impl Scope for OnTeam {
     }
 }
 
-/// The tokens of a team, for whoever has the declared right in its organization, and for its members where it allows that.
+/// A team's tokens. Requires the declared permission in its organization. Members also qualify if the team lets them
+/// manage tokens.
 pub(crate) struct OnTeamTokens {
     pub(crate) reader: Reader,
     pub(crate) team: KnownTeam,
@@ -64,7 +65,7 @@ impl Scope for OnTeamTokens {
     }
 }
 
-/// What a team may do in a workspace, for whoever has the declared right there.
+/// A team's access to a workspace. Requires the declared permission in that workspace.
 pub(crate) struct OnTeamAccess {
     pub(crate) reader: Reader,
     pub(crate) workspace: Workspace,
@@ -90,7 +91,7 @@ impl Scope for OnTeamAccess {
     }
 }
 
-/// What a team may do in a project, for whoever has the declared right there.
+/// A team's access to a project. Requires the declared permission in that project.
 pub(crate) struct OnTeamProjectAccess {
     pub(crate) reader: Reader,
     pub(crate) project: Object<Project>,
@@ -116,7 +117,7 @@ impl Scope for OnTeamProjectAccess {
     }
 }
 
-/// A project that the query or the body names: to be asked for, with the declared right.
+/// A project given in the query or body. The handler must authorize it with [`Self::project`].
 pub(crate) struct OnProjectAsked {
     pub(crate) reader: Reader,
     right: ProjectRights,
@@ -124,7 +125,7 @@ pub(crate) struct OnProjectAsked {
 }
 
 impl OnProjectAsked {
-    /// The project of that id, if the caller has the right there.
+    /// Looks up a project by ID and checks the declared permission.
     pub(crate) async fn project(&self, id: ProjectId) -> Result<Object<Project>> {
         Ok(self.reader.api.engine().project_for(&self.reader.user.name, id, self.right).await?)
     }
@@ -147,7 +148,7 @@ impl Scope for OnProjectAsked {
     }
 }
 
-/// Somebody's membership, for whoever has the declared right in the organization.
+/// An organization membership. Requires the declared permission in its organization.
 pub(crate) struct OnMembership {
     pub(crate) reader: Reader,
     pub(crate) organization: OrganizationId,
@@ -200,8 +201,8 @@ impl Scope for OnUser {
     }
 }
 
-/// The caller's own account, by the id of the user. A token that acts for a team, an organization or a run has none: it makes no
-/// others that would outlive it.
+/// The caller's own account, addressed by user ID. Team, organization and run tokens have no account, so they cannot
+/// create user tokens that would outlive them.
 pub(crate) struct OnOwnAccount {
     pub(crate) reader: Reader,
     _checked: (),
@@ -225,7 +226,7 @@ impl Scope for OnOwnAccount {
     }
 }
 
-/// A token that the caller may take back.
+/// A token that the caller may revoke.
 pub(crate) struct OnToken {
     pub(crate) reader: Reader,
     pub(crate) token: Object<store::Token>,

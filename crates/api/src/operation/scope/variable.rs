@@ -10,7 +10,7 @@ use super::{Names, Scope, Variable, id_variable};
 use crate::jsonapi::{ApiError, Result};
 use crate::reader::{Reader, present};
 
-/// A variable that a workspace has itself.
+/// A workspace variable.
 pub(crate) struct OnVariable {
     pub(crate) reader: Reader,
     pub(crate) workspace: Workspace,
@@ -36,7 +36,7 @@ impl Scope for OnVariable {
     }
 }
 
-/// The same by its id alone, which finds those that were made through the API.
+/// A workspace variable addressed by ID alone. Resolves only API-managed variables.
 pub(crate) struct OnVariableAlone(pub(crate) OnVariable);
 
 impl Scope for OnVariableAlone {
@@ -44,7 +44,7 @@ impl Scope for OnVariableAlone {
     const NAME: &'static str = "variable";
 
     fn variables() -> Vec<Variable> {
-        vec![super::path_variable("workspace_variable", "The id of a variable of a workspace.")]
+        vec![super::path_variable("workspace_variable", "The ID of the workspace variable.")]
     }
 
     async fn resolve(reader: Reader, mut names: Names, right: Action) -> Result<Self> {
@@ -57,7 +57,7 @@ impl Scope for OnVariableAlone {
     }
 }
 
-/// A variable set, for whoever has the declared right in its organization, or the same in the project that it belongs to.
+/// A variable set. Requires the declared permission in its organization, or the equivalent in its parent project.
 pub(crate) struct OnVariableSet {
     pub(crate) reader: Reader,
     pub(crate) set: Object<VariableSet>,
@@ -91,7 +91,7 @@ impl Scope for OnSetVariable {
     const NAME: &'static str = "variable of a set";
 
     fn variables() -> Vec<Variable> {
-        vec![id_variable::<VariableSetId>(), super::path_variable("set_variable", "The id of the variable.")]
+        vec![id_variable::<VariableSetId>(), super::path_variable("set_variable", "The ID of the variable.")]
     }
 
     async fn resolve(reader: Reader, mut names: Names, right: OrganizationRights) -> Result<Self> {
@@ -101,7 +101,8 @@ impl Scope for OnSetVariable {
     }
 }
 
-/// A variable set to be made: in the organization, or in a project that the body names. Where it may be made is to be asked for.
+/// The parent of a new variable set: the organization, or a project from the body. The handler must call
+/// [`Self::parent`] to check permissions.
 pub(crate) struct OnNewVariableSet {
     pub(crate) reader: Reader,
     pub(crate) organization: OrganizationId,
@@ -109,7 +110,7 @@ pub(crate) struct OnNewVariableSet {
 }
 
 impl OnNewVariableSet {
-    /// The id of what the set will belong to, if the caller may make sets there.
+    /// Returns the parent's ID, if the caller may create variable sets in it.
     pub(crate) async fn parent(&self, project: Option<ProjectId>) -> Result<String> {
         let engine = self.reader.api.engine();
         engine.may_make_variable_set(&self.reader.user.name, self.organization, project).await?;

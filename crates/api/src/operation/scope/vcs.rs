@@ -15,7 +15,7 @@ use crate::ApiState;
 use crate::jsonapi::{ApiError, Result};
 use crate::reader::{Reader, present};
 
-/// A connection, by its own ID or its token's, for whoever has the declared right in its organization.
+/// A VCS connection, addressed by OAuth client or token ID. Requires the declared permission in its organization.
 pub(crate) struct OnOAuthClient<K = id::OAuthClient> {
     pub(crate) reader: Reader,
     pub(crate) client: Object<OAuthClient>,
@@ -64,7 +64,7 @@ impl Scope for OnConnection {
     }
 }
 
-/// The result of a drift check, for whoever has the declared right in its workspace.
+/// The result of a drift check. Requires the declared permission in its workspace.
 pub(crate) struct OnAssessment {
     pub(crate) workspace: WorkspaceId,
     pub(crate) assessment: Assessment,

@@ -1,4 +1,4 @@
-//! Versions of configurations and of states.
+//! Scopes for configuration versions and state versions.
 
 use std::marker::PhantomData;
 
@@ -68,7 +68,7 @@ impl Scope for OnStateVersion {
     }
 }
 
-/// A state version, or one that was announced and has not come yet.
+/// A state version, which may still be awaiting upload.
 pub(crate) struct OnAnyStateVersion {
     pub(crate) reader: Reader,
     pub(crate) version: AnyStateVersion,
@@ -101,23 +101,23 @@ impl Scope for OnAnyStateVersion {
     }
 }
 
-/// A state that was announced, for whoever has the address to which its bytes are sent.
+/// A pending state upload, authorized by its signed URL.
 pub(crate) struct OnStateUpload<K> {
     pub(crate) api: ApiState,
-    /// The state version that it will be.
+    /// The ID reserved for the state version.
     pub(crate) id: StateVersionId,
     what: PhantomData<K>,
     _checked: (),
 }
 
-/// What is sent of a state.
+/// The format of a state upload.
 pub(crate) trait StatePart: Send + 'static {
     fn subject(id: StateVersionId) -> Subject;
 }
 
-/// The state as terraform keeps it.
+/// The raw state file.
 pub(crate) enum RawState {}
-/// The state as `terraform show -json` gives it.
+/// The output of `terraform show -json`.
 pub(crate) enum JsonState {}
 
 impl StatePart for RawState {
@@ -153,7 +153,7 @@ impl<K: StatePart> Scope for OnStateUpload<K> {
     }
 }
 
-/// A configuration that was announced, for whoever has the address to which its content is sent.
+/// A pending configuration upload, authorized by its signed URL.
 pub(crate) struct OnConfigurationUpload {
     pub(crate) api: ApiState,
     pub(crate) version: ConfigurationVersion,

@@ -56,8 +56,8 @@ impl Scope for OnWorkspace<ByName> {
     }
 }
 
-/// A workspace that the query or the body names: to be asked for, with the declared right. Until it was asked for, no
-/// more than the token was checked.
+/// A workspace given in the query or body. Only the token is checked up front; the lookup methods check the declared
+/// permission.
 pub(crate) struct OnNamedWorkspace {
     pub(crate) reader: Reader,
     right: Action,
@@ -65,17 +65,17 @@ pub(crate) struct OnNamedWorkspace {
 }
 
 impl OnNamedWorkspace {
-    /// The workspace of that id, if the caller has the right there.
+    /// Looks up a workspace by ID and checks the declared permission.
     pub(crate) async fn workspace(&self, id: WorkspaceId) -> Result<Workspace> {
         self.reader.workspace_for(id, self.right).await
     }
 
-    /// The run of that id, or that a part of it has, if the caller has the right in its workspace.
+    /// Looks up a run by its ID or the ID of one of its parts, and checks the declared permission.
     pub(crate) async fn run<K: Kind>(&self, id: Id<K>) -> Result<Run> {
         Ok(self.reader.run_for(id, self.right).await?.0)
     }
 
-    /// The workspace of that name, if the caller has the right there.
+    /// Looks up a workspace by name and checks the declared permission.
     pub(crate) async fn workspace_by_name(&self, organization: &str, name: &str) -> Result<Workspace> {
         let organization = self.reader.user.organization(organization)?;
         self.reader.workspace_by_name_for(organization, name, self.right).await
@@ -99,7 +99,7 @@ impl Scope for OnNamedWorkspace {
     }
 }
 
-/// A tag, to be given to workspaces that the body names: each to be asked for, with the declared right.
+/// A tag to attach to the workspaces in the body. The handler must authorize each with [`Self::workspace`].
 pub(crate) struct OnTag {
     pub(crate) reader: Reader,
     pub(crate) id: TagId,
@@ -108,7 +108,7 @@ pub(crate) struct OnTag {
 }
 
 impl OnTag {
-    /// The workspace of that id, if the caller has the right there.
+    /// Looks up a workspace by ID and checks the declared permission.
     pub(crate) async fn workspace(&self, id: WorkspaceId) -> Result<Workspace> {
         self.reader.workspace_for(id, self.right).await
     }

@@ -20,7 +20,7 @@ use store::{
 };
 use tower::ServiceExt as _;
 
-/// The terraform of a run in the workspace, with the token that it was given.
+/// The caller that authenticates with a run token.
 pub(super) const RUN: &str = "run";
 
 const SSH_KEY: &str = "-----BEGIN OPENSSH PRIVATE KEY-----\nabc\n-----END OPENSSH PRIVATE KEY-----";
@@ -28,17 +28,17 @@ const SSH_KEY: &str = "-----BEGIN OPENSSH PRIVATE KEY-----\nabc\n-----END OPENSS
 const STATE: &str = r#"{"version":4,"serial":3,"lineage":"abc","terraform_version":"1.11.4",
     "outputs":{"address":{"value":"10.0.0.1","type":"string"}},"resources":[]}"#;
 
-/// A daemon whose workspace `network` has one of everything.
+/// A daemon whose `network` workspace has one resource of every type.
 pub(super) struct World {
     pub(super) server: Server,
     pub(super) run: Run,
-    /// What belongs in a path or a query, by the name of the variable or the parameter.
+    /// Values for path and query parameters, by name.
     names: HashMap<&'static str, String>,
-    /// How many bodies were made, so that no two things get one name.
+    /// A counter for generating unique names in request bodies.
     bodies: AtomicU32,
-    /// Of [`RUN`].
+    /// The token used by [`RUN`].
     pub(super) run_token: String,
-    /// What [`records`](Self::records) gave last.
+    /// The last result of [`records`](Self::records).
     pub(super) known: RefCell<String>,
 }
 
@@ -124,7 +124,7 @@ impl World {
         };
         let state = store.add_state_version(state).await.unwrap();
         let event = store.journal(run.id).await.unwrap()[0].id;
-        // the API gives teams no access to workspaces of the config file
+        // Seed directly: the API cannot grant access to config file workspaces.
         let project = OrganizationId::OF_FILE.default_project().to_string();
         let access =
             TeamAccess { team: engine::team_of_file("readers"), access: Access::Level(AccessLevel::Read) };
@@ -190,7 +190,7 @@ impl World {
         let variable_set = made("organizations/acme/varsets", json!({ "name": "credentials" })).await;
         let in_set = format!("varsets/{variable_set}/relationships/vars");
         let set_variable = made(&in_set, json!({ "key": "region" })).await;
-        // the API makes none in a workspace of the config file
+        // Seed directly: the API cannot create variables in config file workspaces.
         let like = store.object::<store::Variable>(set_variable.parse().unwrap()).await.unwrap().data;
         let own = store
             .create(store::Object::new(OrganizationId::OF_FILE, workspace, None, like, now))
@@ -264,7 +264,7 @@ impl World {
         self.names.get(name).unwrap_or_else(|| panic!("the test knows nothing for {name}"))
     }
 
-    /// The address of the operation, about what is there.
+    /// Builds the operation's URL from the fixture IDs.
     pub(super) fn address(&self, operation: &Operation) -> String {
         if operation.path.ends_with("/module.tar.gz") {
             return self.named("module_archive").to_owned();
@@ -278,7 +278,7 @@ impl World {
         if query.is_empty() { address } else { format!("{address}?{}", query.join("&")) }
     }
 
-    /// Asks, and says with what status, and in what words if it is refused. Streams are not read.
+    /// Sends a request, and returns the status and any error detail. Success bodies, including streams, are not read.
     pub(super) async fn ask(&self, operation: &Operation, user: &str, address: &str) -> (StatusCode, String) {
         let body = operation.body.as_ref().map(|_| self.body(operation));
         let mut request = request(operation.method.clone(), user, address, body);
@@ -299,7 +299,7 @@ impl World {
         (status, refused["errors"][0]["detail"].as_str().unwrap().to_owned())
     }
 
-    /// Announces a state or a configuration, and gives the address for this operation.
+    /// Creates the pending version that an upload operation needs, and returns its upload URL.
     pub(super) async fn announced(&self, operation: &Operation) -> String {
         let workspace = format!("/api/v2/workspaces/{}", self.run.workspace);
         if operation.path.starts_with("/uploads/policy-set-versions") {
@@ -450,7 +450,7 @@ impl World {
         }
     }
 
-    /// What a request could have changed.
+    /// Dumps the records that a request could change, for comparison.
     pub(super) async fn records(&self) -> String {
         let store = self.server.engine.store();
         let run = store.run(self.run.id).await.unwrap();
@@ -499,14 +499,14 @@ fn oauth_client() -> Value {
     })
 }
 
-/// The token that a run of the workspace has which is being planned, as its terraform reads it.
+/// Starts a plan and reads its run token from the generated `terraform.rc`.
 async fn token_of_run(
     server: &Server,
     workspace: lifecycle::id::WorkspaceId,
     configuration: ConfigurationVersionId,
 ) -> String {
     let mut new: Value = serde_json::from_str(&new_run(workspace, json!({ "plan-only": true }))).unwrap();
-    // what has to be fetched first begins without a token
+    // Supply a configuration, because a run gets no token while it is fetching.
     new["data"]["relationships"]["configuration-version"] =
         json!({ "data": { "id": configuration.to_string() } });
     let planned = server.post("planner", "/api/v2/runs", new.to_string()).await;
@@ -516,7 +516,7 @@ async fn token_of_run(
     told.split_once("token = \"").unwrap().1.split('"').next().unwrap().to_owned()
 }
 
-/// A run task that was asked about the run: its id, that of what has it asked, that of the stage and that of its answer.
+/// Seeds a pending run task. Returns the IDs of the task, workspace task, task stage and task result.
 async fn asked(
     store: &store::Store,
     run: &Run,
@@ -566,7 +566,6 @@ async fn asked(
     [task.to_string(), attached.to_string(), begun.to_string(), result.to_string()]
 }
 
-/// A tar.gz with nothing in it.
 fn empty_archive() -> Vec<u8> {
     let packer = flate2::write::GzEncoder::new(Vec::new(), flate2::Compression::fast());
     tar::Builder::new(packer).into_inner().unwrap().finish().unwrap()

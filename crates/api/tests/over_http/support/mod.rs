@@ -1,4 +1,4 @@
-//! A real engine over a real store, with an executor whose stages never end by themselves.
+//! A test server with a real engine and store, and an executor whose stages never finish.
 
 use std::collections::HashSet;
 use std::path::{Path, PathBuf};
@@ -26,12 +26,12 @@ use tokio_util::sync::CancellationToken;
 use tower::ServiceExt as _;
 use url::Url;
 
-/// Stages that were launched run until the end of the test.
+/// A fake executor whose stages run until the test ends.
 #[derive(Default)]
 pub struct Endless(watch::Sender<HashSet<PathBuf>>);
 
 impl Endless {
-    /// Waits until something is launched below this directory.
+    /// Waits until a stage is launched under this directory.
     pub async fn has_launched(&self, below: &Path) {
         let mut launched = self.0.subscribe();
         let there = launched.wait_for(|all| all.iter().any(|one| one.starts_with(below)));
@@ -75,7 +75,7 @@ impl Executor for Endless {
     }
 }
 
-/// What a request was answered with.
+/// A buffered HTTP response.
 pub struct Answer {
     pub status: StatusCode,
     pub headers: HeaderMap,
@@ -89,7 +89,7 @@ impl Answer {
     pub fn text(&self) -> String {
         String::from_utf8_lossy(&self.bytes).into_owned()
     }
-    /// The document, if the status is this one.
+    /// Asserts the status and returns the JSON body.
     #[track_caller]
     pub fn ok(&self, status: u16) -> Value {
         assert_eq!(self.status.as_u16(), status, "{}", self.text());
@@ -111,8 +111,9 @@ pub struct Server {
     _folder: tempfile::TempDir,
 }
 
-/// `owner` owns, `operator` writes, `planner` plans, `reader` reads, `admin` administers `network`;
-/// `stranger` sees nothing. `guarded` has policies, and `uploads` no source.
+/// Builds the test config. On `network`, `reader`, `planner`, `operator` and `admin` have read, plan, write and admin
+/// access. `owner` owns the organization, and `stranger` has no workspace access. `guarded` has policies, and `uploads`
+/// has no source.
 fn config(folder: &Path) -> Config {
     std::fs::create_dir_all(folder.join("policies")).unwrap();
     std::fs::create_dir_all(folder.join("infra")).unwrap();
@@ -176,7 +177,7 @@ pub fn token(user: &str) -> String {
     format!("{user}-token")
 }
 
-/// A run to be there before the engine starts, in a state where nobody works on it.
+/// A run to insert before the engine starts.
 pub struct Seed {
     pub workspace: &'static str,
     pub state: State,
@@ -234,7 +235,7 @@ impl Seeding {
         run
     }
 
-    /// A run whose plan has changes and waits for a person, with a log of its plan.
+    /// Seeds a run whose plan has changes and awaits confirmation.
     pub async fn planned(&self, workspace: &'static str, plan_json: &[u8]) -> Run {
         let json = self.store.blobs().put_bytes(plan_json).await.unwrap();
         let plan = PlanSummary {
@@ -323,7 +324,7 @@ impl Drop for Server {
 }
 
 impl Server {
-    /// Sends a request as it is.
+    /// Sends a request and buffers the response.
     pub async fn send(&self, request: Request<Body>) -> Answer {
         let response = self.router.clone().oneshot(request).await.unwrap();
         let (parts, body) = response.into_parts();
@@ -343,7 +344,7 @@ impl Server {
         self.engine.store().workspace_by_name(name).await.unwrap().unwrap().id
     }
 
-    /// Runs SQL on the database, behind the store's back.
+    /// Runs SQL directly on the database, bypassing the store.
     pub async fn sql(&self, statements: &str) {
         let file = self.store.data_dir().join("signalbox.db");
         let mut database = sqlx::sqlite::SqliteConnectOptions::new().filename(file).connect().await.unwrap();
@@ -351,7 +352,7 @@ impl Server {
         database.close().await.unwrap();
     }
 
-    /// Writes what a stage would have written.
+    /// Appends to a stage's log.
     pub fn write_log(&self, run: RunId, stage: Stage, bytes: &[u8]) {
         let path = self.engine.run_dir(run).log(stage);
         std::fs::create_dir_all(path.parent().unwrap()).unwrap();
@@ -359,7 +360,7 @@ impl Server {
         std::io::Write::write_all(&mut file, bytes).unwrap();
     }
 
-    /// Records something behind the engine's back, as an actor would.
+    /// Records a run event directly in the store, as an actor would.
     pub async fn record(&self, run: RunId, event: Event) -> Run {
         self.store.record(happened(run, event, RunUpdate::default())).await.unwrap()
     }
@@ -391,7 +392,7 @@ pub fn body(kind: &str, attributes: &Value) -> String {
     serde_json::json!({ "data": { "type": kind, "attributes": attributes } }).to_string()
 }
 
-/// Asks for something below `/api/v2`.
+/// Sends a request to a path under `/api/v2`.
 pub async fn send(
     server: &Server,
     method: Method,
@@ -402,14 +403,14 @@ pub async fn send(
     server.send(request(method, user, &format!("/api/v2/{path}"), Some(body.into()))).await
 }
 
-/// Makes a workspace, and gives its id.
+/// Creates a workspace and returns its ID.
 pub async fn made(server: &Server, organization: &str, attributes: &Value) -> String {
     let path = format!("/api/v2/organizations/{organization}/workspaces");
     let made = server.post("owner", &path, body("workspaces", attributes)).await.ok(201);
     made["data"]["id"].as_str().unwrap().to_owned()
 }
 
-/// Reads something below `/api/v2` as the owner.
+/// Gets a path under `/api/v2` as the owner.
 pub async fn get(server: &Server, path: &str) -> Value {
     server.get("owner", &format!("/api/v2/{path}")).await.ok(200)
 }
