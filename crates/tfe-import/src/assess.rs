@@ -10,7 +10,7 @@ use crate::report::{Finding, Kind};
 use crate::settings::{self, readable_value, same_key, scope};
 use crate::snapshot::{List, Object, is_owner};
 
-/// A run without these could differ from one in the source, or skip a check.
+/// The lists without which a run could differ from one in the source, or skip a check.
 const ESSENTIAL: [List; 6] =
     [List::VARIABLES, List::SETS, List::SET_VARIABLES, List::POLICY_SETS, List::TASKS, List::ATTACHED_TASKS];
 
@@ -124,7 +124,7 @@ impl Assessment<'_> {
         }
     }
 
-    /// Whether another set gives the workspace one of the same keys, so that their scopes decide the value.
+    /// Returns whether another set defines one of the same keys for the workspace, so that scope determines precedence.
     fn competes(&self, set: &Object, workspace: &Resource) -> bool {
         let sets = self.pairing.source.sets.iter();
         sets.filter(|other| other.id != set.id && scope(other, workspace).is_some())

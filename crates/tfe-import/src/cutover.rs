@@ -82,7 +82,7 @@ impl Cutover<'_> {
     /// Finds the predictable failures before the source is locked.
     async fn preflight(&self) -> Result<()> {
         let path = marker::path(self.copy);
-        // A run has the variables of the time when it was queued, so it may lack secrets.
+        // A run snapshots its variables when queued, so it may lack secrets.
         let queued =
             self.destination.list(&format!("{path}/runs?filter%5Bstatus_group%5D=non_final")).await?;
         if let Some(run) = queued.first() {
@@ -104,7 +104,8 @@ impl Cutover<'_> {
         Ok(())
     }
 
-    /// A run normally holds the lock, but continues without it after a force-unlock.
+    /// Fails if the current run is active. A run normally holds the lock, but continues without it after a
+    /// force-unlock.
     async fn check_idle(&self, workspace: &Resource) -> Result<()> {
         let Some(id) = workspace.related("current-run") else { return Ok(()) };
         let run = self.source.get(&format!("runs/{id}")).await?;
@@ -125,7 +126,7 @@ impl Cutover<'_> {
             && state::current_version(self.destination, self.copy).await?.is_none()
         {
             match state.upload(self.destination, self.copy).await {
-                // A retry can lose against its own first attempt.
+                // A retry can conflict with its own successful first attempt.
                 Err(error) if state::current_version(self.destination, self.copy).await?.is_none() => {
                     return Err(error);
                 }
@@ -136,7 +137,8 @@ impl Cutover<'_> {
         Ok(state.map(State::summary))
     }
 
-    /// Without a repository, a workspace needs its last upload for triggered runs and drift checks.
+    /// Copies the last uploaded configuration, which a workspace without a repository needs for triggered runs and
+    /// drift checks.
     async fn copy_configuration(&self, locked: &Resource) -> Result<()> {
         let Some(id) = locked.related("current-configuration-version") else { return Ok(()) };
         if settings::has_repository(locked) || locked.text("execution-mode") == "local" {

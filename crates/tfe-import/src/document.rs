@@ -45,7 +45,7 @@ impl Resource {
         elements(&self.relationships[relationship]["data"]).iter().filter_map(|one| one["id"].as_str())
     }
 
-    /// An object with those of the attributes that the resource has.
+    /// Returns a JSON object with the given attributes, skipping absent ones.
     pub(crate) fn pick(&self, attributes: &[&str]) -> Value {
         attributes.iter().filter_map(|name| Some((*name, self.attributes.get(name)?.clone()))).collect()
     }

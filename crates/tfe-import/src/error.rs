@@ -1,9 +1,9 @@
-//! Why an import, or one of its steps, failed.
+//! Import errors.
 
 /// A failed step. Its text contains no token and no signed URL.
 #[derive(Debug, thiserror::Error)]
 pub enum Error {
-    /// An address, a token or an option is unusable.
+    /// A URL, a token or an option is invalid.
     #[error("{0}")]
     Invalid(String),
     /// A request still failed after its retries.
@@ -23,7 +23,7 @@ pub enum Error {
     /// A response is malformed, or shows that it is unsafe to continue.
     #[error("{0}")]
     Check(String),
-    /// A temporary file failed.
+    /// I/O on a temporary file failed.
     #[error("cannot use a temporary file in TMPDIR: {0}")]
     File(#[from] std::io::Error),
 }

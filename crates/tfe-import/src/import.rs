@@ -1,4 +1,4 @@
-//! The order of an import's phases.
+//! Runs the phases of an import in order.
 
 use std::collections::{BTreeMap, HashMap, HashSet};
 
@@ -179,7 +179,7 @@ fn status(copy: Option<&Object>) -> Status {
     }
 }
 
-/// Sorts the findings. Of those with one kind and ID, the first message is the most specific.
+/// Sorts and merges findings by kind and ID, keeping the first message, which is the most specific.
 fn merged(mut findings: Vec<Finding>) -> Vec<Finding> {
     findings.sort_by(|one, other| (one.kind, &one.id).cmp(&(other.kind, &other.id)));
     findings.dedup_by(|later, first| {

@@ -1,4 +1,4 @@
-//! How an import recognizes its own workspaces, variable sets and locks.
+//! Markers that identify the workspaces, variable sets and locks created by an import.
 
 use crate::api::Api;
 use crate::document::Resource;
@@ -10,7 +10,7 @@ pub(crate) const FINISHED: &str = "signalbox import tfe";
 pub(crate) const DESTINATION_LOCK: &str =
     "The import is unfinished. Do not unlock; run `signalbox import tfe` with --apply --state.";
 
-/// A copy's `source-url` ends with this path.
+/// Returns a workspace's API path. An imported copy's `source-url` ends with the original's path.
 pub(crate) fn path(workspace: &Resource) -> String {
     format!("workspaces/{}", workspace.id)
 }
@@ -25,12 +25,13 @@ pub(crate) fn is_finished(copy: &Resource) -> bool {
     copy.text("source-name") == FINISHED
 }
 
-/// Ends the description of an imported variable set.
+/// Returns the suffix that marks an imported variable set's description.
 pub(crate) fn set_suffix(original: &Resource) -> String {
     format!("(imported from {})", original.id)
 }
 
-/// Names the copy, so that an import into another Signalbox does not take the lock for its own.
+/// Returns the lock reason for the source. It names the copy, so that an import into another Signalbox does not mistake
+/// the lock for its own.
 pub(crate) fn source_lock(copy: &Resource) -> String {
     format!("Moved to Signalbox as {}. Do not unlock.", copy.id)
 }

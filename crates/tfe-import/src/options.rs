@@ -1,4 +1,4 @@
-//! What to import, and how progress is reported.
+//! Import options and progress reporting.
 
 use futures::{StreamExt as _, stream};
 use serde::Serialize;
@@ -7,7 +7,7 @@ use crate::error::Result;
 
 const CONCURRENCY: usize = 6;
 
-/// How far an import goes.
+/// Selects the import phases to run.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Mode {
@@ -19,16 +19,16 @@ pub enum Mode {
     State,
 }
 
-/// What to import.
+/// Options for an import.
 #[derive(Debug, Clone)]
 pub struct Options {
     /// The organization in the source.
     pub organization: String,
-    /// How far to go.
+    /// The phases to run.
     pub mode: Mode,
     /// Patterns of workspace names. Without any, all are selected.
     pub workspaces: Vec<String>,
-    /// Patterns of the IDs of findings that should hold no workspace.
+    /// ID patterns of findings that should not block a workspace's cutover.
     pub ignore: Vec<String>,
 }
 

@@ -43,7 +43,7 @@ impl<'a> Pairing<'a> {
         self.foreign.iter().any(|other| other.has_name_of(workspace))
     }
 
-    /// The object that has the same name in one of the organization's lists.
+    /// Finds the destination object with the same name as a source object.
     pub(crate) fn namesake(&self, list: List, original_id: Option<&str>) -> Option<&'a Resource> {
         let original = self.source.organization.item(list, original_id)?;
         self.destination.organization.items(list).iter().find(|other| other.has_name_of(original))
@@ -74,7 +74,7 @@ impl<'a> Pairing<'a> {
         self.pending_where(&|workspace| scope(set, workspace).is_some())
     }
 
-    /// Whether a foreign or moved workspace meets the condition. Its shared objects stay as they are.
+    /// Returns whether any foreign or migrated workspace matches. The import must not change their shared objects.
     pub(crate) fn any_in_use(&self, condition: &dyn Fn(&Object) -> bool) -> bool {
         let moved = self.copies.values().filter(|copy| marker::is_finished(copy));
         moved.chain(&self.foreign).any(|workspace| condition(workspace))

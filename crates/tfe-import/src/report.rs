@@ -6,10 +6,10 @@ use serde::Serialize;
 
 use crate::options::Mode;
 
-/// What was imported, or would be.
+/// The result of an import or a preview.
 #[derive(Debug, Serialize)]
 pub struct Report {
-    /// How far the import went.
+    /// The mode in which the import ran.
     pub mode: Mode,
     /// The number of selected objects of each type.
     pub counts: BTreeMap<&'static str, usize>,
@@ -20,7 +20,7 @@ pub struct Report {
 }
 
 impl Report {
-    /// Whether the import did all that its mode calls for.
+    /// Returns whether every phase of the selected mode succeeded.
     pub fn is_success(&self) -> bool {
         let has_errors = self.findings.iter().any(|finding| finding.kind == Kind::Error);
         match self.mode {
@@ -31,18 +31,18 @@ impl Report {
     }
 }
 
-/// One workspace of the source.
+/// The import result for one workspace.
 #[derive(Debug, Serialize)]
 pub struct WorkspaceReport {
-    /// Its name in the source.
+    /// The workspace's name in the source.
     pub name: String,
-    /// How far it has come.
+    /// The workspace's migration status.
     pub status: Status,
     /// The state that this invocation verified.
     pub state: Option<StateSummary>,
 }
 
-/// How far a workspace has come.
+/// A workspace's migration status.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Status {
@@ -57,11 +57,11 @@ pub enum Status {
 /// A state that is identical in both servers.
 #[derive(Debug, Serialize)]
 pub struct StateSummary {
-    /// Its serial.
+    /// The state's serial.
     pub serial: u64,
-    /// Its lineage.
+    /// The state's lineage.
     pub lineage: String,
-    /// The checksum of its file.
+    /// The SHA-256 of the state file.
     pub sha256: String,
 }
 
@@ -71,26 +71,26 @@ pub struct StateSummary {
 pub enum Kind {
     /// A step failed. This cannot be ignored.
     Error,
-    /// The source does not reveal a value.
+    /// A sensitive value cannot be read from the source.
     Secret,
     /// The source hides a list, which may or may not be empty.
     Unreadable,
     /// Signalbox differs from the source.
     Different,
-    /// The import cannot copy this.
+    /// The import cannot copy the object.
     NotCopied,
 }
 
-/// Something that needs attention.
+/// A problem or difference that needs the user's attention.
 #[derive(Debug, Serialize)]
 pub struct Finding {
-    /// Its type.
+    /// The finding's category.
     pub kind: Kind,
     /// The path of the object, such as `workspaces/app/variables/password`.
     pub id: String,
-    /// The problem, then the fix.
+    /// A description of the problem and its fix.
     pub message: String,
-    /// The workspaces whose state does not move until it is resolved or ignored.
+    /// The workspaces whose cutover is blocked until the finding is resolved or ignored.
     pub holds: BTreeSet<String>,
 }
 

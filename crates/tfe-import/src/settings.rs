@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 use crate::document::Resource;
 use crate::marker;
 
-/// The settings of a workspace that cannot start or apply a run.
+/// Returns the workspace settings that are safe before cutover, because they cannot start or apply a run.
 pub(crate) fn passive(workspace: &Resource, pool: Option<&Resource>) -> Value {
     let mut attributes = workspace.pick(&[
         "name",
@@ -30,8 +30,8 @@ pub(crate) fn passive(workspace: &Resource, pool: Option<&Resource>) -> Value {
     attributes
 }
 
-/// The remaining settings, which wait for the state. `queue-all-runs` stays off: it would start a run of the newest
-/// commit, which a user may have discarded in the source.
+/// Returns the settings to apply once the state is copied. `queue-all-runs` stays off: it would start a run of the
+/// newest commit, which a user may have discarded in the source.
 pub(crate) fn active(workspace: &Resource, organization: &Resource, oauth_token: Option<&str>) -> Value {
     let mut attributes = workspace.pick(&["auto-apply", "auto-apply-run-trigger", "assessments-enabled"]);
     attributes["source-name"] = json!(marker::FINISHED);
@@ -51,7 +51,8 @@ pub(crate) fn has_repository(workspace: &Resource) -> bool {
     workspace.attributes["vcs-repo"].is_object()
 }
 
-/// A team's access to a workspace or a project. The API also lists the permissions of a fixed level, but refuses them.
+/// Returns the attributes for recreating a team's access. The API lists individual permissions for a fixed level, but
+/// rejects them on write.
 pub(crate) fn access(grant: &Resource) -> Value {
     if grant.text("access") != "custom" {
         return grant.pick(&["access"]);
@@ -100,7 +101,7 @@ pub(crate) fn variable_id(owner: &str, variable: &Resource) -> String {
     format!("{owner}/{category}/{}", variable.text("key"))
 }
 
-/// How a variable set or a policy set reaches a workspace.
+/// How a variable set or policy set is attached to a workspace.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) enum Scope {
     Workspace,
@@ -122,7 +123,7 @@ pub(crate) fn scope(set: &Resource, workspace: &Resource) -> Option<Scope> {
     }
 }
 
-/// Whether a set may reach workspaces that its document does not name.
+/// Returns whether a set may apply to workspaces that its document does not list.
 pub(crate) fn has_unknown_scope(set: &Resource) -> bool {
     let is_short = |list, count| set.number(count) > u64::try_from(set.all_related(list).count()).ok();
     let has_selectors = set.attributes["tag-selectors"].get(0).is_some();
@@ -156,7 +157,7 @@ mod tests {
     }
 
     #[test]
-    fn scopes() {
+    fn resolves_set_scope() {
         let workspace = resource(Value::Null, json!({ "project": to_one("projects", "prj-1") }));
         let projects = to_many("projects", &["prj-1"]);
         let attached = resource(json!({ "project-count": 1 }), json!({ "projects": projects }));

@@ -8,14 +8,14 @@ use crate::document::Resource;
 use crate::error::{Error, Result, if_visible};
 use crate::options::{Progress, run_phase};
 
-/// A list that belongs to an object.
+/// An API collection that belongs to a resource.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct List {
     /// Used in the IDs of findings.
     pub(crate) name: &'static str,
-    /// `*` stands for the object's ID.
+    /// The path template, in which `*` stands for the owner's ID.
     path: &'static str,
-    /// With none of these entitlements, the organization cannot have the feature.
+    /// The entitlements that enable the feature. Any one is sufficient.
     pub(crate) entitlements: &'static [&'static str],
 }
 
@@ -103,7 +103,7 @@ impl Object {
         Ok(Self { resource, lists })
     }
 
-    /// Empty for a hidden list, which [`Self::unreadable`] reports.
+    /// Returns a list's items, or none if the list is [`Self::unreadable`].
     pub(crate) fn items(&self, list: List) -> &[Resource] {
         self.lists.get(&list).and_then(Option::as_deref).unwrap_or_default()
     }
@@ -130,13 +130,13 @@ pub(crate) struct Snapshot {
     pub(crate) workspaces: Vec<Object>,
 }
 
-/// Only owners see every workspace and team.
+/// Returns whether the token belongs to an owner. Only owners see every workspace and team.
 pub(crate) fn is_owner(organization: &Resource) -> bool {
     organization.permits("can-update-api-token")
 }
 
 impl Snapshot {
-    /// `lists_of` selects the lists to read for each workspace.
+    /// Reads an organization. `lists_of` selects the lists to read for each workspace.
     pub(crate) async fn read(
         api: &Api,
         name: &str,

@@ -32,7 +32,7 @@ pub(crate) async fn current_version(api: &Api, workspace: &Resource) -> Result<O
     Ok(version)
 }
 
-/// Refuses what is known to fail before the download.
+/// Rejects a state version that cannot be imported, before downloading it.
 pub(crate) fn check_version(version: &Resource, max_size: u64) -> Result<()> {
     let is_plain = version.text("encrypted-state-download-url").is_empty();
     ensure(is_plain, "its state is encrypted with your own key (HYOK); migrate it manually")?;
@@ -59,7 +59,7 @@ impl State {
         Ok(state)
     }
 
-    /// HCP Terraform may omit the lineage and the checksum.
+    /// Verifies the state against its metadata. HCP Terraform may omit the lineage and the checksum.
     fn check_record(&self, version: &Resource) -> Result<()> {
         let agrees = |name, value: &str| {
             version.text(name).is_empty() || version.text(name).eq_ignore_ascii_case(value)

@@ -1,4 +1,4 @@
-//! Lists what the import does not copy, and holds the workspaces that depend on it, without I/O.
+//! Reports unsupported features and blocks the cutover of workspaces that depend on them, without I/O.
 
 use serde_json::Value;
 
@@ -21,7 +21,7 @@ fn not_copied(id: String, message: &str) -> Finding {
     Finding::new(Kind::NotCopied, id, message)
 }
 
-/// `configured_policies` are the policy sets of Signalbox's config file.
+/// Reports the objects that are not copied. `configured_policies` are the policy sets of Signalbox's config file.
 pub(crate) fn findings(pairing: &Pairing<'_>, configured_policies: &[Value]) -> Vec<Finding> {
     let organization = &pairing.source.organization;
     let mut found = Vec::new();
@@ -96,7 +96,7 @@ fn run_task(pairing: &Pairing<'_>, task: &Resource) -> Option<Finding> {
         .then(|| not_copied(format!("run-tasks/{}", task.name()), advice).holding(&holds))
 }
 
-/// The settings that both projects and workspaces have.
+/// Reports unsupported settings common to projects and workspaces.
 fn common(original: &Object, kind: &str, notifications: List) -> Vec<Finding> {
     let finding = |part: &str, message| not_copied(format!("{kind}/{}/{part}", original.name()), message);
     let mut found = Vec::new();

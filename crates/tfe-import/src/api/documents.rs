@@ -72,7 +72,7 @@ impl Api {
         self.call(Method::PATCH, path, Some(body)).await.map(drop)
     }
 
-    /// Adds an object to a list. If a response was lost, the retry is refused as a duplicate, and `is_it` finds the object.
+    /// Creates a resource in a collection. If a retry is rejected as a duplicate, `is_it` finds the existing resource.
     pub(crate) async fn create(
         &self,
         list: &str,
@@ -96,7 +96,7 @@ impl Api {
         Err(Error::Check(format!("the pages of {path} in {} keep changing or repeating", self.name())))
     }
 
-    /// `None` if the list changed between pages, which can hide an item.
+    /// Reads all pages. Returns `None` if the list changed between pages, which can hide an item.
     async fn read_pages(&self, path: &str) -> Result<Option<Vec<Resource>>> {
         let separator = if path.contains('?') { '&' } else { '?' };
         let (mut all, mut seen, mut first_total) = (Vec::new(), HashSet::new(), None);

@@ -18,7 +18,7 @@ const MAX_THROTTLING: Duration = Duration::from_secs(15 * 60);
 /// HCP Terraform's requests per second, until a response reports the limit.
 const DEFAULT_RATE: f64 = 30.0;
 
-/// One server, with a token for it.
+/// An authenticated client for one server.
 pub struct Api {
     name: &'static str,
     pub(super) base: Url,
@@ -43,10 +43,10 @@ impl<E: Into<Error>> From<E> for Fault {
 }
 
 impl Api {
-    /// The server to import from.
+    /// Creates a client for the server to import from.
     ///
     /// # Errors
-    /// If the address or the token is malformed, or the token would cross the network unencrypted.
+    /// If the URL or the token is malformed, or the token would cross the network unencrypted.
     pub fn source(address: &str, token: &str) -> Result<Self> {
         let api = Self::new("the source", address, token)?;
         if api.base.scheme() != "https" && !http_client::is_loopback(&api.base) {
@@ -55,10 +55,10 @@ impl Api {
         Ok(api)
     }
 
-    /// The daemon to import into.
+    /// Creates a client for the daemon to import into.
     ///
     /// # Errors
-    /// If the address or the token is malformed.
+    /// If the URL or the token is malformed.
     pub fn destination(address: &str, token: &str) -> Result<Self> {
         Self::new("Signalbox", address, token)
     }

@@ -1,4 +1,5 @@
-//! Creates in Signalbox what it lacks. Existing variables, teams and grants are never changed: `assess` reports differences.
+//! Creates missing objects in Signalbox. Existing variables, teams and grants are never changed: `assess` reports
+//! differences.
 
 mod organization;
 mod workspace;

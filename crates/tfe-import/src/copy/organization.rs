@@ -82,7 +82,8 @@ impl Writer<'_> {
         Ok(())
     }
 
-    /// Omits any scope that would reach a workspace that is in use. [`Self::set`] then attaches the set directly.
+    /// Creates a variable set, omitting any scope that would affect a workspace in use. [`Self::set`] then attaches the
+    /// set directly.
     async fn create_set(&self, pairing: &Pairing<'_>, original: &Resource) -> Result<Resource> {
         let description = format!("{} {}", original.text("description"), marker::set_suffix(original));
         let description = description.trim_start();
@@ -109,7 +110,7 @@ impl Writer<'_> {
     }
 }
 
-/// Whether a change to the project affects only workspaces that the import still holds.
+/// Returns whether all of the project's workspaces are still awaiting cutover.
 fn is_unused(pairing: &Pairing<'_>, project: &Resource) -> bool {
     !pairing.any_in_use(&|workspace| workspace.related("project") == Some(&project.id))
 }

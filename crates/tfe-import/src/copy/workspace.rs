@@ -36,7 +36,8 @@ impl Writer<'_> {
         let copy = match pairing.copy(&original.id) {
             Some(copy) => copy.clone(),
             None => {
-                // It gets its name and tags only once it is locked, so that no `cloud` block can select it before.
+                // Set the real name and tags only after locking, so that no `cloud` block can select the workspace
+                // earlier.
                 let name = format!("importing-{}", original.id);
                 let attributes = json!({
                     "name": name,
@@ -67,7 +68,7 @@ impl Writer<'_> {
         self.grants(pairing, List::ACCESS, original, &copy).await
     }
 
-    /// Shares the workspace's state. A workspace that has moved only gains links to those that have not.
+    /// Copies remote state consumers and run triggers. A migrated workspace only gains links to unmigrated ones.
     pub(crate) async fn links(&self, pairing: &Pairing<'_>, original: &Object) -> Result<()> {
         let Some(copy) = pairing.copy(&original.id) else { return Ok(()) };
         let consumers = original.items(List::CONSUMERS).iter().filter_map(|one| pairing.copy(&one.id));

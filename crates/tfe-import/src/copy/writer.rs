@@ -1,4 +1,4 @@
-//! Writes the variables and grants that several types of objects have.
+//! Copies variables, grants and tags, for any type of owner.
 
 use std::cell::RefCell;
 
@@ -26,7 +26,7 @@ impl<'a> Writer<'a> {
         self.findings.into_inner()
     }
 
-    /// Records a refusal as a finding, so that the other objects are still copied.
+    /// Records a non-fatal error as a finding, so that the other objects are still copied.
     pub(super) fn record<T>(
         &self,
         result: Result<T>,
