@@ -1,4 +1,4 @@
-//! `signalbox demo`: three runs and a change across workspaces, and nothing left behind.
+//! `signalbox demo`: three runs and a multi-workspace change, on a temporary daemon.
 
 use std::ffi::OsString;
 use std::path::Path;
@@ -20,7 +20,7 @@ use crate::cli::output::Output;
 use crate::cli::{change, paint, terraform, token};
 use crate::daemon::Daemon;
 
-/// The files of `config/demo`, which are part of the binary.
+/// The embedded files of `config/demo`.
 const FILES: [(&str, &str); 5] = [
     ("pier/main.tf", include_str!("../../../config/demo/pier/main.tf")),
     ("signalbox.hcl", include_str!("../../../config/demo/signalbox.hcl")),
@@ -30,7 +30,7 @@ const FILES: [(&str, &str); 5] = [
 ];
 
 const WORKSPACE: &str = "harbour";
-/// How long runs that are left half-way may take to end.
+/// How long to wait for canceled runs to finish.
 const PATIENCE: Duration = Duration::from_secs(30);
 
 pub(crate) async fn run(args: &DemoArgs, output: Output) -> anyhow::Result<ExitCode> {
@@ -41,7 +41,7 @@ pub(crate) async fn run(args: &DemoArgs, output: Output) -> anyhow::Result<ExitC
         anyhow::bail!("the demo asks before it applies: run it at a terminal, with --yes, or with --page");
     }
     terraform::provide(output).await.context("the demo runs the real terraform")?;
-    // listened to before there is anything to leave behind
+    // Install the handlers before creating anything that needs cleanup.
     let (mut terminate, mut hangup) = (signal(SignalKind::terminate())?, signal(SignalKind::hangup())?);
     let told_to_end = async move {
         tokio::select! {
@@ -159,7 +159,7 @@ impl Show {
         Ok(change::follow::until_settled(&id, Some(&confirmed), false, &self.context).await?)
     }
 
-    /// Shows the page until somebody ends it.
+    /// Serves the web UI until a signal arrives.
     async fn page(
         &self,
         site: &Site,
@@ -181,7 +181,7 @@ impl Show {
         Ok(Exit::Success)
     }
 
-    /// The daemon would leave terraform running, as it should; a demo should not.
+    /// Cancels unfinished runs, which would otherwise outlive the demo's daemon.
     async fn end_what_is_left(&self) -> anyhow::Result<()> {
         let client = &self.context.client;
         let left = async || -> anyhow::Result<Vec<client::Run>> {
@@ -189,7 +189,7 @@ impl Show {
             Ok(page.items.into_iter().filter(|run| !run.is_final()).collect())
         };
         for run in left().await? {
-            // one that ends by itself meanwhile is as good
+            // The run may have finished in the meantime.
             let _ = client.act_on_run(&run.id, client::RunAction::Cancel, None).await;
         }
         let gone = async {
@@ -221,7 +221,7 @@ impl Show {
     }
 }
 
-/// Writes the embedded files and reads them back as any config file.
+/// Writes the embedded files to `dir`, and loads the config file among them.
 fn lay_out(dir: &TempDir, token: &str) -> anyhow::Result<Config> {
     for (name, content) in FILES {
         let path = dir.path().join(name);
@@ -235,7 +235,7 @@ fn lay_out(dir: &TempDir, token: &str) -> anyhow::Result<Config> {
     Ok(loaded.map_err(|mistakes| anyhow::anyhow!("{}", mistakes.render(false)))?.config)
 }
 
-/// The machine, with the demo's token in its environment.
+/// The system host, with the digest of the demo's token added to the environment.
 struct DemoHost {
     token_sha256: String,
 }

@@ -1,4 +1,4 @@
-//! One binary: the daemon, the command line, and what the daemon starts itself again as.
+//! The `signalbox` binary: the CLI, the daemon and its helper processes.
 
 mod cli;
 #[cfg(daemon)]

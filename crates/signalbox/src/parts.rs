@@ -5,10 +5,10 @@ use std::process::ExitCode;
 
 use runner::{exports, steps, terragrunt};
 
-/// What an executor's steps begin as: an argument, and nothing but the work.
+/// The entry point of a helper process that takes one path argument.
 type Part = fn(&Path) -> ExitCode;
 
-/// Runs the part that the arguments name, if they name one.
+/// Runs the helper that the command line names, if any.
 pub(crate) fn run() -> Option<ExitCode> {
     let mut arguments = std::env::args_os();
     let program = PathBuf::from(arguments.next()?);
@@ -26,8 +26,8 @@ pub(crate) fn run() -> Option<ExitCode> {
     }
 }
 
-/// The parts that the daemon starts. They come before everything else: they have to be small, and to have no
-/// thread and no runtime when they detach or limit themselves.
+/// Looks up a helper by name. Helpers run before any other setup: they must stay small, and have no threads or runtime
+/// when they detach or set resource limits.
 fn part(name: &str) -> Option<Part> {
     match name {
         steps::PREPARE_UNIT => Some(terragrunt::run_prepare),

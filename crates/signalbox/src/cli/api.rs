@@ -13,7 +13,7 @@ use super::{names, terminal};
 
 /// The daemon's limit for its largest JSON request, an inline state.
 const MAX_BYTES: u64 = 64 << 20;
-/// The most brackets in a field's key.
+/// The maximum nesting depth of a field's key.
 const MAX_DEPTH: usize = 32;
 
 pub(super) async fn run(args: &ApiArgs, context: &Context) -> Result<(), Failure> {
@@ -146,7 +146,7 @@ fn nested(fields: Vec<(String, Value)>) -> Result<Value, Failure> {
     Ok(body)
 }
 
-/// Returns `None` if the place is taken.
+/// Inserts `value` at `path`. Returns `None` if that conflicts with an existing value.
 fn insert(target: &mut Value, path: &[&str], value: Value) -> Option<()> {
     let Some((step, rest)) = path.split_first() else {
         return target.is_null().then(|| *target = value);
@@ -213,7 +213,7 @@ mod tests {
     }
 
     #[test]
-    fn malformed_and_conflicting_keys_are_refused() {
+    fn rejects_malformed_and_conflicting_keys() {
         for keys in [["a", "a"], ["a", "a[b]"], ["a[]", "a[b]"], ["a", "b[c"], ["a", "[b]"]] {
             assert_eq!(body(&keys.map(|key| (key, "1"))), None, "{keys:?}");
         }

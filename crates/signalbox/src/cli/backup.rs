@@ -15,7 +15,7 @@ use super::output::Output;
 use super::{paint, terminal};
 use crate::storage_settings;
 
-/// Verifies the data directory and saves everything that is intact. Succeeds only if that is all of it.
+/// Verifies the data directory and backs up all intact data. Exits with an error if anything is damaged.
 pub(crate) async fn back_up(file: &Path, config: &Path, output: Output) -> Result<Exit, Failure> {
     let Some(config) = loaded(config, output) else { return Ok(Exit::Usage) };
     if file.exists() {
@@ -23,7 +23,7 @@ pub(crate) async fn back_up(file: &Path, config: &Path, output: Output) -> Resul
     }
     let cannot = |error: std::io::Error| Failure::Local(format!("can't write {}: {error}", file.display()));
     let directory = file.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new("."));
-    // beside the file, where there is to be space for all of it
+    // Use the destination's file system, which must have room for the whole backup.
     let scratch = tempfile::Builder::new()
         .prefix(".signalbox-backup-")
         .permissions(Permissions::from_mode(0o700))
@@ -99,7 +99,7 @@ fn part(file: &Path) -> PathBuf {
     file.with_file_name(name)
 }
 
-/// Brings a backup back to the place that the config file names, and ends what was under way when it was taken.
+/// Restores a backup to the configured storage, and cancels the runs that were unfinished in it.
 pub(crate) async fn restore(file: &Path, config: &Path, output: Output) -> Result<Exit, Failure> {
     let Some(config) = loaded(config, output) else { return Ok(Exit::Usage) };
     let data_dir = &config.server.data_dir;
@@ -112,7 +112,7 @@ pub(crate) async fn restore(file: &Path, config: &Path, output: Output) -> Resul
         storage.check().await.map_err(failed)?;
     }
     let restoring = store::restore(opened, data_dir, &config.server.encryption).await.map_err(failed)?;
-    // before any daemon can find it: nothing of it may go on
+    // Cancel the runs before a daemon can open the store and resume them.
     let store = Store::open_with(restoring.path(), config.server.encryption.clone()).await.map_err(failed)?;
     let ended = engine::end_what_was_under_way(
         &store,

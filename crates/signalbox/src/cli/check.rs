@@ -9,8 +9,7 @@ use super::failure::{Exit, Failure};
 use super::output::Output;
 use super::paint;
 
-/// Every mistake at once, with its place: those of the file and those of the policy sets that it names. Warnings are
-/// shown and are no mistakes.
+/// Reports all errors in the config file and its policy sets, with locations. Warnings do not fail the check.
 pub(crate) fn run(file: &Path, output: Output) -> Result<Exit, Failure> {
     let Checked { findings, config } = Config::check(file, &SystemHost);
     let of_sets =
@@ -66,7 +65,7 @@ pub(crate) fn run(file: &Path, output: Output) -> Result<Exit, Failure> {
     Ok(exit)
 }
 
-/// What the file names and this machine does not have: runs would find that out.
+/// Reports configured directories and programs that are missing on this machine.
 pub(crate) fn check_surroundings(config: &Config) -> Vec<String> {
     let mut missing = Vec::new();
     let path = std::env::var("PATH").unwrap_or_default();
@@ -102,7 +101,7 @@ pub(crate) fn check_surroundings(config: &Config) -> Vec<String> {
     missing
 }
 
-/// The configuration; the mistakes of one that can't be used are shown.
+/// Loads the config file, or prints its errors and returns `None`.
 pub(crate) fn loaded(file: &Path, output: Output) -> Option<Config> {
     let loaded = Config::load(file, &SystemHost);
     let shown = loaded.inspect_err(|mistakes| {
@@ -111,21 +110,21 @@ pub(crate) fn loaded(file: &Path, output: Output) -> Option<Config> {
     shown.ok().map(|loaded| loaded.config)
 }
 
-/// What is to be said of policy sets before a run meets them.
+/// Diagnostics from loading the configured policy sets.
 #[derive(Default)]
 pub(crate) struct PolicySetFindings {
-    /// The sets that would fail every run they apply to, each with all its mistakes and their places.
+    /// The errors of each set that fails to load, and would therefore fail its runs.
     pub(crate) broken: Vec<String>,
-    /// What of the others has no effect.
+    /// Warnings about settings without effect in the other sets.
     pub(crate) warnings: Vec<String>,
 }
 
-/// Loads the policy sets of a configuration. Fetches what they name of remote sources, so it may take seconds.
+/// Loads the configured policy sets. This may take seconds, because it fetches remote sources.
 pub(crate) fn check_policy_sets<'a>(
     sets: impl Iterator<Item = &'a config::PolicySetConfig>,
 ) -> PolicySetFindings {
     let mut findings = PolicySetFindings::default();
-    // A set in git is loaded by each policy check, from the commit of that moment.
+    // Skip sets in git: each policy check loads them from the current commit.
     for (set, path) in sets.filter_map(|set| Some((set, set.directory()?))) {
         let of =
             |what: &dyn std::fmt::Display| format!("policy set {:?} in {}: {what}", set.name, path.display());

@@ -1,4 +1,4 @@
-//! Completion of names that only the daemon knows: workspaces, and runs by id.
+//! Dynamic shell completion of workspace names and run IDs.
 
 use std::ffi::OsStr;
 use std::time::Duration;
@@ -9,12 +9,12 @@ use client::{Client, RunFilter};
 use super::args::DEFAULT_ADDRESS;
 use super::credentials::Credentials;
 
-/// Nobody waits longer for a suggestion.
+/// How long a completion waits for the daemon.
 const PATIENCE: Duration = Duration::from_secs(2);
-/// So many of the newest runs are offered.
+/// How many recent runs to suggest.
 const RUNS: u32 = 20;
 
-/// The daemon and the user that the environment names, or the last login. What stands on the line that is being typed is not known.
+/// Builds a client from the environment or the last login. Options on the line being completed are not available.
 fn client() -> Option<Client> {
     let set = |name| std::env::var(name).ok().filter(|value: &String| !value.is_empty());
     let kept = Credentials::read().unwrap_or_default();
@@ -24,7 +24,7 @@ fn client() -> Option<Client> {
     Client::new(&address, &token).ok()
 }
 
-/// What the daemon says in time; nothing for any other reason, since nobody asked for words.
+/// Queries the daemon. Returns `None` on any error or timeout, because completion must be silent.
 fn asked<T>(question: impl AsyncFnOnce(Client) -> Option<T>) -> Option<T> {
     let client = client()?;
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().ok()?;
@@ -37,7 +37,7 @@ fn beginning(names: impl IntoIterator<Item = (String, String)>, current: &OsStr)
     fitting.map(|(name, about)| CompletionCandidate::new(name).help(Some(about.into()))).collect()
 }
 
-/// Names of workspaces, with the state of each.
+/// Completes workspace names, with each current run's state as help.
 pub(crate) fn workspaces(current: &OsStr) -> Vec<CompletionCandidate> {
     let all = asked(async |client| client.all_workspaces().await.ok()).unwrap_or_default();
     let named = all.into_iter().map(|workspace| {
@@ -48,7 +48,7 @@ pub(crate) fn workspaces(current: &OsStr) -> Vec<CompletionCandidate> {
     beginning(named, current)
 }
 
-/// Ids of the newest runs, with what they are; names of workspaces as well, which mean a run of theirs.
+/// Completes recent run IDs, and workspace names, which also identify a run.
 pub(crate) fn runs(current: &OsStr) -> Vec<CompletionCandidate> {
     let newest = asked(async |client| Some(client.runs(&RunFilter::default(), 1, RUNS).await.ok()?.items));
     let named = newest.unwrap_or_default().into_iter().map(|run| {

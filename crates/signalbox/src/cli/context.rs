@@ -1,3 +1,5 @@
+//! Connects commands to the daemon.
+
 use client::Client;
 use futures::FutureExt as _;
 
@@ -6,7 +8,7 @@ use super::credentials::Credentials;
 use super::failure::Failure;
 use super::output::Output;
 
-/// What a command that talks to the daemon works with.
+/// The API client and output settings of a command.
 #[derive(Debug, Clone)]
 pub(crate) struct Context {
     pub(crate) client: Client,
@@ -20,9 +22,9 @@ impl Context {
     }
 }
 
-/// The address of the daemon that is meant, and the user's token there.
+/// Resolves the daemon's address and the user's token for it.
 pub(crate) fn daemon(global: &Global) -> Result<(String, String), Failure> {
-    // what is named is not overruled, nor held up by a file that can't be read
+    // Explicit values take precedence, and work even if the credentials file is unreadable.
     let kept = match (global.address(), global.token()) {
         (Some(address), Some(token)) => return Ok((address, token)),
         _ => Credentials::read()?,
@@ -39,7 +41,7 @@ pub(crate) fn daemon(global: &Global) -> Result<(String, String), Failure> {
     Ok((address, token))
 }
 
-/// Runs a command to its end on this thread.
+/// Runs a command to completion on a single-threaded runtime.
 pub(crate) fn run_async<T>(work: impl Future<Output = Result<T, Failure>>) -> Result<T, Failure> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
     let runtime = runtime.map_err(|error| Failure::Local(format!("can't start: {error}")))?;

@@ -1,4 +1,4 @@
-//! Tokens that `signalbox login` keeps, one for each daemon, in a file that only its user can read.
+//! The private file in which `signalbox login` stores one token per daemon.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -10,13 +10,13 @@ use serde::{Deserialize, Serialize};
 
 use super::failure::Failure;
 
-/// What the file has in it.
+/// The contents of the credentials file.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub(crate) struct Credentials {
-    /// The daemon that is meant where none is named: the one that was logged in to last.
+    /// The default daemon, set by the last login.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) address: Option<String>,
-    /// By address.
+    /// Logins by daemon address.
     #[serde(default)]
     daemons: BTreeMap<String, Login>,
 }
@@ -32,7 +32,8 @@ impl std::fmt::Debug for Login {
     }
 }
 
-/// Where it lies: `$XDG_CONFIG_HOME/signalbox/credentials.json`, by default below `~/.config`. None without a home.
+/// Returns `$XDG_CONFIG_HOME/signalbox/credentials.json`, which defaults to under `~/.config`, or `None` without a home
+/// directory.
 pub(crate) fn path() -> Option<PathBuf> {
     let set = |name| std::env::var_os(name).filter(|value| !value.is_empty()).map(PathBuf::from);
     let config = set("XDG_CONFIG_HOME").filter(|path| path.is_absolute());
@@ -40,13 +41,13 @@ pub(crate) fn path() -> Option<PathBuf> {
     Some(config.join("signalbox").join("credentials.json"))
 }
 
-/// An address as it is a key here: two spellings of one are one.
+/// Normalizes an address for use as a map key.
 fn key(address: &str) -> &str {
     address.trim_end_matches('/')
 }
 
 impl Credentials {
-    /// Those of this user; none if there is no file.
+    /// Reads the user's credentials, which are empty if the file does not exist.
     pub(crate) fn read() -> Result<Self, Failure> {
         path().map_or_else(|| Ok(Self::default()), |path| Self::read_from(&path))
     }
@@ -78,13 +79,13 @@ impl Credentials {
         self.daemons.get(key(address)).map(|login| login.token.as_str())
     }
 
-    /// Keeps a token, and takes its daemon as the one that is meant from now on.
+    /// Stores a token, and makes its daemon the default.
     pub(crate) fn keep(&mut self, address: &str, token: &str) {
         self.address = Some(key(address).to_owned());
         self.daemons.insert(key(address).to_owned(), Login { token: token.to_owned() });
     }
 
-    /// Forgets the token for this daemon; says whether there was one.
+    /// Removes a daemon's token, and returns whether it existed.
     pub(crate) fn forget(&mut self, address: &str) -> bool {
         if self.address.as_deref() == Some(key(address)) {
             self.address = None;
@@ -92,7 +93,7 @@ impl Credentials {
         self.daemons.remove(key(address)).is_some()
     }
 
-    /// Writes the file as a whole.
+    /// Writes the file atomically, and returns its path.
     pub(crate) fn write(&self) -> Result<PathBuf, Failure> {
         let path = path().ok_or_else(|| {
             Failure::refused(
@@ -123,7 +124,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn tokens_are_kept_by_daemon_for_their_user_alone() {
+    fn tokens_are_stored_privately_per_daemon() {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("deep").join("credentials.json");
         assert_eq!(Credentials::read_from(&path).unwrap(), Credentials::default());
@@ -141,7 +142,7 @@ mod tests {
     }
 
     #[test]
-    fn a_file_that_others_can_read_or_that_is_broken_is_refused_in_words() {
+    fn world_readable_or_malformed_file_is_rejected() {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("credentials.json");
         fs::write(&path, "{}").unwrap();

@@ -1,4 +1,4 @@
-//! `signalbox doctor`: what is wrong with a config file, its data and this machine, and what to do.
+//! `signalbox doctor`: diagnoses the config file, the stored data and the host.
 
 use std::net::TcpListener;
 use std::os::unix::fs::{MetadataExt as _, PermissionsExt as _};
@@ -18,10 +18,10 @@ use super::output::Output;
 use super::{paint, terminal, terraform};
 use crate::storage_settings;
 
-/// Descriptors below which a busy daemon runs short.
+/// The minimum file descriptor limit for a busy daemon.
 const OPEN_FILES: u64 = 4096;
 
-/// How something is.
+/// The severity of a finding.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "lowercase")]
 enum Health {
@@ -30,14 +30,14 @@ enum Health {
     Bad,
 }
 
-/// Something that was looked at.
+/// The result of one check.
 #[derive(Debug, Serialize)]
 struct Finding {
     what: &'static str,
     health: Health,
-    /// What was found.
+    /// The observed condition.
     found: String,
-    /// What to do about it.
+    /// The suggested fix.
     advice: Option<String>,
 }
 
@@ -129,7 +129,7 @@ fn shown(all: &[Finding], output: Output) -> String {
     text
 }
 
-/// Secrets in files of their own are there so that nobody else reads them.
+/// Warns about world-readable secret files.
 fn look_at_secrets(config: &Config, findings: &mut Findings) {
     let is_open = |path: &PathBuf| {
         std::fs::metadata(path).is_ok_and(|metadata| metadata.permissions().mode() & 0o004 != 0)
@@ -212,7 +212,7 @@ async fn look_at_engines(config: &Config, findings: &mut Findings) {
     }
 }
 
-/// The first line of what a program says of itself.
+/// Runs a version command, and returns the first line of its output.
 fn version(program: &Path, arguments: &[&str]) -> Option<String> {
     let mut command = Command::new(program);
     command.args(arguments).env("CHECKPOINT_DISABLE", "1").env_remove("TF_CLI_CONFIG_FILE");
@@ -297,7 +297,7 @@ async fn look_at_data(config: &Config, deep: bool, findings: &mut Findings) {
         && config.server.database_url.is_some()
         && std::fs::read_dir(data_dir.join("blobs")).is_ok_and(is_blank)
     {
-        // A first start with a wrong URL leaves this.
+        // A first start with a wrong database URL leaves this empty file.
         findings.good("data", format!("{shown} is empty; the daemon starts with new data"));
         return;
     }

@@ -14,7 +14,7 @@ use super::failure::{Exit, Failure};
 use super::output::Output;
 use super::{paint, terminal};
 
-/// Prints a new key. It is kept nowhere.
+/// Prints a new key without storing it.
 pub(crate) fn key(output: Output) -> Result<(), Failure> {
     let key = Key::generate().map_err(|error| {
         Failure::Local(format!("can't get random bytes from the operating system: {error}"))
@@ -22,11 +22,11 @@ pub(crate) fn key(output: Output) -> Result<(), Failure> {
     if output.json {
         return output.document(&json!({ "key": key }), false);
     }
-    // alone on its line, so that it can be written into a file as it is
+    // Print only the key, so that the output can be redirected to a file.
     output.print(&format!("{key}\n"))
 }
 
-/// Has all that is kept lie as the config file says.
+/// Rewrites all stored data to match the config file's encryption settings.
 pub(crate) async fn rotate(file: &Path, output: Output) -> Result<Exit, Failure> {
     let Some(config) = loaded(file, output) else { return Ok(Exit::Usage) };
     let (data_dir, keys) = (&config.server.data_dir, &config.server.encryption);
@@ -84,7 +84,7 @@ fn words(done: &Resealed) -> String {
     format!("{} rewritten ({}), {} unchanged", files(done.rewritten), text::bytes(done.bytes), done.unchanged)
 }
 
-/// For people who watch, and nobody else.
+/// Creates a spinner, which is hidden with `--json` or without a terminal.
 fn bar(output: Output) -> ProgressBar {
     if output.json || !std::io::stderr().is_terminal() {
         return ProgressBar::hidden();

@@ -1,4 +1,4 @@
-//! JSON that keeps every digit of a number, and the order and duplicates of keys.
+//! A JSON value that preserves number precision, key order and duplicate keys.
 
 use std::fmt;
 
@@ -16,8 +16,10 @@ pub(crate) enum Json<'t> {
 }
 
 impl<'t> Json<'t> {
+    /// Parses a raw value.
+    ///
     /// # Errors
-    /// It is nested too deeply, or a string is not Unicode.
+    /// Fails if it is nested too deeply, or a string is not valid Unicode.
     pub(crate) fn new(raw: &'t RawValue) -> serde_json::Result<Self> {
         Self::at_depth(raw, 0)
     }

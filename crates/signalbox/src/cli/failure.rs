@@ -1,3 +1,5 @@
+//! Command errors and exit statuses.
+
 use std::io;
 use std::process::ExitCode;
 
@@ -7,28 +9,28 @@ use sentinel::ErrorKind;
 
 use super::terminal;
 
-/// How the program ends, as a script sees it.
+/// The process exit status.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Exit {
-    /// It did what it was for; a followed run was applied or had nothing to apply.
+    /// The command succeeded; a followed run was applied or had nothing to apply.
     Success,
-    /// It failed; a followed run errored.
+    /// The command failed, or a followed run errored.
     Errored,
-    /// It was called or configured wrongly.
+    /// Invalid usage or configuration.
     Usage,
     /// A followed run was discarded or canceled.
     Declined,
     /// A followed change has runs that wait for a user.
     Waiting,
-    /// `sentinel apply`: `main` is undefined. This and the next two are the statuses of the reference.
+    /// `sentinel apply`: `main` is undefined. The `sentinel apply` statuses match the Sentinel CLI.
     Undefined,
-    /// `sentinel apply`: the policy could not be evaluated to its end.
+    /// `sentinel apply`: the policy had a runtime error.
     Unfinished,
     /// `sentinel apply`: there was nothing to evaluate.
     NotEvaluated,
-    /// Ctrl-C ended the following. How the run ends is not known, so no status above would be true.
+    /// Ctrl-C stopped following a run, so its outcome is unknown.
     Interrupted,
-    /// The reader of the output went away before a followed run ended; likewise.
+    /// Stdout was closed before a followed run finished, so its outcome is unknown.
     OutputClosed,
 }
 
@@ -41,13 +43,13 @@ impl Exit {
             Self::Declined | Self::Unfinished => 3,
             Self::Waiting => 4,
             Self::NotEvaluated => 9,
-            // what a shell reports for SIGINT and SIGPIPE
+            // The shell's codes for SIGINT and SIGPIPE.
             Self::Interrupted => 130,
             Self::OutputClosed => 141,
         }
     }
 
-    /// Of a final run.
+    /// Returns the exit status for a finished run.
     pub(crate) fn of(run: &Run) -> Self {
         match run.state() {
             Some(State::Applied | State::NoChanges | State::PlannedAndFinished) => Self::Success,
@@ -63,28 +65,28 @@ impl From<Exit> for ExitCode {
     }
 }
 
-/// Why a command did not do what it was for.
+/// A command error.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum Failure {
-    /// It was called wrongly.
+    /// Invalid usage.
     #[error("{message}")]
     Usage { message: String, help: String },
-    /// It can't be done, and there is something to do about that.
+    /// The operation is not possible; `help` suggests a fix.
     #[error("{message}")]
     Refused { message: String, help: String },
-    /// The daemon.
+    /// An API request failed.
     #[error(transparent)]
     Client(#[from] ClientError),
-    /// A policy or its configuration.
+    /// An error in a Sentinel policy or configuration.
     #[error(transparent)]
     Sentinel(#[from] sentinel::Error),
-    /// A policy was not evaluated: a program tells this from a policy that failed.
+    /// A policy was not evaluated. Scripts must be able to distinguish this from a failed policy.
     #[error(transparent)]
     NotEvaluated(Box<Failure>),
     /// The output can't be written.
     #[error("can't write the output: {0}")]
     Output(#[from] io::Error),
-    /// Something of this machine.
+    /// Any other local error.
     #[error("{0}")]
     Local(String),
 }
@@ -98,7 +100,7 @@ impl Failure {
         Self::Refused { message: message.into(), help: help.into() }
     }
 
-    /// The reader of the output went away, which is nobody's mistake.
+    /// Whether this is a broken pipe on stdout, which is not reported as an error.
     pub(crate) fn is_closed_output(&self) -> bool {
         match self {
             Self::Output(error) => error.kind() == io::ErrorKind::BrokenPipe,
@@ -113,7 +115,7 @@ impl Failure {
             Self::Client(
                 ClientError::Invalid(_) | ClientError::BadAddress { .. } | ClientError::BadToken,
             ) => Exit::Usage,
-            // a configuration that means nothing, a file that is not there
+            // An invalid configuration or a missing file.
             Self::Sentinel(error)
                 if matches!(
                     error.kind(),
@@ -130,12 +132,12 @@ impl Failure {
         }
     }
 
-    /// In one line, with what the daemon said made safe to show.
+    /// The message as one line, sanitized for the terminal.
     pub(crate) fn message(&self) -> String {
         terminal::line(&self.to_string())
     }
 
-    /// Over several lines, with the line that is meant, where there is one.
+    /// The multi-line rendering with a source snippet, for Sentinel errors.
     pub(crate) fn rendered(&self) -> Option<String> {
         match self {
             Self::Sentinel(error) => Some(terminal::text(&error.render())),
@@ -144,7 +146,7 @@ impl Failure {
         }
     }
 
-    /// What a person can do about it.
+    /// The suggested fix, if any.
     pub(crate) fn help(&self) -> Option<String> {
         match self {
             Self::Usage { help, .. } | Self::Refused { help, .. } => Some(help.clone()),

@@ -1,5 +1,5 @@
-//! What `--json` prints. The shapes are this program's own and stable: fields are added, never renamed or taken
-//! away, whatever becomes of the API's documents. Times are RFC 3339. What is not known is `null`.
+//! The `--json` output types. They are stable and independent of the API's documents: fields may be added, but never
+//! renamed or removed. Times are RFC 3339, and unknown values are `null`.
 
 use std::collections::BTreeMap;
 
@@ -13,28 +13,28 @@ use serde::{Serialize, Serializer};
 use serde_json::Value;
 use wire::PolicyResult;
 
-/// A run: `run show`, `run start`, `run list`, and in each event of what is followed.
+/// A run, as printed by `run show`, `run start`, `run list` and `--follow` events.
 #[derive(Serialize)]
 pub(crate) struct RunShape<'a> {
     id: &'a str,
     workspace: Option<&'a str>,
-    /// As people see it: `Needs Confirmation`.
+    /// The display name, such as `Needs Confirmation`.
     state: &'a str,
-    /// As the API has it: `planned`.
+    /// The API status, such as `planned`.
     status: &'a str,
     is_final: bool,
-    /// Somebody cancelled it, and it has not ended yet.
+    /// Whether a cancel was requested and the run has not yet stopped.
     is_canceling: bool,
-    /// What it waits for in its queue: completes "it waits for …".
+    /// Why the run is still queued, as a phrase that follows "waits for".
     waits_for: Option<&'a str>,
-    /// The commit that has outdated it.
+    /// The newer commit that makes this run outdated.
     #[serde(skip_serializing_if = "Option::is_none")]
     newer_commit: Option<&'a str>,
-    /// The ID of its change.
+    /// The ID of the change that the run belongs to.
     #[serde(skip_serializing_if = "Option::is_none")]
     change: Option<&'a str>,
     message: &'a str,
-    /// Why it errored.
+    /// The error message of a failed run.
     error: Option<&'a str>,
     created_at: Timestamp,
     created_by: Option<&'a str>,
@@ -47,19 +47,19 @@ pub(crate) struct RunShape<'a> {
     terraform_version: Option<&'a str>,
     plan: Option<Part<'a>>,
     apply: Option<Part<'a>>,
-    /// What the user can do with it now.
+    /// The actions currently available to the user.
     can: Can,
     force_cancel_available_at: Option<Timestamp>,
     timestamps: &'a BTreeMap<String, Timestamp>,
-    /// What it runs on, if that is from git and known.
+    /// The configuration's git commit, if known.
     commit: Option<CommitShape<'a>>,
-    /// The commit that it was pinned to when it was queued, with its pull request.
+    /// The commit pinned when the run was queued, with its pull request.
     vcs: SnakeCase<'a, Option<Box<wire::RunCommit>>>,
-    /// Values for this run alone.
+    /// The run-specific variables.
     variables: Vec<VariableShape<'a>>,
 }
 
-/// An API document with its members spelled like all others here. What is under `value` is the user's, and stays as it is.
+/// Converts an API document's keys to snake case, except inside `value`, which holds user data.
 pub(crate) fn snake_case(document: &impl Serialize) -> Value {
     renamed(serde_json::json!(document))
 }
@@ -77,24 +77,24 @@ fn renamed(value: Value) -> Value {
     }
 }
 
-/// A struct of the API, its members spelled like all others here.
+/// Serializes an API type with snake-case keys.
 fn in_snake_case<S: Serializer>(of_api: &impl Serialize, serializer: S) -> Result<S::Ok, S::Error> {
     renamed(serde_json::to_value(of_api).map_err(serde::ser::Error::custom)?).serialize(serializer)
 }
 
-/// What a plan would do: `run show`, and before a followed run waits for a person.
+/// A plan summary, as printed by `run show` and before a followed run needs a decision.
 #[derive(Serialize)]
 pub(crate) struct ReviewShape<'a>(#[serde(serialize_with = "in_snake_case")] pub(crate) &'a Review);
 
-/// Any other struct of the API.
+/// Wraps an API type to serialize it with snake-case keys.
 #[derive(Serialize)]
 pub(crate) struct SnakeCase<'a, T: Serialize>(#[serde(serialize_with = "in_snake_case")] pub(crate) &'a T);
 
-/// The commit that a run runs on.
+/// The commit of a run's configuration.
 #[derive(Serialize)]
 struct CommitShape<'a> {
     sha: &'a str,
-    /// The branch or tag that it was found by.
+    /// The branch or tag that resolved to the commit.
     reference: &'a str,
     repository: &'a str,
     message: Option<&'a str>,
@@ -163,7 +163,7 @@ impl<'a> RunShape<'a> {
             can: Can {
                 confirm: actions.is_confirmable && may.can_apply,
                 discard: actions.is_discardable && may.can_discard,
-                // also of a run that waits for a person, where the API means nothing but what is at work
+                // Includes runs that await a decision; the API's `is-cancelable` covers only active ones.
                 cancel: !run.is_final() && may.can_cancel,
                 force_cancel: actions.is_force_cancelable && may.can_force_cancel,
                 r#override: run.can_override(),
@@ -187,12 +187,12 @@ impl<'a> RunShape<'a> {
     }
 }
 
-/// `run show`: the run with what happened to it.
+/// The output of `run show`: a run with its plan summary, checks and events.
 #[derive(Serialize)]
 pub(crate) struct RunDetails<'a> {
     #[serde(flatten)]
     run: RunShape<'a>,
-    /// What its plan would do; `null` where there is none.
+    /// The plan summary; `null` without a plan.
     review: Option<ReviewShape<'a>>,
     policy_checks: Vec<PolicyCheckShape<'a>>,
     task_results: Vec<TaskResultShape<'a>>,
@@ -278,19 +278,19 @@ pub(crate) struct WorkspaceShape<'a> {
     name: &'a str,
     description: &'a str,
     auto_apply: bool,
-    /// What its runs use; `latest` if that is not known.
+    /// The version that runs use; `latest` if unknown.
     terraform_version: &'a str,
-    /// The folder of its source in which terraform runs.
+    /// The directory in which Terraform runs, relative to the source root.
     working_directory: &'a str,
     locked: bool,
     locked_reason: &'a str,
-    /// When a user locked it.
+    /// When a user locked the workspace.
     locked_at: Option<Timestamp>,
     /// The user that holds the lock.
     locked_by_user: Option<&'a str>,
-    /// The run that holds it.
+    /// The run that holds the lock.
     locked_by_run: Option<&'a str>,
-    /// The run that holds it, or else its newest final one.
+    /// The run that holds the workspace, or else the newest finished run.
     current_run: Option<RunShape<'a>>,
     created_at: Timestamp,
     latest_change_at: Timestamp,
@@ -299,13 +299,13 @@ pub(crate) struct WorkspaceShape<'a> {
     project: &'a str,
     /// Each is `name` or `key=value`.
     tags: &'a [String],
-    /// Its file and line; `null` if it is API-managed.
+    /// The file and line of the workspace's block; `null` if API-managed.
     defined_at: Option<&'a str>,
     /// When its block was removed from the config file.
     removed_at: Option<Timestamp>,
     /// Whether a config file conflict holds its runs.
     held: bool,
-    /// The problem and the fix, if it is held, or was removed and has resources.
+    /// A warning with a suggested fix, if the workspace is held, or was removed but still has resources.
     notice: Option<&'a str>,
 }
 

@@ -9,7 +9,7 @@ use super::failure::Failure;
 use super::output::Output;
 use super::{secret, terminal};
 
-/// Tries a token and keeps it. It is asked for, or read from a pipe; an argument would be seen by others.
+/// Verifies and stores a token. By default it is read from stdin, because other users can see arguments.
 pub(crate) async fn login(address: &str, global: &Global, output: Output) -> Result<(), Failure> {
     let mut credentials = Credentials::read()?;
     let token = match global.token() {
@@ -17,7 +17,7 @@ pub(crate) async fn login(address: &str, global: &Global, output: Output) -> Res
         None => asked(address, output)?,
     };
     let client = Client::new(address, &token)?;
-    // one that is not accepted is not kept
+    // Verify the token before storing it.
     let account = client.account().await?;
     credentials.keep(address, &token);
     let path = credentials.write()?;
@@ -51,7 +51,7 @@ pub(crate) fn logout(address: &str, output: Output) -> Result<(), Failure> {
     ))
 }
 
-/// What is typed is not shown.
+/// Reads the token from stdin without echo.
 fn asked(address: &str, output: Output) -> Result<String, Failure> {
     let line = secret::line(&format!("Your token for {}: ", terminal::line(address)), output)?;
     let token = files::text::decode(line.as_bytes())

@@ -1,4 +1,4 @@
-//! `signalbox login-config`: what the `terraform` command needs to know of a daemon.
+//! `signalbox login-config`: the Terraform CLI configuration for a daemon.
 
 use cli_config::login::{aliases, cli_config, host, services_at};
 use client::Client;
@@ -11,7 +11,7 @@ use super::context::daemon;
 use super::failure::Failure;
 use super::output::Output;
 
-/// Prints it as a CLI configuration file has it.
+/// Prints the configuration in `.terraformrc` format.
 pub(crate) async fn run(global: &Global, output: Output) -> Result<(), Failure> {
     let (address, token) = daemon(global)?;
     let client = Client::new(&address, &token)?;

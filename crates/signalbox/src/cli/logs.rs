@@ -22,7 +22,7 @@ pub(crate) async fn run(mut args: LogsArgs, context: &Context) -> Result<Exit, F
     }
 }
 
-/// What is there now.
+/// Prints the logs written so far.
 async fn print(id: &str, only: Option<Stage>, context: &Context) -> Result<Exit, Failure> {
     let run = context.client.run(id).await?;
     let begun = Stage::EXECUTED
@@ -52,7 +52,7 @@ async fn print(id: &str, only: Option<Stage>, context: &Context) -> Result<Exit,
     Ok(Exit::Success)
 }
 
-/// One stage as it is written, until its end.
+/// Streams one stage's log until it ends.
 async fn follow_stage(id: &str, stage: Stage, context: &Context) -> Result<Exit, Failure> {
     let mut view = follow::view(id, context);
     let mut log = context.client.follow_log(id, stage, 0);

@@ -1,8 +1,7 @@
-//! The command line, for people and for scripts.
+//! The command-line interface.
 //!
-//! What was asked for goes to stdout, what is said about it to stderr. Text that came from elsewhere is made safe
-//! to show ([`terminal`]) before it reaches a terminal. With `--json` the shapes of [`json_output`] are printed, one document,
-//! or one a line for what is followed.
+//! Results go to stdout, and diagnostics to stderr. Untrusted text is sanitized by [`terminal`] before it is printed.
+//! With `--json`, commands print the types of [`json_output`]: one document, or one per line when following.
 
 #[cfg(daemon)]
 mod admin;
@@ -85,18 +84,18 @@ use failure::{Exit, Failure};
 use output::Output;
 use text::time;
 
-/// Does what the command line says.
+/// Parses the arguments and runs the command.
 pub(crate) fn main(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
-    // a shell asks what could come next, and ends here
+    // Handles a shell completion request, if any, and exits.
     clap_complete::CompleteEnv::with_factory(Cli::command).complete();
     let arguments: Vec<OsString> = arguments.into_iter().collect();
-    // help, version and usage errors end here, with status 0, 0 and 2
+    // Help and version exit here with status 0, and usage errors with 2.
     let Cli { global, command } = match parse(arguments.clone()) {
         Ok(cli) => cli,
         Err(error) => {
-            // the reader may have gone away
+            // The output may be closed.
             let _ = error.print();
-            // there 2 says that a policy is undefined
+            // For `sentinel apply`, status 2 means an undefined policy.
             if error.use_stderr() && arguments.windows(2).any(|words| words == ["sentinel", "apply"]) {
                 return Exit::NotEvaluated.into();
             }
@@ -205,13 +204,12 @@ pub(crate) fn main(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
     })
 }
 
-/// Understands the command line.
 fn parse(arguments: impl IntoIterator<Item = OsString>) -> Result<Cli, clap::Error> {
     let arguments = one_dash::with_two_dashes(Cli::command, arguments)?;
     Cli::try_parse_from(&arguments).map_err(|error| verbs::explained(error, Cli::command, &arguments))
 }
 
-/// A command that asks a daemon.
+/// Runs a command that needs an API client.
 fn with_daemon(
     global: &Global,
     output: Output,
@@ -221,7 +219,7 @@ fn with_daemon(
     run_async(command(&context)).map(Into::into)
 }
 
-/// The daemon that is named, or else the one that is meant.
+/// Returns the given daemon address, or else the default.
 fn meant_daemon(named: Option<String>, global: &Global) -> Result<String, Failure> {
     match named.or_else(|| global.address()) {
         Some(address) => Ok(address),
@@ -235,12 +233,12 @@ fn completions(shell: clap_complete::Shell, output: Output) -> Result<(), Failur
     let completer =
         shells.completer(&name).ok_or_else(|| Failure::usage("no such shell", "try bash, zsh or fish"))?;
     let mut script = Vec::new();
-    // the shell asks this program what could come next, and this program the daemon
+    // The script calls back into this binary, which queries the daemon.
     completer.write_registration("COMPLETE", "signalbox", "signalbox", "signalbox", &mut script)?;
     output.print(&String::from_utf8_lossy(&script))
 }
 
-/// One page for each command, `signalbox-run-start.1`.
+/// Writes one man page per command, such as `signalbox-run-start.1`.
 fn man_pages(directory: &Path) -> Result<(), Failure> {
     let written =
         std::fs::create_dir_all(directory).and_then(|()| clap_mangen::generate_to(Cli::command(), directory));

@@ -1,4 +1,4 @@
-//! What a person means by a name: runs by id, by the beginning of one, by workspace, or the latest.
+//! Resolves user-supplied names. A run is identified by its ID, an ID prefix, its workspace, or `latest`.
 
 use client::{ClientError, Run, RunFilter, Workspace};
 
@@ -6,15 +6,15 @@ use super::context::Context;
 use super::failure::Failure;
 use super::terminal;
 
-/// The newest of all runs that the user may see.
+/// Selects the newest run visible to the user.
 const LATEST: &str = "latest";
 /// `run-` and 16 characters.
 const RUN_ID_LENGTH: usize = 20;
-/// So many of the newest runs are looked at for the beginning of an id.
+/// How many recent runs are searched for an ID prefix.
 const SEARCHED: usize = 1000;
 const PAGE_SIZE: u32 = 100;
 
-/// Whether it can mean a run at all: an id of one, or the name of a workspace.
+/// Checks that `text` has the syntax of a run ID, an ID prefix or a workspace name.
 pub(crate) fn means_run(text: &str) -> Result<String, String> {
     let is_name = !text.is_empty()
         && !text.starts_with('-')
@@ -27,7 +27,7 @@ pub(crate) fn means_run(text: &str) -> Result<String, String> {
     }
 }
 
-/// The id of the run that is meant. Of a workspace it is the run that holds it, or else its newest.
+/// Resolves a run selector to an ID. A workspace name selects its current run, or else its newest.
 pub(crate) async fn run_id(meant: &str, context: &Context) -> Result<String, Failure> {
     let client = &context.client;
     if meant == LATEST {
@@ -84,7 +84,7 @@ async fn beginning_with(prefix: &str, context: &Context) -> Result<String, Failu
     }
 }
 
-/// The workspace of that name; where there is none, with the name that was probably meant.
+/// Looks up a workspace by name. If none exists, the error suggests a similar name.
 pub(crate) async fn workspace(name: &str, context: &Context) -> Result<Workspace, Failure> {
     let error = match context.client.workspace(name).await {
         Err(error @ ClientError::NotFound(_)) => error,
@@ -129,7 +129,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_can_mean_a_run_is_told_from_what_can_not() {
+    fn run_selector_syntax_is_validated() {
         for text in ["run-CZcmD7eagjhyX1vN", "run-CZ", "latest", "network-prod", "a_b"] {
             assert_eq!(means_run(text).as_deref(), Ok(text));
         }

@@ -1,15 +1,15 @@
-//! What can be done with a run now, with the very command.
+//! Suggests follow-up commands for a run.
 
 use client::{Progress, Run, Stage};
 
-/// Something to do, and what it does.
+/// A suggested command and its description.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Step {
     pub(crate) command: String,
     pub(crate) does: &'static str,
 }
 
-/// What the user may do with the run, the most likely first.
+/// Returns the actions available to the user, most likely first.
 pub(crate) fn next_steps(run: &Run) -> Vec<Step> {
     let (can, may, id) = (run.actions, run.permissions, &run.id);
     let mut steps = Vec::new();
@@ -46,7 +46,7 @@ mod tests {
     }
 
     #[test]
-    fn only_what_is_possible_and_permitted_is_offered() {
+    fn suggests_only_available_and_permitted_actions() {
         let allowed = |state, all| run(state, |run| run.permissions = samples::permissions(all));
         let waiting = allowed(State::NeedsConfirmation, true);
         assert_eq!(commands(&waiting), ["signalbox run confirm", "signalbox run discard", "signalbox logs"]);

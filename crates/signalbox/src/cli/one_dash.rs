@@ -1,7 +1,7 @@
-//! Options with one dash.
+//! Accepts Go-style long options with a single dash.
 //!
-//! terraform and the reference of Sentinel have them as Go programs do: `-target=x`, `-run=x`, `-trace`, `-check=false`. Who
-//! types `terraform plan -var-file=…` or scripts `sentinel test -run=…` types the same here. Two dashes mean the same.
+//! Terraform and the Sentinel CLI use them: `-target=x`, `-run=x`, `-trace`, `-check=false`. They are rewritten to two
+//! dashes before clap parses the arguments.
 
 use std::ffi::{OsStr, OsString};
 use std::os::unix::ffi::OsStrExt as _;
@@ -9,16 +9,16 @@ use std::os::unix::ffi::OsStrExt as _;
 use clap::error::ErrorKind;
 use clap::{Arg, Command};
 
-/// The option that is a switch for the reference and has words here.
+/// A boolean flag in the Sentinel CLI, but an option with a value here.
 const COLOR: &str = "color";
 
-/// The arguments with two dashes for each option of `command` that has one.
+/// Rewrites the single-dash long options of `command` to two dashes.
 pub(crate) fn with_two_dashes(
     command: impl FnOnce() -> Command,
     arguments: impl IntoIterator<Item = OsString>,
 ) -> Result<Vec<OsString>, clap::Error> {
     let arguments: Vec<OsString> = arguments.into_iter().collect();
-    // nothing else is rewritten, and need not wait for all commands to be described
+    // Fast path: skip building the command tree if nothing needs rewriting.
     let has_one_dash = |argument: &OsString| {
         let bytes = argument.as_bytes();
         bytes.len() > 2 && bytes.starts_with(b"-") && !bytes.starts_with(b"--")
@@ -31,7 +31,7 @@ pub(crate) fn with_two_dashes(
     let mut command = command();
     command.build();
     let mut arguments = arguments.into_iter();
-    // the name of the program
+    // The program name.
     let mut out: Vec<OsString> = arguments.next().into_iter().collect();
     let mut at = &command;
     while let Some(argument) = arguments.next() {
@@ -39,7 +39,7 @@ pub(crate) fn with_two_dashes(
             out.push(argument);
             break;
         }
-        // only values need not be UTF-8: those of options that take paths
+        // Only values, such as paths, may be non-UTF-8.
         let (typed, value) = at_equals(&argument);
         let typed = typed.to_string_lossy();
         let (name, dashes) = match (typed.strip_prefix("--"), typed.strip_prefix('-')) {
@@ -56,7 +56,7 @@ pub(crate) fn with_two_dashes(
         let may_be_long = dashes == 2 || name.len() > 1;
         let long = long(at, name).filter(|_| may_be_long);
         let option = long.or_else(|| short(at, name).filter(|_| dashes == 1));
-        // what is the value of an option is no option
+        // An option's value is never parsed as an option.
         let next = match option {
             Some(option) if value.is_none() && takes_next(option, name, dashes) => arguments.next(),
             _ => None,
@@ -77,7 +77,7 @@ pub(crate) fn with_two_dashes(
     Ok(out)
 }
 
-/// What is before and behind the first `=`.
+/// Splits at the first `=`.
 fn at_equals(argument: &OsStr) -> (&OsStr, Option<&OsStr>) {
     let bytes = argument.as_bytes();
     match bytes.iter().position(|byte| *byte == b'=') {
@@ -86,28 +86,28 @@ fn at_equals(argument: &OsStr) -> (&OsStr, Option<&OsStr>) {
     }
 }
 
-/// An option and its value in one argument, so that a dash at the start of the value makes no option of it.
+/// Builds `--name=value`, so that a value with a leading dash is not parsed as an option.
 fn assigned(name: &str, value: &OsStr) -> OsString {
     let mut argument = OsString::from(format!("--{name}="));
     argument.push(value);
     argument
 }
 
-/// Whether the argument behind an option without `=` is its value, whatever it looks like.
+/// Whether an option without `=` consumes the next argument as its value.
 fn takes_next(option: &Arg, name: &str, dashes: u8) -> bool {
-    // of the reference it is a switch
+    // `-color` is a flag in the Sentinel CLI.
     let is_switch = dashes == 1 && name == COLOR;
     takes_value(option) && !option.is_require_equals_set() && !is_switch
 }
 
-/// An option with two dashes; none for a switch that is off.
+/// Returns the two-dash form of an option, or `None` for a flag set to false.
 fn rewritten(option: &Arg, name: &str, value: Option<&OsStr>, dashes: u8) -> Option<OsString> {
     let is_on = value.and_then(OsStr::to_str).and_then(truth);
     Some(match (value, is_on) {
-        // of the reference it takes no value, so that what follows is none
+        // In the Sentinel CLI, `-color` does not consume the next argument.
         (None, _) if name == COLOR && dashes == 1 => format!("--{name}=always").into(),
         (None, _) => format!("--{name}").into(),
-        // a switch may have a value that says whether it is on
+        // A flag may have an explicit boolean value.
         (_, Some(true)) if !takes_value(option) => format!("--{name}").into(),
         (_, Some(false)) if !takes_value(option) => return None,
         (_, Some(is_on)) if name == COLOR || option.is_require_equals_set() => {
@@ -117,7 +117,7 @@ fn rewritten(option: &Arg, name: &str, value: Option<&OsStr>, dashes: u8) -> Opt
     })
 }
 
-/// What Go programs take for true and false.
+/// Parses a boolean like Go's `strconv.ParseBool`.
 fn truth(text: &str) -> Option<bool> {
     match text {
         "1" | "t" | "T" | "TRUE" | "true" | "True" => Some(true),
@@ -126,7 +126,7 @@ fn truth(text: &str) -> Option<bool> {
     }
 }
 
-/// Named as it was typed: read as letters of one dash each it would be one that nobody wrote.
+/// Reports an unknown option as typed. Clap would split it into short options and report the first letter.
 fn unknown(command: &Command, typed: &str) -> clap::Error {
     let message = format!("unexpected argument '{typed}' found");
     command.clone().error(ErrorKind::UnknownArgument, message)
@@ -166,7 +166,7 @@ mod tests {
     }
 
     #[test]
-    fn options_may_have_one_dash() {
+    fn single_dash_options_are_rewritten() {
         for (given, meant) in [
             ("sentinel test -run=a/b -verbose p", "sentinel test --run=a/b --verbose p"),
             ("sentinel test -run -verbose p", "sentinel test --run=-verbose p"),
@@ -197,7 +197,7 @@ mod tests {
     }
 
     #[test]
-    fn values_need_not_be_utf_8_and_options_are_named_as_far_as_they_are() {
+    fn non_utf8_values_are_preserved() {
         let of = |bytes: &[u8]| {
             let arguments = ["signalbox", "sentinel", "mocks"].map(OsString::from).into_iter();
             with_two_dashes(Cli::command, arguments.chain([OsStr::from_bytes(bytes).to_owned()]))
@@ -215,7 +215,7 @@ mod tests {
     }
 
     #[test]
-    fn everything_else_stays_as_it_is() {
+    fn other_arguments_are_unchanged() {
         for line in [
             "run start w -f",
             "run list -n5",
@@ -230,7 +230,7 @@ mod tests {
     }
 
     #[test]
-    fn an_unknown_option_is_named_as_it_was_typed() {
+    fn unknown_option_is_reported_as_typed() {
         for line in
             ["sentinel test -unknown=1", "sentinel apply -maxConcurrency 3 p", "sentinel -json=1 -x1 fmt"]
         {

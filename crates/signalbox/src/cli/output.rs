@@ -1,4 +1,4 @@
-//! Where words go: what was asked for to stdout, what is said about it to stderr.
+//! Command output: results go to stdout, and diagnostics to stderr.
 
 use std::io::{self, IsTerminal as _, Write as _};
 
@@ -9,20 +9,20 @@ use super::failure::Failure;
 use super::paint::{self, Paint};
 use super::terminal;
 
-/// The two streams, and what they are.
+/// The output format and terminal capabilities.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Output {
-    /// Documents for programs instead of text for people.
+    /// Whether to print JSON instead of text.
     pub(crate) json: bool,
-    /// Of stdout.
+    /// Styling for stdout.
     pub(crate) paint: Paint,
-    /// Of stderr.
+    /// Styling for stderr.
     pub(crate) notes: Paint,
-    /// A person sees both, so that a spinner may stand beneath what is shown.
+    /// Whether both streams are terminals, so that a spinner can be shown.
     pub(crate) is_watched: bool,
-    /// The columns of the terminal that stdout is.
+    /// The terminal width, if stdout is a terminal.
     pub(crate) width: Option<usize>,
-    /// A person can answer.
+    /// Whether the user can be prompted.
     pub(crate) can_ask: bool,
 }
 
@@ -47,14 +47,14 @@ impl Output {
         }
     }
 
-    /// Writes what was asked for.
+    /// Writes `text` to stdout.
     pub(crate) fn print(self, text: &str) -> Result<(), Failure> {
         let mut stdout = io::stdout().lock();
         stdout.write_all(text.as_bytes())?;
         Ok(stdout.flush()?)
     }
 
-    /// Writes a document for programs, on one line if it is one of several.
+    /// Writes `value` as JSON, on a single line if `one_of_several` is set.
     pub(crate) fn document(self, value: &impl Serialize, one_of_several: bool) -> Result<(), Failure> {
         let text =
             if one_of_several { serde_json::to_string(value) } else { serde_json::to_string_pretty(value) };
@@ -62,19 +62,19 @@ impl Output {
         self.print(&(without_controls(&text) + "\n"))
     }
 
-    /// Says something about it. Nobody may be there to hear it.
+    /// Writes a line to stderr, ignoring errors.
     pub(crate) fn note(self, text: &str) {
         let _ = writeln!(io::stderr().lock(), "{text}");
     }
 
-    /// Asks something; the answer is typed behind it.
+    /// Writes a prompt to stderr, without a newline.
     pub(crate) fn ask(self, question: &str) {
         let mut stderr = io::stderr().lock();
         let _ = write!(stderr, "{}", self.notes.with(paint::WAITS, question));
         let _ = stderr.flush();
     }
 
-    /// Asks a question that only `yes` affirms.
+    /// Prompts for confirmation, accepting only `yes`.
     pub(crate) fn is_affirmed(self, question: &str) -> Result<bool, Failure> {
         terminal::forget_typed();
         self.ask(&format!("{question} Type yes to confirm: "));
@@ -83,7 +83,7 @@ impl Output {
         Ok(answer.trim() == "yes")
     }
 
-    /// Says why it failed.
+    /// Reports a failure on stderr.
     pub(crate) fn failure(self, failure: &Failure) {
         if self.json {
             let error = serde_json::json!({ "error": failure.message(), "help": failure.help() });
@@ -102,7 +102,7 @@ impl Output {
     }
 }
 
-/// JSON escapes most control characters by itself; what it leaves as it is could drive a terminal too.
+/// Escapes the control characters that JSON leaves unescaped but a terminal would interpret.
 fn without_controls(json: &str) -> String {
     let mut out = String::with_capacity(json.len());
     for char in json.chars() {
@@ -120,7 +120,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn json_has_no_control_characters_and_means_the_same() {
+    fn json_escapes_control_characters_losslessly() {
         let value = serde_json::json!({ "text": "a\u{7f}\u{9b}2J\u{1b}\u{202e}\n" });
         let json = without_controls(&serde_json::to_string_pretty(&value).unwrap());
         assert!(!json.chars().any(|char| text::is_steering(char) && char != '\n'), "{json}");

@@ -13,7 +13,7 @@ use super::exact_json::Json;
 use super::failure::Failure;
 use super::{names, terminal};
 
-/// The outputs of the workspace's current state, or one of them, as `terraform output` prints them.
+/// Prints one or all outputs of the current state, like `terraform output`.
 pub(crate) async fn run(args: &OutputArgs, context: &Context) -> Result<(), Failure> {
     let workspace = names::workspace(&args.workspace.workspace, context).await?;
     let name = terminal::line(&workspace.name);
@@ -81,7 +81,7 @@ async fn one(
         };
         return Err(Failure::refused(format!("{workspace} has no output {}", terminal::line(wanted)), help));
     };
-    // who asks for one by its name wants to see it: lists leave out what is sensitive
+    // Fetch the output by ID, because the list omits sensitive values.
     let found = context.client.output(&found.id).await?;
     let value = found.value.as_deref();
     if context.output.json {
@@ -91,7 +91,7 @@ async fn one(
         return context.output.print(&format!("{}\n", shown(value)));
     }
     match json_value(value) {
-        // as it is: it is for a program
+        // Print unescaped, for scripts.
         Json::String(text) => context.output.print(&text),
         Json::Scalar(raw) if raw.get() != "null" && !raw.get().starts_with(['[', '{']) => {
             context.output.print(raw.get())
@@ -103,13 +103,13 @@ async fn one(
     }
 }
 
-/// A value that is too deep to take apart stays as it was written.
+/// Parses an output value. One that is nested too deeply stays raw.
 fn json_value(value: Option<&RawValue>) -> Json<'_> {
     let raw = value.unwrap_or(RawValue::NULL);
     Json::new(raw).unwrap_or(Json::Scalar(raw))
 }
 
-/// Digit by digit as terraform wrote it, over several lines where it is a structure.
+/// Pretty-prints a value, preserving numbers exactly.
 fn shown(value: Option<&RawValue>) -> String {
     terminal::text(&serde_json::to_string_pretty(&json_value(value)).unwrap_or_default())
 }

@@ -1,22 +1,22 @@
-//! The few colours that there are, and what they mean.
+//! The CLI's colour palette.
 
 use anstyle::{AnsiColor, Style};
 use client::{Run, Tone};
 
-/// Headings and what matters most.
+/// Headings and emphasis.
 pub(crate) const HEADING: Style = Style::new().bold();
-/// What is beside the point.
+/// Secondary information.
 pub(crate) const FAINT: Style = Style::new().dimmed();
 /// A failure.
 pub(crate) const BAD: Style = AnsiColor::Red.on_default().bold();
 /// A success.
 pub(crate) const GOOD: Style = AnsiColor::Green.on_default();
-/// Somebody has to do something.
+/// A warning, or a run that needs a user's action.
 pub(crate) const WAITS: Style = AnsiColor::Yellow.on_default();
-/// Something is under way.
+/// Work in progress.
 pub(crate) const WORKS: Style = AnsiColor::Cyan.on_default();
 
-/// Whether there are colours at all.
+/// Applies styles if colour is enabled.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Paint(bool);
 
@@ -25,7 +25,7 @@ impl Paint {
         Self(colour)
     }
 
-    /// Whether there are.
+    /// Whether colour is enabled.
     pub(crate) const fn colour(self) -> bool {
         self.0
     }

@@ -1,4 +1,4 @@
-//! Tells owners that the daemon is not using its current config file.
+//! Warns owners that the daemon is not using its current config file.
 
 use jiff::Timestamp;
 

@@ -1,4 +1,4 @@
-//! What a plan would do, in the words in which one decides about it.
+//! Renders plan summaries.
 
 use std::fmt::Write as _;
 
@@ -8,11 +8,11 @@ use review::{Action, Change, OutputAction, Review, Seen};
 use super::paint::{self, Paint};
 use super::terminal;
 
-/// How many changes are repeated below a followed log, which shows them all. Up to ten times as many if they destroy.
+/// How many changes the summary after a followed log lists. Destructive changes may use ten times this limit.
 pub(crate) const BESIDE_A_QUESTION: usize = 20;
 
-/// The sections of a review: what happens to resources and outputs, what changed elsewhere, what fails. Each has a
-/// heading. At most `most` changes are named, and `all` is the command that names the rest.
+/// Renders a plan's resource changes, actions, outputs, drift and failed checks. `most` limits the listed changes, and
+/// `all` is the command that shows the rest.
 pub(crate) fn sections(review: &Review, most: usize, all: &str, paint: Paint) -> String {
     let mut text = String::new();
     changes("Changes", &review.changes, most, all, paint, &mut text);
@@ -133,7 +133,7 @@ mod tests {
     }
 
     #[test]
-    fn the_gravest_is_named_first_and_nothing_of_a_plan_can_drive_the_terminal() {
+    fn summary_is_sanitized_and_sorted_by_severity() {
         let shown = sections(&review(), 100, "", Paint::new(false));
         assert!(!shown.contains('\u{1b}'));
         insta::assert_snapshot!("review", shown);
@@ -144,7 +144,7 @@ mod tests {
     }
 
     #[test]
-    fn beside_a_question_the_rest_is_counted_and_what_destroys_is_always_named() {
+    fn truncated_summary_lists_destructive_changes() {
         let shown = sections(&review(), 1, "signalbox run show run-1", Paint::new(false));
         assert!(shown.contains("aws_instance.old") && shown.contains("aws_db.main"), "{shown}");
         assert!(!shown.contains("aws_instance.new"), "{shown}");
@@ -152,7 +152,7 @@ mod tests {
     }
 
     #[test]
-    fn a_plan_that_changes_outputs_alone_says_so() {
+    fn output_only_plan_is_summarized() {
         let json = r#"{"terraform_version":"1.11.4","output_changes":{"url":{"actions":["create"]}}}"#;
         assert_eq!(
             Review::read(json.as_bytes()).unwrap().in_one_line(),

@@ -1,10 +1,10 @@
-//! Documents for tests.
+//! Test fixtures.
 
 use client::Run;
 use lifecycle::State;
 use wire::{RunAttributes, samples};
 
-/// A run of `network-prod` in that state, with attributes changed.
+/// Builds a run of `network-prod` in `state`, and applies `change` to its attributes.
 pub(crate) fn run(state: State, change: impl FnOnce(&mut RunAttributes)) -> Run {
     let mut run = samples::run(state);
     change(&mut run.attributes);

@@ -7,7 +7,7 @@ use rustix::termios::{LocalModes, OptionalActions, tcgetattr, tcsetattr};
 use super::failure::Failure;
 use super::output::Output;
 
-/// The daemon accepts no larger request.
+/// The daemon's request size limit.
 const MAX_BYTES: u64 = 1 << 20;
 
 /// Reads one line. On a terminal it shows the prompt, and does not echo.
@@ -17,7 +17,7 @@ pub(super) fn line(prompt: &str, output: Output) -> io::Result<String> {
         return stdin.lock().read_line(&mut line).map(|_| line);
     }
     let before = tcgetattr(&stdin).ok();
-    // first, since whoever sees the question may type at once
+    // Disable echo before prompting, because the user may type immediately.
     if let Some(mut silent) = before.clone() {
         silent.local_modes.remove(LocalModes::ECHO);
         let _ = tcsetattr(&stdin, OptionalActions::Flush, &silent);
@@ -25,7 +25,7 @@ pub(super) fn line(prompt: &str, output: Output) -> io::Result<String> {
     output.ask(prompt);
     let read = stdin.lock().read_line(&mut line);
     if let Some(before) = before {
-        // discards the rest of a pasted secret, which the shell would otherwise run
+        // Flushing discards the rest of a pasted secret, which the shell would otherwise run.
         let _ = tcsetattr(&stdin, OptionalActions::Flush, &before);
     }
     output.note("");
@@ -63,7 +63,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_a_single_line_loses_its_line_break() {
+    fn newline_is_trimmed_only_from_single_line() {
         for (text, expected) in [
             ("a\n", "a"),
             (" a \r\n", " a "),

@@ -54,7 +54,7 @@ async fn force_unlock(name: &str, lock_id: String, context: &Context) -> Result<
     let (name, id) = (terminal::line(&workspace.name), terminal::line(&run.id));
     context.output.note(&format!("{id}: releasing the lock"));
     client.follow_run(&run.id).try_for_each(async |_| Ok(())).await?;
-    // the plan that follows the step does not affect the lock
+    // The plan that follows this step does not affect the lock.
     let steps = client.execution(&run.id, Stage::Plan).await?;
     if !steps.iter().any(|step| step.name == "terraform force-unlock" && step.ended == "exited with 0") {
         return Err(Failure::refused(
@@ -68,7 +68,7 @@ async fn force_unlock(name: &str, lock_id: String, context: &Context) -> Result<
     context.output.print(&format!("{name}: the backend lock is released\n"))
 }
 
-/// The addresses of what is in it, as `terraform state list` prints them.
+/// Prints the resource addresses, like `terraform state list`.
 async fn list(name: &str, context: &Context) -> Result<(), Failure> {
     let workspace = names::workspace(name, context).await?;
     let addresses = context.client.current_addresses(&workspace.id).await?;
@@ -99,7 +99,7 @@ async fn pull(
         None => current(name, context).await?,
     };
     let Some(file) = file else {
-        // as it is: it is for programs
+        // Write the raw bytes, because scripts consume them.
         let mut stdout = io::stdout().lock();
         stdout.write_all(&state)?;
         return Ok(stdout.flush()?);
@@ -119,7 +119,7 @@ async fn pull(
     Ok(())
 }
 
-/// Creates a private file, completely or not at all. An existing file may be the only copy of another state.
+/// Atomically creates a private file. Never overwrites, because an existing file may be the only copy of another state.
 fn save(state: &[u8], file: &Path) -> io::Result<()> {
     let mut partial = NamedTempFile::new_in(std::path::absolute(file)?.parent().unwrap_or(file))?;
     partial.write_all(state)?;
@@ -160,12 +160,12 @@ async fn push(name: &str, file: &Path, force: bool, context: &Context) -> Result
     } else {
         file
     };
-    // before the workspace is locked for it
+    // Check the file before locking the workspace.
     let unreadable = |error: io::Error| {
         Failure::Local(format!("can't read {}: {error}", terminal::line(&file.display().to_string())))
     };
     let opened = File::open(file).map_err(unreadable)?;
-    // a pipe can be read only once, and the client reads the state twice
+    // A pipe can be read only once, and the client reads the state twice.
     let piped =
         if opened.metadata().map_err(unreadable)?.is_file() { None } else { Some(spool(opened, limit)?) };
     let content = piped.as_ref().map_or(file, NamedTempFile::path);
@@ -189,7 +189,7 @@ async fn push(name: &str, file: &Path, force: bool, context: &Context) -> Result
     told(&workspace, &pushed, context).await
 }
 
-/// Does this while nobody else changes the workspace.
+/// Runs `work` with the workspace locked.
 async fn locked(
     workspace: &Workspace,
     reason: &str,
@@ -202,7 +202,7 @@ async fn locked(
             client.lock_workspace(&workspace.id, reason).await?;
             let done = work.await;
             let unlocked = client.unlock_workspace(&workspace.id).await;
-            // what went wrong first is what has to be told
+            // Report the first error.
             let done = done?;
             unlocked?;
             done
@@ -212,7 +212,7 @@ async fn locked(
             client.unlock_workspace(&workspace.id).await?;
             done
         }
-        // the daemon knows whether that is the user
+        // The daemon checks that this user holds the lock.
         Holder::Somebody => work.await?,
     })
 }
@@ -289,7 +289,7 @@ fn holder(workspace: &Workspace) -> Holder {
 
 async fn told(workspace: &Workspace, pushed: &StateVersion, context: &Context) -> Result<(), Failure> {
     let now = context.client.workspace(&workspace.name).await?;
-    // a run that has waited for this may hold it by now, which is no lock
+    // A queued run may hold the workspace by now, which does not count as a lock.
     let locked = matches!(now.locked_by, Some(LockedBy::User(_)));
     let StateVersion { id, attributes, .. } = pushed;
     let serial = attributes.serial;

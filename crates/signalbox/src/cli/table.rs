@@ -1,4 +1,4 @@
-//! Columns that stand under each other.
+//! Text tables with aligned columns.
 
 use std::borrow::Cow;
 
@@ -7,7 +7,7 @@ use unicode_width::{UnicodeWidthChar as _, UnicodeWidthStr as _};
 
 use super::paint::{self, Paint};
 
-/// A cell: its text, and how it looks.
+/// A styled table cell.
 pub(crate) struct Cell {
     text: String,
     style: Style,
@@ -31,7 +31,7 @@ impl<T: Into<String>> From<T> for Cell {
     }
 }
 
-/// Rows of cells under headings. The text of a cell is one line and safe to show.
+/// A table with `N` columns. Cell text must be a single sanitized line.
 pub(crate) struct Table<const N: usize> {
     headings: [&'static str; N],
     rows: Vec<[Cell; N]>,
@@ -46,8 +46,8 @@ impl<const N: usize> Table<N> {
         self.rows.push(cells);
     }
 
-    /// Each line ends with a line break, and none with blanks. Where it would be wider than `limit`, long cells are cut, and after
-    /// that the last columns are left out. The first is always whole, since it is what one copies.
+    /// Renders the table without trailing spaces. To fit `limit`, it truncates long cells and then drops the last
+    /// columns. The first column is never truncated, because users copy it.
     pub(crate) fn render(&self, limit: Option<usize>, paint: Paint) -> String {
         let mut widths: [usize; N] = std::array::from_fn(|column| {
             let cells = self.rows.iter().map(|row| width(&row[column].text));
@@ -81,10 +81,10 @@ fn line(cells: &[Cell], widths: &[usize], paint: Paint) -> String {
     line
 }
 
-/// No column is made narrower than this.
+/// The minimum width of a truncated column.
 const LEAST: usize = 6;
 
-/// Makes the widest columns narrower, one after the other, until all fit. Says whether they do.
+/// Shrinks the widest columns until the table fits, and returns whether it does.
 fn fit(widths: &mut [usize], least: &[usize], limit: usize) -> bool {
     let room = limit.saturating_sub(2 * widths.len().saturating_sub(1));
     while widths.iter().sum::<usize>() > room {
@@ -97,7 +97,7 @@ fn fit(widths: &mut [usize], least: &[usize], limit: usize) -> bool {
     true
 }
 
-/// The text, or as much of it as stands in so many columns, with an ellipsis at its end.
+/// Truncates `text` to a display width of `columns`, with an ellipsis.
 fn cut(text: &str, columns: usize) -> Cow<'_, str> {
     if width(text) <= columns {
         return Cow::Borrowed(text);
@@ -114,7 +114,7 @@ fn cut(text: &str, columns: usize) -> Cow<'_, str> {
     Cow::Owned(format!("{}…", shown.trim_end()))
 }
 
-/// The columns that it takes on a terminal.
+/// The display width of `text`.
 fn width(text: &str) -> usize {
     text.width()
 }
@@ -124,7 +124,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn columns_stand_under_each_other_and_no_line_ends_with_blanks() {
+    fn columns_align_without_trailing_spaces() {
         let mut table = Table::new(["NAME", "STATE", "MESSAGE"]);
         table.row(["network-prod".into(), "Applied".into(), "größer".into()]);
         table.row(["a".into(), "".into(), "x".into()]);
@@ -139,7 +139,7 @@ b             Needs Confirmation
     }
 
     #[test]
-    fn a_table_fits_the_terminal_and_its_first_column_stays_whole() {
+    fn narrow_table_preserves_first_column() {
         let mut table = Table::new(["NAME", "STATE", "MESSAGE"]);
         table.row(["network-prod-of-europe".into(), "Needs Confirmation".into(), "大きな変更をする".into()]);
         table.row(["a".into(), "Applied".into(), "a long message for a narrow terminal".into()]);

@@ -1,20 +1,20 @@
-//! The terminal of the person who called the program.
+//! Terminal helpers.
 
 use std::io::{IsTerminal as _, stdin, stdout};
 
 use rustix::termios::{QueueSelector, tcflush, tcgetwinsize};
 pub(crate) use text::terminal::{Filter, line, text};
 
-/// How wide the terminal is that stdout is.
+/// Returns the terminal width, if stdout is a terminal.
 pub(crate) fn columns() -> Option<usize> {
     let size = tcgetwinsize(stdout()).ok()?;
     Some(usize::from(size.ws_col)).filter(|columns| *columns > 0)
 }
 
-/// Forgets what was typed on the terminal and not read yet.
+/// Discards unread terminal input.
 pub(crate) fn forget_typed() {
     if stdin().is_terminal() {
-        // a terminal that went away has nothing left to forget
+        // A closed terminal has no input to discard.
         let _ = tcflush(stdin(), QueueSelector::IFlush);
     }
 }

@@ -71,7 +71,7 @@ pub(crate) struct PublisherArgs {
     key: Option<String>,
 }
 
-/// `latest` is what other tools of this kind call the newest.
+/// Parses a version constraint. Also accepts `latest`, like other version managers.
 fn wanted(text: &str) -> Result<Constraint, toolchain::BadConstraint> {
     if text == "latest" { ">= 0".parse() } else { text.parse() }
 }
@@ -139,7 +139,8 @@ fn document(installed: &Installed) -> serde_json::Value {
     json!({ "engine": engine, "version": version.to_string(), "program": program })
 }
 
-/// What is installed for a daemon, or for this user. `None`: the config file can't be used, which was said.
+/// Returns the daemon's toolchain with `--config`, and otherwise the user's. Returns `None` after reporting an invalid
+/// config file.
 fn toolchain_for(
     args: &PlaceArgs,
     output: Output,
@@ -157,8 +158,7 @@ fn toolchain_for(
         .map(|config| (runner::toolchain(&config.server.data_dir, of_user()), Some(config))))
 }
 
-/// Where versions are that are installed for all that this user starts: `$XDG_DATA_HOME/signalbox/toolchain`, by default below
-/// `~/.local/share`.
+/// The per-user install directory: `$XDG_DATA_HOME/signalbox/toolchain`, by default under `~/.local/share`.
 pub(crate) fn of_user() -> Option<PathBuf> {
     let set = |name| std::env::var_os(name).filter(|value| !value.is_empty()).map(PathBuf::from);
     let data = set("XDG_DATA_HOME").filter(|path| path.is_absolute());
@@ -197,7 +197,7 @@ fn read_key(file: &str) -> std::io::Result<Vec<u8>> {
     Ok(files::text::without_mark(&bytes)?.to_vec())
 }
 
-/// Sees that the newest version is there that will do.
+/// Installs the newest version that matches `wanted`, unless it is already installed.
 async fn install(
     toolchain: &Toolchain,
     publisher: &Publisher,
@@ -219,7 +219,7 @@ async fn install(
     installed.map_err(failure)
 }
 
-/// For people who watch, and nobody else.
+/// Creates a progress bar, which is hidden with `--json` or without a terminal.
 fn bar(output: Output) -> ProgressBar {
     if output.json || !std::io::stderr().is_terminal() {
         return ProgressBar::hidden();
@@ -242,7 +242,7 @@ fn failure(error: toolchain::Error) -> Failure {
     }
 }
 
-/// Sees that there is a terraform for what needs one and says nothing of its version, with a word before one is downloaded.
+/// Ensures that some Terraform version is available, and prints a notice before downloading one.
 pub(crate) async fn provide(output: Output) -> Result<(), Failure> {
     let path = std::env::var("PATH").unwrap_or_default();
     let in_path = runner::find_program(Path::new(Engine::Terraform.as_str()), &path).is_some();

@@ -6,7 +6,7 @@ use super::failure::Failure;
 use super::output::Output;
 use super::paint;
 
-/// Prints a new token and what belongs into the config file. It is kept nowhere.
+/// Prints a new token and its config file block. The token is not stored.
 pub(crate) fn new(name: &str, is_pool: bool, output: Output) -> Result<(), Failure> {
     let token = generate()?;
     let digest = TokenDigest::of(&token);
@@ -28,7 +28,7 @@ pub(crate) fn generate() -> Result<String, Failure> {
     engine::new_token().map_err(Failure::Local)
 }
 
-/// A name that the config file takes for a user.
+/// Validates a user name for the config file.
 pub(crate) fn user_name(text: &str) -> Result<String, String> {
     let fits = |byte: u8| byte.is_ascii_alphanumeric() || byte == b'-' || byte == b'_';
     if !text.is_empty() && !text.starts_with('-') && text.bytes().all(fits) {
@@ -43,7 +43,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_client_can_send_every_token() {
+    fn client_accepts_generated_token() {
         assert!(client::Client::new("http://127.0.0.1:1", &generate().unwrap()).is_ok());
     }
 }

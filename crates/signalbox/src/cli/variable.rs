@@ -11,7 +11,7 @@ use super::exact_json::Json;
 use super::failure::Failure;
 use super::terminal;
 
-/// The largest file of variables. The daemon accepts no larger request.
+/// The maximum size of a variable file, which matches the daemon's request limit.
 const MAX_BYTES: usize = 1 << 20;
 
 /// One `--var`.
@@ -39,7 +39,7 @@ pub(crate) struct Variables {
 /// Splits `NAME=VALUE`.
 ///
 /// # Errors
-/// It has no `=`, or no valid name.
+/// Fails if `=` is missing or the name is invalid.
 pub(crate) fn parse(argument: &str) -> Result<Argument, String> {
     let (name, text) = argument.split_once('=').ok_or("must be NAME=VALUE")?;
     if !hcl_reader::is_identifier(name) {
@@ -122,7 +122,7 @@ fn of_hcl(text: &str) -> Result<Vec<RunVariable>, Mistake> {
     if let Some(block) = document.body.blocks.first() {
         return Err(at(block.kind.span.start, "a variable file cannot contain blocks".to_owned()));
     }
-    // terraform allows a repeated key inside a map, and uses the last
+    // Terraform allows a repeated key inside a map, and uses the last.
     if let Some(twice) = document.duplicates.iter().find(|twice| twice.of == DuplicateOf::Attribute) {
         return Err(at(twice.again.start, duplicate(&twice.name)));
     }
@@ -142,7 +142,7 @@ fn of_json(text: &str) -> Result<Vec<RunVariable>, Mistake> {
     let Json::Object(mut members) = Json::new(raw).map_err(|error| (None, error.to_string()))? else {
         return Err((None, "it is not a JSON object".to_owned()));
     };
-    // a comment, at the top level only
+    // `//` is a comment key, at the top level only.
     members.retain(|(key, _)| key != "//");
     let members = members_as_hcl(members).map_err(|why| (None, why))?;
     Ok(members.into_iter().map(|(key, value)| RunVariable { key, value }).collect())
@@ -192,7 +192,7 @@ mod tests {
     }
 
     #[test]
-    fn an_argument_is_marked_if_its_meaning_depends_on_the_type() {
+    fn type_dependent_argument_is_marked() {
         for (text, value, is_marked) in [
             ("eu-west-1", r#""eu-west-1""#, false),
             ("", r#""""#, false),
@@ -216,7 +216,7 @@ mod tests {
     }
 
     #[test]
-    fn the_last_value_wins() {
+    fn last_value_wins() {
         let json = br#"{"//": 1, "$schema": "x", "b": {"//": [1.50, null, "${x}"]}, "c": 1}"#;
         let all = read(&[("a.tfvars", b"a = 60 * 60\nb = 1\n"), ("b.json", json)], &["c=[]", "c=x"]).unwrap();
         let values: Vec<_> = all.values.iter().map(|one| format!("{}={}", one.key, one.value)).collect();
@@ -226,7 +226,7 @@ mod tests {
     }
 
     #[test]
-    fn an_invalid_file_is_refused_with_the_cause() {
+    fn invalid_file_reports_cause() {
         let deep = format!("{{\"a\": {}{}}}", "[".repeat(100_000), "]".repeat(100_000));
         let table: [(&str, &[u8], &str); 13] = [
             ("a.tfvars", b"size = \n", ":1:"),

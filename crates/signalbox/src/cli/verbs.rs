@@ -1,11 +1,11 @@
-//! Commands that people type who know terraform or other tools, and what is meant by them here.
+//! Suggests equivalents for subcommands that users know from Terraform and other tools.
 
 use std::ffi::OsString;
 
 use clap::Command;
 use clap::error::{ContextKind, ContextValue};
 
-/// The error for a command that does not exist, with the one that was probably meant, ready to be typed.
+/// Adds a suggested command to an unknown-subcommand error.
 pub(crate) fn explained(
     mut error: clap::Error,
     command: impl FnOnce() -> Command,
@@ -26,11 +26,11 @@ pub(crate) fn explained(
     error
 }
 
-/// The command before the word, with the words up to it taken; empty where it is the first.
+/// Consumes `words` up to `verb`, and returns the parent subcommand, which is empty at the top level.
 fn group_of<'w>(verb: &str, command: &Command, words: &mut impl Iterator<Item = &'w str>) -> String {
     let (mut at, mut group) = (command, "");
     for word in words.take_while(|word| *word != verb) {
-        // the value of an option may stand between
+        // Skip option values.
         if let Some(found) = at.find_subcommand(word) {
             (at, group) = (found, found.get_name());
         }
@@ -38,7 +38,7 @@ fn group_of<'w>(verb: &str, command: &Command, words: &mut impl Iterator<Item = 
     group.to_owned()
 }
 
-/// The command with what was typed in place of `WORKSPACE` or `RUN`.
+/// Substitutes the user's argument for `WORKSPACE` or `RUN`.
 fn with_name(instead: &str, typed: Option<&str>) -> String {
     match typed {
         Some(name) if instead.contains("WORKSPACE") => instead.replacen("WORKSPACE", name, 1),
@@ -47,7 +47,7 @@ fn with_name(instead: &str, typed: Option<&str>) -> String {
     }
 }
 
-/// What to type instead of a command that does not exist, or to do where there is no such command.
+/// Returns the equivalent of an unknown subcommand, or advice if there is none.
 fn instead_of(group: &str, verb: &str) -> Option<&'static str> {
     Some(match (group, verb) {
         ("" | "run", "plan") => "signalbox run start WORKSPACE --plan-only --follow",
@@ -121,7 +121,7 @@ mod tests {
     }
 
     #[test]
-    fn what_terraform_users_type_leads_to_a_command_that_can_be_typed() {
+    fn terraform_subcommands_get_suggestions() {
         for (typed, meant) in [
             ("plan net", "use `signalbox run start net --plan-only --follow`"),
             ("apply", "use `signalbox run start WORKSPACE --follow`"),
@@ -135,12 +135,12 @@ mod tests {
         ] {
             assert_eq!(hint(typed), meant, "{typed}");
         }
-        // a slip of the finger is clap's
+        // Clap handles typos.
         assert!(hint("workspce list").contains("'workspace'"), "{}", hint("workspce list"));
     }
 
     #[test]
-    fn every_command_that_is_told_exists() {
+    fn suggested_commands_parse() {
         let groups = ["", "run", "workspace", "state", "config", "token"];
         let verbs = include_str!("verbs.rs")
             .split('"')

@@ -153,7 +153,7 @@ fn list_text(
         let run = workspace.current_run.as_deref();
         let locked_by = match &workspace.locked_by {
             Some(LockedBy::User(name)) => terminal::line(name),
-            // the run is in its own column
+            // The run has its own column.
             Some(LockedBy::Run(_)) | None => String::new(),
         };
         let notice = notices.iter().find(|notice| notice.id == workspace.id);
@@ -210,7 +210,7 @@ fn show_text(
     let mut text = paint.with(paint::HEADING, &terminal::line(&workspace.name)) + "\n";
     let mut field = |name: &str, value: &str| {
         if !value.is_empty() {
-            // writing into a string can't fail
+            // Writing to a `String` cannot fail.
             let _ = writeln!(text, "{} {value}", paint.with(paint::FAINT, &format!("{name:<12}")));
         }
     };

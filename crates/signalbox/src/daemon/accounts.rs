@@ -1,4 +1,4 @@
-//! Accounts that people have elsewhere (`oidc` in the config file): whose they are here.
+//! Maps OIDC accounts (`oidc` in the config file) to Signalbox users.
 
 use config::{Config, OidcConfig};
 use engine::{Engine, TokenRequest, Who};
@@ -7,7 +7,7 @@ use jiff::Timestamp;
 use page::{Account, Accounts, MadeToken, Provider};
 use store::{AuditEvent, SignIn};
 
-/// The users of the config file, by their addresses.
+/// Looks up the config file's users by email address.
 pub(super) struct OfConfigFile(pub(super) Engine);
 
 impl Accounts for OfConfigFile {

@@ -11,19 +11,19 @@ use config::{Config, Diagnostics, Host, Loaded, SystemHost};
 use jiff::Timestamp;
 use store::{ConfigStamp, Digest};
 
-/// The files that one load read or failed to read, as they were then.
+/// Snapshots of the files that one load read or failed to read.
 #[derive(Default)]
 pub(super) struct ConfigFiles {
     files: BTreeMap<PathBuf, Snapshot>,
-    /// What each pattern matched in its directory; `None` if the search failed.
+    /// The matches of each directory and pattern; `None` if the search failed.
     searches: BTreeMap<(PathBuf, String), Option<Vec<PathBuf>>>,
 }
 
 struct Snapshot {
     stamp: Option<Stamp>,
-    /// `None` if it could not be read.
+    /// `None` if the file could not be read.
     content: Option<Digest>,
-    /// Whether it has lost its content since the load.
+    /// Whether the file has become empty since the load.
     is_emptied: bool,
 }
 
@@ -35,7 +35,7 @@ fn stamp(path: &Path) -> Option<Stamp> {
 }
 
 fn read(path: &Path) -> (io::Result<Vec<u8>>, Snapshot) {
-    // first, so that a write during the read changes the stamp
+    // Stat first, so that a write during the read changes the stamp.
     let stamp = stamp(path);
     let content = SystemHost.read_file(path);
     let snapshot = Snapshot { stamp, content: content.as_deref().ok().map(Digest::of), is_emptied: false };
@@ -43,7 +43,7 @@ fn read(path: &Path) -> (io::Result<Vec<u8>>, Snapshot) {
 }
 
 impl ConfigFiles {
-    /// Loads the config file, and records what that reads.
+    /// Loads the config file, and records every file read.
     pub(super) fn load(file: &Path) -> (Result<Loaded, Diagnostics>, Self) {
         let host = Recording::default();
         (Config::load(file, &host), host.0.into_inner())

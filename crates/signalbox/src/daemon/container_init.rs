@@ -1,8 +1,8 @@
-//! Process 1 of a container.
+//! A minimal init for running as PID 1 in a container.
 //!
-//! When process 1 ends, the kernel kills everything else in the container, running applies too. So `signalbox serve` is two processes
-//! there: this one, which only waits, and the daemon. It passes signals on, starts the daemon again if that fails, and ends when the
-//! last run has ended: `docker stop` waits for applies as long as it is told to (`--time`).
+//! When PID 1 exits, the kernel kills the rest of the container, including running applies. `signalbox serve` therefore
+//! starts the daemon as a child. The init forwards signals, restarts a failed daemon, and exits after the last run, so
+//! `docker stop` waits for applies up to its `--time`.
 
 use std::os::unix::process::ExitStatusExt as _;
 use std::process::{Command, ExitStatus};
@@ -12,29 +12,29 @@ use rustix::io::Errno;
 use rustix::process::{Pid, Signal, WaitOptions, kill_process, wait};
 use tokio::signal::unix::{SignalKind, signal};
 
-/// Before a daemon that failed is started again.
+/// The delay before restarting a failed daemon.
 const PAUSE: Duration = Duration::from_secs(1);
 
-/// Whether this process is the first of its container.
+/// Whether this process is PID 1.
 pub(crate) fn is_due() -> bool {
     std::process::id() == 1
 }
 
-/// What is left to wait for.
+/// Whether any child processes remain.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Children {
-    /// There are some, and none has ended that was not seen.
+    /// Children remain, and all exited ones have been reaped.
     Running,
-    /// There are none.
+    /// No children remain.
     Gone,
 }
 
-/// Starts the daemon, and waits until it and all that it left running have ended. The exit status is the daemon's.
+/// Starts the daemon, and waits for it and all its descendants. Returns the daemon's exit status.
 ///
 /// # Errors
-/// The daemon can't be started, or signals can't be received.
+/// Fails if the daemon cannot be spawned or a signal handler cannot be installed.
 pub(crate) async fn run() -> anyhow::Result<u8> {
-    // before there is anything that could end
+    // Install the SIGCHLD handler before spawning any child.
     let mut ended = signal(SignalKind::child())?;
     let (mut terminate, mut interrupt) = (signal(SignalKind::terminate())?, signal(SignalKind::interrupt())?);
     let mut hangup = signal(SignalKind::hangup())?;
@@ -88,21 +88,21 @@ async fn asked_to_stop(
     }
 }
 
-/// The daemon, by the command line of this process.
+/// Spawns the daemon with this process's arguments.
 fn start() -> anyhow::Result<Pid> {
     let child = Command::new("/proc/self/exe").args(std::env::args_os().skip(1)).spawn()?;
-    // it is waited for together with everything else that ends here
+    // `reap` waits for the child.
     Ok(Pid::from_child(&child))
 }
 
 fn pass_on(daemon: Option<Pid>, signal: Signal) {
     if let Some(daemon) = daemon {
-        // one that has just ended is seen as such
+        // If the daemon has just exited, `reap` reports it.
         let _ = kill_process(daemon, signal);
     }
 }
 
-/// Takes in every process that has ended: all that lose their parent become children of process 1.
+/// Reaps every exited child, including orphans reparented to PID 1.
 fn reap(mut seen: impl FnMut(Pid, ExitStatus)) -> anyhow::Result<Children> {
     loop {
         match wait(WaitOptions::NOHANG) {
@@ -115,13 +115,13 @@ fn reap(mut seen: impl FnMut(Pid, ExitStatus)) -> anyhow::Result<Children> {
     }
 }
 
-/// As a shell tells it.
+/// Converts a status to a shell-style exit code: 128 plus the number of a fatal signal.
 fn code_of(status: ExitStatus) -> u8 {
     let code = status.code().or_else(|| status.signal().map(|signal| 128 + signal));
     code.and_then(|code| u8::try_from(code).ok()).unwrap_or(u8::MAX)
 }
 
-/// One that was told to stop, or that can't start as it is configured, is not started again.
+/// Whether to restart the daemon: not after a stop signal, a clean exit or a startup error.
 fn may_start_again(status: u8, is_stopping: bool) -> bool {
     !is_stopping && status != 0 && status != super::serve::CAN_NOT_START
 }
@@ -131,13 +131,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_daemon_is_started_again_only_if_it_failed_by_itself() {
+    fn daemon_restarts_only_after_crash() {
         assert!(may_start_again(1, false) && may_start_again(137, false));
         assert!(!may_start_again(0, false) && !may_start_again(2, false) && !may_start_again(137, true));
     }
 
     #[test]
-    fn a_status_is_told_as_a_shell_tells_it() {
+    fn exit_code_follows_shell_convention() {
         assert_eq!(code_of(ExitStatus::from_raw(2 << 8)), 2);
         assert_eq!(code_of(ExitStatus::from_raw(9)), 137);
     }

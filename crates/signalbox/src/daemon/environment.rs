@@ -1,8 +1,8 @@
-//! Surroundings that would break the promise that an apply survives the daemon.
+//! Detects environments in which an apply would not survive the daemon.
 
 use std::time::Duration;
 
-/// Warns about what can be known at start.
+/// Warns if a container init or systemd would kill running applies with the daemon.
 pub(crate) async fn warn_about_surroundings() {
     if let Some(init) = foreign_init() {
         tracing::warn!(
@@ -23,17 +23,17 @@ pub(crate) async fn warn_about_surroundings() {
     }
 }
 
-/// Small inits that containers are started with. They wait for the process that they have started, and for no other.
+/// Minimal container inits, which wait only for their direct child.
 const INITS: [&str; 5] = ["tini", "docker-init", "dumb-init", "catatonit", "podman-init"];
 
-/// The init that started this process, if it is one of those.
+/// Returns the parent's name if it is PID 1 and one of [`INITS`].
 fn foreign_init() -> Option<&'static str> {
     let parent = rustix::process::getppid()?;
     let name = std::fs::read_to_string("/proc/1/comm").ok()?;
     INITS.into_iter().find(|init| parent.is_init() && *init == name.trim())
 }
 
-/// The service that this process is the main process of, if systemd started it.
+/// Returns this process's systemd service, if systemd started it.
 fn systemd_unit() -> Option<String> {
     std::env::var_os("INVOCATION_ID")?;
     unit_of(&std::fs::read_to_string("/proc/self/cgroup").ok()?)
@@ -60,7 +60,7 @@ mod tests {
     use super::unit_of;
 
     #[test]
-    fn the_unit_is_read_from_the_control_group() {
+    fn unit_is_parsed_from_cgroup() {
         assert_eq!(unit_of("0::/system.slice/signalbox.service\n").as_deref(), Some("signalbox.service"));
         assert_eq!(unit_of("0::/system.slice/signalbox.service/sub\n").as_deref(), Some("signalbox.service"));
         assert_eq!(unit_of("0::/user.slice/session-1.scope\n"), None);

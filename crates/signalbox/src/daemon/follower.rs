@@ -1,4 +1,4 @@
-//! A daemon of a cluster until it becomes the leader.
+//! A cluster member that is not yet the leader.
 
 use std::path::Path;
 use std::time::Duration;
@@ -34,7 +34,7 @@ struct Watcher {
 }
 
 impl Follower {
-    /// Checks what a leader would check, so that a mistake does not first show in a failover.
+    /// Joins the cluster. Runs the leader's startup checks, so that errors surface before a failover.
     pub(super) async fn join(
         mut config: Config,
         cluster: ClusterConfig,
@@ -59,9 +59,9 @@ impl Follower {
         }
     }
 
-    /// What the leader starts with.
+    /// Converts the follower into the leader's startup state.
     pub(super) async fn promote(self, lease: Lease) -> (Role, Config, ConfigFiles) {
-        // for the connections that are waiting
+        // Route the waiting connections to this daemon.
         self.forwarder.set_leader(Some(&self.address));
         let Watcher { member, config, files, .. } = self.watcher;
         (Role::Leader(Box::new(member.promote(lease).await), self.listener), config, files)
@@ -123,7 +123,7 @@ impl Watcher {
                 if let Some(url) = &config.server.database_url {
                     self.member.rotate_credentials(url.expose());
                 }
-                // The member stays bound to these.
+                // These settings cannot change after joining.
                 config.server.data_dir.clone_from(&self.config.server.data_dir);
                 config.server.database_url.clone_from(&self.config.server.database_url);
                 (self.config, self.stamp) = (config, self.files.stamp());

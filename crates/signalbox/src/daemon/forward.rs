@@ -58,7 +58,7 @@ async fn connect(leader: &mut watch::Receiver<Option<String>>) -> TcpStream {
             tokio::select! {
                 connected = timeout(CONNECT_LIMIT, TcpStream::connect(address)) => {
                     if let Ok(Ok(server)) = connected {
-                        // Without it, small messages are only slower.
+                        // A failure only delays small messages.
                         let _ = server.set_nodelay(true);
                         return server;
                     }
@@ -83,7 +83,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_connection_waits_for_a_leader_and_is_closed_when_the_leader_changes() {
+    async fn connection_awaits_leader_and_closes_on_failover() {
         let ((follower, own), (leader, address)) = (listener().await, listener().await);
         let forwarder = Forwarder::default();
         let accepting = forwarder.clone();

@@ -1,10 +1,10 @@
-//! Whether the code of runs can be kept from what is not theirs (docs/security/isolation.md).
+//! Checks the kernel's support for run isolation (docs/security/isolation.md).
 
 use config::IsolationMode;
 use executor::Isolation;
 use rustix::process::{DumpableBehavior, set_dumpable_behavior};
 
-/// The kernel can't do what `isolation = "required"` asks for.
+/// The kernel lacks a feature that `isolation = "required"` needs.
 #[derive(Debug, thiserror::Error)]
 #[error(
     "isolation is required, but this kernel {0}; set isolation = \"on\" to accept that, or use Linux 6.12 or later \
@@ -12,12 +12,13 @@ use rustix::process::{DumpableBehavior, set_dumpable_behavior};
 )]
 pub(crate) struct Unavailable(&'static str);
 
-/// Keeps the daemon's own memory and environment from others of its user, and says what the kernel can't do for runs.
+/// Hides the daemon's memory and environment from other processes of its user, and warns about missing isolation
+/// features.
 ///
 /// # Errors
-/// [`Unavailable`].
+/// [`Unavailable`] if isolation is required but incomplete.
 pub(crate) fn check(mode: IsolationMode) -> Result<(), Unavailable> {
-    // no core dumps with secrets, and nobody else reads /proc/PID of it
+    // Disables core dumps, which would contain secrets, and access to /proc/PID.
     let _ = set_dumpable_behavior(DumpableBehavior::NotDumpable).inspect_err(
         |error| tracing::warn!(%error, "other processes of the daemon's user can read its memory"),
     );

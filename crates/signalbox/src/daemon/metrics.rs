@@ -1,7 +1,6 @@
-//! How the daemon is, for Prometheus, on an address of its own (`metrics_listen`).
+//! Serves Prometheus metrics on a separate address (`metrics_listen`).
 //!
-//! What is counted as it happens comes from the crates below by the facade `metrics`; what is simply so at a moment is read when it is
-//! asked for.
+//! Other crates record counters and histograms through the `metrics` facade. Most gauges are computed on each scrape.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -20,14 +19,14 @@ use metrics::{Unit, describe_counter, describe_gauge, describe_histogram, gauge}
 use metrics_exporter_prometheus::{Matcher, PrometheusBuilder, PrometheusHandle};
 use tokio::net::TcpListener;
 
-/// Workspaces that wait longest are told by name, and no more than so many: a label with ten thousand values is a fault of its own.
+/// The maximum number of per-workspace series in a metric, which bounds label cardinality.
 const NAMED: usize = 200;
 
 /// Bounds of the buckets, in seconds: a write takes milliseconds, a stage minutes.
 const WRITES: [f64; 9] = [0.001, 0.0025, 0.005, 0.01, 0.025, 0.1, 0.5, 2.0, 10.0];
 const STAGES: [f64; 11] = [0.5, 1.0, 2.5, 5.0, 10.0, 30.0, 60.0, 300.0, 900.0, 3600.0, 14400.0];
 
-/// The address can't be used, or something measures already.
+/// The metrics address cannot be bound.
 #[derive(Debug, thiserror::Error)]
 #[error("metrics can't be served at {address}: {why}")]
 pub(crate) struct Failed {
@@ -35,7 +34,7 @@ pub(crate) struct Failed {
     why: String,
 }
 
-/// Begins to measure. Before anything else is started: what happens before is not counted.
+/// Installs the global recorder. Metrics emitted before this call are lost.
 pub(crate) fn install() -> Result<PrometheusHandle, String> {
     let buckets = |builder: PrometheusBuilder, name: &str, bounds: &[f64]| {
         builder.set_buckets_for_metric(Matcher::Full(name.to_owned()), bounds)
@@ -70,7 +69,7 @@ pub(crate) fn install() -> Result<PrometheusHandle, String> {
     Ok(handle)
 }
 
-/// Serves them until the process ends. A follower has no engine yet.
+/// Serves `/metrics` until the process exits. `engine` is unset on a follower.
 pub(crate) async fn serve(
     address: SocketAddr,
     handle: PrometheusHandle,
@@ -105,7 +104,7 @@ async fn scrape(State((handle, engine)): State<(PrometheusHandle, Arc<OnceLock<E
     }
 }
 
-/// What is so now. What has a workspace for its label comes back as text: one that waits no more has no value any more.
+/// Updates the gauges. Per-workspace series are returned as text, so that they disappear when a queue empties.
 async fn look(engine: &Engine) -> Result<String, store::Error> {
     let store = engine.store();
     let runs = store.non_final_runs().await?;
@@ -152,7 +151,7 @@ async fn look(engine: &Engine) -> Result<String, store::Error> {
             .set(count(number as u64));
     }
     if let Ok(free) = executor::space_left(store.data_dir()) {
-        // bytes of a disk are fewer than what a double counts exactly
+        // An f64 represents any realistic disk size exactly.
         #[expect(clippy::cast_precision_loss, reason = "a disk of nine petabytes is told to the byte")]
         gauge!("signalbox_free_bytes").set(free as f64);
     }
@@ -167,7 +166,7 @@ async fn look(engine: &Engine) -> Result<String, store::Error> {
     Ok(of_queues(&oldest, now) + &of_stalls(stalled.take(NAMED)))
 }
 
-/// The stalled runs in the text format.
+/// Renders the stalled runs in the Prometheus text format.
 fn of_stalls<'a>(stalled: impl Iterator<Item = (&'a str, RunId, &'a Stall)>) -> String {
     let mut text = "# HELP signalbox_run_stalled 1 for each run that a fault holds up.\n\
                     # TYPE signalbox_run_stalled gauge\n"
@@ -182,7 +181,8 @@ fn of_stalls<'a>(stalled: impl Iterator<Item = (&'a str, RunId, &'a Stall)>) -> 
     text
 }
 
-/// The queues in the text format. Names of workspaces need no escapes: they are letters, digits, `-` and `_`.
+/// Renders the queues in the Prometheus text format. Workspace names need no escaping: they contain only letters,
+/// digits, `-` and `_`.
 fn of_queues(queues: &[(&str, (u64, Timestamp))], now: Timestamp) -> String {
     let mut text =
         "# HELP signalbox_queue_length Runs that are pending, of the workspaces that wait longest.\n\

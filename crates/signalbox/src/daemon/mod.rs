@@ -1,4 +1,4 @@
-//! The daemon: everything wired together in one process, for `serve` and for the demo.
+//! Assembles the daemon for `serve` and the demo.
 
 mod accounts;
 mod config_files;
@@ -46,49 +46,49 @@ pub(crate) struct Daemon {
 
 /// How a daemon gets its storage and its address.
 pub(crate) enum Role {
-    /// It is the only daemon of the installation.
+    /// The only daemon of the installation.
     Single,
-    /// It has taken the lease of a cluster, and is already listening.
+    /// A cluster member that holds the lease and is already listening.
     Leader(Box<Candidate>, TcpListener),
 }
 
-/// Why a daemon could not be started; each is one clear line.
+/// A daemon startup error, displayed as one line.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum StartError {
     /// The data directory can't be used.
     #[error(transparent)]
     Store(#[from] store::Error),
-    /// The address can't be listened on.
+    /// Binding the listen address failed.
     #[error(
         "can't listen on {address}: {source}; change `listen` in the server block, or stop the process that uses it"
     )]
     Listen {
-        /// Of the configuration.
+        /// The configured address.
         address: SocketAddr,
-        /// Why.
+        /// The underlying error.
         source: std::io::Error,
     },
-    /// The kernel can't do what the configuration requires.
+    /// The kernel lacks the required isolation.
     #[error(transparent)]
     Isolation(#[from] isolation::Unavailable),
-    /// A Kubernetes pool cannot work.
+    /// A Kubernetes pool failed its startup check.
     #[error(transparent)]
     Kubernetes(#[from] kube_jobs::Error),
-    /// The certificate.
+    /// The TLS certificate or key is unusable.
     #[error(transparent)]
     Tls(#[from] api::TlsError),
-    /// The secret of addresses.
+    /// The URL signing key is unavailable.
     #[error(transparent)]
     AddressKey(#[from] api::AddressKeyError),
-    /// The address that clients have.
+    /// The web UI's client cannot be built for the public URL.
     #[error("the web UI can't be served: {0}")]
     Page(#[from] client::ClientError),
-    /// The actors.
+    /// The engine failed to start.
     #[error("the engine can't be started: {0}")]
     Engine(#[from] engine::StartError),
 }
 
-/// Once, so that nobody believes that it is otherwise.
+/// Logs whether stored data is encrypted.
 fn say_what_lies_in_clear(store: &Store) {
     match store.blobs().keys().writes_with() {
         None => tracing::info!(
@@ -117,12 +117,12 @@ async fn listen(address: SocketAddr) -> Result<TcpListener, StartError> {
 }
 
 impl Daemon {
-    /// Starts everything. What was under way when the last daemon on this data directory died goes on.
+    /// Starts the daemon, and resumes any unfinished runs.
     ///
-    /// `hidden`: what no code of a run may see beside the data directory, such as the config file.
+    /// `hidden` lists paths to hide from runs in addition to the data directory, such as the config file.
     ///
     /// # Errors
-    /// [`StartError`]; nothing is left running then.
+    /// On a [`StartError`], nothing is left running.
     pub(crate) async fn start(
         mut config: Config,
         mut hidden: Vec<PathBuf>,
@@ -132,7 +132,7 @@ impl Daemon {
         hidden.extend(config.server.tls.as_ref().map(|tls| tls.key.clone()));
         hidden.extend(crate::storage_settings::credential_files(&config.server));
         let config = Arc::new(config);
-        // It listens before the actors start, since a daemon that can't be reached should not work either.
+        // Bind before starting the actors, so that an unreachable daemon starts no runs.
         let (store, listener) = match role {
             Role::Single => {
                 let store = Store::open_storage(&crate::storage_settings::of(&config.server)).await?;
@@ -144,7 +144,7 @@ impl Daemon {
         let failed = |source| StartError::Listen { address: config.server.listen, source };
         let address = listener.local_addr().map_err(failed)?;
         let public_url = config.server.public_url(address);
-        // each page is asked for as its visitor; this client itself asks for nothing
+        // A placeholder token: each web UI request uses the signed-in user's token.
         let client = Client::new(public_url.as_str(), "nobody")?;
         let shutdown = CancellationToken::new();
         let host = HostEnvironment::of_this_process(crate::cli::terraform::of_user());
@@ -154,7 +154,7 @@ impl Daemon {
             store,
             executor: Arc::new(executor),
             config,
-            // steps of an execution are started by the executor, which is this very program
+            // The executor starts the steps, and is this same binary.
             program: "/proc/self/exe".into(),
             hidden,
             host,
@@ -174,27 +174,26 @@ impl Daemon {
         Ok(Self { engine, actors, server, shutdown, address, public_url, site, api: state })
     }
 
-    /// Where it listens.
+    /// The bound address.
     pub(crate) fn address(&self) -> SocketAddr {
         self.address
     }
 
-    /// The address for clients.
+    /// The URL that clients use.
     pub(crate) fn public_url(&self) -> &Url {
         &self.public_url
     }
 
-    /// Its pages.
+    /// The web UI.
     pub(crate) fn site(&self) -> &Site {
         &self.site
     }
 
-    /// Its engine.
     pub(crate) fn engine(&self) -> &Engine {
         &self.engine
     }
 
-    /// Resolves when the daemon can't go on by itself.
+    /// Resolves with an error message when the daemon fails fatally.
     pub(crate) async fn failed(&mut self) -> String {
         tokio::select! {
             _ = &mut self.actors => engine::Ended.to_string(),
@@ -207,7 +206,7 @@ impl Daemon {
         }
     }
 
-    /// Stops it. Executions go on, and the next daemon on this data directory finds them.
+    /// Stops the daemon. Executions keep running, and the next daemon on this data directory attaches to them.
     pub(crate) async fn stop(self) {
         self.shutdown.cancel();
         self.engine.stop();

@@ -1,23 +1,23 @@
-//! What systemd is told, where it started the daemon and asks for it (`Type=notify`, `WatchdogSec=`).
+//! Readiness and watchdog notifications for systemd (`Type=notify`, `WatchdogSec=`).
 
 use std::time::Duration;
 
 use engine::Engine;
 use sd_notify::NotifyState;
 
-/// Nobody may listen, which is fine.
+/// Sends a best-effort notification.
 fn tell(state: &[NotifyState<'_>]) {
     if let Err(error) = sd_notify::notify(state) {
         tracing::debug!(%error, "can't notify systemd");
     }
 }
 
-/// Clients are served, and runs go on.
+/// Reports that the daemon is ready.
 pub(super) fn ready() {
     tell(&[NotifyState::Ready]);
 }
 
-/// The config file is taken over.
+/// Reports that the config file is being reloaded.
 pub(super) fn reloading() {
     match NotifyState::monotonic_usec_now() {
         Ok(now) => tell(&[NotifyState::Reloading, now]),
@@ -25,7 +25,7 @@ pub(super) fn reloading() {
     }
 }
 
-/// It ends; what runs goes on.
+/// Reports that the daemon is stopping.
 pub(super) fn stopping() {
     tell(&[NotifyState::Stopping]);
 }
@@ -35,10 +35,10 @@ pub(super) fn alive() {
     tell(&[NotifyState::Watchdog]);
 }
 
-/// Says again and again that the daemon works, as long as its records can be read, if systemd wants to know.
+/// Resets the watchdog, if enabled, for as long as the database is readable.
 pub(super) async fn watchdog(engine: Engine) {
     let Some(limit) = sd_notify::watchdog_enabled() else { return };
-    // twice in the time that it has
+    // Notify twice per watchdog interval.
     let pause = (limit / 2).max(Duration::from_millis(100));
     loop {
         match engine.store().busy_workspaces().await {

@@ -1,4 +1,4 @@
-//! Taking over a changed config file without a restart: on SIGHUP, and when the file or one that it reads changes.
+//! Reloads the config file on SIGHUP, and when it or a file that it reads changes.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -18,17 +18,17 @@ use super::config_files::ConfigFiles;
 use super::notify_systemd;
 use crate::cli::check::check_policy_sets;
 
-/// Editors write a file in several steps: wait until they are done.
+/// The debounce interval, because editors write a file in several steps.
 const QUIET: Duration = Duration::from_millis(150);
-/// But not for ever: something else beside the file may never be quiet.
+/// Bounds the debouncing, because another file in the directory may change constantly.
 const PATIENCE: Duration = Duration::from_secs(2);
-/// How often the files are checked. They may lie anywhere, behind links and on mounts that report no events.
+/// The polling interval. Files may be behind symlinks, or on mounts that report no events.
 const POLL: Duration = Duration::from_secs(1);
 
-/// How soon a reload is tried again that the audit log could not record.
+/// The delay before retrying a reload that the audit log could not record.
 const RETRY: Duration = Duration::from_secs(5);
 
-/// How many errors of a rejected reload owners are shown.
+/// The maximum number of errors shown to owners for a rejected reload.
 const SHOWN_ERRORS: usize = 10;
 
 /// Keeps the running configuration up to date.
@@ -39,10 +39,10 @@ pub(super) struct Reloader {
 }
 
 impl Reloader {
-    /// Takes over every change of the file, until the daemon ends. A bad file changes nothing, and is reported.
+    /// Reloads on every change until the daemon stops. An invalid file is reported and has no effect.
     ///
-    /// `hangup` is made before the daemon says that it is ready, and `last` is of what it has read then, so that nothing
-    /// is missed in between.
+    /// `hangup` must be installed before the daemon reports readiness, and `last` must come from the initial load, so
+    /// that no change is missed.
     pub(super) async fn follow(self, mut hangup: Signal, mut last: ConfigFiles) {
         let (changed, mut changes) = mpsc::channel(1);
         let _watcher = watch(&self.file, changed).inspect_err(|error| {
@@ -138,7 +138,7 @@ impl Reloader {
         warn_about_policy_sets(&config);
         notify_systemd::reloading();
         let is_same = *before == config;
-        // Even if it is equal, because a block may have moved to another file or line.
+        // Reload even an equal config, because a block may have moved to another file or line.
         let config = Arc::new(config);
         if let Err(conflicts) = self.engine.reload(config.clone()).await {
             self.hide(&Vec::from_iter(config.secret_files.iter().cloned()));
@@ -218,7 +218,7 @@ async fn load_settled(file: &Path) -> (Result<Loaded, Diagnostics>, ConfigFiles)
     }
 }
 
-/// One line for each finding.
+/// Logs one line per diagnostic.
 pub(super) fn report(findings: &Diagnostics) {
     for finding in findings.iter() {
         match finding.severity {
@@ -228,9 +228,9 @@ pub(super) fn report(findings: &Diagnostics) {
     }
 }
 
-/// A set that can't be loaded fails every run that it applies to, which is better known before.
+/// Warns about policy sets that fail to load, because they would fail every run they apply to.
 ///
-/// In a thread of its own: a set may name remote sources, and nothing waits for the server that has them.
+/// Runs on its own thread, because a set may have slow remote sources.
 pub(super) fn warn_about_policy_sets(config: &Config) {
     let sets = config.policy_sets.clone();
     std::thread::spawn(move || {
@@ -241,8 +241,8 @@ pub(super) fn warn_about_policy_sets(config: &Config) {
     });
 }
 
-/// Watches the directory and not the file, since most editors replace the file; and every name in it, since the
-/// file may be a link to what changes. Whether its content has changed is seen by reading it.
+/// Watches the file's whole directory, because editors replace the file and it may be a symlink. The caller compares
+/// contents to detect a real change.
 fn watch(file: &Path, changed: mpsc::Sender<()>) -> notify::Result<notify::RecommendedWatcher> {
     let directory = match file.parent() {
         Some(parent) if !parent.as_os_str().is_empty() => parent,
@@ -252,7 +252,7 @@ fn watch(file: &Path, changed: mpsc::Sender<()>) -> notify::Result<notify::Recom
         if let Ok(event) = event
             && !event.kind.is_access()
         {
-            // one that waits already is as good as two
+            // A full channel already holds a notification.
             let _ = changed.try_send(());
         }
     })?;

@@ -17,10 +17,10 @@ use crate::cli::credentials;
 /// Exit status of a daemon that could not start: bad configuration, a port or a data directory in use.
 pub(super) const CAN_NOT_START: u8 = 2;
 
-/// Runs the daemon until SIGINT or SIGTERM. `colour`: for mistakes in the config file.
+/// Runs the daemon until SIGINT or SIGTERM. `colour` applies to config diagnostics.
 ///
 /// # Errors
-/// What nobody could foresee; a configuration or an environment that is not right is an exit status.
+/// Only unexpected failures. An invalid configuration or environment is reported through the exit status.
 pub(crate) async fn run(file: &Path, colour: bool) -> anyhow::Result<ExitCode> {
     if container_init::is_due() {
         return container_init::run().await.map(ExitCode::from);
@@ -35,11 +35,11 @@ pub(crate) async fn run(file: &Path, colour: bool) -> anyhow::Result<ExitCode> {
         }
     };
     reload::report(&warnings);
-    // they have the text of the file
+    // The warnings hold a copy of the file's text.
     drop(warnings);
     reload::warn_about_policy_sets(&config);
     let metrics_listen = config.server.metrics_listen;
-    // before anything that is measured
+    // Install the recorder before any metric is emitted.
     let measured = match metrics_listen.map(|_| metrics::install()).transpose() {
         Ok(measured) => measured,
         Err(error) => return Ok(cannot_start(&format_args!("can't set up metrics: {error}"))),
@@ -63,13 +63,13 @@ fn cannot_start(error: &dyn std::fmt::Display) -> ExitCode {
     ExitCode::from(CAN_NOT_START)
 }
 
-/// What outlasts a follower's promotion.
+/// Process state that survives a follower's promotion.
 struct Process<'a> {
     file: &'a Path,
     hangup: Signal,
     interrupt: Signal,
     terminate: Signal,
-    /// Until they are served.
+    /// Taken when the metrics server starts.
     metrics: Option<(std::net::SocketAddr, metrics_exporter_prometheus::PrometheusHandle)>,
     engine: Arc<OnceLock<Engine>>,
 }
@@ -83,7 +83,7 @@ impl Process<'_> {
         Ok(())
     }
 
-    /// Follows the leader of a cluster, and leads when it is gone.
+    /// Joins a cluster as a follower, and takes over when the leader is gone.
     async fn join(mut self, config: Config, cluster: config::ClusterConfig, read: ConfigFiles) -> ExitCode {
         let mut follower = match Box::pin(Follower::join(config, cluster, read)).await {
             Ok(follower) => follower,
@@ -122,7 +122,7 @@ impl Process<'_> {
     async fn lead(mut self, config: Config, read: ConfigFiles, role: Role) -> ExitCode {
         let workspaces = config.workspaces.len();
         let data_dir = config.server.data_dir.clone();
-        // the tokens of whoever runs it too: with one, the code of a run could confirm the run
+        // Also hide the user's credentials file: with a token, a run's code could confirm its own run.
         let hidden = std::iter::once(self.file.to_owned()).chain(credentials::path()).collect();
         let mut daemon = match Daemon::start(config, hidden, role).await {
             Ok(daemon) => daemon,
@@ -169,7 +169,7 @@ impl Process<'_> {
     }
 }
 
-/// By the variables that OpenTelemetry's own documents name.
+/// Starts the trace exporter if a standard OpenTelemetry endpoint variable is set.
 fn send_traces(engine: &Engine) {
     let is_wanted = ["OTEL_EXPORTER_OTLP_ENDPOINT", "OTEL_EXPORTER_OTLP_TRACES_ENDPOINT"]
         .iter()

@@ -68,7 +68,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_leader_steps_down_only_for_a_lasting_problem() {
+    fn leader_steps_down_only_for_lasting_problem() {
         let (full, low) = (Some(Reason::Unwritable(Outage::DiskFull)), Some(Reason::LowSpace));
         for (checks, expected) in [
             ([(0, full), (1, full), (2, full)], Some(2)),

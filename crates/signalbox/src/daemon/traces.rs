@@ -1,7 +1,7 @@
-//! A trace of each run for an OpenTelemetry collector, where `OTEL_EXPORTER_OTLP_ENDPOINT` names one.
+//! Exports a trace of each run to the OpenTelemetry collector at `OTEL_EXPORTER_OTLP_ENDPOINT`.
 //!
-//! A run outlives the daemon that began it, so nothing is measured while it goes on: when it has ended, its journal is read, which has
-//! the moment of each change. A span stands for the run, and below it one for each state that the run was in.
+//! A run can outlive the daemon that started it, so the trace is built from the journal after the run finishes. It has
+//! a root span for the run, and a child span for each state.
 
 use std::time::SystemTime;
 
@@ -22,7 +22,7 @@ fn timeout() -> std::time::Duration {
         .map_or(opentelemetry_otlp::OTEL_EXPORTER_OTLP_TIMEOUT_DEFAULT, std::time::Duration::from_millis)
 }
 
-/// Sends the trace of each run that ends, until the daemon does. A collector that does not answer holds nothing up.
+/// Exports the trace of each finished run until the daemon stops. An unresponsive collector does not block runs.
 pub(super) async fn send(records: Records) {
     let client = http_client::build(|builder| builder.timeout(timeout())).map_err(|error| error.to_string());
     let exporter = client.and_then(|client| {
@@ -39,7 +39,7 @@ pub(super) async fn send(records: Records) {
             return;
         }
     };
-    // what OTEL_SERVICE_NAME and OTEL_RESOURCE_ATTRIBUTES say comes before this
+    // OTEL_SERVICE_NAME overrides the default service name.
     let named = std::env::var_os("OTEL_SERVICE_NAME").is_some();
     let resource = Resource::builder();
     let resource = if named { resource } else { resource.with_service_name("signalbox") };
@@ -74,14 +74,14 @@ pub(super) async fn send(records: Records) {
     }
 }
 
-/// A run that is over, and what happened to it.
+/// A finished run and its journal.
 struct Ended {
     run: Run,
     workspace: String,
     journal: Vec<JournalEntry>,
 }
 
-/// The run, if it has ended since, and after the one that ended `last`.
+/// Loads the run if it finished at or after `since`, and after journal entry `last`.
 async fn ended(
     records: &Records,
     run: lifecycle::id::RunId,
@@ -101,7 +101,8 @@ async fn ended(
 }
 
 impl Ended {
-    /// The run's span first. Ids follow from the run's, so that a trace can be found by it, and is the same if it is sent twice.
+    /// Builds the spans, root first. IDs derive from the run ID, so a trace is easy to find and a repeated export is
+    /// identical.
     fn spans(&self) -> Vec<SpanData> {
         let Self { run, workspace, journal } = self;
         let Some(end) = journal.last() else { return Vec::new() };
@@ -118,7 +119,7 @@ impl Ended {
         let status = run.error.clone().map_or(Status::Ok, Status::error);
         let mut spans =
             vec![span(run, whole, SpanId::INVALID, "run", (run.created_at, end.at), attributes, status)];
-        // one for each name: that an execution was queued before it ran is a part of its state
+        // One span per state name, so the time that an execution was queued counts towards its state.
         let mut begun: Option<(&'static str, Timestamp)> = None;
         for entry in journal {
             match begun {

@@ -115,7 +115,7 @@ pub(crate) enum Isolation {
     Off,
 }
 
-/// Where the config file is looked for when none is named.
+/// The default config file locations, in search order.
 const CONFIG_FILES: [&str; 2] = [CONFIG_FILE, "/etc/signalbox/signalbox.hcl"];
 
 #[derive(Debug, Clone, Args)]
@@ -126,16 +126,16 @@ pub(crate) struct ConfigFile {
 }
 
 impl ConfigFile {
-    /// The file that is meant.
+    /// Resolves the config file's path.
     ///
     /// # Errors
-    /// None is named, and there is none in the usual places.
+    /// Fails if no file is specified and none exists in the default locations.
     pub(crate) fn path(&self) -> Result<PathBuf, Failure> {
         config_file(self.config.as_deref())
     }
 }
 
-/// The config file: the one that is named, or the first that is there.
+/// Returns `named`, else `SIGNALBOX_CONFIG`, else the first default location that exists.
 pub(crate) fn config_file(named: Option<&Path>) -> Result<PathBuf, Failure> {
     let set = || std::env::var_os("SIGNALBOX_CONFIG").filter(|path| !path.is_empty()).map(PathBuf::from);
     let found = || CONFIG_FILES.iter().map(PathBuf::from).find(|path| path.exists());

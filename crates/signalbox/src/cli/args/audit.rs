@@ -27,7 +27,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn since_is_a_time_a_date_or_an_age() {
+    fn since_accepts_time_date_or_age() {
         let now = "2026-03-10T12:00:00Z".parse().unwrap();
         for (text, expected) in [
             ("2026-03-01T08:00:00+01:00", Some("2026-03-01T07:00:00Z")),

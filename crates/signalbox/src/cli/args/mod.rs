@@ -1,4 +1,4 @@
-//! The command line as `--help` shows it.
+//! The clap definitions. Doc comments on commands and arguments are the `--help` text.
 
 #[cfg(daemon)]
 pub(crate) mod admin;
@@ -85,9 +85,9 @@ pub(crate) struct Global {
     pub(crate) color: Color,
 }
 
-// looked up here and not by clap, whose usage lines show what the environment gives as if it had to be typed
+// The environment is read here, because clap's usage lines would show those options as required.
 impl Global {
-    /// The address of the daemon, where one is named.
+    /// The daemon address from `--address` or the environment.
     pub(crate) fn address(&self) -> Option<String> {
         given(self.address.as_deref(), "SIGNALBOX_ADDRESS").map(|address| with_scheme(&address))
     }
@@ -98,13 +98,13 @@ impl Global {
         self.token.is_some()
     }
 
-    /// The user's token, where one is named.
+    /// The token from `--token` or the environment.
     pub(crate) fn token(&self) -> Option<String> {
         given(self.token.as_deref(), "SIGNALBOX_TOKEN")
     }
 }
 
-/// The address as a URL: on this machine daemons speak HTTP, and elsewhere HTTPS.
+/// Adds a missing scheme: HTTP for loopback addresses, and HTTPS otherwise.
 pub(crate) fn with_scheme(address: &str) -> String {
     let is_here = ["127.", "localhost", "[::1]"].iter().any(|host| address.starts_with(host));
     match address {
@@ -114,10 +114,10 @@ pub(crate) fn with_scheme(address: &str) -> String {
     }
 }
 
-/// Where a daemon listens that is told nothing else.
+/// The daemon's default address.
 pub(crate) const DEFAULT_ADDRESS: &str = "http://127.0.0.1:8080";
 
-/// What stands on the command line, or else in the environment; nothing there is as good as absent.
+/// Returns the argument, or else the environment variable. An empty value counts as unset.
 pub(crate) fn given(argument: Option<&str>, variable: &str) -> Option<String> {
     let value = argument.map(str::to_owned).or_else(|| std::env::var(variable).ok());
     value.filter(|value| !value.is_empty())
@@ -261,7 +261,7 @@ pub(crate) enum Command {
     Version,
 }
 
-/// The name that the config file of a daemon has where nobody says another.
+/// The default name of the daemon's config file.
 pub(crate) const CONFIG_FILE: &str = "signalbox.hcl";
 
 #[derive(Debug, Subcommand)]
@@ -372,12 +372,12 @@ mod tests {
     }
 
     #[test]
-    fn the_command_line_is_consistent() {
+    fn clap_definition_is_valid() {
         Cli::command().debug_assert();
     }
 
     #[test]
-    fn every_command_is_understood() {
+    fn valid_commands_parse() {
         for line in [
             "serve",
             "serve --config signalbox.hcl",
@@ -440,7 +440,7 @@ mod tests {
     }
 
     #[test]
-    fn what_makes_no_sense_is_a_usage_error() {
+    fn invalid_commands_are_usage_errors() {
         for line in [
             "",
             "run start",
@@ -479,7 +479,7 @@ mod tests {
     }
 
     #[test]
-    fn a_word_after_auto_apply_is_not_its_value() {
+    fn auto_apply_does_not_consume_next_argument() {
         let Ok(Cli { command: Command::Run(RunCommand::Start(start)), .. }) =
             parse("run start --auto-apply w")
         else {

@@ -16,7 +16,7 @@ const HEAD: &str = "\
 ";
 
 #[test]
-fn the_cli_reference_is_up_to_date() {
+fn cli_reference_is_up_to_date() {
     let mut cli = Cli::command().disable_help_subcommand(true);
     cli.build();
     let page = format!("{HEAD}{}", section(&cli, 0));
@@ -100,7 +100,7 @@ fn prose(text: Option<&StyledStr>) -> String {
         .join("\n\n")
 }
 
-/// Sets flags as code, and escapes what Markdown would interpret.
+/// Formats flags as code, and escapes Markdown syntax.
 fn escaped(text: &str) -> String {
     let word = |word: &str| {
         let flag = word.trim_end_matches([',', '.', ';', ':']);

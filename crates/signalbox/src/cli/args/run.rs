@@ -1,4 +1,4 @@
-//! What is said of runs on the command line.
+//! The arguments of `signalbox run` and `signalbox logs`.
 
 use std::num::NonZeroUsize;
 use std::path::PathBuf;
@@ -151,8 +151,7 @@ pub(crate) struct StartArgs {
 }
 
 impl StartArgs {
-    /// The run that they ask for.
-    /// The caller adds the variables.
+    /// Builds the run request. The caller adds the variables.
     pub(crate) fn new_run(&self) -> NewRun {
         NewRun {
             options: PlanOptions {
@@ -235,7 +234,7 @@ impl ListArgs {
         }
     }
 
-    /// The workspace whose runs are listed; none for all.
+    /// The workspace to filter by, if any.
     pub(crate) fn workspace(&self) -> Option<&str> {
         self.workspace.as_deref().or(self.workspace_option.as_deref())
     }
@@ -249,7 +248,7 @@ pub(crate) struct RunArg {
 }
 
 impl RunArg {
-    /// Puts the id in the place of what was typed.
+    /// Replaces the argument with the full run ID.
     pub(crate) async fn resolve(&mut self, context: &Context) -> Result<(), Failure> {
         self.run = names::run_id(&self.run, context).await?;
         Ok(())

@@ -82,7 +82,7 @@ fn check_patterns(change: &ChangeReview, patterns: &[String]) -> Result<(), Fail
     }
 }
 
-/// Shows the change, and asks unless `yes` is set.
+/// Shows the change, and prompts unless `yes` is set.
 pub(super) fn is_approved(
     change: &ChangeReview,
     decision: Decision,

@@ -85,7 +85,7 @@ fn exit_status(runs: &[ChangeRun]) -> Exit {
     ranked.into_iter().find(|(tone, _)| any(*tone)).map_or(Exit::Success, |(_, exit)| exit)
 }
 
-/// Waits for a daemon that restarts.
+/// Fetches the change, and retries while the daemon restarts.
 async fn read(id: &str, with_groups: bool, context: &Context) -> Result<ChangeReview, Failure> {
     let mut since = None;
     loop {

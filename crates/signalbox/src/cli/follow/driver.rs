@@ -1,3 +1,5 @@
+//! The event loop that follows a run.
+
 use std::time::Duration;
 
 use client::{ClientError, LogChunk, Run, RunAction, RunState, Stage, Update};
@@ -15,12 +17,12 @@ use super::log_order::{Next, Plot};
 use super::prompt::{Answers, Decision, Question, Typed};
 use super::{Answer, Options, View, lost};
 
-/// How long a run that can be auto-applied may look as if it waited for a person before anybody is asked.
+/// How long to delay the prompt for an auto-apply run, which may only appear to need confirmation.
 const SETTLING: Duration = Duration::from_secs(2);
 
 type Updates<T> = BoxStream<'static, Result<Update<T>, ClientError>>;
 
-/// See the module.
+/// The event loop that follows one run.
 pub(super) struct Driver<'a> {
     id: &'a str,
     options: Options,
@@ -31,24 +33,23 @@ pub(super) struct Driver<'a> {
     log: Option<(Stage, Updates<LogChunk>)>,
     connected: bool,
     told_cancel: bool,
-    /// The name of the state that was shown last, and what the run waited for in it.
+    /// The last state name shown, and its wait reason.
     shown: Option<(String, Option<String>)>,
     waiting: Waiting,
     answers: Answers,
-    /// What the plan would do, once that was needed.
+    /// The plan summary, fetched on first use.
     review: Option<Review>,
 }
 
-/// How far we are with a run that waits for a person.
+/// The prompt state for a run that needs a user's decision.
 enum Waiting {
-    /// It does not.
+    /// No decision is needed.
     No,
-    /// It does, but may go on by itself.
+    /// The run may still be auto-applied, so the prompt is delayed until this time.
     Settling(Instant),
-    /// Somebody sits before this question.
-    /// The last field is the warning that the question included.
+    /// A prompt is open. The last field is the warning that it included.
     Asked(RunState, Question, Option<String>),
-    /// It was said, or decided here.
+    /// The wait was reported, or the decision was sent.
     Told(RunState),
 }
 
@@ -102,7 +103,7 @@ impl<'a> Driver<'a> {
         }
     }
 
-    /// What is said to who leaves a run that is not over.
+    /// The message shown when the user stops following an unfinished run.
     fn left(&self) -> String {
         let mut text = format!("\n{}: stopped following; ", self.id);
         match &self.run {
@@ -117,9 +118,9 @@ impl<'a> Driver<'a> {
         text
     }
 
-    /// Does what is due now. `Some`: the run is over, and all of it was shown.
+    /// Advances the display. Returns the exit status once the run has finished and all logs were shown.
     async fn go_on(&mut self, view: &mut dyn View) -> Result<Option<Exit>, Failure> {
-        // what comes after a log is shown after it
+        // Finish the current log before showing later states.
         let (Some(run), None) = (self.run.clone(), &self.log) else { return Ok(None) };
         if matches!(&self.waiting, Waiting::Asked(state, ..) if *state != run.signalbox.state) {
             self.waiting = Waiting::No;
@@ -148,7 +149,7 @@ impl<'a> Driver<'a> {
         }
     }
 
-    /// Says that the run waits for a person, or asks.
+    /// Prompts for a decision, or reports that the run needs one.
     async fn wait(&mut self, run: &Run, view: &mut dyn View) -> Result<(), Failure> {
         if !run.waits_for_person() {
             self.waiting = Waiting::No;
@@ -167,7 +168,7 @@ impl<'a> Driver<'a> {
         }
         self.waiting = Waiting::Told(run.signalbox.state.clone());
         if self.review.is_none() {
-            // a decision does not fail for want of it: the log says the same
+            // The summary is optional, because the log has the same information.
             self.review = self.context.client.review(self.id).await.ok().flatten();
             if let Some(review) = &self.review {
                 view.review(review)?;
@@ -194,7 +195,7 @@ impl<'a> Driver<'a> {
         self.waiting = Waiting::Asked(run.signalbox.state.clone(), question, run.outdated_warning());
     }
 
-    /// Somebody else was faster than who sits here.
+    /// Reports that another user decided while the prompt was open.
     async fn tell_who_decided(&self, view: &mut dyn View) {
         let events = self.context.client.run_events(self.id).await.unwrap_or_default();
         let decided = events.iter().rev().find(|event| event.actor.is_some());
@@ -217,7 +218,7 @@ impl<'a> Driver<'a> {
             Typed::End => Decision::Unclear,
         });
         match decision {
-            // nobody is there to answer any more
+            // Stdin is closed.
             None => view.waits(&run),
             Some(Decision::Unclear) => {
                 view.note(&format!("\n{}", question.hint()));
@@ -245,7 +246,7 @@ impl<'a> Driver<'a> {
             (Decision::Override, None) | (Decision::Unclear, _) => Ok(()),
         };
         match decided {
-            // somebody else was faster
+            // Another user decided first.
             Err(error @ ClientError::Conflict(_)) => {
                 view.note(&terminal::line(&error.to_string()));
                 Ok(())
@@ -285,7 +286,7 @@ impl<'a> Driver<'a> {
         Ok(())
     }
 
-    /// There are two connections, and one outage.
+    /// Reports an outage once, although both streams notice it.
     fn is_lost(&mut self, why: &ClientError, view: &mut dyn View) {
         if std::mem::replace(&mut self.connected, false) {
             view.note(&lost(why));
@@ -298,7 +299,7 @@ impl<'a> Driver<'a> {
         }
     }
 
-    /// Waits until something happens.
+    /// Waits for the next event.
     async fn next(&mut self, interrupts: &mut Signal) -> Happened {
         let is_over = self.run.as_ref().is_some_and(Run::is_final);
         let settled = match &self.waiting {
@@ -316,7 +317,7 @@ impl<'a> Driver<'a> {
     }
 }
 
-/// What a driver waits for.
+/// An input to the event loop.
 enum Happened {
     Interrupt,
     Run(Box<Result<Update<Run>, ClientError>>),

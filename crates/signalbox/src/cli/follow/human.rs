@@ -1,3 +1,5 @@
+//! Text output for a followed run.
+
 use std::time::Duration;
 
 use client::{Run, Stage};
@@ -12,17 +14,17 @@ use super::super::review as reviewing;
 use super::super::{paint, terminal, time};
 use super::View;
 
-/// The most of an unfinished line that is held back.
+/// The maximum number of bytes buffered for an incomplete line.
 const LINE_LIMIT: usize = 64 * 1024;
 
-/// For people: terraform's output on stdout, everything else on stderr. On a terminal a spinner stands beneath.
+/// The text view: logs on stdout, everything else on stderr, and a spinner on terminals.
 pub(super) struct Human {
     id: String,
     output: Output,
     filter: terminal::Filter,
-    /// On a terminal, a line that is not complete yet: the spinner would overwrite it.
+    /// An incomplete line, buffered because the spinner would overwrite it.
     held: String,
-    /// What was shown last ended its line.
+    /// Whether the last output ended with a newline.
     at_line_start: bool,
     spinner: Option<ProgressBar>,
 }
@@ -39,7 +41,7 @@ impl Human {
         }
     }
 
-    /// Does something while the spinner is not drawn.
+    /// Runs `show` with the spinner hidden.
     fn aside<T>(&self, show: impl FnOnce() -> T) -> T {
         match &self.spinner {
             Some(spinner) => spinner.suspend(show),
@@ -78,11 +80,11 @@ fn waits_for(run: &Run) -> String {
     run.waits_for().map(|what| format!(", waits for {}", terminal::line(what))).unwrap_or_default()
 }
 
-/// The message is last, so that a narrow terminal cuts it and does not break the line.
+/// The message comes last, so that a narrow terminal truncates it instead of wrapping.
 const TEMPLATE: &str = "{spinner} {took} {wide_msg}";
 
 fn spinner() -> ProgressBar {
-    // the template is a constant, and a test reads it
+    // A test checks that the template is valid.
     let style = ProgressStyle::with_template(TEMPLATE).unwrap_or_else(|_| ProgressStyle::default_spinner());
     let style = style.with_key("took", |state: &ProgressState, out: &mut dyn std::fmt::Write| {
         let _ = out.write_str(&time::took(state.elapsed()));
@@ -94,7 +96,7 @@ fn spinner() -> ProgressBar {
 
 impl View for Human {
     fn update(&mut self, run: &Run) -> Result<(), Failure> {
-        // a question is not overwritten
+        // Restarting the spinner would overwrite an open prompt.
         if self.spinner.is_some() {
             self.spin(run);
         }
@@ -186,7 +188,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_template_of_the_spinner_is_right() {
+    fn spinner_template_is_valid() {
         assert!(ProgressStyle::with_template(TEMPLATE).is_ok());
     }
 }

@@ -1,3 +1,5 @@
+//! JSON Lines output for a followed run.
+
 use client::{Run, Stage};
 use review::Review;
 use serde::Serialize;
@@ -8,33 +10,33 @@ use super::super::output::Output;
 use super::super::terminal;
 use super::View;
 
-/// The most of an unfinished line that is held back.
+/// The maximum number of bytes buffered for an incomplete line.
 const LINE_LIMIT: usize = 64 * 1024;
 
-/// For programs: one document a line.
+/// The JSON Lines view.
 pub(super) struct Json {
     output: Output,
     filter: terminal::Filter,
     held: String,
 }
 
-/// What a line says, by its `event`.
+/// One output line, tagged by `event`.
 #[derive(Serialize)]
 #[serde(tag = "event", rename_all = "kebab-case")]
 enum Line<'a> {
-    /// The run as it is now; the first line, and again whenever something about it changed.
+    /// The current run. Sent first, and on every change.
     Run { run: RunShape<'a> },
     /// A line of a log, without its colours.
     Log { stage: &'a str, line: &'a str },
     /// A log is complete.
     LogEnd { stage: &'a str },
-    /// What the plan would do, before the run waits for a person.
+    /// The plan summary, sent before a decision is needed.
     Review { review: ReviewShape<'a> },
-    /// The run waits for a person.
+    /// The run needs a user's decision.
     Waiting { run: RunShape<'a> },
-    /// Something else, in words.
+    /// An informational message.
     Note { text: &'a str },
-    /// The run is final, and everything was shown. The last line.
+    /// The final result. Always the last line.
     End { exit_status: u8, run: RunShape<'a> },
 }
 
@@ -88,7 +90,7 @@ impl View for Json {
     }
 
     fn note(&mut self, text: &str) {
-        // it is beside the point whether somebody reads it
+        // Notes are best effort.
         let _ = self.line(&Line::Note { text: text.trim() });
     }
 
@@ -100,7 +102,7 @@ impl View for Json {
         self.line(&Line::Waiting { run: RunShape::new(run) })
     }
 
-    /// Never: programs are not asked.
+    /// JSON output never prompts.
     fn ask(&mut self, _: &str) {}
 
     fn end(&mut self, run: &Run, exit: Exit) -> Result<(), Failure> {

@@ -1,20 +1,22 @@
+//! Orders a followed run's logs by stage.
+
 use client::{Progress, Run, Stage};
 
-/// Which log comes next. Each is shown once, in the order of the stages.
+/// Selects the next log to show: each once, in stage order.
 #[derive(Debug)]
 pub(super) struct Plot {
     rest: std::vec::IntoIter<Stage>,
     next: Option<Stage>,
 }
 
-/// What to do when no log is being shown.
+/// The next action when no log is streaming.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Next {
-    /// Show this one until its end.
+    /// Stream this stage's log to its end.
     Log(Stage),
     /// Wait until the run changes.
     Wait,
-    /// It is final, and every log was shown.
+    /// The run has finished, and every log was shown.
     Done,
 }
 
@@ -57,7 +59,7 @@ mod tests {
     }
 
     #[test]
-    fn logs_come_in_order_and_once() {
+    fn logs_are_shown_once_in_order() {
         use Next::{Done, Log, Wait};
         let queued = State::Applying(Work::Queued);
         let states =
@@ -67,21 +69,21 @@ mod tests {
     }
 
     #[test]
-    fn whoever_comes_late_gets_all_of_them() {
+    fn finished_run_shows_all_logs() {
         use Next::{Done, Log};
         let states = [State::ApplyErrored; 3];
         assert_eq!(order(Stage::Plan, &states), [Log(Stage::Plan), Log(Stage::Apply), Done]);
     }
 
     #[test]
-    fn what_was_read_before_is_left_out() {
+    fn earlier_stages_are_skipped() {
         use Next::{Done, Log, Wait};
         let states = [State::NeedsConfirmation, APPLYING, State::Applied];
         assert_eq!(order(Stage::Apply, &states), [Wait, Log(Stage::Apply), Done]);
     }
 
     #[test]
-    fn a_run_that_ends_without_a_log_is_done() {
+    fn finished_run_without_log_is_done() {
         assert_eq!(order(Stage::Apply, &[State::Discarded(Stage::Plan)]), [Next::Done]);
     }
 }

@@ -1,6 +1,6 @@
-//! Following a run: its states, its logs one after the other, and the questions that it waits with.
+//! Follows a run: shows its states and logs in order, and prompts for decisions.
 //!
-//! [`Plot`](log_order::Plot) decides which log comes next, a [`View`] shows things, and the loop here brings both together.
+//! [`Plot`](log_order::Plot) selects the next log, a [`View`] displays it, and the driver connects the two.
 
 mod driver;
 mod human;
@@ -19,24 +19,24 @@ use super::terminal;
 
 pub(crate) use view::View;
 
-/// Who answers when the run waits for a person.
+/// How to handle a run that needs a decision.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub(crate) enum Answer {
-    /// Whoever sits at the terminal; without one, nobody.
+    /// Prompt the user, if there is a terminal.
     #[default]
     Person,
-    /// It is confirmed and overridden without asking.
+    /// Confirm and override without prompting.
     #[cfg_attr(not(any(daemon, test)), expect(dead_code, reason = "only the demo answers for the user"))]
     Yes,
-    /// Nobody here: it is said that it waits, and followed until somebody elsewhere has decided.
+    /// Never prompt: report the wait, and keep following until the run is decided elsewhere.
     Nobody,
 }
 
-/// How to follow.
+/// Options for [`follow`].
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Options {
     pub(crate) answer: Answer,
-    /// Logs of earlier stages are left out.
+    /// The first stage whose log is shown.
     pub(crate) first: Stage,
 }
 
@@ -46,7 +46,7 @@ impl Default for Options {
     }
 }
 
-/// Follows a run until it is final. The exit status says how it ended.
+/// Follows a run until it finishes, and returns the matching exit status.
 pub(crate) async fn follow(run_id: &str, options: Options, context: &Context) -> Result<Exit, Failure> {
     let mut view = view(run_id, context);
     match driver::Driver::new(run_id, options, context).run(view.as_mut()).await {
@@ -55,7 +55,7 @@ pub(crate) async fn follow(run_id: &str, options: Options, context: &Context) ->
     }
 }
 
-/// How things are shown.
+/// Creates the view for the selected output format.
 pub(crate) fn view(run_id: &str, context: &Context) -> Box<dyn View> {
     if context.output.json {
         Box::new(json::Json::new(context.output))

@@ -1,4 +1,4 @@
-//! Questions and their answers.
+//! Confirmation and override prompts.
 
 use std::io::{BufRead as _, IsTerminal as _};
 
@@ -8,25 +8,25 @@ use tokio::sync::mpsc;
 
 use super::super::terminal;
 
-/// What is asked when a run waits for something that the user may decide.
+/// A prompt for a decision that the user is permitted to make.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Question {
     Confirm { may_discard: bool },
     Override { may_discard: bool },
 }
 
-/// What was answered.
+/// The user's response to a prompt.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Decision {
     Confirm,
     Override,
     Discard,
-    /// Neither; the question stays.
+    /// Unrecognized input; the prompt is repeated.
     Unclear,
 }
 
 impl Question {
-    /// None if the run waits for nothing that the user may decide.
+    /// Returns the prompt for `run`, or `None` if the user has no decision to make.
     pub(crate) fn of(run: &Run) -> Option<Self> {
         let (can, may) = (run.actions, run.permissions);
         let may_discard = can.is_discardable && may.can_discard;
@@ -39,7 +39,7 @@ impl Question {
         }
     }
 
-    /// The question, with what a yes would do.
+    /// The prompt text, including the planned changes.
     pub(crate) fn text(self, run: &Run, review: Option<&Review>) -> String {
         let workspace = terminal::line(run.workspace_name.as_deref().unwrap_or("its workspace"));
         let counts = review.map(|review| format!(": {}", review.in_one_line())).unwrap_or_default();
@@ -53,12 +53,12 @@ impl Question {
         format!("{warning}{question}\n{}: ", self.choices())
     }
 
-    /// What is said when an answer decides nothing.
+    /// The hint shown after unrecognized input.
     pub(crate) fn hint(self) -> String {
         format!("Please answer with the whole word: {}. Ctrl-C leaves the run waiting.", self.choices())
     }
 
-    /// As `"yes" applies it, "no" discards it`.
+    /// Describes the accepted responses.
     fn choices(self) -> &'static str {
         match self {
             Self::Confirm { may_discard: true } => "\"yes\" applies it, \"no\" discards it",
@@ -89,7 +89,7 @@ impl Question {
         }
     }
 
-    /// The decision that lets the run go on.
+    /// The affirmative decision.
     pub(crate) const fn yes(self) -> Decision {
         match self {
             Self::Confirm { .. } => Decision::Confirm,
@@ -98,24 +98,23 @@ impl Question {
     }
 }
 
-/// What a person typed.
+/// Input read from stdin.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) enum Typed {
     Line(String),
-    /// Ctrl-D. Whoever pressed it may still answer.
+    /// Ctrl-D. A terminal can still deliver input afterwards.
     End,
 }
 
-/// So many ends of a terminal in a row mean that it is gone.
+/// After this many consecutive EOFs, the terminal is considered closed.
 const LAST_END: usize = 5;
 
-/// The lines that a person types. They are read in a thread of their own, since a read from a terminal can't be
-/// given up; the thread ends with the process.
+/// Reads stdin on a dedicated thread, because a terminal read cannot be canceled. The thread ends with the process.
 #[derive(Default)]
 pub(crate) struct Answers(Option<mpsc::UnboundedReceiver<Typed>>);
 
 impl Answers {
-    /// Forgets what was typed before the question was there.
+    /// Discards input typed before the prompt, and starts the reader thread if needed.
     pub(crate) fn expect(&mut self) {
         terminal::forget_typed();
         match &mut self.0 {
@@ -124,7 +123,7 @@ impl Answers {
         }
     }
 
-    /// The next line; none if there will be none.
+    /// Returns the next input, or `None` once stdin is closed.
     pub(crate) async fn next(&mut self) -> Option<Typed> {
         self.0.as_mut()?.recv().await
     }
@@ -165,7 +164,7 @@ mod tests {
     use crate::cli::sample;
 
     #[test]
-    fn only_the_whole_word_decides() {
+    fn decision_requires_exact_word() {
         let confirm = Question::Confirm { may_discard: true };
         let table = [
             ("yes", Decision::Confirm),
@@ -187,7 +186,7 @@ mod tests {
     }
 
     #[test]
-    fn nobody_is_asked_for_what_they_may_not_do() {
+    fn no_prompt_without_permission() {
         let run =
             |may| sample::run(State::NeedsConfirmation, |run| run.permissions = samples::permissions(may));
         assert_eq!(Question::of(&run(true)), Some(Question::Confirm { may_discard: true }));
@@ -195,7 +194,7 @@ mod tests {
     }
 
     #[test]
-    fn a_question_says_where_and_how_much() {
+    fn prompt_shows_workspace_and_counts() {
         let run = sample::run(State::NeedsConfirmation, |run| run.permissions = samples::permissions(true));
         let json = r#"{"terraform_version":"1.11.4","resource_changes":[{"address":"a.b","change":{"actions":["delete"]}}]}"#;
         let review = Review::read(json.as_bytes()).unwrap();

@@ -1,4 +1,4 @@
-//! A run is followed against a server that plays a script.
+//! Tests of following a run against a scripted server.
 
 use std::sync::{Arc, Mutex};
 
@@ -19,18 +19,18 @@ use crate::cli::failure::{Exit, Failure};
 use crate::cli::output::Output;
 use crate::cli::paint::Paint;
 
-/// What the server does. Its run goes through `before`, waits for a request that decides, and goes through `after`.
+/// The mock server's script: send the `before` runs, wait for a decision, then send the `after` runs.
 struct Script {
     before: Vec<Value>,
     after: Vec<Value>,
-    /// Whether what follows on the decision comes without one.
+    /// Whether to send `after` without waiting for a decision.
     decided_elsewhere: bool,
 }
 
-/// What was asked of it by POST.
+/// The paths of the POST requests received.
 type Asked = Arc<Mutex<Vec<String>>>;
 
-/// Something that has happened or not.
+/// A latch that tasks can await.
 type Flag = Arc<watch::Sender<bool>>;
 
 async fn serve(script: Script) -> (String, Asked) {
@@ -48,7 +48,7 @@ async fn serve(script: Script) -> (String, Asked) {
     (address, asked)
 }
 
-/// Every answer closes its connection; a log comes after everything that the run has to say by then.
+/// Handles one request and closes the connection. A log ends only after the `before` events were sent.
 async fn answer(mut stream: TcpStream, script: Arc<Script>, [told, decide]: [Flag; 2], asked: Asked) {
     let mut request = Vec::new();
     while !request.windows(4).any(|window| window == b"\r\n\r\n") {
@@ -79,7 +79,7 @@ async fn answer(mut stream: TcpStream, script: Arc<Script>, [told, decide]: [Fla
         let stage = path.split('/').rev().nth(1).unwrap_or_default();
         let data = json!({ "offset": 0, "data": STANDARD.encode(format!("the {stage} log\n")) });
         stream.write_all(format!("{head}event: log\ndata: {data}\n\n").as_bytes()).await.unwrap();
-        // the run's events overtake the end of the log
+        // Let the run's events overtake the end of the log.
         told.subscribe().wait_for(|told| *told).await.unwrap();
         stream.write_all(b"event: end\ndata: {}\n\n").await.unwrap();
     }
@@ -94,7 +94,7 @@ async fn send_runs(stream: &mut TcpStream, runs: &[Value]) {
 const PLANNING: State = State::Planning(Work::Executing(Execution::Running));
 const APPLYING: State = State::Applying(Work::Executing(Execution::Running));
 
-/// A run in that state, for a user who may do everything.
+/// A run in `state`, with all permissions granted.
 fn run(state: State) -> wire::Run {
     let mut run = samples::run(state);
     run.attributes.permissions = samples::permissions(true);
@@ -113,11 +113,11 @@ fn runs(states: &[State]) -> Vec<Value> {
     documents(states.iter().map(|state| run(*state)))
 }
 
-/// Writes down what is shown.
+/// A view that records its calls.
 #[derive(Default)]
 struct Record {
     lines: Vec<String>,
-    /// It was told that the run waits.
+    /// Notified when the run is reported as waiting.
     told: Arc<Notify>,
 }
 
@@ -184,7 +184,7 @@ async fn follow(options: Options, script: Script) -> (Vec<String>, Vec<String>, 
 }
 
 #[tokio::test]
-async fn a_state_is_shown_after_the_log_that_led_to_it() {
+async fn state_is_shown_after_preceding_log() {
     let script = Script {
         before: runs(&[State::Pending, PLANNING, State::NeedsConfirmation]),
         after: runs(&[APPLYING, State::Applied]),
@@ -201,7 +201,7 @@ async fn a_state_is_shown_after_the_log_that_led_to_it() {
 }
 
 #[tokio::test]
-async fn what_nobody_here_decides_is_told_once_and_followed_to_its_end() {
+async fn waiting_run_is_reported_once_and_followed() {
     let script = Script {
         before: runs(&[PLANNING, State::NeedsConfirmation, State::NeedsConfirmation]),
         after: runs(&[State::Discarded(Stage::Plan)]),
@@ -223,7 +223,7 @@ async fn what_nobody_here_decides_is_told_once_and_followed_to_its_end() {
 }
 
 #[tokio::test]
-async fn failed_policies_are_overridden_by_their_check() {
+async fn override_targets_policy_check() {
     let script = Script {
         before: runs(&[State::PolicyOverride]),
         after: runs(&[State::Discarded(Stage::Plan)]),
@@ -238,7 +238,7 @@ async fn failed_policies_are_overridden_by_their_check() {
 }
 
 #[tokio::test]
-async fn a_run_that_is_applied_by_itself_is_not_asked_about() {
+async fn auto_apply_run_does_not_prompt() {
     let mut checked = run(State::PolicyChecked);
     checked.attributes.auto_apply = true;
     let script = Script {
@@ -252,7 +252,7 @@ async fn a_run_that_is_applied_by_itself_is_not_asked_about() {
 }
 
 #[tokio::test]
-async fn whoever_confirmed_sees_the_apply_alone() {
+async fn following_from_apply_skips_earlier_logs() {
     let script =
         Script { before: runs(&[APPLYING]), after: runs(&[State::Applied]), decided_elsewhere: true };
     let options = Options { first: Stage::Apply, ..Options::default() };

@@ -1,37 +1,39 @@
+//! The display interface for a followed run.
+
 use client::{Run, Stage};
 use review::Review;
 
 use super::super::failure::{Exit, Failure};
 
-/// What shows a run that is followed.
+/// Displays a followed run.
 pub(crate) trait View {
-    /// The run changed. Logs of what came before may not have been shown yet.
+    /// Called whenever the run changes, possibly before earlier logs were shown.
     fn update(&mut self, run: &Run) -> Result<(), Failure>;
 
-    /// It came into another state, or waits for something else in it, and everything before that was shown.
+    /// Shows a new state or wait reason, after all earlier output.
     fn state(&mut self, run: &Run) -> Result<(), Failure>;
 
-    /// A piece of a log as terraform wrote it.
+    /// Shows a raw log chunk.
     fn log(&mut self, stage: Stage, bytes: &[u8]) -> Result<(), Failure>;
 
-    /// A log is complete.
+    /// Marks the end of a stage's log.
     fn log_end(&mut self, stage: Stage) -> Result<(), Failure>;
 
-    /// Something that is said beside it, in one safe line.
+    /// Shows an informational message, which must already be sanitized.
     fn note(&mut self, text: &str);
 
-    /// What its plan would do, before somebody decides about it.
+    /// Shows the plan summary before a decision.
     fn review(&mut self, review: &Review) -> Result<(), Failure>;
 
-    /// It waits for a person, and nobody here is asked.
+    /// Reports that the run needs a decision, without prompting.
     fn waits(&mut self, run: &Run) -> Result<(), Failure>;
 
-    /// A question on the terminal; the answer is typed behind it.
+    /// Shows a prompt.
     fn ask(&mut self, question: &str);
 
-    /// It is final, and everything was shown.
+    /// Shows the final result, after all other output.
     fn end(&mut self, run: &Run, exit: Exit) -> Result<(), Failure>;
 
-    /// Nothing more will be shown.
+    /// Releases the display.
     fn close(&mut self);
 }

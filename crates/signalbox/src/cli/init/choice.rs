@@ -1,4 +1,4 @@
-//! Chooses where runs get their configuration, from the flags or by asking.
+//! Chooses the configuration source, from the flags or a prompt.
 
 use std::io::BufRead as _;
 
@@ -19,7 +19,7 @@ pub(super) fn source(
         (Some(InitSource::Directory), _) if args.git_workflow => {
             Err(Failure::usage("--git-workflow needs a git source", "remove --source directory"))
         }
-        // Atlantis's `autoplan` asks for the workflow.
+        // Atlantis's `autoplan` implies the Git workflow.
         (Some(InitSource::Git), Some(repository))
             if args.git_workflow || proposal.atlantis_file.is_some() =>
         {

@@ -1,4 +1,4 @@
-//! `signalbox init`: from a directory with terraform configurations to a daemon's first config file.
+//! `signalbox init`: generates a config file for a directory of Terraform configurations.
 
 mod choice;
 mod report;
@@ -19,7 +19,7 @@ use super::failure::Failure;
 use super::output::Output;
 use super::{paint, terminal, token};
 
-/// Ports that are tried, the usual one first.
+/// The ports to try, starting with the default.
 const PORTS: std::ops::Range<u16> = 8080..8100;
 
 pub(crate) fn run(args: &InitArgs, output: Output) -> Result<(), Failure> {
@@ -119,14 +119,14 @@ fn current_user() -> Option<String> {
     ["USER", "LOGNAME"].iter().find_map(|name| std::env::var(name).ok()).filter(|name| !name.is_empty())
 }
 
-/// An address of this machine on which nothing listens yet.
+/// Finds an unused loopback address.
 fn free_address() -> String {
     let free = |port: &u16| TcpListener::bind(("127.0.0.1", *port)).is_ok();
     let port = PORTS.into_iter().find(free).unwrap_or(PORTS.start);
     format!("127.0.0.1:{port}")
 }
 
-/// Outside of the repository, which runs take as a whole.
+/// The default data directory. It must be outside the repository, which runs copy in full.
 fn data_dir(name: &str) -> Result<PathBuf, Failure> {
     let set = |name| std::env::var_os(name).filter(|value| !value.is_empty()).map(PathBuf::from);
     let data = set("XDG_DATA_HOME").filter(|path| path.is_absolute());
@@ -136,7 +136,7 @@ fn data_dir(name: &str) -> Result<PathBuf, Failure> {
     Ok(data.ok_or_else(none)?.join("signalbox").join(name))
 }
 
-/// The file as a whole, once it is known that a daemon would take it.
+/// Validates the config file, and creates it atomically.
 fn write(path: &Path, text: &str) -> Result<(), Failure> {
     let cannot = |error: std::io::Error| Failure::Local(format!("can't write {}: {error}", path.display()));
     let directory = path.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new("."));

@@ -1,4 +1,4 @@
-//! What `signalbox init` prints.
+//! The output of `signalbox init`.
 
 use std::collections::BTreeMap;
 use std::path::Path;

@@ -11,10 +11,10 @@ use crate::cli::output::Output;
 use crate::cli::table::Table;
 use crate::cli::{names, terminal};
 
-/// The field that only objects of the config file have.
+/// The JSON field present only on objects defined in the config file.
 pub(super) const DEFINED_AT: &str = "defined_at";
 
-/// Adds that field, if the config file manages the object.
+/// Adds [`DEFINED_AT`] if the config file manages the object.
 pub(super) fn with_definition(mut shape: Value, definition: Option<&FileDefinition>) -> Value {
     if let Some(FileDefinition { defined_at }) = definition {
         shape[DEFINED_AT] = defined_at.as_str().into();
@@ -31,7 +31,7 @@ pub(super) fn nothing_to_change() -> Failure {
     Failure::usage("nothing to change", "name at least one setting; --help lists them")
 }
 
-/// Refuses a workspace of the config file, and says where it is defined.
+/// Rejects a workspace defined in the config file, and reports its location.
 pub(super) fn check_api_managed(workspace: &Workspace) -> Result<(), Failure> {
     let Some(place) = &workspace.signalbox.defined_at else { return Ok(()) };
     Err(Failure::refused(
@@ -57,7 +57,7 @@ pub(super) async fn variable_set(name: &str, context: &Context) -> Result<Variab
     names::one_of(context.client.variable_sets().await?, "variable set", name, |set| &set.name)
 }
 
-/// Asks before something is deleted for good.
+/// Prompts before a permanent deletion.
 pub(super) fn confirm_deletion(what: &str, yes: bool, output: Output) -> Result<(), Failure> {
     if yes {
         return Ok(());

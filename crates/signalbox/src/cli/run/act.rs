@@ -1,3 +1,5 @@
+//! Run actions, such as confirm, discard, cancel and override.
+
 use std::time::Duration;
 
 use client::{ClientError, Run, RunAction, Stage};
@@ -13,12 +15,12 @@ use super::super::next_steps::next_steps;
 use super::super::{terminal, time};
 use super::show::Shown;
 
-/// How often a run that is about to end is looked at.
+/// The polling interval while waiting for a run to stop.
 const POLL: Duration = Duration::from_millis(250);
-/// How often at most after a kill, which ends a run within a moment.
+/// The maximum number of polls after a force-cancel, which normally takes effect at once.
 const SWEEP_POLLS: u32 = 40;
 
-/// Confirms a plan. A person at a terminal reads what it would do before that, unless they said that they have.
+/// Confirms a plan. On a terminal, shows the plan and prompts first unless `yes` is set.
 pub(super) async fn confirm(
     args: &ActionArgs,
     yes: bool,
@@ -27,7 +29,7 @@ pub(super) async fn confirm(
 ) -> Result<Exit, Failure> {
     if context.output.can_ask && !yes {
         let shown = Shown::fetch(&args.run.run, context).await?;
-        // what can't be confirmed is refused by the daemon, in its words
+        // If the run is not confirmable, let the daemon report why.
         if let Some(question @ Question::Confirm { .. }) = Question::of(&shown.run) {
             match ask(question, &shown, context).await {
                 Decision::Confirm
@@ -51,7 +53,7 @@ pub(super) async fn confirm(
     decided(args, "confirmed", follow, context).await
 }
 
-/// Shows what would be done, and waits for an answer that decides; unclear if there will be none.
+/// Shows the plan, and prompts until the user decides. Returns `Unclear` on EOF.
 async fn ask(question: Question, shown: &Shown, context: &Context) -> Decision {
     let output = context.output;
     let text = shown.for_decision(Timestamp::now(), output.notes);
@@ -110,7 +112,7 @@ pub(super) async fn override_policies(
     decided(args, "policies overridden", follow, context).await
 }
 
-/// Kills a run, after the cancel and the cool-off that have to come first.
+/// Force-cancels a run, after the required cancel and cool-off period.
 pub(super) async fn force_cancel(args: &ActionArgs, context: &Context) -> Result<Exit, Failure> {
     let id = &args.run.run;
     let mut run = context.client.run(id).await?;
@@ -119,7 +121,7 @@ pub(super) async fn force_cancel(args: &ActionArgs, context: &Context) -> Result
         return Err(Failure::Local(message));
     }
     if run.is_final() {
-        // refused by the daemon, in its words: nothing that is over can be killed
+        // Let the daemon report that a finished run cannot be force-canceled.
         return act(args, RunAction::ForceCancel, context).await.map(|()| Exit::Success);
     }
     if run.canceled_at.is_none() {
@@ -136,7 +138,7 @@ pub(super) async fn force_cancel(args: &ActionArgs, context: &Context) -> Result
                 time::took(left)
             ));
         }
-        // its end is noticed too, and a clock that differs from the daemon's does no harm
+        // Polling notices an early exit, and tolerates clock skew with the daemon.
         tokio::time::sleep((left / 4).clamp(POLL, Duration::from_secs(5))).await;
         run = context.client.run(id).await?;
     }
@@ -153,7 +155,7 @@ pub(super) async fn force_cancel(args: &ActionArgs, context: &Context) -> Result
             }
             done(args, "killed", context).await
         }
-        // it ended in this very moment
+        // The run finished in the meantime.
         Err(Failure::Client(ClientError::Conflict(_))) if context.client.run(id).await?.is_final() => {
             done(args, "stopped without being killed", context).await
         }
@@ -165,7 +167,7 @@ async fn act(args: &ActionArgs, action: RunAction, context: &Context) -> Result<
     Ok(context.client.act_on_run(&args.run.run, action, args.comment.as_deref()).await?)
 }
 
-/// After a decision that lets the run go on.
+/// Reports a confirmation or override, and optionally follows the run.
 async fn decided(args: &ActionArgs, what: &str, follow: bool, context: &Context) -> Result<Exit, Failure> {
     if !follow {
         return done(args, what, context).await;
@@ -173,7 +175,7 @@ async fn decided(args: &ActionArgs, what: &str, follow: bool, context: &Context)
     if !context.output.json {
         context.output.note(&format!("{}: {what}", args.run.run));
     }
-    // what led to the decision was read before it was made
+    // Skip the earlier logs, which the user read before deciding.
     follow::follow(&args.run.run, Options { first: Stage::Apply, ..Options::default() }, context).await
 }
 
@@ -183,7 +185,7 @@ async fn done(args: &ActionArgs, what: &str, context: &Context) -> Result<Exit, 
     if output.json {
         output.document(&RunShape::new(&run), false)?;
     } else {
-        // where the state says it all, nothing is put before it
+        // `what` is empty if the state alone describes the result.
         let what = if what.is_empty() { String::new() } else { format!("{what}; ") };
         output.print(&format!("{}: {what}{}\n", run.id, output.paint.state(&run)))?;
         hint(&run, context);

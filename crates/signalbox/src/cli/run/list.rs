@@ -1,3 +1,5 @@
+//! `signalbox run list`.
+
 use std::sync::LazyLock;
 
 use clap::builder::{PossibleValuesParser, TypedValueParser};
@@ -15,15 +17,14 @@ use super::super::paint::{self, Paint};
 use super::super::table::{Cell, Table};
 use super::super::{names, terminal, time};
 
-/// The most that the API gives at once.
+/// The API's maximum page size.
 const PAGE_SIZE: usize = 100;
 
-/// A state by the name that people see.
+/// A `--state` filter, which holds a state's display name.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct StateFilter(&'static str);
 
-/// All of them by what they are called on the command line, `needs-confirmation`, in the order in which a run goes
-/// through them.
+/// All filters by command-line value, such as `needs-confirmation`, in lifecycle order.
 static STATES: LazyLock<Vec<(String, StateFilter)>> = LazyLock::new(|| {
     let mut names: Vec<_> = State::all().into_iter().map(State::name).collect();
     names.dedup();
@@ -38,12 +39,12 @@ impl StateFilter {
         })
     }
 
-    /// The wire statuses of runs that may be in that state.
+    /// The API statuses that can correspond to this state.
     fn statuses(self) -> impl Iterator<Item = &'static str> {
         State::all().into_iter().filter(move |state| state.name() == self.0).map(run_status)
     }
 
-    /// Two states may share a wire status: the name decides.
+    /// Compares by name, because two states may share an API status.
     fn matches(self, run: &Run) -> bool {
         self.0 == run.state_name()
     }
@@ -81,7 +82,7 @@ pub(super) async fn run(args: &ListArgs, context: &Context) -> Result<Exit, Fail
 /// The runs, and whether there are more.
 async fn find(args: &ListArgs, context: &Context) -> Result<(Vec<Run>, bool), Failure> {
     let workspace_id = match args.workspace() {
-        // a name that does not exist is a mistake, and not an empty list
+        // An unknown workspace is an error, not an empty list.
         Some(name) => Some(names::workspace(name, context).await?.resource.id),
         None => None,
     };
@@ -90,7 +91,7 @@ async fn find(args: &ListArgs, context: &Context) -> Result<(Vec<Run>, bool), Fa
     statuses.sort_unstable();
     statuses.dedup();
     let filter = RunFilter { workspace_id, statuses };
-    // one size for all pages: their numbers count in it
+    // Page numbers depend on the page size, so it must stay constant.
     let limit = args.limit.get();
     let size = limit.min(PAGE_SIZE);
     let mut runs = Vec::new();
@@ -136,7 +137,7 @@ mod tests {
     use crate::cli::sample;
 
     #[test]
-    fn every_state_can_be_asked_for_by_the_name_that_people_see() {
+    fn every_state_has_filter() {
         let parser = StateFilter::parser();
         let command = clap::Command::new("list");
         for state in State::all() {
@@ -150,24 +151,24 @@ mod tests {
     }
 
     #[test]
-    fn states_that_share_a_status_are_told_apart() {
+    fn filter_distinguishes_states_with_same_status() {
         let run = sample::run(State::ApplyErrored, |_| {});
         assert!(StateFilter("Apply Errored").matches(&run) && !StateFilter("Plan Errored").matches(&run));
     }
 
     #[test]
-    fn what_queued_runs_wait_for_stands_below_the_list() {
+    fn wait_reasons_follow_table() {
         let run = sample::run(State::Pending, |run| run.signalbox.waits_for = Some("run-2 to end".into()));
         let listed = text(&[run], "2026-01-01T00:03:00Z".parse().unwrap(), None, Paint::new(false));
         assert!(listed.ends_with("why\n\nrun-1 waits for run-2 to end\n"), "{listed}");
     }
 
     #[test]
-    fn a_list_has_a_line_for_each_run() {
+    fn list_prints_one_line_per_run() {
         let run = sample::run(State::Pending, |run| run.message = format!("{}\nmore", "x".repeat(75)));
         let now = "2026-01-01T00:03:00Z".parse().unwrap();
         let shown = |width| text(std::slice::from_ref(&run), now, width, Paint::new(false));
-        // in a pipe it is whole, on a terminal it fits
+        // The message is truncated only on a terminal.
         for (width, message) in
             [(None, format!("{} more", "x".repeat(75))), (Some(66), format!("{}…", "x".repeat(11)))]
         {

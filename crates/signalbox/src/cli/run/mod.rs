@@ -23,7 +23,7 @@ pub(crate) async fn run(command: RunCommand, context: &Context) -> Result<Exit, 
         RunCommand::Confirm { mut action, yes, follow } => {
             let meant = action.run.run.clone();
             action.run.resolve(context).await?;
-            // what a name means may have changed since somebody read the plan
+            // The name may resolve to a different run than the one that the user reviewed.
             if !context.output.can_ask && !yes && !meant.starts_with("run-") {
                 return Err(Failure::refused(
                     format!(

@@ -1,3 +1,5 @@
+//! `signalbox run show`.
+
 use std::fmt::Write as _;
 
 use client::{PolicyCheck, ResourceCounts, Run, RunEvent, TaskStage};
@@ -13,10 +15,10 @@ use super::super::paint::{self, Paint};
 use super::super::review as reviewing;
 use super::super::{terminal, time};
 
-/// So many characters of a commit's hash are shown.
+/// The length of an abbreviated commit hash.
 const SHORT_SHA: usize = 10;
 
-/// What there is to show of a run.
+/// A run with the related records that `run show` displays.
 pub(crate) struct Shown {
     pub(crate) run: Run,
     checks: Vec<PolicyCheck>,
@@ -46,7 +48,7 @@ impl Shown {
             client.run_events(id),
             client.review(id)
         )?;
-        // most runs ask nobody
+        // Skip the request for runs without run tasks.
         let tasks = match run.relationships.task_stages.to_many() {
             [] => Vec::new(),
             _ => client.task_stages(id).await?,
@@ -54,7 +56,7 @@ impl Shown {
         Ok(Self { run, checks, tasks, events, review })
     }
 
-    /// Everything, for who wants to know.
+    /// Renders the summary, error, timeline and next steps.
     fn whole(&self, now: Timestamp, paint: Paint) -> String {
         let Self { run, events, .. } = self;
         let mut text = self.for_decision(now, paint);
@@ -82,13 +84,13 @@ impl Shown {
         text
     }
 
-    /// What one has to know before saying yes. Every change is named.
+    /// Renders the details needed to confirm the run, including every planned change.
     pub(crate) fn for_decision(&self, now: Timestamp, paint: Paint) -> String {
         let Self { run, checks, tasks, review, .. } = self;
         let mut text = String::new();
         let canceling = if run.is_canceling() { ", canceling" } else { "" };
         let id = paint.with(paint::HEADING, &terminal::line(&run.id));
-        // writing into a string can't fail
+        // Writing to a `String` cannot fail.
         let _ = writeln!(text, "{id}  {}{canceling}", paint.state(run));
         for (name, value) in fields(run, checks, review.as_ref(), now) {
             if !value.is_empty() {
@@ -137,7 +139,7 @@ fn fields(
     let plan = run.plan.as_ref().map(|plan| {
         let words = ["to import", "to add", "to change", "to destroy"];
         match review {
-            // one that changes nothing but outputs says so
+            // The review also counts output changes.
             Some(review) if !review.outputs.is_empty() => {
                 format!("{}: {}", terminal::line(&plan.status), review.in_one_line())
             }
@@ -193,7 +195,7 @@ fn fields(
     ]
 }
 
-/// As `1a2b3c4 Widen the quay, by Ada (main of https://git.example/infra.git)`.
+/// Formats the commit as `1a2b3c4 Widen the quay, by Ada (main of https://git.example/infra.git)`.
 fn commit(run: &Run) -> String {
     let Some(commit) = &run.commit else {
         let pinned = run
@@ -227,7 +229,7 @@ fn reviewed(plan: &wire::ReviewedPlan) -> String {
     lines.join(&format!("\n{:14}", ""))
 }
 
-/// Those of this run alone.
+/// Formats the run-specific variables.
 fn variables(run: &Run) -> String {
     let shown = run
         .variables
@@ -236,8 +238,7 @@ fn variables(run: &Run) -> String {
     terminal::line(&shown.collect::<Vec<_>>().join(", "))
 }
 
-/// The status of a plan or an apply with what it is about, once that is known. Imports are rare, and are left out
-/// where there are none.
+/// Formats a plan or apply status with its resource counts, if known. Zero imports are omitted.
 fn with_counts(status: &str, words: [&str; 4], resources: ResourceCounts) -> String {
     let status = terminal::line(status);
     let ResourceCounts { additions, changes, destructions, imports } = resources;
@@ -274,8 +275,7 @@ fn policy_check(check: &PolicyCheck) -> String {
     if counts.is_empty() { status } else { format!("{status}: {}", counts.join(", ")) }
 }
 
-/// The policies that did not pass: set and name, how they failed, and the first line of what they are for. A set that
-/// could not be loaded is one of them.
+/// Returns the name, result and first description line of each failed policy, and of each set that failed to load.
 fn failed_policies(checks: &[PolicyCheck]) -> Vec<(String, String, String)> {
     let mut failed = Vec::new();
     let sets = checks.iter().filter_map(|check| check.result.as_ref()).flat_map(PolicyResult::sets);
@@ -295,7 +295,7 @@ fn failed_policies(checks: &[PolicyCheck]) -> Vec<(String, String, String)> {
     failed
 }
 
-/// Each with the time since the run was queued, which is what one wants to compare.
+/// Appends the events, each with its offset from the time the run was queued.
 fn timeline(events: &[RunEvent], start: Timestamp, paint: Paint, text: &mut String) {
     for event in events {
         let since = format!("+{}", time::took(time::between(start, event.created_at)));
@@ -319,7 +319,7 @@ mod tests {
     use crate::cli::sample;
 
     #[test]
-    fn a_plan_and_an_apply_are_shown_with_what_they_are_about_once_that_is_known() {
+    fn status_includes_counts_when_known() {
         let words = ["imported", "added", "changed", "destroyed"];
         let shown = |imports, rest| {
             let counts = ResourceCounts { imports, additions: rest, changes: rest, destructions: rest };
@@ -332,7 +332,7 @@ mod tests {
     }
 
     #[test]
-    fn a_run_is_shown_with_its_history_and_what_can_be_done() {
+    fn renders_timeline_and_next_steps() {
         let run = sample::run(State::PolicyOverride, |run| {
             run.message = "more berths\u{1b}[2J".into();
             run.is_destroy = true;

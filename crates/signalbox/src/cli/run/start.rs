@@ -1,3 +1,5 @@
+//! `signalbox run start` and `signalbox run retry`.
+
 use client::{LockedBy, NewRun, Run, RunExtras, Workspace};
 
 use super::super::args::{RetryArgs, StartArgs};
@@ -7,7 +9,7 @@ use super::super::follow::{self, Options};
 use super::super::json_output::RunShape;
 use super::super::{change, names, paint, rejected_reload, terminal, variable};
 
-/// What may surprise who queued it.
+/// Returns warnings about why the new run may not proceed as expected.
 fn remarks(auto_apply: Option<bool>, workspace: &Workspace, run: &Run) -> Vec<String> {
     let mut remarks = Vec::new();
     if auto_apply == Some(true) && !run.permissions.can_apply {
@@ -58,7 +60,7 @@ pub(super) async fn retry(mut args: RetryArgs, context: &Context) -> Result<Exit
     report(&run, &workspace, remarks, args.follow, context).await
 }
 
-/// Announces a queued run, and follows it if asked to.
+/// Reports a queued run, and optionally follows it.
 async fn report(
     run: &Run,
     workspace: &Workspace,

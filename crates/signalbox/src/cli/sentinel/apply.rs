@@ -18,13 +18,13 @@ use crate::cli::output::Output;
 use crate::cli::paint;
 use crate::cli::terminal;
 
-/// What the names of environment variables that are parameters begin with.
+/// The prefix of environment variables that set parameters.
 const PARAM_VARIABLE: &str = "SENTINEL_PARAM_";
 
 pub(super) fn run(args: &ApplyArgs, output: Output) -> Result<Exit, Failure> {
     let mut warnings = Vec::new();
     let done = apply(args, output, &mut warnings);
-    // a program that reads the document finds in it why there is nothing else
+    // With `--json`, report the error in the result document too.
     if let Err(failure) = &done
         && output.json
         && !failure.is_closed_output()
@@ -56,7 +56,7 @@ fn apply(args: &ApplyArgs, output: Output, warnings: &mut Vec<String>) -> Result
     }
 }
 
-/// Says it at once, unless a program reads what is said: then it is in the document.
+/// Records a warning for the JSON document, and prints it immediately in text mode.
 fn warn(warning: String, output: Output, warnings: &mut Vec<String>) {
     if !output.json {
         output.note(&format!("{} {}", output.notes.with(paint::WAITS, "warning:"), terminal::line(&warning)));
@@ -64,8 +64,8 @@ fn warn(warning: String, output: Output, warnings: &mut Vec<String>) {
     warnings.push(warning);
 }
 
-/// Values for parameters that no policy has do nothing. The configuration is not refused for them: published ones
-/// have such values, and the reference says nothing.
+/// Warns about values for undeclared parameters. They are not errors, because published policy sets have them and the
+/// Sentinel CLI accepts them.
 fn warn_of_params(errors: impl IntoIterator<Item = Error>, output: Output, warnings: &mut Vec<String>) {
     for error in errors {
         let notes = error.notes().iter().map(|note| format!("; {note}")).collect::<String>();
@@ -73,7 +73,7 @@ fn warn_of_params(errors: impl IntoIterator<Item = Error>, output: Output, warni
     }
 }
 
-/// The outcome as JSON, with what else there is to say.
+/// Adds the result, error and warnings to the JSON outcome.
 fn document(mut outcome: Json, result: bool, failure: Option<&Failure>, warnings: &[String]) -> Json {
     outcome["result"] = result.into();
     outcome["error"] = failure.map(Failure::message).into();
@@ -81,10 +81,10 @@ fn document(mut outcome: Json, result: bool, failure: Option<&Failure>, warnings
     outcome
 }
 
-/// The configuration, and where what it names is.
+/// A loaded configuration, and the means to resolve its paths.
 struct Configured {
     config: Config,
-    /// What its paths are relative to.
+    /// The base directory for relative paths.
     folder: String,
     files: &'static dyn Files,
 }
@@ -103,8 +103,8 @@ fn configuration(path: Option<&str>) -> Result<Configured, Failure> {
     Ok(Configured { config, folder, files: &BesideOrHere })
 }
 
-/// Refuses a path that means a file beside the configuration and another file in the working directory, which
-/// is the one that the reference takes.
+/// Rejects a path that resolves to different files relative to the configuration and to the working directory, which
+/// the Sentinel CLI uses.
 fn require_one(folder: &str, path: &str) -> Result<(), Error> {
     let beside = DeskFiles.resolve(folder, path).unwrap_or_default();
     let here = DeskFiles.resolve("", path).unwrap_or_default();
@@ -122,7 +122,7 @@ fn require_one(folder: &str, path: &str) -> Result<(), Error> {
     }
 }
 
-/// What a typed value stands for (docs/reference/sentinel.md, "Command line").
+/// Parses a user-supplied value (docs/reference/sentinel.md, "Command line").
 fn typed_value(text: &str) -> Data {
     match serde_json::from_str(text) {
         Ok(Data::Int(number)) => Data::Float(number as f64),
@@ -131,7 +131,7 @@ fn typed_value(text: &str) -> Data {
     }
 }
 
-/// The values of parameters that the environment and, above it, the options give.
+/// Collects parameters from the environment and from `--param`, which takes precedence.
 fn params(args: &ApplyArgs) -> Result<HashMap<String, Data>, Failure> {
     let mut params = HashMap::new();
     for (variable, value) in std::env::vars_os() {
@@ -150,7 +150,7 @@ fn params(args: &ApplyArgs) -> Result<HashMap<String, Data>, Failure> {
     Ok(params)
 }
 
-/// Asks for the values of parameters that have none, if there is somebody to answer.
+/// Prompts for missing parameters, if there is a terminal.
 fn ask_for<'n>(
     needed: impl Iterator<Item = &'n str>,
     params: &mut HashMap<String, Data>,
@@ -169,7 +169,7 @@ fn ask_for<'n>(
     Ok(())
 }
 
-/// `param` blocks that neither the policy that is evaluated has nor another of the configuration.
+/// Returns the `param` blocks that neither `unit` nor any configured policy declares.
 fn unused_params(
     config: &Config,
     policy: &str,
@@ -180,7 +180,7 @@ fn unused_params(
     if config.unused_params(&[unit]).is_empty() {
         return Vec::new();
     }
-    // nothing is fetched for a warning; and what cannot be had may have any parameter
+    // Do not fetch just for a warning. An unavailable policy might declare any parameter.
     let others =
         config.policies.iter().filter(|other| other.name != policy).map(|other| match other.is_remote() {
             true => None,
@@ -264,7 +264,7 @@ fn one(
         let level = known.map_or_else(EnforcementLevel::default, |known| known.enforcement_level);
         let outcome =
             SetOutcome { policies: vec![PolicyOutcome { name: policy.to_owned(), level, evaluation }] };
-        // of one policy it is its own, whatever its level
+        // A single policy's result ignores its enforcement level.
         output.document(&document(outcome.json(), passed, None, warnings), false)?;
     } else {
         output.print(&results(&[(policy.to_owned(), &evaluation)], args.trace, output))?;
@@ -325,7 +325,7 @@ const fn exit(outcome: &Outcome) -> Exit {
     }
 }
 
-/// A line for each policy; below it the trace, if it has failed or all are to be traced.
+/// Renders a line per policy, followed by its trace if it failed or `trace_all` is set.
 fn results(policies: &[(String, &Evaluation)], trace_all: bool, output: Output) -> String {
     let is_traced = |evaluation: &Evaluation| trace_all || !evaluation.outcome.passed();
     let parts = policies.iter().map(|(name, evaluation)| {

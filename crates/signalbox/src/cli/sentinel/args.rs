@@ -1,3 +1,5 @@
+//! The arguments of `signalbox sentinel`.
+
 use std::num::NonZeroUsize;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -123,7 +125,7 @@ pub(crate) struct MocksArgs {
 }
 
 impl MocksArgs {
-    /// The run, if it is that and no file.
+    /// Returns the source if it is a run ID and not an existing file.
     pub(crate) fn run_id(&self) -> Option<String> {
         let is_id = self.source.starts_with("run-") && names::means_run(&self.source).is_ok();
         (is_id && !Path::new(&self.source).exists()).then(|| self.source.clone())

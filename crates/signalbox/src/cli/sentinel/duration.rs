@@ -1,4 +1,4 @@
-//! Durations as Go programs take them: `30s`, `1m30s`, `1.5h`.
+//! Parses Go-style durations: `30s`, `1m30s`, `1.5h`.
 
 use std::time::Duration;
 
@@ -6,7 +6,7 @@ use std::time::Duration;
 const UNITS: [(&str, f64); 8] =
     [("ns", 1.0), ("us", 1e3), ("µs", 1e3), ("μs", 1e3), ("ms", 1e6), ("s", 1e9), ("m", 60e9), ("h", 3600e9)];
 
-/// Reads a duration that is longer than nothing.
+/// Parses a positive duration.
 pub(super) fn parse(text: &str) -> Result<Duration, String> {
     let wrong = || "write a positive duration, such as 30s, 5m or 1m30s".to_owned();
     let (mut rest, mut sum) = (text, 0.0);
@@ -19,7 +19,7 @@ pub(super) fn parse(text: &str) -> Result<Duration, String> {
         sum += number * unit.1;
         rest = &after[end..];
     }
-    // as long as Go's longest, so that a moment that far away can be reckoned with
+    // Use Go's maximum, so that deadlines cannot overflow.
     if sum < 1.0 || sum > i64::MAX as f64 {
         return Err(wrong());
     }
@@ -31,7 +31,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn durations_are_those_of_go() {
+    fn parses_go_durations() {
         for (text, millis) in
             [("30s", 30_000), ("5m", 300_000), ("1m30s", 90_000), ("1.5h", 5_400_000), (".5s", 500)]
         {

@@ -28,7 +28,7 @@ pub(super) fn run(args: &FmtArgs, output: Output) -> Result<Exit, Failure> {
                 formatted.extend(text.map(|text| (file.clone(), text.into())));
             }
             Err(failure) if failure.is_closed_output() => return Err(failure),
-            // the others are formatted none the less
+            // Continue with the remaining files.
             Err(failure) => {
                 output.failure(&failure);
                 failed.get_or_insert(failure.exit());
@@ -42,7 +42,7 @@ pub(super) fn run(args: &FmtArgs, output: Output) -> Result<Exit, Failure> {
         }
         output.document(&document, false)?;
     } else if args.check || args.write {
-        // what came from stdin and went to stdout has no name to print
+        // Stdin has no file name to print.
         let named = unformatted.iter().filter(|file| args.check || **file != STDIN);
         output.print(&named.map(|file| terminal::line(file) + "\n").collect::<String>())?;
     }
@@ -54,9 +54,9 @@ pub(super) fn run(args: &FmtArgs, output: Output) -> Result<Exit, Failure> {
 }
 
 struct Done {
-    /// Whether it was not formatted.
+    /// Whether formatting changes the file.
     changes: bool,
-    /// What would have gone to stdout, for the document that goes there instead.
+    /// The formatted text, if it goes into the JSON document instead of stdout.
     text: Option<String>,
 }
 
@@ -91,29 +91,28 @@ fn stdin() -> io::Result<String> {
     Ok(text)
 }
 
-/// The file has the old text or the new one at every moment, and keeps its mode and its owner; a link to it stays
-/// a link. Where no other file can be put in its place, it is written over.
+/// Replaces a file atomically, preserving its mode, owner and symlinks to it. Falls back to overwriting in place.
 fn replace(path: &Path, old: &str, new: &str) -> io::Result<()> {
     let path = path.canonicalize()?;
-    // a file that may not be written is not replaced either
+    // Do not replace a read-only file.
     let file = fs::OpenOptions::new().write(true).open(&path)?;
     let metadata = file.metadata()?;
-    // its other names would keep the old text
+    // After a rename, other hard links would keep the old text.
     if metadata.nlink() == 1 && put_another(&path, &metadata, new)? {
         return Ok(());
     }
     write_over(&file, old, new)
 }
 
-/// Puts another file in the place of one. False: that is not allowed here, or the other one would not be like it,
-/// and nothing has changed.
+/// Renames a temporary file over `path`. Returns `false` and changes nothing if that is not permitted or would change
+/// the owner.
 fn put_another(path: &Path, metadata: &fs::Metadata, text: &str) -> io::Result<bool> {
     let folder = path.parent().unwrap_or_else(|| Path::new("/"));
     let mut other = match tempfile::Builder::new().prefix(".signalbox-fmt-").tempfile_in(folder) {
         Err(error) if is_forbidden(&error) => return Ok(false),
         made => made?,
     };
-    // before the mode is set, of which a change of the owner takes bits away
+    // Set the owner first, because chown clears mode bits.
     if !keeps_owner(other.as_file(), metadata)? {
         return Ok(false);
     }
@@ -127,15 +126,15 @@ fn put_another(path: &Path, metadata: &fs::Metadata, text: &str) -> io::Result<b
     }
 }
 
-/// Whether it is the folder that is in the way: it belongs to somebody else, or the file is mounted in it. With any
-/// other error, such as a full disk, writing over the file would not go well either.
+/// Whether the directory is not writable, or the file is a mount point. After other errors, such as a full disk,
+/// overwriting in place would fail too.
 fn is_forbidden(error: &io::Error) -> bool {
     use io::ErrorKind::{PermissionDenied, ReadOnlyFilesystem, ResourceBusy};
     matches!(error.kind(), PermissionDenied | ReadOnlyFilesystem | ResourceBusy)
 }
 
-/// Whether a file has the owner and the group of another now. Who may write a file by its group needs not be able to
-/// give one away, and must not lock the group out.
+/// Tries to give `file` the owner and group of `old`. A user with only group write access cannot chown, and must not
+/// lock the group out.
 fn keeps_owner(file: &fs::File, old: &fs::Metadata) -> io::Result<bool> {
     let new = file.metadata()?;
     let is_same = (new.uid(), new.gid()) == (old.uid(), old.gid());
@@ -149,7 +148,7 @@ fn write_over(file: &fs::File, old: &str, new: &str) -> io::Result<()> {
     or_put_back(file, old, || put(file, new))
 }
 
-/// Sees that there is room for the longer text, where the file system can say so.
+/// Preallocates space for the longer text, if the file system supports it.
 #[cfg(target_os = "linux")]
 fn reserve(file: &fs::File, old: u64, new: u64) -> io::Result<()> {
     use rustix::fs::{FallocateFlags, fallocate};
@@ -157,7 +156,7 @@ fn reserve(file: &fs::File, old: u64, new: u64) -> io::Result<()> {
     match fallocate(file, FallocateFlags::KEEP_SIZE, 0, new) {
         Ok(()) | Err(Errno::OPNOTSUPP | Errno::NOSYS) => Ok(()),
         Err(error) => {
-            // gives back what it got
+            // Release any partial allocation.
             let _ = file.set_len(old);
             Err(error.into())
         }
@@ -175,7 +174,7 @@ fn put(file: &fs::File, text: &str) -> io::Result<()> {
     file.sync_all()
 }
 
-/// Writes the old text again if it fails to write another.
+/// Restores the old text if `write` fails.
 fn or_put_back(file: &fs::File, old: &str, write: impl FnOnce() -> io::Result<()>) -> io::Result<()> {
     write().map_err(|error| match put(file, old) {
         Ok(()) => error,
@@ -193,7 +192,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_file_that_is_written_over_has_all_of_the_new_text_or_all_of_the_old() {
+    fn failed_overwrite_restores_old_text() {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("a.sentinel");
         for (old, new) in [("main=true # old\n", "main = 1\n"), ("main=1\n", "main = true # longer\n")] {
@@ -212,7 +211,7 @@ mod tests {
     }
 
     #[test]
-    fn a_file_is_written_over_only_if_its_folder_is_in_the_way() {
+    fn only_access_errors_fall_back_to_overwrite() {
         for (errno, is) in [
             (Errno::ACCESS, true),
             (Errno::PERM, true),

@@ -1,4 +1,4 @@
-//! Files of repositories, as sources name them: `git::URL//PATH?ref=REF`.
+//! Fetches `git::URL//PATH?ref=REF` sources.
 
 use std::collections::HashMap;
 use std::path::Path;
@@ -7,7 +7,7 @@ use std::sync::{Mutex, PoisonError};
 
 use tempfile::TempDir;
 
-/// What a source names.
+/// A parsed git source.
 #[derive(Debug, PartialEq, Eq)]
 struct GitSource<'s> {
     url: &'s str,
@@ -16,7 +16,7 @@ struct GitSource<'s> {
 }
 
 impl<'s> GitSource<'s> {
-    /// What stands behind `git::`.
+    /// Parses the text after `git::`.
     fn parse(source: &'s str) -> Result<Self, String> {
         let (place, query) = source.split_once('?').unwrap_or((source, ""));
         let reference = match query.split_once('=') {
@@ -28,7 +28,7 @@ impl<'s> GitSource<'s> {
                 ));
             }
         };
-        // behind the scheme, the first // is the end of the repository
+        // The first `//` after the scheme ends the repository URL.
         let from = place.find("://").map_or(0, |at| at + 3);
         let Some(at) = place[from..].find("//").map(|at| from + at) else {
             return Err("it names no file in the repository: `git::URL//PATH`".to_owned());
@@ -41,10 +41,10 @@ impl<'s> GitSource<'s> {
     }
 }
 
-/// What was fetched, by URL and reference: the files of a set lie in one repository mostly.
+/// Fetched repositories by URL and ref. A policy set's files usually share one.
 static FETCHED: Mutex<Option<HashMap<(String, String), TempDir>>> = Mutex::new(None);
 
-/// The file that a source names behind `git::`.
+/// Fetches the file named by `source`, the text after `git::`.
 pub(super) fn fetch(source: &str) -> Result<Vec<u8>, String> {
     let GitSource { url, path, reference } = GitSource::parse(source)?;
     let mut fetched = FETCHED.lock().unwrap_or_else(PoisonError::into_inner);
@@ -57,7 +57,7 @@ pub(super) fn fetch(source: &str) -> Result<Vec<u8>, String> {
         fetched.insert(key.clone(), place);
     }
     let place = fetched.get(&key).ok_or("it was not fetched")?;
-    // from git itself: no link in the repository leads anywhere
+    // Read the blob directly, so that no symlink is followed.
     git(place.path(), &["cat-file", "blob", &format!("FETCH_HEAD:{path}")])
 }
 
@@ -77,7 +77,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_source_names_a_repository_a_file_and_a_reference() {
+    fn parses_url_path_and_ref() {
         let of = |url, path, reference| Ok(GitSource { url, path, reference });
         assert_eq!(
             GitSource::parse("https://h/r.git//a/b.sentinel"),

@@ -1,4 +1,4 @@
-//! What policies see of this machine.
+//! File and network access for policies evaluated by the CLI.
 
 use std::collections::BTreeSet;
 use std::sync::{Mutex, PoisonError};
@@ -12,7 +12,7 @@ use policy::{PolicyHost, fetch_source};
 use sentinel::set::{Files, LocalFiles};
 use sentinel::{Host, HostError, HttpRequest, HttpResponse, Limits, SystemHost};
 
-/// What evaluations may use that have so much time together; without a time each has the usual one.
+/// Builds limits with a shared time budget. Without one, each evaluation has the default time limit.
 pub(super) fn limits(together: Option<Duration>) -> Limits {
     let usual = Limits::default();
     match together {
@@ -21,12 +21,12 @@ pub(super) fn limits(together: Option<Duration>) -> Limits {
     }
 }
 
-/// How many evaluations go on at once.
+/// The default number of concurrent evaluations.
 pub(super) fn processors() -> usize {
     std::thread::available_parallelism().map_or(1, Into::into)
 }
 
-/// One's own files, and remote sources over https.
+/// Unrestricted local files, and remote sources over HTTPS or git.
 pub(super) struct DeskFiles;
 
 impl Files for DeskFiles {
@@ -39,7 +39,7 @@ impl Files for DeskFiles {
     }
 
     fn list(&self, folder: &str) -> io::Result<Vec<String>> {
-        // beside policies, the config file of a daemon is not a part of their configuration
+        // The daemon's config file is not Sentinel configuration, even in the same directory.
         let names = LocalFiles.list(folder)?;
         Ok(names.into_iter().filter(|name| name != CONFIG_FILE).collect())
     }
@@ -58,10 +58,10 @@ impl Files for DeskFiles {
     }
 }
 
-/// What was fetched without a sum.
+/// The sources fetched without a checksum.
 static UNSUMMED: Mutex<BTreeSet<String>> = Mutex::new(BTreeSet::new());
 
-/// Warnings of what was fetched without a sum: a daemon refuses it.
+/// Drains the warnings about sources without a checksum, which a daemon rejects.
 pub(super) fn warnings() -> impl Iterator<Item = String> {
     let unsummed = std::mem::take(&mut *UNSUMMED.lock().unwrap_or_else(PoisonError::into_inner));
     unsummed.into_iter().map(|source| {
@@ -69,15 +69,14 @@ pub(super) fn warnings() -> impl Iterator<Item = String> {
     })
 }
 
-/// The files that a configuration names: the one beside it, or else, as with the reference, the one in the working
-/// directory.
+/// Resolves paths relative to the configuration, and falls back to the working directory, which the Sentinel CLI uses.
 pub(super) struct BesideOrHere;
 
 impl Files for BesideOrHere {
     fn resolve(&self, folder: &str, path: &str) -> Option<String> {
         let beside = DeskFiles.resolve(folder, path)?;
         let here = DeskFiles.resolve("", path)?;
-        // what cannot be had for another reason is told, and nothing else taken instead
+        // Fall back only if the file is missing, so that other errors are reported.
         let is_missing = |error: io::Error| error.kind() == io::ErrorKind::NotFound;
         let is_here =
             fs::symlink_metadata(&beside).is_err_and(is_missing) && fs::symlink_metadata(&here).is_ok();
@@ -101,10 +100,10 @@ impl Files for BesideOrHere {
     }
 }
 
-/// The system's clock, and the hosts that were named.
+/// Provides the system clock, and HTTP access to the `--http-host` hosts.
 pub(super) struct DeskHost {
     hosts: Vec<String>,
-    /// What a request may take, as long as an evaluation: which one asks is not known here.
+    /// The request timeout. It is the full evaluation limit, because the caller's remaining time is unknown.
     time: Duration,
 }
 

@@ -18,7 +18,7 @@ use crate::cli::terminal;
 
 const MAX_PLAN_BYTES: u64 = 512 << 20;
 
-/// Mocks of a plan in a file.
+/// Generates mocks from a JSON plan file.
 pub(crate) fn of_plan(args: &MocksArgs, output: Output) -> Result<Exit, Failure> {
     let source = &args.source;
     let no_plan = |why: String| {
@@ -44,7 +44,7 @@ pub(crate) fn of_plan(args: &MocksArgs, output: Output) -> Result<Exit, Failure>
     Ok(Exit::Success)
 }
 
-/// Mocks of a run, as the policy stage sees it.
+/// Generates mocks from a run's policy check inputs.
 pub(crate) async fn of_run(args: &MocksArgs, context: &Context) -> Result<Exit, Failure> {
     let id = &args.source;
     let json = match context.client.plan_json(id).await {

@@ -1,8 +1,7 @@
-//! `signalbox sentinel …`: policies on one's own desk. Nothing here needs a daemon but the mocks of a run.
+//! `signalbox sentinel …`: local policy development. Only generating mocks from a run needs a daemon.
 //!
-//! Files are those of the person who calls: paths are relative to the working directory, and may lead anywhere.
-//! Of the network policies reach what they would reach in a run: remote sources by their sums, and hosts that are
-//! named.
+//! File access is unrestricted, and paths are relative to the working directory. Network access is limited to remote
+//! sources and the hosts allowed by `--http-host`.
 
 mod apply;
 mod args;

@@ -21,7 +21,7 @@ pub(super) fn run(args: &TestArgs, output: Output) -> Result<Exit, Failure> {
     let threads = args.max_concurrency.map_or_else(local::processors, NonZeroUsize::get);
     let options = TestOptions { run: args.run.clone(), limits, threads };
     let report = run_tests(&DeskFiles, &paths, &options, &DeskHost::new(&args.http_host, limits))?;
-    // a pipeline that tests nothing must not look like one that passed
+    // A CI job that tests nothing must not pass.
     if report.policies.is_empty() {
         return Err(nothing(args));
     }
@@ -47,7 +47,7 @@ fn nothing(args: &TestArgs) -> Failure {
     }
 }
 
-/// The words of status in their colours: they begin lines that are indented less than everything else.
+/// Colours the status labels, which start lines indented by at most two spaces.
 fn painted(text: &str, paint: Paint) -> String {
     let styles = [
         (Status::Pass, paint::GOOD),
@@ -86,7 +86,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_words_of_status_are_coloured() {
+    fn only_status_labels_are_coloured() {
         let text = "FAIL - p.sentinel\n  PASS - test/p/a.hcl\n      PASS - printed\nPASSED\n";
         let coloured = painted(text, Paint::new(true));
         assert_eq!(coloured.matches("\u{1b}[0m").count(), 2, "{coloured:?}");
