@@ -1,4 +1,4 @@
-//! Signing in with an account that somebody has elsewhere: OpenID Connect, the flow with a code, with PKCE.
+//! Single sign-on with OpenID Connect, using the authorization code flow with PKCE.
 
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
@@ -24,16 +24,16 @@ use crate::problem::{Problem, Result};
 use crate::session::{self, LASTS, Next, own};
 use crate::{Account, Provider, Site};
 
-/// Holds what a browser set out with, so that nobody is signed in as somebody else by a link.
+/// The cookie that binds a sign-in to the browser that started it, which prevents login CSRF.
 const COOKIE: &str = "signalbox-account";
-/// So long somebody may take with the provider.
+/// How long a user has to authenticate with the provider.
 const PATIENCE: Duration = Duration::from_secs(600);
-/// So long the provider is not asked again how it is reached, however many want to sign in.
+/// How long the provider's discovery document is cached.
 const FRESH: Duration = Duration::from_secs(60);
-/// For each request to the provider.
+/// The timeout for each request to the provider.
 const TIMEOUT: Duration = Duration::from_secs(15);
 
-/// What a browser sets out with, and keeps itself: whoever only asks for the way takes no place here from others.
+/// The state of a pending sign-in. It lives in a cookie, so anonymous requests use no server memory.
 #[derive(Serialize, Deserialize)]
 struct SetOut {
     state: String,
@@ -47,7 +47,7 @@ impl SetOut {
         BASE64_URL_SAFE_NO_PAD.encode(serde_json::to_vec(self).unwrap_or_default())
     }
 
-    /// What the browser brings back, if it is the one that set out.
+    /// Reads the pending sign-in from the cookie, if its `state` matches.
     fn of(headers: &HeaderMap, state: &str) -> Option<Self> {
         let bytes = BASE64_URL_SAFE_NO_PAD.decode(session::cookie(headers, COOKIE)?).ok()?;
         let out: Self = serde_json::from_slice(&bytes).ok()?;
@@ -55,14 +55,14 @@ impl SetOut {
     }
 }
 
-/// The cookie that holds this for so long.
+/// Builds the `Set-Cookie` value, with a lifetime of `time`.
 fn cookie(site: &Site, value: &str, time: Duration) -> String {
     let only_encrypted = if site.is_encrypted() { "; Secure" } else { "" };
     let time = time.as_secs();
     format!("{COOKIE}={value}; Path=/app/account; HttpOnly; SameSite=Lax; Max-Age={time}{only_encrypted}")
 }
 
-/// How the provider described itself, and when.
+/// Caches the provider's discovery document.
 #[derive(Default)]
 pub(crate) struct Described(Mutex<Option<(Timestamp, CoreProviderMetadata)>>);
 
@@ -88,14 +88,14 @@ type Oidc = CoreClient<
     EndpointMaybeSet,
 >;
 
-/// What went wrong between the daemon and the provider: its log has it, and the person has words.
+/// Logs a provider error, and returns a generic message for the user.
 fn failed(error: &(dyn std::error::Error + 'static)) -> Problem {
     tracing::warn!(error = text::innermost(error), "single sign-on failed");
     let words = "The identity provider sent an unexpected response. See the daemon's log.";
     Problem::new(StatusCode::BAD_GATEWAY, words)
 }
 
-/// What a provider is asked through. It follows no redirect: an answer must not choose whom the daemon asks.
+/// The HTTP client for the provider. It follows no redirects, to prevent SSRF.
 struct Http(reqwest::Client);
 
 impl Http {
@@ -124,7 +124,7 @@ impl<'c> AsyncHttpClient<'c> for Http {
     }
 }
 
-/// The provider as it describes itself, or did a moment ago.
+/// Builds an OIDC client from the provider's discovery document, which may be cached.
 async fn discover(site: &Site, provider: Provider) -> Result<Oidc> {
     let http = Http::new()?;
     let issuer = IssuerUrl::new(provider.issuer).map_err(|error| failed(&error))?;
@@ -145,7 +145,7 @@ fn provider(site: &Site) -> Result<Provider> {
     site.provider().ok_or_else(|| Problem::not_found("Single sign-on is not configured."))
 }
 
-/// Sends a browser to the provider.
+/// Redirects the browser to the provider.
 pub(crate) async fn begin(State(site): State<Site>, Query(Next { next }): Query<Next>) -> Result<Response> {
     let provider = provider(&site)?;
     let client = discover(&site, provider.clone()).await?;
@@ -163,18 +163,18 @@ pub(crate) async fn begin(State(site): State<Site>, Query(Next { next }): Query<
     Ok(([(header::SET_COOKIE, cookie)], Redirect::to(to.as_str())).into_response())
 }
 
-/// What the provider sends a browser back with.
+/// The query parameters of the provider's callback.
 #[derive(Deserialize)]
 pub(crate) struct Back {
     #[serde(default)]
     code: String,
     #[serde(default)]
     state: String,
-    /// Why there is no code.
+    /// The OAuth error code, if authorization failed.
     error: Option<String>,
 }
 
-/// Signs in whoever comes back with a code.
+/// Handles the provider's callback, and starts a session.
 pub(crate) async fn back(
     State(site): State<Site>,
     Query(back): Query<Back>,
@@ -190,7 +190,7 @@ pub(crate) async fn back(
     let client = discover(&site, provider.clone()).await?;
     let Claims { email, email_verified, groups } =
         Box::pin(claims(&client, &provider, back.code, out.verifier, &out.nonce)).await?;
-    // one that anybody may have written there is nobody's
+    // An unverified email address does not prove identity.
     let Some(address) = email.filter(|_| email_verified.unwrap_or(provider.trusts_addresses)) else {
         let words = "The identity provider did not supply a verified email address.";
         return Err(Problem::new(StatusCode::FORBIDDEN, words));
@@ -217,7 +217,7 @@ pub(crate) async fn back(
     Ok((signed_in, over, Redirect::to(own(&out.next))).into_response())
 }
 
-/// Redeems the code, and verifies what the provider says.
+/// Exchanges the code, and returns the verified claims.
 async fn claims(
     client: &Oidc,
     provider: &Provider,

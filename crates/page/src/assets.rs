@@ -1,4 +1,4 @@
-//! The few files beside the pages. They are part of the program, and a browser keeps them until they change.
+//! Static assets, embedded in the binary and cached by content hash.
 
 use std::sync::LazyLock;
 
@@ -15,7 +15,7 @@ const ASSETS: [(&str, &str, &str); 3] = [
     ("icon.svg", "image/svg+xml", include_str!("../assets/icon.svg")),
 ];
 
-/// Tells what is in them: another content has another address.
+/// A hash of all assets, used in their URLs for cache busting.
 static VERSION: LazyLock<String> = LazyLock::new(|| {
     let mut hash = Sha256::new();
     for (_, _, content) in ASSETS {
@@ -24,7 +24,7 @@ static VERSION: LazyLock<String> = LazyLock::new(|| {
     text::hex(&hash.finalize()[..6])
 });
 
-/// Where one of them is.
+/// Returns an asset's versioned URL path.
 pub(crate) fn address(name: &str) -> String {
     format!("/app/assets/{}/{name}", *VERSION)
 }
@@ -33,7 +33,7 @@ pub(crate) async fn show(Path((version, name)): Path<(String, String)>) -> Respo
     let Some((_, media_type, content)) = ASSETS.iter().find(|(known, ..)| *known == name) else {
         return Problem::new(StatusCode::NOT_FOUND, "Page not found.").into_response();
     };
-    // an older page asks for an older one, and gets this
+    // A stale page may request an old version: serve the current one uncached.
     let keep = if version == *VERSION { "public, max-age=31536000, immutable" } else { "no-cache" };
     let headers = [
         (header::CONTENT_TYPE, HeaderValue::from_static(media_type)),

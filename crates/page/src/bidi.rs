@@ -1,6 +1,6 @@
-//! Keeps users' text from reordering the text around it.
+//! Prevents bidirectional control characters in user input from reordering the surrounding text.
 
-/// Spells out Unicode's directional embeddings, overrides and isolates. Right-to-left scripts need none of them.
+/// Escapes Unicode's directional embeddings, overrides and isolates. Right-to-left scripts need none of them.
 pub(crate) fn neutralized(text: String) -> String {
     let is_control = |char| matches!(char, '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}');
     if !text.contains(is_control) {

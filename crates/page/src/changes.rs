@@ -1,6 +1,7 @@
-//! The list of changes, and the review of one.
+//! The change list and the change review page.
 //!
-//! Only the progress follows the daemon. The form keeps the plans that were rendered, so it never confirms a later one.
+//! Only the progress section updates live. The form identifies the plans that were rendered, so it never confirms a
+//! newer one.
 
 use askama::Template;
 use axum::extract::{Form, Path, Query};
@@ -20,7 +21,7 @@ use crate::session::Visitor;
 use crate::values::ValueRows;
 
 const PAGE: u32 = 25;
-/// A step with more values is folded.
+/// A step with more values than this is collapsed.
 const OPEN_VALUES: usize = 12;
 
 #[derive(Template)]
@@ -61,7 +62,7 @@ struct ChangePage<'a> {
     graph: Graph<'a>,
     /// False when the script polls for progress.
     with_plans: bool,
-    /// What the last decision did.
+    /// The results of the submitted decision.
     notices: Vec<Notice>,
 }
 
@@ -80,14 +81,14 @@ impl<'a> ChangePage<'a> {
         format!("/app/{}/workspaces/{}/runs/{}", self.organization, run.workspace, run.id)
     }
 
-    /// Runs with remarks come first.
+    /// Returns a group's runs, those with remarks first.
     fn members(&self, group: &Group) -> Vec<&ChangeRun> {
         let mut runs: Vec<_> = group.plans.iter().filter_map(|index| self.change.runs.get(*index)).collect();
         runs.sort_by_key(|run| run.remarks().is_empty());
         runs
     }
 
-    /// The runs outside the groups that have remarks, or the others.
+    /// Returns the ungrouped runs, either with or without remarks.
     fn ungrouped(&self, with_remarks: bool) -> Vec<&ChangeRun> {
         self.change.ungrouped().into_iter().filter(|run| run.remarks().is_empty() != with_remarks).collect()
     }
@@ -104,7 +105,7 @@ impl<'a> ChangePage<'a> {
         self.change.runs.iter().any(|run| run.can_discard)
     }
 
-    /// A word for each plan and each token. The script offers a reload when a new one appears.
+    /// The IDs and tokens of the planned runs, separated by spaces. The script offers a reload when a new one appears.
     fn plan_marks(&self) -> String {
         let planned = self.change.runs.iter().filter(|run| run.counts.is_some() || run.error.is_some());
         planned

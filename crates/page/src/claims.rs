@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-/// What an ID token or the userinfo endpoint says.
+/// The relevant claims of an ID token or a userinfo response.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(crate) struct Claims {
     pub(crate) email: Option<String>,
@@ -15,7 +15,7 @@ fn look_up<'a>(claims: &'a Value, name: &str) -> &'a Value {
     claims.get(name).unwrap_or_else(|| name.split('.').fold(claims, |value, key| &value[key]))
 }
 
-/// Whether the provider says that it left the groups out, as Entra ID does above 200.
+/// Whether the provider signals that it omitted the groups, as Entra ID does above 200.
 pub(crate) fn omits_groups(claims: &Value, name: &str) -> bool {
     !claims["_claim_names"][name].is_null() || name == "groups" && claims["hasgroups"] == true
 }
@@ -32,7 +32,7 @@ impl Claims {
                 Some(groups.iter().filter_map(Value::as_str).map(str::to_owned).collect())
             }
             Some(Value::String(group)) => Some(vec![group.clone()]),
-            // Zitadel's roles
+            // Zitadel sends roles as object keys.
             Some(Value::Object(groups)) => Some(groups.keys().cloned().collect()),
             _ => Some(Vec::new()),
         };
@@ -63,7 +63,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_verification_counts_only_for_its_own_address() {
+    fn verification_applies_only_to_matching_email() {
         let verified = json!({ "email": "a@example.com", "email_verified": true });
         for (token, userinfo, expected) in [
             (json!({ "email": "A@example.com" }), &verified, Some(true)),
@@ -78,7 +78,7 @@ mod tests {
     }
 
     #[test]
-    fn groups_are_a_list_a_string_or_the_keys_of_an_object() {
+    fn groups_accept_list_string_or_object() {
         for groups in [json!(["ops", 1]), json!("ops"), json!({ "ops": { "1": "acme" } })] {
             assert_eq!(Claims::read(&json!({ "roles": groups }), Some("roles")).groups.unwrap(), ["ops"]);
         }

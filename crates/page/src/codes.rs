@@ -1,4 +1,4 @@
-//! Random codes that stand for something, once and for ten minutes. They are gone with the daemon.
+//! Random single-use codes, which are held in memory and expire after ten minutes.
 
 use std::collections::VecDeque;
 use std::sync::{Mutex, PoisonError};
@@ -6,10 +6,10 @@ use std::sync::{Mutex, PoisonError};
 use jiff::{SignedDuration, Timestamp};
 
 const LASTS: SignedDuration = SignedDuration::from_mins(10);
-/// With one more the oldest goes: who asks without end takes no memory for it.
+/// Bounds memory use: beyond this limit, the oldest code is evicted.
 const MOST: usize = 1024;
 
-/// Codes, the oldest first, each with the moment at which it was given and what it stands for.
+/// The outstanding codes with their issue times and values, oldest first.
 pub(crate) struct Codes<T>(Mutex<VecDeque<(String, Timestamp, T)>>);
 
 impl<T> Codes<T> {
@@ -17,7 +17,7 @@ impl<T> Codes<T> {
         Self(Mutex::default())
     }
 
-    /// A new code for it.
+    /// Issues a new code for a value.
     pub(crate) fn give(&self, meant: T, now: Timestamp) -> Result<String, getrandom::Error> {
         let mut code = [0; 16];
         getrandom::fill(&mut code)?;
@@ -32,7 +32,7 @@ impl<T> Codes<T> {
         Ok(code)
     }
 
-    /// What is behind a code, which is good for nobody else from now on.
+    /// Consumes a code, and returns its value unless it has expired.
     pub(crate) fn take(&self, code: &str, now: Timestamp) -> Option<T> {
         let mut all = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let place = all.iter().position(|(known, ..)| known == code)?;
@@ -51,7 +51,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_code_is_good_once_and_for_a_while() {
+    fn code_is_single_use_and_expires() {
         let (codes, now) = (Codes::new(), Timestamp::UNIX_EPOCH);
         let (first, second) = (codes.give(1, now).unwrap(), codes.give(2, now).unwrap());
         assert_eq!([codes.take(&first, now), codes.take(&first, now)], [Some(1), None]);
@@ -59,7 +59,7 @@ mod tests {
     }
 
     #[test]
-    fn the_oldest_code_makes_room() {
+    fn oldest_code_is_evicted() {
         let (codes, now) = (Codes::new(), Timestamp::UNIX_EPOCH);
         let given: Vec<_> = (0..=MOST).map(|number| codes.give(number, now).unwrap()).collect();
         assert_eq!([codes.take(&given[0], now), codes.take(&given[1], now)], [None, Some(1)]);

@@ -1,4 +1,4 @@
-//! What somebody decides about a run.
+//! Handlers for run actions, retries and comments.
 
 use axum::extract::{Form, Path};
 use axum::response::{IntoResponse as _, Redirect, Response};
@@ -13,10 +13,10 @@ use crate::problem::{Problem, Result};
 use crate::run::{self, Place};
 use crate::session::Visitor;
 
-/// So many of those that would be destroyed are named in the question.
+/// The maximum number of destroyed resources listed in the confirmation dialog.
 const NAMED: usize = 50;
 
-/// What the visitor may decide now. Nothing else is offered.
+/// The run actions currently available to the user.
 pub(crate) struct Decision {
     pub(crate) confirm: bool,
     pub(crate) override_policies: bool,
@@ -24,13 +24,13 @@ pub(crate) struct Decision {
     pub(crate) discard: bool,
     pub(crate) cancel: bool,
     pub(crate) force_cancel: bool,
-    /// Killing will be possible.
+    /// When force-cancel becomes available, if that is in the future.
     pub(crate) force_cancel_from: Option<Timestamp>,
-    /// In one line: what is decided about.
+    /// A one-line plan summary.
     pub(crate) plan: String,
     pub(crate) destroyed: Vec<String>,
     pub(crate) more_destroyed: usize,
-    /// Whom it waits for instead.
+    /// Describes who must act, if this user cannot.
     pub(crate) others: Option<&'static str>,
 }
 
@@ -55,7 +55,7 @@ impl Decision {
         }
     }
 
-    /// Whether there is anything to say or to decide.
+    /// Whether there is any action or notice to show.
     pub(crate) fn is_any(&self) -> bool {
         self.confirm
             || self.override_policies
@@ -67,7 +67,7 @@ impl Decision {
             || self.others.is_some()
     }
 
-    /// How many would be destroyed.
+    /// The number of resources that the plan destroys.
     pub(crate) fn destroys(&self) -> usize {
         self.destroyed.len() + self.more_destroyed
     }
@@ -95,7 +95,7 @@ pub(crate) struct OfAction {
     action: String,
 }
 
-/// Carries a decision out, and shows the run as it is then. Who comes too late is told who was there before.
+/// Performs a run action, and redirects to the run. On a conflict, shows the last user action instead.
 pub(crate) async fn act(
     visitor: Visitor,
     Path(of): Path<OfAction>,
@@ -146,7 +146,7 @@ async fn override_policies(visitor: &Visitor, run: &str, comment: Option<&str>) 
     visitor.client.override_policy_check(check, comment).await.map(drop)
 }
 
-/// Queues the run again as the visitor, and shows the new run.
+/// Retries the run as the signed-in user, and redirects to the new run.
 pub(crate) async fn retry(visitor: Visitor, Path(place): Path<Place>) -> Result<Response> {
     let run = visitor.client.run(&place.run).await?;
     if run.workspace_name.as_ref() != Some(&place.workspace) {
@@ -164,7 +164,7 @@ pub(crate) async fn retry(visitor: Visitor, Path(place): Path<Place>) -> Result<
     }
 }
 
-/// Says something of a run.
+/// Adds a comment to a run.
 pub(crate) async fn comment(
     visitor: Visitor,
     Path(place): Path<Place>,

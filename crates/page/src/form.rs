@@ -113,7 +113,7 @@ impl Field {
             .into_iter()
             .map(|(value, label)| (value.to_owned(), neutralized(label.to_owned())))
             .collect();
-        // otherwise the browser would pick the first option, and saving would change the setting
+        // Otherwise the browser would select the first option, and saving would change the setting.
         if !value.is_empty() && options.iter().all(|(known, _)| known != value) {
             options.push((value.to_owned(), value.to_owned()));
         }
@@ -229,7 +229,7 @@ impl FormPage {
         }
     }
 
-    /// Shows the form again with what was typed, except for secrets.
+    /// Shows the form again with an error and the submitted values, except for secrets.
     pub(crate) fn refuse(mut self, submitted: &Submitted, error: impl Into<String>) -> Result<Response> {
         for field in &mut self.fields {
             if field.is_secret {
@@ -246,7 +246,7 @@ impl FormPage {
     }
 }
 
-/// Refuses a form to a user who could not submit it. The API checks the permission again.
+/// Returns 403 unless `is_allowed`. The API checks the permission again.
 pub(crate) fn require(is_allowed: bool, action: &str) -> Result<()> {
     if is_allowed {
         Ok(())
@@ -255,17 +255,17 @@ pub(crate) fn require(is_allowed: bool, action: &str) -> Result<()> {
     }
 }
 
-/// The refusal to change something that the config file defines at `place`.
+/// The error for editing an object that the config file defines at `place`.
 pub(crate) fn defined_in(noun: &str, place: &str) -> Problem {
     Problem::new(StatusCode::FORBIDDEN, format!("This {noun} is defined in {place}. Change it there."))
 }
 
-/// Refuses an object of the config file.
+/// Fails if the object is defined in the config file.
 pub(crate) fn require_editable(noun: &str, definition: Option<&wire::FileDefinition>) -> Result<()> {
     definition.map_or(Ok(()), |file| Err(defined_in(noun, &file.defined_at)))
 }
 
-/// In a form's path, this takes the place of the ID of an object that does not exist yet.
+/// The placeholder ID in the path of a creation form.
 pub(crate) const NEW: &str = "new";
 
 /// The object that a form's path names; `None` for [`NEW`].

@@ -1,4 +1,4 @@
-//! What stands around each page.
+//! The layout shared by all pages.
 
 use askama::Template;
 use axum::response::Html;
@@ -8,13 +8,13 @@ use crate::bidi::neutralized;
 use crate::problem::Result;
 use crate::session::{Visitor, frame_of};
 
-/// Around a page: who looks, and where they are.
+/// The data for the layout and its navigation bar.
 pub(crate) struct Frame {
-    /// The name of who looks.
+    /// The signed-in user's name.
     pub(crate) user: String,
-    /// The organization that the page is of.
+    /// The current organization, if any.
     pub(crate) organization: Option<String>,
-    /// The part of the page that is shown: `workspaces`, `variable-sets`, `agents`, `people`, `policies`, `tokens`.
+    /// The active navigation section, such as `workspaces` or `tokens`.
     pub(crate) part: &'static str,
     /// Set for owners while the daemon uses an outdated configuration.
     pub(crate) rejected_reload: Option<wire::RejectedReload>,
@@ -25,14 +25,14 @@ impl Frame {
         Self { organization: Some(organization.to_owned()), ..frame_of(visitor, part) }
     }
 
-    /// The address of a file beside the page.
+    /// Returns the URL path of a static asset.
     #[expect(clippy::unused_self, reason = "templates reach it through the frame")]
     pub(crate) fn asset(&self, name: &str) -> String {
         assets::address(name)
     }
 }
 
-/// The page as it is sent.
+/// Renders a template, and escapes bidirectional control characters.
 pub(crate) fn page(template: &impl Template) -> Result<Html<String>> {
     Ok(Html(neutralized(template.render()?)))
 }

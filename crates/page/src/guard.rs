@@ -1,4 +1,4 @@
-//! What holds for every page: headers that keep a browser from doing what the page did not ask for, and no form from elsewhere.
+//! Middleware for security headers, and for protection against CSRF and DNS rebinding.
 
 use axum::extract::{Request, State};
 use axum::http::{HeaderMap, HeaderName, HeaderValue, Method, StatusCode, Uri, header};
@@ -8,11 +8,11 @@ use axum::response::{IntoResponse as _, Response};
 use crate::Site;
 use crate::problem::Problem;
 
-/// Everything comes from here, nothing is written into the page itself, and nobody frames it.
+/// The Content Security Policy: same-origin resources only, no inline code, and no framing.
 const POLICY: &str = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; \
     form-action 'self'; frame-ancestors 'none'; base-uri 'none'";
 
-/// The same for a page whose form leads on to this address: browsers hold redirects against it too.
+/// Adds `address` to the policy's `form-action`, which browsers also apply to redirects.
 pub(crate) fn policy_with_form_to(address: &str) -> String {
     POLICY.replace("form-action 'self'", &format!("form-action 'self' {address}"))
 }
@@ -24,13 +24,13 @@ const HEADERS: [(HeaderName, HeaderValue); 4] = [
     (HeaderName::from_static("cross-origin-opener-policy"), HeaderValue::from_static("same-origin")),
 ];
 
-/// Around every page.
+/// Validates the request's host, path and origin, and adds security headers to the response.
 pub(crate) async fn guard(State(site): State<Site>, request: Request, next: Next) -> Response {
     let mut response = if !names_this_machine(&site, request.headers()) {
         let words = "This daemon listens on loopback, and does not accept that host name.";
         Problem::new(StatusCode::MISDIRECTED_REQUEST, words).into_response()
     } else if request.uri().path().contains('%') {
-        // no name here has a character that is written so, and pages put their path into addresses of their own
+        // No valid name needs percent-encoding, and pages embed their path in links.
         Problem::not_found("There is no such page.").into_response()
     } else if request.method() == Method::POST && !is_from_here(request.headers()) {
         Problem::new(StatusCode::FORBIDDEN, "The request came from another site, and was refused.")
@@ -41,13 +41,13 @@ pub(crate) async fn guard(State(site): State<Site>, request: Request, next: Next
     for (name, value) in HEADERS {
         response.headers_mut().entry(name).or_insert(value);
     }
-    // pages are of one person, at one moment; what may be kept says so itself
+    // Pages are per-user and dynamic. Cacheable responses set their own header.
     response.headers_mut().entry(header::CACHE_CONTROL).or_insert(HeaderValue::from_static("no-store"));
     response
 }
 
-/// Whether a form was sent by a page of ours. Browsers say where a request comes from; what is no browser has no cookie
-/// that somebody else could use.
+/// Whether a request is same-origin. Requests without origin headers pass, because only browsers send cookies
+/// implicitly.
 fn is_from_here(headers: &HeaderMap) -> bool {
     let text = |name: HeaderName| headers.get(name).and_then(|value| value.to_str().ok());
     if let Some(site) = text(HeaderName::from_static("sec-fetch-site")) {
@@ -59,8 +59,7 @@ fn is_from_here(headers: &HeaderMap) -> bool {
     origin.is_some() && origin == text(header::HOST)
 }
 
-/// Whether a daemon that only this machine reaches is called by a name of this machine. Another name would lead here by the DNS
-/// of somebody who wants to get at it through a browser.
+/// Prevents DNS rebinding: a daemon on loopback accepts only localhost names and IP addresses in `Host`.
 fn names_this_machine(site: &Site, headers: &HeaderMap) -> bool {
     if !site.is_on_loopback() {
         return true;
@@ -80,7 +79,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_form_counts_only_if_it_comes_from_here() {
+    fn cross_origin_requests_are_detected() {
         let from = |headers: &[(&'static str, &'static str)]| {
             let pair = |(name, value): &(&'static str, &'static str)| {
                 (HeaderName::from_static(name), HeaderValue::from_static(value))

@@ -1,29 +1,29 @@
-//! The web page: every workspace, each run as it goes on, and the decision about it.
+//! The web UI: server-rendered pages for workspaces, runs and run actions.
 //!
 //! ```text
-//! browser ── cookie ──> page ── its token ──> client ── in this process ──> api
+//! browser ── cookie ──> page ── session token ──> client ── in-process ──> api
 //! ```
 //!
-//! The page has no data of its own. It asks the API for everything, as the person who looks, with the typed client and without a
-//! connection; so it can show and do what the API lets this person see and do, and nothing else.
+//! The UI stores no data. It calls the API in-process as the signed-in user, so it has exactly that user's permissions.
 //!
 //! ```text
-//! site        what all pages work with · guard   headers, and who may send forms
-//! session     signing in and out       · frame   what stands around each page
-//! account     signing in with an account that somebody has elsewhere
-//! login       a token for `terraform login`
-//! workspaces, workspace, run, log, …   a module for each page, with its template in templates/
+//! site        shared state         · guard   security headers and CSRF protection
+//! session     sign-in and sign-out · frame   the shared layout
+//! account     single sign-on with OpenID Connect
+//! login       `terraform login`
+//! workspaces, workspace, run, log, …   one module per page, with its template in templates/
 //! manage      the forms for API-managed objects, built with `form`
-//! live        what changes, for the script
+//! live        server-sent events for the script
 //! ```
 //!
 //! Invariants:
-//! * Every page can be read, and every decision made, without a script. The script only keeps what is shown up to date.
-//! * Nothing that came from elsewhere becomes markup: templates escape, and logs are escaped in one place (`log_lines`).
-//! * What changes something is a POST from this very page (`guard`), and is checked by the API again.
-//! * A browser has a token of its own, which ends after a month or when it signs out.
+//! * Every page and action works without JavaScript. The script only adds live updates.
+//! * Untrusted text never becomes HTML: templates escape it, and `log_lines` escapes logs.
+//! * Every mutation is a same-origin POST (`guard`), which the API authorizes again.
+//! * Each session has its own token, which expires after 30 days or on sign-out.
 //!
-//! Failure modes: what the API refuses is told in its words; a page whose daemon is gone says so, and comes back by itself.
+//! Failure modes: API errors are shown with the API's message. If the daemon is unreachable, an open page shows a notice
+//! and reconnects automatically.
 
 #[cfg(feature = "oidc")]
 mod account;
@@ -71,7 +71,7 @@ use tower_http::compression::CompressionLayer;
 
 pub use site::{Account, Accounts, MadeToken, Provider, Site};
 
-/// All pages. The caller mounts them beside the API.
+/// Builds the web UI's router, which the caller mounts alongside the API.
 pub fn router(site: Site) -> Router {
     const RUN: &str = "/app/{organization}/workspaces/{workspace}/runs/{run}";
     let of_run = |path: &str| format!("{RUN}{path}");
@@ -111,7 +111,7 @@ pub fn router(site: Site) -> Router {
         .route("/app/{organization}/workspaces/{workspace}/unlock", post(lock::unlock))
         .route("/app/{organization}/workspaces/{workspace}/force-unlock", post(lock::force_unlock))
         .route(RUN, get(run::show))
-        // as terraform prints it
+        // The run URL that Terraform prints.
         .route("/app/{organization}/{workspace}/runs/{run}", get(run::as_terraform_prints_it))
         .route(&of_run("/changes/{list}/{place}"), get(resource_change::show))
         .route(&of_run("/logs/{stage}"), get(log::show))

@@ -1,4 +1,4 @@
-//! What changes while a page is open, as server-sent events for the script.
+//! Server-sent events for live page updates.
 
 use std::convert::Infallible;
 
@@ -17,7 +17,7 @@ use crate::problem::Result;
 use crate::session::Visitor;
 
 const LAST_EVENT_ID: &str = "last-event-id";
-/// What keeps nginx from collecting events.
+/// Disables nginx's response buffering.
 const UNBUFFERED: [(HeaderName, HeaderValue); 1] =
     [(HeaderName::from_static("x-accel-buffering"), HeaderValue::from_static("no"))];
 
@@ -25,7 +25,7 @@ fn last_event_id(headers: &HeaderMap) -> Option<&str> {
     headers.get(LAST_EVENT_ID).and_then(|id| id.to_str().ok()).filter(|id| !id.is_empty())
 }
 
-/// Everything that changes and that the visitor may see: the events of the API as they come.
+/// Relays the API's change events that the user may see.
 pub(crate) async fn changes(visitor: Visitor, headers: HeaderMap) -> Result<Response> {
     let events = visitor.client.changes(last_event_id(&headers)).await?;
     let kind = [(header::CONTENT_TYPE, HeaderValue::from_static("text/event-stream"))];
@@ -34,12 +34,12 @@ pub(crate) async fn changes(visitor: Visitor, headers: HeaderMap) -> Result<Resp
 
 #[derive(Deserialize)]
 pub(crate) struct From {
-    /// The first byte that the page does not have.
+    /// The byte offset to stream from.
     #[serde(default)]
     from: u64,
 }
 
-/// A log as it grows: `lines` with their markup, whose id is the place after them, then `end`.
+/// Streams a log as `lines` events, followed by `end`. Each holds HTML, and the event ID is the next byte offset.
 pub(crate) async fn log(
     visitor: Visitor,
     Path(of): Path<OfLog>,
@@ -54,7 +54,7 @@ pub(crate) async fn log(
         loop {
             let new = match log.next().await {
                 Some(Ok(Update::New(chunk))) => lines.push(&chunk.bytes),
-                // the browser comes back, and goes on from the last line that it has
+                // The browser reconnects, and resumes from its last event ID.
                 Some(Ok(Update::Interrupted(_)) | Err(_)) => return None,
                 None => {
                     let rest: Vec<_> = lines.finish().into_iter().collect();
@@ -71,7 +71,7 @@ pub(crate) async fn log(
     Ok((UNBUFFERED, Sse::new(events.map(Ok::<_, Infallible>)).keep_alive(KeepAlive::default())))
 }
 
-/// Lines as elements, one after the other.
+/// Renders lines as consecutive HTML elements.
 pub(crate) fn markup(lines: &[Line]) -> String {
     lines.iter().map(Line::element).collect()
 }

@@ -26,7 +26,7 @@ pub(crate) async fn lock(
     Ok(Redirect::to(&place.address()))
 }
 
-/// Releases the visitor's lock or the daemon's, and never another user's.
+/// Releases the user's own lock or the daemon's, but never another user's.
 pub(crate) async fn unlock(visitor: Visitor, Path(place): Path<Place>) -> Result<Redirect> {
     let client = visitor.client.in_organization(&place.organization);
     client.unlock_workspace(&client.workspace(&place.workspace).await?.id).await?;

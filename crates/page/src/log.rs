@@ -1,4 +1,4 @@
-//! The log of a stage: its end at once, what is before it on demand, and lines by what is in them.
+//! The log viewer: shows the tail of a stage's log, loads earlier lines on demand, and searches it.
 
 use askama::Template;
 use axum::body::Body;
@@ -16,9 +16,9 @@ use crate::problem::{Problem, Result};
 use crate::run::Place;
 use crate::session::Visitor;
 
-/// So much is shown at once: what the API gives at once.
+/// The number of bytes shown at once, which is the API's chunk size.
 const PART: u64 = 64 * 1024;
-/// So many lines are found at most.
+/// The maximum number of search results.
 const MOST_FOUND: usize = 500;
 
 #[derive(Deserialize)]
@@ -34,20 +34,20 @@ pub(crate) fn stage_of(name: &str) -> Result<Stage> {
     stage.ok_or_else(|| Problem::not_found("A run has no such stage."))
 }
 
-/// Some lines of a log, in a row.
+/// An excerpt of a log.
 pub(crate) struct Part {
     pub(crate) lines: Vec<Line>,
-    /// Where the first of them begins.
+    /// The byte offset of the first line.
     pub(crate) start: u64,
-    /// Where the line after the last of them begins.
+    /// The byte offset after the last line.
     pub(crate) end: u64,
-    /// How long the log is.
+    /// The length of the whole log, in bytes.
     pub(crate) length: u64,
     pub(crate) complete: bool,
 }
 
 impl Part {
-    /// The lines as markup.
+    /// Renders the lines as HTML.
     pub(crate) fn markup(&self) -> String {
         markup(&self.lines)
     }
@@ -62,7 +62,7 @@ impl Part {
         let view = client.log_part(run, stage, place).await?;
         let (mut offset, mut bytes) = (view.chunk.offset, &*view.chunk.bytes);
         if offset > 0 && !matches!(place, LogPlace::At(_)) {
-            // the first line was cut
+            // Skip the partial first line.
             let cut = bytes.iter().position(|byte| *byte == b'\n').map_or(0, |end| end + 1);
             (offset, bytes) = (offset + cut as u64, &bytes[cut..]);
         }
@@ -81,7 +81,7 @@ impl Part {
         })
     }
 
-    /// The lines right before this place, which is the beginning of one.
+    /// Reads the lines before `end`, which must be the start of a line.
     async fn before(client: &Client, run: &str, stage: Stage, end: u64) -> Result<Self, ClientError> {
         let from = end.saturating_sub(PART);
         let view = client.log_part(run, stage, LogPlace::At(from)).await?;
@@ -109,7 +109,7 @@ struct LogPage {
     place: Place,
     stage: Stage,
     part: Part,
-    /// What was looked for; nothing if the lines stand in a row.
+    /// The search text; empty when not searching.
     find: String,
     is_cut: bool,
 }
@@ -145,7 +145,7 @@ pub(crate) async fn show(
     page(&LogPage { frame, place, stage, part, find: wanted.find, is_cut })
 }
 
-/// The lines before a place, for the script.
+/// Returns the lines before an offset, as an HTML fragment for the script.
 pub(crate) async fn part(
     visitor: Visitor,
     Path(of): Path<OfLog>,
@@ -156,7 +156,7 @@ pub(crate) async fn part(
     Ok(Html(part.markup()))
 }
 
-/// The lines with this text in them, whatever its case.
+/// Finds the lines that contain `text`, ignoring case.
 async fn find_lines(client: &Client, run: &str, stage: Stage, text: &str) -> Result<Part, ClientError> {
     let wanted = text.to_lowercase();
     let mut lines = Lines::at(0);
@@ -182,10 +182,10 @@ async fn find_lines(client: &Client, run: &str, stage: Stage, text: &str) -> Res
     }
 }
 
-/// The log as it is, to keep.
+/// Downloads the raw log.
 pub(crate) async fn raw(visitor: Visitor, Path(of): Path<OfLog>) -> Result<Response> {
     let stage = stage_of(&of.stage)?;
-    // before the head is sent, so that a refusal can still be one
+    // Read the first chunk before sending headers, so that an error gets the right status.
     let first = visitor.client.log_part(&of.run, stage, LogPlace::At(0)).await?;
     let name = format!("attachment; filename=\"{}-{stage}.log\"", first_word(&of.run));
     let (client, run) = (visitor.client, of.run);
@@ -212,7 +212,7 @@ pub(crate) async fn raw(visitor: Visitor, Path(of): Path<OfLog>) -> Result<Respo
     Ok((headers, Body::from_stream(pieces)).into_response())
 }
 
-/// What a file can be called by.
+/// Returns the prefix of `id` that is safe in a file name.
 fn first_word(id: &str) -> String {
     id.chars().take_while(|char| char.is_ascii_alphanumeric() || *char == '-').collect()
 }

@@ -1,19 +1,19 @@
-//! The bytes of a log as lines of markup: colours become classes, everything else that steers a terminal is made visible, and
-//! nothing in it is markup.
+//! Converts log bytes to HTML lines. ANSI colours become CSS classes, other control characters become visible, and all
+//! text is escaped.
 
 use std::fmt::Write as _;
 
 use text::terminal::Filter;
 
-/// A line that is longer is shown as several.
+/// Longer lines are split.
 const LONGEST: usize = 64 * 1024;
 
-/// Makes lines of pieces, wherever these are cut.
+/// Assembles lines from chunks that may be split at any byte.
 #[derive(Debug)]
 pub(crate) struct Lines {
     filter: Filter,
     style: Style,
-    /// Where the line that is not at its end yet begins.
+    /// The byte offset of the incomplete line.
     offset: u64,
     partial: Vec<u8>,
 }
@@ -21,22 +21,22 @@ pub(crate) struct Lines {
 /// A line of a log.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Line {
-    /// Where it begins in the log.
+    /// The line's byte offset in the log.
     pub(crate) offset: u64,
-    /// What it says, as markup.
+    /// The content as HTML.
     html: String,
-    /// The same without colours, in lower case.
+    /// The content as lowercase plain text, for searching.
     plain: String,
     class: &'static str,
 }
 
 impl Line {
-    /// Whether this is in it, which is in lower case.
+    /// Whether the line contains `text`, which must be lowercase.
     pub(crate) fn says(&self, text: &str) -> bool {
         self.plain.contains(text)
     }
 
-    /// The line as an element of its own, which links can lead to.
+    /// Renders the line as an element with an anchor ID.
     pub(crate) fn element(&self) -> String {
         let Self { offset, html, class, .. } = self;
         let class = if class.is_empty() { String::new() } else { format!(" class=\"{class}\"") };
@@ -44,29 +44,29 @@ impl Line {
     }
 }
 
-/// What colours were switched on, as far as terraform and its kin use them.
+/// The active SGR attributes, limited to those that Terraform and similar tools use.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 struct Style {
     bold: bool,
     faint: bool,
     italic: bool,
     underlined: bool,
-    /// Of the sixteen.
+    /// An index into the 16-colour palette.
     colour: Option<u8>,
 }
 
 impl Lines {
-    /// From this place in the log on, which is the beginning of a line.
+    /// Starts at `offset`, which must be the start of a line.
     pub(crate) const fn at(offset: u64) -> Self {
         Self { filter: Filter::new(true), style: Style::NONE, offset, partial: Vec::new() }
     }
 
-    /// Where the next line begins.
+    /// The byte offset of the next line.
     pub(crate) const fn offset(&self) -> u64 {
         self.offset
     }
 
-    /// The lines that are complete with this piece.
+    /// Appends a chunk, and returns the lines that it completes.
     pub(crate) fn push(&mut self, bytes: &[u8]) -> Vec<Line> {
         let mut lines = Vec::new();
         for piece in bytes.split_inclusive(|byte| *byte == b'\n') {
@@ -78,7 +78,7 @@ impl Lines {
         lines
     }
 
-    /// What is left at the end of the log.
+    /// Returns the final unterminated line, if any.
     pub(crate) fn finish(&mut self) -> Option<Line> {
         (!self.partial.is_empty()).then(|| self.line())
     }
@@ -98,7 +98,7 @@ impl Lines {
         let mut parts = text.split('\u{1b}');
         self.part(parts.next().unwrap_or_default(), &mut html);
         for part in parts {
-            // the filter lets nothing else through
+            // The filter passes only SGR sequences.
             let (codes, rest) =
                 part.strip_prefix('[').and_then(|part| part.split_once('m')).unwrap_or(("", part));
             self.style.switch(codes);
@@ -115,7 +115,7 @@ impl Lines {
         if classes.is_empty() {
             return escape(text, html);
         }
-        // writing into a string can't fail
+        // Writing to a `String` cannot fail.
         let _ = write!(html, "<i class=\"{classes}\">");
         escape(text, html);
         html.push_str("</i>");
@@ -130,14 +130,14 @@ fn escape(text: &str, html: &mut String) {
             '>' => html.push_str("&gt;"),
             '"' => html.push_str("&quot;"),
             '\'' => html.push_str("&#39;"),
-            // a return within a line, which the filter has made a break
+            // The filter turns a carriage return within a line into a newline.
             '\n' => html.push_str("<br>"),
             char => html.push(char),
         }
     }
 }
 
-/// How terraform begins what it complains about.
+/// Returns the CSS class for a line that starts a Terraform error or warning.
 fn class(line: &str) -> &'static str {
     let line = line.trim_start_matches(['│', '╷', '|', ' ']);
     if line.starts_with("Error: ") {
@@ -152,7 +152,7 @@ fn class(line: &str) -> &'static str {
 impl Style {
     const NONE: Self = Self { bold: false, faint: false, italic: false, underlined: false, colour: None };
 
-    /// What `ESC [ … m` switches, by the codes in it.
+    /// Applies the parameters of an SGR sequence (`ESC [ … m`).
     fn switch(&mut self, codes: &str) {
         let mut codes = codes.split([';', ':']).map(|code| code.parse::<u8>().unwrap_or(0));
         while let Some(code) = codes.next() {
@@ -168,7 +168,7 @@ impl Style {
                 30..=37 => self.colour = Some(code - 30),
                 39 => self.colour = None,
                 90..=97 => self.colour = Some(code - 90 + 8),
-                // one of 256, or one of all: the first sixteen are those above
+                // A 256-colour or RGB value. Only the first 16 palette entries are rendered.
                 38 | 48 => {
                     let chosen = match codes.next() {
                         Some(5) => codes.next(),
@@ -209,7 +209,7 @@ mod tests {
     }
 
     #[test]
-    fn colours_become_classes_and_go_on_in_the_next_line() {
+    fn colours_become_classes_across_lines() {
         assert_eq!(
             shown(b"\x1b[1mPlan:\x1b[0m 1 to add\n\x1b[31mred\nstill\x1b[39m not"),
             [
@@ -225,7 +225,7 @@ mod tests {
     }
 
     #[test]
-    fn nothing_in_a_log_is_markup_or_steers() {
+    fn html_and_control_characters_are_escaped() {
         assert_eq!(
             shown(b"<script>alert('x')</script>\x1b[2J\0\xff"),
             ["<p id=\"b0\">&lt;script&gt;alert(&#39;x&#39;)&lt;/script&gt;\u{241b}[2J\u{2400}\u{fffd}</p>"]
@@ -233,14 +233,14 @@ mod tests {
     }
 
     #[test]
-    fn what_terraform_complains_about_is_marked() {
+    fn errors_and_warnings_are_marked() {
         let log = "\u{1b}[31m╷\u{1b}[0m\n\u{1b}[31m│\u{1b}[0m \u{1b}[1;31mError: \u{1b}[0mno\n│ Warning: yes\nan Error: is quoted\n";
         let classes: Vec<_> = Lines::at(0).push(log.as_bytes()).into_iter().map(|line| line.class).collect();
         assert_eq!(classes, ["", "error", "warning", ""]);
     }
 
     #[test]
-    fn a_line_without_end_is_cut() {
+    fn overlong_line_is_split() {
         let mut lines = Lines::at(0);
         let cut = lines.push(&vec![b'x'; 3 * LONGEST / 2]);
         assert_eq!((cut.len(), lines.finish()), (1, None));
@@ -248,7 +248,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn where_a_log_is_cut_makes_no_difference(
+        fn chunk_boundaries_do_not_affect_output(
             text in "(\x1b\\[(1|31|0|39)m|[a-z<>&]|\r|\n|é){0,40}",
             cut in any::<proptest::sample::Index>(),
         ) {

@@ -1,7 +1,8 @@
-//! `terraform login`: OAuth's authorization code with PKCE (RFC 6749, 4.1; RFC 7636).
+//! `terraform login`: the OAuth authorization code flow with PKCE (RFC 6749, 4.1; RFC 7636).
 //!
-//! Terraform opens a page, the person agrees, and the browser takes a code to the port on which terraform waits. The token is made when
-//! terraform brings that code with its secret, so no browser ever sees it, and a login that is given up leaves none.
+//! Terraform opens the consent page, the user approves, and the browser delivers a code to Terraform's local port. The
+//! token is created only when Terraform exchanges that code, so the browser never sees it and an abandoned login leaves
+//! none.
 
 use askama::Template;
 use axum::Json;
@@ -23,7 +24,7 @@ use crate::session::Visitor;
 use crate::site::Consent;
 use crate::{Site, assets, guard};
 
-/// What terraform opens the page with.
+/// The query parameters of the authorization request.
 #[derive(Deserialize, Default)]
 #[serde(default)]
 pub(crate) struct Asked {
@@ -36,7 +37,7 @@ pub(crate) struct Asked {
 }
 
 impl Asked {
-    /// A code goes to a terraform on the machine of the browser, and nowhere else.
+    /// Validates the request. The redirect URI must be one of Terraform's localhost ports.
     fn checked(self) -> Result<Self> {
         let [first, last] = LOGIN.ports;
         let is_terraform = self.client_id == LOGIN.client
@@ -78,7 +79,7 @@ pub(crate) async fn agree(
     Ok(Redirect::to(&format!("{back}?{query}")))
 }
 
-/// What terraform brings.
+/// The form body of the token request.
 #[derive(Deserialize, Default)]
 #[serde(default)]
 pub(crate) struct Brought {

@@ -1,4 +1,4 @@
-//! Who belongs to an organization, and what holds in it. To be read: it is changed in the config file or through the API.
+//! Read-only pages for an organization's members, teams and policy sets.
 
 use askama::Template;
 use axum::extract::Path;
@@ -19,7 +19,7 @@ struct PeoplePage {
 }
 
 impl PeoplePage {
-    /// The names of their teams.
+    /// The names of a member's teams.
     fn teams_of(&self, member: &Member) -> String {
         let names =
             self.teams.iter().filter(|team| member.teams.contains(&team.id)).map(|team| team.name.as_str());
@@ -38,9 +38,9 @@ pub(crate) async fn people(visitor: Visitor, Path(organization): Path<String>) -
 #[template(path = "policies.html")]
 struct PoliciesPage {
     frame: Frame,
-    /// Of the config file.
+    /// The sets defined in the config file.
     configured: Vec<ConfiguredPolicySet>,
-    /// Made through the API.
+    /// The API-managed sets.
     sets: Vec<PolicySet>,
 }
 

@@ -1,4 +1,4 @@
-//! Small things that many pages show the same way.
+//! Small components shared by the templates.
 
 use std::borrow::Borrow;
 use std::fmt;
@@ -9,7 +9,7 @@ use client::{Run, Stage, Tone};
 use jiff::Timestamp;
 use wire::{ExecutedStep, PlanCounts, RunState};
 
-/// A moment. The script shows how long ago it was.
+/// Renders a `<time>` element, which the script converts to a relative time.
 pub(crate) struct When(Timestamp);
 
 impl fmt::Display for When {
@@ -25,7 +25,7 @@ pub(crate) fn when(at: impl Borrow<Timestamp>) -> When {
     When(*at.borrow())
 }
 
-/// The name of a stage for people.
+/// A stage's display name.
 pub(crate) const fn stage(stage: Stage) -> &'static str {
     match stage {
         Stage::Pending => "Pending",
@@ -36,7 +36,7 @@ pub(crate) const fn stage(stage: Stage) -> &'static str {
     }
 }
 
-/// The state of a run, in its colour.
+/// A coloured badge with a run's state.
 #[derive(Template)]
 #[template(source = "<span class=\"state {{ tone }}\">{{ name }}</span>", ext = "html")]
 pub(crate) struct StateOf<'r> {
@@ -54,7 +54,7 @@ pub(crate) fn named_state<'n>(state: &RunState, name: &'n str) -> StateOf<'n> {
     StateOf { tone: tone(Tone::of(state)), name }
 }
 
-/// A plan's counts, in which all but zeros are colored.
+/// Renders a plan's resource counts, and colours the non-zero ones.
 pub(crate) struct Counts(Option<PlanCounts>);
 
 impl fmt::Display for Counts {
@@ -82,7 +82,7 @@ pub(crate) fn counts(counts: impl Borrow<Option<PlanCounts>>) -> Counts {
     Counts(*counts.borrow())
 }
 
-/// The class that gives something its colour.
+/// The CSS class for a tone.
 pub(crate) const fn tone(tone: Tone) -> &'static str {
     match tone {
         Tone::Bad => "bad",
@@ -94,14 +94,14 @@ pub(crate) const fn tone(tone: Tone) -> &'static str {
     }
 }
 
-/// What a step took.
+/// Formats a step's duration, CPU time and peak memory.
 pub(crate) fn took(step: &ExecutedStep) -> String {
     let seconds = |millis: u64| format!("{}.{}s", millis / 1000, millis / 100 % 10);
     let (all, cpu) = (seconds(step.duration_ms), seconds(step.cpu_ms));
     format!("{all}, {cpu} of CPU, {}", text::bytes(step.peak_memory))
 }
 
-/// How many policies let a run pass.
+/// Formats the number of passed policies.
 pub(crate) fn passed(policies: usize) -> String {
     match policies {
         1 => "1 policy passed".to_owned(),
@@ -109,13 +109,13 @@ pub(crate) fn passed(policies: usize) -> String {
     }
 }
 
-/// What a run is called: its message, or else its id.
+/// A run's title: the first line of its message, or else its ID.
 pub(crate) fn title(run: &Run) -> &str {
     let line = run.message.lines().next().unwrap_or_default().trim();
     if line.is_empty() { &run.id } else { line }
 }
 
-/// Where a page of a list leads.
+/// The pagination links of a list.
 pub(crate) struct Pages {
     pub(crate) total: Option<u64>,
     pub(crate) previous: Option<String>,
@@ -123,7 +123,7 @@ pub(crate) struct Pages {
 }
 
 impl Pages {
-    /// `address` gives that of a page by its number.
+    /// Builds the links. `address` maps a page number to its URL.
     pub(crate) fn of<T>(page: &client::Page<T>, address: impl Fn(u32) -> String) -> Self {
         let pagination = page.pagination.as_ref();
         Self {
@@ -148,7 +148,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn names_are_no_markup() {
+    fn state_name_is_escaped() {
         let state = StateOf { tone: "good", name: "<b>" };
         assert_eq!(state.to_string(), "<span class=\"state good\">&#60;b&#62;</span>");
     }

@@ -1,44 +1,44 @@
-//! What a plan would do, the gravest first, with the values it is about.
+//! View models for a plan's changes, most destructive first.
 
 use review::{Action, Change, OutputAction, OutputChange, Review, Values};
 use text::terminal;
 
 use crate::values::ValueRows;
 
-/// So many changes are shown until somebody wants all of them.
+/// The number of changes shown by default.
 const SHOWN: usize = 500;
-/// Of so many of them the values come along; the others are fetched when they are folded out.
+/// The number of rows whose values are preloaded. The others are fetched when expanded.
 pub(crate) const WITH_VALUES: usize = 25;
 
 /// A list of changes.
 pub(crate) struct Changes {
     pub(crate) rows: Vec<Row>,
-    /// How many more there are.
+    /// The number of omitted changes.
     pub(crate) more: usize,
 }
 
 /// One resource or output that changes.
 pub(crate) struct Row {
-    /// Its place in the review.
+    /// The change's index in the review.
     pub(crate) place: usize,
     pub(crate) mark: &'static str,
     pub(crate) class: &'static str,
     pub(crate) words: String,
     pub(crate) address: String,
     pub(crate) note: String,
-    /// What is in it, if that came along.
+    /// The changed values, if preloaded.
     pub(crate) values: Option<ValueRows>,
-    /// Its values are shown at once.
+    /// Whether the row starts expanded.
     pub(crate) is_open: bool,
 }
 
 impl Changes {
-    /// `values` are those of the first changes.
+    /// Builds the rows for resource changes. `values` belong to the leading changes.
     pub(crate) fn of(changes: &[Change], values: Vec<Values>, all: bool) -> Self {
         Self::of_rows(changes, values, all, Row::new)
     }
 
-    /// The same for outputs.
+    /// Builds the rows for output changes.
     pub(crate) fn of_outputs(outputs: &[OutputChange], values: Vec<Values>, all: bool) -> Self {
         Self::of_rows(outputs, values, all, Row::of_output)
     }
@@ -92,7 +92,7 @@ impl Row {
     }
 }
 
-/// The class that gives an action its colour.
+/// The CSS class for an action.
 pub(crate) const fn class(action: &Action) -> &'static str {
     match action {
         Action::Destroy => "destroy",
@@ -105,7 +105,7 @@ pub(crate) const fn class(action: &Action) -> &'static str {
     }
 }
 
-/// The addresses of what would be destroyed, and how many more there are.
+/// Returns up to `most` addresses of destroyed resources, and the number omitted.
 pub(crate) fn destroyed(review: &Review, most: usize) -> (Vec<String>, usize) {
     let all = review.changes.iter().filter(|change| change.action.destroys());
     let named = all.clone().take(most).map(|change| terminal::line(&change.address)).collect();

@@ -1,4 +1,4 @@
-//! What went wrong, for the person who looks.
+//! Error pages.
 
 use askama::Template;
 use axum::http::StatusCode;
@@ -8,16 +8,16 @@ use client::ClientError;
 use crate::assets;
 use crate::bidi::neutralized;
 
-/// The result of a page.
+/// The result of a page handler.
 pub(crate) type Result<T, E = Problem> = std::result::Result<T, E>;
 
-/// Why there is no page, in words.
+/// An error that renders as an HTML page.
 #[derive(Debug, Template)]
 #[template(path = "problem.html")]
 pub(crate) struct Problem {
     status: StatusCode,
     words: String,
-    /// The token is good no more: signing in again helps.
+    /// Whether the session token is invalid, which redirects to the sign-in page.
     is_signed_out: bool,
 }
 
@@ -40,7 +40,7 @@ impl Problem {
     }
 }
 
-/// What is there for who may see it.
+/// Maps a 404, which the API also returns for missing permissions, to `None`.
 pub(crate) fn unless_hidden<T>(read: Result<T, ClientError>) -> Result<Option<T>, ClientError> {
     match read {
         Ok(read) => Ok(Some(read)),

@@ -1,4 +1,4 @@
-//! What would change inside of one resource: a page of its own, and what the script folds out.
+//! The attribute diff of one resource, as a page that the script also embeds when a row is expanded.
 
 use askama::Template;
 use axum::extract::Path;

@@ -1,4 +1,4 @@
-//! A run: what it would do, what it says, and what somebody has to decide.
+//! The run page: plan, checks, logs, timeline and available actions.
 
 use askama::Template;
 use axum::extract::{Path, Query};
@@ -21,10 +21,10 @@ use crate::problem::{Problem, Result};
 use crate::session::Visitor;
 use crate::stages::{Span, spans};
 
-/// So much of the log is on the page of its run.
+/// The size of the log tail on the run page.
 const LOG: u64 = 64 * 1024;
 
-/// Which run, and where.
+/// The path parameters of a run.
 #[derive(Debug, Clone, Deserialize)]
 pub(crate) struct Place {
     pub(crate) organization: String,
@@ -33,12 +33,12 @@ pub(crate) struct Place {
 }
 
 impl Place {
-    /// The address of its workspace.
+    /// The URL path of the run's workspace.
     pub(crate) fn of_workspace(&self) -> String {
         format!("/app/{}/workspaces/{}", self.organization, self.workspace)
     }
 
-    /// The address of its page.
+    /// The URL path of the run.
     pub(crate) fn address(&self) -> String {
         format!("{}/runs/{}", self.of_workspace(), self.run)
     }
@@ -48,26 +48,26 @@ impl Place {
 pub(crate) struct Wanted {
     /// The stage whose log is shown.
     log: Option<String>,
-    /// `all`: every change.
+    /// `all` lists every change.
     #[serde(default)]
     changes: String,
 }
 
-/// The log of a stage, which the run has come to.
+/// The log tab of a stage that has started.
 struct LogTab {
     stage: Stage,
     is_shown: bool,
 }
 
-/// Something that happened, or that somebody said.
+/// An event or comment in the run's timeline.
 struct Moment {
     at: Timestamp,
     what: String,
-    /// Somebody's words.
+    /// The user's comment, if any.
     comment: Option<String>,
 }
 
-/// What became of a policy.
+/// A policy's result.
 struct PolicyRow {
     name: String,
     level: String,
@@ -77,15 +77,15 @@ struct PolicyRow {
     says: Vec<String>,
 }
 
-/// What another system said of the run.
+/// A run task's result.
 struct TaskRow {
     name: String,
-    /// When it was asked, and whether it has to agree.
+    /// The task's stage and enforcement level.
     level: String,
     class: &'static str,
     result: String,
     message: String,
-    /// Where it says more.
+    /// The URL of the task's details.
     link: Option<String>,
 }
 
@@ -108,9 +108,9 @@ struct RunPage {
     moments: Vec<Moment>,
     tabs: Vec<LogTab>,
     log: Option<(Stage, Part)>,
-    /// What the stage whose log is shown took.
+    /// The resource usage of the selected stage's steps.
     steps: Vec<ExecutedStep>,
-    /// What became of what the visitor has just tried.
+    /// The error from the user's last action.
     notice: Option<String>,
 }
 
@@ -122,13 +122,13 @@ pub(crate) async fn show(
     of(&visitor, place, wanted, None).await
 }
 
-/// The same, with what became of a decision that came too late.
+/// Renders the run page with status 409 and an error notice.
 pub(crate) async fn with_notice(visitor: &Visitor, place: Place, notice: String) -> Result<Response> {
     let page = of(visitor, place, Wanted::default(), Some(notice)).await?;
     Ok((StatusCode::CONFLICT, page).into_response())
 }
 
-/// `/app/ORGANIZATION/WORKSPACE/runs/RUN`: what terraform prints.
+/// Redirects from `/app/ORGANIZATION/WORKSPACE/runs/RUN`, the URL that Terraform prints.
 pub(crate) async fn as_terraform_prints_it(Path(place): Path<Place>) -> Redirect {
     Redirect::permanent(&place.address())
 }
@@ -189,7 +189,7 @@ async fn of(visitor: &Visitor, place: Place, wanted: Wanted, notice: Option<Stri
     page(&page_of)
 }
 
-/// The stages that have a log, and the end of the one that is wanted: of the last, unless somebody chose.
+/// Returns the log tabs, and the log tail of the `wanted` stage, by default the latest.
 async fn log(
     visitor: &Visitor,
     run: &Run,
@@ -197,7 +197,7 @@ async fn log(
 ) -> Result<(Vec<LogTab>, Option<(Stage, Part)>), ClientError> {
     let has_begun = |stage: &Stage| run.progress(*stage) == Progress::Begun;
     let begun: Vec<_> = Stage::EXECUTED.into_iter().filter(has_begun).collect();
-    // of policies that let it pass there is nothing to read
+    // Do not default to the log of a passed policy check.
     let is_read = |stage: &&Stage| **stage != Stage::PolicyCheck || checks_policies(run);
     let last = begun.iter().rev().find(is_read);
     let chosen = begun.iter().find(|stage| wanted == Some(stage.as_str())).or(last);
@@ -207,7 +207,7 @@ async fn log(
     Ok((tabs, Some((stage, part))))
 }
 
-/// Whether policies are what the run is about now: they are looked at, or have stopped it.
+/// Whether the run is in its policy check, or stopped there.
 fn checks_policies(run: &Run) -> bool {
     match run.state() {
         Some(State::PolicyCheck(_) | State::PolicyOverride | State::PolicySoftFailed) => true,
@@ -216,7 +216,7 @@ fn checks_policies(run: &Run) -> bool {
     }
 }
 
-/// What happened and what was said, in its order.
+/// Converts run events to timeline entries.
 fn moments(events: &[RunEvent]) -> Vec<Moment> {
     let moment = |event: &RunEvent| Moment {
         at: event.created_at,
@@ -278,7 +278,7 @@ fn row(set: &str, policy: &CheckedPolicy) -> PolicyRow {
     }
 }
 
-/// All that a part of a report says, wherever it stands.
+/// Recursively collects the messages in a policy result.
 fn texts(value: &Value) -> Vec<String> {
     match value {
         Value::String(text) => vec![terminal::text(text.trim())],
@@ -293,7 +293,7 @@ fn texts(value: &Value) -> Vec<String> {
 }
 
 impl RunPage {
-    /// In one line: what it is beside an ordinary run.
+    /// Lists the run's non-default modes, such as destroy.
     fn kind(&self) -> String {
         let facts = [(self.run.plan_only, "plan-only"), (self.run.is_destroy, "destroy")];
         let facts = facts.into_iter().filter(|(is, _)| *is).map(|(_, name)| name);

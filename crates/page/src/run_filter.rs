@@ -7,7 +7,7 @@ use serde::Deserialize;
 
 use crate::sorting::Heading;
 
-/// The query of the page.
+/// The query parameters of the run list.
 #[derive(Default, Deserialize)]
 #[serde(default)]
 pub(crate) struct RunQuery {
@@ -19,7 +19,7 @@ pub(crate) struct RunQuery {
     pub(crate) sort: String,
 }
 
-/// An option of a menu.
+/// An option of a `<select>` element.
 pub(crate) struct Choice {
     pub(crate) value: &'static str,
     pub(crate) label: String,

@@ -10,7 +10,7 @@ use crate::frame::{Frame, page};
 use crate::problem::Result;
 use crate::session::Visitor;
 
-/// For each workspace.
+/// The maximum number of matches shown per workspace.
 const MATCHES: usize = 5;
 
 #[derive(Template)]

@@ -1,4 +1,4 @@
-//! Who looks. A browser has a token of its own in a cookie, made when somebody signs in.
+//! Browser sessions. Signing in creates a dedicated API token, which is stored in a cookie.
 
 use std::time::Duration;
 
@@ -17,28 +17,28 @@ use crate::problem::{Problem, Result};
 use crate::{Site, assets};
 
 const COOKIE: &str = "signalbox";
-/// Then a browser signs in again.
+/// The lifetime of a session.
 pub(crate) const LASTS: Duration = Duration::from_secs(30 * 24 * 3600);
 
-/// Whoever looks at a page. A page that takes one is there for people who have signed in.
+/// An extractor for the signed-in user. It redirects anonymous requests to the sign-in page.
 pub(crate) struct Visitor {
     pub(crate) client: Client,
     pub(crate) name: String,
-    /// The id of the user.
+    /// The user's ID.
     pub(crate) id: String,
-    /// Only owners are told.
+    /// The last rejected config reload, which only owners can see.
     pub(crate) rejected_reload: Option<RejectedReload>,
     session: Session,
 }
 
-/// What a cookie holds: the id of a token, so that it can be taken back, and the token.
+/// The session cookie's contents: a token, and its ID for revocation.
 #[derive(Debug, Clone, PartialEq, Eq)]
 struct Session {
     id: String,
     token: String,
 }
 
-/// The cookie of this name.
+/// Returns the value of the cookie `name`.
 pub(crate) fn cookie<'h>(headers: &'h HeaderMap, name: &str) -> Option<&'h str> {
     let cookies = headers.get_all(header::COOKIE).into_iter().filter_map(|cookies| cookies.to_str().ok());
     let mut pairs =
@@ -53,7 +53,7 @@ impl Session {
     }
 }
 
-/// A browser goes to sign in, and comes back.
+/// A redirect to the sign-in page, with the path to return to.
 pub(crate) struct SignIn(String);
 
 impl IntoResponse for SignIn {
@@ -88,9 +88,9 @@ impl FromRequestParts<Site> for Visitor {
 #[template(path = "sign_in.html")]
 struct SignInPage {
     next: String,
-    /// Why they are still here.
+    /// The error from the last attempt.
     refused: Option<&'static str>,
-    /// There are accounts to sign in with.
+    /// Whether single sign-on is available.
     has_accounts: bool,
 }
 
@@ -106,7 +106,7 @@ pub(crate) struct Next {
     pub(crate) next: String,
 }
 
-/// Only a page of ours: anything else could be somewhere else.
+/// Returns `next` if it is a web UI path, and otherwise `/app`, to prevent open redirects.
 pub(crate) fn own(next: &str) -> &str {
     let is_own =
         next.starts_with("/app") && !next.contains(['\\', '\n', '\r']) && !next.starts_with("/app/sign-");
@@ -139,7 +139,7 @@ pub(crate) async fn sign_in(State(site): State<Site>, Form(given): Form<Given>) 
     }
 }
 
-/// Gives whoever has a token an address that signs them in, once: nobody has to copy the token into a browser.
+/// Creates a single-use sign-in link for a bearer token, so that the user need not paste it into a browser.
 pub(crate) async fn link(State(site): State<Site>, headers: HeaderMap) -> Result<String> {
     let given = headers.get(header::AUTHORIZATION).and_then(|given| given.to_str().ok());
     let token = given.and_then(|given| given.strip_prefix("Bearer ")).unwrap_or_default();
@@ -147,7 +147,7 @@ pub(crate) async fn link(State(site): State<Site>, headers: HeaderMap) -> Result
     Ok(site.invite(token.to_owned())?)
 }
 
-/// Signs in whoever opens a link first.
+/// Redeems a sign-in link, and starts a session.
 pub(crate) async fn invited(State(site): State<Site>, Path(code): Path<String>) -> Result<Response> {
     let used = "This link was already used, or is more than ten minutes old.";
     let token = site.take_invited(&code).ok_or_else(|| Problem::not_found(used))?;
@@ -159,7 +159,7 @@ pub(crate) async fn invited(State(site): State<Site>, Path(code): Path<String>) 
 
 pub(crate) async fn sign_out(visitor: Visitor) -> Result<Response> {
     match visitor.client.delete_token(&visitor.session.id).await {
-        // it has ended already
+        // The token may already be deleted.
         Ok(()) | Err(ClientError::NotFound(_)) => {}
         Err(error) => return Err(error.into()),
     }
@@ -169,7 +169,7 @@ pub(crate) async fn sign_out(visitor: Visitor) -> Result<Response> {
 
 pub(crate) type SetCookie = [(header::HeaderName, HeaderValue); 1];
 
-/// Makes a token for a browser, for whoever has one already. If it is no person's: why not.
+/// Exchanges a user token for a session cookie. The inner error explains a rejected token.
 pub(crate) async fn begin(site: &Site, token: &str) -> Result<std::result::Result<SetCookie, &'static str>> {
     const NOBODY: &str = "This token is not valid.";
     let client = match site.client(token) {
@@ -185,7 +185,7 @@ pub(crate) async fn begin(site: &Site, token: &str) -> Result<std::result::Resul
     let new = NewToken { description: Some("a browser".to_owned()), expired_at };
     let made = match client.create_token(&account.id, new).await {
         Ok(made) => made,
-        // of a team, of an organization, of a run
+        // A team, organization or run token.
         Err(ClientError::NotFound(_)) => {
             return Ok(Err("This is not a user token. Sign in with your own token."));
         }
@@ -195,7 +195,7 @@ pub(crate) async fn begin(site: &Site, token: &str) -> Result<std::result::Resul
     Ok(Ok(set_cookie(site, &made.id, &secret)?))
 }
 
-/// Has a browser keep its token.
+/// Builds the session's `Set-Cookie` header.
 pub(crate) fn set_cookie(site: &Site, id: &str, secret: &str) -> Result<SetCookie> {
     let only_encrypted = if site.is_encrypted() { "; Secure" } else { "" };
     let cookie = format!(
@@ -210,7 +210,7 @@ pub(crate) fn set_cookie(site: &Site, id: &str, secret: &str) -> Result<SetCooki
     Ok([(header::SET_COOKIE, cookie)])
 }
 
-/// The frame of a page that belongs to no organization.
+/// Builds the layout of a page outside any organization.
 pub(crate) fn frame_of(visitor: &Visitor, part: &'static str) -> Frame {
     Frame {
         user: visitor.name.clone(),
@@ -225,7 +225,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn nobody_is_sent_elsewhere_after_signing_in() {
+    fn sign_in_prevents_open_redirects() {
         for next in ["/app", "/app/acme/workspaces?q=a", "/application"] {
             assert_eq!(own(next), next);
         }
@@ -237,7 +237,7 @@ mod tests {
     }
 
     #[test]
-    fn the_session_is_found_among_other_cookies() {
+    fn session_is_parsed_from_cookie_header() {
         let of = |cookies: &'static str| {
             Session::of(&HeaderMap::from_iter([(header::COOKIE, HeaderValue::from_static(cookies))]))
         };

@@ -1,3 +1,5 @@
+//! The web UI's shared state, and its interface to single sign-on.
+
 use std::sync::Arc;
 
 use client::{Client, ClientError};
@@ -6,20 +8,20 @@ use jiff::Timestamp;
 
 use crate::codes::Codes;
 
-/// What all pages work with. Clones are cheap and share everything.
+/// The web UI's shared state. Cloning is cheap.
 #[derive(Clone)]
 pub struct Site(Arc<Inner>);
 
-/// Who keeps accounts of people, and speaks OpenID Connect.
+/// The settings of an OpenID Connect identity provider.
 #[derive(Clone)]
 pub struct Provider {
-    /// As it calls itself.
+    /// The issuer URL.
     pub issuer: String,
-    /// What it calls this site.
+    /// The OAuth client ID.
     pub client_id: String,
-    /// With what the site shows that it is the one.
+    /// The OAuth client secret.
     pub client_secret: Option<String>,
-    /// Whether an address is taken of which it does not say that it has verified it.
+    /// Whether to accept an email address without an `email_verified` claim.
     pub trusts_addresses: bool,
     /// Requested in addition to `openid` and `email`.
     pub scopes: Vec<String>,
@@ -29,23 +31,23 @@ pub struct Provider {
     pub extra_audiences: Vec<String>,
 }
 
-/// A person whom a provider has authenticated.
+/// An identity authenticated by the provider.
 pub struct Account {
-    /// The provider.
+    /// The provider's issuer URL.
     pub issuer: String,
-    /// Their verified email address.
+    /// The verified email address.
     pub address: String,
-    /// Their groups there.
+    /// The user's groups at the provider.
     pub groups: Vec<String>,
 }
 
-/// Accounts that people have elsewhere, and sign in with.
+/// Maps single sign-on identities to users.
 pub trait Accounts: Send + Sync {
-    /// Who keeps them now; `None` if nobody does.
+    /// Returns the configured identity provider, if any.
     fn provider(&self) -> Option<Provider>;
 
-    /// Stores the account's groups and makes a token, both valid until then. `None` if no user has the address; the error is
-    /// for the log.
+    /// Stores the account's groups and creates a session token, both expiring at `until`. Returns `None` if no user has
+    /// the email address. Errors are only logged.
     fn sign_in(
         &self,
         account: Account,
@@ -53,11 +55,11 @@ pub trait Accounts: Send + Sync {
     ) -> BoxFuture<'static, Result<Option<MadeToken>, String>>;
 }
 
-/// A token for a browser.
+/// A browser session's API token.
 pub struct MadeToken {
-    /// By which never.
+    /// The token's ID, used to revoke it.
     pub id: String,
-    /// What lets in.
+    /// The bearer token.
     pub secret: String,
 }
 
@@ -65,27 +67,27 @@ struct Inner {
     accounts: Arc<dyn Accounts>,
     #[cfg(feature = "oidc")]
     described: crate::account::Described,
-    /// Of the daemon in this process, for nobody yet.
+    /// The in-process API client, without a user's token.
     client: Client,
-    /// Tokens that a link signs in with.
+    /// The tokens behind outstanding sign-in links.
     invited: Codes<String>,
     consents: Codes<Consent>,
 }
 
-/// That somebody lets a `terraform login` have a token of theirs.
+/// A user's approval of a `terraform login` request.
 pub(crate) struct Consent {
-    /// Asks as they would.
+    /// A client authenticated as the user.
     pub(crate) client: Client,
-    /// The id of the user.
+    /// The user's ID.
     pub(crate) user: String,
-    /// The digest of a secret that only this terraform has.
+    /// The PKCE code challenge.
     pub(crate) challenge: String,
-    /// Where its code was sent.
+    /// The URI that received the authorization code.
     pub(crate) redirect_uri: String,
 }
 
 impl Site {
-    /// Over a client of the daemon in this process ([`Client::within`]). Its token is not used.
+    /// Creates the state from an in-process client ([`Client::within`]), whose token is not used.
     pub fn new(client: Client, accounts: Arc<dyn Accounts>) -> Self {
         Self(Arc::new(Inner {
             accounts,
@@ -97,7 +99,7 @@ impl Site {
         }))
     }
 
-    /// Who keeps accounts with which people can sign in.
+    /// The identity provider, if single sign-on is configured and compiled in.
     pub(crate) fn provider(&self) -> Option<Provider> {
         self.0.accounts.provider().filter(|_| cfg!(feature = "oidc"))
     }
@@ -107,29 +109,28 @@ impl Site {
         &*self.0.accounts
     }
 
-    /// What is known of the provider.
     #[cfg(feature = "oidc")]
     pub(crate) fn described(&self) -> &crate::account::Described {
         &self.0.described
     }
 
-    /// The absolute address of a page.
+    /// Returns the absolute URL of `path`.
     #[cfg(feature = "oidc")]
     pub(crate) fn address(&self, path: &str) -> String {
         format!("{}{path}", self.0.client.address())
     }
 
-    /// The client of whoever has this token.
+    /// Returns a client authenticated with `token`.
     pub(crate) fn client(&self, token: &str) -> Result<Client, ClientError> {
         self.0.client.with_token(token)
     }
 
-    /// Whether people come by HTTPS, as far as is known.
+    /// Whether the public URL uses HTTPS.
     pub(crate) fn is_encrypted(&self) -> bool {
         self.0.client.address().scheme() == "https"
     }
 
-    /// The host that people use, if it is this very machine.
+    /// Whether the public URL has a loopback host.
     pub(crate) fn is_on_loopback(&self) -> bool {
         match self.0.client.address().host() {
             Some(url::Host::Domain(name)) => name == "localhost",
@@ -139,7 +140,7 @@ impl Site {
         }
     }
 
-    /// The address of a page that signs in whoever opens it first, with this token.
+    /// Creates a single-use URL that signs in as the owner of `token`.
     ///
     /// # Errors
     /// The system's random number generator failed.
@@ -148,7 +149,7 @@ impl Site {
         Ok(format!("{}app/sign-in/{code}", self.0.client.address()))
     }
 
-    /// The token behind a code, which is good for nobody else from now on.
+    /// Consumes a sign-in link's code, and returns its token.
     pub(crate) fn take_invited(&self, code: &str) -> Option<String> {
         self.0.invited.take(code, Timestamp::now())
     }

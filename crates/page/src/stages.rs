@@ -1,4 +1,4 @@
-//! The life of a run as a line: how long it was in what.
+//! Computes how long a run spent in each phase.
 
 use std::time::Duration;
 
@@ -6,25 +6,25 @@ use client::Run;
 use jiff::Timestamp;
 use text::time::{between, took};
 
-/// A part of a run's life.
+/// One phase of a run, with its duration.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Span {
     pub(crate) part: Part,
     pub(crate) took: Duration,
-    /// It goes on.
+    /// Whether the run is still in this phase.
     pub(crate) is_current: bool,
 }
 
-/// The parts, in their order.
+/// The phases of a run, in order.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Part {
-    /// For its turn.
+    /// Waiting in the workspace's queue.
     Queued,
     Plan,
     PolicyCheck,
-    /// For a person.
+    /// Waiting for a user's decision.
     Waiting,
-    /// For a slot.
+    /// Waiting for an execution slot.
     ApplyQueued,
     Apply,
 }
@@ -41,7 +41,7 @@ impl Part {
         }
     }
 
-    /// The class that gives it its colour.
+    /// The phase's CSS class.
     pub(crate) const fn class(self) -> &'static str {
         match self {
             Self::Queued | Self::ApplyQueued => "queued",
@@ -52,14 +52,14 @@ impl Part {
         }
     }
 
-    /// Whether the machine works, and nobody waits.
+    /// Whether the run executes in this phase, rather than waits.
     pub(crate) const fn is_work(self) -> bool {
         matches!(self, Self::Plan | Self::PolicyCheck | Self::Apply)
     }
 }
 
 impl Span {
-    /// How long it took: of a few seconds the tenths too.
+    /// Formats the duration, with tenths for a finished phase under ten seconds.
     pub(crate) fn took(&self) -> String {
         match self.took.as_millis() {
             millis @ 0..10_000 if !self.is_current => format!("{}.{}s", millis / 1000, millis / 100 % 10),
@@ -68,7 +68,7 @@ impl Span {
     }
 }
 
-/// The parts that a run has come to.
+/// Returns the phases that a run has reached.
 pub(crate) fn spans(run: &Run, now: Timestamp) -> Vec<Span> {
     let at = |keys: &[&str]| keys.iter().filter_map(|key| run.status_timestamps.get(*key)).min().copied();
     let is_checked = run.policy_check_id().is_some();
@@ -92,7 +92,7 @@ pub(crate) fn spans(run: &Run, now: Timestamp) -> Vec<Span> {
         took: between(*begin, end),
         is_current: index == last && !run.is_final(),
     });
-    // what did not last is no part of its life: a run that is applied by itself waits for nobody
+    // Omit waits under a second, such as the confirmation of an auto-applied run.
     spans
         .filter(|span| span.is_current || span.part.is_work() || span.took >= Duration::from_secs(1))
         .collect()
@@ -130,7 +130,7 @@ mod tests {
     }
 
     #[test]
-    fn a_run_is_as_long_in_each_part_as_its_moments_say() {
+    fn phase_durations_follow_timestamps() {
         assert_eq!(told(State::Pending, false, &[], 7), ["Queued 7s …"]);
         let planned = [("plan-queued-at", 1), ("planning-at", 2), ("planned-at", 12)];
         assert_eq!(

@@ -24,7 +24,7 @@ impl Start {
             message: Some(self.message.trim().to_owned()).filter(|message| !message.is_empty()),
             is_destroy: self.kind == "destroy",
             plan_only: (self.kind == "plan-only").then_some(true),
-            // the workspace's setting counts only where the user chose it
+            // The workspace's auto-apply setting applies only if the user selected it.
             auto_apply: (self.kind != "auto-apply").then_some(false),
             options: PlanOptions {
                 refresh_only: self.kind == "refresh-only",
@@ -42,7 +42,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_form_asks_for_what_it_says() {
+    fn form_maps_to_run_request() {
         let start = |kind: &str| Start {
             refusal: None,
             message: " why ".into(),

@@ -14,7 +14,7 @@ use crate::session::Visitor;
 use crate::values::ValueRows;
 use crate::workspace_head::{Head, ItemPlace, Place};
 
-/// The most differences on a page.
+/// The maximum number of differences on a page.
 const MAX_CHANGES: usize = 500;
 
 #[derive(Template)]
@@ -24,17 +24,17 @@ struct StatePage {
     head: Head,
     outputs: Vec<Output>,
     versions: Vec<StateHistoryEntry>,
-    /// What is in the current one.
+    /// The resource addresses in the current state.
     addresses: Option<Vec<String>>,
-    /// Why the current one cannot be read.
+    /// The error, if the current state is unreadable.
     invalid: Option<String>,
-    /// The daemon keeps no state for it, or the visitor may not see it.
+    /// Whether the workspace has no stored state, or the user may not read it.
     is_hidden: bool,
 }
 
 struct Output {
     name: String,
-    /// None if it is sensitive.
+    /// `None` for a sensitive output.
     value: Option<String>,
 }
 
@@ -45,7 +45,7 @@ impl From<StateOutput> for Output {
     }
 }
 
-/// Also tolerates an invalid state, since this page is where it is rolled back.
+/// Like [`unless_hidden`], but also tolerates an invalid state, because this page offers the rollback.
 fn unless_invalid<T>(
     read: Result<Option<T>, ClientError>,
     why: &mut Option<String>,
@@ -76,12 +76,12 @@ pub(crate) async fn show(visitor: Visitor, Path(place): Path<Place>) -> Result<H
 
 #[derive(Deserialize)]
 pub(crate) struct Earlier {
-    /// The id of a state.
+    /// The ID of the state version to restore.
     #[serde(default)]
     to: String,
 }
 
-/// Makes a copy of an earlier state the current one. Nobody else changes the workspace in between.
+/// Rolls back to a copy of an earlier state version, while holding the workspace lock.
 pub(crate) async fn roll_back(
     visitor: Visitor,
     Path(place): Path<Place>,
@@ -100,7 +100,7 @@ pub(crate) async fn roll_back(
         }
         rolled_back
     };
-    // to its end, also if nobody waits for it any more: the lock would stay
+    // Spawn the work, so that a client disconnect cannot leave the workspace locked.
     let done = tokio::spawn(work).await;
     done.map_err(|_| {
         Problem::new(

@@ -1,4 +1,4 @@
-//! The tokens of who looks.
+//! The signed-in user's API tokens.
 
 use askama::Template;
 use axum::extract::{Form, Path};
@@ -16,7 +16,7 @@ use crate::session::{Visitor, frame_of};
 struct TokensPage {
     frame: Frame,
     tokens: Page<Token>,
-    /// One that was made just now, which is shown this once.
+    /// A newly created token, which is shown only once.
     made: Option<String>,
 }
 

@@ -8,7 +8,7 @@ use wire::ChangeReview;
 /// The changed values of a resource or an output.
 pub(crate) struct ValueRows {
     pub(crate) rows: Vec<ValueRow>,
-    /// At least one of them has an old value.
+    /// Whether any row has an old value.
     pub(crate) has_before: bool,
 }
 
@@ -22,7 +22,7 @@ pub(crate) struct ValueRow {
     pub(crate) scope: Option<String>,
 }
 
-/// Short values stand side by side; long ones are diffed.
+/// Short values are shown side by side, and long ones as a diff.
 pub(crate) enum Body {
     Cells { before: Cell, after: Cell },
     Diff(Vec<Section>),
@@ -135,7 +135,7 @@ mod tests {
     }
 
     #[test]
-    fn an_output_is_decoded_and_keeps_its_digits() {
+    fn output_is_unescaped_and_preserves_precision() {
         let raw = r#"{ "url":   "a?b\u0026c\u003cd", "n": 12345678901234567890123 }"#;
         let shown = output(serde_json::from_str(raw).unwrap());
         assert_eq!(shown, "{\n  \"n\": 12345678901234567890123,\n  \"url\": \"a?b&c<d\"\n}");

@@ -18,16 +18,16 @@ use crate::stages::{Part, spans};
 use crate::start_form::Start;
 use crate::workspace_head::{Head, Place};
 
-/// So many runs are on a page.
+/// The number of runs per page.
 const PAGE: u32 = 25;
 
-/// How long a run took, as a bar.
+/// One run's bar in the duration chart.
 struct Bar {
     run: String,
     title: String,
     tone: &'static str,
     x: usize,
-    /// From the bottom up.
+    /// The stacked segments, from bottom to top.
     pieces: Vec<Piece>,
 }
 
@@ -42,7 +42,7 @@ struct Piece {
 struct WorkspacePage {
     frame: Frame,
     head: Head,
-    /// Those that are not over, in the order in which they come.
+    /// The unfinished runs, in queue order.
     queue: Vec<Run>,
     history: Vec<Run>,
     bars: Vec<Bar>,
@@ -75,8 +75,8 @@ async fn render(visitor: &Visitor, place: &Place, query: RunQuery, start: Start)
 /// The height of the chart, in pixels.
 const HEIGHT: u64 = 56;
 
-/// The runs as bars, the newest last. Waiting for a user may take a hundred times as long as everything else: it is as high as the
-/// longest work at most.
+/// Builds the duration chart, newest run last. Waiting for a user can dwarf the other phases, so it is capped at the
+/// longest execution time.
 fn bars(history: &[Run], now: Timestamp) -> Vec<Bar> {
     let spans: Vec<_> = history.iter().rev().map(|run| (run, spans(run, now))).collect();
     let of_work = |all: &[crate::stages::Span]| -> u128 {
@@ -138,7 +138,7 @@ pub(crate) async fn start(
 struct VariablesPage {
     frame: Frame,
     head: Head,
-    /// None for who may not see them.
+    /// `None` if the user may not read variables.
     variables: Option<Vec<Variable>>,
     sets: Vec<VariableSet>,
     effective: Vec<wire::EffectiveVariable>,

@@ -1,4 +1,4 @@
-//! What all pages of a workspace share: its path, its heading and the visitor's permissions.
+//! The path parameters, header and permission checks shared by all workspace pages.
 
 use client::{Client, LockedBy, Workspace};
 use serde::Deserialize;
@@ -15,7 +15,7 @@ pub(crate) struct Place {
     pub(crate) workspace: String,
 }
 
-/// A workspace and one of its objects.
+/// The path parameters of an object in a workspace.
 #[derive(Deserialize)]
 pub(crate) struct ItemPlace {
     #[serde(flatten)]
@@ -33,13 +33,13 @@ impl Place {
     }
 }
 
-/// What stands above each page of a workspace.
+/// The header of every workspace page.
 pub(crate) struct Head {
     pub(crate) address: String,
     pub(crate) workspace: Workspace,
-    /// Set if it is held, or was removed and has resources.
+    /// Set if the workspace is held, or was removed but still has resources.
     pub(crate) notice: Option<WorkspaceNotice>,
-    /// Which of its pages is shown.
+    /// The active tab.
     pub(crate) tab: &'static str,
 }
 
@@ -56,7 +56,7 @@ impl Head {
         Ok((client, frame, Self { address: place.address(), workspace, notice, tab }))
     }
 
-    /// Whether its block was removed from the config file.
+    /// Whether the workspace was removed from the config file.
     pub(crate) fn is_removed(&self) -> bool {
         self.workspace.signalbox.removed_at.is_some()
     }
@@ -70,7 +70,7 @@ impl Head {
         (self.workspace.name.clone(), self.tab_path())
     }
 
-    /// Unlike `can-update`, this permission also holds for a workspace of the config file.
+    /// Whether the user has admin access. `can-update` would be false for a workspace defined in the config file.
     pub(crate) fn is_admin(&self) -> bool {
         self.workspace.permissions.can_manage_tags
     }
@@ -79,13 +79,13 @@ impl Head {
         require(self.is_admin(), action)
     }
 
-    /// Refuses a workspace of the config file, and a visitor without the permission.
+    /// Fails if the workspace is defined in the config file, or the user lacks permission.
     pub(crate) fn require_api_managed(&self, is_allowed: bool, action: &str) -> Result<()> {
         let Some(place) = &self.workspace.signalbox.defined_at else { return require(is_allowed, action) };
         Err(defined_in("workspace", place))
     }
 
-    /// The person who locked it.
+    /// The user who holds the lock.
     pub(crate) fn locked_by(&self) -> Option<&str> {
         match &self.workspace.locked_by {
             Some(LockedBy::User(name)) => Some(name),

@@ -1,4 +1,4 @@
-//! All workspaces of an organization, those first that need somebody.
+//! The workspace list, which by default starts with those that need attention.
 
 use std::collections::BTreeMap;
 
@@ -19,7 +19,7 @@ use crate::workspace_head::can_create_in;
 
 const PAGE: u32 = 50;
 
-/// What the state of a workspace's run means to who looks at many. Each has a name for the address.
+/// A filter on the state of a workspace's current run.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Group {
     NeedsYou,
@@ -64,7 +64,7 @@ impl Group {
         }
     }
 
-    /// The statuses of its runs in the API.
+    /// The API run statuses in this group.
     fn statuses(self) -> Vec<String> {
         let mut statuses: Vec<_> =
             State::all().into_iter().filter(|state| self.has(*state)).map(status::run_status).collect();
@@ -73,7 +73,7 @@ impl Group {
     }
 }
 
-/// A way to see fewer of them.
+/// A filter tab with its workspace count.
 struct Choice {
     label: &'static str,
     class: &'static str,
@@ -94,7 +94,7 @@ struct WorkspacesPage {
     can_create: bool,
     pages: Pages,
     notices: Vec<wire::WorkspaceNotice>,
-    /// There are none at all.
+    /// Whether there are no workspaces, regardless of filters.
     is_new: bool,
 }
 
@@ -223,7 +223,7 @@ struct OrganizationsPage {
     organizations: BTreeMap<String, WorkspaceCounts>,
 }
 
-/// The first page: the workspaces of the organization, if there is one.
+/// The home page. Lists the organizations, or redirects to the workspaces of the only one.
 pub(crate) async fn home(visitor: Visitor) -> Result<Response> {
     let names = visitor.client.organizations().await?;
     if let [one] = names.as_slice() {
@@ -247,12 +247,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn each_state_is_in_one_group_at_most_and_what_goes_on_in_one() {
+    fn groups_are_disjoint_and_cover_unfinished_states() {
         for state in State::all() {
             let groups = Group::ALL.into_iter().filter(|group| group.has(state)).count();
             assert!(groups <= 1 && (groups == 1 || state.is_final()), "{state:?}");
         }
-        // what the API calls by one word is in one group
+        // No API status belongs to two groups.
         for group in Group::ALL {
             for other in Group::ALL.into_iter().filter(|other| *other != group) {
                 assert!(group.statuses().iter().all(|status| !other.statuses().contains(status)));
@@ -261,7 +261,7 @@ mod tests {
     }
 
     #[test]
-    fn the_address_of_a_page_keeps_what_was_chosen() {
+    fn page_links_preserve_filters() {
         let wanted = Wanted { q: "a b&c".into(), ..Wanted::default() };
         assert_eq!(
             wanted.address("acme", "errored", 2),

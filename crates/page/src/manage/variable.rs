@@ -13,7 +13,7 @@ use crate::problem::Result;
 use crate::session::Visitor;
 use crate::workspace_head::{Head, Place};
 
-/// The path has either a workspace or a set.
+/// The path parameters of a variable, with either a workspace or a variable set.
 #[derive(Deserialize)]
 pub(super) struct VariablePlace {
     organization: String,
@@ -22,7 +22,7 @@ pub(super) struct VariablePlace {
     id: String,
 }
 
-/// A variable that the visitor may change, or create.
+/// A variable that the user may edit or create.
 struct Target {
     client: Client,
     owner: VariableOwner,

@@ -30,7 +30,7 @@ impl SetPlace {
     }
 }
 
-/// Refuses a visitor who may not manage variable sets, and a set of the config file.
+/// Fails if the user may not manage variable sets, or the set is defined in the config file.
 pub(super) async fn as_manager(visitor: &Visitor, place: &SetPlace) -> Result<(Client, Frame)> {
     let client = visitor.client.in_organization(&place.organization);
     require(client.can_manage_variable_sets().await?, "change variable sets")?;
@@ -45,7 +45,7 @@ pub(super) async fn as_manager(visitor: &Visitor, place: &SetPlace) -> Result<(C
 struct ListPage {
     frame: Frame,
     list_path: String,
-    /// `None` if the visitor may not read them.
+    /// `None` if the user may not read variable sets.
     sets: Option<Vec<VariableSet>>,
     can_edit: bool,
 }
@@ -135,7 +135,7 @@ pub(super) async fn delete(visitor: Visitor, Path(place): Path<SetPlace>) -> Res
     Ok(Redirect::to(&list_path(&place.organization)))
 }
 
-/// The name is typed, because a list of thousands of workspaces would be unusable.
+/// Builds the attach form. The name is a text field, because a list of thousands of workspaces would be unusable.
 async fn attach_form(visitor: &Visitor, place: &SetPlace) -> Result<(Client, FormPage)> {
     let (client, frame) = as_manager(visitor, place).await?;
     let parent = (client.variable_set(&place.set).await?.set.attributes.name, place.path());
