@@ -1,7 +1,7 @@
-//! A directory of this machine as a source.
+//! Copies a configuration from a local directory.
 //!
-//! It is someone else's and may change while it is read. So it is walked by descriptors that never follow a symbolic
-//! link, and nothing is opened that is not known to be a file or a directory: opening a named pipe could take for ever.
+//! The directory is untrusted, and may change during the copy. It is therefore walked by file descriptor without
+//! following symlinks. Only regular files and directories are opened, because opening a FIFO can block forever.
 
 use std::ffi::{OsStr, OsString};
 use std::fs::File;
@@ -22,7 +22,7 @@ use crate::tree::Tree;
 const FOR_THE_SOURCE: &str = "set `source` to a directory that the daemon's user can read";
 const FOR_AN_ENTRY: &str = "give the daemon's user read access, or exclude it with .terraformignore";
 
-/// Opens the directory, which itself may be named through a symbolic link.
+/// Opens the source directory. `path` itself may be a symlink.
 pub(crate) fn open(path: &Path) -> Result<OwnedFd, Error> {
     let flags = OFlags::RDONLY | OFlags::DIRECTORY | OFlags::NONBLOCK | OFlags::CLOEXEC;
     rustix::fs::open(path, flags, Mode::empty()).map_err(|cause| Error::Unreadable {
@@ -32,7 +32,7 @@ pub(crate) fn open(path: &Path) -> Result<OwnedFd, Error> {
     })
 }
 
-/// Its `.terraformignore`.
+/// Reads the directory's `.terraformignore`, if any.
 pub(crate) fn ignore_rules(directory: &OwnedFd) -> Result<IgnoreRules, Error> {
     let name = Path::new(ignore::FILE_NAME);
     let Ok(status) = rustix::fs::statat(directory, name, AtFlags::SYMLINK_NOFOLLOW) else {
@@ -47,7 +47,7 @@ pub(crate) fn ignore_rules(directory: &OwnedFd) -> Result<IgnoreRules, Error> {
     ignore::read(file)
 }
 
-/// Copies what the selection takes.
+/// Copies the selected entries into `tree`, and records excluded state files in `left`.
 pub(crate) fn copy(
     source: &OwnedFd,
     selection: &Selection,
@@ -78,7 +78,7 @@ impl Walk<'_> {
         let verdict = self.selection.verdict(path, kind == FileType::Directory);
         if verdict == Verdict::Leave {
             if self.selection.is_state(path) {
-                // what is in it is looked at where it lies
+                // The content is inspected later, in the source directory.
                 self.left.push(FoundState { path: path.to_owned(), content: Content::Nothing });
             }
             return Ok(());
@@ -119,7 +119,7 @@ impl Walk<'_> {
     }
 }
 
-/// Sorted, so that the first mistake is the same one each time.
+/// Lists a directory in sorted order, so that errors are deterministic.
 fn names(directory: &OwnedFd) -> rustix::io::Result<Vec<OsString>> {
     let mut names = Vec::new();
     for entry in Dir::read_from(directory)? {
@@ -133,7 +133,7 @@ fn names(directory: &OwnedFd) -> rustix::io::Result<Vec<OsString>> {
     Ok(names)
 }
 
-/// A file and its size. What has become something else since it was looked at is refused, and not waited for.
+/// Opens a regular file, and returns it with its size. Fails without blocking if its type changed after the `stat`.
 fn open_file(directory: impl AsFd, name: &Path, path: &Path) -> Result<(File, u64), Error> {
     let unreadable = |cause| Error::Unreadable { path: path.to_owned(), cause, advice: FOR_AN_ENTRY };
     match files::open_at(directory, name).map_err(unreadable)? {
@@ -146,7 +146,7 @@ fn open_file(directory: impl AsFd, name: &Path, path: &Path) -> Result<(File, u6
     }
 }
 
-/// A file of this machine, named in the request.
+/// Opens a local file named in the request.
 pub(crate) fn open_named(path: &Path, advice: &'static str) -> Result<File, Error> {
     match open_file(CWD, path, path) {
         Ok((file, _)) => Ok(file),
@@ -172,9 +172,9 @@ fn unreadable(path: &Path, cause: rustix::io::Errno) -> Error {
 mod tests {
     use super::*;
 
-    /// It may have become one after it was looked at. That this test ends is part of it.
+    /// A file can become a FIFO after the `stat`. A regression makes this test hang.
     #[test]
-    fn a_named_pipe_is_not_waited_for() {
+    fn opening_fifo_does_not_block() {
         let place = tempfile::tempdir().unwrap();
         let path = place.path().join("x.tf");
         rustix::fs::mknodat(CWD, &path, FileType::Fifo, Mode::RWXU, 0).unwrap();
@@ -184,7 +184,7 @@ mod tests {
     }
 
     #[test]
-    fn a_link_is_not_opened() {
+    fn symlink_is_not_opened() {
         let place = tempfile::tempdir().unwrap();
         std::os::unix::fs::symlink("/etc/passwd", place.path().join("x.tf")).unwrap();
         let directory = open(place.path()).unwrap();

@@ -1,4 +1,4 @@
-//! Why a configuration was not taken. Each message names the thing and ends in what would be right.
+//! Fetch errors. Each message describes the problem, then the fix.
 
 use std::fmt;
 use std::io;
@@ -8,165 +8,165 @@ use crate::estate::Advice;
 use crate::stand_ins::StandIn;
 use crate::words::{listed, shown};
 
-/// Why a configuration was not taken.
+/// An error from fetching a configuration.
 #[derive(Debug, thiserror::Error)]
 pub enum Error {
-    /// The request file is missing, unreadable or no request.
+    /// The request file is missing, unreadable or malformed.
     #[error("the request {} cannot be read: {reason}; give a JSON file as the daemon writes it", shown(.path))]
     Request {
-        /// The file.
+        /// The request file.
         path: PathBuf,
-        /// What is wrong with it.
+        /// The I/O or parse error.
         reason: String,
     },
-    /// The request was written for another build.
+    /// The request has an unsupported format version.
     #[error(
         "the request has format {found}, this signalbox reads {}: use the one that wrote it",
         crate::FORMAT
     )]
     Format {
-        /// What the request says.
+        /// The request's format version.
         found: u32,
     },
-    /// Two places of the request are nested, so that filling one would destroy or swallow the other.
+    /// A path in the request overlaps the work directory, and would be deleted or copied into itself.
     #[error("{what} {} and the work directory {} are nested; {advice}", shown(.path), shown(.work))]
     Overlap {
-        /// What the path is in the request, as `the source directory`.
+        /// The path's role, such as `the source directory`.
         what: &'static str,
-        /// That path.
+        /// The overlapping path.
         path: PathBuf,
         /// The work directory.
         work: PathBuf,
-        /// What would be right.
+        /// The suggested fix.
         advice: &'static str,
     },
-    /// The source, or something in it, could not be read.
+    /// The source or one of its entries could not be read.
     #[error("{} cannot be read: {cause}; {advice}", shown(.path))]
     Unreadable {
-        /// What could not be read.
+        /// The unreadable path.
         path: PathBuf,
-        /// The system's reason.
+        /// The underlying error.
         cause: io::Error,
-        /// What would be right.
+        /// The suggested fix.
         advice: &'static str,
     },
-    /// Something below the work directory, the archive or the report could not be written.
+    /// Writing to the work directory, the archive or the report failed.
     #[error("{} cannot be written: {cause}; free some space, and check that signalbox may write there", shown(.path))]
     Unwritable {
-        /// What could not be written.
+        /// The unwritable path.
         path: PathBuf,
-        /// The system's reason.
+        /// The underlying error.
         cause: io::Error,
     },
-    /// Reading or writing broke off in the middle of a file.
+    /// Copying a file's content failed.
     #[error("{} cannot be copied: {cause}; check that it is readable, and that there is enough space", shown(.path))]
     Copy {
-        /// Its place in the configuration.
+        /// The path within the configuration.
         path: PathBuf,
-        /// The system's reason.
+        /// The underlying error.
         cause: io::Error,
     },
-    /// Something that is neither file, directory nor symbolic link.
+    /// An entry is not a file, directory or symlink.
     #[error(
         "{} is {kind}, which could block terraform; remove it, or exclude it in .terraformignore",
         shown(.path)
     )]
     Kind {
-        /// Its place in the configuration.
+        /// The path within the configuration.
         path: PathBuf,
-        /// What it is.
+        /// The entry's type.
         kind: Kind,
     },
-    /// A symbolic link that leads out of the configuration.
+    /// A symlink points outside the configuration.
     #[error(
         "the symbolic link {} leads to {}, which is outside of the configuration; replace it with a copy, or use a \
          source that contains both",
         shown(.path), shown(.target)
     )]
     LinkLeaves {
-        /// Its place in the configuration.
+        /// The symlink's path within the configuration.
         path: PathBuf,
-        /// What it holds.
+        /// The symlink's target.
         target: PathBuf,
     },
-    /// A symbolic link where a file or directory proper has to be.
+    /// A path that must be a regular file or directory is a symlink.
     #[error("{} is a symbolic link to {}; {advice}", shown(.path), shown(.target))]
     LinkNotFollowed {
-        /// Its place in the configuration.
+        /// The symlink's path within the configuration.
         path: PathBuf,
-        /// What it holds.
+        /// The symlink's target.
         target: PathBuf,
-        /// What would be right.
+        /// The suggested fix.
         advice: &'static str,
     },
-    /// More bytes than the limit.
+    /// The configuration exceeds the size limit.
     #[error("the configuration is larger than {} (reached at {}); {LEAVE_OUT}, or raise max_configuration_size", text::bytes(*.limit), shown(.path))]
     TooLarge {
-        /// Bytes.
+        /// The limit, in bytes.
         limit: u64,
-        /// With what the limit was passed.
+        /// The entry that exceeded the limit.
         path: PathBuf,
     },
-    /// More entries than the limit.
+    /// The configuration has too many entries.
     #[error("the configuration has more than {limit} files (reached at {}); {LEAVE_OUT}, or raise max_configuration_files", shown(.path))]
     TooMany {
-        /// Files, directories and links.
+        /// The maximum number of files, directories and symlinks.
         limit: u64,
-        /// With what the limit was passed.
+        /// The entry that exceeded the limit.
         path: PathBuf,
     },
-    /// Directories in directories in directories.
+    /// Directories are nested too deeply.
     #[error("{} is more than {limit} directories deep; {LEAVE_OUT}", shown(.path))]
     TooDeep {
-        /// Levels.
+        /// The maximum depth.
         limit: usize,
-        /// What lies too deep.
+        /// The entry that exceeded the limit.
         path: PathBuf,
     },
-    /// An archive whose stream is too long, whatever its entries say.
+    /// The decompressed stream is too long, regardless of the declared entry sizes.
     #[error("the archive unpacks to more than {}; remove unneeded files from the archive", text::bytes(*.limit))]
     Stream {
-        /// Bytes.
+        /// The limit, in bytes.
         limit: u64,
     },
-    /// A file that is not an archive, or one that ends too early.
+    /// The archive is malformed or truncated.
     #[error("{} is not a valid tar.gz archive: {cause}; pack it with `tar -czf FILE -C DIRECTORY .` and upload it again", shown(.path))]
     Archive {
         /// The archive.
         path: PathBuf,
-        /// What is wrong with it.
+        /// The decoder's error.
         cause: io::Error,
     },
-    /// An entry of an archive whose name leads out of it.
+    /// An archive entry's path is absolute or contains `..`.
     #[error("the archive contains {}, which is outside of it; pack only paths below the configuration's directory", shown(.path))]
     EntryLeaves {
-        /// The name.
+        /// The entry's path.
         path: PathBuf,
     },
-    /// The same name twice, or a file where others have a directory.
+    /// An archive contains a path twice, or as both a file and a directory.
     #[error("the archive contains {} twice, or as both a file and a directory; pack each name once", shown(.path))]
     Twice {
-        /// The name.
+        /// The duplicate path.
         path: PathBuf,
     },
-    /// A line of `.terraformignore` that is not a pattern.
+    /// `.terraformignore` has an invalid pattern.
     #[error(
         ".terraformignore:{line}: `{pattern}` is not a pattern: {reason}; write one as `build/`, `*.log` or `!keep.log`"
     )]
     Ignore {
-        /// From 1.
+        /// The 1-based line number.
         line: usize,
         /// The text of the line.
         pattern: String,
-        /// What is wrong with it.
+        /// Why the pattern is invalid.
         reason: String,
     },
-    /// No `*.tf` and no `*.tf.json` where terraform is to run.
+    /// The working directory has no `*.tf` or `*.tf.json` files.
     #[error("{} contains no terraform files (*.tf or *.tf.json); {}", shown(.root), where_else(.found, "they"))]
     NoFiles {
-        /// Where terraform was to run.
+        /// The working directory.
         root: PathBuf,
-        /// Directories of the configuration that do hold some.
+        /// The directories that do contain Terraform files.
         found: Vec<String>,
     },
     /// Only `*.tofu` files, which the workspace's engine ignores.
@@ -175,7 +175,7 @@ pub enum Error {
     /// A Terragrunt unit in a workspace without `terragrunt`.
     #[error("{} is a Terragrunt unit; set `terragrunt = true` in the workspace's block", shown(.0))]
     NeedsTerragrunt(PathBuf),
-    /// The reverse.
+    /// A workspace with `terragrunt` whose working directory is not a unit.
     #[error("{} has no terragrunt.hcl; set `working_directory` to a unit, or remove `terragrunt`", shown(.0))]
     NoUnit(PathBuf),
     /// A unit whose state would be in its temporary directory, or in HCP Terraform.
@@ -233,26 +233,26 @@ pub enum Error {
         /// Directories of the source that hold terraform files.
         found: Vec<String>,
     },
-    /// A run would make again what was made already.
+    /// The run would ignore existing state, and recreate its resources.
     #[error("{0}")]
     StateElsewhere(Box<Advice>),
-    /// A repository that the configuration is made of can't be had.
+    /// A submodule cannot be fetched.
     #[error(
         "the submodule {} can't be fetched: {reason}; correct `.gitmodules`, or exclude the directory with .terraformignore",
         shown(.path)
     )]
     Submodule {
-        /// Where it would lie.
+        /// The submodule's path.
         path: PathBuf,
-        /// Why not.
+        /// The cause.
         reason: String,
     },
-    /// Something else stands there in place of a file.
+    /// A file is a placeholder for content that was not checked out.
     #[error("{} {of}; or leave the file out with .terraformignore", shown(.path))]
     NotCheckedOut {
         /// The file.
         path: PathBuf,
-        /// What stands there.
+        /// The type of placeholder.
         of: StandIn,
     },
     /// The content of a Git LFS pointer was not fetched.
@@ -263,49 +263,49 @@ pub enum Error {
         /// The cause, and the fix.
         problem: String,
     },
-    /// A git source that cannot be what its author means.
+    /// A git source has an invalid URL or ref.
     #[error("the {what} `{value}` of the git source {reason}")]
     Git {
         /// `url` or `ref`.
         what: &'static str,
-        /// As given, without a password.
+        /// The invalid value, without credentials.
         value: String,
-        /// What is wrong, and what would be right.
+        /// The problem and its fix.
         reason: &'static str,
     },
-    /// A working directory that leads elsewhere.
+    /// The working directory is absolute or contains `..`.
     #[error(
         "the working directory `{0}` leads out of the source; write a folder in it, as `network` or `live/network`"
     )]
     WorkingDirectory(String),
-    /// There is no program `git`.
+    /// `git` is not installed.
     #[error(
         "the source is a git repository, and there is no `git` on the PATH ({path}); install it (`apt install git`, `dnf install \
          git`, https://git-scm.com/downloads)"
     )]
     NoGit {
-        /// Where it was looked for.
+        /// The `PATH` that was searched.
         path: String,
     },
-    /// `git` failed, and said why in the log.
+    /// `git` failed. Its output is in the log.
     #[error("git could not {doing} ({status}; see its output above); check the URL and the credentials")]
     GitFailed {
-        /// As `fetch main from https://…`.
+        /// The operation, such as `fetch main from https://…`.
         doing: String,
-        /// How it ended.
+        /// The exit status or spawn error.
         status: String,
     },
-    /// The repository does not have what was asked for.
+    /// The repository has no such branch, tag or commit.
     #[error("{url} has no branch, tag or commit `{reference}`; it has {}", listed(.known, "no branches and no tags"))]
     NoSuchReference {
-        /// Without a password.
+        /// The repository URL, without credentials.
         url: String,
-        /// As given.
+        /// The requested ref.
         reference: String,
-        /// Branches and tags that it has.
+        /// The repository's branches and tags.
         known: Vec<String>,
     },
-    /// It cannot be told where the configuration keeps its state, and guessing could lose it.
+    /// The backend declaration cannot be parsed, and guessing could lose state.
     #[error(
         "{}:{line}: the terraform block names a backend, but cannot be read: {reason}; correct it (see `terraform \
          validate`), because the state's location must be known",
@@ -314,12 +314,12 @@ pub enum Error {
     Backend {
         /// The file, in the configuration.
         path: PathBuf,
-        /// From 1.
+        /// The 1-based line number.
         line: usize,
-        /// What is wrong.
+        /// The parse error.
         reason: String,
     },
-    /// An override file of the user that would win over the one that signalbox has to add.
+    /// A user's override file has so long a name that the generated override cannot sort after it.
     #[error("the override file {} has too long a name for another to come after it; shorten it to 200 bytes or less", shown(.path))]
     OverrideName {
         /// The file.
@@ -328,7 +328,7 @@ pub enum Error {
 }
 
 impl Error {
-    /// Whether it can pass by itself: a disk that is full for a moment.
+    /// Whether a retry may succeed, as after a full disk.
     pub fn can_pass(&self) -> bool {
         match self {
             Self::Unreadable { cause, .. } | Self::Unwritable { cause, .. } | Self::Copy { cause, .. } => {
@@ -349,7 +349,7 @@ fn where_else(found: &[String], what: &str) -> String {
     }
 }
 
-/// What an entry can be that no configuration may hold.
+/// An entry type that a configuration must not contain.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Kind {
     /// A block or character device.
@@ -360,7 +360,7 @@ pub enum Kind {
     Socket,
     /// A hard link in an archive whose target is missing or left out.
     HardLink,
-    /// A file with holes, or another special entry of an archive.
+    /// A sparse file, or another special entry.
     Special,
 }
 

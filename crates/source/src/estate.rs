@@ -1,8 +1,8 @@
-//! Whether a state exists elsewhere than where a run would look for it.
+//! Detects existing state that a run would not use.
 //!
-//! A run that plans on no state makes everything again that was made already. So a workspace that has no state yet is held
-//! against what its source shows, and one that has a state against who kept it until now. What is found stops the run
-//! before it plans: bringing a state in takes a command, and undoing an estate that was built twice takes a week.
+//! Planning against an empty state would recreate all existing infrastructure. A workspace without state is therefore
+//! checked for signs of state in its source, and one with state for a change of backend. A finding stops the run before
+//! it plans, because migrating state is far cheaper than removing duplicate infrastructure.
 
 use std::fmt;
 use text::escaped;
@@ -11,55 +11,55 @@ use crate::evidence::{Evidence, terraform_workspace_of};
 use crate::report::StateKept;
 use crate::words::shown;
 
-/// What shows that there is a state elsewhere.
+/// Evidence of existing state that the run would not use.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Elsewhere {
     /// The directory is a Terragrunt unit, whose backend and inputs the engine alone does not see.
     Terragrunt,
-    /// A file of the source.
+    /// The source contains a state file.
     File {
-        /// As a person would name it.
+        /// The file's display path.
         path: String,
-        /// What is in it, as "serial 5, 3 resources".
+        /// A summary, such as "serial 5, 3 resources".
         content: String,
     },
-    /// The configuration keeps its state in HCP Terraform, Terraform Enterprise or what speaks like it.
+    /// The configuration stores its state in HCP Terraform, Terraform Enterprise or a compatible service.
     Remote {
-        /// `cloud` block or backend `remote`.
+        /// Describes the `cloud` block or `remote` backend.
         of: &'static str,
     },
-    /// The directory was initialised with a backend that the configuration does not name any more.
+    /// The directory was initialized with a backend that the configuration no longer declares.
     Initialised {
-        /// Its kind.
+        /// The backend type.
         backend: String,
     },
-    /// The backend keeps a state for each terraform workspace, and another than that of runs was selected in the directory.
+    /// The directory has a different Terraform workspace selected than runs use, with its own state in the backend.
     Selected {
-        /// The terraform workspace.
+        /// The selected Terraform workspace.
         terraform_workspace: String,
-        /// The backend's kind.
+        /// The backend type.
         backend: String,
     },
-    /// Signalbox has kept it until now, and the configuration names a backend.
+    /// Signalbox stores the state, but the configuration now declares a backend.
     Signalbox {
-        /// The backend's kind.
+        /// The new backend type.
         backend: String,
     },
-    /// A backend has kept it until now, and the configuration names another, or none.
+    /// A backend stores the state, but the configuration now declares a different one, or none.
     Backend {
-        /// Its kind.
+        /// The previous backend type.
         backend: String,
-        /// Who would keep it now.
+        /// Where this run would store the state.
         now: StateKept,
     },
 }
 
-/// The commands that bring a state in take these.
+/// Displays an existing-state error, with the commands that migrate the state.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Advice {
     /// The workspace's name.
     pub workspace: String,
-    /// What was found.
+    /// The state that was detected.
     pub elsewhere: Elsewhere,
 }
 
@@ -144,21 +144,21 @@ impl fmt::Display for Advice {
     }
 }
 
-/// What is known of a workspace's state before a run.
+/// The inputs to the existing-state check.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Known<'a> {
-    /// The daemon has a state of the workspace.
+    /// Whether the daemon stores a state for the workspace.
     pub(crate) has_state: bool,
-    /// Who kept it in the last run.
+    /// Where the previous run stored the state.
     pub(crate) kept: Option<&'a StateKept>,
-    /// Who would keep it in this one.
+    /// Where this run would store the state.
     pub(crate) keeps: &'a StateKept,
-    /// What the daemon would keep it in place of; not of an upload, since that is how terraform itself brings one.
+    /// The remote backend that the daemon replaces. `None` for uploads, whose backend points to the daemon itself.
     pub(crate) instead_of: Option<&'static str>,
     pub(crate) evidence: &'a Evidence,
 }
 
-/// What has to be asked a person before a run may plan; `None` if there is nothing.
+/// Returns any existing state that the user must migrate or waive before the run plans.
 pub(crate) fn elsewhere(known: Known<'_>) -> Option<Elsewhere> {
     match (known.kept, known.keeps) {
         (Some(StateKept::ByBackend { kind: before }), StateKept::ByBackend { kind: now })
@@ -167,7 +167,7 @@ pub(crate) fn elsewhere(known: Known<'_>) -> Option<Elsewhere> {
             return None;
         }
         (Some(StateKept::ByBackend { kind }), StateKept::ByDaemon) if known.has_state => {
-            // somebody has brought it in
+            // The state has already been migrated.
             let _ = kind;
             return None;
         }
@@ -209,7 +209,7 @@ mod tests {
     }
 
     #[test]
-    fn a_workspace_without_state_stops_where_its_source_shows_one() {
+    fn detects_source_state_for_empty_workspace() {
         let state = || found(Content::State { serial: 5, resources: 3 });
         let file = Some(Elsewhere::File {
             path: "terraform.tfstate".into(),
@@ -235,7 +235,7 @@ mod tests {
     }
 
     #[test]
-    fn whoever_has_kept_the_state_keeps_it_or_a_person_is_asked() {
+    fn backend_change_requires_confirmation() {
         for (kept, keeps, has_state, asked) in [
             (None, "s3", false, false),
             (None, "s3", true, true),
@@ -262,7 +262,7 @@ mod tests {
     }
 
     #[test]
-    fn a_backend_that_keeps_a_state_for_each_terraform_workspace_is_asked_for_that_of_runs() {
+    fn detects_selected_non_default_workspace() {
         let evidence = Evidence { selected: Some("prod".to_owned()), ..Evidence::default() };
         for (kept, asked) in [(None, true), (Some("s3"), false)] {
             let (kept, keeps) = (kept.map(by), by("s3"));
@@ -280,7 +280,7 @@ mod tests {
     }
 
     #[test]
-    fn every_advice_says_the_command_and_the_way_past_it() {
+    fn advice_names_migration_command_and_override() {
         let advice = |elsewhere| Advice { workspace: "net".to_owned(), elsewhere }.to_string();
         let push = "`signalbox state push net ";
         for (elsewhere, command) in [

@@ -1,4 +1,4 @@
-//! What a source shows of states that terraform keeps in files: where they lie, and what is in them.
+//! Finds and summarizes local state files in a source.
 
 use std::collections::BTreeMap;
 use std::io::Read;
@@ -10,27 +10,27 @@ use serde::de::IgnoredAny;
 use crate::backend::Local;
 use crate::module_files::{Dialect, terraform_files};
 
-/// A state that lies in a source, as far as it can be told.
+/// A state file found in a source.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct FoundState {
-    /// Where, as a person would name it.
+    /// The path shown to users.
     pub(crate) path: PathBuf,
     pub(crate) content: Content,
 }
 
-/// What is in it.
+/// A summary of a state file.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Content {
     State {
         serial: u64,
         resources: usize,
     },
-    /// Neither resources nor outputs: nothing was made, or all of it was destroyed.
+    /// The state has no resources or outputs.
     Nothing,
     Unreadable(String),
 }
 
-/// More than that is no state that terraform could work with.
+/// The read limit, which exceeds any usable state.
 const MOST: u64 = 1 << 30;
 
 impl Content {
@@ -45,10 +45,10 @@ impl Content {
         }
     }
 
-    /// Reads a state of any terraform, and keeps none of it.
+    /// Summarizes a state of any Terraform version, without retaining its values.
     pub(crate) fn read(state: impl Read) -> Self {
         type Named = BTreeMap<String, IgnoredAny>;
-        /// Until terraform 0.11 all of it is in modules.
+        /// Up to Terraform 0.11, resources and outputs are nested in modules.
         #[derive(Deserialize)]
         struct Module {
             #[serde(default)]
@@ -83,26 +83,26 @@ impl Content {
                     _ => Self::State { serial: state.serial, resources },
                 }
             }
-            // terraform empties a file whose state was moved to a backend
+            // Terraform empties the file after migrating its state to a backend.
             Err(error) if error.is_eof() && error.line() <= 1 && error.column() == 0 => Self::Nothing,
             Err(error) => Self::Unreadable(error.to_string()),
         }
     }
 }
 
-/// What a directory shows of states that terraform, run there, would use.
+/// Signs of the state that Terraform would use in a directory.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Evidence {
-    /// Those that lie in files, the likeliest first.
+    /// The state files, most likely first.
     pub(crate) states: Vec<FoundState>,
-    /// The backend that it was initialised with, unless that is the local one.
+    /// The backend that the directory was initialized with, unless it is `local`.
     pub(crate) initialised: Option<String>,
     /// The terraform workspace that was selected, unless that is `default`.
     pub(crate) selected: Option<String>,
 }
 
 impl Evidence {
-    /// Ignores what belongs to Terraform workspaces other than the configured one.
+    /// Discards evidence for Terraform workspaces other than `name`.
     pub(crate) fn narrow_to(&mut self, name: &str) {
         self.selected = None;
         self.states.retain(|state| terraform_workspace_of(&state.path).is_none_or(|other| other == name));
@@ -118,11 +118,11 @@ pub fn terraform_workspace_of(state: &Path) -> Option<&str> {
 
 const STATE: &str = "terraform.tfstate";
 
-/// Looks at a directory of this machine, whose configuration says this of the local backend.
+/// Collects the evidence in a local directory, given the configuration's local backend arguments.
 pub(crate) fn look_at(directory: &Path, local: &Local) -> Evidence {
     let (initialised, initially) = match initialised(directory) {
         Some(Backend { r#type, config }) if r#type == "local" => {
-            // a path that was given to `terraform init` stands nowhere else
+            // A path passed to `terraform init` is recorded only here.
             (None, config.and_then(|config| serde_json::from_value(config).ok()).unwrap_or_default())
         }
         Some(Backend { r#type, .. }) => (Some(r#type), Local::default()),
@@ -158,18 +158,18 @@ pub(crate) fn look_at(directory: &Path, local: &Local) -> Evidence {
 struct States(Vec<FoundState>);
 
 impl States {
-    /// Whether there is one.
+    /// Adds the state file at `path`, and returns whether it exists.
     fn look(&mut self, path: PathBuf) -> bool {
         if self.0.iter().any(|found| found.path == path) {
             return true;
         }
-        // what is neither a file nor readable is none that terraform would have made
+        // Terraform would have written a readable regular file.
         let Ok(files::Found::File(file)) = files::open(&path) else { return false };
         self.0.push(FoundState { content: Content::read(file), path });
         true
     }
 
-    /// A backup counts only where there is nothing that it is the backup of.
+    /// Adds the state file at `path`, or its backup if the file is missing.
     fn look_for_either(&mut self, path: PathBuf) {
         let mut backup = path.clone().into_os_string();
         backup.push(".backup");
@@ -179,8 +179,8 @@ impl States {
     }
 }
 
-/// States of other names beside the configuration, as `-state=FILE` leaves them. One that the configuration names is data,
-/// as for `terraform_remote_state`.
+/// Finds other `*.tfstate` files, as written by `-state=FILE`. Files that the configuration mentions are data, as for
+/// `terraform_remote_state`.
 fn named_by_nobody(directory: &Path) -> Vec<PathBuf> {
     let mut others = listed(directory);
     others.retain(|path| path.extension().is_some_and(|extension| extension == "tfstate"));
@@ -197,7 +197,7 @@ fn named_by_nobody(directory: &Path) -> Vec<PathBuf> {
     others
 }
 
-/// What lies in a directory, in order; nothing where there is none.
+/// Lists a directory in sorted order. A missing directory is treated as empty.
 fn listed(directory: &Path) -> Vec<PathBuf> {
     let entries = std::fs::read_dir(directory).into_iter().flatten().flatten();
     let mut paths: Vec<PathBuf> = entries.map(|entry| entry.path()).collect();
@@ -205,7 +205,7 @@ fn listed(directory: &Path) -> Vec<PathBuf> {
     paths
 }
 
-/// What `terraform init` has noted of the backend.
+/// The backend recorded by `terraform init`.
 #[derive(Deserialize)]
 struct Backend {
     r#type: String,
@@ -226,7 +226,7 @@ fn selected(directory: &Path) -> Option<String> {
     let mut name = String::new();
     let file = files::open(&directory.join(".terraform/environment")).and_then(files::Found::file).ok()?;
     file.take(256).read_to_string(&mut name).ok()?;
-    // it becomes a part of a path
+    // The name is used as a path component.
     let name = name.trim();
     (!matches!(name, "" | "default" | "." | "..") && !name.contains('/')).then(|| name.to_owned())
 }
@@ -236,7 +236,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_state_tells_its_serial_and_how_much_is_in_it() {
+    fn reads_serial_and_resource_count() {
         for (text, expected) in [
             (
                 r#"{"version":4,"serial":7,"resources":[{"a":1},{}],"outputs":{}}"#,
@@ -248,7 +248,7 @@ mod tests {
             ),
             (r#"{"version":4,"serial":7,"resources":[],"outputs":{}}"#, Content::Nothing),
             ("", Content::Nothing),
-            // until terraform 0.11
+            // The format up to Terraform 0.11.
             (
                 r#"{"version":3,"serial":7,"modules":[{"path":["root"],"outputs":{},"resources":{"a.b":{},"a.c":{}}}]}"#,
                 Content::State { serial: 7, resources: 2 },
@@ -266,11 +266,11 @@ mod tests {
         }
     }
 
-    /// Files with their content, what the configuration says of the local backend, and the states that are found in order.
+    /// The files, the local backend's arguments, and the expected state files in order.
     type Place = (&'static [(&'static str, &'static str)], Local, &'static [&'static str]);
 
     #[test]
-    fn states_are_found_wherever_the_local_backend_keeps_them() {
+    fn finds_all_local_backend_states() {
         const ANY: &str = r#"{"version":4,"serial":1,"resources":[{}]}"#;
         let local = |path: &str, dir: &str| {
             let some = |text: &str| Some(text.to_owned()).filter(|text| !text.is_empty());
@@ -304,7 +304,7 @@ mod tests {
                     "terraform.tfstate.d/a/terraform.tfstate",
                 ],
             ),
-            // as `terraform init -backend-config=path=x/y` notes it
+            // After `terraform init -backend-config=path=x/y`.
             (
                 &[
                     ("x/y", ANY),
@@ -316,7 +316,7 @@ mod tests {
                 local("", ""),
                 &["x/y"],
             ),
-            // as `terraform apply -state=prod.tfstate` leaves it
+            // After `terraform apply -state=prod.tfstate`.
             (&[("prod.tfstate", ANY), ("main.tf", "")], local("", ""), &["prod.tfstate"]),
             (&[("net.tfstate", ANY), ("main.tf", "path = \"net.tfstate\"")], local("", ""), &[]),
         ];

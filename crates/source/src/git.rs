@@ -1,11 +1,11 @@
-//! A git repository as a source.
+//! Fetches a configuration from a git repository.
 //!
-//! The commit is fetched into a bare repository in a scratch directory, without its history where the server allows
-//! it, and written out by `git archive`: no work tree, so no hook runs and nothing is written through a link of the
-//! repository. The result passes the same filter as an uploaded archive. Git speaks for itself in the log.
+//! The commit is fetched into a temporary bare repository, shallowly if the server allows it, and exported with `git
+//! archive`. Without a work tree, no hook runs and nothing is written through a symlink. The export passes the same
+//! checks as an uploaded archive. Git's own output goes to the log.
 //!
-//! What lies there is what `git clone --recurse-submodules` would have checked out, or the configuration is refused: other
-//! repositories that it is made of are fetched as well ([`crate::submodules`]), and so is Git LFS content ([`crate::lfs`]).
+//! The result matches `git clone --recurse-submodules`, including submodules ([`crate::submodules`]) and Git LFS
+//! content ([`crate::lfs`]); otherwise the fetch fails.
 
 use std::ffi::OsString;
 use std::fs;
@@ -24,17 +24,17 @@ use crate::report::{Commit, GitRef};
 use crate::unpack::{self, Taking};
 use crate::words::without_credentials;
 
-/// Characters of a commit's message that are kept.
+/// The maximum number of characters stored from a commit message.
 const MESSAGE_LIMIT: usize = 2_000;
 
-/// What is asked for, checked.
+/// A validated repository URL and ref.
 #[derive(Debug)]
 pub(crate) struct GitSource<'a> {
     pub(crate) remote: Remote,
     reference: &'a str,
 }
 
-/// A commit on this machine, as long as this lives.
+/// A fetched commit, in a temporary repository that is deleted on drop.
 #[derive(Debug)]
 pub(crate) struct Fetched {
     pub(crate) repository: Repository,
@@ -55,18 +55,18 @@ impl<'a> GitSource<'a> {
         Ok(Self { remote, reference })
     }
 
-    /// A commit of another repository that this one is made of. It is let in where this one is.
+    /// Returns the source of a submodule, which inherits this source's credentials on the same host.
     pub(crate) fn submodule(&self, url: &str, commit: &'a str) -> Result<Self, Error> {
         let Self { remote, reference } = Self::new(url, commit)?;
         Ok(Self { remote: remote.let_in_as(&self.remote), reference })
     }
 
-    /// Brings the commit here. What git needs for that lies in `scratch`, and is gone when the result is dropped.
+    /// Fetches the commit into a temporary repository under `scratch`.
     pub(crate) fn fetch(&self, scratch: &Path, log: &mut dyn Write) -> Result<Fetched, Error> {
         self.fetch_through(None, scratch, log)
     }
 
-    /// The same, without a download if the mirror has the commit.
+    /// Like [`Self::fetch`], but skips the download if `mirror` has the commit.
     pub(crate) fn fetch_through(
         &self,
         mirror: Option<&Path>,
@@ -122,7 +122,7 @@ impl<'a> GitSource<'a> {
         Ok(Fetched { repository, commit, ignore })
     }
 
-    /// This costs a request, so it is called only after a fetch has failed.
+    /// Detects the remote's object format. This costs a request, so it is called only after a failed fetch.
     fn remote_format(&self, repository: &Repository) -> Option<ObjectFormat> {
         let listed = repository.output(&["ls-remote", "--", &self.remote.url]).ok()?;
         Some(ObjectFormat::of(String::from_utf8_lossy(&listed).split_once('\t')?.0))
@@ -148,7 +148,7 @@ impl<'a> GitSource<'a> {
         }
     }
 
-    /// Fetches what is asked for, and says under which name it can be found.
+    /// Fetches the ref, and returns the local revision that names it.
     fn bring(&self, repository: &Repository, log: &mut dyn Write) -> Result<&'a str, Error> {
         const FETCHED: &str = "FETCH_HEAD";
         let url = &*self.remote.url;
@@ -163,7 +163,8 @@ impl<'a> GitSource<'a> {
                 }
             };
         }
-        // a server may know it as a branch, or give a commit by its full name; if not, that is no news for the log
+        // The name may be a branch, or a full hash that the server allows fetching. Failure is expected, so it is not
+        // logged.
         match repository.output(&shallow) {
             Ok(_) => return Ok(FETCHED),
             Err(Failure::Start(cause)) => return Err(Failure::Start(cause).while_doing("")),
@@ -193,7 +194,7 @@ impl<'a> GitSource<'a> {
         }
     }
 
-    /// A server of plain files has all of the history or none. Any other says the same again.
+    /// Retries without `--depth`, which dumb HTTP servers do not support.
     fn without_depth(&self, repository: &Repository, failure: Failure) -> Result<(), Failure> {
         let of_files = matches!(failure, Failure::Status(_)) && self.remote.url.starts_with("http");
         if !of_files || self.missing(repository).is_some() {
@@ -203,13 +204,13 @@ impl<'a> GitSource<'a> {
         repository.run(&fetch)
     }
 
-    /// If the repository can be reached and has nothing of the name, that is what is wrong.
+    /// Returns an error if the remote is reachable but lacks the ref.
     fn missing(&self, repository: &Repository) -> Option<Error> {
         let listed = repository.output(&["ls-remote", "--", &self.remote.url]).ok()?;
         let listed = String::from_utf8_lossy(&listed);
         let refs: Vec<&str> =
             listed.lines().filter_map(|line| line.split_once('\t')).map(|(_, name)| name).collect();
-        // where git looks for it, in its order
+        // Git's ref lookup order.
         let meant = ["", "refs/", "refs/tags/", "refs/heads/", "refs/remotes/"]
             .map(|folder| format!("{folder}{}", self.reference));
         if refs.iter().any(|name| meant.iter().any(|meant| meant == name)) {
@@ -232,7 +233,7 @@ impl<'a> GitSource<'a> {
 }
 
 impl Repository {
-    /// Writes a commit out.
+    /// Exports a commit into the directory `below` of the configuration.
     pub(crate) fn unpack(
         &self,
         source: &GitSource<'_>,
@@ -280,7 +281,8 @@ fn wrong_url(url: &str) -> Option<&'static str> {
     }
 }
 
-/// Why the text is not a ref, by the rules of `git check-ref-format`. A refspec and a revision such as `main~1` are none.
+/// Returns why `reference` is invalid under the rules of `git check-ref-format`. Refspecs and revisions such as
+/// `main~1` are rejected.
 pub fn wrong_reference(reference: &str) -> Option<&'static str> {
     let forbidden =
         |char: char| char.is_control() || matches!(char, ' ' | ':' | '~' | '^' | '?' | '*' | '[' | '\\');
@@ -292,7 +294,7 @@ pub fn wrong_reference(reference: &str) -> Option<&'static str> {
     wrong.then_some("is not valid; write a branch, a tag, a full ref such as `refs/heads/main`, or a commit")
 }
 
-/// A full or abbreviated name of a commit; a branch may look like one, too.
+/// Whether `reference` looks like a full or abbreviated commit hash. A branch name can too.
 fn could_be_a_commit(reference: &str) -> bool {
     (4..=64).contains(&reference.len()) && reference.bytes().all(|byte| byte.is_ascii_hexdigit())
 }
@@ -336,7 +338,7 @@ impl Failure {
     }
 }
 
-/// A child that does not outlive the interest in it.
+/// Kills and reaps a child process on drop.
 pub(crate) struct Killed(pub(crate) Child);
 
 impl Drop for Killed {
@@ -350,7 +352,7 @@ impl Drop for Killed {
 #[derive(Debug)]
 pub(crate) struct Repository {
     directory: TempDir,
-    /// How git gets in where it fetches from.
+    /// The environment variables that supply the remote's credentials.
     environment: Variables,
 }
 
@@ -365,14 +367,14 @@ impl Repository {
         repository
             .run(&["init", "--quiet", "--bare", "--template=", "--object-format", format.name()])
             .map_err(|failure| failure.while_doing("start"))?;
-        // what is meant for people who download an archive is not meant for terraform
+        // Disable the export attributes, so that the archive matches a checkout.
         let info = repository.directory.path().join("info");
         fs::create_dir_all(&info).map_err(unwritable)?;
         fs::write(info.join("attributes"), "* -export-ignore -export-subst\n").map_err(unwritable)?;
         Ok(repository)
     }
 
-    /// Reads objects from a mirror, and says whether the commit is among them.
+    /// Adds `mirror` as an alternate object store, and returns whether it has the commit.
     fn borrow(&self, mirror: &Path, commit: &str) -> bool {
         let alternates = self.directory.path().join("objects/info/alternates");
         fs::write(alternates, mirror.join("objects").as_os_str().as_encoded_bytes()).is_ok()
@@ -403,11 +405,11 @@ impl Repository {
         command
     }
 
-    /// A program that works in this repository, with the remote's credentials.
+    /// Builds a command that runs in this repository, with the remote's credentials.
     pub(crate) fn program(&self, name: &str) -> Command {
         let mut command = Command::new(name);
         command.env("GIT_DIR", self.path());
-        // its own configuration stays: it names the credentials; but no other repository may be meant
+        // Keep the user's git config for its credentials, but drop variables that point to another repository.
         for name in [
             "GIT_WORK_TREE",
             "GIT_INDEX_FILE",
@@ -424,7 +426,7 @@ impl Repository {
         command
     }
 
-    /// Runs it with its words in the log.
+    /// Runs git, with its output going to the log.
     pub(crate) fn run(&self, arguments: &[&str]) -> Result<(), Failure> {
         match self.command(arguments).status().map_err(Failure::Start)? {
             status if status.success() => Ok(()),
@@ -432,7 +434,7 @@ impl Repository {
         }
     }
 
-    /// Runs it for what it prints; why it fails is lost.
+    /// Runs git and returns its stdout. Stderr is discarded.
     pub(crate) fn output(&self, arguments: &[&str]) -> Result<Vec<u8>, Failure> {
         let output = self.command(arguments).stderr(Stdio::null()).output().map_err(Failure::Start)?;
         if output.status.success() { Ok(output.stdout) } else { Err(Failure::Status(output.status)) }
@@ -444,7 +446,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_git_would_take_for_an_option_or_a_refspec_is_refused() {
+    fn rejects_options_and_refspecs() {
         for url in ["", "--upload-pack=touch /tmp/x", "-u", "https://host/\u{1b}"] {
             assert!(matches!(GitSource::new(url, "main"), Err(Error::Git { what: "url", .. })), "{url:?}");
         }
@@ -458,7 +460,7 @@ mod tests {
     }
 
     #[test]
-    fn a_password_is_not_repeated_in_an_error() {
+    fn errors_omit_password() {
         let error = GitSource::new("https://u:s3cret@host/a", "-x").unwrap_err().to_string();
         assert!(!error.contains("s3cret"), "{error}");
         let error = GitSource::new("https://u:s3cret@host/\u{7}", "main").unwrap_err().to_string();

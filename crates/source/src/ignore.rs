@@ -1,9 +1,10 @@
-//! `.terraformignore`, by terraform's rules, which are not git's.
+//! Parses `.terraformignore` with the Terraform CLI's rules, which differ from git's:
 //!
-//! As the Terraform CLI reads it when it packs a configuration for upload: a pattern without a leading `/` is tried at
-//! every depth, also when it has a `/` in its middle; only `name/` covers what is in a directory (`name` is the entry
-//! alone, and a directory whose content is taken exists); the last pattern that matches decides; and `!` can bring
-//! back a file out of a directory that is left out.
+//! - A pattern without a leading `/` matches at any depth, even if it contains a `/`.
+//! - Only `name/` matches a directory's contents. `name` matches the entry alone, and a directory with included
+//!   contents is still created.
+//! - The last matching pattern wins.
+//! - `!` can re-include a file in an excluded directory.
 
 use std::io::Read;
 use std::path::{Path, PathBuf};
@@ -13,13 +14,13 @@ use globset::{GlobBuilder, GlobMatcher};
 use crate::error::Error;
 use crate::selection::Verdict;
 
-/// The name of the file; it counts at the root of the source alone.
+/// The file name, which is recognized only at the source root.
 pub(crate) const FILE_NAME: &str = ".terraformignore";
 
-/// No such file has to be larger, in bytes.
+/// The maximum file size, in bytes.
 const MAX_SIZE: u64 = 1024 * 1024;
 
-/// The rules of one file, in its order.
+/// The parsed rules, in file order.
 #[derive(Debug, Default)]
 pub(crate) struct IgnoreRules(Vec<Rule>);
 
@@ -29,7 +30,7 @@ struct Rule {
     brings_back: bool,
 }
 
-/// The rules of a file that is open.
+/// Reads and parses an ignore file.
 pub(crate) fn read(file: impl Read) -> Result<IgnoreRules, Error> {
     let unreadable = |cause| Error::Unreadable {
         path: FILE_NAME.into(),
@@ -42,7 +43,7 @@ pub(crate) fn read(file: impl Read) -> Result<IgnoreRules, Error> {
     IgnoreRules::parse(text.map_err(|error| unreadable(error.into()))?)
 }
 
-/// For one that is a symbolic link: what it leads to is not known before the source is taken.
+/// The error for a symlinked ignore file, which cannot be resolved before the source is copied.
 pub(crate) fn must_be_a_file(target: &Path) -> Error {
     Error::LinkNotFollowed {
         path: PathBuf::from(FILE_NAME),
@@ -67,7 +68,7 @@ impl IgnoreRules {
         rules.collect::<Result<_, _>>().map(Self)
     }
 
-    /// What becomes of `path`, which is relative to where the file lies.
+    /// Decides whether to include `path`, which is relative to the source root.
     pub(crate) fn verdict(&self, path: &Path, directory: bool) -> Verdict {
         if directory {
             let mut content = path.as_os_str().to_owned();
@@ -100,7 +101,7 @@ impl Rule {
         if text.is_empty() {
             return Err("it names nothing".to_owned());
         }
-        // braces mean themselves
+        // Braces are literal.
         let text = text.replace('{', "[{]").replace('}', "[}]");
         let anywhere = if anchored.is_some() { "" } else { "**/" };
         let content = if text.ends_with('/') { "**" } else { "" };
@@ -120,7 +121,7 @@ mod tests {
 
     fn taken(rules: &str, path: &str) -> bool {
         let rules = IgnoreRules::parse(rules).unwrap();
-        // as a walk would: a directory that is left out with all that is in it is not entered
+        // Like a directory walk, skip fully excluded directories.
         let path = Path::new(path);
         let entered = path
             .ancestors()
@@ -131,7 +132,7 @@ mod tests {
     }
 
     #[test]
-    fn patterns_mean_what_they_mean_to_terraform() {
+    fn patterns_follow_terraform_semantics() {
         let table = [
             ("", "a", true),
             ("# a\n\n  \n", "a", true),
@@ -145,10 +146,10 @@ mod tests {
             ("build/", "d/build/e/x", false),
             ("build/", "build", true),
             ("/build/", "d/build/x", true),
-            // not git's rules: the entry alone
+            // Unlike in git, a bare name matches only the entry itself.
             ("build", "build/x", true),
             ("build", "build", false),
-            // not git's rules: a slash in the middle does not anchor
+            // Unlike in git, an inner slash does not anchor the pattern.
             ("d/build/", "e/d/build/x", false),
             ("d/*.txt", "d/a.txt", false),
             ("d/*.txt", "d/e/a.txt", true),
@@ -161,7 +162,7 @@ mod tests {
             ("\\*.tf", "*.tf", false),
             ("{a,b}", "a", true),
             ("{a,b}", "{a,b}", false),
-            // the last one decides, also against the rules of git
+            // The last match wins, even inside an excluded directory.
             ("*.tf\n!keep.tf", "keep.tf", true),
             ("!keep.tf\n*.tf", "keep.tf", false),
             ("build/\n!build/keep/", "build/keep/x", true),
@@ -174,7 +175,7 @@ mod tests {
     }
 
     #[test]
-    fn a_line_that_is_no_pattern_is_refused_with_its_place() {
+    fn invalid_pattern_reports_line() {
         for (rules, line) in [("a\n[b", 2), ("!", 1), ("\n\n/", 3)] {
             match IgnoreRules::parse(rules) {
                 Err(Error::Ignore { line: found, .. }) => assert_eq!(found, line),

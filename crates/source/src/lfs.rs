@@ -63,7 +63,7 @@ pub(crate) fn fetch(
     Ok(())
 }
 
-/// Where a pointer was.
+/// The path and mode of a pointer file.
 struct Placement {
     path: PathBuf,
     mode: u32,

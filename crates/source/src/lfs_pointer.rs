@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-/// The specification allows no longer pointer.
+/// The maximum pointer size in the specification.
 pub(crate) const MAX_POINTER_BYTES: u64 = 1024;
 /// The current version, and the earlier ones that git-lfs still reads.
 const VERSIONS: [&str; 3] =
@@ -23,7 +23,7 @@ pub(crate) fn is_pointer(start: &[u8]) -> bool {
 }
 
 impl Pointer {
-    /// `None` if it is malformed, or names an extension, which is a program.
+    /// Parses a pointer. Returns `None` if it is malformed or uses an extension, which would run a program.
     pub(crate) fn parse(content: &[u8]) -> Option<Self> {
         let words: Vec<_> = str::from_utf8(content).ok()?.split_ascii_whitespace().collect();
         let ["version", _, "oid", oid, "size", size] = words[..] else { return None };

@@ -1,21 +1,21 @@
-//! Takes the terraform configuration of a workspace for one run.
+//! Fetches a workspace's Terraform configuration for one run.
 //!
-//! It is a step of an executor, `signalbox take-configuration REQUEST`: a short process whose output is the head of the
-//! plan's log. It brings the configuration from where its users keep it into the directory that terraform runs in,
-//! keeps a record of it, and puts the state of the workspace there if no backend of the configuration's own keeps it.
+//! This runs as the executor step `signalbox take-configuration REQUEST`, whose output starts the plan log. It copies
+//! the configuration into the work directory and archives it. Unless the configuration has an external backend, it also
+//! installs the workspace's current state.
 //!
-//! What always holds:
+//! Invariants:
 //!
-//! - nothing but files, directories and symbolic links that stay inside the configuration gets into the work directory,
-//!   and nothing is written through a link;
-//! - nothing is opened of which it is not known that it is a file or a directory, so nothing is waited for;
-//! - a state that lies in the source is never used. Where the state is kept is read from the configuration as terraform
-//!   would read it, or the configuration is refused: there is no guess;
-//! - the record holds what the user wrote, nothing of ours, and equal configurations give equal bytes;
-//! - the report is written last. Without it, nothing was taken; the step can be killed at any moment and repeated.
+//! - The work directory receives only files, directories and symlinks that stay inside it. Nothing is written through a
+//!   symlink.
+//! - Only regular files and directories are opened, so no open can block.
+//! - A state file in the source is never used. The backend is detected as Terraform would detect it, or the fetch
+//!   fails.
+//! - The archive is reproducible, and contains no generated files.
+//! - The report is written last and marks success, so the step can be killed and repeated at any time.
 //!
-//! What goes wrong is an [`Error`], which names the thing and what would be right. A repository is fetched by the `git`
-//! of the `PATH`, with its user's own credentials; why it fails it says itself in the log.
+//! Each [`Error`] describes the problem and its fix. Repositories are fetched by the `git` on the `PATH`, with the
+//! current user's credentials, and git's errors go to the log.
 
 mod backend;
 mod directory;
@@ -69,12 +69,12 @@ pub use unpack::{examine, unpack};
 pub use variables::Declaration;
 pub use words::without_credentials;
 
-/// What the line in the log begins with that says why a configuration was not taken.
+/// The prefix of the log line that reports a failed fetch.
 pub const REFUSAL: &str = "Cannot fetch the configuration: ";
 
-/// The step `take-configuration` of an executor: does what the request file says and tells the reader of the log.
+/// Runs the executor step `take-configuration` on a request file.
 ///
-/// Exit code 0: taken, and the report is written. 1: not taken; the log's last line says why and what would be right.
+/// Exits with 0 after writing the report, or with 1 after logging the error as the last line.
 pub fn run_take(request_path: &Path) -> ExitCode {
     let taken = read(request_path).and_then(|request| take(&request, &mut io::stdout()));
     match taken {

@@ -1,14 +1,14 @@
-//! Whether a symbolic link stays inside the configuration.
+//! Checks that a symlink stays inside the configuration.
 //!
-//! Taking `a/../b` for `b` is not enough: where `a` is itself a link, `a/..` is the parent of what it leads to. So
-//! links are followed as the kernel follows them, but over what the configuration holds.
+//! Lexical normalization is not enough: if `a` is a symlink, `a/..` is the parent of its target. Symlinks are therefore
+//! resolved as the kernel would resolve them, but over the configuration's entries.
 
 use std::ffi::OsString;
 use std::path::{Component, Path, PathBuf};
 
 use crate::tree::{Entries, Entry};
 
-/// More links than the kernel (40) or terraform (255) follow in one name. A name that takes more leads nowhere.
+/// Exceeds the symlink limits of the kernel (40) and Terraform (255), so a longer chain never resolves.
 const MAX_FOLLOWED: u32 = 256;
 
 enum End {
@@ -16,7 +16,7 @@ enum End {
     Nowhere,
 }
 
-/// Whether the link at `path`, holding `target`, leads nowhere else than into the configuration.
+/// Whether a symlink from `path` to `target` cannot resolve outside the configuration.
 pub(crate) fn stays_inside(entries: &Entries, path: &Path, target: &Path) -> bool {
     let mut at: Vec<OsString> = path
         .parent()
@@ -36,7 +36,7 @@ fn follow(entries: &Entries, at: &mut Vec<OsString>, target: &Path, left: &mut u
             Component::ParentDir => drop(at.pop().ok_or(End::Outside)?),
             Component::Normal(name) => {
                 at.push(name.to_owned());
-                // what is missing is taken at its word: it cannot be a link, and `..` after it is still counted
+                // A missing entry is treated as a directory, so a later `..` still counts.
                 if let Some(Entry::Link { target }) = entries.get(&at.iter().collect::<PathBuf>()) {
                     *left = left.checked_sub(1).ok_or(End::Nowhere)?;
                     at.pop();
@@ -60,8 +60,8 @@ mod tests {
     }
 
     #[test]
-    fn a_link_is_judged_by_where_the_kernel_would_go() {
-        // the link, what it holds, the other links, whether it stays inside
+    fn links_resolve_with_kernel_semantics() {
+        // The link, its target, the other links, and whether it stays inside.
         type Case = (&'static str, &'static str, &'static [(&'static str, &'static str)], bool);
         let table: &[Case] = &[
             ("a", "b", &[], true),
@@ -74,13 +74,13 @@ mod tests {
             ("d/a", "../../b", &[], false),
             ("d/a", "missing/../../b", &[], true),
             ("d/a", "missing/../../../b", &[], false),
-            // textually inside, but `here/..` is the parent of the configuration
+            // Lexically inside, but `here/..` is the parent of the configuration.
             ("a", "here/../secret", &[("here", ".")], false),
             ("a", "up/../../b", &[("up", "d/e/f")], true),
             ("a", "up/../../../../b", &[("up", "d/e/f")], false),
             ("a", "b", &[("b", "../x")], false),
             ("a", "b/x", &[("b", "/tmp")], false),
-            // round in a circle: leads nowhere
+            // A loop never resolves.
             ("a", "b", &[("a", "b"), ("b", "a")], true),
             ("a", "a", &[("a", "a")], true),
             ("a", "a/..", &[("a", "a/..")], true),

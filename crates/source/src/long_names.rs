@@ -1,21 +1,21 @@
-//! Names in a tar stream that are too long to be names.
+//! Limits the size of extended headers in a tar stream.
 
 use std::io::{self, Read};
 
 use tar::{EntryType, Header};
 
-/// So long a name may be, with what else is said of an entry beside its header. Linux takes 4 KiB for a path.
+/// The maximum size of a long name or PAX header. Linux limits paths to 4 KiB.
 const MOST: u64 = 64 * 1024;
 
 const BLOCK: usize = 512;
 
-/// Ends a tar stream before somebody reads a name of gigabytes into memory, as the decoder would.
+/// A reader that fails on an oversized extended header, which the tar decoder would load into memory.
 pub(crate) struct LongNames<R> {
     inner: R,
     /// The header that is being read.
     header: [u8; BLOCK],
     filled: usize,
-    /// What is left of the content of an entry, with its padding.
+    /// The remaining bytes of the current entry, including padding.
     content: u64,
 }
 
@@ -39,7 +39,7 @@ impl<R> LongNames<R> {
             bytes = &bytes[part..];
             if self.filled == BLOCK {
                 self.filled = 0;
-                // what is no header is for the decoder to say
+                // Leave malformed headers for the decoder to report.
                 let header = Header::from_byte_slice(&self.header);
                 let size = header.entry_size().unwrap_or_default();
                 let is_about_another = matches!(
@@ -89,7 +89,7 @@ mod tests {
     }
 
     #[test]
-    fn a_name_that_is_none_ends_the_stream_before_it_is_in_memory() {
+    fn oversized_name_is_rejected_before_buffering() {
         assert_eq!(read(2000).unwrap(), 2);
         assert!(read(40_000).unwrap_err().to_string().contains("a name in it has"));
     }

@@ -66,7 +66,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_tofu_file_shadows_the_terraform_file_of_the_same_syntax() {
+    fn tofu_file_shadows_matching_tf_file() {
         let root = tempfile::tempdir().unwrap();
         for name in ["a.tf", "a.tofu", "a.tf.json", "b.tf.json", "b.tofu.json", "a_override.tofu", ".c.tofu"]
         {

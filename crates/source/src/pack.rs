@@ -1,4 +1,4 @@
-//! The archive of a configuration that was taken. Equal configurations give equal bytes.
+//! Writes a reproducible archive of a fetched configuration.
 
 use std::collections::BTreeSet;
 use std::fs::File;
@@ -26,7 +26,7 @@ pub(crate) fn pack(taken: &Taken, omitted: &BTreeSet<PathBuf>, path: &Path) -> R
 }
 
 fn write(taken: &Taken, omitted: &BTreeSet<PathBuf>, file: &mut File) -> io::Result<Digest> {
-    // every run waits for this; the few percent that a better compression saves are not worth it
+    // Every run waits for this, so speed matters more than size.
     let encoder = GzEncoder::new(Hashed::new(BufWriter::new(file)), Compression::fast());
     let mut builder = tar::Builder::new(encoder);
     for (path, entry) in taken.entries.iter().filter(|(path, _)| !omitted.contains(*path)) {
@@ -47,7 +47,7 @@ fn write(taken: &Taken, omitted: &BTreeSet<PathBuf>, file: &mut File) -> io::Res
     Ok(Digest { sha256: text::hex(&sha256), size })
 }
 
-/// Nothing of the time and the user of the copying.
+/// Builds a header with a zero timestamp and owner, for reproducibility.
 fn header(kind: EntryType, mode: u32, size: u64) -> Header {
     let mut header = Header::new_gnu();
     header.set_entry_type(kind);

@@ -1,7 +1,7 @@
-//! Which files stay out of the archive of a configuration.
+//! Selects the files to omit from a configuration's archive.
 //!
-//! Every reader of a workspace can download the archive, and a source often holds other workspaces' states and secrets. The
-//! working directory keeps these files, because a configuration may read them.
+//! Every reader of a workspace can download the archive, and a source often holds other workspaces' states and secrets.
+//! These files remain in the working directory, because the configuration may read them.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};

@@ -1,26 +1,26 @@
-//! Where git fetches from, and the user and password for it.
+//! Git remotes and their credentials.
 //!
-//! Everybody on the machine can read a command line, and git hands addresses on to programs of its own. So what stands
-//! in an `https://user:password@host/…` never becomes an argument: git gets the address without it, and asks a
-//! credential helper that reads the environment, which only processes of the same user can see.
+//! Command lines are visible to all users, and git passes URLs to its subprocesses. The credentials in
+//! `https://user:password@host/…` are therefore removed from the URL. A credential helper reads them from the
+//! environment, which only the same user can see.
 
 use std::ffi::OsString;
 use std::os::unix::ffi::OsStringExt as _;
 
-/// Prints what the environment has when git asks for it, and keeps nothing.
+/// A credential helper that serves `get` from the environment, and stores nothing.
 const HELPER: &str = r#"!f() { if test "$1" = get; then printf 'username=%s\npassword=%s\n' "$SIGNALBOX_GIT_USERNAME" "$SIGNALBOX_GIT_PASSWORD"; fi; }; f"#;
 
-/// An address with what is needed to be let in there.
+/// A repository URL and its credentials.
 #[derive(Debug)]
 pub(crate) struct Remote {
-    /// Without user and password, where they are given in another way.
+    /// The URL, without any HTTP credentials.
     pub(crate) url: String,
     login: Option<Login>,
 }
 
 #[derive(Clone)]
 struct Login {
-    /// `https://host:port`: nobody else gets it, wherever the server sends git.
+    /// The only origin (`https://host:port`) that receives the credentials, even after a redirect.
     scope: String,
     user: OsString,
     password: Option<OsString>,
@@ -33,11 +33,11 @@ impl std::fmt::Debug for Login {
 }
 
 impl Remote {
-    /// Takes the address apart. For all but `http` and `https` it stays as it is: a user belongs to it there, and a
-    /// password is of no use.
+    /// Extracts the credentials from an HTTP(S) URL. Other URLs are unchanged, because they need the user and ignore a
+    /// password.
     ///
     /// # Errors
-    /// Why user and password can't be given to git.
+    /// Fails if the credentials contain a line break or NUL.
     pub(crate) fn new(url: &str) -> Result<Self, &'static str> {
         let Some((scheme, login, rest)) = web_login(url) else {
             return Ok(Self { url: url.to_owned(), login: None });
@@ -51,7 +51,7 @@ impl Remote {
         Ok(Self { url: format!("{scheme}://{rest}"), login: Some(login) })
     }
 
-    /// The same address, let in as another one where both are of the same host and nothing else is said.
+    /// Inherits the credentials of `other`, if this remote has the same origin and none of its own.
     pub(crate) fn let_in_as(self, other: &Self) -> Self {
         let of_same_host =
             |login: &&Login| self.url.strip_prefix(&login.scope).is_some_and(|rest| rest.starts_with('/'));
@@ -59,18 +59,18 @@ impl Remote {
         Self { login, ..self }
     }
 
-    /// Whether it lies on this machine.
+    /// Whether the repository is on this machine.
     pub(crate) fn is_local(&self) -> bool {
         self.url.starts_with('/') || self.url.starts_with("file://")
     }
 
-    /// The variables by which git finds user and password, added after the `GIT_CONFIG_COUNT` settings that git already gets.
+    /// Returns the environment variables that supply the credentials. `count` is the existing `GIT_CONFIG_COUNT`.
     pub(crate) fn environment(&self, count: Option<&str>) -> Variables {
         let Some(Login { scope, user, password }) = &self.login else { return Variables(Vec::new()) };
         let mut settings: Vec<(&str, OsString)> = Vec::new();
         let mut variables: Vec<(String, OsString)> = Vec::new();
         match password {
-            // the address says it all: no other helper is asked, and none is told
+            // Reset the helper list, so that no other helper supplies or stores the password.
             Some(password) => {
                 settings.extend([("helper", OsString::new()), ("helper", HELPER.into())]);
                 variables.push(("SIGNALBOX_GIT_USERNAME".to_owned(), user.clone()));
@@ -90,18 +90,18 @@ impl Remote {
 
 type Environment = Vec<(String, OsString)>;
 
-/// Splits a URL into the argument for git, which has no password, and the variables that supply the password. `count` is the
-/// value of `GIT_CONFIG_COUNT` in git's environment.
+/// Splits a URL into a password-free argument for git, and the variables that supply the password. `count` is the value
+/// of `GIT_CONFIG_COUNT` in git's environment.
 ///
 /// # Errors
-/// Why the user and password cannot be given to git.
+/// Fails if the credentials contain a line break or NUL.
 pub fn git_access(url: &str, count: Option<&str>) -> Result<(String, Environment), &'static str> {
     let remote = Remote::new(url)?;
     let Variables(variables) = remote.environment(count);
     Ok((remote.url, variables))
 }
 
-/// Variables for git, whose values are not shown.
+/// Environment variables for git. `Debug` omits their values.
 pub(crate) struct Variables(pub(crate) Vec<(String, OsString)>);
 
 impl std::fmt::Debug for Variables {
@@ -110,7 +110,7 @@ impl std::fmt::Debug for Variables {
     }
 }
 
-/// Scheme, user and password, and the rest of an address of the web that has them.
+/// Splits an HTTP(S) URL with credentials into scheme, userinfo and remainder.
 fn web_login(url: &str) -> Option<(&str, &str, &str)> {
     let (scheme, rest) = url.split_once("://")?;
     if !scheme.eq_ignore_ascii_case("https") && !scheme.eq_ignore_ascii_case("http") {
@@ -121,7 +121,7 @@ fn web_login(url: &str) -> Option<(&str, &str, &str)> {
     Some((scheme, login, &rest[authority.len() - host.len()..]))
 }
 
-/// Without its percent-encoding, as git reads it: a `%` that no two hex digits follow stands for itself.
+/// Percent-decodes like git: a `%` without two hex digits is literal.
 fn decoded(text: &str) -> Result<OsString, &'static str> {
     let digit = |byte: u8| char::from(byte).to_digit(16).and_then(|digit| u8::try_from(digit).ok());
     let mut bytes = Vec::with_capacity(text.len());
@@ -151,7 +151,7 @@ mod tests {
     }
 
     #[test]
-    fn user_and_password_are_taken_out_of_addresses_of_the_web_alone() {
+    fn credentials_are_extracted_only_from_http_urls() {
         let login = |scope: &str, user: &str, password: Option<&str>| {
             Some((scope.to_owned(), user.to_owned(), password.map(str::to_owned)))
         };
@@ -174,7 +174,7 @@ mod tests {
     }
 
     #[test]
-    fn what_git_could_not_take_is_refused_without_being_repeated() {
+    fn errors_and_debug_output_omit_password() {
         let error = Remote::new("https://u:s3cret%0a@host/a").unwrap_err();
         assert!(!error.contains("s3cret"), "{error}");
         assert!(!format!("{:?}", Remote::new("https://u:s3cret@host/a").unwrap()).contains("s3cret"));

@@ -1,23 +1,23 @@
-//! What was taken: the contents of the report file.
+//! The report file that describes a fetched configuration.
 
 use std::path::PathBuf;
 
 use serde::{Deserialize, Serialize};
 
-/// Written when everything is in its place; where it is missing, nothing was taken.
+/// The result of a fetch. It is written last, so its presence marks success.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct TakeReport {
     /// [`FORMAT`](crate::FORMAT) of the writer.
     pub format: u32,
-    /// Where terraform runs: absolute, `work` or the working directory in it.
+    /// The absolute path of the directory in which Terraform runs.
     pub root: PathBuf,
     /// The commit, for a git source.
     pub commit: Option<Commit>,
-    /// The archive, if the request asked for one.
+    /// The archive's digest, if an archive was requested.
     pub digest: Option<Digest>,
-    /// Who keeps the state of the workspace.
+    /// Where the workspace's state is stored.
     pub state: StateKept,
-    /// Where terraform reads and writes the state, if signalbox keeps it.
+    /// The local state file, if Signalbox stores the state.
     #[serde(default)]
     pub state_file: Option<PathBuf>,
     /// The branch or tag that a git source named.
@@ -32,13 +32,14 @@ pub struct TakeReport {
 }
 
 impl TakeReport {
-    /// Whether `root`, `state` and `variables` describe the root module. That of a unit exists only once Terragrunt has run.
+    /// Whether `root`, `state` and `variables` describe the root module, which for a unit exists only after Terragrunt
+    /// has run.
     pub fn is_complete(&self) -> bool {
         self.unit.as_ref().is_none_or(|unit| unit.is_inspected)
     }
 }
 
-/// What [`inspect_unit`](crate::inspect_unit) needs from the request, possibly on another machine.
+/// The request fields that [`inspect_unit`](crate::inspect_unit) needs, possibly on another machine.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Unit {
     pub(crate) workspace: String,
@@ -48,7 +49,7 @@ pub struct Unit {
     pub(crate) is_inspected: bool,
 }
 
-/// What the `ref` of a git source resolved to.
+/// The resolved `ref` of a git source.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum GitRef {
@@ -61,43 +62,43 @@ pub enum GitRef {
 /// A commit of a git repository.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Commit {
-    /// Its full name, in lower-case hexadecimal.
+    /// The full hash, in lowercase hexadecimal.
     pub sha: String,
-    /// Its message, or the beginning of a long one; none if that is empty.
+    /// The commit message, truncated if long; `None` if empty.
     #[serde(alias = "subject")]
     pub message: Option<String>,
-    /// The name of its author.
+    /// The author's name.
     #[serde(default)]
     pub author: Option<String>,
 }
 
 impl Commit {
-    /// The first line of its message.
+    /// The first line of the commit message.
     pub fn subject(&self) -> Option<&str> {
         self.message.as_ref()?.lines().next()
     }
 }
 
-/// What identifies the archive. Equal configurations give equal archives.
+/// The checksum and size of a configuration's archive, which is reproducible.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Digest {
     /// SHA-256 in lower-case hexadecimal.
     pub sha256: String,
-    /// Bytes.
+    /// The size in bytes.
     pub size: u64,
 }
 
-/// Who keeps the state of a workspace, which its configuration decides.
+/// Where a workspace's state is stored, as determined by its configuration.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "by", rename_all = "snake_case")]
 pub enum StateKept {
-    /// Signalbox. Terraform reads and writes [`TakeReport::state_file`], from where it is taken back after every apply.
+    /// In Signalbox. Terraform uses [`TakeReport::state_file`], which is collected after every apply.
     #[serde(rename = "daemon")]
     ByDaemon,
-    /// The backend that the configuration names; signalbox leaves it alone.
+    /// In the configuration's own backend, which Signalbox does not manage.
     #[serde(rename = "backend")]
     ByBackend {
-        /// The label of the `backend` block, as `s3`.
+        /// The backend type, such as `s3`.
         kind: String,
     },
 }

@@ -1,4 +1,4 @@
-//! What is to be taken, from where, and to where: the contents of the request file.
+//! The request file that describes a fetch.
 
 use std::path::PathBuf;
 
@@ -7,47 +7,46 @@ use serde::{Deserialize, Serialize};
 use crate::module_files::Dialect;
 use crate::report::{GitRef, StateKept};
 
-/// The version of request and report that this build writes and reads.
+/// The format version of requests and reports.
 pub const FORMAT: u32 = 3;
 
-/// One configuration to take. Paths are best absolute; a relative one is taken from the process's directory.
+/// A request to fetch one configuration. Relative paths are resolved against the current directory.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct TakeRequest {
     /// [`FORMAT`] of the writer.
     pub format: u32,
-    /// Where the configuration lies. It is taken whole, since modules are often referred to as `../modules/x`.
+    /// The source. It is copied in full, because modules are often referenced as `../modules/x`.
     pub source: Source,
-    /// The folder of it in which terraform runs, with `/` between its parts; empty for its root.
+    /// The `/`-separated directory in which Terraform runs; empty for the source root.
     #[serde(default)]
     pub working_directory: String,
-    /// The directory that will hold it, created 0700. One that exists is emptied first.
+    /// The destination directory, with mode 0700. An existing one is emptied first.
     pub work: PathBuf,
-    /// A directory for what is needed only meanwhile, such as a repository that is fetched.
+    /// A directory for temporary data, such as fetched repositories.
     pub scratch: PathBuf,
-    /// Where to write what was taken, as a `.tar.gz` (0600); replaced if it exists.
+    /// Where to write the configuration as a `.tar.gz` (0600), replacing any existing file.
     #[serde(default)]
     pub archive: Option<PathBuf>,
-    /// The current state of the workspace, if the daemon keeps one. Put where terraform looks for it, unless the
-    /// configuration names a backend of its own.
+    /// The workspace's current state, if the daemon stores one. It is installed as local state unless the configuration
+    /// has an external backend.
     #[serde(default)]
     pub state: Option<PathBuf>,
-    /// The workspace's name, for the commands that a refusal gives.
+    /// The workspace's name, used in error messages and as a fallback for `terraform.workspace`.
     #[serde(default)]
     pub workspace: String,
-    /// Who kept the state in the workspace's last run, as far as that is known.
+    /// Where the workspace's previous run stored the state, if known.
     #[serde(default)]
     pub kept: Option<StateKept>,
-    /// A person said that a state which is found elsewhere is of no use.
+    /// Whether to proceed despite existing state elsewhere (`--allow-new-state`).
     #[serde(default)]
     pub allow_new_state: bool,
     /// Where to write the [`TakeReport`](crate::TakeReport) (0600), once all else is done.
     pub report: PathBuf,
-    /// Files of a directory source that are never taken, absolute and without links: the daemon's own, which its runs don't
-    /// see.
+    /// Canonical paths to exclude from a directory source: the daemon's own files, which runs must not see.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub leave_out: Vec<PathBuf>,
-    /// What a configuration may measure.
+    /// The size limits.
     #[serde(default)]
     pub limits: Limits,
     /// How the engine will be run.
@@ -86,7 +85,7 @@ pub struct Invocation {
     pub skip_submodules: bool,
 }
 
-/// Where the daemon has a commit.
+/// The daemon's local mirror of a commit.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Mirrored {
     /// A bare repository. If it no longer has the commit, the commit is fetched from the source.
@@ -95,7 +94,7 @@ pub struct Mirrored {
     pub git_ref: GitRef,
 }
 
-/// What decides the value of `terraform.workspace`.
+/// The source of the value of `terraform.workspace`.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum TerraformWorkspace {
@@ -119,7 +118,7 @@ pub enum Source {
     },
     /// A git repository.
     Git {
-        /// What `git fetch` takes.
+        /// Any URL that `git fetch` accepts.
         url: String,
         /// A branch, tag, full ref, commit (also abbreviated), or `HEAD` for the repository's own default.
         reference: String,
@@ -131,13 +130,13 @@ pub enum Source {
     },
 }
 
-/// How large a configuration may be.
+/// The size limits of a configuration.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Limits {
-    /// The sum of its files' sizes, in bytes.
+    /// The maximum total file size, in bytes.
     pub max_bytes: u64,
-    /// Files, directories and symbolic links together.
+    /// The maximum number of files, directories and symlinks.
     pub max_files: u64,
 }
 

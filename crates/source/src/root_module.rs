@@ -1,4 +1,4 @@
-//! What a root module and the workspace's settings together say about the state.
+//! Determines state storage from a root module and the workspace's settings.
 
 use std::fs;
 use std::io::Read as _;
@@ -28,7 +28,7 @@ pub fn uses_remote_workspace(directory: &Path, dialect: Dialect) -> Option<bool>
     Some(inspect(directory, dialect)?.is_for_a_server())
 }
 
-/// What a directory shows of its states.
+/// The existing state found in a directory.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Survey {
     /// Where runs would store the state.
@@ -73,10 +73,10 @@ pub(crate) fn check_files(invocation: &Invocation, work: &Path, root: &Path) -> 
     Ok(())
 }
 
-/// Finds the encodings that terraform rejects without naming them, and the line endings that it silently misreads.
+/// Detects encodings that Terraform rejects with an unclear error, and line endings that it silently misreads.
 fn check_text(file: &Path) -> Result<(), TextError> {
     let mut start = Vec::new();
-    // terraform reports a file that cannot be read
+    // Leave unreadable files for Terraform to report.
     let _ = fs::File::open(file).and_then(|file| file.take(64 * 1024).read_to_end(&mut start));
     if file.extension().is_some_and(|extension| extension == "json") {
         text::check_unmarked(&start)
@@ -108,7 +108,7 @@ pub(crate) fn with_backend_config(
 /// Whether the `path` argument in a backend configuration file is absolute; `None` without one.
 fn path_is_absolute(file: &Path) -> Option<bool> {
     let bytes = text::read_bytes(fs::File::open(file).ok()?, 16 << 20).ok()?;
-    // terraform allows any bytes in comments
+    // Terraform allows invalid UTF-8 in comments.
     let text = String::from_utf8_lossy(&bytes);
     if file.extension().is_some_and(|extension| extension == "json") {
         let arguments: serde_json::Value = serde_json::from_str(&text).ok()?;
@@ -130,6 +130,6 @@ pub(crate) fn terraform_workspace<'a>(request: &'a TakeRequest, keeping: &Keepin
         }
         TerraformWorkspace::Undecided => return None,
     };
-    // it becomes a directory name
+    // The name is used as a path component.
     Some(name.as_str()).filter(|name| !["", "default", ".", ".."].contains(name) && !name.contains('/'))
 }

@@ -1,41 +1,41 @@
-//! What of a source belongs to the configuration.
+//! Selects the source entries that belong to the configuration.
 
 use std::ffi::OsStr;
 use std::path::{Component, Path, PathBuf};
 
 use crate::ignore::IgnoreRules;
 
-/// What becomes of an entry of a source.
+/// Whether to include a source entry.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Verdict {
     Take,
-    /// Left out, with all that is in it.
+    /// Exclude the entry and its contents.
     Leave,
-    /// Left out, but what is in it may be taken.
+    /// Exclude the directory itself, but check its contents.
     LeaveButDescend,
 }
 
-/// The rules for one source. Three kinds of things are left out:
+/// The filter for one source. It excludes:
 ///
-/// - `.git`, `.terragrunt-cache` and `.terraform` at any depth: what they hold is no configuration, and `init` makes `.terraform` anew. Of an
-///   archive `.terraform/modules` is taken, since the Terraform CLI packs it for those who cannot fetch the modules;
-/// - what terraform leaves behind in the directory that it runs in: states, their backups and locks, crash logs. An old
-///   state there would be taken for the current one. Elsewhere such files are data, as for `terraform_remote_state`;
-/// - what `.terraformignore` says, where there is one.
+/// - `.git`, `.terragrunt-cache` and `.terraform` at any depth. Archives retain `.terraform/modules`, which the
+///   Terraform CLI uploads for servers that cannot download the modules.
+/// - State files, their backups and locks, and crash logs in the working directory, where stale state would be used as
+///   current. Elsewhere such files are data, as for `terraform_remote_state`.
+/// - Paths that match `.terraformignore`.
 #[derive(Debug, Default)]
 pub(crate) struct Selection {
     /// Where terraform runs, relative to the configuration.
     pub(crate) root: PathBuf,
-    /// Whether `.terraform/modules` is part of it.
+    /// Whether to include `.terraform/modules`.
     pub(crate) installed_modules: bool,
     /// The `.terraformignore` of the source.
     pub(crate) ignore: IgnoreRules,
-    /// Files that are never taken, whatever the rules say; relative to the configuration.
+    /// Files that are always excluded, relative to the configuration.
     pub(crate) left_out: Vec<PathBuf>,
 }
 
 impl Selection {
-    /// What becomes of `path`, which is relative and has no `..` in it.
+    /// Decides whether to include `path`, which must be relative and free of `..`.
     pub(crate) fn verdict(&self, path: &Path, directory: bool) -> Verdict {
         let mut components = path.components().peekable();
         while let Some(component) = components.next() {
@@ -56,12 +56,12 @@ impl Selection {
         self.ignore.verdict(path, directory)
     }
 
-    /// Whether `path` is a state that terraform left where it runs, or lies in the directory of such states.
+    /// Whether `path` is a local state file of the working directory, or is in its `terraform.tfstate.d`.
     pub(crate) fn is_state(&self, path: &Path) -> bool {
         self.remains(path).is_some_and(is_state)
     }
 
-    /// The name, in the directory that terraform runs in, of the thing that `path` is or lies in.
+    /// The first component of `path` below the working directory.
     fn remains<'a>(&self, path: &'a Path) -> Option<&'a OsStr> {
         match path.strip_prefix(&self.root).ok()?.components().next()? {
             Component::Normal(name) => Some(name),
@@ -74,8 +74,7 @@ fn is_state(name: &OsStr) -> bool {
     let Some(rest) = name.as_encoded_bytes().strip_prefix(b"terraform.tfstate") else {
         return name == "errored.tfstate";
     };
-    // with its backups, and the directory of the states of other terraform workspaces; `terraform.tfstate.tf` is what its user
-    // wrote
+    // Match backups and the workspace directory, but not a user's `terraform.tfstate.tf`.
     rest.is_empty() || rest == b".d" || rest.starts_with(b".") && rest.ends_with(b".backup")
 }
 
@@ -88,7 +87,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn git_and_terraform_directories_are_left_out_at_any_depth() {
+    fn excludes_git_and_terraform_directories() {
         let selection = Selection::default();
         for path in
             [".git", ".git/config", "a/.git", "a/b/.git/HEAD", ".terraform", "a/.terraform/modules/x/main.tf"]
@@ -101,7 +100,7 @@ mod tests {
     }
 
     #[test]
-    fn of_an_archive_the_installed_modules_are_taken() {
+    fn archive_includes_installed_modules() {
         let selection = Selection { installed_modules: true, ..Selection::default() };
         let table = [
             (".terraform", true, Verdict::LeaveButDescend),
@@ -117,7 +116,7 @@ mod tests {
     }
 
     #[test]
-    fn states_are_left_out_where_terraform_runs_and_are_data_elsewhere() {
+    fn excludes_state_only_in_working_directory() {
         let selection = Selection { root: "network".into(), ..Selection::default() };
         for name in [
             "terraform.tfstate",

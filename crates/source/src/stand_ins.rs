@@ -1,6 +1,7 @@
-//! What stands in a working copy in place of something that was not checked out: a pointer of Git LFS, a file that git-crypt
-//! has not decrypted, the empty folder of a submodule. Terraform takes it for the thing itself, and changes or destroys what was
-//! made of that. So it refuses the configuration, except for pointers in the documentation of downloaded modules.
+//! Detects incomplete checkouts: Git LFS pointers, files still encrypted by git-crypt, and empty submodule directories.
+//!
+//! Terraform would treat these placeholders as real content, and change or destroy resources. They are therefore
+//! errors, except for LFS pointers in the documentation of downloaded modules.
 
 use std::collections::HashSet;
 use std::ffi::OsStr;
@@ -22,12 +23,12 @@ const DOCUMENTATION_EXTENSIONS: [&str; 15] = [
     "webp",
 ];
 
-/// A file that is not what it stands for.
+/// A placeholder for a file's real content.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum StandIn {
-    /// A pointer of Git LFS.
+    /// A Git LFS pointer.
     LfsPointer,
-    /// What git-crypt makes of a file.
+    /// A file encrypted by git-crypt.
     Encrypted,
 }
 
@@ -56,7 +57,8 @@ impl StandIn {
     }
 }
 
-/// Refuses the first that is found. `fetched`: we have fetched the submodules, so that an empty folder is what it should be.
+/// Fails on the first placeholder. `fetched` means that Signalbox handled the submodules, so empty directories are
+/// intended.
 pub(crate) fn refuse(taken: &Taken, fetched: bool, log: &mut dyn Write) -> Result<(), Error> {
     let mut documentation = Vec::new();
     for (path, entry) in &taken.entries {

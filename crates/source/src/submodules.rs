@@ -1,11 +1,10 @@
-//! The other repositories that a repository is made of.
+//! Fetches git submodules.
 //!
-//! An empty folder in place of a submodule is a configuration that lacks something, and a plan of it destroys what was made
-//! of that. So each is fetched, as git would: from the address that `.gitmodules` has for it, at the commit that the tree
-//! names, with its own submodules. What can't be had refuses the configuration.
+//! A plan with a missing submodule could destroy resources. Each submodule is therefore fetched recursively, from its
+//! URL in `.gitmodules` at the recorded commit, and any failure is an error.
 //!
-//! A repository does not choose for the daemon where it looks: one that comes from elsewhere can't name a path of this machine
-//! or a program, and is let in elsewhere by the daemon's own git configuration alone.
+//! Submodule URLs are untrusted: they cannot run a program, and a remote repository cannot name a local path. Other
+//! hosts receive only the credentials in the daemon's own git configuration.
 
 use std::collections::BTreeMap;
 use std::io::Write;
@@ -21,31 +20,31 @@ use crate::selection::Verdict;
 use crate::unpack::Taking;
 use crate::words::{shown, without_credentials};
 
-/// Of submodules in submodules.
+/// The maximum nesting depth of submodules.
 const MAX_DEPTH: usize = 8;
-/// Together.
+/// The maximum total number of submodules.
 const MAX_SUBMODULES: usize = 200;
 
-/// Fetches what is missing in a tree.
+/// Fetches submodules into a tree.
 pub(crate) struct Submodules<'a> {
-    /// For what is needed only meanwhile.
+    /// The directory for temporary repositories.
     pub(crate) scratch: &'a Path,
     pub(crate) taking: Taking<'a>,
     pub(crate) log: &'a mut dyn Write,
     pub(crate) count: usize,
 }
 
-/// What `.gitmodules` says of one.
+/// A submodule's entry in `.gitmodules`.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(crate) struct Mapping {
     pub(crate) path: String,
     url: String,
-    /// `update = none`: whoever wrote it does not want it.
+    /// Whether the entry has `update = none`.
     pub(crate) unwanted: bool,
 }
 
 impl Submodules<'_> {
-    /// Fetches the submodules of a commit that lies in the folder `below` of the configuration.
+    /// Fetches the submodules of a commit that was exported to the directory `below`.
     pub(crate) fn fetch(
         &mut self,
         source: &GitSource<'_>,
@@ -97,7 +96,7 @@ impl Submodules<'_> {
     }
 }
 
-/// The entries of the commit that stand for a commit of another repository, with that.
+/// Returns the commit's gitlinks, as commit hashes by path.
 fn links(source: &GitSource<'_>, fetched: &Fetched) -> Result<BTreeMap<String, String>, Error> {
     let listed = fetched.repository.output(&["ls-tree", "-r", "-z", "--full-tree", &fetched.commit.sha]);
     let listed = listed.map_err(|failure| failure.while_doing(&source.doing("read")))?;
@@ -117,20 +116,20 @@ fn links(source: &GitSource<'_>, fetched: &Fetched) -> Result<BTreeMap<String, S
         .collect()
 }
 
-/// What `.gitmodules` of the commit says; nothing if there is none, or git can't read it.
+/// Reads a commit's `.gitmodules`. Returns no entries if it is missing or invalid.
 fn mappings(repository: &Repository, commit: &str) -> Vec<Mapping> {
     let blob = format!("{commit}:.gitmodules");
     let listed = repository.output(&["config", "--blob", &blob, "-z", "--list"]).unwrap_or_default();
     read_mappings(&String::from_utf8_lossy(&listed))
 }
 
-/// The same of a file; nothing where there is no git that could have checked it out.
+/// Reads a `.gitmodules` file. Returns no entries if git is not installed.
 pub(crate) fn mappings_in(gitmodules: &Path) -> Vec<Mapping> {
     let listing = Command::new("git").args(["config", "-z", "--list", "--file"]).arg(gitmodules).output();
     listing.map(|listed| read_mappings(&String::from_utf8_lossy(&listed.stdout))).unwrap_or_default()
 }
 
-/// Reads `submodule.NAME.KEY`, a line break and the value, each with a NUL at its end.
+/// Parses the output of `git config -z --list`.
 fn read_mappings(listed: &str) -> Vec<Mapping> {
     let mut mappings: BTreeMap<&str, Mapping> = BTreeMap::new();
     for (key, value) in listed.split('\0').filter_map(|entry| entry.split_once('\n')) {
@@ -148,7 +147,7 @@ fn read_mappings(listed: &str) -> Vec<Mapping> {
     mappings.into_values().collect()
 }
 
-/// The address that a submodule has: `./` and `../` start at that of the repository that names it.
+/// Resolves a submodule URL. `./` and `../` are relative to the parent repository's URL.
 fn address(parent: &str, url: &str) -> Result<String, String> {
     if !url.starts_with("./") && !url.starts_with("../") {
         return match () {
@@ -185,7 +184,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_relative_address_starts_at_that_of_the_repository() {
+    fn relative_url_resolves_against_parent() {
         for (parent, url, expected) in [
             ("https://host/a/b.git", "../c.git", "https://host/a/c.git"),
             ("https://host/a/b.git/", "../../c.git", "https://host/c.git"),
@@ -210,7 +209,7 @@ mod tests {
     }
 
     #[test]
-    fn what_gitmodules_says_is_read_as_git_lists_it() {
+    fn parses_gitmodules_listing() {
         let listed = "submodule.a.b.path\nmodules/a/\0submodule.a.b.url\n../a\0submodule.c.path\nc\0\
                       submodule.c.url\nhttps://h/c\0submodule.c.update\nnone\0core.x\n1\0";
         let mapping =

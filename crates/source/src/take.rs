@@ -31,12 +31,13 @@ use crate::unpack::{self, Taking};
 use crate::variables;
 use crate::words::{shown, without_credentials};
 
-/// The state that terraform reads and writes without a backend.
+/// The local backend's default state file.
 const STATE_NAME: &str = "terraform.tfstate";
 
-/// Takes a configuration and tells the reader of `log`; git, where it is needed, writes to standard output and error.
+/// Fetches a configuration, sets up its state and writes the report. Progress goes to `log`, but git writes to stdout
+/// and stderr.
 ///
-/// On an error nothing is reported, and what already lies in the work directory is of no use.
+/// On an error, no report is written and the work directory's contents are unusable.
 pub fn take(request: &TakeRequest, log: &mut dyn Write) -> Result<TakeReport, Error> {
     if request.format != FORMAT {
         return Err(Error::Format { found: request.format });
@@ -163,7 +164,7 @@ pub fn take(request: &TakeRequest, log: &mut dyn Write) -> Result<TakeReport, Er
     Ok(report)
 }
 
-/// Logs what was taken, and archives it if that is requested. Files that Signalbox adds are not part of the archive.
+/// Logs the configuration's size, and archives it if requested. Generated files are not part of the archive.
 fn record(
     request: &TakeRequest,
     taken: &Taken,
@@ -192,15 +193,15 @@ fn record(
     pack(taken, &omitted, path).map(Some)
 }
 
-/// Creates or removes a file by which the executor skips later steps.
+/// Creates or removes a marker file, which lets the executor skip later steps.
 fn mark(marker: Option<&Path>, set: bool) -> Result<(), Error> {
     let Some(path) = marker else { return Ok(()) };
     let marked = if set { fs::write(path, "") } else { files::remove(path) };
     marked.map_err(|cause| Error::Unwritable { path: path.to_owned(), cause })
 }
 
-/// What `terraform init` writes down about a local backend that the configuration names. Without it, terraform takes the states of
-/// workspaces for those of another backend, and asks whether to migrate them; where none is named, it asks because of it.
+/// The record that `terraform init` writes for a declared local backend. Without it, Terraform prompts to migrate the
+/// workspace states. If no backend is declared, the record itself causes that prompt.
 const INITIALIZED: &[u8] = br#"{
   "version": 3,
   "terraform_version": "1.0.0",
@@ -208,8 +209,8 @@ const INITIALIZED: &[u8] = br#"{
 }
 "#;
 
-/// Has terraform work in a workspace of this name, as `terraform workspace select` does. `has_backend`: the configuration names one,
-/// if only by our override. Returns where it keeps its state.
+/// Selects a Terraform workspace like `terraform workspace select`, and returns its state directory. `has_backend` is
+/// whether a backend is declared, even by the generated override.
 fn select_workspace(place: &Path, name: &str, has_backend: bool) -> Result<PathBuf, Error> {
     let make = |path: PathBuf| match DirBuilder::new().recursive(true).mode(0o755).create(&path) {
         Ok(()) => Ok(path),
@@ -232,14 +233,14 @@ fn write(report: &TakeReport, request: &TakeRequest) -> Result<(), Error> {
     write().map_err(|cause| Error::Unwritable { path: request.report.clone(), cause })
 }
 
-/// A configuration that lies in the work directory.
+/// A configuration that was copied into the work directory.
 struct Filled {
     taken: Taken,
     /// Where terraform runs, relative to the work directory.
     root: PathBuf,
     commit: Option<Commit>,
     git_ref: Option<GitRef>,
-    /// States of the source that were not taken.
+    /// The source's excluded state files.
     left: Vec<FoundState>,
 }
 
@@ -291,7 +292,7 @@ fn fill(request: &TakeRequest, log: &mut dyn Write) -> Result<Filled, Error> {
         Source::Archive { path } => {
             say(log, &format!("Configuration: as it was recorded for this run{at}"));
             let file = directory::open_named(path, "upload the configuration again")?;
-            // whoever packed it has followed its .terraformignore
+            // `.terraformignore` was already applied when the archive was packed.
             let selection = Selection { root: root.clone(), installed_modules: true, ..Selection::default() };
             let mut tree = Tree::new(emptied(&request.work)?, limits);
             let mut taking = Taking { limits, selection: &selection, tree: &mut tree, left: &mut left };
@@ -304,7 +305,7 @@ fn fill(request: &TakeRequest, log: &mut dyn Write) -> Result<Filled, Error> {
     Ok(Filled { taken, root, commit, git_ref, left })
 }
 
-/// Refuses a run that would make again what was made already, unless a person said that it may.
+/// Fails if the run would ignore existing state, unless `allow_new_state` is set.
 fn ask_about_the_state(
     request: &TakeRequest,
     place: &Path,
@@ -315,11 +316,11 @@ fn ask_about_the_state(
 ) -> Result<(), Error> {
     let uploaded = matches!(request.source, Source::Archive { .. });
     let (keeps, instead_of, local) = keeping.by();
-    // terraform itself uploads what names the very daemon
+    // In an upload, the remote backend points to this daemon.
     let instead_of = instead_of.filter(|_| !uploaded);
     let mut evidence = match &request.source {
         Source::Directory { path } => evidence::look_at(&path.join(root), &local),
-        // what is not left out lies in the configuration
+        // The state files that were not excluded are in the work directory.
         Source::Git { .. } | Source::Archive { .. } => evidence::look_at(place, &local),
     };
     if !matches!(request.source, Source::Directory { .. }) {
@@ -356,12 +357,12 @@ fn ask_about_the_state(
     }
 }
 
-/// A path in the work directory as one in the configuration.
+/// Makes `path` relative to the working directory.
 fn inside(place: &Path, path: PathBuf) -> PathBuf {
     path.strip_prefix(place).map(Path::to_owned).unwrap_or(path)
 }
 
-/// A backup counts only where there is nothing that it is the backup of.
+/// Whether `path` is a state file, or a backup whose original is missing.
 fn is_current(path: &Path, left: &[FoundState]) -> bool {
     let text = path.to_string_lossy();
     if text.ends_with(".tfstate") {
@@ -371,7 +372,7 @@ fn is_current(path: &Path, left: &[FoundState]) -> bool {
     of.is_some_and(|of| left.iter().all(|other| other.path != Path::new(of)))
 }
 
-/// The working directory, without `.` and `..` in it; empty for the root of the source.
+/// Normalizes the working directory, and rejects absolute paths and `..`. The result is empty for the source root.
 fn cleaned(working_directory: &str) -> Result<PathBuf, Error> {
     let mut inside = PathBuf::new();
     for component in Path::new(working_directory).components() {
@@ -386,7 +387,7 @@ fn cleaned(working_directory: &str) -> Result<PathBuf, Error> {
     Ok(inside)
 }
 
-/// What a person calls the directory that terraform runs in.
+/// The working directory's name for error messages.
 fn named(source: &Source, root: &Path) -> PathBuf {
     match source {
         Source::Directory { path } | Source::Archive { path } if root.as_os_str().is_empty() => path.clone(),
@@ -395,7 +396,8 @@ fn named(source: &Source, root: &Path) -> PathBuf {
     }
 }
 
-/// Refuses a path that is not there, is a file, or leads through a link: terraform would see `..` elsewhere than git.
+/// Checks that `root` is a directory with no symlink in its path, because Terraform would then resolve `..` differently
+/// from git.
 fn is_directory(taken: &Taken, root: &Path) -> Result<(), Error> {
     use crate::tree::Entry;
     let mut upper: Vec<&Path> = root.ancestors().filter(|part| !part.as_os_str().is_empty()).collect();
@@ -443,8 +445,7 @@ fn absolute(request: &TakeRequest) -> Result<TakeRequest, Error> {
     })
 }
 
-/// Makes the directory in which the work directory is to lie, and sees that emptying and filling that destroys nothing
-/// that is needed, and copies nothing into itself.
+/// Creates the work directory's parent, and checks that no other path in the request overlaps the work directory.
 fn keep_apart(request: &TakeRequest) -> Result<(), Error> {
     let unwritable = |cause| Error::Unwritable { path: request.work.clone(), cause };
     let (Some(beside), Some(name)) = (request.work.parent(), request.work.file_name()) else {
@@ -456,7 +457,7 @@ fn keep_apart(request: &TakeRequest) -> Result<(), Error> {
         Err(Error::Overlap { what, path: path.to_owned(), work: request.work.clone(), advice })
     };
     if let Source::Directory { path } = &request.source {
-        // one that is not there is reported when it is opened
+        // A missing source is reported when it is opened.
         if let Ok(source) = fs::canonicalize(path)
             && (source.starts_with(&work) || work.starts_with(&source))
         {
@@ -483,7 +484,7 @@ fn keep_apart(request: &TakeRequest) -> Result<(), Error> {
     Ok(())
 }
 
-/// The work directory with nothing in it.
+/// Creates or empties the work directory.
 fn emptied(work: &Path) -> Result<PathBuf, Error> {
     let unwritable = |cause| Error::Unwritable { path: work.to_owned(), cause };
     match fs::symlink_metadata(work) {
@@ -511,7 +512,7 @@ fn create(path: &Path, mode: u32, content: &mut dyn io::Read) -> Result<(), Erro
         .map_err(|cause| Error::Unwritable { path: path.to_owned(), cause })
 }
 
-/// A log that cannot be written to is no reason not to take a configuration.
+/// Writes a log line. Errors are ignored, because they must not fail the fetch.
 fn say(log: &mut dyn Write, line: &str) {
     let _ = writeln!(log, "{}", line.trim_end()).and_then(|()| log.flush());
 }

@@ -1,4 +1,4 @@
-//! The configuration as it is written below the work directory.
+//! Writes a configuration into the work directory, and enforces its limits.
 
 use std::collections::BTreeMap;
 use std::fs::{self, DirBuilder, File, OpenOptions, Permissions};
@@ -13,10 +13,10 @@ use crate::request::Limits;
 /// How deep directories may be nested: each open level costs the copying process a file descriptor.
 pub(crate) const MAX_DEPTH: usize = 100;
 
-/// What a configuration holds, by path relative to it; parents come before what is in them.
+/// A configuration's entries by relative path. Parents sort before their children.
 pub(crate) type Entries = BTreeMap<PathBuf, Entry>;
 
-/// One of them.
+/// A directory, file or symlink in a configuration.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Entry {
     Directory,
@@ -24,19 +24,19 @@ pub(crate) enum Entry {
     Link { target: PathBuf },
 }
 
-/// A configuration in the making.
+/// Builds a configuration's file tree.
 ///
-/// Its symbolic links are written last, when all are known to stay inside: nothing is ever written through one.
+/// Symlinks are created last, after all are known to stay inside, so nothing is ever written through one.
 #[derive(Debug)]
 pub(crate) struct Tree {
-    /// `None`: it is looked at, and written nowhere.
+    /// The destination, or `None` for a dry run.
     work: Option<PathBuf>,
     entries: Entries,
     limits: Limits,
     bytes: u64,
 }
 
-/// A configuration all of which lies below the work directory.
+/// A configuration that has been completely written to the work directory.
 #[derive(Debug)]
 pub(crate) struct Taken {
     pub(crate) work: PathBuf,
@@ -45,17 +45,17 @@ pub(crate) struct Taken {
 }
 
 impl Tree {
-    /// `work` exists and is empty.
+    /// Creates a tree in `work`, which must exist and be empty.
     pub(crate) fn new(work: PathBuf, limits: Limits) -> Self {
         Self { work: Some(work), entries: Entries::new(), limits, bytes: 0 }
     }
 
-    /// One that is looked at, and written nowhere: what it refuses [`Tree::new`] refuses as well.
+    /// Creates a tree that performs the same checks as [`Tree::new`], but writes nothing.
     pub(crate) fn examined(limits: Limits) -> Self {
         Self { work: None, entries: Entries::new(), limits, bytes: 0 }
     }
 
-    /// A directory, with those it lies in; one that is there already is well.
+    /// Creates a directory and its parents, unless it already exists.
     pub(crate) fn directory(&mut self, path: &Path) -> Result<(), Error> {
         if path.as_os_str().is_empty() || self.entries.get(path) == Some(&Entry::Directory) {
             return Ok(());
@@ -65,8 +65,8 @@ impl Tree {
         DirBuilder::new().mode(0o755).create(&place).map_err(|cause| Error::Unwritable { path: place, cause })
     }
 
-    /// A file with what `content` gives, which should be `size` bytes. Returns how many it was. Of `mode` the nine bits of
-    /// rights are kept, and whoever runs terraform may read it.
+    /// Writes a file whose expected length is `size`, and returns the actual length. Only the permission bits of `mode`
+    /// are used, and the owner can always read the file.
     pub(crate) fn file(
         &mut self,
         path: &Path,
@@ -78,7 +78,7 @@ impl Tree {
         self.check_room(path, size)?;
         let mode = mode & 0o777 | 0o400;
         self.admit(path, Entry::File { mode, size })?;
-        // a file may grow while it is copied: one byte more than fits shows it
+        // Read one byte past the limit, to detect a file that grows during the copy.
         let mut content = content.take(room.saturating_add(1));
         let cannot_copy = |cause| Error::Copy { path: path.to_owned(), cause };
         let copied = match self.place(path) {
@@ -92,7 +92,7 @@ impl Tree {
                     .open(&place)
                     .map_err(unwritable)?;
                 let copied = io::copy(&mut content, &mut file).map_err(cannot_copy)?;
-                // whatever the umask is
+                // Set the mode explicitly, to bypass the umask.
                 file.set_permissions(Permissions::from_mode(mode)).map_err(unwritable)?;
                 copied
             }
@@ -103,7 +103,7 @@ impl Tree {
         Ok(copied)
     }
 
-    /// Refuses `path` if that many more bytes would exceed the limit.
+    /// Fails if adding `bytes` would exceed the size limit.
     pub(crate) fn check_room(&self, path: &Path, bytes: u64) -> Result<(), Error> {
         let limit = self.limits.max_bytes;
         if bytes > limit - self.bytes {
@@ -154,12 +154,12 @@ impl Tree {
         }
     }
 
-    /// A symbolic link, made by [`Tree::finish`].
+    /// Records a symlink, which [`Tree::finish`] creates.
     pub(crate) fn link(&mut self, path: &Path, target: PathBuf) -> Result<(), Error> {
         self.admit(path, Entry::Link { target })
     }
 
-    /// Makes the symbolic links, or refuses the first that leaves the configuration.
+    /// Validates and creates the symlinks.
     pub(crate) fn finish(mut self) -> Result<Taken, Error> {
         self.check_links()?;
         let work = self.work.take().unwrap_or_default();
@@ -170,7 +170,7 @@ impl Tree {
         Ok(Taken { work, entries: self.entries, bytes: self.bytes })
     }
 
-    /// Refuses the first symbolic link that leaves the configuration.
+    /// Fails on the first symlink that points outside the configuration.
     pub(crate) fn check_links(&self) -> Result<(), Error> {
         match self.links().find(|(path, target)| !stays_inside(&self.entries, path, target)) {
             Some((path, target)) => {
@@ -187,12 +187,12 @@ impl Tree {
         })
     }
 
-    /// Where it is written, if it is.
+    /// The destination of `path`, or `None` in a dry run.
     fn place(&self, path: &Path) -> Option<PathBuf> {
         self.work.as_ref().map(|work| work.join(path))
     }
 
-    /// Writes down that `path` is to be there, if it may.
+    /// Records an entry, after checking for duplicates and the depth and count limits.
     fn admit(&mut self, path: &Path, entry: Entry) -> Result<(), Error> {
         if path.components().count() > MAX_DEPTH {
             return Err(Error::TooDeep { limit: MAX_DEPTH, path: path.to_owned() });
@@ -212,12 +212,12 @@ impl Tree {
 }
 
 impl Taken {
-    /// How many files it has.
+    /// The number of regular files.
     pub(crate) fn files(&self) -> usize {
         self.entries.values().filter(|entry| matches!(entry, Entry::File { .. })).count()
     }
 
-    /// The directories that hold terraform files, as a person would name them.
+    /// The display paths of the directories that contain Terraform files.
     pub(crate) fn directories_with_terraform_files(&self) -> Vec<String> {
         let mut directories: Vec<String> = self
             .entries

@@ -20,7 +20,7 @@ pub(crate) fn is_unit(directory: &Path) -> bool {
     UNIT_FILES.iter().any(|name| directory.join(name).is_file())
 }
 
-/// A fetched configuration. Its links do not leave it.
+/// The files of a fetched configuration, whose symlinks are known to stay inside it.
 struct Fetched<'a>(&'a Path);
 
 impl Files for Fetched<'_> {
@@ -47,10 +47,10 @@ pub(crate) fn files_read(taken: &Taken, root: &Path) -> Vec<PathBuf> {
     taken.entries.keys().filter(is_read).cloned().collect()
 }
 
-/// Makes the fetched files ready for Terragrunt. `root` is the unit, relative to the configuration.
+/// Prepares the fetched files for Terragrunt. `root` is the unit, relative to the configuration.
 pub(crate) fn set_up(request: &TakeRequest, taken: &Taken, root: &Path) -> Result<Unit, Error> {
     check_repository_root(&request.source, taken, root)?;
-    // `get_repo_root()` asks git, for which an empty repository is enough.
+    // `get_repo_root()` calls git, for which an empty repository is enough.
     let git = taken.work.join(".git");
     let created = ["objects", "refs"].iter().try_for_each(|name| fs::create_dir_all(git.join(name)));
     created

@@ -1,4 +1,4 @@
-//! A tar stream as a source: an upload, or what `git archive` writes.
+//! Unpacks a tar stream from an upload or from `git archive`.
 
 use std::cell::Cell;
 use std::io::{self, Read};
@@ -15,23 +15,22 @@ use crate::request::Limits;
 use crate::selection::{Selection, Verdict};
 use crate::tree::Tree;
 
-/// What an entry may cost beside its content: its header, padding, and those of a long name.
+/// The allowance per entry for headers, padding and a long name.
 const MAX_ENTRY_OVERHEAD: u64 = 8 * 1024;
 
-/// What a source is taken into, and what of it.
+/// The destination, filter and limits for unpacking.
 pub(crate) struct Taking<'a> {
     pub(crate) limits: Limits,
     pub(crate) selection: &'a Selection,
     pub(crate) tree: &'a mut Tree,
-    /// States that are left out.
+    /// Collects the excluded state files.
     pub(crate) left: &'a mut Vec<FoundState>,
 }
 
-/// Looks through a `.tar.gz` that somebody sends, and refuses what no run could take: the one who sends it should hear of it,
-/// and not whoever looks at the log of a run.
+/// Validates an uploaded `.tar.gz` without writing it, so that the upload fails instead of a later run.
 ///
 /// # Errors
-/// [`Error`], as [`take`](crate::take) would give it.
+/// The archive errors that [`take`](crate::take) would return.
 pub fn examine(packed: impl Read, limits: Limits) -> Result<(), Error> {
     let selection = Selection { installed_modules: true, ..Selection::default() };
     let mut tree = Tree::examined(limits);
@@ -40,10 +39,10 @@ pub fn examine(packed: impl Read, limits: Limits) -> Result<(), Error> {
     tree.check_links()
 }
 
-/// Unpacks a `.tar.gz` into a directory, which exists and is empty, by the same rules.
+/// Validates a `.tar.gz`, and unpacks it into an existing empty directory.
 ///
 /// # Errors
-/// [`Error`], as [`take`](crate::take) would give it.
+/// The archive errors that [`take`](crate::take) would return.
 pub fn unpack(packed: impl Read, into: &Path, limits: Limits) -> Result<(), Error> {
     let selection = Selection { installed_modules: true, ..Selection::default() };
     let mut tree = Tree::new(into.to_owned(), limits);
@@ -57,7 +56,7 @@ pub(crate) fn archive(path: &Path, file: impl Read, taking: &mut Taking<'_>) -> 
     tar(path, Path::new(""), Gunzip::new(file), taking)
 }
 
-/// Unpacks a tar stream into the folder `below` of the configuration. `path` names it.
+/// Unpacks a tar stream into the directory `below` of the configuration. `path` names the stream in errors.
 pub(crate) fn tar(
     path: &Path,
     below: &Path,
@@ -71,7 +70,7 @@ pub(crate) fn tar(
     let mut archive = tar::Archive::new(LongNames::new(guard));
     let broken = |cause| Error::Archive { path: path.to_owned(), cause };
     let result = entries(&mut archive, &broken, below, taking).and_then(|()| {
-        // the checksum of the compression stands at its end
+        // Read to the end, to verify the gzip checksum.
         io::copy(&mut archive.into_inner().into_inner(), &mut io::sink()).map(drop).map_err(broken)
     });
     match (stopped.get(), result) {
@@ -135,7 +134,7 @@ fn entries(
     Ok(())
 }
 
-/// The name of an entry without `.` in it, if it leads nowhere else.
+/// Normalizes an entry's path, and rejects absolute paths and `..`.
 fn inside(path: &Path) -> Result<PathBuf, Error> {
     let mut inside = PathBuf::new();
     for component in path.components() {
@@ -150,7 +149,7 @@ fn inside(path: &Path) -> Result<PathBuf, Error> {
     Ok(inside)
 }
 
-/// What the decoders of gzip and tar say of a damaged stream, as opposed to what a full disk says.
+/// Whether an error indicates a corrupt gzip or tar stream, rather than a problem such as a full disk.
 fn is_broken_stream(cause: &io::Error) -> bool {
     matches!(
         cause.kind(),
@@ -161,13 +160,13 @@ fn is_broken_stream(cause: &io::Error) -> bool {
     )
 }
 
-/// Whether it is a sparse file in the PAX format, whose name and content the decoder would misread.
+/// Whether the entry is a PAX sparse file, whose name and content the decoder would misread.
 fn is_sparse(entry: &mut tar::Entry<'_, impl Read>) -> io::Result<bool> {
     let mut extensions = entry.pax_extensions()?.into_iter().flatten().flatten();
     Ok(extensions.any(|extension| extension.key_bytes().starts_with(b"GNU.sparse.")))
 }
 
-/// Ends a stream that is too long, whether what it holds is taken, left out, or the name of an entry.
+/// Limits the total length of a stream, including excluded entries and headers.
 struct Guard<R> {
     inner: R,
     count: u64,

@@ -1,4 +1,4 @@
-//! What a root module declares about its variables.
+//! Reads a root module's variable declarations.
 
 use std::collections::BTreeMap;
 use std::ffi::OsString;
@@ -16,9 +16,9 @@ const PRIMITIVE_TYPES: [&str; 3] = ["string", "number", "bool"];
 /// The declaration of a variable.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Declaration {
-    /// It is sensitive or ephemeral, or its block cannot be read.
+    /// Whether the variable is sensitive or ephemeral, or its block cannot be parsed.
     pub is_secret: bool,
-    /// Whether its type is primitive, if it has one.
+    /// Whether the variable's type is primitive; `None` if it declares no type.
     pub is_primitive: Option<bool>,
 }
 
@@ -28,7 +28,7 @@ pub(crate) fn declared(root: &Path, files: &[OsString]) -> BTreeMap<String, Decl
     for name in files {
         let read = File::open(root.join(name)).and_then(|file| files::text::read_bytes(file, MAX_FILE_BYTES));
         let Ok(bytes) = read else { continue };
-        // terraform allows any bytes in comments
+        // Terraform allows invalid UTF-8 in comments.
         let text = String::from_utf8_lossy(&bytes);
         let found =
             if name.as_encoded_bytes().ends_with(b".json") { in_json(&text) } else { in_native(&text) };
@@ -89,7 +89,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn declarations_come_from_both_syntaxes_and_from_overrides() {
+    fn reads_hcl_json_and_override_declarations() {
         let main = r#"
 variable "a" {}
 variable b {

@@ -1,15 +1,15 @@
-//! How things are named in the log.
+//! Formatting helpers for log and error messages.
 
 use std::path::Path;
 
 use text::escaped;
 
-/// A path for a terminal: what could move its cursor or colour it is escaped.
+/// Formats a path, with control characters escaped.
 pub(crate) fn shown(path: &Path) -> String {
     if path.as_os_str().is_empty() { ".".to_owned() } else { escaped(&path.to_string_lossy()) }
 }
 
-/// At most a dozen names, and how many more there are.
+/// Joins up to 12 names, and counts the rest. Returns `none` for an empty list.
 pub(crate) fn listed(names: &[String], none: &str) -> String {
     const MOST: usize = 12;
     if names.is_empty() {
@@ -22,7 +22,7 @@ pub(crate) fn listed(names: &[String], none: &str) -> String {
     text
 }
 
-/// The address of a repository without the user and password that may stand in it, fit for a terminal.
+/// Formats a repository URL without credentials, and with control characters escaped.
 pub fn without_credentials(url: &str) -> String {
     let plain = escaped(url);
     let Some((scheme, rest)) = plain.split_once("://") else { return plain };
@@ -40,13 +40,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_name_cannot_steer_the_terminal() {
+    fn control_characters_are_escaped() {
         assert_eq!(shown(Path::new("a\u{1b}[2J\nb")), "a\\u{1b}[2J\\nb");
         assert_eq!(shown(Path::new("")), ".");
     }
 
     #[test]
-    fn no_credentials_are_shown() {
+    fn credentials_are_stripped() {
         let table = [
             ("https://user:s3cret@host/a.git", "https://host/a.git"),
             ("https://token@host", "https://host"),
@@ -62,7 +62,7 @@ mod tests {
     }
 
     #[test]
-    fn a_long_list_says_how_much_longer_it_is() {
+    fn long_list_is_truncated_with_count() {
         let names: Vec<String> = (0..14).map(|number| format!("n{number}")).collect();
         assert!(listed(&names, "").ends_with("n11 and 2 more"));
         assert_eq!(listed(&[], "none"), "none");

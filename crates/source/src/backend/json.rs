@@ -1,4 +1,4 @@
-//! What a `.tf.json` file says of the state.
+//! Finds backend declarations in `.tf.json` files.
 
 use hcl_reader::json::Node;
 
@@ -7,7 +7,7 @@ use super::{Local, Named, PLAIN_PATH, Unclear, could_name_one};
 pub(super) fn read(text: &str) -> Result<Vec<Named>, Unclear> {
     let root: Node = match serde_json::from_str(text) {
         Ok(root) => root,
-        // a name may be written with escapes
+        // A key may be spelled with Unicode escapes.
         Err(error) if could_name_one(text) || text.contains("\\u") => {
             return Err(Unclear { line: error.line(), reason: error.to_string() });
         }
@@ -65,6 +65,6 @@ fn is_absolute(local: &Node) -> Result<bool, Unclear> {
         Node::Nothing | Node::Scalar => return Ok(false),
         Node::Array(_) | Node::Object(_) => {}
     }
-    // the parser does not tell where it was
+    // The parser provides no location.
     Err(Unclear { line: 1, reason: PLAIN_PATH.to_owned() })
 }

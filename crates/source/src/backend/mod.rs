@@ -1,7 +1,7 @@
-//! Where a configuration keeps its state.
+//! Detects a configuration's state backend.
 //!
-//! A wrong guess loses a state or puts it where it does not belong, so there is none: what cannot be read, and could
-//! name a backend, is refused. Every other mistake is left to `terraform init`, which says more about it.
+//! A wrong guess could lose or misplace state, so unparsable code that might declare a backend is an error. All other
+//! errors are left to `terraform init`, which has better diagnostics.
 
 mod json;
 mod native;
@@ -17,50 +17,49 @@ use crate::error::Error;
 use crate::module_files::{is_override, stem};
 use crate::report::StateKept;
 
-/// What a `terraform` block says of the state.
+/// A backend declared in a `terraform` block.
 #[derive(Clone, Debug, PartialEq, Eq)]
 enum Named {
     /// `cloud {}`.
     Cloud,
-    /// `backend "local" {}` whose file lies in the working directory, and would be lost with it.
+    /// `backend "local" {}` with a relative path, whose state would be deleted with the working directory.
     LocalInside(Local),
     /// Any other `backend`, by its label.
     Backend(String),
 }
 
-/// Where a local backend keeps its states, as far as that is said: that of the terraform workspace `default`, and the
-/// directory of all others.
+/// The local backend's arguments: the state path of the `default` workspace, and the directory for all others.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
 pub(crate) struct Local {
     pub(crate) path: Option<String>,
     pub(crate) workspace_dir: Option<String>,
 }
 
-/// What cannot be read, and where.
+/// A parse error and its line.
 #[derive(Clone, Debug, PartialEq, Eq)]
 struct Unclear {
     line: usize,
     reason: String,
 }
 
-/// Where the state of a configuration is kept, and what that takes.
+/// How a configuration's state is stored.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Keeping {
-    /// By the backend of this kind.
+    /// An external backend of this type stores the state.
     Backend(String),
-    /// By the daemon: no backend is named.
+    /// The daemon stores the state, because no backend is declared.
     Daemon,
-    /// By the daemon, once an override file of this name has put `backend "local" {}` in place of what is named.
+    /// The daemon stores the state, and the override `file` replaces the declared backend with `backend "local" {}`.
     DaemonInstead { of: Instead, file: OsString },
 }
 
 impl Keeping {
-    /// Whether the configuration names a server that keeps the state and runs terraform.
+    /// Whether the configuration has a `cloud` block or the `remote` backend.
     pub(crate) fn is_for_a_server(&self) -> bool {
         matches!(self, Self::DaemonInstead { of: Instead::Cloud | Instead::Remote, .. })
     }
 
-    /// Who keeps it, what that is in place of where it lies elsewhere, and what is said of the local backend.
+    /// Returns the state's storage, a description of any replaced remote backend, and the local backend's arguments.
     pub(crate) fn by(&self) -> (StateKept, Option<&'static str>, Local) {
         match self {
             Self::Backend(kind) => (StateKept::ByBackend { kind: kind.clone() }, None, Local::default()),
@@ -73,7 +72,7 @@ impl Keeping {
     }
 }
 
-/// What the daemon keeps the state in place of.
+/// A declared backend that the daemon replaces.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Instead {
     /// `cloud {}`.
@@ -94,7 +93,7 @@ impl Instead {
     }
 }
 
-/// The content of that override file.
+/// The content of the generated override file.
 pub(crate) const OVERRIDE: &str =
     "# the state of this workspace is kept by signalbox\nterraform {\n  backend \"local\" {}\n}\n";
 
@@ -102,21 +101,21 @@ const OVERRIDE_NAME: &str = "zz_signalbox_override.tf";
 const OVERRIDE_SUFFIX: &str = "_signalbox_override.tf";
 const MAX_NAME: usize = 255;
 
-/// For a path of which it cannot be told whether it is absolute.
+/// The error for a path that cannot be classified as absolute or relative.
 const PLAIN_PATH: &str = "the path of the backend \"local\" must begin with plain text";
 
-/// Where the configuration whose `files` lie in `root` keeps its state.
+/// Detects the backend of the module that consists of `files` in `root`.
 pub(crate) fn keeping(root: &Path, files: &[OsString]) -> Result<Keeping, Error> {
     let mut named = None;
     for name in files {
-        // terraform says better what is wrong with a link that leads nowhere
+        // Leave dangling symlinks for Terraform to report.
         let Ok(content) = fs::read(root.join(name)) else { continue };
         let text = String::from_utf8_lossy(&content);
         let read =
             if name.as_encoded_bytes().ends_with(b".json") { json::read(&text) } else { native::read(&text) };
         let found =
             read.map_err(|Unclear { line, reason }| Error::Backend { path: name.into(), line, reason })?;
-        // of several in one file terraform refuses all, and an override takes the place of all before it
+        // The last declaration wins, as overrides come last. Terraform itself rejects duplicates.
         named = found.into_iter().next_back().or(named);
     }
     let of = match named {
@@ -141,7 +140,7 @@ pub(crate) fn remote_name(root: &Path, files: &[OsString]) -> Option<String> {
     })
 }
 
-/// A name that terraform reads after all override files that there are: it takes them in the order of their bytes.
+/// Picks a file name that sorts after all existing overrides, which Terraform merges in byte order.
 fn override_name(files: &[OsString]) -> Result<OsString, Error> {
     let last = files.iter().filter(|name| is_override(name)).max();
     let Some(last) = last.filter(|last| last.as_os_str() >= OsStr::new(OVERRIDE_NAME)) else {
@@ -156,7 +155,7 @@ fn override_name(files: &[OsString]) -> Result<OsString, Error> {
     Ok(OsString::from_vec(name))
 }
 
-/// Whether a text that cannot be read could name a backend.
+/// Whether unparsable text might declare a backend.
 fn could_name_one(text: &str) -> bool {
     text.contains("backend") || text.contains("cloud")
 }

@@ -1,7 +1,6 @@
-//! What a `.tf` file says of the state.
+//! Finds backend declarations in `.tf` files.
 //!
-//! Only its `terraform` blocks are read, so that nothing that the reader may not know, somewhere in a large file, can
-//! keep the backend from being found.
+//! Only `terraform` blocks are parsed, so unsupported syntax elsewhere in the file cannot hide the backend.
 
 use hcl_reader::{Block, Body, DuplicateOf, Expression, Fragment, Kind, Part, cut_blocks, parse, position};
 
@@ -36,7 +35,7 @@ fn in_block(text: &str, Fragment { text: block, start }: Fragment<'_>) -> Result
     }
 }
 
-/// What the block says, if terraform would read it too; or else where and why not.
+/// Parses a block. Returns the error's offset and message if Terraform would reject it.
 fn body(block: &str) -> Result<Body<'_>, (usize, String)> {
     let document =
         parse(block, block.len()).map_err(|broken| (broken.error.span.start, broken.error.to_string()))?;
@@ -73,7 +72,7 @@ fn plain_text(body: &Body<'_>, name: &str) -> Option<String> {
     }
 }
 
-/// Whatever comes after its beginning does not change where a path leads.
+/// Whether a path expression is absolute, which depends only on its literal prefix.
 fn begins_with_slash(path: &Expression<'_>) -> Result<bool, String> {
     match &path.kind {
         Kind::Null | Kind::Bool(_) | Kind::Number(_) => Ok(false),

@@ -1,3 +1,5 @@
+//! Tests of backend detection.
+
 use super::*;
 use crate::module_files::is_terraform_file;
 
@@ -26,7 +28,7 @@ const REMOTE: Instead = Instead::Remote;
 const LOCAL: Instead = Instead::Local(Local { path: None, workspace_dir: None });
 
 #[test]
-fn the_native_syntax_is_read_as_terraform_reads_it() {
+fn detects_backend_in_hcl() {
     let table = [
         ("", Keeping::Daemon),
         ("terraform {}\n", Keeping::Daemon),
@@ -53,9 +55,9 @@ fn the_native_syntax_is_read_as_terraform_reads_it() {
             "terraform {\n  required_version = \">= ${1 + 1}\"\n  experiments = [a.b, c[0]]\n  backend \"s3\" {}\n}\n",
             backend("s3"),
         ),
-        // spread over blocks
+        // Several `terraform` blocks.
         ("terraform {\n  required_version = \"1\"\n}\nterraform {\n  backend \"s3\" {}\n}\n", backend("s3")),
-        // things that look like it
+        // Text that only resembles a backend block.
         ("# terraform {\n#   backend \"s3\" {}\n# }\n", Keeping::Daemon),
         ("/*\nterraform {\n  backend \"s3\" {}\n}\n*/\n", Keeping::Daemon),
         ("// x /*\nterraform {\n  backend \"s3\" {}\n}\n", backend("s3")),
@@ -73,9 +75,9 @@ fn the_native_syntax_is_read_as_terraform_reads_it() {
     }
 }
 
-/// What stands before the block must neither hide it nor become it.
+/// Preceding syntax must neither hide the block nor be mistaken for it.
 #[test]
-fn the_block_is_found_behind_whatever_else_the_language_has() {
+fn finds_backend_after_complex_expressions() {
     let before = [
         "x = \"}\"",
         "x = \"{\"",
@@ -111,7 +113,7 @@ fn the_block_is_found_behind_whatever_else_the_language_has() {
 }
 
 #[test]
-fn the_json_syntax_is_read_as_terraform_reads_it() {
+fn detects_backend_in_json() {
     let table = [
         ("{}", Keeping::Daemon),
         ("[]", Keeping::Daemon),
@@ -128,7 +130,7 @@ fn the_json_syntax_is_read_as_terraform_reads_it() {
         (r#"{"terraform": {"backend": {"local": {}}}}"#, instead(LOCAL)),
         (r#"{"terraform": {"backend": {"local": {"path": "x"}}}}"#, local("x")),
         (r#"{"terraform": {"backend": {"local": {"path": "/x"}}}}"#, backend("local")),
-        // each of the same name is a block
+        // Each duplicate key is a separate block.
         (
             r#"{"//": "c", "terraform": {"backend": {"s3": {}}}, "terraform": {"required_version": "1"}}"#,
             backend("s3"),
@@ -146,7 +148,7 @@ fn the_json_syntax_is_read_as_terraform_reads_it() {
 }
 
 #[test]
-fn overrides_win_in_the_order_of_terraform() {
+fn overrides_apply_in_terraform_order() {
     let s3 = "terraform {\n  backend \"s3\" {}\n}\n";
     let gcs = "terraform {\n  backend \"gcs\" {}\n}\n";
     let json = r#"{"terraform": {"backend": {"azurerm": {}}}}"#;
@@ -161,7 +163,7 @@ fn overrides_win_in_the_order_of_terraform() {
         (&[("main.tf", s3), ("b_override.tf", gcs), ("a_override.tf.json", json)], backend("gcs")),
         (&[("main.tf", cloud), ("override.tf", s3)], backend("s3")),
         (&[("main.tf", s3), ("override.tf", cloud)], instead(CLOUD)),
-        // not an override, and not read at all
+        // Files that are not overrides, or are not loaded at all.
         (&[("main.tf", s3), ("myoverride.tf", none)], backend("s3")),
         (
             &[("main.tf", none), (".x.tf", s3), ("x.tf~", s3), ("#x.tf#", s3), ("x.tf.bak", s3)],
@@ -174,7 +176,7 @@ fn overrides_win_in_the_order_of_terraform() {
 }
 
 #[test]
-fn ours_comes_after_every_override_file_that_there_is() {
+fn generated_override_sorts_last() {
     let cloud = "terraform {\n  cloud {}\n}\n";
     for other in [
         "override.tf",
@@ -199,7 +201,7 @@ fn ours_comes_after_every_override_file_that_there_is() {
 }
 
 #[test]
-fn what_could_name_a_backend_and_cannot_be_read_is_refused_with_its_place() {
+fn unparsable_backend_reports_location() {
     let table = [
         ("main.tf", "\n\nterraform {\n  backend \"s3\" {\n    bucket = = 1\n  }\n}\n", 5),
         ("main.tf", "\nterraform {\n  backend \"s3\" {\n", 3),
@@ -224,7 +226,7 @@ fn what_could_name_a_backend_and_cannot_be_read_is_refused_with_its_place() {
 }
 
 #[test]
-fn what_cannot_name_a_backend_and_cannot_be_read_is_left_to_terraform() {
+fn unrelated_syntax_errors_are_ignored() {
     for (name, text) in [
         ("main.tf", "locals {\n  x = = 1\n}\n"),
         ("main.tf", "resource {{{\n"),
@@ -235,7 +237,7 @@ fn what_cannot_name_a_backend_and_cannot_be_read_is_left_to_terraform() {
     ] {
         assert_eq!(of(&[(name, text)]).unwrap(), Keeping::Daemon, "{text}");
     }
-    // and does not hide what another file names
+    // A syntax error does not hide a backend elsewhere.
     let s3 = "terraform {\n  backend \"s3\" {}\n}\n";
     assert_eq!(of(&[("a.tf", "locals {{{ x = \"\n"), ("b.tf", s3)]).unwrap(), backend("s3"));
     assert_eq!(of(&[("a.tf", &format!("locals {{\n  x = = 1\n}}\n{s3}"))]).unwrap(), backend("s3"));

@@ -1,4 +1,4 @@
-//! An archive as a source, and the one that is kept as a record.
+//! Tests of archive sources, and of the archive that a fetch writes.
 
 use std::fs::{self, File};
 use std::io::Write;
@@ -21,7 +21,7 @@ fn upload(place: &Place, fill: impl FnOnce(&mut Builder)) -> TakeRequest {
     place.request(Source::Archive { path })
 }
 
-/// With the name as it is given, also where a decent program would not write it.
+/// Appends an entry with a raw name, bypassing the builder's path validation.
 fn add(builder: &mut Builder, kind: EntryType, name: &str, target: &str, content: &[u8]) {
     let mut header = Header::new_gnu();
     let old = header.as_gnu_mut().unwrap();
@@ -39,7 +39,7 @@ fn file(builder: &mut Builder, name: &str, content: &str) {
     add(builder, EntryType::Regular, name, "", content.as_bytes());
 }
 
-/// The refusal. What is wrong with the archive itself is found as well when it is looked through.
+/// Returns the fetch error, and checks that upload validation reports the same archive errors.
 fn refused(request: &TakeRequest) -> Error {
     let refusal = crate::common::refused(request);
     let Source::Archive { path } = &request.source else { unreachable!() };
@@ -55,7 +55,7 @@ fn names(place: &Place) -> Vec<PathBuf> {
 }
 
 #[test]
-fn an_upload_is_unpacked_with_the_modules_that_the_cli_packs() {
+fn upload_includes_installed_modules() {
     let place = Place::new();
     let request = upload(&place, |builder| {
         add(builder, EntryType::Directory, "./", "", b"");
@@ -68,7 +68,7 @@ fn an_upload_is_unpacked_with_the_modules_that_the_cli_packs() {
         file(builder, ".terraform/terraform.tfstate", "{}");
         file(builder, "terraform.tfstate", "{}");
         add(builder, EntryType::Symlink, "a.tf", "./main.tf", b"");
-        // a parent may come after what is in it
+        // A directory may follow its contents.
         file(builder, "d/e/x", "");
         add(builder, EntryType::Directory, "d/", "", b"");
     });
@@ -95,7 +95,7 @@ fn an_upload_is_unpacked_with_the_modules_that_the_cli_packs() {
 }
 
 #[test]
-fn what_an_upload_may_not_hold_is_refused_by_name() {
+fn forbidden_entries_are_rejected_with_path() {
     let kinds = [
         (EntryType::Fifo, Kind::Fifo),
         (EntryType::Char, Kind::Device),
@@ -158,7 +158,7 @@ fn hard_links_become_copies_and_padding_is_ignored() {
 }
 
 #[test]
-fn a_pax_sparse_file_is_refused() {
+fn rejects_pax_sparse_file() {
     let place = Place::new();
     let request = upload(&place, |builder| {
         builder.append_pax_extensions([("GNU.sparse.name", &b"real"[..])]).unwrap();
@@ -167,9 +167,9 @@ fn a_pax_sparse_file_is_refused() {
     assert!(matches!(refused(&request), Error::Kind { kind: Kind::Special, .. }));
 }
 
-/// The classic: a link to elsewhere, and then a file below it.
+/// A symlink, followed by a file below it.
 #[test]
-fn nothing_is_written_through_a_link() {
+fn never_writes_through_symlink() {
     let place = Place::new();
     let elsewhere = place.path("elsewhere");
     fs::create_dir(&elsewhere).unwrap();
@@ -185,10 +185,10 @@ fn nothing_is_written_through_a_link() {
 }
 
 #[test]
-fn bombs_are_stopped_by_length_and_count() {
+fn limits_stop_archive_bombs() {
     let small = Limits { max_bytes: 1024 * 1024, max_files: 100 };
     let zeros = vec![0; 40 * 1024 * 1024];
-    // large, by what its header says and by what it holds
+    // An oversized file.
     let place = Place::new();
     let mut request = upload(&place, |builder| {
         file(builder, "main.tf", MAIN);
@@ -196,25 +196,25 @@ fn bombs_are_stopped_by_length_and_count() {
     });
     request.limits = small;
     assert!(matches!(refused(&request), Error::TooLarge { path, .. } if path == Path::new("big")));
-    // within the limit, however well it compresses
+    // A high compression ratio is fine within the limit.
     request.limits = Limits::default();
     taken(&request);
     assert_eq!(fs::metadata(place.work().join("big")).unwrap().len(), zeros.len() as u64);
     fs::remove_file(&request.report).unwrap();
-    // in things that are left out
+    // An oversized excluded file.
     let mut request = upload(&place, |builder| add(builder, EntryType::Regular, ".git/big", "", &zeros));
     request.limits = small;
     assert!(matches!(refused(&request), Error::Stream { .. }));
-    // in the name of an entry, which would be in memory as a whole
+    // An oversized entry name, which would be buffered in memory.
     let request = upload(&place, |builder| add(builder, EntryType::GNULongName, "n", "", &zeros));
     assert!(
         matches!(refused(&request), Error::Archive { cause, .. } if cause.to_string().contains("a name in it"))
     );
-    // many
+    // Too many entries.
     let mut request = upload(&place, |builder| (0..101).for_each(|n| file(builder, &format!("f{n}"), "")));
     request.limits = small;
     assert!(matches!(refused(&request), Error::TooMany { limit: 100, .. }));
-    // a file whose header promises more than there is
+    // A header that overstates the file's size.
     let mut header = Header::new_gnu();
     header.set_path("x").unwrap();
     header.set_entry_type(EntryType::Regular);
@@ -226,7 +226,7 @@ fn bombs_are_stopped_by_length_and_count() {
 }
 
 #[test]
-fn what_is_no_sound_archive_is_refused() {
+fn rejects_corrupt_archive() {
     let place = Place::new();
     let sound = upload(&place, |builder| {
         file(builder, "main.tf", MAIN);
@@ -263,13 +263,13 @@ fn what_is_no_sound_archive_is_refused() {
 }
 
 #[test]
-fn an_empty_archive_holds_no_terraform_files() {
+fn empty_archive_reports_no_files() {
     let place = Place::new();
     assert!(matches!(refused(&upload(&place, |_| ())), Error::NoFiles { .. }));
 }
 
 #[test]
-fn the_record_can_be_read_by_tar_and_has_the_digest_of_the_report() {
+fn archive_is_valid_and_matches_digest() {
     let place = Place::with_main();
     place.write("b/x", "1");
     place.link("b/l", "x");
@@ -297,7 +297,7 @@ fn the_record_can_be_read_by_tar_and_has_the_digest_of_the_report() {
 }
 
 #[test]
-fn equal_configurations_have_equal_records() {
+fn archives_are_reproducible() {
     let fill = |order: &[&str]| {
         let place = Place::with_main();
         order.iter().for_each(|name| drop(place.write(name, name)));
@@ -310,7 +310,7 @@ fn equal_configurations_have_equal_records() {
 }
 
 #[test]
-fn only_module_documentation_may_be_an_lfs_pointer() {
+fn lfs_pointers_allowed_only_in_module_docs() {
     for (path, is_linked, is_accepted) in [
         (".terraform/modules/vpc/docs/plan.bin", false, true),
         ("app/.terraform/modules/vpc/diagram.PNG", false, true),

@@ -1,4 +1,4 @@
-//! A place with a source and what is needed to take it.
+//! The shared fixture: a temporary source and work directory.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -15,11 +15,11 @@ pub(crate) struct Place {
     directory: TempDir,
 }
 
-/// What lies in a directory, without the directory itself.
+/// An entry in a directory snapshot.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Found {
     Directory,
-    /// With its nine bits of rights.
+    /// A file with its permission bits.
     File {
         mode: u32,
         content: Vec<u8>,
@@ -34,7 +34,7 @@ impl Place {
         place
     }
 
-    /// With one terraform file in the source.
+    /// Creates a fixture whose source has a `main.tf`.
     pub(crate) fn with_main() -> Self {
         let place = Self::new();
         place.write("main.tf", MAIN);
@@ -81,7 +81,7 @@ impl Place {
             scratch: self.path("run"),
             workspace: "net".to_owned(),
             kept: None,
-            // of most of these tests it is no matter
+            // Most tests do not exercise the existing-state check.
             allow_new_state: true,
             archive: Some(self.path("configuration.tar.gz")),
             state: None,
@@ -96,7 +96,7 @@ impl Place {
     }
 }
 
-/// The report and what the log says.
+/// Runs a fetch that must succeed, and returns its report and log.
 pub(crate) fn taken(request: &TakeRequest) -> (TakeReport, String) {
     let mut log = Vec::new();
     let report = take(request, &mut log).unwrap();
@@ -107,16 +107,16 @@ pub(crate) fn taken(request: &TakeRequest) -> (TakeReport, String) {
     (report, String::from_utf8(log).unwrap())
 }
 
-/// The refusal; there is no report.
+/// Runs a fetch that must fail without a report, and returns its error.
 pub(crate) fn refused(request: &TakeRequest) -> Error {
     let error = take(request, &mut Vec::new()).unwrap_err();
     assert!(!request.report.exists(), "{error}");
-    // what is wrong, and what would be right
+    // The message has both a problem and a fix.
     assert!(error.to_string().contains([';', ',']), "{error}");
     error
 }
 
-/// What the step does in a process of its own: whether it took the configuration, and all that it says.
+/// Runs the step in a subprocess, and returns whether it succeeded, with its output.
 pub(crate) fn step(
     place: &Place,
     request: &TakeRequest,
@@ -124,13 +124,13 @@ pub(crate) fn step(
 ) -> (bool, String) {
     let path = place.path("request.json");
     fs::write(&path, serde_json::to_vec(request).unwrap()).unwrap();
-    // a copy, which another user can start
+    // Copy the binary, so that another user can execute it.
     let program = place.path("program");
     fs::copy(std::env::current_exe().unwrap(), &program).unwrap();
     let mut command = Command::new(program);
-    command.args(["--exact", "step::in_a_process_of_its_own", "--include-ignored", "--nocapture"]);
+    command.args(["--exact", "step::subprocess_entry_point", "--include-ignored", "--nocapture"]);
     let command = change(command.env("TAKE_REQUEST", &path));
-    // a process that another test is just starting may still hold the copy open for writing, until its own exec
+    // A child forked by another test may hold the copy open for writing until it execs.
     let output = loop {
         match command.output() {
             Err(error) if error.kind() == std::io::ErrorKind::ExecutableFileBusy => std::thread::yield_now(),

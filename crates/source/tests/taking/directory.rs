@@ -1,4 +1,4 @@
-//! A directory as a source.
+//! Tests of directory sources.
 
 use std::fs;
 use std::os::unix::fs::{MetadataExt, PermissionsExt};
@@ -15,7 +15,7 @@ fn names(place: &Place) -> Vec<String> {
 }
 
 #[test]
-fn what_is_taken_is_what_was_there() {
+fn copy_preserves_contents_modes_and_links() {
     let place = Place::with_main();
     let script = place.write("scripts/run.sh", "#!/bin/sh\n");
     fs::set_permissions(&script, fs::Permissions::from_mode(0o750)).unwrap();
@@ -46,7 +46,7 @@ fn what_is_taken_is_what_was_there() {
 }
 
 #[test]
-fn repositories_and_what_terraform_leaves_behind_are_left_out() {
+fn excludes_git_data_and_terraform_artifacts() {
     let place = Place::with_main();
     for name in [
         ".git/config",
@@ -76,7 +76,7 @@ fn repositories_and_what_terraform_leaves_behind_are_left_out() {
 }
 
 #[test]
-fn the_words_about_a_state_in_the_source_name_the_backend_that_keeps_it() {
+fn excluded_state_message_names_backend() {
     let place = Place::with_main();
     place.write("backend.tf", "terraform {\n  backend \"s3\" {}\n}\n");
     place.write("terraform.tfstate", "{}");
@@ -92,7 +92,7 @@ fn the_words_about_a_state_in_the_source_name_the_backend_that_keeps_it() {
 }
 
 #[test]
-fn terraformignore_decides_what_else_is_left_out() {
+fn honours_terraformignore() {
     let place = Place::with_main();
     place.write(".terraformignore", "*.log\nbuild/\n!build/keep.txt\n/docs/\n");
     for name in ["a.log", "x/b.log", "build/out", "build/keep.txt", "docs/a.md", "x/docs/a.md"] {
@@ -113,9 +113,9 @@ fn terraformignore_decides_what_else_is_left_out() {
     assert!(matches!(refused(&place.directory()), Error::LinkNotFollowed { .. }));
 }
 
-/// Whoever opens a named pipe waits for ever: that this test ends is part of it.
+/// Opening a FIFO blocks, so a regression makes this test hang.
 #[test]
-fn what_is_neither_file_directory_nor_link_is_refused_by_name() {
+fn special_files_are_rejected_with_path() {
     let place = Place::with_main();
     let pipe = place.source().join("x.tf");
     mknodat(CWD, &pipe, FileType::Fifo, Mode::RWXU, 0).unwrap();
@@ -139,7 +139,7 @@ fn what_is_neither_file_directory_nor_link_is_refused_by_name() {
     assert!(matches!(&error, Error::Kind { kind: Kind::Fifo, .. }), "{error}");
     fs::remove_file(place.source().join(".terraformignore")).unwrap();
 
-    // only root may make one, and not in every container
+    // Only root can create a device node, and not in every container.
     if mknodat(CWD, place.source().join("null"), FileType::CharacterDevice, Mode::RWXU, makedev(1, 3)).is_ok()
     {
         let error = refused(&place.directory());
@@ -148,7 +148,7 @@ fn what_is_neither_file_directory_nor_link_is_refused_by_name() {
 }
 
 #[test]
-fn a_link_that_leaves_the_configuration_is_refused_with_its_target() {
+fn escaping_symlink_is_rejected_with_target() {
     for (name, target) in [
         ("passwd", "/etc/passwd"),
         ("up", ".."),
@@ -163,18 +163,18 @@ fn a_link_that_leaves_the_configuration_is_refused_with_its_target() {
             "{error}"
         );
     }
-    // inside by its text, outside by where the kernel goes
+    // Lexically inside, but resolves outside.
     let place = Place::with_main();
     place.link("here", ".");
     place.link("secret", "here/../secret");
     assert!(
         matches!(refused(&place.directory()), Error::LinkLeaves { path, .. } if path == Path::new("secret"))
     );
-    // absolute, although it leads inside
+    // Absolute, although it points inside.
     let place = Place::with_main();
     place.link("m", place.source().join("main.tf").to_str().unwrap());
     assert!(matches!(refused(&place.directory()), Error::LinkLeaves { .. }));
-    // out of it is not where it is left out
+    // Excluded symlinks are not checked.
     let place = Place::with_main();
     place.link(".terraform/x", "/etc");
     place.link("y", "/etc");
@@ -183,7 +183,7 @@ fn a_link_that_leaves_the_configuration_is_refused_with_its_target() {
 }
 
 #[test]
-fn a_source_that_is_no_configuration_is_told_what_would_be_right() {
+fn invalid_source_error_suggests_fix() {
     let place = Place::new();
     let table = [(place.path("missing"), "No such file"), (place.write("file", ""), "Not a directory")];
     for (path, words) in table {
@@ -209,13 +209,13 @@ fn a_source_that_is_no_configuration_is_told_what_would_be_right() {
 }
 
 #[test]
-fn a_file_that_cannot_be_read_is_named() {
+fn unreadable_file_is_reported() {
     let place = Place::with_main();
     let secret = place.write("d/secret", "x");
     fs::set_permissions(&secret, fs::Permissions::from_mode(0o000)).unwrap();
     fs::set_permissions(place.path(""), fs::Permissions::from_mode(0o777)).unwrap();
     let (taken, log) = step(&place, &place.directory(), |command| {
-        // to root, everything can be read
+        // Root can read any file.
         if rustix::process::geteuid().is_root() { command.uid(65534).gid(65534) } else { command }
     });
     assert!(!taken);
@@ -225,7 +225,7 @@ fn a_file_that_cannot_be_read_is_named() {
 }
 
 #[test]
-fn the_limits_name_where_they_were_reached() {
+fn limit_errors_name_offending_path() {
     let place = Place::with_main();
     place.write("a/data", &"x".repeat(1000));
     let mut request = place.directory();
@@ -242,7 +242,7 @@ fn the_limits_name_where_they_were_reached() {
     let error = refused(&request);
     assert!(matches!(&error, Error::TooMany { limit: 2, path } if path == Path::new("main.tf")), "{error}");
 
-    // without reading or writing any of it
+    // An oversized file is rejected without being copied.
     let huge = fs::File::create(place.source().join("huge")).unwrap();
     huge.set_len(1 << 40).unwrap();
     let error = refused(&place.directory());
@@ -254,14 +254,14 @@ fn the_limits_name_where_they_were_reached() {
 }
 
 #[test]
-fn source_and_work_directory_may_not_lie_in_each_other() {
+fn rejects_overlapping_source_and_work_directories() {
     let place = Place::with_main();
     let mut request = place.directory();
     for work in ["source", "source/data/work", "source/main.tf"] {
         request.work = place.path(work);
         assert!(matches!(refused(&request), Error::Overlap { .. }), "{work}");
     }
-    // emptying it would have destroyed the source
+    // Emptying this work directory would delete the source.
     request.work = place.path("");
     assert!(matches!(refused(&request), Error::Overlap { .. }));
     std::os::unix::fs::symlink(place.source(), place.path("link")).unwrap();
@@ -289,11 +289,11 @@ fn source_and_work_directory_may_not_lie_in_each_other() {
 }
 
 #[test]
-fn taking_again_leaves_nothing_of_the_time_before() {
+fn refetch_clears_work_directory() {
     let place = Place::with_main();
     fs::create_dir_all(place.work().join("old/deep")).unwrap();
     fs::write(place.work().join("old.tf"), "old").unwrap();
-    // a link to elsewhere is removed, not followed
+    // A symlink is removed, not followed.
     let elsewhere = place.path("elsewhere");
     fs::create_dir(&elsewhere).unwrap();
     fs::write(elsewhere.join("precious"), "").unwrap();
@@ -312,7 +312,7 @@ fn taking_again_leaves_nothing_of_the_time_before() {
 }
 
 #[test]
-fn the_current_state_is_put_where_terraform_looks_for_it() {
+fn current_state_is_installed() {
     let place = Place::with_main();
     place.write("terraform.tfstate", "{\"old\": true}");
     let current = place.path("current.tfstate");
@@ -324,7 +324,7 @@ fn the_current_state_is_put_where_terraform_looks_for_it() {
     let state = place.work().join("terraform.tfstate");
     assert_eq!(fs::read_to_string(&state).unwrap(), "{\"serial\": 7}");
     assert_eq!(fs::metadata(&state).unwrap().mode() & 0o777, 0o600);
-    // it is not part of the record
+    // The state is not archived.
     assert_eq!(without.digest, with.digest);
 
     fs::remove_file(&request.report).unwrap();
@@ -333,7 +333,7 @@ fn the_current_state_is_put_where_terraform_looks_for_it() {
 }
 
 #[test]
-fn no_archive_is_written_that_was_not_asked_for() {
+fn archive_is_optional() {
     let place = Place::with_main();
     let request = source::TakeRequest { archive: None, ..place.directory() };
     let (report, _) = taken(&request);
@@ -345,7 +345,7 @@ fn no_archive_is_written_that_was_not_asked_for() {
 }
 
 #[test]
-fn terraform_runs_in_a_folder_of_a_directory_and_modules_lie_beside_it() {
+fn working_directory_retains_sibling_modules() {
     let place = Place::new();
     place.write("live/main.tf", MAIN);
     place.write("live/terraform.tfstate", "{}");
@@ -374,7 +374,7 @@ fn terraform_runs_in_a_folder_of_a_directory_and_modules_lie_beside_it() {
 }
 
 #[test]
-fn files_of_the_daemon_that_lie_in_a_source_are_no_part_of_it() {
+fn excludes_daemon_files() {
     let place = Place::with_main();
     let own = place.write("signalbox.hcl", "server {}\n");
     place.write("keys/signalbox.hcl", "another file of that name\n");
@@ -384,7 +384,7 @@ fn files_of_the_daemon_that_lie_in_a_source_are_no_part_of_it() {
 }
 
 #[test]
-fn what_was_not_checked_out_in_a_working_copy_refuses_it() {
+fn rejects_incomplete_checkout() {
     let place = Place::with_main();
     place.write(".gitmodules", "[submodule \"x\"]\n\tpath = modules/x\n\turl = ../x\n");
     fs::create_dir_all(place.source().join("modules/x")).unwrap();
@@ -395,7 +395,7 @@ fn what_was_not_checked_out_in_a_working_copy_refuses_it() {
     taken(&place.directory());
     let place = Place::with_main();
     place.write(".gitmodules", "[submodule \"x\"]\n\tpath = modules/x\n\turl = ../x\n");
-    // one in another
+    // A nested submodule.
     place.write("modules/x/.gitmodules", "[submodule \"y\"]\n\tpath = y\n\turl = ../y\n");
     fs::create_dir_all(place.source().join("modules/x/y")).unwrap();
     let words = refused(&place.directory()).to_string();

@@ -1,4 +1,4 @@
-//! A git repository as a source: real repositories, the real git.
+//! Tests of git sources, with real repositories.
 
 use std::fs;
 use std::io::{BufRead as _, BufReader, Read as _, Write as _};
@@ -39,9 +39,7 @@ fn commit(place: &Place, message: &str) -> String {
     git(place, &["rev-parse", "HEAD"])
 }
 
-/// A repository with a commit per line of this:
-///
-/// first (tag v1, annotated) - second (branch old) - third (main)
+/// Creates a repository with three commits: the annotated tag `v1`, the branch `old`, and `main`.
 fn repository() -> (Place, [String; 3]) {
     let place = Place::new();
     git(&place, &["init", "--quiet"]);
@@ -71,7 +69,7 @@ fn version(place: &Place) -> String {
     fs::read_to_string(place.work().join("version")).unwrap()
 }
 
-/// Everything beside the work directory that should not be there.
+/// Lists leftover files next to the work directory.
 fn beside(place: &Place) -> Vec<PathBuf> {
     fs::read_dir(place.path("run"))
         .unwrap()
@@ -81,7 +79,7 @@ fn beside(place: &Place) -> Vec<PathBuf> {
 }
 
 #[test]
-fn a_sha256_repository_is_taken() {
+fn fetches_sha256_repository() {
     let place = Place::new();
     git(&place, &["init", "--quiet", "--object-format=sha256"]);
     place.write("network/main.tf", MAIN);
@@ -93,7 +91,7 @@ fn a_sha256_repository_is_taken() {
 }
 
 #[test]
-fn branches_tags_commits_and_head_are_taken() {
+fn fetches_branches_tags_commits_and_head() {
     let (place, [first, second, third]) = repository();
     let path = place.source().to_str().unwrap().to_owned();
     let file = format!("file://{path}");
@@ -120,7 +118,7 @@ fn branches_tags_commits_and_head_are_taken() {
 }
 
 #[test]
-fn the_whole_repository_is_taken_and_terraform_runs_in_the_path() {
+fn fetches_whole_repository_for_subdirectory() {
     let (place, [_, _, third]) = repository();
     place.write("network/terraform.tfstate", "{}");
     place.write("modules/x/terraform.tfstate", "{}");
@@ -144,14 +142,14 @@ fn the_whole_repository_is_taken_and_terraform_runs_in_the_path() {
     assert!(place.work().join("network/terraform.tfstate").exists());
 }
 
-/// A server without this gives a commit only by a branch or a tag.
+/// With protocol version 0, the server serves only advertised refs.
 #[test]
-fn a_commit_is_found_in_the_history_where_the_server_gives_only_what_has_a_name() {
+fn unadvertised_commit_falls_back_to_full_fetch() {
     let (place, [first, ..]) = repository();
     let url = format!("file://{}", place.source().display());
     let old_protocol = place.path("gitconfig");
     fs::write(&old_protocol, "[protocol]\n\tversion = 0\n").unwrap();
-    // through the environment of a process of its own: this one has other threads
+    // Use a subprocess, because setting variables is unsafe in this multithreaded one.
     let (taken, log) = step(&place, &request(&place, &url, &first, "network"), |command| {
         command.env("GIT_CONFIG_GLOBAL", &old_protocol)
     });
@@ -161,7 +159,7 @@ fn a_commit_is_found_in_the_history_where_the_server_gives_only_what_has_a_name(
 }
 
 #[test]
-fn without_git_the_log_says_how_to_get_it() {
+fn missing_git_reports_install_hint() {
     let (place, _) = repository();
     let (taken, log) =
         step(&place, &local(&place, "main", "network"), |command| command.env("PATH", "/nonexistent"));
@@ -171,7 +169,7 @@ fn without_git_the_log_says_how_to_get_it() {
 }
 
 #[test]
-fn the_words_of_git_are_in_the_log() {
+fn git_errors_appear_in_log() {
     let (place, _) = repository();
     let missing = request(&place, place.path("nothing").to_str().unwrap(), "main", "");
     let (taken, log) = step(&place, &missing, |command| command.env("LC_ALL", "C"));
@@ -181,7 +179,7 @@ fn the_words_of_git_are_in_the_log() {
 }
 
 #[test]
-fn what_the_repository_does_not_have_is_told_with_what_it_has() {
+fn missing_ref_or_path_lists_alternatives() {
     let (place, _) = repository();
     for reference in ["nope", "refs/heads/nope", "abcdef0", "0123456789012345678901234567890123456789"] {
         let error = refused(&local(&place, reference, "network"));
@@ -208,7 +206,7 @@ fn what_the_repository_does_not_have_is_told_with_what_it_has() {
 }
 
 #[test]
-fn what_would_be_an_option_of_git_is_refused() {
+fn rejects_git_option_injection() {
     let (place, _) = repository();
     let touched = place.path("touched");
     let option = format!("--upload-pack=touch {}", touched.display());
@@ -220,7 +218,7 @@ fn what_would_be_an_option_of_git_is_refused() {
 }
 
 #[test]
-fn a_link_of_the_repository_that_leaves_it_is_refused() {
+fn rejects_symlink_escaping_repository() {
     for target in ["/etc/passwd", "../../secret"] {
         let (place, _) = repository();
         place.link("network/secret.tf", target);
@@ -231,7 +229,7 @@ fn a_link_of_the_repository_that_leaves_it_is_refused() {
             "{error}"
         );
     }
-    // out of the path, but not out of the repository
+    // Outside the working directory, but inside the repository.
     let (place, _) = repository();
     place.link("network/x", "../modules/x");
     place.link("prod", "network");
@@ -244,7 +242,7 @@ fn a_link_of_the_repository_that_leaves_it_is_refused() {
 }
 
 #[test]
-fn the_commit_is_taken_as_it_is() {
+fn export_preserves_commit_contents() {
     let (place, _) = repository();
     place.write(".gitattributes", "hidden export-ignore\nsubst export-subst\n");
     place.write("hidden", "x");
@@ -254,7 +252,7 @@ fn the_commit_is_taken_as_it_is() {
     use std::os::unix::fs::PermissionsExt;
     fs::set_permissions(&script, fs::Permissions::from_mode(0o755)).unwrap();
     commit(&place, "");
-    // neither in the commit, nor of it
+    // An untracked file must not be fetched.
     place.write("untracked", "x");
     let (report, _) = taken(&local(&place, "main", "network"));
     let work = place.work();
@@ -266,7 +264,7 @@ fn the_commit_is_taken_as_it_is() {
     assert_eq!(report.commit.unwrap().message, None);
 }
 
-/// A repository with a submodule that has one itself, and with much of what a checkout can do to files.
+/// Creates a repository with nested submodules, checkout filters and unusual file names.
 fn with_submodules() -> (Place, Place, Place) {
     let (inner, _) = repository();
     let (outer, _) = repository();
@@ -292,7 +290,7 @@ fn with_submodules() -> (Place, Place, Place) {
 }
 
 #[test]
-fn what_is_taken_is_what_git_would_have_checked_out_with_all_submodules() {
+fn fetch_matches_recursive_clone() {
     let (place, _outer, _inner) = with_submodules();
     let (_, log) = taken(&local(&place, "main", "network"));
     assert!(log.contains("Submodule sub: ") && log.contains("Submodule sub/in/ner: "), "{log}");
@@ -311,13 +309,13 @@ fn what_is_taken_is_what_git_would_have_checked_out_with_all_submodules() {
 }
 
 #[test]
-fn a_submodule_that_can_not_be_had_refuses_the_configuration() {
+fn unavailable_submodule_fails_fetch() {
     let refusal = |place: &Place| refused(&local(place, "main", "network")).to_string();
-    // it is gone
+    // The repository is missing.
     let (place, outer, _) = with_submodules();
     fs::remove_dir_all(outer.source()).unwrap();
     assert!(refusal(&place).contains("git could not fetch"));
-    // the commit is gone
+    // The commit is missing.
     let (place, _, inner) = with_submodules();
     git(&inner, &["reset", "--quiet", "--hard", "v1"]);
     git(&inner, &["reflog", "expire", "--expire=now", "--all"]);
@@ -327,13 +325,13 @@ fn a_submodule_that_can_not_be_had_refuses_the_configuration() {
         words.contains("git could not fetch") || words.contains("has no branch, tag or commit"),
         "{words}"
     );
-    // there is no address
+    // The URL is missing.
     let (place, ..) = with_submodules();
     place.write(".gitmodules", "");
     commit(&place, "No address");
     let words = refusal(&place);
     assert!(words.contains("the submodule sub can't be fetched: `.gitmodules` has no URL"), "{words}");
-    // nobody wants it, or what is in it
+    // An ignored submodule is not fetched.
     place.write(".terraformignore", "sub/\n");
     commit(&place, "Not wanted");
     taken(&local(&place, "main", "network"));
@@ -364,9 +362,9 @@ fn unusable_lfs_pointers_are_refused() {
 }
 
 #[test]
-fn a_fetch_that_fails_although_the_branch_is_there_names_no_missing_branch() {
+fn failed_fetch_is_not_reported_as_missing_branch() {
     let (place, [.., third]) = repository();
-    // an object is damaged: it can be listed, and not be fetched
+    // With a corrupt object, the ref can be listed but not fetched.
     let object = place.source().join(".git/objects").join(&third[..2]).join(&third[2..]);
     use std::os::unix::fs::PermissionsExt as _;
     fs::set_permissions(&object, fs::Permissions::from_mode(0o644)).unwrap();
@@ -380,7 +378,7 @@ fn a_fetch_that_fails_although_the_branch_is_there_names_no_missing_branch() {
 }
 
 #[test]
-fn limits_hold_for_a_repository() {
+fn limits_apply_to_repositories() {
     let (place, _) = repository();
     place.write("big", &"x".repeat(3_000_000));
     commit(&place, "Big");
@@ -391,15 +389,15 @@ fn limits_hold_for_a_repository() {
 }
 
 #[test]
-fn nothing_but_the_commit_decides_the_record() {
+fn archive_depends_only_on_commit() {
     let (place, [first, ..]) = repository();
     let (by_tag, _) = taken(&local(&place, "v1", "network"));
     let (by_sha, _) = taken(&local(&place, &first, "network"));
     assert_eq!(by_tag.digest, by_sha.digest);
 }
 
-/// Serves the place's repository over HTTP to who knows the password, by `git http-backend`, until the tests end. While
-/// it answers, the commands of all processes are looked at; the flag is set if the password stood in one.
+/// Serves the repository through `git http-backend` with basic authentication. Returns the port, and a flag that is set
+/// if any command line contains the password during a request.
 fn serve_with_password(place: &Place) -> (u16, Arc<AtomicBool>) {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let (port, root) = (listener.local_addr().unwrap().port(), place.source());
@@ -417,7 +415,7 @@ fn serve_with_password(place: &Place) -> (u16, Arc<AtomicBool>) {
 }
 
 const PASSWORD: &str = "s3cret%of:ada";
-/// `ada:s3cret%of:ada` as a browser sends it.
+/// The basic authentication header for `ada:s3cret%of:ada`.
 const AUTHORIZATION: &str = "Basic YWRhOnMzY3JldCVvZjphZGE=";
 
 fn is_in_a_command_line(password: &str) -> bool {
@@ -428,7 +426,7 @@ fn is_in_a_command_line(password: &str) -> bool {
     commands.into_iter().any(|command| String::from_utf8_lossy(&command).contains(password))
 }
 
-/// Answers one request, or refuses it if it comes without the password.
+/// Handles one request, and returns 401 without the password.
 fn answer(mut connection: &TcpStream, root: &Path) {
     let mut reader = BufReader::new(connection);
     let mut lines = Vec::new();
@@ -480,7 +478,7 @@ fn answer(mut connection: &TcpStream, root: &Path) {
 }
 
 #[test]
-fn a_password_of_the_address_opens_the_repository_and_stands_in_no_command_line() {
+fn url_password_stays_out_of_command_lines() {
     let (place, [_, _, third]) = repository();
     let (port, seen) = serve_with_password(&place);
     let url = format!("http://ada:s3cret%25of:ada@127.0.0.1:{port}/.git");

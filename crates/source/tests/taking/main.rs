@@ -1,4 +1,4 @@
-//! The taking of configurations, with real directories, repositories, archives and the real terraform.
+//! Tests of fetching, with real directories, repositories, archives and Terraform.
 
 #![expect(clippy::unwrap_used, reason = "what a test sets up is there, or the test fails")]
 

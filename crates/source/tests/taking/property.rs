@@ -1,4 +1,4 @@
-//! Random configurations: what is taken is what was there, by the rules.
+//! Property test: fetching a random tree copies exactly its selected entries.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -9,7 +9,7 @@ use source::{Error, Source};
 
 use crate::common::{Found, Place, refused, taken};
 
-/// A configuration of a few names, so that they meet.
+/// An entry of a generated tree. Names come from a small set, so that they collide.
 #[derive(Clone, Debug)]
 enum Thing {
     File { mode: u32, content: Vec<u8> },
@@ -41,7 +41,7 @@ fn things() -> impl Strategy<Value = Vec<(PathBuf, Thing)>> {
 fn make(root: &Path, things: &[(PathBuf, Thing)]) {
     for (path, thing) in things {
         let path = root.join(path);
-        // what meets something of another kind is not made
+        // Skip entries that conflict with earlier ones.
         if fs::create_dir_all(path.parent().unwrap()).is_err() || path.symlink_metadata().is_ok() {
             continue;
         }
@@ -57,11 +57,11 @@ fn make(root: &Path, things: &[(PathBuf, Thing)]) {
     }
 }
 
-/// By asking the kernel: whether anything that the link at `path` leads to, or would lead to, lies outside.
+/// Uses the kernel to check whether the symlink at `path` resolves outside `root`.
 ///
-/// The kernel follows no `..` behind what is missing, so that is made here on the way.
+/// Creates missing directories, because the kernel does not resolve `..` after them.
 fn leaves(root: &Path, path: &Path, target: &Path, links: u32) -> bool {
-    // a circle, as long as it stays inside, leads nowhere
+    // A loop inside the tree does not escape.
     if links == 0 {
         return false;
     }
@@ -73,7 +73,7 @@ fn leaves(root: &Path, path: &Path, target: &Path, links: u32) -> bool {
                 return true;
             }
         } else if at.symlink_metadata().is_err() && component != std::path::Component::ParentDir {
-            // below a file nothing can be made; a name is as good there
+            // This fails below a file, where the path is resolved lexically instead.
             let _ = fs::create_dir(&at);
         }
         match fs::canonicalize(&at) {
@@ -96,7 +96,7 @@ proptest! {
     #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(1), ..ProptestConfig::with_cases(200) })]
 
     #[test]
-    fn what_comes_out_is_what_went_in_by_the_rules(things in things()) {
+    fn fetch_copies_exactly_selected_entries(things in things()) {
         let place = Place::with_main();
         let source = fs::canonicalize(place.source()).unwrap();
         make(&source, &things);
@@ -105,7 +105,7 @@ proptest! {
             !path.components().any(|part| part.as_os_str() == ".git" || part.as_os_str() == ".terraform")
                 && !path.starts_with("terraform.tfstate")
         });
-        // what a link leads to counts as it is after the taking
+        // Resolve symlinks against the filtered tree.
         let model = tempfile::tempdir().unwrap();
         let model = fs::canonicalize(model.path()).unwrap().join("m");
         let inside: Vec<(PathBuf, Thing)> = expected.iter().map(|(path, found)| (path.clone(), match found {
@@ -130,12 +130,12 @@ proptest! {
         let (report, _) = taken(&request);
         prop_assert_eq!(&place.taken(), &expected);
 
-        // the archive is the same configuration, without state files
+        // The archive holds the same configuration, without state files.
         expected.retain(|path, found| !(path.ends_with("terraform.tfstate") && matches!(found, Found::File { .. })));
         let again = Place::new();
         let (copy, _) = taken(&again.request(Source::Archive { path: request.archive.unwrap() }));
         let mut again = again.taken();
-        // the workspace that terraform works in
+        // Ignore the generated workspace selection.
         again.retain(|path, _| !path.starts_with(".terraform") && !path.starts_with("terraform.tfstate.d"));
         prop_assert_eq!(&again, &expected);
         prop_assert_eq!(copy.digest, report.digest);

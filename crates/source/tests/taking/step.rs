@@ -1,4 +1,4 @@
-//! The step of an executor: request file, exit code, words.
+//! Tests of the executor step's request file, exit code and report.
 
 use std::fs;
 use std::path::Path;
@@ -9,7 +9,7 @@ use crate::common::{MAIN, Place, taken};
 use source::{Error, FORMAT, Limits, Source, StateKept, TakeReport, TakeRequest, run_take, take};
 
 #[test]
-fn a_request_is_read_as_it_is_documented() {
+fn accepts_documented_request_format() {
     let place = Place::with_main();
     let request = place.path("request.json");
     let text = format!(
@@ -34,7 +34,7 @@ fn a_request_is_read_as_it_is_documented() {
         state_file: Some(place.work().join("terraform.tfstate")),
     };
     assert_eq!(report, expected);
-    // as it is shown to people and put into environments: no slash at its end
+    // The path appears in messages and environment variables, so it has no trailing slash.
     assert_eq!(report.root.as_os_str(), place.work().as_os_str());
 
     let git: Source = serde_json::from_str(r#"{"type": "git", "url": "u", "reference": "r"}"#).unwrap();
@@ -45,16 +45,16 @@ fn a_request_is_read_as_it_is_documented() {
     assert_eq!(kept, r#"{"by":"backend","kind":"s3"}"#);
 }
 
-/// Not a test of its own: what other tests start.
+/// The entry point for tests that run the step in a subprocess.
 #[test]
 #[ignore = "started by other tests"]
-fn in_a_process_of_its_own() {
+fn subprocess_entry_point() {
     let request = std::env::var_os("TAKE_REQUEST").unwrap();
     assert_eq!(run_take(Path::new(&request)), ExitCode::SUCCESS);
 }
 
 #[test]
-fn what_is_no_request_is_exit_code_1() {
+fn invalid_request_exits_with_failure() {
     let place = Place::with_main();
     let request = place.path("request.json");
     assert_eq!(run_take(&request), ExitCode::FAILURE);
@@ -68,22 +68,22 @@ fn what_is_no_request_is_exit_code_1() {
 }
 
 #[test]
-fn the_report_is_last_and_replaces_the_one_before() {
+fn report_is_written_last_and_replaced() {
     let place = Place::with_main();
     taken(&place.directory());
     place.write("x.tf", MAIN);
     let (second, _) = taken(&place.directory());
     assert_eq!(second.root, place.work());
-    // where it cannot be written, nothing was taken
+    // An unwritable report fails the fetch.
     let request = TakeRequest { report: place.path("missing/report.json"), ..place.directory() };
     assert!(
         matches!(take(&request, &mut Vec::new()), Err(Error::Unwritable { path, .. }) if path == request.report)
     );
 }
 
-/// An overhead of every run. The limit is wide, since tests share the machine; what it takes is printed.
+/// Every run pays this cost. The limit is generous, because tests share the machine.
 #[test]
-fn a_small_directory_is_taken_in_no_time() {
+fn small_directory_fetch_is_fast() {
     let place = Place::with_main();
     place.write("variables.tf", "variable \"x\" {\n  default = 1\n}\n");
     place.write("versions.tf", "terraform {\n  required_version = \">= 1.0\"\n}\n");

@@ -1,4 +1,4 @@
-//! What the real terraform makes of a configuration that was taken.
+//! Runs real Terraform on fetched configurations.
 
 use std::fs;
 use std::path::Path;
@@ -30,7 +30,7 @@ fn must(root: &Path, arguments: &[&str]) -> String {
 
 const RESOURCE: &str = "resource \"terraform_data\" \"a\" {\n  input = \"one\"\n}\n";
 
-/// Applies a first run, then takes the configuration again with the state that it left: nothing is to be done.
+/// Applies a configuration, fetches it again with the resulting state, and expects an empty plan.
 fn state_is_carried_from_run_to_run(files: &[(&str, &str)]) {
     let place = Place::new();
     place.write("main.tf", RESOURCE);
@@ -51,15 +51,15 @@ fn state_is_carried_from_run_to_run(files: &[(&str, &str)]) {
 }
 
 #[test]
-fn the_state_is_kept_without_a_backend() {
+fn state_persists_without_backend() {
     state_is_carried_from_run_to_run(&[]);
 }
 
 #[test]
-fn the_state_is_kept_in_place_of_a_cloud_block() {
+fn state_persists_with_cloud_block() {
     let cloud = "terraform {\n  cloud {\n    organization = \"acme\"\n    workspaces {\n      name = \"w\"\n    }\n  }\n}\n";
     state_is_carried_from_run_to_run(&[("cloud.tf", cloud)]);
-    // also of one in an override file that sorts late, and beside a state that the source still has
+    // A `cloud` block in a late-sorting override, with stale state in the source.
     state_is_carried_from_run_to_run(&[
         ("zzz_override.tf", cloud),
         ("terraform.tfstate", "{\"version\": 4}"),
@@ -72,7 +72,7 @@ fn the_state_is_kept_in_place_of_a_cloud_block() {
 }
 
 #[test]
-fn the_state_is_kept_in_place_of_the_remote_and_a_relative_local_backend() {
+fn state_persists_with_remote_or_relative_backend() {
     let remote = "terraform {\n  backend \"remote\" {\n    organization = \"acme\"\n    workspaces {\n      name = \"w\"\n    }\n  }\n}\n";
     state_is_carried_from_run_to_run(&[("backend.tf", remote)]);
     let local = "terraform {\n  backend \"local\" {\n    path = \"state/x.tfstate\"\n  }\n}\n";
@@ -80,7 +80,7 @@ fn the_state_is_kept_in_place_of_the_remote_and_a_relative_local_backend() {
 }
 
 #[test]
-fn an_absolute_local_backend_is_left_alone() {
+fn absolute_local_backend_is_not_overridden() {
     let place = Place::new();
     place.write("main.tf", RESOURCE);
     let state = place.path("elsewhere.tfstate");
@@ -97,7 +97,7 @@ fn an_absolute_local_backend_is_left_alone() {
 }
 
 #[test]
-fn terraform_works_in_the_workspace_that_its_configuration_names_to_a_server() {
+fn cloud_block_selects_named_workspace() {
     let place = Place::new();
     place.write("main.tf", "output \"name\" {\n  value = terraform.workspace\n}\n");
     let name = |request: &TakeRequest| {
@@ -110,16 +110,16 @@ fn terraform_works_in_the_workspace_that_its_configuration_names_to_a_server() {
     assert_eq!(name(&place.directory()), "default");
     place.write("cloud.tf", "terraform {\n  cloud {}\n}\n");
     assert_eq!(name(&place.directory()), "net");
-    // terraform would refuse the one, and the other is where it works anyway
+    // An invalid name falls back to `default`, which needs no selection.
     for workspace in ["a/b", "default"] {
         let request = TakeRequest { workspace: workspace.to_owned(), ..place.directory() };
         assert_eq!(name(&request), "default");
     }
 }
 
-/// Terraform names a backend that it does not know: so it can be asked which one it sees, without any network.
+/// Terraform's error for an unknown backend type reveals which one it selected, without network access.
 #[test]
-fn terraform_sees_the_same_backend() {
+fn backend_detection_matches_terraform() {
     let native = "terraform {\n  backend \"one\" {}\n}\n";
     let other = "terraform {\n  backend \"two\" {}\n}\n";
     let none = "locals {\n  x = 1\n}\n";
