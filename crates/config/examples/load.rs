@@ -1,4 +1,4 @@
-//! What it costs to load a configuration: `cargo run --release -p config --example load -- 10000`.
+//! Measures config load time: `cargo run --release -p config --example load -- 10000`.
 #![expect(clippy::print_stdout, reason = "printing is what this is for")]
 
 #[path = "../tests/integration/common/many.rs"]

@@ -23,7 +23,7 @@ pub struct VcsConfig {
     pub pull_requests: Option<PullRequestConfig>,
 }
 
-/// A repository's place on a forge.
+/// Identifies a repository on a forge.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ForgeLink {
     /// The name of a top-level `vcs` block.
@@ -41,7 +41,7 @@ pub struct PullRequestConfig {
     pub approve_forks: bool,
     /// Patterns of authors whose pull requests are treated like those of forks.
     pub untrusted_authors: Vec<String>,
-    /// The same for source branches.
+    /// Patterns of source branches whose pull requests are treated like those of forks.
     pub untrusted_branches: Vec<String>,
     /// Whether the workspace appears in the comment.
     pub comment: bool,
@@ -71,7 +71,7 @@ pub(crate) type Environment = (IndexMap<String, String>, IndexMap<String, Sensit
 /// A `drift_detection` block.
 #[derive(Debug, Clone, PartialEq)]
 pub struct DriftConfig {
-    /// When to check.
+    /// The schedule of drift checks.
     pub schedule: Schedule,
     /// Patterns of addresses whose changes are not drift.
     pub ignore: Vec<String>,
@@ -85,11 +85,11 @@ impl DriftConfig {
 /// A `schedule` block.
 #[derive(Debug, Clone, PartialEq)]
 pub struct ScheduleConfig {
-    /// Unique in its workspace.
+    /// The schedule's name, unique within its workspace.
     pub name: String,
     /// When to queue a run.
     pub schedule: Schedule,
-    /// What to queue.
+    /// The kind of run to queue.
     pub run: ScheduledRun,
 }
 
@@ -107,7 +107,7 @@ pub enum ScheduledRun {
 }
 
 impl ScheduledRun {
-    /// Its name in the config file.
+    /// Returns the name used in the config file.
     #[must_use]
     pub const fn as_str(self) -> &'static str {
         match self {

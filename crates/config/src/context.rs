@@ -1,4 +1,4 @@
-//! What a decoder carries along: where findings go, and what a name may refer to.
+//! State shared by the decoders: diagnostics, defined names, redactions and the evaluation budget.
 
 use std::collections::{BTreeSet, HashMap, HashSet};
 use std::path::{Path, PathBuf};
@@ -19,17 +19,17 @@ use crate::spans::Spans;
 pub(crate) use crate::findings::Issue;
 pub(crate) use hcl_reader::Span;
 
-/// How much loops, functions, local values and generated workspaces may compute, including intermediate values.
+/// The evaluation budget for loops, functions, local values and generated workspaces, including intermediate values.
 const MAX_COMPUTED_MIB: usize = 64;
 
-/// What each workspace adds to that limit.
+/// The additional evaluation budget per workspace.
 const COMPUTED_KIB_PER_WORKSPACE: usize = 4;
 
-/// Names with the place of their first definition, in the order of the file.
+/// Names with the span of their first definition, in source order.
 pub(crate) type Names = IndexMap<String, Span>;
 
-/// All names that others may refer to, gathered before any body is read, so that a block may stand anywhere and a
-/// mistake within one does not make its name unknown.
+/// The names of all blocks. They are collected before any body is decoded, so that order does not matter, and an
+/// invalid block can still be referenced.
 #[derive(Debug, Default)]
 pub(crate) struct Registry {
     pub(crate) users: Names,
@@ -52,11 +52,11 @@ pub(crate) struct Scope {
     pub(crate) each: Option<Rc<Node>>,
     /// The value of `workspace`.
     pub(crate) workspace: Option<Rc<Node>>,
-    /// Its name in messages, if it shares text with others through `for_each` or defaults.
+    /// The workspace's name in diagnostics, if it shares text with others through `for_each` or defaults.
     pub(crate) instance: Option<String>,
 }
 
-/// State of reading one configuration.
+/// The state for loading one configuration.
 pub(crate) struct Context<'a> {
     pub(crate) host: &'a dyn Host,
     /// The directory of the main file.
@@ -67,23 +67,23 @@ pub(crate) struct Context<'a> {
     pub(crate) scope: Scope,
     /// The files that `include` matched.
     pub(crate) included: Vec<PathBuf>,
-    /// What `file` has read, so that all workspaces see the same content.
+    /// The cache of `file` reads, so that all workspaces see the same content.
     pub(crate) contents: HashMap<PathBuf, Rc<[u8]>>,
     pub(crate) patterns: Patterns,
-    /// How many errors the innermost `try` or `can` has caught; `None` outside them.
+    /// The number of errors caught by the innermost `try` or `can`. `None` outside them.
     pub(crate) caught: Option<usize>,
     sources: Sources,
     findings: Findings,
     hidden: Spans,
-    /// Values that are secret, wherever they come from.
+    /// The spans of secret values, whatever their origin.
     secret: Spans,
-    /// What was read by `file(…)`, and where its content is used.
+    /// The files read by `file(…)`, with the spans that use their content.
     files: HashSet<(Span, PathBuf)>,
     /// Values that contain text from `env` or `file`.
     external: Spans,
     /// Values whose keys come from `env` or `file`. Messages quote keys, so they are replaced there.
     withheld: Spans,
-    /// How many more bytes may be computed; `None` once the limit was exceeded.
+    /// The remaining evaluation budget in bytes. `None` once it is exceeded.
     budget: Option<usize>,
 }
 
@@ -123,7 +123,7 @@ impl<'a> Context<'a> {
         start
     }
 
-    /// The directory that a relative path written at the span starts from.
+    /// Returns the base directory for relative paths at `span`.
     pub(crate) fn base_of(&self, span: &Span) -> &Path {
         self.sources.of(span).directory()
     }
@@ -139,18 +139,18 @@ impl<'a> Context<'a> {
         self.findings.add(issue, self.scope.instance.as_deref());
     }
 
-    /// Whether such an error would be shown. If not, it is not worth describing.
+    /// Whether such an error would be shown. If not, callers can skip building its message.
     pub(crate) fn would_show(&self, code: Code, span: &Span) -> bool {
         self.findings.would_show(code, span, self.scope.instance.as_deref())
     }
 
-    /// Records that something failed because of an error that has been reported.
+    /// Records a failure caused by an error that has already been reported.
     pub(crate) fn fail_silently<T>(&mut self) -> Option<T> {
         self.findings.add_silent();
         None
     }
 
-    /// Grows with each failure. Compare it before and after a step to learn whether that failed.
+    /// Returns the failure count. Compare it before and after a step to detect whether the step failed.
     pub(crate) fn errors(&self) -> usize {
         self.findings.failures() + self.caught.unwrap_or(0)
     }
@@ -169,12 +169,12 @@ impl<'a> Context<'a> {
         self.budget.map(drop)
     }
 
-    /// How many more bytes may be computed.
+    /// Returns the remaining evaluation budget in bytes.
     pub(crate) fn budget(&self) -> usize {
         self.budget.unwrap_or(0)
     }
 
-    /// Raises the limit for that many workspaces.
+    /// Raises the evaluation budget for the given number of workspaces.
     pub(crate) fn allow_for(&mut self, workspaces: usize) {
         self.budget = self.budget.map(|budget| budget + workspaces * (COMPUTED_KIB_PER_WORKSPACE << 10));
     }
@@ -183,17 +183,17 @@ impl<'a> Context<'a> {
         self.budget.is_none()
     }
 
-    /// Later messages about the span must not quote anything.
+    /// Replaces later diagnostics at `span` with a generic message.
     pub(crate) fn withhold_details(&mut self, span: &Span) {
         self.withheld.add(span);
     }
 
-    /// Nothing of the span may be shown.
+    /// Marks `span` for redaction.
     pub(crate) fn hide(&mut self, span: &Span) {
         self.hidden.add(span);
     }
 
-    /// Hides every string, for a configuration that cannot be read far enough to tell which are sensitive.
+    /// Redacts every string. Used when parsing fails, so that the sensitive ones cannot be identified.
     pub(crate) fn hide_all_strings(&mut self) {
         for placed in self.sources.iter() {
             let start = placed.start;
@@ -202,7 +202,7 @@ impl<'a> Context<'a> {
         }
     }
 
-    /// Says that a value is secret: the file that it comes from is one, if it comes from a file.
+    /// Marks a value as secret, along with any file that it was read from.
     pub(crate) fn secret(&mut self, span: &Span) {
         self.secret.add(span);
     }
@@ -230,7 +230,7 @@ impl<'a> Context<'a> {
         self.hidden.touch(span)
     }
 
-    /// The value as it is written, if a message may quote it.
+    /// Returns the value's source text, if diagnostics may quote it.
     pub(crate) fn quotable(&self, node: &Node) -> Option<&str> {
         (node.literal && !self.is_hidden(&node.span)).then(|| self.sources.of(&node.span).text(&node.span))
     }

@@ -1,4 +1,4 @@
-//! From values to types.
+//! Decodes evaluated values into Rust types.
 
 use crate::context::{Context, Issue, Span};
 use crate::diagnostic::Code;
@@ -8,7 +8,7 @@ use crate::text::FromText;
 
 /// A type that an attribute may have.
 pub(crate) trait Decode: Sized {
-    /// Reads the value of the attribute `name`. `None` means that why not has been reported.
+    /// Decodes the value of the attribute `name`, or reports an error and returns `None`.
     fn decode(node: &Node, name: &str, context: &mut Context<'_>) -> Option<Self>;
 }
 
@@ -31,7 +31,7 @@ pub(crate) fn mismatch<T>(node: &Node, name: &str, expected: &str, context: &mut
     None
 }
 
-/// How to make what is written into what is expected.
+/// Suggests how to rewrite a literal as the expected type.
 fn conversion(node: &Node, expected: &str, context: &Context<'_>) -> Option<String> {
     let written = context.quotable(node)?;
     match (expected, &node.value) {
@@ -82,7 +82,7 @@ impl<T: FromText> Decode for T {
         T::from_text(&text, context.base_of(&node.span))
             .map_err(|fault| {
                 if text.contains("://") && text.contains('@') {
-                    // a URL may hold a password
+                    // The URL may contain a password.
                     context.hide(&node.span);
                 }
                 let value = context.quotable(node).map(|_| format!(" {}", quoted(&text))).unwrap_or_default();
@@ -105,7 +105,7 @@ impl<T: Decode> Decode for OneOrMore<T> {
     }
 }
 
-/// A list, each element with its place. An element that can't be read is reported and left out.
+/// A list of elements with their spans. Invalid elements are reported and skipped.
 pub(crate) struct List<T>(pub(crate) Vec<(T, Span)>);
 
 impl<T: Decode> Decode for List<T> {

@@ -1,3 +1,5 @@
+//! Config errors and warnings.
+
 use std::fmt;
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -7,18 +9,18 @@ use serde::ser::{Serialize, SerializeStruct, Serializer};
 use crate::source::Location;
 use crate::sources::Sources;
 
-/// Whether a finding stops the configuration from being used.
+/// The severity of a diagnostic.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, serde::Serialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Severity {
     /// The configuration can't be used.
     Error,
-    /// It can, but probably does not do what was meant.
+    /// The configuration is usable, but probably does not do what was intended.
     Warning,
 }
 
 impl Severity {
-    /// The word for it.
+    /// Returns the lowercase name.
     pub const fn as_str(self) -> &'static str {
         match self {
             Self::Error => "error",
@@ -27,7 +29,7 @@ impl Severity {
     }
 }
 
-/// What kind of mistake it is. The names are stable: scripts may compare them.
+/// A diagnostic code. The names are stable, so scripts may match on them.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, serde::Serialize)]
 #[serde(rename_all = "kebab-case")]
 #[non_exhaustive]
@@ -36,53 +38,53 @@ pub enum Code {
     Unreadable,
     /// The config file is not UTF-8.
     InvalidUtf8,
-    /// Not HCL. Nothing behind it was looked at.
+    /// Invalid HCL. The rest of the file was not checked.
     Syntax,
-    /// An attribute that is not in the language at this place.
+    /// An attribute that the enclosing block does not support.
     UnknownAttribute,
-    /// A block that is not in the language at this place.
+    /// A block that the enclosing block does not support.
     UnknownBlock,
     /// A block written as an attribute, or the other way round.
     WrongForm,
-    /// Too many or too few names behind a block's type.
+    /// A block has too many or too few labels.
     WrongLabels,
-    /// Something that must be there is not.
+    /// A required attribute or block is missing.
     Missing,
-    /// Defined, set or listed twice.
+    /// An item is defined, set or listed twice.
     Duplicate,
-    /// A string where a number belongs, and the like.
+    /// A value has the wrong type.
     WrongType,
-    /// Of the right type, but not a value that can be used.
+    /// A value has the correct type, but is invalid.
     InvalidValue,
-    /// A number that would not reach terraform as it was written.
+    /// A number cannot be represented exactly.
     NumberPrecision,
-    /// A user or a team that is not defined.
+    /// A reference to an undefined user, team or other block.
     UnknownReference,
-    /// A path that should lead to a directory and does not.
+    /// A path is not a directory.
     NotADirectory,
-    /// An environment variable for a run that would change what the run means.
+    /// An environment variable that runs are not allowed to set.
     ForbiddenEnvironment,
-    /// A name that is not bound: most often a string without its quotes.
+    /// An unbound name, usually an unquoted string.
     UndefinedVariable,
-    /// A function that does not exist here.
+    /// A call of an unknown function.
     UnknownFunction,
-    /// A call whose arguments don't fit.
+    /// A function call with invalid arguments.
     InvalidCall,
     /// `env("…")` of a variable that is not set.
     MissingEnvironment,
     /// `file("…")` of a file that can't be read.
     UnreadableFile,
-    /// An expression that has no value, or one that is not part of the language.
+    /// An expression that is unsupported or cannot be evaluated.
     InvalidExpression,
-    /// Legal, and without any effect.
+    /// A valid setting that has no effect.
     NoEffect,
-    /// Nobody is in the owners team.
+    /// The owners team is missing or empty.
     NoOwner,
-    /// A secret stands where it will be seen.
+    /// A secret is used where it would be visible.
     ExposedSecret,
-    /// Legal, and yet probably not what was meant.
+    /// A valid setting that is probably unintended.
     Suspicious,
-    /// Nothing by itself: there are more findings than are told.
+    /// Further diagnostics were omitted.
     TooMany,
 }
 
@@ -120,38 +122,37 @@ impl Code {
     }
 }
 
-/// Another place that belongs to a finding, such as the first of two definitions.
+/// A secondary location of a diagnostic, such as the first of two definitions.
 #[derive(Debug, Clone, PartialEq, Eq, serde::Serialize)]
 pub struct Related {
-    /// The file, if it is not the finding's.
+    /// The file, if it differs from the diagnostic's.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub file: Option<String>,
-    /// Where.
+    /// The location in the file.
     pub location: Location,
-    /// What stands there.
+    /// The label shown at the location.
     pub label: String,
 }
 
-/// One finding. As JSON: an object with `code`, `severity`, `file`, `line`, `column`, `span`, `message`, `label`,
-/// `help` and `related`; `line`, `column` and `span` are null where there is no place (an unreadable file, how many more
-/// findings there are).
+/// An error or warning. Serializes as an object with `code`, `severity`, `file`, `line`, `column`, `span`, `message`,
+/// `label`, `help` and `related`. Without a location, `line`, `column` and `span` are null.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Diagnostic {
-    /// The kind of mistake.
+    /// The diagnostic code.
     pub code: Code,
     /// Error or warning.
     pub severity: Severity,
     /// The config file as the caller named it, or the path from there to an included file.
     pub file: String,
-    /// Where; `None` if the file could not be read at all, and for [`Code::TooMany`].
+    /// The primary location. `None` for an unreadable file and for [`Code::TooMany`].
     pub location: Option<Location>,
-    /// What is wrong, in one line. Never holds a sensitive value or one that came from the environment or a file.
+    /// A one-line message. Never contains a sensitive value, or one read from the environment or a file.
     pub message: String,
-    /// What to say at the place itself; may be empty.
+    /// The label shown at the primary location. May be empty.
     pub label: String,
-    /// What would be right.
+    /// The suggested fix.
     pub help: Option<String>,
-    /// Other places that belong to it.
+    /// Secondary locations.
     pub related: Vec<Related>,
 }
 
@@ -173,7 +174,7 @@ impl Serialize for Diagnostic {
     }
 }
 
-/// One line, fit for a log: no line of the file is quoted.
+/// Formats the diagnostic as one log line, without a source snippet.
 impl fmt::Display for Diagnostic {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&self.file)?;
@@ -188,7 +189,7 @@ impl fmt::Display for Diagnostic {
     }
 }
 
-/// How many errors and warnings there are.
+/// Error and warning counts.
 #[derive(Debug, Clone, Copy, Default)]
 pub(crate) struct Counts {
     errors: usize,
@@ -196,7 +197,7 @@ pub(crate) struct Counts {
 }
 
 impl Counts {
-    /// Counts one more, and says how many there are now.
+    /// Increments the count for `severity`, and returns the new count.
     pub(crate) fn add(&mut self, severity: Severity) -> usize {
         let count = match severity {
             Severity::Error => &mut self.errors,
@@ -214,21 +215,21 @@ impl Counts {
     }
 }
 
-/// What was found in a config file, in the order of the places. Of more than a thousand errors, or warnings, those are
-/// told that were found first, and the last finding says how many more there are.
+/// A configuration's diagnostics, in source order. Holds the first 1,000 of each severity, followed by a count of those
+/// omitted.
 ///
-/// [`render`](Self::render) shows them as rustc does; `Display` gives a line for each; serialised, it is a list.
+/// [`render`](Self::render) formats them like rustc, `Display` prints one line each, and `Serialize` produces a list.
 #[derive(Debug, Clone)]
 pub struct Diagnostics {
     pub(crate) sources: Arc<Sources>,
     pub(crate) included: Vec<PathBuf>,
     pub(crate) findings: Vec<Diagnostic>,
-    /// How many there are, told or not.
+    /// The totals, including omitted diagnostics.
     pub(crate) found: Counts,
 }
 
 impl Diagnostics {
-    /// The findings, in the order of their places.
+    /// Iterates over the diagnostics in source order.
     pub fn iter(&self) -> std::slice::Iter<'_, Diagnostic> {
         self.findings.iter()
     }
@@ -238,17 +239,17 @@ impl Diagnostics {
         &self.included
     }
 
-    /// How many are told.
+    /// Returns the number of diagnostics, excluding omitted ones.
     pub fn len(&self) -> usize {
         self.findings.len()
     }
 
-    /// Whether there is none.
+    /// Whether there are no diagnostics.
     pub fn is_empty(&self) -> bool {
         self.findings.is_empty()
     }
 
-    /// How many of that severity were found, told or not.
+    /// Returns the number of diagnostics with `severity`, including omitted ones.
     pub fn count(&self, severity: Severity) -> usize {
         self.found.of(severity)
     }

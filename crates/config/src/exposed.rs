@@ -1,17 +1,17 @@
-//! Secrets where the structure of the file does not tell that they are: tokens anywhere, and strings in a file that is broken.
+//! Finds possible secrets without parsing: API tokens anywhere, and strings in a file with syntax errors.
 
 use std::ops::Range;
 
 use crate::values::TOKEN_PREFIX;
 
-/// Shorter words that begin so are names.
+/// Shorter words with the token prefix are treated as identifiers.
 const LEAST_OF_A_TOKEN: usize = 32;
 
 fn is_of_a_token(char: char) -> bool {
     char.is_ascii_alphanumeric() || matches!(char, '-' | '_')
 }
 
-/// Where tokens stand, as `signalbox token new` makes them.
+/// Returns the spans of tokens in the format of `signalbox token new`.
 pub(crate) fn tokens(text: &str) -> impl Iterator<Item = Range<usize>> {
     text.match_indices(TOKEN_PREFIX).filter_map(|(start, _)| {
         let length = text[start..].find(|char| !is_of_a_token(char)).unwrap_or(text.len() - start);
@@ -19,7 +19,7 @@ pub(crate) fn tokens(text: &str) -> impl Iterator<Item = Range<usize>> {
     })
 }
 
-/// The same text without them.
+/// Replaces every token in `text` with asterisks.
 pub(crate) fn star_out_tokens(text: &mut String) {
     let found: Vec<Range<usize>> = tokens(text).collect();
     for span in found {
@@ -28,7 +28,7 @@ pub(crate) fn star_out_tokens(text: &mut String) {
     }
 }
 
-/// What may be a string: between quotes, or from a quote to the end of its line; and every line of a heredoc.
+/// Returns the spans of possible strings: quoted text, the rest of a line after an unclosed quote, and heredoc lines.
 pub(crate) fn strings(text: &str) -> impl Iterator<Item = Range<usize>> {
     let mut at = 0;
     let mut heredoc: Option<&str> = None;
@@ -77,7 +77,7 @@ mod tests {
     const TOKEN: &str = "signalbox_AbCdEfGhIjKlMnOpQrStUvWxYz0123456789-_AbCde";
 
     #[test]
-    fn a_token_is_found_wherever_it_stands() {
+    fn tokens_are_masked_anywhere() {
         let mut text = format!("user {TOKEN:?} and {TOKEN}, signalbox_service");
         star_out_tokens(&mut text);
         let stars = "*".repeat(TOKEN.len());
@@ -85,7 +85,7 @@ mod tests {
     }
 
     #[test]
-    fn every_string_of_a_broken_file_is_found() {
+    fn finds_all_strings_in_malformed_file() {
         let text = "a = \"one\" b = \"t\\\"wo\"\nc = \"open\nd = <<-END\n  line\n  END\ne = 1 # \"x\"\n";
         let found: Vec<&str> = strings(text).map(|span| &text[span]).collect();
         assert_eq!(found, ["one", "t\\\"wo", "open", "  line", "x"]);

@@ -1,3 +1,5 @@
+//! Validates a block's body against its schema, and decodes its attributes.
+
 use std::ops::RangeInclusive;
 
 use ::text::nearest;
@@ -11,23 +13,23 @@ use crate::node::{Node, Value};
 use crate::schema::Schema;
 use crate::suggest::{listed, quoted};
 
-/// The attributes and blocks of one body, checked against what may stand there.
+/// The attributes and blocks of one body, validated against its schema.
 pub(crate) struct Fields<'a> {
     schema: &'static Schema,
-    /// What has these fields, as the subject of a sentence.
+    /// Describes the enclosing block in error messages.
     subject: String,
-    /// Where to say that something is missing.
+    /// The span at which missing attributes are reported.
     header: Span,
     pub(crate) attributes: Vec<(&'a str, Node)>,
     pub(crate) blocks: Vec<&'a Block<'a>>,
     /// The types of blocks that are set to `null`, so that none is inherited.
     pub(crate) removed: Vec<&'static str>,
-    /// What is there after a fashion: misspelt, or in the wrong form. It has been reported, and is not missing.
+    /// Names already reported as misspelled or in the wrong form, which must not also be reported as missing.
     pub(crate) attempted: Vec<&'static str>,
 }
 
 impl<'a> Fields<'a> {
-    /// Reports everything that does not belong here, and evaluates the rest.
+    /// Reports attributes and blocks that are not in `schema`, and evaluates the rest.
     pub(crate) fn read(
         body: &'a Body<'a>,
         subject: String,
@@ -54,7 +56,7 @@ impl<'a> Fields<'a> {
             // Attributes that are not evaluated take time too.
             context.charge(body.attributes.len(), &fields.header);
         }
-        // of two with one name the second has been reported
+        // The parser has already reported duplicate attributes.
         for attribute in body.attributes.iter().filter(|attribute| !attribute.repeated) {
             let (name, span) = (attribute.name.as_str(), &attribute.name.span);
             if schema.attribute(name).is_some() {
@@ -80,7 +82,7 @@ impl<'a> Fields<'a> {
                             && ["base", "db", "postgres"].iter().any(|part| name.contains(part))
                 };
                 if schema.names().any(may_be_secret) {
-                    // it may be such a one, misspelt
+                    // This may be a misspelled sensitive attribute.
                     context.hide(&attribute.value.span);
                 } else if nearest(name, schema.names()) == Some("locals") {
                     conceal(&attribute.value, context);
@@ -98,7 +100,7 @@ impl<'a> Fields<'a> {
                 context.report(Issue::error(Code::WrongForm, span, message).help(help));
                 fields.attempted.push(attribute.name);
             } else {
-                // It may be a misspelled block that holds secrets.
+                // This may be a misspelled block that holds secrets.
                 block.body.attributes.iter().for_each(|attribute| conceal(&attribute.value, context));
                 fields.unknown(Code::UnknownBlock, "block", name, span, context);
             }
@@ -128,17 +130,17 @@ impl<'a> Fields<'a> {
         context.report(issue.help(help.trim_end_matches("; ")));
     }
 
-    /// Whether it stands there in a way that has been reported already.
+    /// Whether `name` was already reported as misspelled or in the wrong form.
     pub(crate) fn is_attempted(&self, name: &str) -> bool {
         self.attempted.contains(&name)
     }
 
-    /// The blocks of one type, in the order of the file.
+    /// Returns the blocks of type `name`, in source order.
     pub(crate) fn blocks(&self, name: &str) -> impl Iterator<Item = &'a Block<'a>> {
         self.blocks.iter().copied().filter(move |block| block.kind.as_str() == name)
     }
 
-    /// Keeps the attribute's value out of messages, and the files that it reads away from runs.
+    /// Redacts the attribute's value in diagnostics, and hides the files that it reads from runs.
     pub(crate) fn mark_secret(&self, name: &str, context: &mut Context<'_>) {
         if let Some(node) = self.node(name) {
             context.hide(&node.span);
@@ -146,25 +148,25 @@ impl<'a> Fields<'a> {
         }
     }
 
-    /// The attribute's value, unless it is not set. `null` is as good as not set, as in terraform.
+    /// Returns the attribute's value, if set. As in Terraform, `null` means unset.
     pub(crate) fn node(&self, name: &str) -> Option<&Node> {
         debug_assert!(self.schema.attribute(name).is_some(), "`{name}` is missing in the schema");
         let (_, node) = self.attributes.iter().find(|(attribute, _)| *attribute == name)?;
         (!node.is_null()).then_some(node)
     }
 
-    /// `None` if it is not set, or can't be read.
+    /// Decodes an optional attribute. Returns `None` if it is unset or invalid.
     pub(crate) fn optional<T: Decode>(&self, name: &str, context: &mut Context<'_>) -> Option<T> {
         T::decode(self.node(name)?, name, context)
     }
 
-    /// `None` if that has been reported.
+    /// Decodes a required attribute. Reports an error and returns `None` if it is unset or invalid.
     pub(crate) fn required<T: Decode>(&self, name: &str, context: &mut Context<'_>) -> Option<T> {
         let example = self.schema.attribute(name).map_or("…", |attribute| attribute.example);
         self.required_or(name, || format!("add `{name} = {example}`"), context)
     }
 
-    /// As [`required`](Self::required), with words of its own for what would be right.
+    /// Like [`required`](Self::required), with a custom help message.
     pub(crate) fn required_or<T: Decode>(
         &self,
         name: &str,
@@ -182,7 +184,7 @@ impl<'a> Fields<'a> {
         None
     }
 
-    /// A whole number within the range.
+    /// Decodes an optional integer attribute that must be within `range`.
     pub(crate) fn whole(
         &self,
         name: &str,

@@ -11,11 +11,11 @@ use crate::exposed;
 use crate::sources::Sources;
 use crate::suggest::quoted;
 
-/// How many errors and how many warnings are told; the others are counted. More than that has one cause, or a file
-/// that is made to have them.
+/// The maximum number of diagnostics shown per severity. The rest are only counted, because so many imply a common
+/// cause or crafted input.
 const MOST: usize = 1_000;
 
-/// A finding on its way into [`Findings`].
+/// A diagnostic under construction, to be added to [`Findings`].
 #[derive(Debug)]
 pub(crate) struct Issue {
     severity: Severity,
@@ -25,7 +25,7 @@ pub(crate) struct Issue {
     label: String,
     help: Option<String>,
     related: Vec<(Span, String)>,
-    /// Whether `try` and `can` suppress it.
+    /// Whether `try` and `can` suppress the issue.
     pub(crate) catchable: bool,
 }
 
@@ -70,7 +70,7 @@ impl Issue {
         self
     }
 
-    /// A message may quote what stands where a token does not belong.
+    /// Masks API tokens, because a message may quote one that was pasted into the wrong setting.
     fn without_tokens(&mut self) {
         let labels = self.related.iter_mut().map(|(_, label)| label);
         let texts = [&mut self.message, &mut self.label].into_iter().chain(&mut self.help).chain(labels);
@@ -107,9 +107,9 @@ impl Issue {
 
 struct Recorded {
     issue: Issue,
-    /// The generated or inheriting workspace that it was first found in.
+    /// The first generated or inheriting workspace that had the issue.
     instance: Option<String>,
-    /// Whether other workspaces have it too.
+    /// Whether other workspaces have the same issue.
     repeated: bool,
 }
 
@@ -123,12 +123,12 @@ impl Recorded {
     }
 }
 
-/// The issues so far. One that many workspaces get from the same text is kept once.
+/// The collected issues. An issue in text that several workspaces share is recorded once.
 #[derive(Default)]
 pub(crate) struct Findings {
     issues: Vec<Recorded>,
     found: Counts,
-    /// The index of the first issue of a kind at a place that workspaces share.
+    /// The index of the first issue for each shared span, code and severity.
     shared: HashMap<(Span, Code, Severity), usize>,
     /// Errors that are not counted in `found`, because they repeat or follow from another.
     silent: usize,
@@ -164,12 +164,12 @@ impl Findings {
         self.silent += 1;
     }
 
-    /// Grows with each failure, reported or not.
+    /// Returns the number of failures, including silent ones.
     pub(crate) const fn failures(&self) -> usize {
         self.found.of(Severity::Error) + self.silent
     }
 
-    /// All that was found, in the order of the places; behind it, how much more there is.
+    /// Returns the diagnostics in source order, followed by the counts of omitted ones.
     pub(crate) fn finish(mut self, sources: Sources, included: Vec<PathBuf>) -> Diagnostics {
         self.issues.sort_by_key(|Recorded { issue, .. }| (issue.span.start, issue.severity, issue.span.end));
         let mut findings: Vec<_> =
@@ -182,7 +182,7 @@ impl Findings {
     }
 }
 
-/// That there is more than is told.
+/// Builds the diagnostic that reports how many others were omitted.
 fn untold(severity: Severity, more: usize, file: &str) -> Diagnostic {
     Diagnostic {
         code: Code::TooMany,

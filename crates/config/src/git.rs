@@ -1,4 +1,4 @@
-//! What `git` is given. It is started with these as arguments, so none may pass for an option.
+//! Validates settings that become `git` arguments. None of them may be parsed as an option.
 
 use std::path::Path;
 
@@ -6,7 +6,7 @@ use url::Url;
 
 use crate::text::{Fault, FromText, resolve};
 
-/// What `git clone` takes.
+/// A repository URL or path that `git clone` accepts.
 #[derive(Debug)]
 pub(crate) struct RepositoryUrl(pub(crate) String);
 
@@ -46,7 +46,7 @@ impl FromText for RepositoryUrl {
         if text.starts_with('/') {
             return Ok(Self(text.to_owned()));
         }
-        // `ext::command` and its kind run programs: they are no addresses
+        // Reject remote helpers such as `ext::command`, which run programs.
         match text.split_once(':') {
             Some((host, path))
                 if !host.is_empty()
@@ -62,7 +62,7 @@ impl FromText for RepositoryUrl {
     }
 }
 
-/// Whether what was meant as a password may be read as host, port or path: then it would be shown as such, too.
+/// Whether part of the password could be parsed as the host, port or path, and so escape redaction.
 fn cuts_its_password(url: &str, after_scheme: &str) -> bool {
     let (authority, rest) =
         after_scheme.find(['/', '?', '#']).map_or((after_scheme, ""), |end| after_scheme.split_at(end));
@@ -71,13 +71,13 @@ fn cuts_its_password(url: &str, after_scheme: &str) -> bool {
 }
 
 impl RepositoryUrl {
-    /// Whether a password stands in it.
+    /// Whether the URL contains a password.
     pub(crate) fn holds_password(&self) -> bool {
         Url::parse(&self.0).is_ok_and(|url| url.password().is_some())
     }
 }
 
-/// A branch, tag, full ref or commit: what `git check-ref-format` allows, and not a refspec.
+/// A branch, tag, full ref or commit that passes `git check-ref-format` and is not a refspec.
 #[derive(Debug)]
 pub(crate) struct Reference(pub(crate) String);
 
@@ -113,7 +113,7 @@ impl FromText for Reference {
     }
 }
 
-/// A folder within another, with `/` between its parts; empty for that one itself.
+/// A `/`-separated relative directory that cannot escape its root. Empty for the root itself.
 #[derive(Debug)]
 pub(crate) struct InnerFolder(pub(crate) String);
 
@@ -151,7 +151,7 @@ mod tests {
     }
 
     #[test]
-    fn addresses_that_git_knows_are_taken_as_they_are() {
+    fn valid_git_urls_are_accepted() {
         for text in [
             "https://git.example/infra.git",
             "https://user:pw@git.example/infra.git",
@@ -171,7 +171,7 @@ mod tests {
     }
 
     #[test]
-    fn what_could_be_an_option_or_a_command_is_no_address() {
+    fn unsafe_or_malformed_urls_are_rejected() {
         for text in [
             "",
             "-u",
@@ -184,7 +184,7 @@ mod tests {
             "git@-oProxyCommand=x:y",
             "ftp2://host/x",
             "https://",
-            // a password that ends early would be taken for something that may be shown
+            // An unescaped delimiter would let part of the password escape redaction.
             "https://user:pa#ss@host/x.git",
             "https://user:12#3@host/x.git",
             "https://user:12/3@host/x.git",
@@ -201,7 +201,7 @@ mod tests {
     }
 
     #[test]
-    fn refs_are_what_git_calls_well_formed() {
+    fn refs_follow_git_ref_format() {
         let legal = |text| Reference::from_text(text, Path::new("")).is_ok();
         for text in ["HEAD", "main", "v1.2.3", "feature/x-1", "refs/heads/main", "0a1b2c3d", "user@host"] {
             assert!(legal(text), "{text}");
@@ -215,7 +215,7 @@ mod tests {
     }
 
     #[test]
-    fn a_folder_stays_within_its_source() {
+    fn subdirectory_cannot_escape_source() {
         let path = |text| InnerFolder::from_text(text, Path::new("")).ok().map(|path| path.0);
         assert_eq!(path(""), Some(String::new()));
         assert_eq!(path("."), Some(String::new()));

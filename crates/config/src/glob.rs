@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::io;
 use std::path::{Path, PathBuf};
 
-/// How many directory entries one search may look at. The daemon repeats it every second.
+/// The maximum number of directory entries per search. The daemon repeats each search every second.
 const MAX_ENTRIES: usize = 100_000;
 
 /// `*` and `?` match within a name, and `**` matches any number of directories, without following links. As in a shell,

@@ -1,20 +1,18 @@
+//! The loader's interface to the environment and file system.
+
 use std::ffi::OsString;
 use std::io;
 use std::path::{Path, PathBuf};
 
-/// What reading a configuration asks of the machine, so that tests can answer instead.
+/// The loader's access to the environment and file system, which tests can mock.
 pub trait Host {
-    /// The environment variable of that name, if it is set.
+    /// Returns the environment variable `name`, if it is set.
     fn env(&self, name: &str) -> Option<OsString>;
 
     /// Whether the path is a directory, or a link to one.
     fn is_dir(&self, path: &Path) -> bool;
 
-    /// The whole file.
-    ///
-    /// # Errors
-    ///
-    /// Whatever the file system answers; the text ends up in a diagnostic.
+    /// Reads a whole file. The message of any error is shown in a diagnostic.
     fn read_file(&self, path: &Path) -> io::Result<Vec<u8>>;
 
     /// The sorted paths of the files below a directory that match a relative pattern.
@@ -25,13 +23,13 @@ pub trait Host {
     fn find_files(&self, directory: &Path, pattern: &str) -> io::Result<Vec<PathBuf>>;
 }
 
-/// The machine that the program runs on.
+/// The real environment and file system.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct SystemHost;
 
 impl SystemHost {
-    /// Bytes that a file may have, the configuration as well as one read by `file("…")`: enough for 10,000 workspaces
-    /// with more settings than most have.
+    /// The maximum size in bytes of a config file or a file read by `file("…")`. Enough for 10,000 large workspace
+    /// blocks.
     pub const FILE_LIMIT: u64 = 16 << 20;
 }
 
@@ -45,7 +43,7 @@ impl Host for SystemHost {
     }
 
     fn read_file(&self, path: &Path) -> io::Result<Vec<u8>> {
-        // before the open: opening a named pipe would block a reload for ever
+        // Check first, because opening a FIFO would block a reload forever.
         if !std::fs::metadata(path)?.is_file() {
             return Err(io::Error::other("not a regular file"));
         }
@@ -62,7 +60,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_regular_files_up_to_the_limit_are_read() {
+    fn read_file_rejects_oversized_and_special_files() {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("file");
         std::fs::write(&path, "content").unwrap();

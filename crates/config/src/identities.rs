@@ -10,43 +10,41 @@ use crate::sensitive::Sensitive;
 use crate::source::DefinedAt;
 use crate::values::TokenDigest;
 
-/// The name of the team whose members may do everything.
+/// The name of the team that has every permission.
 pub const OWNERS: &str = "owners";
 
 /// A `user` block.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct UserConfig {
-    /// Unique.
+    /// The user's unique name.
     pub name: String,
-    /// The digests of the tokens that authenticate this user; none for somebody who signs in with an account alone. No two users
-    /// share one.
+    /// The digests of the user's tokens, unique across users. Empty for a user who only uses single sign-on.
     pub tokens: Vec<TokenDigest>,
-    /// The address to which invitations go, in lower case. No two users share one.
+    /// The lowercase email address for invitations and single sign-on, unique across users.
     pub email: Option<String>,
-    /// The block's header.
+    /// The location of the block's header.
     pub defined_at: DefinedAt,
 }
 
 /// A `team` block.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct TeamConfig {
-    /// Unique; [`OWNERS`] may do everything.
+    /// The team's unique name. [`OWNERS`] has every permission.
     pub name: String,
-    /// Names of users that are defined.
+    /// The names of the members, all of which are defined users.
     pub members: Vec<String>,
     /// Users who sign in with one of these groups are members too.
     pub oidc_groups: Vec<String>,
-    /// The block's header.
+    /// The location of the block's header.
     pub defined_at: DefinedAt,
 }
 
 /// An `agent_pool` block.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct AgentPoolConfig {
-    /// Unique.
+    /// The pool's unique name.
     pub name: String,
-    /// The digests of the tokens that authenticate its agents. No user or other pool has them. A Kubernetes pool has none, and
-    /// any other pool at least one.
+    /// The digests of the pool's agent tokens, unique across users and pools. Empty only for a Kubernetes pool.
     pub tokens: Vec<TokenDigest>,
     /// Set if each stage runs as a Kubernetes Job.
     pub kubernetes: Option<KubernetesConfig>,
@@ -57,7 +55,7 @@ pub struct AgentPoolConfig {
 pub struct KubernetesConfig {
     /// Names and patterns of the pod's environment variables that runs receive.
     pub pass_env: Vec<String>,
-    /// Where the Jobs are created.
+    /// The namespace in which Jobs are created.
     pub namespace: String,
     /// The content of the pod template file, which may hold secrets.
     pub pod_template: Sensitive<String>,
@@ -67,25 +65,25 @@ pub struct KubernetesConfig {
     pub max_jobs: usize,
     /// How long a pod may take to start its stage.
     pub start_time_limit: Duration,
-    /// `None` selects the service account of the daemon's own pod.
+    /// The kubeconfig path. `None` selects the service account of the daemon's own pod.
     pub kubeconfig: Option<PathBuf>,
 }
 
 impl TeamConfig {
-    /// Whether its members may do everything.
+    /// Whether this is the owners team.
     pub fn is_owners(&self) -> bool {
         self.name == OWNERS
     }
 }
 
-/// What requests look up, so that none of them walks through users or teams. It follows from the rest of the configuration.
+/// Lookup tables derived from the configuration, so that requests need not scan users or teams.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct Index {
-    /// Names of users by the digests of their tokens.
+    /// User names by token digest.
     pub(crate) users_by_token: HashMap<TokenDigest, String>,
-    /// Names of users by their addresses.
+    /// User names by email address.
     pub(crate) users_by_email: HashMap<String, String>,
-    /// Names of the teams of each user.
+    /// Team names by member.
     teams_by_member: HashMap<String, Vec<String>>,
 }
 

@@ -1,4 +1,4 @@
-//! The `include` attribute: which files it names, and their text.
+//! Resolves the `include` attribute, and reads the included files.
 
 use std::path::{Path, PathBuf};
 
@@ -14,13 +14,14 @@ use crate::host::SystemHost;
 use crate::suggest::quoted;
 use crate::text::{Fault, FromText, resolve};
 
-/// Each file is hidden from every step of every run, which has a cost.
+/// The maximum number of included files. Hiding each one adds overhead to every step of every run.
 const MAX_FILES: usize = 1_000;
 
-/// Their paths reach each step in one command-line argument, which Linux limits to 128 KiB.
+/// The maximum total length of included paths. They are passed to each step in one argument, which Linux limits to 128
+/// KiB.
 const MAX_PATH_KIB: usize = 96;
 
-/// Each pattern is a search that the daemon repeats to notice changes.
+/// The maximum number of patterns. The daemon polls each one for changes.
 const MAX_PATTERNS: usize = 100;
 
 /// The text of the included files, each at the offset of its spans.
@@ -76,7 +77,7 @@ pub(crate) fn read(main: &Body<'_>, context: &mut Context<'_>) -> Option<Include
     (context.errors() == errors).then_some(included)
 }
 
-/// Each file once, with the place of the first pattern that matches it.
+/// Returns each matching file once, with the span of the first pattern that matches it.
 fn find(includes: Vec<(Include, Span)>, context: &mut Context<'_>) -> Option<IndexMap<PathBuf, Span>> {
     if let Some((_, span)) = includes.get(MAX_PATTERNS) {
         return refuse(span, format!("`include` has more than {MAX_PATTERNS} patterns"), context);

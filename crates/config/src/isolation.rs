@@ -4,15 +4,15 @@ use std::path::Path;
 
 use crate::text::{Fault, FromText};
 
-/// Whether the code of runs is kept from what is not theirs.
+/// Whether runs are sandboxed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub enum IsolationMode {
-    /// As far as the kernel can.
+    /// Isolate runs as far as the kernel supports.
     #[default]
     On,
-    /// Wholly: the daemon does not start where the kernel can't.
+    /// Refuse to start unless the kernel supports full isolation.
     Required,
-    /// Not at all.
+    /// Disable isolation.
     Off,
 }
 

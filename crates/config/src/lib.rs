@@ -1,60 +1,58 @@
-//! The config file: its language, its mistakes, and what it says.
+//! Loads and validates the daemon's config files.
 //!
 //! ```text
-//!  text ─ parse ─> body ─ fields ─> nodes (values with places) ─ decode, sections ─> Config
-//!           │               │                                          │
-//!           └───────────────┴──────── issues, all of them ─────────────┴──────────> Diagnostics
+//!  text ─ parse ─> body ─ fields ─> nodes (values with spans) ─ decode, sections ─> Config
+//!           │               │                                         │
+//!           └───────────────┴────────── errors and warnings ──────────┴──────────> Diagnostics
 //! ```
 //!
-//! [`Config::load`] reads a file and gives either a [`Loaded`] (a [`Config`] that can be used, with warnings) or
-//! [`Diagnostics`]: every mistake, each with file, line, column, what is wrong, and what would be right.
+//! [`Config::load`] returns either a [`Loaded`] (a valid [`Config`] with its warnings) or [`Diagnostics`]: every error,
+//! with its location and a suggested fix.
 //!
 //! # The language
 //!
-//! HCL: a main file, and the files that it includes. Attributes are `name = value`; blocks are `name "label" { … }`. Relative paths start at the directory of
-//! the file that they are written in. `null` is as good as not set. Names (of an organization, user, team, policy set, workspace) have
-//! letters, digits, `-` and `_`, at most 90, and don't begin with `-`; no two blocks of one type have the same.
+//! A configuration is a main HCL file and the files that it includes. Relative paths are resolved against the directory
+//! of the file that contains them. `null` means unset. Names of organizations, users, teams, policy sets and workspaces
+//! have up to 90 letters, digits, `-` and `_`, do not start with `-`, and are unique per block type.
 //!
 //! `docs/reference/configuration.md` lists the blocks and attributes.
 //!
-//! Refused in `environment`, since they would change what a plan means or break its isolation: `TF_CLI_ARGS*`,
-//! `TF_WORKSPACE`, `TF_DATA_DIR`, `TF_IN_AUTOMATION`, `TF_INPUT`. Everything else may be set, `PATH`, `HOME`,
-//! `TF_CLI_CONFIG_FILE`, `TF_LOG` and `TF_VAR_…` included.
+//! `environment` rejects `TF_WORKSPACE`, `TF_DATA_DIR`, `TF_IN_AUTOMATION`, `TF_INPUT` and unsupported options in
+//! `TF_CLI_ARGS*`, which would change a plan's meaning or break its isolation. All other variables are allowed,
+//! including `PATH`, `HOME`, `TF_CLI_CONFIG_FILE`, `TF_LOG` and `TF_VAR_…`.
 //!
 //! # Expressions
 //!
-//! Literals (strings, heredocs, numbers, booleans, null, lists, maps), strings with `${…}` in them, and two functions
-//! that read from the machine:
+//! Expressions can use literals, `${…}` interpolation, and two functions that read from the host:
 //!
-//! - `env("NAME")`: the variable from the daemon's environment. One that is not set is a mistake.
-//! - `file("path")`: the text of a file, without a byte order mark or one line break at its end: that is how secrets are kept in files,
-//!   and the line break is not part of them.
+//! - `env("NAME")` returns a variable from the daemon's environment, and fails if it is unset.
+//! - `file("path")` returns a file's text without a byte order mark or one trailing newline, which secret files usually
+//!   have.
 //!
 //! Comparisons, logical operators, conditionals, `for`, indexing, splats and template directives are evaluated within a
-//! size limit. So are `local.NAME`, `each`, `workspace.name` and the functions in `docs/reference/functions.md`. There is no
-//! arithmetic. Numbers are 64 bits; one that would be rounded is refused.
+//! size limit. So are `local.NAME`, `each`, `workspace.name` and the functions in `docs/reference/functions.md`. There
+//! is no arithmetic. Numbers have 64 bits, and are rejected if they would be rounded.
 //!
 //! # Invariants
 //!
-//! - Finding one mistake hides no other, with two exceptions: behind a syntax error nothing is looked at, and of
-//!   thousands one thousand is told and the rest counted.
-//! - A mistake is reported once: what depends on something that was reported stays silent. One that many workspaces get from
-//!   `for_each` or defaults names the first of them.
-//! - Each string, number and boolean knows whether it contains text from `env` or `file`. Such text becomes a workspace's name
-//!   only through `nonsensitive`, and a file is secret if its text reaches a sensitive attribute by any route.
-//! - No message holds a sensitive value or, without `nonsensitive`, one that came from the environment or a file.
-//!   [`Diagnostics::render`] shows
-//!   lines of the file, with literals of sensitive attributes starred out (after a syntax error nobody can tell which
-//!   those are); the one-line forms (`Display`) quote no line at all, and are the ones for logs.
-//! - Two [`WorkspaceConfig`]s are equal if they say the same, wherever they stand: a reload compares them.
-//! - The machine is asked only through [`Host`]. Whether a source or a terraform binary exists is not asked at all:
-//!   that is found out by the run that needs it, and reported there.
+//! - All errors are reported in one pass, except that parsing stops at a syntax error, and errors after the first 1,000
+//!   are only counted.
+//! - Errors do not cascade. An error that many workspaces get from `for_each` or defaults is reported once, for the
+//!   first.
+//! - Each string, number and boolean tracks whether it contains text from `env` or `file`. Such text becomes a
+//!   workspace's name only through `nonsensitive`, and a file is secret if its text reaches a sensitive attribute by
+//!   any route.
+//! - No message contains a sensitive value or, without `nonsensitive`, one from the environment or a file.
+//!   [`Diagnostics::render`] masks sensitive literals in source snippets, and all strings after a syntax error.
+//!   `Display` has no snippets, and is meant for logs.
+//! - Equality of [`WorkspaceConfig`]s ignores source locations, because a reload compares them.
+//! - All I/O goes through [`Host`]. A missing source or Terraform binary is reported by the run that needs it.
 //!
 //! # Failure modes
 //!
-//! An unreadable file or one that is not UTF-8 is a diagnostic like any other. Nothing here panics on any text, or
-//! waits: special files are not opened. The time it takes grows with the length of the file, but for the patterns of
-//! policy sets, each of which is compared with the names of all workspaces: 10,000 workspaces take a tenth of a second.
+//! An unreadable or non-UTF-8 file produces a diagnostic. No input causes a panic, and special files, which could
+//! block, are never opened. Loading takes linear time, except that each policy set pattern is compared with every
+//! workspace name. 10,000 workspaces load in about 0.1 s.
 
 mod automation;
 mod context;

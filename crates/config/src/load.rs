@@ -1,3 +1,5 @@
+//! The entry points for loading and checking a configuration.
+
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -22,22 +24,22 @@ use crate::sources::Sources;
 use crate::staged::Staged;
 use crate::text::Name;
 
-/// A configuration that can be used, with what is odd about it.
+/// A valid configuration and its warnings.
 #[derive(Debug, Clone)]
 pub struct Loaded {
     /// The configuration.
     pub config: Config,
-    /// Warnings only.
+    /// The warnings. Contains no errors.
     pub warnings: Diagnostics,
 }
 
-/// All that was found in a config file, whether it can be used or not.
+/// The result of checking a config file, which may be invalid.
 #[derive(Debug, Clone)]
 pub struct Checked {
-    /// Mistakes and warnings.
+    /// Errors and warnings.
     pub findings: Diagnostics,
-    /// The configuration as far as it could be read: without what a mistake was found in, and so not for use unless
-    /// there is none. `None` if the file is not HCL.
+    /// The configuration without its invalid parts. Use it only if there are no errors. `None` if a file could not be
+    /// read or parsed.
     pub config: Option<Config>,
 }
 
@@ -53,16 +55,16 @@ impl Checked {
 }
 
 impl Config {
-    /// Reads a config file.
+    /// Loads a config file.
     ///
     /// # Errors
     ///
-    /// Everything that is wrong with it, and the warnings.
+    /// Returns all errors and warnings if the configuration is invalid.
     pub fn load(path: &Path, host: &dyn Host) -> Result<Loaded, Diagnostics> {
         Self::check(path, host).usable()
     }
 
-    /// Reads a config file for the sake of what is wrong with it.
+    /// Checks a config file, and returns its diagnostics with the partial configuration.
     pub fn check(path: &Path, host: &dyn Host) -> Checked {
         Self::check_as(path.display().to_string(), path, host)
     }
@@ -82,7 +84,7 @@ impl Config {
             .usable()
     }
 
-    /// `name` is the file's name in diagnostics.
+    /// Checks the file at `path`, using `name` for it in diagnostics.
     fn check_as(name: String, path: &Path, host: &dyn Host) -> Checked {
         let content = match host.read_file(path) {
             Ok(content) => content,
@@ -108,17 +110,17 @@ impl Config {
         alone(path, source, code, format!("can't read the config file: {}", error.problem()), error.fix(), at)
     }
 
-    /// Reads a configuration from its text, as if it stood in that file. Nothing is read but what the text names.
+    /// Parses `text` as the content of `file`. Only files that the text refers to are read.
     ///
     /// # Errors
     ///
-    /// Everything that is wrong with it, and the warnings.
+    /// Returns all errors and warnings if the configuration is invalid.
     pub fn parse(text: &str, file: &Path, host: &dyn Host) -> Result<Loaded, Diagnostics> {
         read(text, file.display().to_string(), file, host).usable()
     }
 }
 
-/// One finding that leaves nothing else to be looked at.
+/// Builds the result for a single error that prevents further checks.
 fn alone(
     path: &Path,
     source: SourceFile,
@@ -149,9 +151,9 @@ fn alone(
 }
 
 fn read(text: &str, name: String, path: &Path, host: &dyn Host) -> Checked {
-    // some editors put a byte order mark in front
+    // Some editors prepend a byte order mark.
     let text = text.strip_prefix('\u{feff}').unwrap_or(text);
-    // fails for an empty path, or where there is no current directory: then paths stay relative
+    // Paths stay relative if `path` is empty or there is no current directory.
     let file = std::path::absolute(path).unwrap_or_else(|_| path.to_path_buf());
     let base = file.parent().map(Path::to_path_buf).unwrap_or_default();
     let sources = Sources::new(&file, SourceFile::new(name, text.to_owned()));
@@ -163,7 +165,7 @@ fn read(text: &str, name: String, path: &Path, host: &dyn Host) -> Checked {
     Checked { findings: context.finish(), config }
 }
 
-/// `None` if any file cannot be read or parsed.
+/// Parses and decodes the main and included files. Returns `None` if any cannot be read or parsed.
 fn read_all(text: &str, file: PathBuf, context: &mut Context<'_>) -> Option<Config> {
     let main = parse(text, 0, context)?;
     let Included { buffer, files } = include::read(&main, context)?;
@@ -180,7 +182,7 @@ fn read_all(text: &str, file: PathBuf, context: &mut Context<'_>) -> Option<Conf
     Some(decode(&fields, file, context))
 }
 
-/// Mistakes are in the findings; what they are in is left out.
+/// Decodes the configuration, reporting and omitting invalid parts.
 fn decode(fields: &Fields<'_>, file: PathBuf, context: &mut Context<'_>) -> Config {
     let users = labelled(fields, "user", |names| &mut names.users, context);
     let teams = labelled(fields, "team", |names| &mut names.teams, context);
@@ -236,7 +238,7 @@ fn decode(fields: &Fields<'_>, file: PathBuf, context: &mut Context<'_>) -> Conf
     }
 }
 
-/// The blocks of one type with their names; the names are now known.
+/// Registers the labels of all blocks of type `kind`, and returns the blocks with their labels.
 fn labelled<'a>(
     fields: &Fields<'a>,
     kind: &str,
@@ -253,7 +255,7 @@ fn labelled<'a>(
     blocks
 }
 
-/// Every body is read, for the sake of its mistakes; of two with one name the first stays.
+/// Decodes every block, including duplicates, to report all errors. The first definition of a name wins.
 fn decoded<'a, T>(
     blocks: Vec<(&'a str, &'a Block<'a>)>,
     mut decode: impl FnMut(&str, &'a Block<'a>) -> Option<T>,

@@ -1,3 +1,5 @@
+//! The types of a loaded configuration.
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::path::PathBuf;
@@ -20,9 +22,9 @@ use crate::source::DefinedAt;
 use crate::storage::{BucketConfig, ClusterConfig};
 use crate::values::{HttpHost, Pattern, TokenDigest};
 
-/// A whole configuration. Every map is in the order of the file.
+/// The daemon's configuration. Maps keyed by block name preserve source order.
 ///
-/// Two are equal if they say the same, wherever in their files they say it.
+/// Equality ignores the source locations of blocks.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Config {
     /// The absolute path of the file; relative paths in it are resolved against its directory.
@@ -33,7 +35,7 @@ pub struct Config {
     pub engines: BTreeMap<Engine, EngineConfig>,
     /// The organization that all workspaces belong to.
     pub organization: String,
-    /// Who may come in, by name.
+    /// Users by name.
     pub users: IndexMap<String, UserConfig>,
     /// Teams by name.
     pub teams: IndexMap<String, TeamConfig>,
@@ -55,7 +57,7 @@ pub struct Config {
     pub workspaces: IndexMap<String, WorkspaceConfig>,
     /// The absolute paths of the files that `include` names.
     pub included_files: BTreeSet<PathBuf>,
-    /// The included files, and those that sensitive values and keys were read from: no code of a run is to see them.
+    /// Files to hide from runs: included files, and those that sensitive values and keys were read from.
     pub secret_files: BTreeSet<PathBuf>,
     pub(crate) index: Index,
 }
@@ -63,96 +65,95 @@ pub struct Config {
 /// The `server` block.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ServerConfig {
-    /// Where to listen; port 0 picks a free one.
+    /// The listen address. Port 0 picks a free port.
     pub listen: SocketAddr,
-    /// The directory of all that the daemon keeps, absolute.
+    /// The absolute path of the data directory.
     pub data_dir: PathBuf,
     /// A PostgreSQL database for the records, instead of SQLite in the data directory.
     pub database_url: Option<Sensitive<String>>,
     /// A bucket for the blobs, instead of the data directory.
     pub bucket: Option<BucketConfig>,
-    /// Set if this daemon is one of several.
+    /// Set if the daemon is part of a cluster.
     pub cluster: Option<ClusterConfig>,
-    /// How many stages of terraform may run at once.
+    /// The maximum number of concurrent plans and applies.
     pub max_concurrent_runs: usize,
-    /// How many configurations may be fetched from elsewhere at once.
+    /// The maximum number of concurrent configuration fetches.
     pub max_concurrent_fetches: usize,
-    /// How many policy checks may run at once.
+    /// The maximum number of concurrent policy checks.
     pub max_concurrent_policy_checks: usize,
-    /// How many drift checks may run at once.
+    /// The maximum number of concurrent drift checks.
     pub max_concurrent_drift_checks: usize,
     /// How often repositories without webhooks are fetched.
     pub vcs_poll_interval: Duration,
-    /// How long each command of a plan may take, `terraform init` included.
+    /// The timeout for each command of a plan, including `terraform init`.
     pub plan_time_limit: Duration,
-    /// How long `terraform apply` may take.
+    /// The timeout for `terraform apply`.
     pub apply_time_limit: Duration,
-    /// How long the fetching of a configuration may take.
+    /// The timeout for fetching a configuration.
     pub fetch_time_limit: Duration,
-    /// How long an upload may take.
+    /// The timeout for an upload.
     pub upload_time_limit: Duration,
-    /// The most bytes of a configuration, unpacked.
+    /// The maximum unpacked size of a configuration, in bytes.
     pub max_configuration_size: u64,
-    /// The most files and directories of a configuration.
+    /// The maximum number of files and directories in a configuration.
     pub max_configuration_files: u64,
-    /// Where Prometheus reads how the daemon is, without a token; nowhere if it is not set.
+    /// The address of the unauthenticated Prometheus endpoint. `None` disables it.
     pub metrics_listen: Option<SocketAddr>,
-    /// What is kept of workspaces that say nothing else.
+    /// The default retention policy for workspaces.
     pub retention: Retention,
-    /// Below so many bytes of free space no run starts.
+    /// The free disk space required to start a run, in bytes.
     pub min_free_space: u64,
-    /// The most bytes of a state that is uploaded. What an apply leaves is kept, whatever its size.
+    /// The maximum size of an uploaded state, in bytes. State written by an apply is not limited.
     pub max_state_size: u64,
     /// Whether runs install providers through the shared cache.
     pub provider_cache: bool,
     /// The size in bytes above which unused providers are evicted.
     pub provider_cache_size: u64,
-    /// How many connections there may be from one address.
+    /// The maximum number of connections per client address.
     pub max_connections_per_address: usize,
-    /// How often one token may ask.
+    /// The rate limit per token.
     pub max_requests_per_second: u32,
-    /// What is kept is encrypted with the first of these, if there is one, and read with any.
+    /// The keys for encryption at rest. The current key, if any, encrypts; all keys decrypt.
     pub encryption: Keyring,
-    /// Whether the code of runs is kept from what is not theirs.
+    /// Whether runs are sandboxed.
     pub isolation: IsolationMode,
-    /// What the code of runs may write to, beside its own.
+    /// Additional paths that sandboxed runs may write to.
     pub writable_paths: Vec<PathBuf>,
     /// Names and patterns of the daemon's environment variables that its local runs receive.
     pub pass_env: Vec<String>,
-    /// The program of runs whose workspace says nothing else.
+    /// The default engine for workspaces.
     pub engine: EngineChoice,
-    /// From the interrupt that a cancel sends to the kill of what is still alive.
+    /// The delay between interrupting a canceled run and killing its remaining processes.
     pub cancel_grace: Duration,
-    /// From a cancel to the moment when a force-cancel becomes legal.
+    /// The delay after a cancel before a force-cancel is allowed.
     pub force_cancel_after: Duration,
-    /// The address under which clients reach the daemon, if it is not the one it listens on. See
-    /// [`public_url`](Self::public_url).
+    /// The daemon's external URL, if it differs from the listen address. See [`public_url`](Self::public_url).
     pub public_url: Option<Url>,
     /// Other hostnames that mean this daemon in Terraform configurations.
     pub hostname_aliases: Vec<String>,
-    /// With what it speaks HTTPS; `None` for HTTP.
+    /// The TLS settings. `None` serves plain HTTP.
     pub tls: Option<TlsConfig>,
-    /// Where people have the accounts with which they sign in to the page.
+    /// The OIDC provider for signing in to the web UI.
     pub oidc: Option<OidcConfig>,
 }
 
-/// What a block says of the program that carries out runs.
+/// The engine selection of a `server` or `workspace` block.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct EngineChoice {
     /// Terraform or OpenTofu.
     pub engine: Option<Engine>,
-    /// Which versions will do.
+    /// The version constraint.
     pub terraform_version: Option<Constraint>,
-    /// The program itself, a bare name to be looked up in `PATH` or an absolute path; never beside a version.
+    /// The binary, as a name to look up in `PATH` or an absolute path. Mutually exclusive with `terraform_version`.
     pub terraform: Option<PathBuf>,
 }
 
-/// An `engine` block: how versions of it that are missing get here.
+/// An `engine` block, which configures how missing versions are installed.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct EngineConfig {
     /// Whether a version is installed when a run needs it.
     pub install: bool,
-    /// Where the same files are as at the publisher's.
+    /// The base URL of a mirror of the publisher's release files.
     pub mirror: Option<Url>,
     /// The OpenPGP key that releases are signed with, if not the publisher's.
     pub key: Option<String>,
@@ -167,29 +168,29 @@ impl Default for EngineConfig {
 /// A `policy_set` block.
 #[derive(Debug, Clone, PartialEq)]
 pub struct PolicySetConfig {
-    /// Unique.
+    /// The set's unique name.
     pub name: String,
-    /// The folder that holds it and all that it uses.
+    /// The directory or repository that contains the set and its dependencies.
     pub source: PolicySource,
-    /// Where in that folder the set is, with `/` between its parts and no `..`; empty for the folder itself.
+    /// The set's `/`-separated directory within `source`, without `..`. Empty for the root.
     pub policies_path: String,
-    /// The workspaces it applies to: those that match any.
+    /// The set applies to workspaces that match any of these patterns.
     pub workspaces: Vec<Pattern>,
-    /// Wall time for each of its policies.
+    /// The wall-clock limit per policy.
     pub time_limit: Duration,
-    /// The `opa` executable that evaluates it: an absolute path, or a name to look up in `PATH`.
+    /// The `opa` executable that evaluates the set: an absolute path, or a name to look up in `PATH`.
     pub opa: Option<PathBuf>,
-    /// Parameters of its Sentinel policies; they win over those of the set's own files.
+    /// Sentinel parameters, which override those in the set's own files.
     pub parameters: IndexMap<String, serde_json::Value>,
-    /// Parameters that must not be seen. No name is in both maps.
+    /// Sensitive parameters. The keys are disjoint from `parameters`.
     pub sensitive_parameters: IndexMap<String, Sensitive<serde_json::Value>>,
-    /// The hosts that its policies may reach over HTTP; none is the default.
+    /// The hosts that policies may reach over HTTP. Empty by default.
     pub http_hosts: Vec<HttpHost>,
-    /// The block's header.
+    /// The location of the block's header.
     pub defined_at: DefinedAt,
 }
 
-/// Where a policy set's files are.
+/// The location of a policy set's files.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum PolicySource {
     /// An absolute path on this machine.
@@ -198,7 +199,7 @@ pub enum PolicySource {
     Git {
         /// The repository and its ref.
         repository: GitSource,
-        /// Empty for the repository's root.
+        /// The directory within the repository. Empty for the root.
         path: String,
     },
 }
@@ -212,41 +213,41 @@ pub struct ModuleConfig {
     pub repository: GitSource,
     /// The module's directory; empty for the repository's root.
     pub path: String,
-    /// Patterns of paths in that directory that are not published.
+    /// Patterns of paths in the module's directory that are not published.
     pub exclude: Vec<String>,
-    /// The text before the version in its tags.
+    /// The prefix before the version in the module's tags.
     pub tag_prefix: String,
     /// Versions that are neither published nor served.
     pub withdrawn_versions: BTreeSet<Version>,
-    /// Whether plans of untrusted pull requests may download it.
+    /// Whether plans of untrusted pull requests may download the module.
     pub allow_untrusted_plans: bool,
 }
 
 /// A `workspace` block.
 #[derive(Debug, Clone)]
 pub struct WorkspaceConfig {
-    /// Unique.
+    /// The workspace's unique name.
     pub name: String,
-    /// A line for people.
+    /// A one-line description.
     pub description: Option<String>,
-    /// Where its terraform configuration comes from; `None` where it is uploaded.
+    /// The source of the Terraform configuration. `None` if configurations are uploaded.
     pub source: Option<Source>,
-    /// The folder of the source in which terraform runs, with `/` between its parts and no `..`; empty for its root.
-    /// The whole source is taken, so that modules may lie beside it.
+    /// The `/`-separated directory in which Terraform runs, without `..`. Empty for the source's root. The whole source
+    /// is fetched, so that sibling modules are available.
     pub working_directory: String,
-    /// The program of its runs, as far as it is not the server's.
+    /// Overrides of the server's engine settings.
     pub engine: EngineChoice,
-    /// The pool whose agents execute its runs, which is defined; `None` if the daemon executes them.
+    /// The name of a defined agent pool that executes the runs. `None` if the daemon executes them.
     pub agent_pool: Option<String>,
-    /// Whether runs that can be auto-applied are.
+    /// Whether eligible runs are applied without confirmation.
     pub auto_apply: bool,
     /// Terraform variables.
     pub variables: IndexMap<String, serde_json::Value>,
-    /// Terraform variables that must not be seen. No name is in both maps.
+    /// Sensitive Terraform variables. The keys are disjoint from `variables`.
     pub sensitive_variables: IndexMap<String, Sensitive<serde_json::Value>>,
     /// Environment variables for terraform.
     pub environment: IndexMap<String, String>,
-    /// Environment variables that must not be seen. No name is in both maps.
+    /// Sensitive environment variables. The keys are disjoint from `environment`.
     pub sensitive_environment: IndexMap<String, Sensitive<String>>,
     /// The definitions of each variable, sensitive or not, by `(is_environment, name)`: the effective one, then the defaults
     /// that it overrides. A variable that only the workspace's own block defines is omitted; use `defined_at` for it.
@@ -255,41 +256,41 @@ pub struct WorkspaceConfig {
     pub command_options: CommandOptions,
     /// Secret backend arguments.
     pub sensitive_backend_config: IndexMap<String, Sensitive<serde_json::Value>>,
-    /// What each team may do here; the teams are defined.
+    /// Access levels by team name. Every listed team is defined.
     pub access: IndexMap<String, AccessLevel>,
-    /// The name that it had in this file before: its state, its runs and its lock are those.
+    /// The workspace's previous name, whose state, runs and lock carry over.
     pub renamed_from: Option<String>,
-    /// Whether it takes over an API-managed workspace that has its name, or its previous name.
+    /// Whether to adopt an API-managed workspace with the same current or previous name.
     pub adopt: bool,
-    /// The workspaces whose applies queue a run here. None of them is led to by its own.
+    /// The workspaces whose applies queue a run in this one. Triggers never form a cycle.
     pub run_triggers: Vec<String>,
     /// The workspaces that are applied first, in addition to those of `run_triggers`.
     pub depends_on: Vec<String>,
     /// The workspaces whose runs may read the state of this one.
     pub remote_state_consumers: Vec<Pattern>,
-    /// What is kept of it.
+    /// The retention policy for runs and state versions.
     pub retention: Retention,
-    /// How it follows its git source.
+    /// The push and pull request settings for a git source.
     pub vcs: Option<Box<VcsConfig>>,
-    /// Its scheduled runs.
+    /// The run schedules.
     pub schedules: Vec<ScheduleConfig>,
-    /// When it is checked for drift.
+    /// The drift detection settings.
     pub drift_detection: Option<Box<DriftConfig>>,
-    /// Its project, which is defined; `None` leaves that to the API.
+    /// The name of a defined project. `None` lets the API manage the assignment.
     pub project: Option<String>,
-    /// Its tag bindings.
+    /// Key-value tags.
     pub tags: BTreeMap<String, String>,
-    /// Its tag names.
+    /// Tags without values.
     pub tag_names: BTreeSet<String>,
-    /// The variable sets that are attached to it. They are defined.
+    /// The names of the attached variable sets, all of which are defined.
     pub variable_sets: BTreeSet<String>,
-    /// Its own notifications.
+    /// The workspace's notifications, excluding its project's.
     pub notifications: Vec<NotificationConfig>,
-    /// The run tasks that are attached to it.
+    /// The attached run tasks.
     pub run_tasks: Vec<AttachedTask>,
-    /// Its hooks, inherited ones first.
+    /// The workspace's hooks, inherited ones first.
     pub hooks: Vec<Hook>,
-    /// The block's header.
+    /// The location of the block's header.
     pub defined_at: DefinedAt,
 }
 
@@ -316,9 +317,9 @@ impl PartialEq for WorkspaceConfig {
 /// One definition of a workspace's Terraform variable or environment variable.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct VariableOrigin {
-    /// Whether it is in a `workspace_defaults` block.
+    /// Whether the definition is in a `workspace_defaults` block.
     pub is_default: bool,
-    /// The block's header.
+    /// The location of the block's header.
     pub defined_at: DefinedAt,
 }
 
@@ -329,7 +330,7 @@ pub enum Source {
     Git(GitSource),
     /// A directory on this machine.
     Directory {
-        /// Absolute. Whether it is there is found out when a run takes it.
+        /// The absolute path. Its existence is not checked until a run needs it.
         path: PathBuf,
     },
 }
@@ -337,24 +338,24 @@ pub enum Source {
 /// The `tls` block.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct TlsConfig {
-    /// The file with the certificate, and those that lead from it to one that clients know.
+    /// The path of the certificate chain.
     pub cert: PathBuf,
-    /// The file with its private key.
+    /// The path of the private key.
     pub key: PathBuf,
 }
 
 /// The `oidc` block.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct OidcConfig {
-    /// The provider, exactly as it calls itself.
+    /// The issuer URL, exactly as the provider reports it.
     pub issuer: String,
-    /// What it calls the daemon.
+    /// The OAuth client ID.
     pub client_id: String,
-    /// With what the daemon shows that it is the one; none if the provider asks for nothing.
+    /// The OAuth client secret. `None` for a public client.
     pub client_secret: Option<Sensitive<String>>,
-    /// Whether an address counts of which the provider does not say that it has verified it.
+    /// Whether to accept email addresses that the provider does not mark as verified.
     pub trust_email: bool,
-    /// Requested in addition to `openid` and `email`.
+    /// Scopes to request in addition to `openid` and `email`.
     pub scopes: Vec<String>,
     /// The claim with the user's groups.
     pub groups_claim: String,
@@ -362,10 +363,10 @@ pub struct OidcConfig {
     pub extra_audiences: Vec<String>,
 }
 
-/// `source "git"`.
+/// A `source "git"` block.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct GitSource {
-    /// What `git clone` takes; never begins with `-`. A relative path is made absolute.
+    /// The clone URL, which never starts with `-`. A relative path is resolved to an absolute one.
     pub url: String,
     /// A branch, tag, full ref or commit; a legal ref name that never begins with `-`. The attribute is `ref`.
     pub reference: String,
@@ -374,10 +375,10 @@ pub struct GitSource {
 }
 
 impl ServerConfig {
-    /// The base of the URLs that are given to clients, once the daemon knows where it listens.
+    /// Returns the base URL for clients, given the address that the daemon is bound to.
     ///
-    /// Without a `public_url`, an address that stands for all (`0.0.0.0`, `::`) becomes the loopback one: it is the
-    /// only one known to lead here.
+    /// If `public_url` is unset, an unspecified address (`0.0.0.0`, `::`) becomes loopback, the only address known to
+    /// reach the daemon.
     pub fn public_url(&self, bound: SocketAddr) -> Url {
         if let Some(url) = &self.public_url {
             return url.clone();
@@ -395,7 +396,7 @@ impl ServerConfig {
 }
 
 impl PolicySetConfig {
-    /// Its folder, if that is on this machine.
+    /// Returns the set's directory, if its source is local.
     pub fn directory(&self) -> Option<&std::path::Path> {
         match &self.source {
             PolicySource::Directory(path) => Some(path),
@@ -403,14 +404,15 @@ impl PolicySetConfig {
         }
     }
 
-    /// Whether its policies are checked for runs of that workspace.
+    /// Whether the set applies to runs of `workspace`.
     pub fn applies_to(&self, workspace: &str) -> bool {
         self.workspaces.iter().any(|pattern| pattern.matches(workspace))
     }
 }
 
 impl Config {
-    /// `file:line`, without revealing the directory of the configuration. A snapshot's outline has no lines.
+    /// Formats a location as `file:line`, without revealing the config directory. Omits the line for a snapshot's
+    /// outline, which has none.
     pub fn short_place(&self, DefinedAt(location, path): &DefinedAt) -> String {
         let relative = self.file.parent().and_then(|directory| path.strip_prefix(directory).ok());
         let file = relative.unwrap_or_else(|| path.file_name().unwrap_or_default().as_ref());
@@ -420,8 +422,8 @@ impl Config {
         }
     }
 
-    /// What the team may do in the workspace. `last` is what the teams could do in a workspace that is in the file no more,
-    /// as far as that still stands.
+    /// Returns the team's access level in `workspace`. If the workspace was removed from the config, uses `last`, its
+    /// remaining grants.
     pub fn level(
         &self,
         team: &str,
@@ -434,8 +436,8 @@ impl Config {
         }
     }
 
-    /// The program of the workspace's runs. What it says of a version or a binary stands for itself; the server's are of the
-    /// server's engine alone.
+    /// Returns the workspace's effective engine settings. The server's version and binary apply only if the workspace
+    /// sets neither, and uses the same engine.
     pub fn engine_of(&self, workspace: &WorkspaceConfig) -> EngineSettings {
         let (own, servers) = (&workspace.engine, self.default_engine());
         let engine = own.engine.unwrap_or(servers.engine);
@@ -446,13 +448,13 @@ impl Config {
         servers
     }
 
-    /// The program of runs whose workspace says nothing else.
+    /// Returns the engine settings for workspaces without overrides.
     pub fn default_engine(&self) -> EngineSettings {
         let EngineChoice { engine, terraform_version, terraform } = self.server.engine.clone();
         EngineSettings { engine: engine.unwrap_or_default(), terraform_version, terraform }
     }
 
-    /// How missing versions of the engine get here.
+    /// Returns the installation settings for `engine`.
     pub fn engine(&self, engine: Engine) -> EngineConfig {
         self.engines.get(&engine).cloned().unwrap_or_default()
     }
@@ -467,17 +469,17 @@ impl Config {
         self.index.teams(user).any(|team| team == OWNERS)
     }
 
-    /// The user whom the token authenticates, by the token's SHA-256.
+    /// Looks up a user by token digest.
     pub fn user_by_token(&self, digest: &TokenDigest) -> Option<&UserConfig> {
         self.users.get(self.index.users_by_token.get(digest)?)
     }
 
-    /// The user with this address. Capitals make no difference.
+    /// Looks up a user by email address, ignoring case.
     pub fn user_by_email(&self, address: &str) -> Option<&UserConfig> {
         self.users.get(self.index.users_by_email.get(&address.to_lowercase())?)
     }
 
-    /// The policy sets that apply to the workspace, in the order of the file.
+    /// Returns the policy sets that apply to `workspace`, in source order.
     pub fn policy_sets_of<'a>(&'a self, workspace: &'a str) -> impl Iterator<Item = &'a PolicySetConfig> {
         self.policy_sets.values().filter(move |set| set.applies_to(workspace))
     }

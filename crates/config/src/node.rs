@@ -1,4 +1,4 @@
-//! Values with their places: what an attribute's expression evaluates to.
+//! Evaluated values with their source spans.
 
 use std::cell::OnceCell;
 use std::collections::{BTreeSet, HashMap};
@@ -11,13 +11,13 @@ use hcl_reader::Span;
 /// The memory that a node is assumed to take, without its text.
 pub(crate) const NODE_BYTES: usize = 64;
 
-/// A value and where it stands.
+/// A value and its source span.
 #[derive(Debug, Clone)]
 pub(crate) struct Node {
     pub(crate) span: Span,
     pub(crate) value: Value,
-    /// Whether the value itself stands in the file. One that was computed may come from the environment or a file:
-    /// no message may quote it.
+    /// Whether the value is a literal. Diagnostics must not quote computed values, which may come from the environment
+    /// or a file.
     pub(crate) literal: bool,
     /// Only primitive values have an origin. The elements of a collection have their own.
     pub(crate) origin: Origin,
@@ -70,14 +70,14 @@ impl Origin {
 pub(crate) enum Value {
     Null,
     Bool(bool),
-    /// With the value that was written.
+    /// A number, without loss of precision.
     Number(serde_json::Number),
     String(String),
     List(Vec<Node>),
-    /// Without duplicates. It has no indexes: `for` uses each element as its own key.
+    /// Distinct elements. A set has no indexes, so `for` uses each element as its own key.
     Set(Vec<Node>),
     Map(Map),
-    /// It has none, and that has been reported: decoders stay silent about it.
+    /// Evaluation failed and the error was reported. Decoders do not report it again.
     Invalid,
 }
 
@@ -89,7 +89,7 @@ pub(crate) struct Entry {
     pub(crate) value: Node,
 }
 
-/// Entries in the order of the file, without duplicates.
+/// A map with unique keys, in source order.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Map {
     entries: Vec<Entry>,
@@ -158,7 +158,7 @@ impl Node {
         }
     }
 
-    /// Gives every nested value this node's span, which covers all that it was computed from.
+    /// Marks the value as computed, and gives every nested value this node's span.
     pub(crate) fn mark_computed(&mut self) {
         self.literal = false;
         let mark = |node: &mut Self| {
@@ -188,7 +188,7 @@ impl Node {
         }
     }
 
-    /// An estimate of the memory that it takes.
+    /// Estimates the node's memory use.
     pub(crate) fn bytes(&self) -> usize {
         NODE_BYTES
             + match &self.value {
@@ -201,7 +201,7 @@ impl Node {
             }
     }
 
-    /// How many lists and maps are nested in it.
+    /// Returns the nesting depth of lists and maps.
     pub(crate) fn depth(&self) -> usize {
         match &self.value {
             Value::List(items) | Value::Set(items) => 1 + items.iter().map(Self::depth).max().unwrap_or(0),
@@ -210,7 +210,7 @@ impl Node {
         }
     }
 
-    /// A string, or the text that Terraform makes of a number or a boolean.
+    /// Converts a string, number or boolean to a string, as Terraform does.
     pub(crate) fn to_text(&self) -> Option<String> {
         match &self.value {
             Value::String(text) => Some(text.clone()),
@@ -222,7 +222,7 @@ impl Node {
         }
     }
 
-    /// What it is, in the words of a message.
+    /// Describes the value's type for error messages.
     pub(crate) fn kind(&self) -> &'static str {
         match self.value {
             Value::Null => "null",
@@ -244,7 +244,7 @@ impl Node {
         matches!(self.value, Value::Invalid)
     }
 
-    /// As JSON for terraform; `None` if any part of it is invalid.
+    /// Converts the value to JSON. Returns `None` if any part is invalid.
     pub(crate) fn to_json(&self) -> Option<serde_json::Value> {
         Some(match &self.value {
             Value::Null => serde_json::Value::Null,

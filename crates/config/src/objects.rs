@@ -11,84 +11,84 @@ use crate::source::DefinedAt;
 /// A `project` block.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ProjectConfig {
-    /// Shown to users.
+    /// The project's description.
     pub description: String,
-    /// Its tag bindings, which its workspaces inherit.
+    /// Key-value tags, which the project's workspaces inherit.
     pub tags: BTreeMap<String, String>,
-    /// The variable sets of all its workspaces. They are defined.
+    /// The names of the variable sets attached to the project, all of which are defined.
     pub variable_sets: BTreeSet<String>,
-    /// The notifications for all its workspaces.
+    /// The notifications for every workspace in the project.
     pub notifications: Vec<NotificationConfig>,
-    /// The block's header.
+    /// The location of the block's header.
     pub defined_at: DefinedAt,
 }
 
 /// A `variable_set` block.
 #[derive(Debug, Clone, PartialEq)]
 pub struct VariableSetConfig {
-    /// Shown to users.
+    /// The set's description.
     pub description: String,
-    /// Whether it applies to every workspace of the organization.
+    /// Whether the set applies to every workspace of the organization.
     pub global: bool,
-    /// Whether its values override those of runs and API-managed workspaces.
+    /// Whether the set's values override those of runs and API-managed workspaces.
     pub priority: bool,
     /// Terraform variables.
     pub variables: IndexMap<String, serde_json::Value>,
-    /// Secret Terraform variables. No name is in both maps.
+    /// Sensitive Terraform variables. The keys are disjoint from `variables`.
     pub sensitive_variables: IndexMap<String, Sensitive<serde_json::Value>>,
     /// Environment variables.
     pub environment: IndexMap<String, String>,
-    /// Secret environment variables. No name is in both maps.
+    /// Sensitive environment variables. The keys are disjoint from `environment`.
     pub sensitive_environment: IndexMap<String, Sensitive<String>>,
-    /// The block's header.
+    /// The location of the block's header.
     pub defined_at: DefinedAt,
 }
 
 /// A `notification` block of a workspace or a project.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct NotificationConfig {
-    /// Unique in its workspace or project.
+    /// The notification's name, unique within its workspace or project.
     pub name: String,
-    /// The format of its messages.
+    /// The message format.
     pub destination: Destination,
     /// Whether messages are sent.
     pub enabled: bool,
-    /// Anyone who knows a webhook's URL can usually post to it.
+    /// The webhook URL. It is sensitive, because knowing it is usually enough to post to it.
     pub url: Sensitive<String>,
     /// The key that signs messages.
     pub token: Option<Sensitive<String>>,
-    /// The events that it is sent for.
+    /// The events that trigger the notification.
     pub triggers: Vec<String>,
-    /// The block's header.
+    /// The location of the block's header.
     pub defined_at: DefinedAt,
 }
 
 /// A top-level `run_task` block.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct RunTaskConfig {
-    /// Shown to users.
+    /// The task's description.
     pub description: String,
-    /// Whether it is called at all.
+    /// Whether the task is enabled.
     pub enabled: bool,
-    /// Where it is called.
+    /// The task's endpoint.
     pub url: Sensitive<String>,
     /// The key that signs requests.
     pub hmac_key: Option<Sensitive<String>>,
-    /// Whether it applies to every workspace of the organization.
+    /// Whether the task applies to every workspace of the organization.
     pub global: bool,
-    /// Its terms if it is global, and the defaults of the workspaces that attach it.
+    /// The stages and enforcement level of a global task, and the defaults for workspaces that attach the task.
     pub terms: TaskTerms,
-    /// The block's header.
+    /// The location of the block's header.
     pub defined_at: DefinedAt,
 }
 
 /// A `run_task` block of a workspace.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct AttachedTask {
-    /// The name of the task, which is defined.
+    /// The name of a top-level `run_task` block.
     pub task: String,
-    /// Its terms in this workspace.
+    /// The task's stages and enforcement level in this workspace.
     pub terms: TaskTerms,
-    /// The block's header.
+    /// The location of the block's header.
     pub defined_at: DefinedAt,
 }

@@ -1,4 +1,4 @@
-//! Syntax. A syntax error hides what comes after it; a name that stands there twice hides nothing.
+//! Parses config files. Parsing stops at a syntax error, but continues after a duplicate name.
 
 use hcl_reader::{Body, Duplicate};
 
@@ -7,8 +7,8 @@ use crate::diagnostic::Code;
 use crate::host::SystemHost;
 use crate::suggest::quoted;
 
-/// Reads the file that begins at `start`. `None` if that failed; what was wrong has been reported, and names that stand there twice. The tree
-/// has those, marked.
+/// Parses the file at offset `start`, or reports a syntax error and returns `None`. Duplicate names are reported too,
+/// and marked in the tree.
 pub(crate) fn parse<'t>(text: &'t str, start: usize, context: &mut Context<'_>) -> Option<Body<'t>> {
     let most = usize::try_from(SystemHost::FILE_LIMIT).unwrap_or(usize::MAX);
     let (body, duplicates) = match hcl_reader::parse_from(text, start, most.saturating_add(start)) {

@@ -12,7 +12,7 @@ struct Section {
     title: &'static str,
     intro: &'static str,
     schema: &'static Schema,
-    /// What precedes its attributes among the settings of `server`.
+    /// The prefix of the block's attributes in the flattened `server` settings.
     server_prefix: Option<&'static str>,
     /// A valid use of the block, with `@` where an attribute can go. Needed only to verify defaults.
     sample: &'static str,
@@ -231,7 +231,7 @@ fn render(section: &Section) -> String {
 }
 
 #[test]
-fn the_reference_is_current() {
+fn reference_is_up_to_date() {
     let file = crate_path("../../docs/reference/configuration.md");
     let text = std::fs::read_to_string(&file).unwrap();
     let (written, _) = text.split_once(MARKER).unwrap();
@@ -244,7 +244,7 @@ fn the_reference_is_current() {
 }
 
 #[test]
-fn writing_a_documented_default_changes_nothing() {
+fn documented_defaults_match_actual_defaults() {
     let load = |section: &Section, line: &str| {
         let text = format!("organization = \"acme\"\n{}\n", section.sample.replace('@', line));
         let loaded = Config::parse(&text, &crate_path("signalbox.hcl"), &SystemHost);
@@ -267,7 +267,7 @@ fn writing_a_documented_default_changes_nothing() {
 }
 
 #[test]
-fn every_example_of_an_attribute_is_a_value() {
+fn attribute_examples_parse() {
     for attribute in SECTIONS.iter().flat_map(|section| section.schema.attributes) {
         let text = format!("{} = {}", attribute.name, attribute.example);
         assert!(hcl_reader::parse(&text, text.len()).is_ok(), "{text}");

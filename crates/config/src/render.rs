@@ -1,3 +1,5 @@
+//! Renders diagnostics with source snippets.
+
 use std::collections::{HashMap, HashSet};
 use std::ops::Range;
 
@@ -6,14 +8,14 @@ use annotate_snippets::{Annotation, AnnotationKind, Element, Group, Level, Origi
 use crate::diagnostic::{Diagnostic, Diagnostics, Severity};
 use crate::source::Location;
 
-/// How many bytes of the file are shown at once: the renderer looks at each of them, for each finding.
+/// The maximum snippet size in bytes. The renderer scans the whole snippet for each diagnostic.
 const WINDOW: usize = 16 << 10;
 
 impl Diagnostics {
-    /// Every finding as rustc would show it: `file:line:column`, the line, a caret, what would be right. Ends with a
-    /// line break, unless there is nothing to show. What is sensitive is starred out: literals of sensitive attributes, what
-    /// stands in place of a token's digest, tokens, attributes that may be misspelt sensitive ones, and every string after a syntax
-    /// error, where nobody can tell.
+    /// Renders the diagnostics like rustc, with source snippets and help. Non-empty output ends with a newline.
+    ///
+    /// Masks literals of sensitive attributes and their possible misspellings, tokens, invalid token digests and, after
+    /// a syntax error, every string.
     pub fn render(&self, colour: bool) -> String {
         let renderer = if colour { Renderer::styled() } else { Renderer::plain() };
         let related =
@@ -25,7 +27,7 @@ impl Diagnostics {
     }
 }
 
-/// The text of each file, as it may be shown.
+/// The redacted text of each file.
 type Texts<'a> = HashMap<&'a str, String>;
 
 fn group<'a>(finding: &'a Diagnostic, texts: &'a Texts<'_>) -> Group<'a> {
@@ -63,10 +65,10 @@ fn group<'a>(finding: &'a Diagnostic, texts: &'a Texts<'_>) -> Group<'a> {
     group
 }
 
-/// A place, and what is said at it.
+/// An annotation's kind, location and label.
 type Mark<'a> = (AnnotationKind, &'a Location, &'a str);
 
-/// The lines from the first to the last of the marks, unless that is too much to be shown.
+/// Returns the byte range of the lines that cover `marks`, or `None` if it is too large to show.
 fn lines(marks: &[Mark<'_>], source: &str) -> Option<Range<usize>> {
     let first = marks.iter().map(|(_, place, _)| place.span.start).min()?;
     let last = marks.iter().map(|(_, place, _)| place.span.end).max()?;
@@ -80,7 +82,7 @@ fn lines(marks: &[Mark<'_>], source: &str) -> Option<Range<usize>> {
     (end - start < WINDOW).then_some(start..end)
 }
 
-/// The lines with the marks; of lines without end, where the first mark is.
+/// Builds the annotated snippet. If the lines are too long, shows only the first mark's location.
 fn picture<'a>(file: &'a str, marks: &[Mark<'a>], source: &'a str) -> Element<'a> {
     let Some((_, first, _)) = marks.iter().min_by_key(|(_, place, _)| place.span.start) else {
         return Origin::path(file).into();

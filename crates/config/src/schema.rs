@@ -1,9 +1,9 @@
 //! The attributes and blocks of the config file. Checks, suggestions and the reference are generated from these tables.
 
-/// An attribute or a block, with how to write it.
+/// An attribute or block in a schema.
 pub(crate) struct Entry {
     pub(crate) name: &'static str,
-    /// An attribute's value, or a whole block.
+    /// An example: an attribute's value, or a whole block.
     pub(crate) example: &'static str,
     /// An attribute's type, default and purpose, in Markdown. A default in backticks is a value that tests verify.
     pub(crate) doc: [&'static str; 3],
@@ -16,9 +16,9 @@ impl Entry {
     }
 }
 
-/// What a body may hold.
+/// The attributes and blocks allowed in a body.
 pub(crate) struct Schema {
-    /// All bodies of the kind, as the subject of a sentence.
+    /// Describes the block type in error messages, such as "a workspace".
     pub(crate) what: &'static str,
     pub(crate) attributes: &'static [Entry],
     pub(crate) blocks: &'static [Entry],

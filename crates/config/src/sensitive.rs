@@ -1,8 +1,10 @@
+//! A wrapper that prevents secrets from being logged or serialized.
+
 use std::fmt;
 
-/// A value that must not be seen: no `Display`, no `Serialize`, and a `Debug` that says nothing about it.
+/// A secret value. It implements neither `Display` nor `Serialize`, and its `Debug` output is redacted.
 ///
-/// Reading it takes an [`expose`](Self::expose), which is easy to find in a review.
+/// Access requires [`expose`](Self::expose), which is easy to find in a review.
 #[derive(Clone, PartialEq, Eq)]
 pub struct Sensitive<T>(T);
 
@@ -12,7 +14,7 @@ impl<T> Sensitive<T> {
         Self(value)
     }
 
-    /// The value in the clear: for what is handed to terraform, never for a log, a message or an API document.
+    /// Returns the plaintext value. Never put it in a log, an error message or an API document.
     pub const fn expose(&self) -> &T {
         &self.0
     }
@@ -29,7 +31,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn debug_says_nothing_about_the_value() {
+    fn debug_output_is_redacted() {
         let secret = Sensitive::new("hunter2".to_owned());
         assert_eq!(format!("{secret:?} {secret:#?}"), "Sensitive(…) Sensitive(…)");
         assert_eq!(secret.expose(), "hunter2");

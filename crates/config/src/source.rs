@@ -1,3 +1,5 @@
+//! Source text, locations and redaction.
+
 use std::fmt;
 use std::ops::Range;
 use std::path::Path;
@@ -7,25 +9,24 @@ use serde::Serialize;
 
 use crate::spans::Spans;
 
-/// A place in the config file.
+/// A location in a config file.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Location {
-    /// Line, from 1.
+    /// The 1-based line number.
     pub line: usize,
-    /// Column in characters, from 1.
+    /// The 1-based column, in characters.
     pub column: usize,
-    /// Bytes from the start of the file, on character boundaries. A byte order mark is not counted.
+    /// The byte range, on character boundaries. Offsets exclude any byte order mark.
     pub span: Range<usize>,
 }
 
-/// Where something was defined, and the absolute path of that file.
+/// The location of a definition, and the absolute path of its file.
 ///
-/// Compares equal to every other one: where a definition stands is not part of what it says, so a workspace that
-/// only moved down a line is unchanged.
+/// All values compare equal, so that moving a block does not count as changing it.
 #[derive(Debug, Clone)]
 pub struct DefinedAt(pub Location, pub Arc<Path>);
 
-/// `path:line`
+/// Formats the location as `path:line`.
 impl fmt::Display for DefinedAt {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}:{}", self.1.display(), self.0.line)
@@ -40,23 +41,22 @@ impl PartialEq for DefinedAt {
 
 impl Eq for DefinedAt {}
 
-/// The text that diagnostics point into. `Debug` leaves the text out: secrets may stand in it.
+/// The text that diagnostics refer to. `Debug` omits the text, which may contain secrets.
 pub(crate) struct SourceFile {
     name: String,
     text: String,
-    /// What must not be shown.
+    /// The spans to redact.
     hidden: Spans,
     line_starts: Vec<usize>,
-    /// How many characters begin before each [`BLOCK`] of bytes: a file of one line is no reason to count all of it for
-    /// each place.
+    /// The number of characters before each [`BLOCK`] of bytes, which keeps column lookups fast on very long lines.
     characters: Vec<usize>,
 }
 
-/// Bytes between two counts of characters.
+/// The interval between cached character counts, in bytes.
 const BLOCK: usize = 1 << 10;
 
 fn characters(bytes: &[u8]) -> usize {
-    // a character has one byte that continues none
+    // Each character has exactly one byte that is not a continuation byte.
     bytes.iter().filter(|byte| **byte & 0b1100_0000 != 0b1000_0000).count()
 }
 
@@ -73,7 +73,7 @@ impl SourceFile {
         Self { name, text, hidden: Spans::default(), line_starts, characters }
     }
 
-    /// How many characters begin before a byte.
+    /// Returns the number of characters that start before the byte `offset`.
     fn characters_before(&self, offset: usize) -> usize {
         let block = (offset / BLOCK).min(self.characters.len().saturating_sub(1));
         let rest = self.text.as_bytes().get(block * BLOCK..offset).unwrap_or_default();
@@ -88,8 +88,8 @@ impl SourceFile {
         &self.text
     }
 
-    /// The text as it may be shown: what is hidden is starred out. Bytes and characters keep their places, so that every
-    /// span and column holds for both texts; white space stays, so that lines do.
+    /// Returns the text with hidden spans masked. Whitespace and UTF-8 widths are preserved, so spans, lines and
+    /// columns remain valid.
     pub(crate) fn shown(&self) -> String {
         let mut shown = String::with_capacity(self.text.len());
         for span in self.hidden.iter() {
@@ -109,7 +109,7 @@ impl SourceFile {
         shown
     }
 
-    /// The span, moved into the file and onto character boundaries, with its line and column.
+    /// Clamps `span` to the file and to character boundaries, and computes its line and column.
     pub(crate) fn locate(&self, span: &Range<usize>) -> Location {
         let start = self.text.floor_char_boundary(span.start);
         let end = self.text.ceil_char_boundary(span.end).max(start);
@@ -122,7 +122,7 @@ impl SourceFile {
         Location { line, column: before + 1, span: start..end }
     }
 
-    /// Nothing of the span may be shown.
+    /// Marks `span` for redaction.
     pub(crate) fn hide(&mut self, span: &Range<usize>) {
         self.hidden.add(span);
     }
@@ -139,7 +139,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn columns_count_characters_and_lines_start_at_one() {
+    fn locate_returns_one_based_character_positions() {
         let source = SourceFile::new("f".into(), "a\nüü = 1\n".into());
         let at = |start, end| {
             let location = source.locate(&(start..end));
@@ -154,7 +154,7 @@ mod tests {
     }
 
     #[test]
-    fn columns_count_characters_however_long_the_line_is() {
+    fn columns_are_correct_on_long_lines() {
         let text = "é€🙂a".repeat(1_000);
         let source = SourceFile::new("f".into(), format!("\n{text}"));
         for (column, (at, _)) in text.char_indices().enumerate() {
@@ -166,7 +166,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_hidden_keeps_its_bytes_characters_and_lines() {
+    fn redaction_preserves_offsets_and_lines() {
         let text = "a = \"sé€🙂\n x\" # s";
         let mut source = SourceFile::new("f".into(), text.into());
         let end = text.find(" #").unwrap();

@@ -7,12 +7,12 @@ use hcl_reader::Span;
 
 use crate::source::{Location, SourceFile};
 
-/// One of the files.
+/// A source file and its position in the shared span space.
 #[derive(Debug)]
 pub(crate) struct Placed {
-    /// The offset of its first byte in all spans.
+    /// The span offset of the file's first byte.
     pub(crate) start: usize,
-    /// Absolute.
+    /// The file's absolute path.
     pub(crate) path: Arc<Path>,
     pub(crate) file: SourceFile,
 }
@@ -30,13 +30,13 @@ impl Placed {
         self.file.text().get(self.own(span)).unwrap_or_default()
     }
 
-    /// The directory that its relative paths start from.
+    /// Returns the base directory for the file's relative paths.
     pub(crate) fn directory(&self) -> &Path {
         self.path.parent().unwrap_or(Path::new(""))
     }
 }
 
-/// The main file comes first, and is always present.
+/// The source map of all config files. The main file is always first.
 #[derive(Debug)]
 pub(crate) struct Sources(Vec<Placed>);
 

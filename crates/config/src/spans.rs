@@ -1,18 +1,18 @@
-//! A set of places.
+//! A set of byte ranges.
 
 use std::collections::BTreeMap;
 
 use hcl_reader::Span;
 
-/// Bytes of the file, as spans that don't touch each other.
+/// A set of byte offsets, stored as disjoint, non-adjacent spans.
 #[derive(Debug, Default)]
 pub(crate) struct Spans {
-    /// The end of each by its start.
+    /// Maps each span's start to its end.
     ends: BTreeMap<usize, usize>,
 }
 
 impl Spans {
-    /// Adds the bytes of a span.
+    /// Adds `span`, merging it with overlapping and adjacent spans.
     pub(crate) fn add(&mut self, span: &Span) {
         let (mut start, mut end) = (span.start, span.end);
         while let Some((&other, &other_end)) =
@@ -25,12 +25,12 @@ impl Spans {
         self.ends.insert(start, end);
     }
 
-    /// Whether the span has one of the bytes.
+    /// Whether `span` overlaps the set.
     pub(crate) fn touch(&self, span: &Span) -> bool {
         self.ends.range(..span.end).next_back().is_some_and(|(_, end)| *end > span.start)
     }
 
-    /// The spans, in the order of the file.
+    /// Iterates over the spans in source order.
     pub(crate) fn iter(&self) -> impl Iterator<Item = Span> {
         self.ends.iter().map(|(start, end)| *start..*end)
     }
@@ -44,7 +44,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn a_span_touches_what_was_added_and_nothing_else(
+        fn overlap_agrees_with_naive_model(
             added in prop::collection::vec((0..40_usize, 1..6_usize), 0..8),
             (start, length) in (0..40_usize, 1..6_usize),
         ) {

@@ -9,9 +9,9 @@ use crate::sensitive::Sensitive;
 pub struct BucketConfig {
     /// The bucket's name.
     pub name: String,
-    /// Empty, or segments joined by `/`.
+    /// The key prefix: empty, or segments joined by `/`.
     pub prefix: String,
-    /// Its region.
+    /// The bucket's region.
     pub region: Option<String>,
     /// The URL of a server other than AWS, without a final slash.
     pub endpoint: Option<String>,
@@ -21,7 +21,7 @@ pub struct BucketConfig {
     pub checksum: bool,
     /// The value of the `x-amz-server-side-encryption` header.
     pub server_side_encryption: Option<String>,
-    /// The KMS key for that encryption.
+    /// The KMS key for server-side encryption.
     pub kms_key_id: Option<String>,
 }
 
@@ -34,7 +34,7 @@ pub struct ClusterConfig {
     pub agent_pool: String,
 }
 
-/// The parts of a database URL that need a restart, and its credentials, which do not.
+/// Splits a database URL into the parts whose change needs a restart, and the credentials, which are reloadable.
 pub(crate) fn split_credentials(url: &str) -> Option<(Vec<String>, Vec<String>)> {
     let url = Url::parse(url).ok()?;
     let parameters = url.query_pairs().map(|(name, value)| format!("{name}={value}"));

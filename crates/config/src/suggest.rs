@@ -1,6 +1,6 @@
-//! Words for messages: lists and quotations.
+//! Formats lists and quoted text for diagnostics.
 
-/// "`a`", "`a` and `b`", "`a`, `b` and `c`"; at most ten, then how many more.
+/// Formats names as "`a`, `b` and `c`". Lists of more than ten are truncated, and end with a count of the rest.
 pub(crate) fn listed<'a>(names: impl IntoIterator<Item = &'a str>, and: &str) -> String {
     let mut names: Vec<String> = names.into_iter().map(quoted).collect();
     if names.len() > 10 {
@@ -15,7 +15,7 @@ pub(crate) fn listed<'a>(names: impl IntoIterator<Item = &'a str>, and: &str) ->
     }
 }
 
-/// A text from the file, fit to stand in a message: one line, no control characters, not too long.
+/// Wraps config text in backticks for a diagnostic, escaping control characters and truncating long text.
 pub(crate) fn quoted(text: &str) -> String {
     const LIMIT: usize = 100;
     let mut shown = ::text::escaped(&text.chars().take(LIMIT).collect::<String>());
@@ -30,7 +30,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn lists_read_as_prose() {
+    fn listed_joins_and_truncates_names() {
         assert_eq!(listed(["a"], "and"), "`a`");
         assert_eq!(listed(["a", "b", "c"], "or"), "`a`, `b` or `c`");
         assert_eq!(listed([], "and"), "none");
@@ -41,7 +41,7 @@ mod tests {
     }
 
     #[test]
-    fn quotations_stay_on_their_line_and_say_nothing_to_a_terminal() {
+    fn quoted_escapes_and_truncates_text() {
         assert_eq!(quoted("a\n\u{1b}[31m\"b\""), "`a\\n\\u{1b}[31m\"b\"`");
         assert_eq!(quoted(&"x".repeat(200)).chars().count(), 103);
     }

@@ -1,4 +1,4 @@
-//! Strings that stand for something: how each is read, and what would be right where it can't be.
+//! Parsers for typed settings that are written as strings, with help messages for invalid input.
 
 use std::net::SocketAddr;
 use std::path::{Component, Path, PathBuf};
@@ -11,12 +11,12 @@ use url::Url;
 
 use crate::suggest::listed;
 
-/// Why a string is not the value that it should be. Neither text quotes it: it may be a secret.
+/// An error from parsing a string setting. Neither message quotes the input, which may be a secret.
 #[derive(Debug)]
 pub(crate) struct Fault {
-    /// A fragment: "not a duration".
+    /// The problem as a sentence fragment, such as "not a duration".
     pub(crate) what: String,
-    /// What would be right.
+    /// The suggested fix.
     pub(crate) help: String,
 }
 
@@ -28,16 +28,16 @@ impl Fault {
 
 /// A value written as a string.
 pub(crate) trait FromText: Sized {
-    /// Reads it; relative paths start at `base`, the config file's directory.
+    /// Parses `text`. Relative paths are resolved against `base`, the config file's directory.
     fn from_text(text: &str, base: &Path) -> Result<Self, Fault>;
 
-    /// The text that was probably meant by a bare number, where a number alone says too little.
+    /// Suggests a string to replace a bare number, such as `"90s"` for `90`.
     fn of_number(_: &str) -> Option<String> {
         None
     }
 }
 
-/// The most characters that a name may have, as in Terraform Enterprise.
+/// The maximum length of a name, as in Terraform Enterprise.
 const NAME_LIMIT: usize = 90;
 
 /// The name of an organization, a workspace, a team…
@@ -92,7 +92,7 @@ impl FromText for Line {
 
 impl FromText for SocketAddr {
     fn from_text(text: &str, _: &Path) -> Result<Self, Fault> {
-        // what people write for this machine only
+        // Accept `localhost` as an alias for the loopback address.
         let address = match text.split_once(':') {
             Some(("localhost", port)) => format!("127.0.0.1:{port}"),
             _ => text.to_owned(),
@@ -129,7 +129,7 @@ impl FromText for Url {
     }
 }
 
-/// From 0 to 24 hours.
+/// Parses a duration of up to 24 hours.
 impl FromText for Duration {
     fn from_text(text: &str, _: &Path) -> Result<Self, Fault> {
         const HELP: &str = "write it as \"90s\", \"2m\" or \"1h30m\"";
@@ -175,7 +175,7 @@ impl FromText for Size {
     }
 }
 
-/// How long something is kept, in days; none: for ever.
+/// A retention period in days. `None` means forever.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Days(pub(crate) Option<u32>);
 
@@ -199,7 +199,7 @@ impl FromText for Days {
     }
 }
 
-/// Never repeated in a message: see the section that reads it.
+/// Parses an encryption key. Callers must mark the attribute as secret, so that diagnostics never quote it.
 impl FromText for seal::Key {
     fn from_text(text: &str, _: &Path) -> Result<Self, Fault> {
         Self::parse(text).map_err(|_| {
@@ -211,7 +211,7 @@ impl FromText for seal::Key {
     }
 }
 
-/// A path, made absolute.
+/// A path, resolved to an absolute one.
 #[derive(Debug)]
 pub(crate) struct LocalPath(pub(crate) PathBuf);
 
@@ -221,7 +221,7 @@ impl FromText for LocalPath {
     }
 }
 
-/// A path against a base, without `.` parts. A `..` stays: what it leads to depends on symbolic links.
+/// Joins `text` to `base` and drops `.` components. Preserves `..`, whose meaning depends on symlinks.
 pub(crate) fn resolve(text: &str, base: &Path) -> Result<PathBuf, Fault> {
     const HELP: &str = "write an absolute path, or one relative to the config file's directory";
     if text.is_empty() {
@@ -239,7 +239,7 @@ pub(crate) fn resolve(text: &str, base: &Path) -> Result<PathBuf, Fault> {
     Ok(base.join(text).components().filter(|part| *part != Component::CurDir).collect())
 }
 
-/// A binary: a bare name to be looked up in `PATH`, or a path, made absolute.
+/// An executable: a bare name to look up in `PATH`, or an absolute path.
 #[derive(Debug)]
 pub(crate) struct Program(pub(crate) PathBuf);
 

@@ -1,3 +1,5 @@
+//! Validated value types: token digests, workspace patterns and HTTP hosts.
+
 use std::fmt;
 
 use sha2::{Digest, Sha256};
@@ -5,7 +7,7 @@ use url::Url;
 
 use crate::text::{Fault, FromText};
 
-/// What the tokens of `signalbox token new` begin with, so that they are easy to find where they should not be.
+/// The prefix of tokens from `signalbox token new`, which makes leaked tokens easy to detect.
 pub const TOKEN_PREFIX: &str = "signalbox_";
 
 /// The SHA-256 of a bearer token. Tokens are 256 random bits, so the digest gives nothing away and needs no salt.
@@ -13,7 +15,7 @@ pub const TOKEN_PREFIX: &str = "signalbox_";
 pub struct TokenDigest([u8; 32]);
 
 impl TokenDigest {
-    /// The digest of a token as a client sends it.
+    /// Hashes a bearer token.
     pub fn of(token: &str) -> Self {
         Self(Sha256::digest(token).into())
     }
@@ -32,7 +34,7 @@ impl TokenDigest {
     }
 }
 
-/// 64 hexadecimal digits in lower case.
+/// Formats the digest as 64 lowercase hexadecimal digits.
 impl fmt::Display for TokenDigest {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         self.0.iter().try_for_each(|byte| write!(f, "{byte:02x}"))
@@ -57,22 +59,22 @@ impl FromText for TokenDigest {
     }
 }
 
-/// A pattern for workspace names: `*` stands for any characters, `?` for one.
+/// A wildcard pattern for workspace names: `*` matches any characters, and `?` matches one.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub struct Pattern(String);
 
 impl Pattern {
-    /// The pattern for every workspace.
+    /// Returns a pattern that matches every workspace.
     pub(crate) fn any() -> Self {
         Self("*".into())
     }
 
-    /// As it was written.
+    /// Returns the pattern as written.
     pub fn as_str(&self) -> &str {
         &self.0
     }
 
-    /// Whether the name matches as a whole.
+    /// Whether the pattern matches all of `name`.
     pub fn matches(&self, name: &str) -> bool {
         ::text::matches_wildcard(&self.0, name)
     }
@@ -91,13 +93,13 @@ impl FromText for Pattern {
     }
 }
 
-/// A host that policies may reach: a name or an address, which stands for the scheme's own port, or either with a
-/// port. An IPv6 address stands in brackets.
+/// A hostname or IP address that policies may reach, with an optional port. Without one, only the scheme's default port
+/// is allowed. IPv6 addresses are bracketed.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub struct HttpHost(String);
 
 impl HttpHost {
-    /// In lower case.
+    /// Returns the host in lowercase.
     pub fn as_str(&self) -> &str {
         &self.0
     }
@@ -117,7 +119,7 @@ impl FromText for HttpHost {
         const HELP: &str =
             "write \"api.example.com\", or \"api.example.com:8443\" for another port than the usual one";
         let url = Url::parse(&format!("http://{text}"));
-        // what the parser took for something else than a host and a port, or wrote in another way, is no host
+        // Reject input that does not round-trip through the URL parser as `host[:port]`.
         let same = |url: &Url| {
             let host = url.host_str().unwrap_or_default();
             let port = text.rsplit_once(':').and_then(|(_, port)| port.parse::<u16>().ok());
@@ -125,7 +127,7 @@ impl FromText for HttpHost {
                 Some(port) => format!("{host}:{port}"),
                 None => host.to_owned(),
             };
-            // the parser lets `*` pass, which stands for no host
+            // The parser accepts `*`, but wildcards are not supported.
             whole.eq_ignore_ascii_case(text) && !text.contains('*')
         };
         match url {
@@ -144,7 +146,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_digest_is_read_in_either_case_and_written_in_lower() {
+    fn digest_is_normalized_to_lowercase() {
         let hex = "9F86D081884C7D659A2FEAA0C55AD015A3BF4F1B2B0B822CD15D6C15B0F00A08";
         let digest = TokenDigest::from_text(hex, Path::new("")).ok().unwrap();
         assert_eq!(digest, TokenDigest::of("test"));
@@ -152,7 +154,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_digest_of_a_token_is_refused() {
+    fn invalid_token_digests_are_rejected() {
         let long = "0".repeat(65);
         let odd = "é".repeat(32);
         let empty = "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855";
@@ -162,7 +164,7 @@ mod tests {
     }
 
     #[test]
-    fn hosts_are_names_and_addresses_with_or_without_a_port() {
+    fn parses_host_with_optional_port() {
         let read = |text: &str| HttpHost::from_text(text, Path::new("")).ok().map(|host| host.0);
         for text in
             ["api.example.com", "API.example.com:8443", "localhost", "10.0.0.1:80", "[::1]", "[::1]:8080"]
@@ -228,7 +230,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn matching_agrees_with_its_definition(pattern in "[ab*?]{0,8}", name in "[ab]{0,8}") {
+        fn matching_agrees_with_naive_implementation(pattern in "[ab*?]{0,8}", name in "[ab]{0,8}") {
             prop_assert_eq!(
                 Pattern(pattern.clone()).matches(&name),
                 matches_by_definition(pattern.as_bytes(), name.as_bytes())

@@ -13,8 +13,9 @@ use crate::model::Config;
 pub struct Checksums(pub String);
 
 impl Checksums {
-    /// The result is safe to store. A hidden value leaves only its name, because the checksum of a weak password can be
-    /// guessed. Token digests are the exception: they are as safe to store as those of API tokens.
+    /// Computes checksums that are safe to store. Only the name of a hidden value is recorded, because a weak password
+    /// could be guessed from its checksum. Token digests are the exception: they are as safe to store as those of API
+    /// tokens.
     pub fn of(config: &Config) -> Self {
         let mut json = String::from("{");
         settings::each_block(config, &mut |address, settings| {
@@ -33,10 +34,10 @@ impl Checksums {
         Self(json + "}")
     }
 
-    /// What differs in `new`, sorted by address.
+    /// Returns the changes from `self` to `new`, sorted by address.
     ///
     /// # Errors
-    /// If either text is damaged.
+    /// Fails if either JSON document is corrupt.
     pub fn changes(&self, new: &Self) -> serde_json::Result<Vec<BlockChange>> {
         if self.0 == new.0 {
             return Ok(Vec::new());

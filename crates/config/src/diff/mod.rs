@@ -40,38 +40,38 @@ type Settings = BTreeMap<String, String>;
 #[derive(Clone, PartialEq, Eq)]
 pub struct Snapshot(pub BTreeMap<String, Settings>);
 
-/// What happens to a block or a setting.
+/// The kind of change to a block or setting.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Action {
-    /// It is only in the new configuration.
+    /// Present only in the new configuration.
     Add,
-    /// It is in both, with different values.
+    /// Present in both configurations, with different values.
     Change,
-    /// It is only in the old configuration.
+    /// Present only in the old configuration.
     Remove,
 }
 
-/// A block that differs.
+/// An added, changed or removed block.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct BlockChange {
-    /// Its type and name, such as `workspace.network`.
+    /// The block's type and name, such as `workspace.network`.
     pub address: String,
-    /// What happens to it.
+    /// The kind of change.
     pub action: Action,
     /// The settings that differ. Empty if the block is removed.
     pub settings: Vec<SettingChange>,
 }
 
-/// A setting that differs.
+/// An added, changed or removed setting.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct SettingChange {
-    /// Its name, such as `auto_apply` or `variables.region`.
+    /// The setting's name, such as `auto_apply` or `variables.region`.
     pub name: String,
-    /// What happens to it.
+    /// The kind of change.
     pub action: Action,
     /// The old value as JSON; `None` if there is none or it is hidden.
     pub before: Option<String>,
-    /// The new value, likewise.
+    /// The new value as JSON; `None` if there is none or it is hidden.
     pub after: Option<String>,
     /// Whether the change takes effect only after a restart.
     pub needs_restart: bool,
@@ -83,7 +83,7 @@ impl Snapshot {
         Self::select(config, &mut |_, _| true)
     }
 
-    /// A whole snapshot of many workspaces is large, so comparisons keep only the blocks that differ.
+    /// Snapshots only the blocks that `keep` selects, because a full snapshot of many workspaces is large.
     fn select(config: &Config, keep: &mut dyn FnMut(&str, &Settings) -> bool) -> Self {
         let mut blocks = BTreeMap::new();
         settings::each_block(config, &mut |address, settings| {
@@ -108,7 +108,7 @@ impl Snapshot {
 }
 
 impl Config {
-    /// What differs in `new`, sorted by address.
+    /// Returns the changes from `self` to `new`, sorted by address.
     pub fn changes(&self, new: &Self) -> Vec<BlockChange> {
         let json = |settings: &Settings| serde_json::json!(settings).to_string();
         let mut unmatched = BTreeMap::new();
@@ -119,13 +119,14 @@ impl Config {
         Snapshot::select(self, &mut |address, _| unmatched.contains_key(address)).changes(&after)
     }
 
-    /// Likewise, for a configuration that another process evaluated.
+    /// Like [`changes`](Self::changes), for a configuration that another process evaluated.
     pub fn changes_to(&self, mut new: Snapshot) -> Vec<BlockChange> {
         Snapshot::select(self, &mut |address, settings| !remove_equal(&mut new.0, address, settings))
             .changes(&new)
     }
 
-    /// Likewise, but compares each renamed workspace with its previous block. `renamed` has old and new names.
+    /// Like [`changes_to`](Self::changes_to), but compares each renamed workspace with its previous block. `renamed`
+    /// holds `(old, new)` names.
     pub fn changes_with_renames(&self, new: Snapshot, renamed: &[(String, String)]) -> Vec<BlockChange> {
         if renamed.is_empty() {
             return self.changes_to(new);

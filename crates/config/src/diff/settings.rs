@@ -27,13 +27,13 @@ use crate::sensitive::Sensitive;
 use crate::storage::{BucketConfig, ClusterConfig, split_credentials};
 use crate::values::{HttpHost, Pattern, TokenDigest};
 
-/// No JSON text begins like this.
+/// Marks a value as a digest. No JSON text has this prefix.
 pub(super) const DIGEST_PREFIX: &str = "#";
 
 #[derive(Default)]
 struct Block(BTreeMap<String, String>);
 
-/// `None` for a value that means "not set".
+/// Serializes `value`, or returns `None` if it is null, an empty string or an empty list.
 fn json(value: impl Serialize) -> Option<String> {
     let value = serde_json::to_value(value).ok()?;
     (!value.is_null() && value != "" && value != Value::Array(Vec::new())).then(|| value.to_string())
@@ -66,7 +66,7 @@ impl Block {
 
     /// Values are always hidden, because even a plain variable may come from `env` or `file`.
     fn map<'a, T: Serialize + 'a>(&mut self, name: &str, map: impl IntoIterator<Item = (&'a String, &'a T)>) {
-        // In a list, so that `null` and `""` count as values.
+        // Wrap each value in a list, so that `null` and `""` count as set.
         map.into_iter().for_each(|(key, value)| self.hide(&format!("{name}.{key}"), [value]));
     }
 
@@ -544,7 +544,7 @@ fn workspace(workspace: &WorkspaceConfig, default_retention: &Retention, block: 
         run_tasks,
         hooks,
     } = workspace;
-    // for their order
+    // List the names, so that reordering hooks counts as a change.
     block.show("hooks", hooks.iter().map(|hook| &hook.name).collect::<Vec<_>>());
     for Hook { name, when, command, time_limit } in hooks {
         block.show(&format!("hook.{name}.when"), when);

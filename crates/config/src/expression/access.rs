@@ -78,7 +78,7 @@ impl Evaluator<'_, '_> {
         let unknown = format!("unknown name {}", quoted(name));
         let (message, help) = match hint {
             Some(hint) => (unknown, hint.into()),
-            // It may be a secret without its quotes.
+            // The name may be an unquoted secret.
             None if self.context.is_hidden(span) => {
                 ("this name is not defined".into(), "for a string, put it in quotes".into())
             }

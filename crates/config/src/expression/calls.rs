@@ -46,7 +46,7 @@ impl Evaluator<'_, '_> {
         self.finish(function, call.spent(), outcome, span)
     }
 
-    /// Charges for a call even if it failed, because `try` may continue after it.
+    /// Charges a call's cost to the budget even if it failed, because `try` may continue after it.
     fn finish(&mut self, function: &Function, spent: usize, outcome: Outcome, span: &Span) -> Option<Node> {
         self.context.charge(spent, span)?;
         let Function { name, takes, example, .. } = function;
@@ -74,7 +74,7 @@ impl Evaluator<'_, '_> {
         Some(arguments)
     }
 
-    /// `try`. If every argument fails, the error is that of the last one.
+    /// Evaluates `try`. If every argument fails, reports the last one's error.
     fn first_valid(&mut self, call: &Call<'_>, span: &Span) -> Option<Node> {
         let ([others @ .., last], false) = (&*call.arguments, call.expands) else {
             return self

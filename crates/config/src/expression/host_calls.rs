@@ -1,4 +1,4 @@
-//! The functions that read from the machine: `env` and `file`.
+//! The functions that read from the host: `env` and `file`.
 
 use std::path::Path;
 use std::rc::Rc;
@@ -8,10 +8,11 @@ use crate::diagnostic::Code;
 use crate::node::{Node, Origin, Value};
 use crate::suggest::quoted;
 
-/// What it costs to open a file in a loop. This bounds the number of files that are read.
+/// The budget cost of opening a file in a loop, which bounds the number of files read.
 const OPEN_BYTES: usize = 4096;
 
-/// The call's value; `None` if why it has none was reported. `metered`: the call counts towards the size limit.
+/// Evaluates `env` or `file`, or reports an error and returns `None`. A `metered` call counts towards the evaluation
+/// budget.
 pub(super) fn call(
     name: &str,
     arguments: &[Node],
@@ -57,14 +58,14 @@ fn read_once(path: &Path, context: &mut Context<'_>) -> std::io::Result<Rc<[u8]>
     Ok(content)
 }
 
-/// What a function is called with.
+/// The argument of `env` or `file`.
 struct Argument {
     text: String,
-    /// Whether it stands in the file, and does not come from another call.
+    /// Whether the argument is a literal, which diagnostics may quote.
     quotable: bool,
 }
 
-/// A secret in a file nearly always ends in a line break that is not part of it.
+/// Strips one trailing newline, which nearly every secret file has.
 fn without_last_line_break(text: &str) -> &str {
     let text = text.strip_suffix('\n').unwrap_or(text);
     text.strip_suffix('\r').unwrap_or(text)
@@ -133,13 +134,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn stray_space_is_found_only_around_a_single_line() {
+    fn stray_space_detection_ignores_multiline_values() {
         assert_eq!(["a ", " a", "a\n"].map(has_stray_space), [true; 3]);
         assert_eq!(["", "a b", "a\nb\n"].map(has_stray_space), [false; 3]);
     }
 
     #[test]
-    fn one_line_break_at_the_end_is_dropped() {
+    fn strips_one_trailing_newline() {
         let dropped = without_last_line_break;
         assert_eq!(dropped("secret"), "secret");
         assert_eq!(dropped("secret\n"), "secret");

@@ -18,10 +18,10 @@ use crate::node::{Entry, NODE_BYTES, Node, Origin, Value};
 
 pub(crate) use syntax::{conceal, local_references};
 
-/// What an expression is the value of.
+/// The context in which an expression is evaluated.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Mode {
-    /// An attribute. A part that has no value becomes [`Value::Invalid`], and the other parts are still checked.
+    /// An attribute. A part that fails to evaluate becomes [`Value::Invalid`], and the other parts are still checked.
     Setting,
     /// `include`, which is evaluated before there are local values.
     Include,
@@ -165,7 +165,7 @@ impl Evaluator<'_, '_> {
         whole.map(|text| Node::string(text, origin, span))
     }
 
-    /// The parser has reported repeated literal keys.
+    /// Evaluates a map. Skips duplicate literal keys, which the parser has reported.
     fn map(&mut self, entries: &[hcl_reader::Entry<'_>]) -> Vec<Entry> {
         let mut keys = HashSet::new();
         let entries = entries.iter().filter(|entry| !entry.repeated).filter_map(|entry| {
@@ -200,7 +200,7 @@ impl Evaluator<'_, '_> {
         !self.variables.is_empty() || self.context.scope.instance.is_some()
     }
 
-    /// Counts work towards the limit.
+    /// Charges `bytes` to the evaluation budget if the expression is metered.
     fn charge(&mut self, bytes: usize, span: &Span) -> Option<()> {
         if self.is_metered() { self.context.charge(bytes, span) } else { Some(()) }
     }

@@ -39,12 +39,13 @@ impl Evaluator<'_, '_> {
         Some(left.value)
     }
 
-    /// Terraform computes with 512 bits, so a 64-bit result could differ from the one that users expect.
+    /// Rejects arithmetic. Terraform computes with 512 bits, so a 64-bit result could differ from its result.
     pub(super) fn refuse_arithmetic(&mut self, sign: char, span: &Span) -> Option<Value> {
         self.refuse(span, format!("`{sign}` is not part of this language"), "write the result")
     }
 
-    /// Terraform would convert a string, so `try` must not replace the result with its fallback.
+    /// Reports a type error. `try` cannot catch it if an operand is a string, because Terraform would convert the
+    /// string.
     fn wrong_operands<T>(
         &mut self,
         operands: &[&Node],

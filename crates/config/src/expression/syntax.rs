@@ -1,4 +1,4 @@
-//! What can be learned from an expression without evaluating it.
+//! Static analysis of expressions.
 
 use hcl_reader::{Expression, Kind, Operation, Output, Part, Step};
 
@@ -13,7 +13,7 @@ pub(super) fn local_name<'e>(steps: &'e [Step<'_>]) -> Option<&'e str> {
     }
 }
 
-/// The local values that an expression refers to, each with the place of the reference.
+/// Returns the name and span of each reference to a local value.
 pub(crate) fn local_references<'e>(expression: &'e Expression<'_>) -> Vec<(&'e str, &'e Span)> {
     let (mut found, mut pending) = (Vec::new(), vec![expression]);
     while let Some(expression) = pending.pop() {

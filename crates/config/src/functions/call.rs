@@ -4,13 +4,13 @@ use hcl_reader::{MAX_DEPTH, Span};
 
 use crate::node::{Entry, NODE_BYTES, Node, Origin, Value};
 
-/// Why a call has no result. No text quotes an argument, which may be a secret.
+/// An error from a function call. Messages never quote an argument, which may be a secret.
 pub(crate) enum Failure {
     /// The number or the types of the arguments are wrong.
     Misuse,
     /// An argument has an invalid value.
     Invalid(String),
-    /// Terraform may have a result, so `try` must not substitute another. Holds the problem and the fix.
+    /// A call that Terraform may accept, so `try` must not catch the error. Holds the problem and the fix.
     Unsupported(String, &'static str),
     /// The call spent more than its budget.
     OverBudget,
@@ -58,12 +58,12 @@ impl Call {
         self.spend(piece.len()).map(|()| text.push_str(piece))
     }
 
-    /// A value without an origin: a collection, or a fact about the arguments, like the result of `==`.
+    /// Creates a value that does not inherit the arguments' origins, such as a collection or a comparison result.
     pub(super) fn plain(&self, value: Value) -> Node {
         Node::computed(value, &self.span)
     }
 
-    /// A primitive value that is derived from the arguments, and has been paid for.
+    /// Creates a primitive value that inherits the arguments' origins. The caller charges the budget.
     pub(super) fn derived(&self, value: Value) -> Node {
         Node { origin: self.origin.clone(), ..self.plain(value) }
     }

@@ -46,7 +46,7 @@ pub(super) fn jsondecode(call: &mut Call, arguments: Vec<Node>) -> Outcome {
     decode(call, parse(&text)?, 0)
 }
 
-/// Callers request the type that the text has, because only serde's type errors quote the input.
+/// Parses JSON. `T` must match the text's type, because serde's type errors would quote the input.
 fn parse<'t, T: Deserialize<'t>>(text: &'t str) -> Outcome<T> {
     serde_json::from_str(text).map_err(|error| invalid(format!("invalid JSON: {error}")))
 }

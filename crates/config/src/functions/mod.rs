@@ -1,6 +1,6 @@
 //! Terraform's pure functions. `docs/reference/functions.md` lists them and their differences.
 //!
-//! A function pays for each value that it creates, and pays in advance if the value can be far larger than its arguments.
+//! Each created value is charged to the evaluation budget, in advance if it can be far larger than the arguments.
 //! Created values carry the origins of all arguments. Elements that are only rearranged retain their own.
 
 mod call;

@@ -8,7 +8,7 @@ use super::call::{Call, Failure, Outcome, exactly, invalid, items, only};
 use super::decimal::{inexact, integer, number, to_value};
 use crate::node::{Node, Value};
 
-/// Terraform has the same limit.
+/// The maximum length of the result of `range`, as in Terraform.
 const MAX_RANGE: usize = 1024;
 
 fn numbers(nodes: &[Node]) -> Outcome<Vec<BigDecimal>> {

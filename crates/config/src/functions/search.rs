@@ -10,10 +10,10 @@ use super::call::{Call, Outcome, invalid, texts};
 use super::pattern::Patterns;
 use crate::node::{Node, Value};
 
-/// How many steps of a search count as one computed byte.
+/// The number of search steps that cost one byte of the evaluation budget.
 const STEPS_PER_BYTE: usize = 16;
 
-/// Visits up to `limit` matches. Each search pays for its worst case: every state, at every remaining byte.
+/// Visits up to `limit` matches. Each search is charged for its worst case: every NFA state at every remaining byte.
 fn each_match(
     call: &mut Call,
     regex: &PikeVM,

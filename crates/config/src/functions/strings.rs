@@ -8,7 +8,7 @@ use super::call::{Call, Failure, Outcome, exactly, text, texts};
 use super::decimal::{integer, natural};
 use crate::node::{Node, Value};
 
-/// Terraform maps one character to one, so `ß` does not become `SS`.
+/// Uppercases one character. As in Terraform, the mapping is one-to-one, so `ß` does not become `SS`.
 fn capital(letter: char) -> char {
     let mut upper = letter.to_uppercase();
     upper.next().filter(|_| upper.len() == 0).unwrap_or(letter)

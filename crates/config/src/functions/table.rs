@@ -9,7 +9,7 @@ use crate::node::{Node, Value};
 pub(crate) struct Function {
     pub(crate) name: &'static str,
     pub(crate) body: Body,
-    /// Its parameters, for error messages.
+    /// Describes the parameters in error messages.
     pub(crate) takes: &'static str,
     /// The arguments of a valid call.
     pub(crate) example: &'static str,
@@ -21,7 +21,7 @@ pub(crate) enum Body {
     Query(fn(&mut Call, &Node, Vec<Node>) -> Outcome),
     Search(fn(&mut Call, &mut Patterns, Vec<Node>) -> Outcome),
     Test(fn(&str, &str) -> bool),
-    /// Its result is at most a few times as long as its argument.
+    /// Maps a string to another that is at most a few times as long.
     Text(fn(&str) -> String),
 }
 

@@ -1,4 +1,4 @@
-//! `yamldecode`. It reads parser events, to pay for each alias before expanding it.
+//! `yamldecode`. It reads parser events, so that each alias is charged to the budget before it is expanded.
 
 use std::collections::{BTreeMap, HashMap};
 
@@ -25,7 +25,7 @@ pub(super) fn yamldecode(call: &mut Call, arguments: Vec<Node>) -> Outcome {
     })
 }
 
-/// Names the traces of pasted text near an error. The parser may notice them one line late.
+/// Returns a hint about copy-paste artifacts near an error. The parser may report them one line late.
 fn hint(text: &str, line: usize) -> &'static str {
     let found = text.lines().take(line).skip(line.saturating_sub(2)).find_map(|line| match line {
         _ if line.starts_with("```") => Some(" (remove the Markdown fence)"),

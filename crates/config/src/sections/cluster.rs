@@ -37,7 +37,7 @@ impl FromText for Address {
     }
 }
 
-/// `server` is the block that contains it.
+/// Reads the `cluster` block, and checks that the enclosing `server` block has the settings that it requires.
 pub(super) fn cluster(
     block: &Block<'_>,
     span: &Span,
@@ -66,7 +66,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_address_is_one_host_and_a_port() {
+    fn address_requires_host_and_port() {
         let read = |text| Address::from_text(text, Path::new("")).ok().map(|Address(address)| address);
         for good in ["10.0.0.11:8080", "[fd00::1]:443", "signalbox-0.signalbox:8080"] {
             assert_eq!(read(good).as_deref(), Some(good));

@@ -17,7 +17,7 @@ use crate::fields::Fields;
 use crate::sensitive::Sensitive;
 use crate::text::{Fault, FromText};
 
-/// The options, and `sensitive_backend_config`.
+/// Reads the command options and `sensitive_backend_config`.
 pub(super) fn command_options(
     fields: &Fields<'_>,
     context: &mut Context<'_>,

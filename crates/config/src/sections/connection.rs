@@ -1,4 +1,4 @@
-//! Top-level `vcs` blocks, and which of them a git source belongs to.
+//! Reads top-level `vcs` blocks, and matches git sources to them.
 
 use std::path::Path;
 use std::time::Duration;
@@ -22,7 +22,7 @@ use crate::text::{Fault, FromText, Line};
 pub(crate) type Connections = IndexMap<String, Connection>;
 
 pub(crate) fn connection(name: &str, block: &Block<'_>, context: &mut Context<'_>) -> Option<Connection> {
-    // Before the attributes are read, because a misspelled name may hold a secret too.
+    // Redact before reading the attributes, because a misspelled attribute may hold a secret too.
     for attribute in &block.body.attributes {
         if !["kind", "url", "api_url", "app_id", "poll_interval"].contains(&attribute.name.as_str()) {
             hide_unless_read(&attribute.value, context);

@@ -12,7 +12,7 @@ use crate::model::VariableOrigin;
 use crate::node::{Entry, Node, Value};
 use crate::schema::WORKSPACE_DEFAULTS;
 
-/// The definitions of each inherited variable by `(is_environment, name)`, the strongest first.
+/// The definitions of each inherited variable by `(is_environment, name)`, highest precedence first.
 pub(super) type VariableOrigins = BTreeMap<(bool, String), Vec<VariableOrigin>>;
 
 const VARIABLES: &[&str] = &["variables", "sensitive_variables"];
@@ -28,7 +28,7 @@ const NAMED: [&str; 4] = ["schedule", "notification", "run_task", "hook"];
 /// Attributes that exclude each other, so setting one overrides both.
 const ALTERNATIVES: [&str; 2] = ["terraform", "terraform_version"];
 
-/// The block of each file that has one, by the file's offset. The main file's offset is 0.
+/// The `workspace_defaults` blocks, keyed by their file's offset. The main file's offset is 0.
 pub(super) struct Defaults<'a>(BTreeMap<usize, &'a Block<'a>>);
 
 impl<'a> Defaults<'a> {
@@ -62,7 +62,7 @@ impl<'a> Defaults<'a> {
         Self(by_file)
     }
 
-    /// The blocks that a workspace inherits from, the weakest first.
+    /// Returns the blocks that a workspace inherits from, lowest precedence first.
     pub(super) fn of(&self, workspace: &Block<'_>, context: &Context<'_>) -> Vec<&'a Block<'a>> {
         let own = Some(file_of(workspace, context)).filter(|file| *file != 0);
         [0].into_iter().chain(own).filter_map(|file| self.0.get(&file).copied()).collect()
@@ -73,7 +73,7 @@ fn file_of(block: &Block<'_>, context: &Context<'_>) -> usize {
     context.sources().of(&block.kind.span).start
 }
 
-/// Adds what the workspace does not set. The defaults are evaluated for each workspace, because they may use its name.
+/// Fills in unset settings from `defaults`. They are evaluated per workspace, because they may use its name.
 pub(super) fn with_defaults<'a>(
     own: Fields<'a>,
     header: &Span,
@@ -93,7 +93,7 @@ pub(super) fn with_defaults<'a>(
     (add_layer(own, inherited, &origin, &mut origins), origins)
 }
 
-/// Merges a block over the weaker ones, and records which variables it defines or removes.
+/// Merges a block over those of lower precedence, and records which variables it defines or removes.
 fn add_layer<'a>(
     layer: Fields<'a>,
     weaker: Option<Fields<'a>>,

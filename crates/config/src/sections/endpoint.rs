@@ -14,7 +14,7 @@ pub(super) fn url(fields: &Fields<'_>, context: &mut Context<'_>) -> Option<Sens
     fields.required("url", context).map(|Endpoint(url)| Sensitive::new(url))
 }
 
-/// An optional key. An empty one is refused, because requests would go out unsigned.
+/// Reads an optional signing key. An empty key is rejected, because requests would be sent unsigned.
 pub(super) fn signing_key(
     fields: &Fields<'_>,
     name: &str,

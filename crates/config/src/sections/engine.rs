@@ -1,3 +1,5 @@
+//! `engine` blocks, and the attributes that select an engine.
+
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
@@ -15,7 +17,7 @@ use crate::schema::{ENGINE, FILE};
 use crate::suggest::quoted;
 use crate::text::{Fault, FromText, Program};
 
-/// The `engine` blocks: where each engine is installed from.
+/// Reads the `engine` blocks, which configure how each engine is installed.
 pub(crate) fn engines<'a>(
     blocks: impl Iterator<Item = &'a Block<'a>>,
     context: &mut Context<'_>,
@@ -51,7 +53,7 @@ pub(crate) fn engines<'a>(
     all.into_iter().map(|(engine, (config, _))| (engine, config)).collect()
 }
 
-/// What a block says of the program of runs: `engine`, `terraform_version`, `terraform`.
+/// Reads the attributes that select the engine: `engine`, `terraform_version` and `terraform`.
 pub(super) fn choice(fields: &Fields<'_>, context: &mut Context<'_>) -> EngineChoice {
     let choice = EngineChoice {
         engine: fields.optional("engine", context),
@@ -90,7 +92,7 @@ impl FromText for Constraint {
     }
 }
 
-/// Where the same files are as at the publisher's.
+/// The base URL of a mirror of the publisher's release files.
 struct Mirror(Url);
 
 impl FromText for Mirror {

@@ -13,16 +13,16 @@ use crate::fields::Fields;
 use crate::node::{Node, Origin, Value};
 use crate::schema::WORKSPACE;
 
-/// How many workspaces all `for_each` attributes together may generate.
+/// The maximum number of workspaces that all `for_each` attributes together may generate.
 const MAX_GENERATED: usize = 100_000;
 
 const EXAMPLE: &str = "workspace \"name\" { … }";
 
-/// One workspace of a block.
+/// A workspace instance that a block expands to.
 pub(super) struct Instance<'a> {
     pub(super) name: String,
     pub(super) block: &'a Block<'a>,
-    /// Empty unless it is generated.
+    /// The evaluation scope. Empty unless `for_each` generated the workspace.
     pub(super) scope: Scope,
 }
 

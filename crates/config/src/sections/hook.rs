@@ -53,7 +53,7 @@ impl FromText for Command {
         if text.len() > MAX_COMMAND_KIB << 10 {
             return Err(Fault::new(format!("longer than {MAX_COMMAND_KIB} KiB"), "call a script instead"));
         }
-        // a shell would take the CR of a Windows line ending for part of a word
+        // A shell would treat the CR of a Windows line ending as part of a word.
         Ok(Self(text.replace("\r\n", "\n")))
     }
 }

@@ -31,7 +31,7 @@ pub(super) fn kubernetes(
     let max_jobs = fields.whole("max_jobs", 1..=1000, context).and_then(|limit| limit.try_into().ok());
     let start_time_limit = fields.optional("start_time_limit", context);
     let kubeconfig = fields.optional("kubeconfig", context).map(|LocalPath(path)| path);
-    // Whoever can create Jobs can read every pod's token, so local runs must not see the credentials.
+    // Credentials that can create Jobs can read every pod's token, so hide them from local runs.
     context.secret(span);
     context.has_read(span, kubeconfig.clone().unwrap_or_else(|| SERVICE_ACCOUNT.into()));
     Some(KubernetesConfig {

@@ -1,3 +1,5 @@
+//! Validates and registers block labels.
+
 use std::path::Path;
 
 use hcl_reader::Block;
@@ -9,7 +11,7 @@ use crate::fields::Fields;
 use crate::suggest::quoted;
 use crate::text::{Fault, FromText, Line, Name};
 
-/// The only label of a block that needs exactly one.
+/// Returns the block's label. Reports an error unless there is exactly one.
 pub(crate) fn only_label<'a>(
     block: &'a Block<'_>,
     example: &str,
@@ -29,7 +31,7 @@ pub(crate) fn only_label<'a>(
     }
 }
 
-/// The block's name, now known. A name that is no good, or was given before, is reported.
+/// Adds the block's label to `names` and returns it. Reports invalid and duplicate names.
 pub(crate) fn register<'a>(
     block: &'a Block<'_>,
     example: &str,
@@ -68,7 +70,7 @@ pub(super) fn register_name(
     names.insert(name.to_owned(), span);
 }
 
-/// Objects that the API can create too follow its rules.
+/// Validates a block name. Objects that the API can also create follow the API's naming rules.
 fn check_name(kind: &str, name: &str, base: &Path) -> Result<(), Fault> {
     let fault = |rule: &str| Fault::new(rule, "choose another name");
     match kind {
@@ -82,7 +84,7 @@ fn check_name(kind: &str, name: &str, base: &Path) -> Result<(), Fault> {
     }
 }
 
-/// Terraform accepts no other names in a registry address.
+/// Checks that `label` is a `NAME/PROVIDER` pair that Terraform accepts in a registry address.
 fn check_module_name(label: &str) -> Result<(), Fault> {
     let is_part = |part: &str, inner: &[char]| {
         (1..=64).contains(&part.len())
@@ -100,7 +102,7 @@ fn check_module_name(label: &str) -> Result<(), Fault> {
     Err(Fault::new(rule, "write it like \"vpc/aws\""))
 }
 
-/// The block of this name, of which there may be one.
+/// Returns the first nested block of type `name`, and reports any duplicates.
 pub(super) fn single_block<'f, 'a>(
     fields: &'f Fields<'a>,
     name: &str,

@@ -1,4 +1,4 @@
-//! One file for each kind of block.
+//! Decoders for config blocks, with one module per block type.
 
 mod agent_pool;
 mod cluster;

@@ -20,7 +20,7 @@ const MANAGED: [&str; 6] = [
     "TF_REATTACH_PROVIDERS",
 ];
 
-/// Why neither a machine nor a hook can give a run this variable, if that is so.
+/// Returns the reason why `pass_env` and hooks cannot set this variable, or `None` if they can.
 pub fn reserved_environment(name: &str) -> Option<&'static str> {
     if name.starts_with("SIGNALBOX_") {
         return Some("names that start with SIGNALBOX_ are reserved");
@@ -34,7 +34,7 @@ pub fn reserved_environment(name: &str) -> Option<&'static str> {
 /// Validates an entry of the allow-list.
 ///
 /// # Errors
-/// How to correct it.
+/// Returns a help message if the pattern is malformed or reserved.
 pub fn check_pass_env(pattern: &str) -> Result<(), &'static str> {
     let is_valid = pattern.starts_with(|c: char| c.is_ascii_alphabetic() || c == '_')
         && pattern.chars().all(|c| c.is_ascii_alphanumeric() || "_*".contains(c));

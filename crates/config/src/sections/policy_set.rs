@@ -1,3 +1,5 @@
+//! `policy_set` blocks.
+
 use std::ops::RangeInclusive;
 use std::time::Duration;
 
@@ -18,7 +20,7 @@ use crate::suggest::quoted;
 use crate::text::{LocalPath, Program};
 use crate::values::{HttpHost, Pattern};
 
-/// Wall time for each policy of a set that does not say it.
+/// The default wall-clock limit per policy.
 const TIME_LIMIT: Duration = Duration::from_secs(10);
 const TIME_LIMITS: RangeInclusive<Duration> = Duration::from_millis(100)..=Duration::from_secs(300);
 
@@ -114,8 +116,8 @@ fn source(set: &Fields<'_>, connections: &Connections, context: &mut Context<'_>
     Some(PolicySource::Git { repository: GitSource { forge, ..git }, path })
 }
 
-/// A folder that is not there is no reason not to run what is under way: runs that need the set fail closed, in their
-/// policy check.
+/// Warns if the set's directory is missing. This is not an error, so that other runs continue; runs that need the set
+/// fail closed in their policy check.
 fn report_missing(set: &PolicySetConfig, fields: &Fields<'_>, context: &mut Context<'_>) {
     let PolicySource::Directory(path) = &set.source else { return };
     let folder: std::path::PathBuf = path.join(&set.policies_path).components().collect();

@@ -1,4 +1,4 @@
-//! What workspaces have to do with each other: whose applies queue a run, and who reads whose state.
+//! Relations between workspaces: run triggers, dependencies and remote state sharing.
 
 use std::collections::{HashMap, HashSet};
 
@@ -41,7 +41,7 @@ pub(super) fn upstream(
     sources
 }
 
-/// `remote_state_consumers`: the workspaces whose runs may read the state of this one.
+/// Reads `remote_state_consumers`, the workspaces whose runs may read this workspace's state.
 pub(super) fn remote_state_consumers(fields: &Fields<'_>, context: &mut Context<'_>) -> Vec<Pattern> {
     let listed = fields.optional::<List<Pattern>>("remote_state_consumers", context);
     listed
@@ -49,7 +49,7 @@ pub(super) fn remote_state_consumers(fields: &Fields<'_>, context: &mut Context<
         .unwrap_or_default()
 }
 
-/// The two workspaces of a trigger, in the direction of a search.
+/// Maps a trigger to a `(from, to)` edge, which sets the direction of a traversal.
 type Ends = fn(&Trigger) -> (&str, &str);
 
 fn successors<'t>(triggers: &[&'t Trigger], ends: Ends) -> HashMap<&'t str, Vec<&'t str>> {
@@ -78,7 +78,7 @@ fn after_cycles(mut triggers: Vec<&Trigger>, ends: Ends) -> Vec<&Trigger> {
     triggers
 }
 
-/// Refuses a workspace that would trigger or wait for itself.
+/// Reports an error if a workspace would trigger or depend on itself.
 pub(super) fn refuse_circles(triggers: &[Trigger], context: &mut Context<'_>) {
     let forward: Ends = |trigger| (&trigger.source, &trigger.target);
     let backward: Ends = |trigger| (&trigger.target, &trigger.source);
@@ -103,7 +103,7 @@ pub(super) fn refuse_circles(triggers: &[Trigger], context: &mut Context<'_>) {
             context.report(
                 issue.help(format!("remove one of the workspaces in the cycle from `{}`", trigger.attribute)),
             );
-            // one place is enough to see it
+            // Report only one edge of the cycle.
             return;
         }
     }

@@ -1,13 +1,15 @@
+//! The retention attributes of `server` and `workspace` blocks.
+
 use lifecycle::retention::{Keep, Retention};
 
 use crate::context::Context;
 use crate::fields::Fields;
 use crate::text::Days;
 
-/// The most that can be asked for.
+/// The upper bound of `keep_runs` and `keep_states`.
 const MOST: u64 = 10_000_000;
 
-/// What is kept, where that is said; the rest is as by default.
+/// Reads the retention attributes, falling back to `default` for unset ones.
 pub(crate) fn retention(fields: &Fields<'_>, default: Retention, context: &mut Context<'_>) -> Retention {
     let mut keep = |number: &str, age: &str, default: Keep| Keep {
         newest: fields

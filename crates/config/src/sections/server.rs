@@ -1,3 +1,5 @@
+//! The `server` block.
+
 use std::net::{Ipv4Addr, SocketAddr};
 use std::path::Path;
 use std::time::Duration;
@@ -24,10 +26,10 @@ use crate::schema::{OIDC, SERVER, TLS};
 use crate::sensitive::Sensitive;
 use crate::text::{Fault, FromText, LocalPath, Size};
 
-/// Below this, terraform has no time to stop by itself and write its state.
+/// The minimum `cancel_grace`. With less, Terraform cannot stop gracefully and write its state.
 const SHORTEST_GRACE: Duration = Duration::from_millis(100);
 
-/// The settings of the `server` block; defaults for what is not there, which may be all.
+/// Reads the optional `server` block, using defaults for unset attributes.
 pub(crate) fn server<'a>(
     blocks: impl Iterator<Item = &'a Block<'a>>,
     context: &mut Context<'_>,
@@ -174,7 +176,7 @@ fn tls(block: &Block<'_>, span: &Span, context: &mut Context<'_>) -> Option<TlsC
     cert.zip(key).map(|(cert, key)| TlsConfig { cert, key })
 }
 
-/// The address of a provider, which has to say the same of itself.
+/// An OIDC issuer URL, which must match the provider's discovery document.
 struct Issuer(String);
 
 impl FromText for Issuer {
@@ -210,7 +212,7 @@ fn oidc(block: &Block<'_>, span: &Span, context: &mut Context<'_>) -> Option<Oid
     Some(OidcConfig { issuer, client_id, client_secret, trust_email, scopes, groups_claim, extra_audiences })
 }
 
-/// The keys that are read. What stands there is a secret, right or wrong, and no message repeats it.
+/// Reads the encryption keys. Diagnostics never show their values, even invalid ones.
 fn encryption(fields: &Fields<'_>, context: &mut Context<'_>) -> Keyring {
     for name in ["encryption_key", "previous_encryption_keys"] {
         fields.mark_secret(name, context);

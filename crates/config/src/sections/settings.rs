@@ -1,5 +1,4 @@
-//! Maps of values, with and without secrets: what a workspace hands to terraform (its variables and its environment),
-//! and what a policy set hands to its policies (its parameters).
+//! Plain and sensitive maps: Terraform variables, environment variables, backend arguments and policy parameters.
 
 use std::collections::HashMap;
 
@@ -14,7 +13,7 @@ use crate::node::{Entry, Node, Value};
 use crate::sensitive::Sensitive;
 use crate::suggest::quoted;
 
-/// Names that belong to the daemon, with the reason.
+/// Environment variables that the daemon reserves, each with the reason.
 const FORBIDDEN: [(&str, &str); 4] = [
     ("TF_WORKSPACE", "use the workspace setting `terraform_workspace` instead"),
     ("TF_DATA_DIR", "it moves terraform's working files out of the run's own directory"),
@@ -22,7 +21,7 @@ const FORBIDDEN: [(&str, &str); 4] = [
     ("TF_INPUT", "the daemon sets it, because a run cannot answer terraform's prompts"),
 ];
 
-/// Why no run may have an environment variable of that name, if that is so.
+/// Returns the reason why runs cannot set this environment variable, or `None` if they can.
 pub fn forbidden_environment(name: &str) -> Option<&'static str> {
     FORBIDDEN.iter().find(|(forbidden, _)| *forbidden == name).map(|(_, reason)| *reason)
 }
@@ -30,7 +29,7 @@ pub fn forbidden_environment(name: &str) -> Option<&'static str> {
 /// Checks that a process can be started with this environment variable.
 ///
 /// # Errors
-/// The problem, naming the variable.
+/// Returns a message that names the variable if it is too large.
 pub fn check_environment_size(name: &str, value: &str) -> Result<(), String> {
     /// Linux allows 128 KiB for `NAME=VALUE` and a terminating NUL.
     const MAX_BYTES: usize = 128 * 1024 - 2;
@@ -42,11 +41,11 @@ pub fn check_environment_size(name: &str, value: &str) -> Result<(), String> {
     }
 }
 
-/// Values by name, those that may be seen and those that may not. No name is in both.
+/// Plain and sensitive values by name. The maps have disjoint keys.
 pub(crate) type Values =
     (IndexMap<String, serde_json::Value>, IndexMap<String, Sensitive<serde_json::Value>>);
 
-/// Keeps what stands in sensitive attributes out of what is shown. Keys and calls stay: they say where to look.
+/// Redacts literals in sensitive attributes. Keys and `env` or `file` calls stay visible to help locate errors.
 pub(super) fn hide_sensitive_literals(block: &Block<'_>, context: &mut Context<'_>) {
     block.body.blocks.iter().for_each(|inner| hide_sensitive_literals(inner, context));
     let sensitive = |attribute: &&Attribute<'_>| is_sensitive(block.kind.as_str(), attribute.name.as_str());
@@ -61,7 +60,7 @@ pub(super) fn hide_sensitive_literals(block: &Block<'_>, context: &mut Context<'
     }
 }
 
-/// In a block with a URL and a key, an unknown attribute may be one of those, misspelled.
+/// Whether an attribute may hold a secret. In blocks with a URL and a key, an unknown name may be a typo for either.
 fn is_sensitive(block: &str, attribute: &str) -> bool {
     match block {
         "notification" => !["type", "triggers", "enabled"].contains(&attribute),
@@ -72,24 +71,24 @@ fn is_sensitive(block: &str, attribute: &str) -> bool {
     }
 }
 
-/// Hides a secret value. A call of `env` or `file` stays visible, because it only says where the secret is.
+/// Redacts a secret value. Calls of `env` and `file` stay visible, because they only name the secret's location.
 pub(super) fn hide_unless_read(value: &Expression<'_>, context: &mut Context<'_>) {
     if !matches!(&value.kind, Kind::Call(call) if matches!(call.name.as_str(), "env" | "file")) {
         context.hide(&value.span);
     }
 }
 
-/// `variables` and `sensitive_variables`; what can't be used has been reported.
+/// Reads `variables` and `sensitive_variables`, reporting and skipping invalid entries.
 pub(crate) fn variables(fields: &Fields<'_>, context: &mut Context<'_>) -> Values {
     values(fields, ["variables", "sensitive_variables"], "terraform variable", "variable", "_-", context)
 }
 
-/// `parameters` and `sensitive_parameters`; what can't be used has been reported.
+/// Reads `parameters` and `sensitive_parameters`, reporting and skipping invalid entries.
 pub(crate) fn parameters(fields: &Fields<'_>, context: &mut Context<'_>) -> Values {
     values(fields, ["parameters", "sensitive_parameters"], "parameter", "parameter", "_", context)
 }
 
-/// `backend_config` and `sensitive_backend_config`.
+/// Reads `backend_config` and `sensitive_backend_config`.
 pub(super) fn backend_config(fields: &Fields<'_>, context: &mut Context<'_>) -> Values {
     let kind = "backend argument";
     values(fields, ["backend_config", "sensitive_backend_config"], kind, kind, "_", context)
@@ -116,7 +115,7 @@ fn values(
     (collect(seen), unseen.collect())
 }
 
-/// `environment` and `sensitive_environment`; what can't be used has been reported.
+/// Reads `environment` and `sensitive_environment`, reporting and skipping invalid entries.
 pub(crate) fn environment(
     fields: &Fields<'_>,
     context: &mut Context<'_>,
@@ -172,7 +171,7 @@ fn report_shared<T>(
     }
 }
 
-/// As terraform and Sentinel have it: a letter or `_`, then letters, digits and some `marks`.
+/// Checks that the key is a Terraform or Sentinel identifier: a letter or `_`, then letters, digits or any of `marks`.
 fn is_name(entry: &Entry, attribute: &str, of: &str, marks: &str, context: &mut Context<'_>) -> bool {
     let mut chars = entry.key.chars();
     let legal = chars.next().is_some_and(|first| first == '_' || first.is_alphabetic())
@@ -228,7 +227,7 @@ fn environment_value(entry: &Entry, attribute: &str, context: &mut Context<'_>) 
     Some(value)
 }
 
-/// Warns where a variable is set by a map and by `TF_VAR_…` as well: only one of them can have its way.
+/// Warns about variables that are set both directly and through `TF_VAR_…`, because only one value takes effect.
 pub(crate) fn warn_about_variables_set_twice(fields: &Fields<'_>, context: &mut Context<'_>) {
     let map = |name| match fields.node(name) {
         Some(Node { value: Value::Map(entries), .. }) => &entries[..],

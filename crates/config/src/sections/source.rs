@@ -1,3 +1,5 @@
+//! A workspace's `source` block.
+
 use hcl_reader::Block;
 
 use super::labels::only_label;
@@ -16,8 +18,8 @@ const EXAMPLES: &str = "`source \"directory\" { path = \"./infra\" }` or \
                         `source \"git\" { url = \"https://git.example.com/infra.git\" }`, its attributes on lines of \
                         their own";
 
-/// The `source` block of a workspace, and the folder in it in which terraform runs. A workspace without one gets its
-/// configurations from who uploads them. `None`: what is there is wrong.
+/// Reads a workspace's `source` block and working directory. A workspace without a source uses uploaded configurations.
+/// Returns `None` if the block is invalid.
 pub(crate) fn source(
     workspace: &str,
     fields: &Fields<'_>,
@@ -77,7 +79,7 @@ fn read(
     }
 }
 
-/// `path` is the short form of the workspace's `working_directory`.
+/// Reads a git source. Its `path` is shorthand for the workspace's `working_directory`.
 fn git(
     block: &Block<'_>,
     span: &Span,
@@ -111,7 +113,7 @@ pub(super) fn repository_url(fields: &Fields<'_>, context: &mut Context<'_>) -> 
         && url.holds_password()
         && node.literal
     {
-        // git gets it in a way that nobody else sees, and no log has it: the file is where it can be read
+        // The password is passed to git privately and never logged, so only the config file exposes it.
         let message = "the URL contains a password, which anyone who can read this file can see";
         let span = node.span.clone();
         context.hide(&span);

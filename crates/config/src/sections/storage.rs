@@ -13,7 +13,7 @@ use crate::sensitive::Sensitive;
 use crate::storage::BucketConfig;
 use crate::text::{Fault, FromText};
 
-/// The driver would ignore any other parameter, and log its value.
+/// Supported URL parameters. The driver would ignore any other, and log its value.
 const PARAMETERS: [&str; 13] = [
     "application_name",
     "connect_timeout",
@@ -32,7 +32,7 @@ const PARAMETERS: [&str; 13] = [
 
 const SSL_MODES: [&str; 6] = ["disable", "allow", "prefer", "require", "verify-ca", "verify-full"];
 
-/// Its messages never repeat the text, which has a password.
+/// A PostgreSQL URL. Errors never quote it, because it may contain a password.
 struct DatabaseUrl(String);
 
 impl FromText for DatabaseUrl {
@@ -98,7 +98,7 @@ impl FromText for BucketUrl {
     }
 }
 
-/// Becomes part of a host name.
+/// An S3 region, validated for use in a hostname.
 struct Region(String);
 
 impl FromText for Region {
@@ -135,7 +135,7 @@ impl FromText for Encryption {
     }
 }
 
-/// Becomes part of a header.
+/// An S3 key or key ID, validated for use in an HTTP header.
 struct AccessKey(String);
 
 impl FromText for AccessKey {
@@ -197,7 +197,7 @@ mod tests {
     }
 
     #[test]
-    fn a_database_url_has_only_parameters_that_take_effect() {
+    fn database_url_rejects_unsupported_parameters() {
         for good in [
             "postgres://u:p%40@db/x?sslmode=verify-full&sslrootcert=/ca.pem\n",
             "postgresql:///x?host=/run/postgresql",
@@ -224,7 +224,7 @@ mod tests {
     }
 
     #[test]
-    fn a_bucket_url_is_a_name_and_a_plain_prefix() {
+    fn parses_bucket_name_and_prefix() {
         for (text, name, prefix) in
             [("s3://a", "a", ""), ("s3://a/", "a", ""), ("s3://a.b/c/d_e/", "a.b", "c/d_e")]
         {

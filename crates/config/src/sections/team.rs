@@ -1,3 +1,5 @@
+//! `team` blocks, and errors for undefined references.
+
 use ::text::nearest;
 use hcl_reader::{Block, Kind};
 use indexmap::IndexMap;
@@ -48,7 +50,7 @@ pub(crate) fn team(
     Some(TeamConfig { name: name.to_owned(), members, oidc_groups, defined_at: context.defined_at(&span) })
 }
 
-/// Reports a reference to something that is not defined.
+/// Reports a reference to an undefined name.
 pub(crate) fn unknown(
     kind: &str,
     name: &str,
@@ -77,7 +79,7 @@ fn with_suggestion(kind: &str, name: &str, span: &Span, known: &Names) -> Issue 
     Issue::error(Code::UnknownReference, span, format!("there is no {kind} {}", quoted(name))).help(help)
 }
 
-/// Warns if nobody can be an owner. One who is listed and not defined has been reported as that.
+/// Warns if the owners team is missing or empty. Undefined members are reported separately.
 pub(crate) fn warn_without_owners(blocks: &[(&str, &Block<'_>)], context: &mut Context<'_>) {
     let lists_nobody = |block: &Block<'_>| {
         let members = block.body.attribute("members");

@@ -61,7 +61,7 @@ impl Tokens {
     }
 }
 
-/// What stands in place of a digest may be the token itself.
+/// Redacts values that are not valid digests, because they may be raw tokens.
 pub(super) fn hide_what_is_no_digest(block: &Block<'_>, context: &mut Context<'_>) {
     let mut values: Vec<&Expression<'_>> = block
         .body

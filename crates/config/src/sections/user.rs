@@ -1,3 +1,5 @@
+//! `user` blocks.
+
 use std::collections::HashMap;
 
 use hcl_reader::Block;
@@ -12,14 +14,14 @@ use crate::schema::USER;
 use crate::suggest::quoted;
 use crate::text::{Fault, FromText};
 
-/// What tells users apart, with who has it and where that is said.
+/// The tokens and email addresses seen so far, with their owners and spans, for detecting duplicates.
 #[derive(Default)]
 pub(crate) struct Identities {
     pub(crate) tokens: Tokens,
     emails: HashMap<String, (String, Span)>,
 }
 
-/// An address, in lower case.
+/// A lowercase email address.
 struct Email(String);
 
 impl FromText for Email {
@@ -54,7 +56,7 @@ pub(crate) fn user(
     }
     hide_what_is_no_digest(block, context);
     let fields = Fields::read(&block.body, format!("the user {}", quoted(name)), &span, &USER, context);
-    // who has an address can sign in with the account of that address
+    // A user with an email address can sign in through OIDC, and needs no token.
     let has_account = fields.node("token_sha256").is_none() && fields.node("email").is_some();
     let holder = Holder { kind: "user", name: name.to_owned() };
     let tokens = if has_account { Vec::new() } else { known.tokens.read(&holder, &fields, context)? };

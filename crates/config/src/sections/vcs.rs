@@ -82,7 +82,7 @@ fn refuse<T>(span: &Span, message: &str, help: &str, context: &mut Context<'_>) 
     None
 }
 
-/// A string or a list of strings; empty if it is not set.
+/// Reads a string or a list of strings. Returns an empty list if the attribute is unset.
 pub(super) fn texts(fields: &Fields<'_>, name: &str, context: &mut Context<'_>) -> Vec<String> {
     let lines = fields.optional::<OneOrMore<Line>>(name, context);
     lines.into_iter().flat_map(|lines| lines.0).map(|(Line(text), _)| text).collect()
@@ -117,7 +117,7 @@ fn pull_requests(vcs: &Fields<'_>, context: &mut Context<'_>) -> Option<PullRequ
     fields.optional("plan", context).unwrap_or(true).then_some(config)
 }
 
-/// A pattern with a stray space, as from `split(",", "a, b")`, would leave its pull requests trusted.
+/// Reads patterns and warns about stray spaces, as from `split(",", "a, b")`, which would leave pull requests trusted.
 fn untrusted(fields: &Fields<'_>, name: &str, context: &mut Context<'_>) -> Vec<String> {
     let patterns = texts(fields, name, context);
     if let Some(node) = fields.node(name).filter(|_| patterns.iter().any(|pattern| pattern.trim() != pattern))

@@ -1,3 +1,5 @@
+//! `workspace` blocks.
+
 use std::rc::Rc;
 
 use hcl_reader::Block;
@@ -38,9 +40,9 @@ use crate::text::Line;
 /// After this many errors in generated or inheriting workspaces, the rest are not read.
 const MAX_FAILED: usize = 1_000;
 
-/// What workspaces take from other blocks.
+/// Settings from other top-level blocks that workspaces depend on.
 pub(crate) struct Shared<'a> {
-    /// Applies where they set none.
+    /// The default for workspaces that set no retention.
     pub(crate) retention: Retention,
     pub(crate) connections: &'a Connections,
     pub(crate) run_tasks: &'a RunTasks,
@@ -63,7 +65,7 @@ impl<'a> Workspaces<'a> {
         Self { defaults: Defaults::new(defaults, blocks, context), instances: expand(blocks, context) }
     }
 
-    /// Reads their settings.
+    /// Reads the settings of every workspace.
     pub(crate) fn read(
         self,
         shared: &Shared<'_>,
@@ -134,7 +136,7 @@ fn workspace(
     let notifications = notifications(fields, context);
     let run_tasks = attached_tasks(fields, shared.run_tasks, context);
     let hooks = hooks(fields, context);
-    // last: whatever else is wrong was reported
+    // Return early only now, so that all other errors are reported too.
     let (source, working_directory) = source?;
     Some(WorkspaceConfig {
         name: name.to_owned(),

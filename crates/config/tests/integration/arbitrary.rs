@@ -1,4 +1,4 @@
-//! Whatever the text, there is an answer, and it points into the text.
+//! Property tests: parsing never panics, and every diagnostic has a valid location.
 
 use std::path::Path;
 
@@ -8,7 +8,7 @@ use proptest::prelude::*;
 
 const SHIPPED: &str = include_str!("../../../../config/signalbox.hcl");
 
-/// Pieces of the language, so that random texts get past the parser.
+/// Fragments of the language, so that random input gets past the parser.
 const PIECES: &[&str] = &[
     "server",
     "user",
@@ -115,7 +115,7 @@ fn workspaces_with_values() -> impl Strategy<Value = String> {
     })
 }
 
-/// The shipped file with some of its characters replaced by a piece.
+/// The example config, with random ranges replaced by fragments.
 fn damaged() -> impl Strategy<Value = String> {
     let change = (any::<prop::sample::Index>(), 0..12_usize, prop::sample::select(PIECES));
     prop::collection::vec(change, 1..5).prop_map(|changes| {
@@ -173,33 +173,33 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(512))]
 
     #[test]
-    fn any_text_gets_an_answer(text in "\\PC*") {
+    fn arbitrary_text_never_panics(text in "\\PC*") {
         answers(&text)?;
     }
 
     #[test]
-    fn any_characters_get_an_answer(text in prop::collection::vec(any::<char>(), 0..60)) {
+    fn arbitrary_characters_never_panic(text in prop::collection::vec(any::<char>(), 0..60)) {
         answers(&text.into_iter().collect::<String>())?;
     }
 
     #[test]
-    fn pieces_of_the_language_get_an_answer(text in pieces()) {
+    fn arbitrary_token_sequence_never_panics(text in pieces()) {
         answers(&text)?;
     }
 
     #[test]
-    fn any_value_gets_an_answer(text in workspaces_with_values()) {
+    fn arbitrary_expression_never_panics(text in workspaces_with_values()) {
         answers(&text)?;
     }
 
     #[test]
-    fn a_damaged_file_gets_an_answer(text in damaged()) {
+    fn mutated_config_never_panics(text in damaged()) {
         answers(&text)?;
     }
 }
 
 #[test]
-fn deep_nesting_gets_an_answer() {
+fn deep_nesting_never_panics() {
     for depth in [10, 60, 63, 64, 65, 1000, 20_000] {
         for (open, inner, close) in [
             ("[", "1", "]"),

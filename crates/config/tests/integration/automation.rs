@@ -21,7 +21,7 @@ fn workspace(url: &str, blocks: &str) -> String {
 }
 
 #[test]
-fn a_source_finds_its_connection_by_host() {
+fn source_matches_connection_by_host() {
     for (url, expected) in [
         ("https://github.com/acme/infra.git", Some("acme/infra")),
         ("git@github.com:acme/infra.git", Some("acme/infra")),
@@ -36,7 +36,7 @@ fn a_source_finds_its_connection_by_host() {
 }
 
 #[test]
-fn settings_that_could_have_no_effect_are_refused() {
+fn ineffective_settings_are_rejected() {
     let on_github = |blocks| workspace("https://github.com/acme/infra", blocks);
     for (text, expected) in [
         ("workspace \"app\" {\nvcs { push = true }\n}".to_owned(), "needs a git source"),

@@ -1,4 +1,4 @@
-//! How findings are shown, and that none is lost.
+//! Diagnostic reporting, rendering and redaction.
 
 use std::path::Path;
 
@@ -37,7 +37,7 @@ workspace "net work" {
 "#;
 
 #[test]
-fn a_file_with_fifteen_mistakes_and_some_more_reports_each_once() {
+fn each_error_is_reported_once() {
     let found = mistakes(FIFTEEN);
     let places: Vec<_> = found
         .iter()
@@ -72,14 +72,14 @@ fn a_file_with_fifteen_mistakes_and_some_more_reports_each_once() {
 }
 
 #[test]
-fn findings_are_shown_with_their_lines_as_rustc_does() {
+fn renders_rustc_style_snippets() {
     let text = "organization = \"acme\"\nserver {\n  lisen = \"127.0.0.1:8080\"\n}\nteam \"owners\" { members = [\"é\"] }\n\
                 team \"owners\" { members = [] }\n";
     insta::assert_snapshot!(mistakes(text).render(false));
 }
 
 #[test]
-fn a_file_in_which_nobody_is_an_owner_gets_one_warning() {
+fn missing_owner_warns_once() {
     let user = format!("organization = \"acme\"\nuser \"u\" {{ token_sha256 = \"{}\" }}\n", "1".repeat(64));
     let warnings = |rest: &str| mistakes(&format!("{user}{rest}")).to_string();
     let warning = "warning[no-owner]: there is no owner, so failed policies can't be overridden; \
@@ -94,14 +94,14 @@ fn a_file_in_which_nobody_is_an_owner_gets_one_warning() {
 }
 
 #[test]
-fn colours_are_there_only_when_asked_for() {
+fn colour_is_opt_in() {
     let found = mistakes("organization = 1");
     assert!(found.render(true).contains("\u{1b}["));
     assert!(!found.render(false).contains('\u{1b}'));
 }
 
 #[test]
-fn the_column_in_the_picture_is_the_column_of_the_finding() {
+fn rendered_column_matches_location() {
     let found = mistakes("organization = \"acme\"\nteam \"é€🙂\" { mumbers = [] }\n");
     let mumbers = found.iter().find(|finding| finding.code == Code::UnknownAttribute).unwrap();
     let place = mumbers.location.as_ref().unwrap();
@@ -109,7 +109,7 @@ fn the_column_in_the_picture_is_the_column_of_the_finding() {
 }
 
 #[test]
-fn places_far_apart_are_shown_each_by_itself_and_lines_without_end_not_at_all() {
+fn snippets_split_distant_spans_and_omit_long_lines() {
     let far = format!("organization = \"a\"\n{}organization = \"b\"\n", "# nothing\n".repeat(10_000));
     let shown = mistakes(&far).render(false);
     assert!(shown.contains("signalbox.hcl:10002:1\n") && shown.contains("signalbox.hcl:1:1\n"), "{shown}");
@@ -120,7 +120,7 @@ fn places_far_apart_are_shown_each_by_itself_and_lines_without_end_not_at_all() 
 }
 
 #[test]
-fn secrets_are_not_in_the_picture() {
+fn snippets_redact_secrets() {
     let text = "organization = \"acme\"\nworkspace \"w\" {\n  source \"directory\" { path = \"x\" }\n  \
                 variables           = { a = 1 }\n  \
                 sensitive_variables = { a = \"hunter2\", b = [\"hunter2\"], c = hunter2 }\n  \
@@ -135,7 +135,7 @@ fn secrets_are_not_in_the_picture() {
 }
 
 #[test]
-fn as_json_each_finding_says_where_and_what() {
+fn diagnostics_serialize_to_json() {
     let found =
         mistakes("organization = \"acme\"\nserver {\n}\nserver {\n}\nteam \"owners\" { members = [5] }\n");
     let json = serde_json::to_value(&found).unwrap();
@@ -156,7 +156,7 @@ fn as_json_each_finding_says_where_and_what() {
 }
 
 #[test]
-fn code_names_are_the_same_in_json_and_in_words() {
+fn serialized_names_match_as_str() {
     let found = mistakes(FIFTEEN);
     for finding in &found {
         assert_eq!(serde_json::to_value(finding.code).unwrap(), finding.code.as_str());
@@ -165,7 +165,7 @@ fn code_names_are_the_same_in_json_and_in_words() {
 }
 
 #[test]
-fn a_file_that_cannot_be_read_is_a_finding_without_a_place() {
+fn unreadable_file_error_has_no_location() {
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().join("missing.hcl");
     let found = Config::load(&path, &SystemHost).unwrap_err();
@@ -181,7 +181,7 @@ fn a_file_that_cannot_be_read_is_a_finding_without_a_place() {
 }
 
 #[test]
-fn bytes_that_are_not_text_have_a_place() {
+fn invalid_utf8_error_has_location() {
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().join("signalbox.hcl");
     std::fs::write(&path, b"organization = \"acme\"\n# \xff\n").unwrap();
@@ -192,7 +192,7 @@ fn bytes_that_are_not_text_have_a_place() {
 }
 
 #[test]
-fn a_file_on_disk_is_read_with_what_it_names() {
+fn load_reads_referenced_files() {
     let folder = tempfile::tempdir().unwrap();
     std::fs::create_dir(folder.path().join("policies")).unwrap();
     std::fs::write(folder.path().join("secret"), "s3cret\n").unwrap();
@@ -206,11 +206,11 @@ fn a_file_on_disk_is_read_with_what_it_names() {
     assert_eq!(loaded.warnings.iter().map(|warning| warning.code).collect::<Vec<_>>(), [Code::NoOwner]);
 }
 
-/// A token as `signalbox token new` makes it.
+/// A token in the format of `signalbox token new`.
 const TOKEN: &str = "signalbox_AbCdEfGhIjKlMnOpQrStUvWxYz0123456789-_AbCde";
 
 #[test]
-fn a_secret_is_shown_by_no_finding_wherever_it_stands() {
+fn misplaced_secrets_are_redacted() {
     let user = |attribute: &str| format!("user \"ada\" {{ {attribute} }}\n");
     let workspace = |attribute: &str| {
         format!("workspace \"w\" {{\n  source \"directory\" {{ path = \"w\" }}\n  {attribute}\n}}\n")

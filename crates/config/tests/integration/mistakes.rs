@@ -1,14 +1,14 @@
-//! Every mistake with its place, its words, and what would be right.
+//! Checks the location, message and help of each config error.
 //!
-//! The cases are in `mistakes/*.txt`: `### ` and the rule, the text, `---`, and a line for each finding with the other
-//! places that belong to it in brackets.
+//! The cases are in `mistakes/*.txt`. Each has a `### ` title, the input, `---`, and one line per diagnostic, with
+//! related locations in brackets.
 
 use std::path::Path;
 
 use crate::common::FakeHost;
 use config::Config;
 
-/// Follows the text of a case, so that nothing but the mistake is wrong with it.
+/// Appended to each case, so that only the error under test is reported.
 const REST: &str = r#"
 organization = "acme"
 user "owner" { token_sha256 = "0000000000000000000000000000000000000000000000000000000000000000" }
@@ -62,19 +62,19 @@ macro_rules! checks {
 }
 
 checks! {
-    what_does_not_belong_there_or_has_no_proper_name: "structure", REST;
-    users_and_teams_that_cannot_work: "identities", REST;
-    values_of_the_wrong_kind_or_beyond_their_limits: "values", REST;
-    engines_and_versions_that_cannot_be_had: "engines", REST;
-    policy_sets_that_would_not_be_checked: "policy_sets", REST;
-    workspaces_that_could_not_run_or_would_break_a_promise: "workspaces", REST;
-    projects_variable_sets_notifications_and_run_tasks_that_are_invalid: "objects", REST;
-    expressions_without_a_value: "expressions", REST;
-    locals_for_each_and_defaults_that_are_invalid: "generated", REST;
-    a_file_that_is_not_hcl_gets_a_place_and_a_guess: "syntax", "";
+    reports_invalid_structure: "structure", REST;
+    reports_invalid_identities: "identities", REST;
+    reports_invalid_values: "values", REST;
+    reports_invalid_engines: "engines", REST;
+    reports_invalid_policy_sets: "policy_sets", REST;
+    reports_invalid_workspaces: "workspaces", REST;
+    reports_invalid_objects: "objects", REST;
+    reports_invalid_expressions: "expressions", REST;
+    reports_invalid_generated_workspaces: "generated", REST;
+    reports_invalid_syntax: "syntax", "";
 }
 
 #[test]
-fn what_the_cases_have_in_common_is_right() {
+fn shared_fixture_is_valid() {
     assert_eq!(findings(REST), Vec::<String>::new());
 }

@@ -1,14 +1,13 @@
-//! Configurations that are large.
+//! Large and pathological configurations.
 
 use std::path::Path;
 
 use crate::common::{FakeHost, many};
 use config::{Code, Config, Severity};
 
-/// `cargo run --release -p config --example load` measures it. Whatever compares each of them with all others would take
-/// minutes here.
+/// A quadratic algorithm would take minutes here. To measure, run `cargo run --release -p config --example load`.
 #[test]
-fn ten_thousand_workspaces_are_read_and_their_secrets_hidden() {
+fn loads_and_validates_10000_workspaces() {
     let text = many::many(10_000);
     let loaded = Config::parse(&text, Path::new("/etc/signalbox/f"), &FakeHost::new()).unwrap();
     assert!(loaded.warnings.is_empty(), "{}", loaded.warnings);
@@ -32,7 +31,7 @@ fn ten_thousand_workspaces_are_read_and_their_secrets_hidden() {
 }
 
 #[test]
-fn an_error_behind_a_thousand_warnings_is_an_error() {
+fn warning_limit_does_not_hide_errors() {
     let twice = "\"owner\", ".repeat(5_000);
     let text = format!(
         "organization = \"a\"\nuser \"owner\" {{ token_sha256 = \"{}\" }}\nteam \"owners\" {{ members = [{twice}] }}\n\
@@ -45,9 +44,9 @@ fn an_error_behind_a_thousand_warnings_is_an_error() {
     assert_eq!(found.iter().last().unwrap().severity, Severity::Warning);
 }
 
-/// Whatever looks at the line, at all names or at the whole text again for each mistake would take minutes here.
+/// Rescanning the line, all names or the whole text for each error would take minutes here.
 #[test]
-fn a_text_that_is_made_to_keep_the_daemon_busy_ends_with_an_error() {
+fn pathological_input_fails_with_bounded_output() {
     const BYTES: usize = 1 << 18;
     let repeated = |piece: &str| piece.repeat(BYTES / piece.len());
     let value = |value: String| {
@@ -110,7 +109,7 @@ fn a_text_that_is_made_to_keep_the_daemon_busy_ends_with_an_error() {
 }
 
 #[test]
-fn a_file_that_is_too_large_is_refused() {
+fn oversized_file_is_rejected() {
     let text = "#\n".repeat((8 << 20) + 1);
     let found = Config::parse(&text, Path::new("/etc/signalbox/f"), &FakeHost::new()).unwrap_err();
     let said = found.to_string();
@@ -118,7 +117,7 @@ fn a_file_that_is_too_large_is_refused() {
 }
 
 #[test]
-fn a_large_map_is_compared_with_another_by_its_names() {
+fn detects_duplicate_keys_across_large_maps() {
     let variables = |kind: &str| -> String {
         (0..50_000).map(|number| format!("    {kind}{number} = \"1\"\n")).collect()
     };
@@ -154,7 +153,7 @@ fn parse(text: &str) -> Result<config::Loaded, config::Diagnostics> {
 
 /// Copying or scanning the map for each workspace would exceed the size limit, and following each trigger would take hours.
 #[test]
-fn ten_thousand_generated_workspaces_share_a_large_map_and_form_a_chain() {
+fn shared_maps_and_trigger_chains_scale() {
     let previous: String =
         (1..=10_000).map(|number| format!("\"{number}\" = \"w-{}\"\n", number - 1)).collect();
     let text = format!(
@@ -169,7 +168,7 @@ fn ten_thousand_generated_workspaces_share_a_large_map_and_form_a_chain() {
 }
 
 #[test]
-fn ten_thousand_generated_workspaces_inherit_a_project_a_notification_and_a_run_task() {
+fn defaults_scale_to_10000_workspaces() {
     let text = format!(
         "locals {{\nkeys = {}\n}}\nproject \"shop\" {{}}\nvariable_set \"set\" {{}}\nrun_task \"scan\" {{ url = \"https://a\" }}\n\
          workspace_defaults {{\nproject = \"shop\"\nvariable_sets = [\"set\"]\nrun_task \"scan\" {{}}\n\
@@ -183,7 +182,7 @@ fn ten_thousand_generated_workspaces_inherit_a_project_a_notification_and_a_run_
 }
 
 #[test]
-fn too_many_generated_workspaces_are_refused_before_any_is_read() {
+fn workspace_limit_is_checked_before_decoding() {
     let block = |label| format!("workspace \"{label}\" {{\nfor_each = local.keys\nauto_apply = 1\n}}\n");
     let found =
         parse(&format!("locals {{\nkeys = {}\n}}\n{}{}", keys(51), block("a"), block("b"))).unwrap_err();
@@ -192,7 +191,7 @@ fn too_many_generated_workspaces_are_refused_before_any_is_read() {
 }
 
 #[test]
-fn values_that_grow_without_bound_are_refused() {
+fn unbounded_growth_exceeds_evaluation_budget() {
     let doubled = |step: &str| -> String {
         let steps = (0..60)
             .map(|number| format!("a{} = {}\n", number + 1, step.replace('@', &format!("local.a{number}"))));
@@ -216,7 +215,7 @@ fn values_that_grow_without_bound_are_refused() {
 }
 
 #[test]
-fn a_long_chain_of_local_values_needs_no_deep_stack() {
+fn long_locals_chain_does_not_overflow_stack() {
     let chain: String = (0..20_000).map(|number| format!("a{number} = local.a{}\n", number + 1)).collect();
     let text =
         format!("locals {{\n{chain}a20000 = \"end\"\n}}\nworkspace \"w\" {{ description = local.a0 }}");

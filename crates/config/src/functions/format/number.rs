@@ -79,7 +79,7 @@ fn exponent(number: &BigDecimal) -> i64 {
     number.digits() as i64 - 1 - number.fractional_digit_count()
 }
 
-/// Exponent notation with at least that many decimal places.
+/// Formats `number` in exponent notation with at least `places` decimal places.
 fn scientific(number: &BigDecimal, places: usize) -> String {
     let digits = number.as_bigint_and_exponent().0.to_string();
     let (first, fraction) = digits.split_at(1);

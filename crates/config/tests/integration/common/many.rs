@@ -1,8 +1,8 @@
-//! Configurations of any size.
+//! Generates configurations of any size.
 
 use std::fmt::Write as _;
 
-/// A configuration with that many workspaces, each with what most have.
+/// Generates a configuration with the given number of typical workspaces.
 pub(crate) fn many(workspaces: usize) -> String {
     let mut text = format!(
         "organization = \"acme\"\nuser \"owner\" {{ token_sha256 = \"{}\" }}\n\

@@ -1,4 +1,4 @@
-//! A machine made of tables.
+//! An in-memory `Host` for tests.
 
 pub(crate) mod many;
 

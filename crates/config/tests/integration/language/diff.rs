@@ -1,4 +1,4 @@
-//! What differs between two configurations.
+//! Diffs between configurations.
 
 use config::diff::{Action, Checksums, Snapshot};
 
@@ -26,7 +26,7 @@ fn changes(old: &str, new: &str) -> Vec<String> {
 }
 
 #[test]
-fn blocks_and_settings_are_added_changed_and_removed() {
+fn diff_reports_additions_changes_and_removals() {
     let old = "workspace \"a\" { access = { platform = \"read\" } }\nworkspace \"b\" {}";
     let new = "workspace \"a\" { auto_apply = true }\nworkspace \"c\" {}\nserver {\nlisten = \"127.0.0.1:1\"\ncancel_grace = \"90s\"\n}";
     assert_eq!(
@@ -45,14 +45,14 @@ fn blocks_and_settings_are_added_changed_and_removed() {
 }
 
 #[test]
-fn a_refactoring_changes_nothing() {
+fn equivalent_configs_have_empty_diff() {
     let written = "workspace \"w-b\" { variables = { m = { x = 1, y = 2 } } }\nworkspace \"w-a\" { variables = { m = { y = 2, x = 1 } } }";
     let generated = "workspace_defaults { variables = { m = { x = 1, y = 2 } } }\nworkspace \"w\" { for_each = toset([\"a\", \"b\"]) }";
     assert_eq!(changes(written, generated), [""; 0]);
 }
 
 #[test]
-fn a_changed_secret_is_reported_without_its_values() {
+fn diff_hides_secret_values() {
     let text = r#"
 locals { secret = "SECRET" }
 vcs "github" { token = local.secret }
@@ -81,7 +81,7 @@ workspace "w" {
 }
 
 #[test]
-fn small_changes_are_not_lost() {
+fn diff_detects_subtle_changes() {
     for (old, new) in [
         ("", "variables = { a = null }"),
         ("variables = { a = \"\" }", "variables = { a = [] }"),
@@ -95,7 +95,7 @@ fn small_changes_are_not_lost() {
 }
 
 #[test]
-fn stored_checksums_keep_their_format_and_omit_hidden_values() {
+fn checksums_are_stable_and_omit_secrets() {
     let checksums = |auto_apply: bool, password: &str| {
         Checksums::of(&valid(&format!(
             "workspace \"a\" {{\nauto_apply = {auto_apply}\nsensitive_variables = {{ v = \"{password}\" }}\n}}"
@@ -117,7 +117,7 @@ fn stored_checksums_keep_their_format_and_omit_hidden_values() {
 }
 
 #[test]
-fn moving_blocks_that_define_variables_changes_nothing() {
+fn diff_ignores_moved_blocks() {
     let defaults = "workspace_defaults { variables = { a = 1, b = 1 } }";
     let workspace = "workspace \"w\" { variables = { a = 2 } }";
     let old = valid(&format!("{defaults}\n{workspace}"));

@@ -13,7 +13,7 @@ fn names(config: &Config) -> Vec<&str> {
 }
 
 #[test]
-fn generated_workspaces_equal_those_written_out() {
+fn for_each_matches_explicit_workspaces() {
     let generated = valid(
         r#"
 workspace "app" {
@@ -54,7 +54,7 @@ workspace "test-net" {}
 }
 
 #[test]
-fn an_empty_for_each_generates_nothing_and_a_label_is_not_a_name() {
+fn for_each_allows_empty_input_and_repeated_labels() {
     let config = valid(
         "workspace \"app\" { for_each = {} }\nworkspace \"app\" { for_each = toset([\"b\", \"a\", \"b\"]) }\nworkspace \"app\" {}",
     );
@@ -63,7 +63,7 @@ fn an_empty_for_each_generates_nothing_and_a_label_is_not_a_name() {
 
 /// The results are those of `terraform console`.
 #[test]
-fn functions_give_the_results_of_terraform() {
+fn collection_functions_match_terraform() {
     for (expression, expected) in [
         (r#"toset(["b", "a", "b"])"#, json!(["a", "b"])),
         (r#"{ for k, v in toset(["b", "a"]) : k => v }"#, json!({ "a": "a", "b": "b" })),
@@ -84,7 +84,7 @@ fn functions_give_the_results_of_terraform() {
 }
 
 #[test]
-fn a_loop_variable_shadows_each_and_local() {
+fn loop_variable_shadows_each_and_local() {
     let config = valid(
         r#"workspace "w" {
   for_each  = { a = 1 }
@@ -110,7 +110,7 @@ workspace_defaults {
 "#;
 
 #[test]
-fn a_workspace_inherits_what_it_does_not_set() {
+fn workspace_inherits_unset_settings() {
     let config = valid(&format!("{DEFAULTS}workspace \"net\" {{}}"));
     let written = DEFAULTS.replace("workspace_defaults", "workspace \"net\"");
     assert_eq!(config, valid(&written));
@@ -138,7 +138,7 @@ fn maps_merge_by_key_and_blocks_are_replaced() {
 }
 
 #[test]
-fn a_replaced_block_keeps_its_position() {
+fn overriding_block_preserves_order() {
     for template in [
         "hook \"NAME\" {\nwhen = \"before_plan\"\ncommand = \"echo VALUE\"\n}\n",
         "schedule \"NAME\" { cron = \"0 VALUE * * *\" }\n",
@@ -158,7 +158,7 @@ fn a_replaced_block_keeps_its_position() {
 }
 
 #[test]
-fn null_removes_an_inherited_setting_key_or_block() {
+fn null_removes_inherited_values() {
     let own = r#"workspace "net" {
   auto_apply        = null
   terraform_version = null
@@ -176,7 +176,7 @@ fn null_removes_an_inherited_setting_key_or_block() {
 }
 
 #[test]
-fn the_shipped_example_has_fifty_workspaces_in_few_lines() {
+fn shipped_example_generates_fifty_workspaces() {
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../config/fifty-workspaces.hcl");
     let text = std::fs::read_to_string(&path).unwrap();
     assert!(text.lines().count() <= 60);

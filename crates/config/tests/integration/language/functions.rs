@@ -9,14 +9,14 @@ use serde_json::{Value, json};
 
 use super::{valid, variable, with_head};
 
-/// A list with the expression's value as JSON, or the error.
+/// Evaluates an expression to a one-element list that holds its JSON encoding.
 fn evaluate(expression: &str) -> Result<Value, String> {
     with_head(&format!("workspace \"w\" {{ variables = {{ v = [jsonencode({expression})] }} }}"))
         .map(|loaded| loaded.config.workspaces["w"].variables["v"].clone())
         .map_err(|found| found.to_string())
 }
 
-/// The same lists from one `terraform console`, with an empty list for an error.
+/// Like [`evaluate`], for all expressions in one `terraform console`. An error yields an empty list.
 fn terraform<'e>(expressions: impl Iterator<Item = &'e str>) -> Vec<Value> {
     let cases: String = expressions.map(|case| format!("try([jsonencode({case})], []),")).collect();
     let directory = tempfile::tempdir().unwrap();
@@ -91,7 +91,7 @@ fn depth_is_limited() {
 }
 
 #[test]
-fn try_reports_limits_and_mistakes() {
+fn try_propagates_uncatchable_errors() {
     for (expression, message) in [
         ("range(1e18)", "more than 1024 elements"),
         (r#"format("%.1001f", 1)"#, "precision exceeds"),

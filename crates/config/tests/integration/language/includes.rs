@@ -46,7 +46,7 @@ impl Files {
 }
 
 #[test]
-fn patterns_match_sorted_files_once_and_skip_hidden_ones() {
+fn globs_sort_deduplicate_and_skip_dotfiles() {
     let files = Files::new("", &[]);
     for name in ["top", "d/b", "d/a", "d/x/c", "d/x/y/e", "d/.swap", "d/.git/f"] {
         let label = name.rsplit(['/', '.']).next().unwrap();
@@ -69,7 +69,7 @@ fn patterns_match_sorted_files_once_and_skip_hidden_ones() {
 }
 
 #[test]
-fn paths_start_at_the_file_that_they_are_written_in() {
+fn paths_resolve_against_containing_file() {
     let main = r#"include = "apps/*.hcl"
 locals { shared = file("secret") }
 workspace_defaults {
@@ -92,7 +92,7 @@ workspace_defaults {
 }
 
 #[test]
-fn the_defaults_of_an_included_file_apply_to_that_file_only() {
+fn included_defaults_are_file_scoped() {
     let defaults = |variables: &str, name: &str| {
         format!("workspace_defaults {{ variables = {{ {variables} }} }}\nworkspace {name:?} {{}}\n")
     };
@@ -106,7 +106,7 @@ fn the_defaults_of_an_included_file_apply_to_that_file_only() {
 }
 
 #[test]
-fn errors_name_the_included_file_and_its_line() {
+fn errors_report_included_file_and_line() {
     let main = "include = \"d/*.hcl\"\nworkspace \"w\" {}";
     let files = Files::new(main, &[("d/a.hcl", "# é"), ("d/b.hcl", "\nworkspace \"w\" { auto_apply = 1 }")]);
     let findings = files.findings();
@@ -120,7 +120,7 @@ fn errors_name_the_included_file_and_its_line() {
 }
 
 #[test]
-fn what_cannot_be_included_is_reported() {
+fn invalid_includes_are_reported() {
     for (include, content, expected) in [
         ("\"d/*.hcl\"", &b"a = {"[..], "d/a.hcl:1:5: error[syntax]"),
         (
@@ -169,7 +169,7 @@ fn what_cannot_be_included_is_reported() {
 }
 
 #[test]
-fn a_broken_file_reveals_no_secret_of_another_and_is_still_listed() {
+fn syntax_error_keeps_included_files_secret() {
     let twice = "workspace \"w\" { sensitive_variables = { a = \"hunter2\", a = \"hunter2\" } }";
     let files = Files::new("include = \"*.hcl\"", &[("a.hcl", twice), ("b.hcl", "x = \"hunter2\" y")]);
     let found = files.load().unwrap_err();
@@ -179,7 +179,7 @@ fn a_broken_file_reveals_no_secret_of_another_and_is_still_listed() {
 }
 
 #[test]
-fn too_many_or_too_large_files_are_refused() {
+fn include_limits_are_enforced() {
     let files = Files::new("include = \"d/*.hcl\"", &[]);
     (0..1_000)
         .for_each(|number| files.write(&format!("d/{number}.hcl"), format!("workspace \"w{number}\" {{}}")));
@@ -195,7 +195,7 @@ fn too_many_or_too_large_files_are_refused() {
 }
 
 #[test]
-fn a_candidate_is_read_as_if_it_were_installed() {
+fn candidate_resolves_against_installed_config() {
     let workspace =
         "workspace \"w\" {\n  source \"directory\" { path = \"w\" }\n  description = file(\"../note\")\n}";
     let main = "include = [\"d/*.hcl\", \"*.hcl\"]";
@@ -217,7 +217,7 @@ fn a_candidate_is_read_as_if_it_were_installed() {
 }
 
 #[test]
-fn the_documented_yaml_file_generates_workspaces() {
+fn documented_yaml_example_generates_workspaces() {
     let manual = include_str!("../../../../../docs/reference/functions.md");
     let (_, section) = manual.split_once("## Workspaces from a YAML file").unwrap();
     let example = |fence| section.split_once(fence).unwrap().1.split_once("```").unwrap().0;
@@ -232,7 +232,7 @@ fn the_documented_yaml_file_generates_workspaces() {
 }
 
 #[test]
-fn variable_origins_list_the_strongest_definition_first() {
+fn variable_origins_are_ordered_by_precedence() {
     let main = r#"include = "a.hcl"
 workspace_defaults {
   variables             = { all = 1, shared = 1, removed = 1, restored = 1 }

@@ -1,4 +1,4 @@
-//! What a file without mistakes means.
+//! The semantics of valid config files.
 
 mod diff;
 mod for_each;
@@ -16,7 +16,7 @@ use config::{Config, Diagnostics, EngineChoice, Loaded, Source, TokenDigest};
 use lifecycle::AccessLevel;
 use serde_json::json;
 
-/// The example of the product's description, with digests in their places.
+/// A representative configuration with valid token digests.
 const EXAMPLE: &str = r##"
 server {
   listen              = "127.0.0.1:8080"
@@ -70,7 +70,7 @@ fn workspace(body: &str) -> config::WorkspaceConfig {
     }
 }
 
-/// Parses blocks, after the lines that every file needs.
+/// Parses `text` together with the settings that every file needs.
 fn with_head(text: &str) -> Result<Loaded, Diagnostics> {
     parse(&format!("{text}\n{HEAD}"))
 }
@@ -92,7 +92,7 @@ fn variable(expression: &str) -> serde_json::Value {
 }
 
 #[test]
-fn the_example_loads_without_a_warning() {
+fn example_loads_without_warnings() {
     let loaded = parse(EXAMPLE).unwrap();
     assert!(loaded.warnings.is_empty(), "{}", loaded.warnings);
     let config = loaded.config;
@@ -121,7 +121,7 @@ fn the_example_loads_without_a_warning() {
 }
 
 #[test]
-fn whatever_is_left_out_has_its_default() {
+fn omitted_settings_use_defaults() {
     let loaded = parse("organization = \"acme\"").unwrap();
     let server = loaded.config.server;
     assert_eq!(server.listen, "127.0.0.1:8080".parse().unwrap());
@@ -152,7 +152,7 @@ fn whatever_is_left_out_has_its_default() {
 }
 
 #[test]
-fn the_public_url_is_where_it_listens_unless_it_is_given() {
+fn public_url_defaults_to_listen_address() {
     let url = |server: &str, bound: &str| {
         let config = parse(&format!("organization = \"acme\"\nserver {{\n{server}\n}}")).unwrap().config;
         config.server.public_url(bound.parse().unwrap()).to_string()
@@ -168,7 +168,7 @@ fn the_public_url_is_where_it_listens_unless_it_is_given() {
 }
 
 #[test]
-fn paths_start_at_the_files_directory() {
+fn paths_resolve_against_config_directory() {
     let terraform = |path: &str| workspace(&format!("  terraform = \"{path}\"")).engine.terraform.unwrap();
     assert_eq!(terraform("terraform-1.11"), PathBuf::from("terraform-1.11"));
     assert_eq!(terraform("./bin/terraform"), PathBuf::from("/etc/signalbox/bin/terraform"));
@@ -187,7 +187,7 @@ fn variables_take_any_value() {
 }
 
 #[test]
-fn a_template_is_the_text_that_terraform_makes_of_its_parts() {
+fn template_interpolation_matches_terraform() {
     assert_eq!(variable("\"a${\"b\"}c\""), json!("abc"));
     assert_eq!(variable("\"${\"${\"a\"}b\"}\""), json!("ab"));
     assert_eq!(variable("\"${1.50}-${-1e3}-${true}\""), json!("1.5--1000-true"));
@@ -233,7 +233,7 @@ fn operations_are_evaluated() {
 }
 
 #[test]
-fn terraform_runs_in_a_folder_of_any_source() {
+fn working_directory_applies_to_any_source() {
     assert_eq!(workspace("  working_directory = \"./live//prod/\"").working_directory, "live/prod");
     let git = |attributes: &str| {
         let source = format!("  source \"git\" {{\n    url = \"./infra.git\"\n{attributes}\n  }}\n");
@@ -247,7 +247,7 @@ fn terraform_runs_in_a_folder_of_any_source() {
 }
 
 #[test]
-fn a_password_of_a_repository_from_the_environment_is_where_it_belongs() {
+fn git_password_from_env_does_not_warn() {
     let with = |password: &str| {
         let url = format!("https://user:{password}@git.example/x.git");
         let source = format!("source \"git\" {{\n    url = \"{url}\"\n  }}");
@@ -261,7 +261,7 @@ fn a_password_of_a_repository_from_the_environment_is_where_it_belongs() {
 }
 
 #[test]
-fn env_and_file_stand_wherever_a_value_may() {
+fn env_and_file_work_in_any_expression() {
     assert_eq!(variable("env(\"DB_PASSWORD\")"), json!("hunter2"));
     assert_eq!(variable("\"<${env(\"DB_PASSWORD\")}>\""), json!("<hunter2>"));
     assert_eq!(variable("[(env(\"DB_PASSWORD\"))]"), json!(["hunter2"]));
@@ -272,7 +272,7 @@ fn env_and_file_stand_wherever_a_value_may() {
 }
 
 #[test]
-fn a_value_from_outside_is_never_read_as_a_template() {
+fn env_values_are_not_interpolated() {
     let tricky = "${file(\"/etc/shadow\")} %{ if true }\"\\\n";
     assert_eq!(variable("env(\"TRICKY\")"), json!(tricky));
     assert_eq!(variable("\"<${env(\"TRICKY\")}>\""), json!(format!("<{tricky}>")));
@@ -281,7 +281,7 @@ fn a_value_from_outside_is_never_read_as_a_template() {
 }
 
 #[test]
-fn a_team_has_the_level_that_the_workspace_gives_it() {
+fn team_level_follows_workspace_access() {
     let text = format!(
         "{EXAMPLE}\nteam \"low\" {{ members = [\"operator\"] }}\nteam \"high\" {{ members = [\"operator\"] }}\n\
          workspace \"w\" {{\n  source \"directory\" {{ path = \"x\" }}\n  access = {{ high = \"admin\", low = \"read\" }}\n}}",
@@ -291,7 +291,7 @@ fn a_team_has_the_level_that_the_workspace_gives_it() {
     assert_eq!(config.level("low", "w", &never), Some(AccessLevel::Read));
     assert_eq!(config.level("high", "w", &never), Some(AccessLevel::Admin));
     assert_eq!(config.level("low", "unknown", &never), None);
-    // what was said last counts for a workspace that is in the file no more, and for no other
+    // The last known grants apply only to a workspace that was removed from the config.
     let last = [("low".to_owned(), AccessLevel::Plan)].into();
     assert_eq!(config.level("low", "unknown", &last), Some(AccessLevel::Plan));
     assert_eq!(config.level("low", "w", &last), Some(AccessLevel::Read));
@@ -299,7 +299,7 @@ fn a_team_has_the_level_that_the_workspace_gives_it() {
 }
 
 #[test]
-fn a_token_leads_to_its_user() {
+fn looks_up_user_by_token() {
     let config = parse(EXAMPLE).unwrap().config;
     let user = |token| config.user_by_token(&TokenDigest::of(token)).map(|user| user.name.as_str());
     assert_eq!(user("owner"), Some("owner"));
@@ -309,7 +309,7 @@ fn a_token_leads_to_its_user() {
 }
 
 #[test]
-fn policy_sets_find_their_workspaces() {
+fn policy_sets_match_workspaces_by_pattern() {
     let config = parse(EXAMPLE).unwrap().config;
     let names = |workspace| config.policy_sets_of(workspace).map(|set| set.name.as_str()).collect::<Vec<_>>();
     assert_eq!(names("network-prod"), ["baseline"]);
@@ -323,7 +323,7 @@ fn policy_sets_find_their_workspaces() {
 }
 
 #[test]
-fn what_only_moved_is_unchanged() {
+fn equality_ignores_source_locations() {
     let before = parse(EXAMPLE).unwrap().config;
     let moved = parse(&format!("# a comment\n\n{EXAMPLE}")).unwrap().config;
     assert_eq!(before, moved);
@@ -344,13 +344,13 @@ fn what_only_moved_is_unchanged() {
 }
 
 #[test]
-fn a_byte_order_mark_and_windows_line_ends_change_nothing() {
+fn bom_and_crlf_are_ignored() {
     let windows = format!("\u{feff}{}", EXAMPLE.replace('\n', "\r\n"));
     assert_eq!(parse(&windows).unwrap().config, parse(EXAMPLE).unwrap().config);
 }
 
 #[test]
-fn the_shipped_file_loads_as_it_is_and_with_all_of_its_settings_on() {
+fn shipped_config_loads_with_all_settings_enabled() {
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../config/signalbox.hcl");
     let text = std::fs::read_to_string(&path).unwrap();
 
@@ -389,7 +389,7 @@ fn the_shipped_file_loads_as_it_is_and_with_all_of_its_settings_on() {
     let config = loaded.config;
     let workspace = &config.workspaces["network-prod"];
     assert_eq!(config.server.encryption.ids().count(), 2);
-    // what is not secret may be for runs to read as well
+    // Files without secrets stay readable by runs.
     let secret =
         ["api-key", "bucket.secret", "encryption.key", "kubeconfig", "oidc.secret", "pod-template.yaml"]
             .map(|name| Path::new("/etc/signalbox").join(name));
@@ -400,7 +400,7 @@ fn the_shipped_file_loads_as_it_is_and_with_all_of_its_settings_on() {
 }
 
 #[test]
-fn a_workspace_selects_an_agent_pool_whose_tokens_authenticate_no_user() {
+fn agent_pool_tokens_do_not_authenticate_users() {
     let tokens = ["old", "new"].map(TokenDigest::of);
     let text = format!(
         "organization = \"acme\"\nworkspace \"remote\" {{ agent_pool = \"private\" }}\nworkspace \"local\" {{}}\n\
@@ -415,7 +415,7 @@ fn a_workspace_selects_an_agent_pool_whose_tokens_authenticate_no_user() {
 }
 
 #[test]
-fn a_cluster_needs_shared_storage_a_public_url_and_a_known_pool() {
+fn cluster_requires_storage_url_and_pool() {
     let text = "organization = \"acme\"\nserver {\ncluster {\naddress = \"10.0.0.11:8080\"\nagent_pool = \"typo\"\n}\n}\n";
     let errors = parse(text).unwrap_err().to_string();
     for expected in ["needs `database_url`", "needs `bucket`", "needs `public_url`", "typo"] {

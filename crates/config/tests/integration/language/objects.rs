@@ -25,7 +25,7 @@ workspace_defaults {
 "#;
 
 #[test]
-fn tags_merge_by_key_and_named_blocks_replace_their_defaults() {
+fn tags_merge_and_named_blocks_override_defaults() {
     let own = r#"
 workspace "a" {
   for_each = toset(["x"])
@@ -69,7 +69,7 @@ project "shop" {
 }"#;
 
 #[test]
-fn a_diff_names_changed_secrets_without_their_values_and_their_files_are_hidden() {
+fn diff_hides_object_secrets() {
     let (old, new) = (valid(SECRETS), valid(&SECRETS.replace("hunter2", "hunter3")));
     let changes = old.changes(&new);
     let names: Vec<_> =
@@ -83,7 +83,7 @@ fn a_diff_names_changed_secrets_without_their_values_and_their_files_are_hidden(
 }
 
 #[test]
-fn errors_show_no_secret() {
+fn errors_redact_secrets() {
     for (from, to) in [
         ("https:", "ftp:"),
         ("token", "tokn"),

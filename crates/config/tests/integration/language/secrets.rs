@@ -6,7 +6,7 @@ use config::Code;
 
 use super::{valid, with_head};
 
-/// Ways to pass on the value of `local.secret`.
+/// Expressions that propagate the value of `local.secret`.
 const ROUTES: &[&str] = &[
     "local.secret",
     "\"a${local.secret}\"",
@@ -37,7 +37,7 @@ const ROUTES: &[&str] = &[
 ];
 
 #[test]
-fn text_from_the_environment_never_becomes_a_name() {
+fn env_value_cannot_become_workspace_name() {
     for route in ROUTES {
         for body in [
             "for_each = toset([local.x])",
@@ -59,7 +59,7 @@ fn text_from_the_environment_never_becomes_a_name() {
 }
 
 #[test]
-fn a_file_is_secret_if_it_reaches_a_sensitive_attribute() {
+fn sensitive_attribute_marks_source_file_secret() {
     for route in ROUTES {
         let files = |attribute: &str| {
             let locals = format!("locals {{\nsecret = file(\"secret\")\nx = {route}\n}}");
@@ -76,13 +76,13 @@ fn a_file_is_secret_if_it_reaches_a_sensitive_attribute() {
 }
 
 #[test]
-fn a_name_next_to_a_secret_stays_public() {
+fn secret_does_not_taint_sibling_values() {
     let names = r#"toset([reverse(values({ a = env("DB_PASSWORD"), b = "x" }))[0]])"#;
     assert!(valid(&format!("workspace \"w\" {{ for_each = {names} }}")).workspaces.contains_key("w-x"));
 }
 
 #[test]
-fn no_diagnostic_shows_a_secret() {
+fn diagnostics_never_leak_secrets() {
     let from_env = "locals { secret = env(\"DB_PASSWORD\") }\n";
     for text in [
         "locals { a = [\"hunter2\", 1 + 1] }".to_owned(),
@@ -136,7 +136,7 @@ fn nonsensitive_applies_only_to_its_result() {
 }
 
 #[test]
-fn a_nonsensitive_file_is_secret_if_it_reaches_a_sensitive_attribute() {
+fn sensitive_attribute_marks_nonsensitive_file_secret() {
     let config = valid(
         r#"locals { a = upper(nonsensitive(file("secret"))) }
 workspace "w" { sensitive_variables = { a = local.a } }"#,
