@@ -1,4 +1,4 @@
-//! A whole check as a process: a request file in, a log on standard output and a report file out.
+//! The policy check process. It reads a request file, logs to standard output, and writes a report file.
 
 use std::{
     fs,
@@ -16,10 +16,10 @@ use crate::{
     Input, InputError, Limits, PolicyReport, PolicySet, ReportError, SetReport, SetSettings, render::Part,
 };
 
-/// The format this build writes, and the only one it reads.
+/// The request format version. No other version can be read.
 pub const REQUEST_FORMAT: u32 = 2;
 
-/// What to check, and where to put the answer.
+/// The inputs and report path of a policy check.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct CheckRequest {
@@ -31,10 +31,10 @@ pub struct CheckRequest {
     pub run: serde_json::Value,
     /// The policy sets in the order in which they are evaluated.
     pub sets: Vec<SetRequest>,
-    /// How many Sentinel policies are evaluated at once.
+    /// The number of Sentinel policies to evaluate concurrently.
     #[serde(default = "one_thread")]
     pub threads: NonZeroUsize,
-    /// Where the report goes. The file appears when the check is over, and whole.
+    /// The report's path. The file is created atomically when the check finishes.
     pub report: PathBuf,
 }
 
@@ -42,14 +42,14 @@ pub struct CheckRequest {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct SetRequest {
-    /// Its name in the configuration.
+    /// The set's name in the configuration.
     pub name: String,
-    /// Its folder.
+    /// The set's root directory.
     pub path: PathBuf,
-    /// Wall time for each of its policies in milliseconds, more than 0.
+    /// The wall-clock limit per policy, in milliseconds. Must be positive.
     #[serde(default = "default_time_limit_ms")]
     pub time_limit_ms: u64,
-    /// What the configuration says of it beside that.
+    /// The set's other settings.
     #[serde(default)]
     pub settings: SetSettings,
 }
@@ -62,7 +62,7 @@ fn default_time_limit_ms() -> u64 {
     crate::result::millis(Limits::default().time)
 }
 
-/// Why there is no report.
+/// An error that prevents a check from producing a report.
 #[derive(Debug, thiserror::Error)]
 pub enum CheckError {
     /// A file of the request could not be read.
@@ -70,29 +70,29 @@ pub enum CheckError {
     Unreadable {
         /// The file.
         path: PathBuf,
-        /// What the system said.
+        /// The underlying I/O error.
         source: io::Error,
     },
-    /// The request is not one.
+    /// The request file is malformed.
     #[error("policy check request {path}: {source}")]
     Malformed {
         /// The request file.
         path: PathBuf,
-        /// Where and why.
+        /// The underlying JSON error.
         source: serde_json::Error,
     },
-    /// A request of another version of Signalbox.
+    /// The request has an unsupported format version.
     #[error("the policy check request has format {0}, this build reads format {REQUEST_FORMAT}")]
     Format(u32),
-    /// No policy can end in no time.
+    /// The named set has a time limit of zero.
     #[error("the time limit of policy set {0} is 0; give each policy at least 1 ms")]
     NoTime(String),
     /// The plan is not usable.
     #[error("{path}: {source}")]
     Plan {
-        /// The plan's JSON.
+        /// The path of the plan JSON.
         path: PathBuf,
-        /// What is wrong with it.
+        /// The validation error.
         source: InputError,
     },
     /// The report could not be written.
@@ -105,7 +105,7 @@ impl CheckRequest {
     ///
     /// # Errors
     ///
-    /// If the file cannot be read or is no request of this format.
+    /// If the file is unreadable or malformed.
     pub fn read(path: &Path) -> Result<Self, CheckError> {
         let bytes =
             fs::read(path).map_err(|source| CheckError::Unreadable { path: path.to_owned(), source })?;
@@ -114,11 +114,11 @@ impl CheckRequest {
     }
 }
 
-/// Evaluates every policy of every set of the request. Does not write the report.
+/// Evaluates every policy in the request, without writing the report.
 ///
 /// # Errors
 ///
-/// If the request or its plan is not usable. A set that cannot be loaded is no error: it is in the report.
+/// If the request or its plan is invalid. Errors from loading a set are recorded in the report instead.
 pub fn check(request: &CheckRequest) -> Result<PolicyReport, CheckError> {
     check_telling(request, &mut |_| ())
 }
@@ -166,14 +166,13 @@ fn check_set(
     report
 }
 
-/// The process entry of `signalbox policy-check REQUEST`: evaluates the request, prints the policy log to standard
-/// output, then writes the report. Exits with 0 if there is a report, whatever its outcome; else with 1 and the
-/// reason on standard error.
+/// The entry point of `signalbox policy-check REQUEST`. Prints the policy log to standard output, then writes the
+/// report. Exits with 0 if a report was written, whatever its outcome. Otherwise prints the error and exits with 1.
 pub fn run_check(request: &Path) -> ExitCode {
     match checked(request) {
         Ok(()) => ExitCode::SUCCESS,
         Err(error) => {
-            // there is no one left to tell if standard error is gone too
+            // A failure to write to standard error cannot be reported.
             let _ = writeln!(io::stderr(), "policy check: {error}");
             ExitCode::FAILURE
         }
@@ -183,14 +182,14 @@ pub fn run_check(request: &Path) -> ExitCode {
 fn checked(path: &Path) -> Result<(), CheckError> {
     let request = CheckRequest::read(path)?;
     let mut printed = Ok(());
-    // the log is complete before the report says that the check is over
+    // Finish the log first, because the report signals that the check is complete.
     let report = check_telling(&request, &mut |part| {
         if printed.is_ok() {
             printed = io::stdout().write_all(part.text().as_bytes()).and_then(|()| io::stdout().flush());
         }
     })?;
     if let Err(error) = printed {
-        // the outcome stands without its log, which can be rendered again from the report
+        // The outcome is still valid, and the log can be rendered again from the report.
         let _ = writeln!(io::stderr(), "policy check: the log cannot be written: {error}");
     }
     Ok(report.write(&request.report)?)

@@ -1,10 +1,10 @@
-//! Mistakes of a policy set, with their places.
+//! Errors from loading a policy set.
 
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-/// A position in a file; both counts start at 1, columns count characters.
+/// A 1-based line and column in a file.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Place {
     /// The line.
@@ -14,7 +14,7 @@ pub struct Place {
 }
 
 impl Place {
-    /// The place of a byte offset in a text; an offset beyond the end gives the end.
+    /// Locates a byte offset in `text`, clamping it to the end.
     pub(crate) fn at(text: &str, offset: usize) -> Self {
         let mut end = offset.min(text.len());
         while !text.is_char_boundary(end) {
@@ -30,38 +30,38 @@ impl Place {
     }
 }
 
-/// One thing wrong with a policy set.
+/// An error in a policy set.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Mistake {
     /// The file, relative to the set's folder; empty if the folder itself is at fault.
     pub file: String,
-    /// Where in the file, if the mistake has a place in it.
+    /// The location in the file, if any.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub place: Option<Place>,
-    /// The text of that line.
+    /// The source line at the error's location.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub source_line: Option<String>,
-    /// What is wrong.
+    /// The error message.
     pub message: String,
-    /// What would be right.
+    /// The suggested fix.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub help: Option<String>,
 }
 
 impl Mistake {
-    /// A mistake of a whole file.
+    /// Creates an error that applies to a whole file.
     pub fn of_file(file: impl Into<String>, message: impl Into<String>) -> Self {
         Self { file: file.into(), place: None, source_line: None, message: message.into(), help: None }
     }
 
-    /// A mistake at a place in a file whose text is known.
+    /// Creates an error at a location in `text`.
     pub fn at(file: impl Into<String>, text: &str, place: Place, message: impl Into<String>) -> Self {
         let line = usize::try_from(place.line).unwrap_or(usize::MAX);
         let source_line = text.lines().nth(line.saturating_sub(1)).map(str::to_owned);
         Self { file: file.into(), place: Some(place), source_line, message: message.into(), help: None }
     }
 
-    /// A mistake at a byte range of a file whose text is known.
+    /// Creates an error at a byte range of `text`.
     #[cfg(feature = "rego")]
     pub(crate) fn at_span(
         file: impl Into<String>,
@@ -72,7 +72,7 @@ impl Mistake {
         Self::at(file, text, Place::at(text, span.map_or(0, |span| span.start)), message)
     }
 
-    /// Adds what would be right.
+    /// Adds a suggested fix.
     #[must_use]
     pub fn help(mut self, help: impl Into<String>) -> Self {
         self.help = Some(help.into());
@@ -81,7 +81,7 @@ impl Mistake {
 }
 
 impl fmt::Display for Mistake {
-    /// `file:line:column: message; help`, then the line with a caret under the place.
+    /// Formats `file:line:column: message; help`, followed by the source line and a caret.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         if !self.file.is_empty() {
             write!(f, "{}:", self.file)?;
@@ -97,7 +97,7 @@ impl fmt::Display for Mistake {
             write!(f, "; {help}")?;
         }
         if let (Some(place), Some(source)) = (self.place, &self.source_line) {
-            // a tab stays a tab, so that the caret stands under its character at any tab width
+            // Preserve tabs, so that the caret is aligned at any tab width.
             let indent: String = source
                 .chars()
                 .take(usize::try_from(place.column).unwrap_or(1).saturating_sub(1))
@@ -109,7 +109,7 @@ impl fmt::Display for Mistake {
     }
 }
 
-/// Why a policy set cannot be used: every mistake that was found, in the order of files and places.
+/// All errors that prevent a policy set from loading, sorted by file and location.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct LoadError {
@@ -117,7 +117,7 @@ pub struct LoadError {
 }
 
 impl LoadError {
-    /// An error from at least one mistake; without one it says that the engine gave no reason.
+    /// Creates a load error. An empty list is replaced by a generic diagnostic.
     pub fn new(mut mistakes: Vec<Mistake>) -> Self {
         if mistakes.is_empty() {
             mistakes.push(Mistake::of_file("", "the set cannot be loaded, and its engine gave no reason"));
@@ -126,7 +126,7 @@ impl LoadError {
         Self { mistakes }
     }
 
-    /// The mistakes; never empty.
+    /// Returns the diagnostics, of which there is at least one.
     pub fn mistakes(&self) -> &[Mistake] {
         &self.mistakes
     }
@@ -150,7 +150,7 @@ impl fmt::Display for LoadError {
     }
 }
 
-/// The warning of a file that somebody may take for a part of a set's configuration.
+/// Builds the warning for a file that looks like set configuration, but is ignored.
 pub(crate) fn not_read(file: &str, manifest: &str) -> String {
     format!("{file} is ignored: a run reads only {manifest} of a set's configuration")
 }
@@ -160,7 +160,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn places_count_lines_and_characters_from_one() {
+    fn locations_are_one_based_and_count_characters() {
         let text = "ä = 1\n  é x\n";
         assert_eq!(Place::at(text, 0), Place { line: 1, column: 1 });
         assert_eq!(Place::at(text, text.find('x').unwrap()), Place { line: 2, column: 5 });
@@ -169,7 +169,7 @@ mod tests {
     }
 
     #[test]
-    fn a_mistake_shows_its_line_with_a_caret_and_what_would_be_right() {
+    fn display_shows_source_caret_and_help() {
         let mistake =
             Mistake::at("a.rego", "x\n\tbad y", Place { line: 2, column: 6 }, "unexpected y").help("write z");
         assert_eq!(mistake.to_string(), "a.rego:2:6: unexpected y; write z\n    \tbad y\n    \t    ^");

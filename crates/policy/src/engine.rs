@@ -1,4 +1,4 @@
-//! The contract between the policy stage and what understands a policy language.
+//! The interface between the policy stage and the policy engines.
 
 use std::{sync::Arc, time::Duration};
 
@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::{EnforcementLevel, Input, LoadError, SetFolder, SetSettings, Verdict};
 
-/// The engines of this build.
+/// The supported policy engines.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum EngineKind {
@@ -18,7 +18,7 @@ pub enum EngineKind {
 }
 
 impl EngineKind {
-    /// The engine's name as people write it.
+    /// Returns the engine's display name.
     pub const fn title(self) -> &'static str {
         match self {
             Self::Rego => "Rego",
@@ -27,24 +27,24 @@ impl EngineKind {
     }
 }
 
-/// A policy of a set, before it is evaluated.
+/// A policy's definition in its set.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Policy {
-    /// Its name, unique in the set.
+    /// The policy's name, unique in the set.
     pub name: String,
-    /// The level at which a failure counts.
+    /// The enforcement level.
     pub level: EnforcementLevel,
-    /// What it is for.
+    /// The policy's description.
     pub description: Option<String>,
-    /// What a Rego policy is asked, as the set has it.
+    /// The query of a Rego policy, as written in the manifest.
     pub query: Option<String>,
 }
 
-/// The bounds of one policy's evaluation.
+/// The limits for evaluating one policy.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Limits {
-    /// Wall time of one policy. An engine stops by itself where it can; where it cannot, its thread is left
-    /// behind and the policy counts as errored.
+    /// The wall-clock limit. If the engine cannot stop in time, its thread is abandoned and the policy counts as
+    /// errored.
     pub time: Duration,
 }
 
@@ -54,21 +54,21 @@ impl Default for Limits {
     }
 }
 
-/// The verdict of a policy that did not end in its time.
+/// Returns the verdict for a policy that timed out.
 pub(crate) fn out_of_time(limits: Limits) -> Verdict {
     Verdict::Errored { error: format!("did not end within its time limit of {:?}", limits.time) }
 }
 
-/// What an engine says about one policy.
+/// An engine's output for one policy.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Evaluation {
-    /// The answer.
+    /// The policy's verdict.
     pub verdict: Verdict,
-    /// Printed lines, with their places.
+    /// Printed lines. Rego prefixes each with its source location.
     pub prints: Vec<String>,
-    /// What the policy noted for its trace; empty if there is nothing.
+    /// The policy's trace notes. May be empty.
     pub trace: String,
-    /// The rules that were evaluated, with their values; empty if the engine does not tell.
+    /// The evaluated rules and their values. Empty if the engine does not report them.
     pub rules: Vec<RuleTrace>,
 }
 
@@ -78,25 +78,25 @@ impl Evaluation {
         Self::of(Verdict::Errored { error: error.into() })
     }
 
-    /// An evaluation that says nothing but its verdict.
+    /// Creates an evaluation with a verdict and no other output.
     pub const fn of(verdict: Verdict) -> Self {
         Self { verdict, prints: Vec::new(), trace: String::new(), rules: Vec::new() }
     }
 }
 
-/// Turns a folder into a compiled set. One implementation for each policy language.
+/// Compiles a directory into a policy set. Implemented once per policy language.
 pub trait PolicyEngine: Sync {
-    /// Which engine this is.
+    /// Returns the engine's kind.
     fn kind(&self) -> EngineKind;
 
-    /// The file that marks a folder as a set of this engine.
+    /// Returns the name of the manifest file that selects this engine.
     fn manifest(&self) -> &'static str;
 
-    /// Reads and compiles the set in `folder`, which is known to hold the manifest.
+    /// Reads and compiles the set in `folder`, which must contain the manifest.
     ///
     /// # Errors
     ///
-    /// Every mistake of the set that can be seen without a plan.
+    /// Returns every error that can be detected without a plan.
     fn load(&self, folder: &SetFolder, settings: &SetSettings) -> Result<Arc<dyn CompiledSet>, LoadError>;
 }
 
@@ -105,14 +105,14 @@ pub trait CompiledSet: Send + Sync {
     /// The policies in the order in which they are evaluated and shown.
     fn policies(&self) -> &[Policy];
 
-    /// What of the set and of its settings has no effect.
+    /// Returns warnings about files and settings that have no effect.
     fn warnings(&self) -> &[String] {
         &[]
     }
 
-    /// Reads the input into the engine's own form, so that no policy's time is spent on it.
+    /// Converts the input to the engine's format in advance, so that this does not count against a policy's time limit.
     fn prepare(&self, input: &Input);
 
-    /// Evaluates the policy at `index` in [`Self::policies`]. May panic or overrun its time: the caller guards.
+    /// Evaluates the policy at `index` in [`Self::policies`]. The caller must handle panics and timeouts.
     fn evaluate(&self, index: usize, input: &Input, limits: Limits) -> Evaluation;
 }

@@ -1,4 +1,4 @@
-//! One policy's evaluation, with an end to it whatever the engine does.
+//! Guards against panics and hangs in policy engines.
 
 use std::{
     panic::{AssertUnwindSafe, catch_unwind},
@@ -12,13 +12,13 @@ use crate::{
     SetSettings, engine::out_of_time, result::millis,
 };
 
-/// What an engine gets over its limit to stop by itself, which keeps the prints, before its thread is left behind.
+/// The extra time for an engine to stop and return its output before its thread is abandoned.
 const GRACE: Duration = Duration::from_millis(500);
 
-/// Engines walk policies by recursion; most of this is never touched.
+/// The stack size of evaluation threads. Engines recurse deeply, and unused pages are never committed.
 const STACK_BYTES: usize = 64 * 1024 * 1024;
 
-/// Has the engine load a set. A panic is a mistake of the set: something in it is more than the engine can take.
+/// Loads a set, converting an engine panic into a load error.
 pub(super) fn load(
     engine: &dyn PolicyEngine,
     folder: &SetFolder,
@@ -30,13 +30,13 @@ pub(super) fn load(
     })
 }
 
-/// Has the engine read the input. A panic here comes again, and is reported, in each evaluation.
+/// Prepares the input. Ignores a panic, because it recurs and is reported in each evaluation.
 pub(super) fn prepare(set: &Arc<dyn CompiledSet>, input: &Input) {
     let _ = catch_unwind(AssertUnwindSafe(|| set.prepare(input)));
 }
 
-/// Evaluates one policy in a thread of its own: a panic or an overrun becomes an error of this policy alone. A
-/// thread that overruns cannot be ended from outside; it is left behind and goes with the process.
+/// Evaluates one policy in its own thread, so that a panic or timeout fails only that policy. A thread that times out
+/// cannot be killed, and runs until the process exits.
 pub(super) fn evaluate(
     set: &Arc<dyn CompiledSet>,
     index: usize,
@@ -64,7 +64,7 @@ fn in_thread(set: &Arc<dyn CompiledSet>, index: usize, input: &Arc<Input>, limit
     let (set, input) = (Arc::clone(set), Arc::clone(input));
     let spawned = thread::Builder::new().name("policy".into()).stack_size(STACK_BYTES).spawn(move || {
         let evaluation = catch_unwind(AssertUnwindSafe(|| set.evaluate(index, &input, limits)));
-        // nobody listens any more if the time is over
+        // The receiver is gone after a timeout.
         let _ = send.send(evaluation);
     });
     if let Err(e) = spawned {
@@ -96,7 +96,7 @@ mod tests {
     use super::*;
     use crate::{EnforcementLevel, EngineKind, Policy, Verdict};
 
-    /// A set whose policies panic, hang until they are let go, and pass.
+    /// A set with three policies: one panics, one blocks until released, and one passes.
     struct Unruly {
         policies: Vec<Policy>,
         let_go: Mutex<mpsc::Receiver<()>>,
@@ -134,7 +134,7 @@ mod tests {
     }
 
     #[test]
-    fn a_panic_of_the_engine_while_it_loads_is_a_mistake_of_the_set() {
+    fn engine_panic_becomes_load_error() {
         let dir = tempfile::tempdir().unwrap();
         let (folder, _) = SetFolder::open(dir.path(), "").unwrap();
         let Err(error) = load(&Panicking, &folder, &SetSettings::default()) else { panic!("loaded") };
@@ -142,7 +142,7 @@ mod tests {
     }
 
     #[test]
-    fn a_panic_and_a_hang_of_the_engine_are_errors_of_that_policy_alone() {
+    fn panic_or_hang_fails_only_that_policy() {
         let (let_go, receiver) = mpsc::channel();
         let policy = |name: &str| Policy {
             name: name.into(),

@@ -1,4 +1,4 @@
-//! Work on several threads, whose results are read in order while it goes on.
+//! A parallel map that streams its results in order.
 
 use std::collections::HashMap;
 use std::num::NonZeroUsize;
@@ -6,10 +6,11 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::mpsc;
 use std::thread;
 
-/// Does so many pieces of work on so many threads. `read` gets the results in the order of the pieces, and waits for each.
+/// Runs `work` for each index in `0..pieces` on up to `threads` threads. `read` receives a blocking iterator over the
+/// results, in index order.
 ///
 /// # Panics
-/// If a piece does, so that a result is never missing in silence.
+/// If `work` panics, so that no result is silently lost.
 pub(crate) fn in_order<T: Send, R>(
     threads: NonZeroUsize,
     pieces: usize,
@@ -45,7 +46,7 @@ mod tests {
 
     const TWO: NonZeroUsize = NonZeroUsize::new(2).unwrap();
 
-    /// Something to open, and something that waits for that.
+    /// Returns a `(signal, wait)` pair.
     fn gate() -> (impl Fn() + Sync, impl Fn() + Sync) {
         let (open, opened) = mpsc::channel();
         let opened = Mutex::new(opened);
@@ -56,7 +57,7 @@ mod tests {
     }
 
     #[test]
-    fn a_slow_piece_holds_up_no_other_and_is_read_before_the_last_has_ended() {
+    fn streams_ordered_results_while_work_continues() {
         let ((last_has_begun, wait_for_last), (first_was_read, wait_for_reader)) = (gate(), gate());
         let work = |at| {
             match at {
@@ -75,7 +76,7 @@ mod tests {
 
     #[test]
     #[should_panic = "a scoped thread panicked"]
-    fn a_piece_without_a_result_is_not_passed_over() {
+    fn worker_panic_is_propagated() {
         in_order(TWO, 3, |at| assert_ne!(at, 1), |results| results.count());
     }
 }

@@ -1,4 +1,4 @@
-//! What policies look at: the plan and the run.
+//! The input of a policy check: the plan and the run.
 
 use std::{
     fmt,
@@ -9,7 +9,7 @@ use ::sentinel::terraform::{Documents, read_document};
 use ::sentinel::{Data, Import, Secrets};
 use serde::de::IgnoredAny;
 
-/// An import of Sentinel policies with its name.
+/// A Sentinel import and its name.
 pub(crate) type NamedImport = (String, Arc<dyn Import>);
 
 /// The input of a check, `{"plan": …, "run": …}`, read once and shared by every policy of every set.
@@ -23,19 +23,19 @@ pub struct Input {
     sentinel: OnceLock<Result<Vec<NamedImport>, String>>,
 }
 
-/// The plan is not what `terraform show -json` writes.
+/// The plan is not valid output of `terraform show -json`.
 #[derive(Debug, thiserror::Error)]
 pub enum InputError {
-    /// Not JSON at all.
+    /// The plan is not valid JSON.
     #[error("the plan is not JSON: {0}")]
     NotJson(#[source] serde_json::Error),
-    /// JSON, but no object.
+    /// The plan is not a JSON object.
     #[error("the plan is not a JSON object; use the output of terraform show -json")]
     NotAnObject,
 }
 
 impl Input {
-    /// Takes the output of `terraform show -json PLAN` and the description of the run.
+    /// Creates the input from the output of `terraform show -json PLAN` and the run's metadata.
     ///
     /// # Errors
     ///
@@ -56,17 +56,17 @@ impl Input {
         })
     }
 
-    /// The plan as terraform wrote it.
+    /// Returns the raw plan JSON.
     pub fn plan_json(&self) -> &str {
         &self.plan_json
     }
 
-    /// The description of the run.
+    /// Returns the run's metadata.
     pub const fn run(&self) -> &serde_json::Value {
         &self.run
     }
 
-    /// The whole input as a Rego value, which is read once.
+    /// Returns the input as a Rego value, converting it on first use.
     #[cfg(feature = "rego")]
     pub(crate) fn rego(
         &self,
@@ -76,7 +76,7 @@ impl Input {
         self.rego.get_or_init(read).as_ref().map_err(String::as_str)
     }
 
-    /// The plan as data of Sentinel's.
+    /// Returns the plan as Sentinel data, parsing it on first use.
     fn plan(&self) -> Result<&Data, &str> {
         let read = || {
             read_document(self.plan_json.as_bytes())
@@ -85,11 +85,11 @@ impl Input {
         self.plan.get_or_init(read).as_ref().map_err(String::as_str)
     }
 
-    /// What no policy may show: the values that the plan marks as sensitive, and those of the run's sensitive
-    /// variables, which a configuration may have forgotten to mark.
+    /// Returns the values to mask in policy output: those that the plan marks as sensitive, and the run's sensitive
+    /// variables, which the Terraform configuration may not have marked.
     pub(crate) fn secrets(&self) -> &Secrets {
         self.secrets.get_or_init(|| {
-            // a plan that cannot be read was shown to nobody
+            // Policies never see a plan that cannot be parsed.
             let Ok(plan) = self.plan() else { return Secrets::default() };
             let mut texts = ::sentinel::terraform::secrets(plan);
             let variables = self.run.get("variables").and_then(serde_json::Value::as_object);
@@ -103,7 +103,7 @@ impl Input {
         })
     }
 
-    /// The Terraform imports of Sentinel policies, each of which is derived when it is first looked at.
+    /// Returns Sentinel's Terraform imports. Each is computed on first use.
     pub(crate) fn sentinel(&self) -> Result<&[NamedImport], &str> {
         let make = || {
             let run = Some(Data::from(&self.run));
@@ -115,7 +115,7 @@ impl Input {
 }
 
 impl fmt::Debug for Input {
-    /// Without the plan, which may hold secrets and be large.
+    /// Omits the plan, which may be large and contain secrets.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Input").field("run", &self.run).finish_non_exhaustive()
     }
@@ -128,14 +128,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_plan_that_is_no_json_object_is_refused_with_its_place() {
+    fn invalid_plan_json_is_rejected() {
         let error = Input::new("{\n  \"a\": nope}".into(), json!({})).unwrap_err();
         assert!(error.to_string().contains("line 2 column"), "{error}");
         assert!(matches!(Input::new("[1]".into(), json!({})), Err(InputError::NotAnObject)));
     }
 
     #[test]
-    fn a_number_that_policies_cannot_hold_is_an_error_of_theirs_with_its_place() {
+    fn oversized_number_error_has_location() {
         let input = Input::new("{\n  \"a\": 1e400}".into(), json!({})).unwrap();
         let errors = [
             input.sentinel().err().unwrap(),

@@ -1,8 +1,8 @@
-//! The policy stage: policy sets, the engines that evaluate them, and what the results mean for a run.
+//! The policy stage: loads policy sets, evaluates them, and derives the run's outcome.
 //!
 //! ```text
 //!  folder ── PolicySet::load ──► engine (Rego, Sentinel) ──► CompiledSet
-//!                                                             │ evaluate: some at once, each in a guarded thread
+//!                                                             │ evaluate: one guarded thread per policy
 //!  plan JSON + run ── Input ──────────────────────────────────┤
 //!                                                             ▼
 //!            outcome (T11, T12, T15) ◄── PolicyResult* ── PolicyReport ──► render_text, JSON
@@ -10,23 +10,21 @@
 //!
 //! # Invariants
 //!
-//! - Fail closed. Only an empty answer of a policy passes. An error inside a policy, an undefined answer, an
-//!   answer of the wrong kind, a panic of the engine and a policy out of time are all failures at the policy's
-//!   level; a set that cannot be loaded counts as a hard-mandatory failure.
-//! - [`outcome`] is a pure function of the results, and monotone: one more failure, or a stricter level, never
-//!   betters it.
-//! - A set reads nothing outside its folder: a symlink that leaves it is a mistake of the set. It reaches no host but
-//!   those that the configuration allows ([`SetSettings::http_hosts`]); remote sources of Sentinel sets are fetched
-//!   over https when the set is loaded, and must have the sum that the set names.
-//! - What policies say holds no value that the plan or the run marks as sensitive (`Input::secrets`), as far as a text
-//!   can be searched for it, and has an end (`keep`).
-//! - An engine cannot take another policy's result with it: each policy is evaluated from the same compiled
-//!   state, in a thread of its own.
+//! - Checks fail closed. A runtime error, an undefined or mistyped result, an engine panic and a timeout are all
+//!   failures at the policy's enforcement level. A set that cannot be loaded is a hard-mandatory failure.
+//! - [`outcome`] is pure and monotonic: another failure or a stricter level never improves it.
+//! - A set reads nothing outside its directory, and an escaping symlink is a load error. Policies reach only the hosts
+//!   in [`SetSettings::http_hosts`]. Remote Sentinel sources are fetched over HTTPS at load time, and must match their
+//!   checksum.
+//! - Policy output is truncated (`truncate`). Values that the plan or the run marks as sensitive are masked wherever a
+//!   text search can find them (`Input::secrets`).
+//! - One policy's failure cannot affect another's result: each is evaluated from the same compiled state, in its own
+//!   thread.
 //!
 //! # Failure modes
 //!
-//! Memory is not bounded here: [`run_check`] is meant to be a process of its own, under the executor's limits of
-//! memory and time. If that process dies, there is no report, and the caller has to treat the check as failed.
+//! This crate does not bound memory. [`run_check`] is meant to run as a separate process, under the executor's memory
+//! and time limits. If that process dies, there is no report, and the caller must treat the check as failed.
 
 mod check;
 mod diagnostics;

@@ -1,4 +1,4 @@
-//! What the results of a check mean for the run: T11, T12 and T15 as one function.
+//! Derives a check's outcome from its policy results (run transitions T11, T12 and T15).
 
 use serde::{Deserialize, Serialize};
 
@@ -8,7 +8,7 @@ use crate::{EnforcementLevel, PolicyResult};
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum PolicyOutcome {
-    /// No mandatory policy failed: the run goes on to Policy Checked (T15).
+    /// No mandatory policy failed: the run moves to Policy Checked (T15).
     Passed,
     /// A soft-mandatory policy failed and no hard-mandatory one: Policy Override (T12).
     SoftFailed,
@@ -17,7 +17,7 @@ pub enum PolicyOutcome {
 }
 
 impl PolicyOutcome {
-    /// The outcome's word, as the API's policy check status has it.
+    /// Returns the policy check status used in the API.
     pub const fn as_str(self) -> &'static str {
         match self {
             Self::Passed => "passed",
@@ -36,9 +36,9 @@ const fn of_failure_at(level: EnforcementLevel) -> PolicyOutcome {
     }
 }
 
-/// The outcome of these results; of none it is [`PolicyOutcome::Passed`].
+/// Returns the worst outcome of `results`, or [`PolicyOutcome::Passed`] if there are none.
 ///
-/// An errored policy counts as a failed one (T11).
+/// An errored policy counts as failed (T11).
 pub fn outcome<'a>(results: impl IntoIterator<Item = &'a PolicyResult>) -> PolicyOutcome {
     results
         .into_iter()
@@ -80,7 +80,7 @@ mod tests {
     }
 
     #[test]
-    fn t11_t12_t15_outcome_of_every_pair_of_policies() {
+    fn t11_t12_t15_worst_result_decides_outcome() {
         use PolicyOutcome::{HardFailed, Passed, SoftFailed};
         let alone = [
             (Advisory, passed(), Passed),
@@ -112,7 +112,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn outcome_is_monotone_and_blind_to_order(
+        fn outcome_is_monotonic_and_order_independent(
             mut results in prop::collection::vec(any_result(), 1..8),
             index in any::<prop::sample::Index>(),
             level in prop::sample::select(EnforcementLevel::ALL.to_vec()),

@@ -1,7 +1,7 @@
-//! The policy log: a report as text, in the form of Terraform Enterprise's policy checks.
+//! Renders the policy log in the format of Terraform Enterprise.
 //!
-//! It is written while the check goes on, so the result of all stands at its end. What is left of a check that was canceled or
-//! ran out of memory has the policies up to the first one that had not ended, and the heading of that one.
+//! The log is streamed during the check, so the summary comes last. If the check is canceled or runs out of memory, the
+//! log ends with the heading of the first unfinished policy.
 
 use std::fmt::Write;
 
@@ -9,8 +9,8 @@ use text::{escaped, without_colours};
 
 use crate::{EnforcementLevel, EngineKind, PolicyOutcome, PolicyReport, PolicyResult, SetReport, Verdict};
 
-/// The report as the text that people read in the run's policy log. Ends with a newline. Text from policies and
-/// plans is shown without the control characters that could drive a terminal.
+/// Renders a report as the run's policy log, ending with a newline. Terminal control characters in text from policies
+/// and plans are removed or escaped.
 pub fn render_text(report: &PolicyReport) -> String {
     let mut parts = Vec::new();
     for set in &report.sets {
@@ -28,9 +28,9 @@ pub fn render_text(report: &PolicyReport) -> String {
 /// A part of the log.
 #[derive(Clone, Copy)]
 pub(crate) enum Part<'a> {
-    /// What is known of a set when it is loaded.
+    /// A set's header, with its warnings and load errors.
     Set(&'a SetReport),
-    /// What is known of a policy before it has ended.
+    /// A policy's heading, written before its result is known.
     Heading {
         index: usize,
         name: &'a str,
@@ -73,7 +73,7 @@ fn sentence(report: &PolicyReport) -> &'static str {
     }
 }
 
-/// What the log is of: scripts look for the reference's own words where there is nothing but Sentinel.
+/// Returns the summary's label. Scripts expect Terraform Enterprise's "Sentinel Result" if all sets use Sentinel.
 fn subject(report: &PolicyReport) -> &'static str {
     let mut engines = report.sets.iter().filter_map(|set| set.engine).peekable();
     match engines.peek().is_some() && engines.all(|engine| engine == EngineKind::Sentinel) {

@@ -1,4 +1,4 @@
-//! The report of a check: what the daemon stores and the API shows.
+//! The policy check report, which the daemon stores and the API serves.
 
 use std::{io::Write, path::Path, time::Duration};
 
@@ -7,22 +7,22 @@ use serde::{Deserialize, Serialize};
 
 use crate::{EnforcementLevel, EngineKind, LoadError, PolicyOutcome, PolicyResult, outcome, result::millis};
 
-/// The format this build writes, and the only one it reads.
+/// The report format version. No other version can be read.
 pub const REPORT_FORMAT: u32 = 1;
 
-/// How many policies ended how. Every policy counts in `passed` or in exactly one of the three failures; a set
-/// that could not be loaded counts once in `hard_failed`.
+/// Policy counts by result. Each policy counts as passed or as exactly one kind of failure. A set that failed to load
+/// counts once in `hard_failed`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct Counts {
     /// Policies that passed.
     pub passed: u64,
-    /// Failed or errored at hard-mandatory, and sets that could not be loaded.
+    /// Hard-mandatory policies that failed or errored, and sets that failed to load.
     pub hard_failed: u64,
-    /// Failed or errored at soft-mandatory.
+    /// Soft-mandatory policies that failed or errored.
     pub soft_failed: u64,
-    /// Failed or errored at advisory.
+    /// Advisory policies that failed or errored.
     pub advisory_failed: u64,
-    /// The sum of the three failures.
+    /// The total number of failures.
     pub total_failed: u64,
 }
 
@@ -45,28 +45,28 @@ impl Counts {
     }
 }
 
-/// What became of one policy set.
+/// The results of one policy set.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct SetReport {
     /// The set's name in the configuration.
     pub name: String,
-    /// Its engine; none if it has no manifest.
+    /// The set's engine, or `None` if it has no manifest.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub engine: Option<EngineKind>,
-    /// Why the set could not be loaded; then there are no policies.
+    /// The load error. If set, `policies` is empty.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub error: Option<LoadError>,
-    /// What of the set has no effect.
+    /// Warnings about files and settings that have no effect.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub warnings: Vec<String>,
-    /// Its policies in the set's order.
+    /// The policy results, in evaluation order.
     pub policies: Vec<PolicyResult>,
 }
 
 impl SetReport {
-    /// What this set alone means for the run.
+    /// Returns the outcome of this set alone.
     pub fn outcome(&self) -> PolicyOutcome {
-        // nobody knows what a set that cannot be loaded would have forbidden
+        // Fail closed, because the set's policies are unknown.
         if self.error.is_some() { PolicyOutcome::HardFailed } else { outcome(&self.policies) }
     }
 }
@@ -76,17 +76,17 @@ impl SetReport {
 pub struct PolicyReport {
     /// The report's format, [`REPORT_FORMAT`].
     pub format: u32,
-    /// What the check means for the run.
+    /// The overall outcome.
     pub outcome: PolicyOutcome,
     /// The sets in the order of the request.
     pub sets: Vec<SetReport>,
-    /// How many ended how.
+    /// Policy counts by result.
     pub counts: Counts,
     /// Wall time of the whole check in milliseconds.
     pub duration_ms: u64,
 }
 
-/// A report that cannot be read or written.
+/// An error from reading or writing a report.
 #[derive(Debug, thiserror::Error)]
 pub enum ReportError {
     /// The file could not be read or written.
@@ -94,18 +94,18 @@ pub enum ReportError {
     Io {
         /// The report's path.
         path: String,
-        /// What the system said.
+        /// The underlying I/O error.
         source: std::io::Error,
     },
-    /// The file is not a report.
+    /// The file is not a valid report.
     #[error("policy report {path} is damaged: {source}")]
     Damaged {
         /// The report's path.
         path: String,
-        /// Where and why.
+        /// The underlying JSON error.
         source: serde_json::Error,
     },
-    /// A report of another version of Signalbox.
+    /// The report has an unsupported format version.
     #[error("policy report {path} has format {found}, this build reads format {REPORT_FORMAT}")]
     Format {
         /// The report's path.
@@ -116,7 +116,7 @@ pub enum ReportError {
 }
 
 impl PolicyReport {
-    /// The report of these sets.
+    /// Builds a report from the results of `sets`.
     pub fn new(sets: Vec<SetReport>, duration: Duration) -> Self {
         Self {
             format: REPORT_FORMAT,
@@ -147,11 +147,7 @@ impl PolicyReport {
         serde_json::from_slice(&bytes).map_err(damaged)
     }
 
-    /// Writes the report with mode 0600, so that after a crash there is the whole report or none.
-    ///
-    /// # Errors
-    ///
-    /// If the folder of `path` cannot be written.
+    /// Writes the report atomically and durably, with mode 0600.
     pub fn write(&self, path: &Path) -> Result<(), ReportError> {
         let bytes = serde_json::to_vec(self)
             .map_err(|source| ReportError::Damaged { path: path.display().to_string(), source })?;

@@ -1,4 +1,4 @@
-//! What one policy said.
+//! The result of one policy.
 
 use std::time::Duration;
 
@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum EnforcementLevel {
-    /// A failure is shown and stops nothing.
+    /// A failure is reported, but does not block the run.
     #[default]
     Advisory,
     /// A failure stops the run until a member of the owners team overrides it (T12, T13).
@@ -24,7 +24,7 @@ impl EnforcementLevel {
     /// Every level, weakest first.
     pub const ALL: [Self; 3] = [Self::Advisory, Self::SoftMandatory, Self::HardMandatory];
 
-    /// The level's word in policy sets, logs and the API.
+    /// Returns the name used in manifests, logs and the API.
     pub const fn as_str(self) -> &'static str {
         match self {
             Self::Advisory => "advisory",
@@ -40,7 +40,7 @@ impl fmt::Display for EnforcementLevel {
     }
 }
 
-/// A word that names no level.
+/// An error from parsing an unknown enforcement level.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("unknown enforcement level \"{0}\"; write \"advisory\", \"soft-mandatory\" or \"hard-mandatory\"")]
 pub struct UnknownLevel(String);
@@ -48,8 +48,7 @@ pub struct UnknownLevel(String);
 impl FromStr for EnforcementLevel {
     type Err = UnknownLevel;
 
-    /// Reads a level. `mandatory` is the word of OPA policies in Terraform Enterprise; such a policy can be
-    /// overridden there, so it means soft-mandatory.
+    /// Parses a level. `mandatory`, which Terraform Enterprise uses for overridable OPA policies, means soft-mandatory.
     fn from_str(word: &str) -> Result<Self, Self::Err> {
         match word {
             "advisory" => Ok(Self::Advisory),
@@ -60,20 +59,20 @@ impl FromStr for EnforcementLevel {
     }
 }
 
-/// A policy's answer.
+/// A policy's verdict.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "result", rename_all = "lowercase")]
 pub enum Verdict {
-    /// The policy found nothing to object to.
+    /// The policy found no violations.
     Passed,
-    /// The policy objected; there may be no message (Sentinel's `main` is only true or false).
+    /// The policy failed. There may be no messages, as when Sentinel's `main` is `false`.
     Failed {
-        /// What the policy objects to, one message for each finding.
+        /// One message per violation.
         messages: Vec<String>,
     },
-    /// The policy gave no usable answer. Counts as a failure at the policy's level.
+    /// The policy could not be evaluated. Counts as a failure at its enforcement level.
     Errored {
-        /// What went wrong, with its place if the engine knows it.
+        /// The error message, with its location if known.
         error: String,
     },
 }
@@ -84,7 +83,7 @@ impl Verdict {
         matches!(self, Self::Passed)
     }
 
-    /// As the log says it: `true`, `false` or `error`.
+    /// Returns the result as shown in the log: `true`, `false` or `error`.
     pub const fn word(&self) -> &'static str {
         match self {
             Self::Passed => "true",
@@ -107,24 +106,24 @@ impl Verdict {
 pub struct PolicyResult {
     /// The policy's name, unique in its set.
     pub name: String,
-    /// The level at which a failure counts.
+    /// The effective enforcement level.
     pub level: EnforcementLevel,
     /// The set's description of the policy.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub description: Option<String>,
-    /// What a Rego policy was asked.
+    /// The query of a Rego policy.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub query: Option<String>,
-    /// What the policy said.
+    /// The policy's verdict.
     #[serde(flatten)]
     pub verdict: Verdict,
-    /// Lines the policy printed, each with its place.
+    /// Printed lines. Rego prefixes each with its source location.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub prints: Vec<String>,
-    /// What the policy noted for its trace: for Rego the notes that `trace` left, one a line.
+    /// The notes from Rego's `trace` function, one per line.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub trace: String,
-    /// The rules that were evaluated, with their places and values, `main` first; only Sentinel tells.
+    /// The evaluated rules with their locations and values, `main` first. Sentinel only.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub rules: Vec<RuleTrace>,
     /// Wall time of the evaluation in milliseconds.
@@ -141,7 +140,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn levels_are_read_by_their_words_and_mandatory_can_be_overridden() {
+    fn levels_round_trip_and_mandatory_is_soft() {
         for level in EnforcementLevel::ALL {
             assert_eq!(level.as_str().parse(), Ok(level));
             assert_eq!(serde_json::to_value(level).unwrap(), level.as_str());

@@ -1,4 +1,4 @@
-//! A policy set: a folder that an engine has compiled.
+//! Loads and evaluates a policy set.
 
 use std::{fmt, num::NonZeroUsize, path::Path, sync::Arc};
 
@@ -8,10 +8,10 @@ use crate::{
     render::Part, sentinel::SentinelEngine,
 };
 
-/// The engines of this build. A folder belongs to the engine whose manifest it holds.
+/// The available engines. A set's manifest file selects one.
 const ENGINES: &[&dyn PolicyEngine] = &[&RegoEngine, &SentinelEngine];
 
-/// Manifests that no engine reads, with those that are read.
+/// Unsupported manifest names, each with its supported equivalent.
 const WITHOUT_ENGINE: &[(&str, &str)] =
     &[("sentinel.json", "sentinel.hcl"), ("policies.json", "policies.hcl")];
 
@@ -22,7 +22,7 @@ pub struct PolicySet {
     engine: EngineKind,
     compiled: Arc<dyn CompiledSet>,
     warnings: Vec<String>,
-    /// At the levels at which they count here.
+    /// The policies with their effective enforcement levels.
     policies: Vec<Policy>,
 }
 
@@ -37,11 +37,11 @@ impl fmt::Debug for PolicySet {
 }
 
 impl PolicySet {
-    /// Loads the set in `folder` and compiles it.
+    /// Loads and compiles the set in `folder`.
     ///
     /// # Errors
     ///
-    /// Every mistake of the set at once, as far as one does not hide another.
+    /// Returns all errors that can be found in one pass.
     pub fn load(name: impl Into<String>, folder: &Path, settings: &SetSettings) -> Result<Self, LoadError> {
         let (folder, mut mistakes) = SetFolder::open(folder, &settings.policies_path)?;
         let loaded = engine_of(&folder)
@@ -71,17 +71,17 @@ impl PolicySet {
         &self.name
     }
 
-    /// The engine that evaluates it.
+    /// Returns the engine that evaluates the set.
     pub const fn engine(&self) -> EngineKind {
         self.engine
     }
 
-    /// Its policies in the order in which they are evaluated.
+    /// Returns the policies in evaluation order.
     pub fn policies(&self) -> &[Policy] {
         &self.policies
     }
 
-    /// What of the set and of its settings has no effect.
+    /// Returns warnings about files and settings that have no effect.
     pub fn warnings(&self) -> Vec<String> {
         self.warnings.clone()
     }
@@ -91,7 +91,8 @@ impl PolicySet {
         self.evaluate_telling(input, limits, NonZeroUsize::MIN, &mut |_| ())
     }
 
-    /// The same with so many at once. Tells of them in their order, each as soon as it and those before it have ended.
+    /// Evaluates the policies on up to `threads` threads. Reports each result in order, as soon as it and all earlier
+    /// ones are ready.
     pub(crate) fn evaluate_telling(
         &self,
         input: &Arc<Input>,
@@ -101,7 +102,7 @@ impl PolicySet {
     ) -> Vec<PolicyResult> {
         let threads = match self.engine {
             EngineKind::Sentinel => threads,
-            // nothing but the process limits its memory: side by side, policies that fit one by one would end the check
+            // Rego has only a per-process memory limit, which policies could exceed together if they ran in parallel.
             EngineKind::Rego => NonZeroUsize::MIN,
         };
         guard::prepare(&self.compiled, input);
@@ -119,20 +120,20 @@ impl PolicySet {
     }
 }
 
-/// The engine of a set that is not loaded, or can't be: the one whose manifest is there.
+/// Detects a set's engine from its manifest file, without loading the set.
 pub fn engine_in(folder: &Path, policies_path: &str) -> Option<EngineKind> {
     let set = folder.join(policies_path);
     ENGINES.iter().find(|engine| set.join(engine.manifest()).is_file()).map(|engine| engine.kind())
 }
 
-/// What is said of manifests in JSON beside one that is read.
+/// Returns warnings for ignored JSON manifests.
 fn manifests_not_read(folder: &SetFolder) -> impl Iterator<Item = String> {
     let here = WITHOUT_ENGINE.iter().map(|(manifest, read)| (folder.name_in_set(manifest), read));
     here.filter(|(manifest, _)| folder.file(manifest).is_some())
         .map(|(manifest, read)| not_read(&manifest, read))
 }
 
-/// The engine whose manifest lies in the folder.
+/// Selects the engine whose manifest is in `folder`.
 fn engine_of(folder: &SetFolder) -> Result<&'static dyn PolicyEngine, LoadError> {
     let mut found =
         ENGINES.iter().filter(|engine| folder.file(&folder.name_in_set(engine.manifest())).is_some());

@@ -1,13 +1,13 @@
-//! How much of what a policy says is kept. A report is stored, sent and read; a policy may print for ten seconds.
+//! Truncates policy output, which could otherwise make reports too large to store and serve.
 
 use ::sentinel::{Data, Key, RuleTrace};
 
-/// Lines of one kind (messages, prints) of one policy.
+/// The maximum number of messages, printed lines or traced rules per policy.
 const MAX_LINES: usize = 1_000;
-/// Bytes of these lines together, and of the values in one policy's trace together.
+/// The maximum total size of a policy's messages, printed lines or traced values.
 const MAX_BYTES: usize = 256 * 1024;
 
-/// The first lines, with a word on how many are left out.
+/// Truncates `lines` to the limits, and appends the number omitted.
 pub(crate) fn lines(lines: Vec<String>) -> Vec<String> {
     let mut left = MAX_BYTES;
     let all = lines.len();
@@ -24,9 +24,9 @@ pub(crate) fn lines(lines: Vec<String>) -> Vec<String> {
     kept
 }
 
-/// The first rules of a trace with their values, as far as these are not too large.
+/// Truncates a rule trace and its values, putting `main` first.
 pub(crate) fn rules(mut rules: Vec<RuleTrace>) -> Vec<RuleTrace> {
-    // the one that decides is the one that ends last
+    // The `main` that finishes last decides the verdict.
     let main = rules.iter().rposition(|rule| rule.ident == "main").map(|at| rules.remove(at));
     rules.truncate(MAX_LINES);
     let mut left = MAX_BYTES;
@@ -37,7 +37,7 @@ pub(crate) fn rules(mut rules: Vec<RuleTrace>) -> Vec<RuleTrace> {
     kept
 }
 
-/// A text, or its start.
+/// Truncates `text` to the remaining byte budget, `left`.
 fn text(mut text: String, left: &mut usize) -> String {
     match left.checked_sub(text.len()) {
         Some(rest) => *left = rest,
@@ -52,7 +52,7 @@ fn text(mut text: String, left: &mut usize) -> String {
     text
 }
 
-/// Data without what is too much of it.
+/// Recursively truncates `value` to the remaining byte budget, `left`.
 fn data(value: &Data, left: &mut usize) -> Data {
     const EACH: usize = 8;
     *left = left.saturating_sub(EACH);
@@ -101,7 +101,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_of_a_usual_size_is_kept_as_it_is() {
+    fn small_output_is_unchanged() {
         let said = vec!["a".to_owned(), "b".repeat(10_000)];
         assert_eq!(lines(said.clone()), said);
         let value = Data::map([("a", Data::list([Data::Int(1), "x".into(), Data::Null]))]);
@@ -109,14 +109,14 @@ mod tests {
     }
 
     #[test]
-    fn of_many_lines_the_first_are_kept_and_the_others_counted() {
+    fn excess_lines_are_counted() {
         let kept = lines((0..1_005).map(|n| n.to_string()).collect());
         assert_eq!(kept.len(), 1_001);
         assert_eq!(kept.last().unwrap(), "… and 5 more");
     }
 
     #[test]
-    fn a_line_without_end_has_one() {
+    fn long_line_is_truncated() {
         let kept = lines(vec!["é".repeat(MAX_BYTES), "after it".into()]);
         assert!(kept[0].len() < MAX_BYTES + 100);
         assert_eq!(kept[0].chars().last(), Some(')'));
@@ -124,7 +124,7 @@ mod tests {
     }
 
     #[test]
-    fn large_values_are_cut_wherever_they_are_large_and_main_comes_first() {
+    fn trace_is_truncated_with_main_first() {
         let wide = Data::list((0..100_000).map(Data::Int));
         let deep = Data::map([("list", wide.clone()), ("text", "x".repeat(10_000_000).as_str().into())]);
         let kept = rules(vec![rule("a", wide), rule("b", deep), rule("main", Data::Bool(false))]);

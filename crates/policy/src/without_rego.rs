@@ -1,5 +1,4 @@
-//! What a build without the feature `rego` has in place of the engine: it refuses every Rego set, so that each run to
-//! which one applies fails.
+//! A stub engine for builds without the `rego` feature. It rejects every Rego set, so runs that use one fail closed.
 
 use std::sync::Arc;
 
@@ -34,7 +33,7 @@ mod tests {
     use crate::PolicySet;
 
     #[test]
-    fn a_rego_set_is_refused_with_what_to_do() {
+    fn rego_set_is_rejected_with_help() {
         let dir = tempfile::tempdir().unwrap();
         std::fs::write(dir.path().join(MANIFEST), "policy \"p\" { query = \"data.p.deny\" }").unwrap();
         std::fs::write(dir.path().join("p.rego"), "package p\n\ndeny := []\n").unwrap();

@@ -1,7 +1,7 @@
-//! The files of a policy set. Nothing outside the set's folder is ever read.
+//! File access for a policy set, confined to its root directory.
 //!
-//! A set may be a folder within that folder: then what its manifest names may lie beside it, as modules that several
-//! sets of a repository share.
+//! The set may be in a subdirectory of the root. Its manifest can then refer to other files under the root, such as
+//! modules that several sets share.
 
 mod decode;
 mod walk;
@@ -15,38 +15,36 @@ use std::{
 pub(crate) use self::decode::decode;
 use crate::{LoadError, Mistake};
 
-/// A larger file is not a policy.
 const MAX_FILE_BYTES: u64 = 4 * 1024 * 1024;
-/// Files that are read and have more bytes together are no policy set: data in memory is many times as large.
+/// The maximum total size of the files read. Parsed data takes many times as much memory.
 const MAX_BYTES: u64 = 64 * 1024 * 1024;
 
 /// A regular file of a policy set.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub struct SetFile {
-    /// Its path in the set, with `/`.
+    /// The `/`-separated path, relative to the root directory.
     pub name: String,
     pub(super) path: PathBuf,
 }
 
-/// The folder of a policy set with the files of the set, hidden ones left out.
+/// A policy set's root directory, and the set's non-hidden files.
 #[derive(Debug)]
 pub struct SetFolder {
     root: PathBuf,
-    /// Where in it the set is, with `/` and without one at either end; empty for the folder itself.
+    /// The set's subdirectory, without leading or trailing `/`. Empty for the root.
     policies: String,
     files: Vec<SetFile>,
-    /// The bytes of what was read so far.
+    /// The number of bytes read so far.
     read: AtomicU64,
 }
 
 impl SetFolder {
-    /// Lists the folder, in which the set is at `policies` (empty for the folder itself). Symlinks of the set that
-    /// leave the folder, lead nowhere or lead to something that is neither file nor folder come back as mistakes
-    /// beside it.
+    /// Lists the set in the subdirectory `policies` of `path` (empty for the root). Also returns errors for symlinks
+    /// that escape the root, are broken, or point to special files.
     ///
     /// # Errors
     ///
-    /// If `path` is not a folder that can be read.
+    /// If `path` is not a readable directory.
     pub(super) fn open(path: &Path, policies: &str) -> Result<(Self, Vec<Mistake>), LoadError> {
         let root = fs::canonicalize(path)
             .and_then(|root| match root.is_dir() {
@@ -63,12 +61,12 @@ impl SetFolder {
         Ok((Self { root, policies, files, read: AtomicU64::new(0) }, mistakes))
     }
 
-    /// The folder with every symlink in its path resolved.
+    /// Returns the canonical path of the root directory.
     pub fn root(&self) -> &Path {
         &self.root
     }
 
-    /// Where in the folder the set is, with `/`; empty for the folder itself.
+    /// Returns the set's `/`-separated subdirectory. Empty for the root.
     pub fn policies(&self) -> &str {
         &self.policies
     }
@@ -107,7 +105,7 @@ impl SetFolder {
         Ok(found)
     }
 
-    /// The name, in the folder, of a file that lies at the root of the set.
+    /// Converts a path relative to the set into one relative to the root directory.
     pub fn name_in_set(&self, name: &str) -> String {
         match self.policies.as_str() {
             "" => name.to_owned(),
@@ -115,7 +113,7 @@ impl SetFolder {
         }
     }
 
-    /// The set's manifest: its name in the folder and its text.
+    /// Reads the manifest, and returns its root-relative path and its text.
     ///
     /// # Errors
     ///
@@ -128,12 +126,13 @@ impl SetFolder {
         }
     }
 
-    /// The file of that name, which may lie beside the set.
+    /// Looks up a file by its root-relative path, which may be outside the set's subdirectory.
     pub fn file(&self, name: &str) -> Option<SetFile> {
         self.files.iter().find(|file| file.name == name).cloned().or_else(|| self.beside(name))
     }
 
-    /// What lies beside a set is looked for when somebody names it: it may be a large repository.
+    /// Looks up a file outside the set's subdirectory. These are not listed in advance, because the repository may be
+    /// large.
     fn beside(&self, name: &str) -> Option<SetFile> {
         if name.split('/').any(|part| part.is_empty() || part.starts_with('.')) {
             return None;
@@ -147,7 +146,7 @@ impl SetFolder {
     ///
     /// # Errors
     ///
-    /// If it cannot be read, is larger than a policy can be, the set is larger than a set can be, or it is not UTF-8 text.
+    /// If the file is unreadable, is not UTF-8, or exceeds the per-file or total size limit.
     pub fn read(&self, file: &SetFile) -> Result<String, Mistake> {
         let unreadable = |e: io::Error| Mistake::of_file(&file.name, format!("cannot be read: {e}"));
         let bytes = fs::metadata(&file.path).map_err(unreadable)?.len();
@@ -165,7 +164,7 @@ impl SetFolder {
     }
 }
 
-/// The folder of the set in the folder that holds all it uses, with every symlink resolved.
+/// Returns the canonical path of the set's subdirectory of `root`.
 fn folder_of_set(root: &Path, policies: &str) -> Result<PathBuf, LoadError> {
     if policies.is_empty() {
         return Ok(root.to_owned());
@@ -198,7 +197,7 @@ mod tests {
     }
 
     #[test]
-    fn files_of_subfolders_belong_to_the_set_and_hidden_ones_do_not() {
+    fn lists_subdirectories_and_skips_hidden_files() {
         let dir = tempfile::tempdir().unwrap();
         fs::create_dir_all(dir.path().join("lib/deep")).unwrap();
         fs::create_dir_all(dir.path().join(".git")).unwrap();
@@ -211,7 +210,7 @@ mod tests {
     }
 
     #[test]
-    fn a_symlink_may_point_inside_the_set_and_never_out_of_it() {
+    fn symlinks_cannot_escape_set() {
         let outside = tempfile::tempdir().unwrap();
         fs::write(outside.path().join("secret.rego"), "x").unwrap();
         let dir = tempfile::tempdir().unwrap();
@@ -238,7 +237,7 @@ mod tests {
     }
 
     #[test]
-    fn a_symlink_to_a_folder_that_is_not_walked_otherwise_brings_its_files() {
+    fn symlinked_directories_are_listed_once() {
         let dir = tempfile::tempdir().unwrap();
         for folder in ["lib", "aws/.hidden", "aws/own"] {
             fs::create_dir_all(dir.path().join(folder)).unwrap();
@@ -257,7 +256,7 @@ mod tests {
     }
 
     #[test]
-    fn a_circle_of_symlinks_is_a_mistake() {
+    fn symlink_cycle_is_rejected() {
         let dir = tempfile::tempdir().unwrap();
         for folder in ["set", "one", "two"] {
             fs::create_dir(dir.path().join(folder)).unwrap();
@@ -274,7 +273,7 @@ mod tests {
     }
 
     #[test]
-    fn what_lies_beside_a_set_is_found_by_its_name_and_not_counted() {
+    fn sibling_files_are_accessible_but_unlisted() {
         let dir = tempfile::tempdir().unwrap();
         for folder in ["set", "lib", ".git"] {
             fs::create_dir(dir.path().join(folder)).unwrap();
@@ -293,7 +292,7 @@ mod tests {
     }
 
     #[test]
-    fn a_folder_that_is_no_set_is_told_why() {
+    fn invalid_policies_path_is_rejected() {
         let dir = tempfile::tempdir().unwrap();
         let outside = tempfile::tempdir().unwrap();
         fs::create_dir(dir.path().join(".hidden")).unwrap();
@@ -312,7 +311,7 @@ mod tests {
     }
 
     #[test]
-    fn a_byte_order_mark_is_no_part_of_the_text() {
+    fn byte_order_mark_is_stripped() {
         let dir = tempfile::tempdir().unwrap();
         fs::write(dir.path().join("a.rego"), "\u{feff}package a\n").unwrap();
         let (folder, _) = SetFolder::open(dir.path(), "").unwrap();
@@ -320,7 +319,7 @@ mod tests {
     }
 
     #[test]
-    fn text_that_is_not_utf8_is_a_mistake_with_its_place() {
+    fn invalid_utf8_error_has_location() {
         let dir = tempfile::tempdir().unwrap();
         fs::write(dir.path().join("a.rego"), b"package a\n# \xff").unwrap();
         let (folder, _) = SetFolder::open(dir.path(), "").unwrap();

@@ -1,4 +1,4 @@
-//! The files below the folder of a policy set.
+//! Lists the files of a policy set.
 
 use std::{
     fs, io,
@@ -8,13 +8,11 @@ use std::{
 use super::SetFile;
 use crate::Mistake;
 
-/// Folders nested deeper than this are a mistake, not a policy set.
 const MAX_DEPTH: usize = 32;
-/// More files than this are a mistake, not a policy set.
 const MAX_FILES: usize = 10_000;
 
-/// The files below `set`, a folder in `root`, named from `root` on, where the set is at `prefix`. Symlinks that leave
-/// the root, lead nowhere or lead to something that is neither file nor folder come back as mistakes.
+/// Lists the files under `set`, which is at `prefix` in `root`, with root-relative names. Also returns errors for
+/// symlinks that escape the root, are broken, or point to special files.
 pub(super) fn files(root: &Path, set: &Path, prefix: &str) -> (Vec<SetFile>, Vec<Mistake>) {
     let mut walk =
         Walk { root, set, linked: Vec::new(), files: Vec::new(), mistakes: Vec::new(), full: false };
@@ -25,7 +23,7 @@ pub(super) fn files(root: &Path, set: &Path, prefix: &str) -> (Vec<SetFile>, Vec
 struct Walk<'a> {
     root: &'a Path,
     set: &'a Path,
-    /// The folders that symlinks led to on the way to where the walk is.
+    /// The symlink targets on the current path, for cycle detection.
     linked: Vec<PathBuf>,
     files: Vec<SetFile>,
     mistakes: Vec<Mistake>,
@@ -33,7 +31,7 @@ struct Walk<'a> {
 }
 
 impl Walk<'_> {
-    /// `folder` has no symlink in it.
+    /// Walks `folder`, which must be a canonical path.
     fn folder(&mut self, folder: &Path, prefix: &str, depth: usize) {
         if depth > MAX_DEPTH {
             self.mistakes.push(Mistake::of_file(prefix, format!("is more than {MAX_DEPTH} folders deep")));
@@ -71,7 +69,7 @@ impl Walk<'_> {
         }
     }
 
-    /// A symlink to a file, such as a manifest under another name, is that file.
+    /// Follows a symlink. A linked file is listed under the link's name.
     fn symlink(&mut self, folder: &Path, path: &Path, inside: String, depth: usize) {
         match fs::canonicalize(path) {
             Ok(target) if !target.starts_with(self.root) => self.mistakes.push(
@@ -87,8 +85,7 @@ impl Walk<'_> {
         }
     }
 
-    /// A symlink to a folder of the set adds nothing, since its files are found where they lie. One to any other
-    /// folder does: rules in it must not be missing.
+    /// Walks a symlinked directory so that its rules are not missed, unless the walk also reaches it directly.
     fn linked_folder(&mut self, folder: &Path, target: PathBuf, inside: String, depth: usize) {
         if self.is_found_anyway(&target) {
             return;

@@ -8,7 +8,7 @@ use regorus::{
 
 use super::tokens::{KEYWORDS, MAX_BYTES, MAX_COLUMNS, MAX_LINES, tokens};
 
-/// Whether an error of the parser is that refusal.
+/// Whether `error` is regorus rejecting a set rule with several bodies.
 pub(super) fn is_refusal(error: &anyhow::Error) -> bool {
     error.to_string().contains("error: else cannot be used with set rules")
 }

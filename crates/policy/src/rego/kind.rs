@@ -2,7 +2,7 @@
 
 use regorus::Value;
 
-/// The kind of a value, in words for a sentence.
+/// Describes a value's type for error messages.
 pub(super) const fn kind(value: &Value) -> &'static str {
     match value {
         Value::Null => "null",

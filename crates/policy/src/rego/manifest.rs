@@ -6,13 +6,13 @@ use hcl_reader::{Attribute, Block, Body, Constant};
 
 use crate::{EnforcementLevel, Mistake, Place, Policy};
 
-/// The file's name.
+/// The manifest's file name.
 pub(super) const FILE: &str = "policies.hcl";
 
-/// The bytes of a manifest.
+/// The maximum size of a manifest.
 const MAX_BYTES: usize = 1 << 20;
 
-/// How many mistakes are told: each has the text of its line, and a file of one line may have as many as bytes.
+/// The maximum number of errors reported. Each copies its source line, which would be quadratic for a one-line file.
 const MAX_MISTAKES: usize = 50;
 
 const POLICY_ARGUMENTS: &[&str] = &["query", "enforcement_level", "description"];
@@ -35,27 +35,27 @@ impl RegoVersion {
     }
 }
 
-/// A policy and the rule that answers for it.
+/// A policy and the rule that it queries.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Entry {
     pub(super) policy: Policy,
-    /// The path of a rule, `data.` and all.
+    /// The rule's full path, including `data.`.
     pub(super) rule: String,
     /// The query as it is written.
     pub(super) query: String,
-    /// Where it stands in the manifest.
+    /// The query's span in the manifest.
     pub(super) span: Option<Range<usize>>,
 }
 
-/// What the manifest says.
+/// A parsed `policies.hcl`.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(super) struct Manifest {
     pub(super) entries: Vec<Entry>,
-    /// The language version of every file; if it is not given, each file is read as what it is.
+    /// The Rego version of every file. `None` detects it per file.
     pub(super) version: Option<RegoVersion>,
 }
 
-/// Reads the manifest as far as it can be read, with every mistake in it.
+/// Parses the manifest, and returns its valid parts and all errors.
 pub(super) fn read(name: &str, text: &str) -> (Manifest, Vec<Mistake>) {
     let mut reader = Reader { name, text, mistakes: Vec::new(), untold: 0 };
     let (manifest, duplicates) = match hcl_reader::parse(text, MAX_BYTES) {
@@ -82,7 +82,7 @@ struct Reader<'a> {
     name: &'a str,
     text: &'a str,
     mistakes: Vec<Mistake>,
-    /// How many more there are.
+    /// The number of errors beyond the limit.
     untold: usize,
 }
 
@@ -91,7 +91,7 @@ impl Reader<'_> {
         self.mistake_with(span, || message.into(), help);
     }
 
-    /// As [`mistake`](Self::mistake), with a message that is made if it is told.
+    /// Reports an error, building its message only if it is within the limit.
     fn mistake_with(
         &mut self,
         span: Option<Range<usize>>,
@@ -144,7 +144,7 @@ impl Reader<'_> {
             manifest.entries.push(entry);
         }
         if blocks == 0 {
-            // a set that checks nothing would pass everything
+            // An empty set would pass every plan.
             self.mistake(
                 None,
                 "the set has no policy",
@@ -263,18 +263,18 @@ impl Reader<'_> {
     }
 }
 
-/// The line of a place. Reads the text up to there.
+/// Returns the line number of `span`, in linear time.
 fn line(text: &str, span: &Range<usize>) -> u32 {
     Place::at(text, span.start).line
 }
 
-/// The attributes of a body; of two of one name the first, since the other is a mistake anyhow.
+/// Iterates over a body's attributes, skipping duplicates, which are reported separately.
 fn once<'b, 't>(body: &'b Body<'t>) -> impl Iterator<Item = &'b Attribute<'t>> {
     body.attributes.iter().filter(|attribute| !attribute.repeated)
 }
 
-/// The path of the rule that a query names. The form without `data.`, which policies made through the API of
-/// Terraform Enterprise may have, is understood too.
+/// Returns a query's full rule path. Adds the `data.` prefix, which policies created through the Terraform Enterprise
+/// API may omit.
 fn rule_of(query: &str) -> String {
     match query == "data" || query.starts_with("data.") || query.starts_with("data[") {
         true => query.to_owned(),
@@ -291,7 +291,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_manifest_names_policies_with_levels_and_descriptions() {
+    fn parses_policies_levels_and_descriptions() {
         let (manifest, mistakes) = read(
             FILE,
             r#"
@@ -336,7 +336,7 @@ mod tests {
     }
 
     #[test]
-    fn every_mistake_of_a_manifest_is_named_with_its_place_and_what_would_be_right() {
+    fn manifest_errors_have_location_and_help() {
         let text = r#"rego_version = "v2"
 kind = "opa"
 policy "a" {
@@ -369,7 +369,7 @@ policy "g" {
     }
 
     #[test]
-    fn an_argument_that_is_set_twice_is_a_mistake_at_its_second_place() {
+    fn duplicate_argument_is_reported_at_second_use() {
         let (_, mistakes) = read(FILE, "policy \"a\" {\n  query = \"data.a.b\"\n  query = 5\n}\n");
         assert_eq!(mistakes.len(), 1);
         assert_eq!(mistakes[0].message, "query is already set on line 2");
@@ -377,10 +377,10 @@ policy "g" {
     }
 
     #[test]
-    fn of_more_mistakes_than_anybody_reads_some_are_told_and_all_are_counted() {
+    fn excess_errors_are_counted_but_omitted() {
         let long_line = format!("x = {{ {} }}", "a = 1, ".repeat(100_000));
         for (text, all) in [
-            // the name, the set that has no policy, and the keys but one
+            // One unknown argument, one missing policy and 99,999 duplicate keys.
             (long_line, 100_001),
             ("x {}\n".repeat(100_000), 100_001),
             ("x = 1\n".repeat(100_000), 100_001),
@@ -395,7 +395,7 @@ policy "g" {
     }
 
     #[test]
-    fn broken_hcl_and_a_set_without_policies_are_mistakes() {
+    fn invalid_or_empty_manifest_is_rejected() {
         let (_, mistakes) = read(FILE, "policy \"a\" {\n  query = \n}\n");
         assert_eq!(mistakes.len(), 1);
         assert_eq!(mistakes[0].place.unwrap().line, 2);

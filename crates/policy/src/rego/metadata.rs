@@ -35,7 +35,7 @@ pub(super) fn of_rule(file: &RegoFile, rule: &Span) -> Result<Value, (Span, &'st
     Ok(annotations)
 }
 
-/// What follows the `#` of a line that is a comment.
+/// Returns the text after the `#` of a comment line.
 fn comment(line: &str) -> Option<&str> {
     line.trim().strip_prefix('#')
 }

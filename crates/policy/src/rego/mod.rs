@@ -1,22 +1,20 @@
 //! Rego policy sets: `policies.hcl`, and the Rego and data files below it.
 //!
 //! regorus supplies the parser, the values and some built-in functions. Its interpreter is not used, because it finds
-//! no violation in many cases where OPA does. `compile` and `eval` follow OPA, and report an error where they cannot.
-//! A set can also be evaluated by an `opa` executable.
+//! no violation in many cases where OPA does. `compile` and `eval` follow OPA, and report an error where they cannot. A
+//! set can also be evaluated by an `opa` executable.
 //!
-//! - The query of a policy is the path of a rule that answers with a set or an array of violations. Empty passes;
-//!   otherwise each element is a message. Any other answer, a boolean too, is an error of the policy: `deny = false`
-//!   and `allow = true` look alike and mean opposite things.
-//! - Strict errors: a function that fails inside a rule makes the policy errored. OPA's own default, where it leaves
-//!   the rule undefined, would turn a `deny` with a mistake in it into one that never denies.
-//! - The version of the language is the set's `rego_version`. Without one each file is read as v1 if it is v1, else
-//!   as v0: the two can stand side by side in a set, and a file with rules is seldom both. Where it is, it means the
-//!   same in both.
+//! - A policy's query is the path of a rule that evaluates to a set or array of violation messages. An empty result
+//!   passes. Any other type is an error, even a boolean, because `true` means opposite things for `deny` and `allow`.
+//! - Built-in errors are strict: a failing function makes the policy error. OPA's default leaves the rule undefined, so
+//!   a buggy `deny` would never deny.
+//! - `rego_version` selects the language version. Without it, each file is parsed as v1, falling back to v0, so a set
+//!   can mix both. The rare file that is valid in both means the same in each.
 //!
-//! # Known differences to OPA
+//! # Known differences from OPA
 //!
 //! - There is no type checker, so some files that OPA refuses to compile are evaluated.
-//! - A number does not keep its spelling: `json.marshal(1.0)` is `1`. A fraction in the input has 17 significant digits.
+//! - Number formatting is not preserved: `json.marshal(1.0)` is `1`. A fraction in the input has 17 significant digits.
 
 mod builtins;
 mod chained;
@@ -105,7 +103,7 @@ fn refuse_any(mistakes: Vec<Mistake>) -> Result<(), LoadError> {
     if mistakes.is_empty() { Ok(()) } else { Err(LoadError::new(mistakes)) }
 }
 
-/// Parses the Rego files and merges the data files. Fails if that finds a mistake, or `mistakes` has one.
+/// Parses the Rego files and merges the data files. Fails on any error, including those passed in.
 fn parse(
     files: Vec<SourceFile>,
     version: Option<RegoVersion>,
@@ -119,7 +117,7 @@ fn parse(
         };
         mistakes.extend(result.err());
     }
-    // Mistakes in tests are reported once the policies have none.
+    // Report errors in test files only if the policies have none.
     let (in_tests, others) = mistakes.into_iter().partition(|mistake| mistake.file.ends_with("_test.rego"));
     refuse_any(others).and(refuse_any(in_tests))?;
     Ok((parsed, data))
@@ -135,7 +133,7 @@ fn rule_of(entry: &Entry, program: &Program) -> Option<NodeId> {
     matches!(program.nodes[node].kind?, Kind::Complete | Kind::Set | Kind::Object).then_some(node)
 }
 
-/// What evaluates a set, and the rule of each policy.
+/// The evaluator of a set, with each policy's rule.
 enum Backend {
     Embedded(Program, Vec<NodeId>),
     Opa(Opa, Vec<Vec<Value>>),
@@ -147,7 +145,7 @@ struct RegoSet {
     warnings: Vec<String>,
 }
 
-/// What of a set's settings its policies have no use for.
+/// Returns warnings for settings that do not apply to Rego.
 fn without_effect(settings: &SetSettings) -> Vec<String> {
     let mut warnings = Vec::new();
     if !settings.http_hosts.is_empty() {
@@ -170,10 +168,10 @@ impl CompiledSet for RegoSet {
 
     fn prepare(&self, input: &Input) {
         if matches!(self.backend, Backend::Embedded(..)) {
-            // an error shows again in each evaluation
+            // Each evaluation reports any error.
             let _ = input.rego(value::input);
         }
-        // what a policy says is masked in its own time
+        // Collect secrets now, because masking counts against a policy's time limit.
         input.secrets();
     }
 
@@ -212,7 +210,7 @@ fn evaluate_with_opa(opa: &Opa, path: &[Value], input: &Input, limits: Limits) -
     Evaluation { prints, ..Evaluation::of(verdict) }
 }
 
-/// What a rule's answer means.
+/// Converts a rule's value to a verdict.
 fn judge(answer: &Value) -> Verdict {
     let messages: Vec<String> = match answer {
         Value::Set(elements) => elements.iter_sorted().map(value::show).collect(),
@@ -236,13 +234,13 @@ fn judge(answer: &Value) -> Verdict {
     }
 }
 
-/// What of a policy's words is kept, without the sensitive values of the run.
+/// Masks sensitive values in a policy's output, and truncates it.
 fn masked(said: Evaluation, input: &Input) -> Evaluation {
     if said == Evaluation::of(Verdict::Passed) {
         return said;
     }
     let secrets = input.secrets();
-    // cut after masking: half of a secret would be found by nobody
+    // Truncate after masking, because a partial secret would not be recognized.
     let mask = |lines: Vec<String>| truncate::lines(lines.iter().map(|line| secrets.mask(line)).collect());
     Evaluation {
         verdict: match said.verdict {

@@ -14,7 +14,7 @@ use regorus::Value;
 use super::kind::kind;
 
 const MANTISSA_BITS: u64 = 64;
-/// Digits that identify any such mantissa.
+/// The number of decimal digits needed to round-trip a 64-bit mantissa.
 const MAX_DIGITS: u64 = 21;
 /// Bounds the cost of an exponent.
 const MAX_EXPONENT: u64 = 1_000;

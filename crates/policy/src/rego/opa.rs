@@ -30,7 +30,7 @@ const LOAD_TIME: Duration = Duration::from_secs(60);
 const POLL_INTERVAL: Duration = Duration::from_millis(5);
 const MAX_OUTPUT_BYTES: u64 = 64 << 20;
 
-/// Why OPA gave no answer.
+/// An error from running OPA.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum OpaError {
     #[error("cannot start it: {0}; install OPA 1.0 or later there, or correct `opa` in the policy_set block")]

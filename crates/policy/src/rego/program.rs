@@ -26,7 +26,7 @@ pub(super) enum Term {
     Object(Vec<(Term, Term)>),
 }
 
-/// What a reference starts at.
+/// The root of a reference.
 pub(super) enum Root {
     Input,
     Data,
@@ -47,7 +47,7 @@ pub(super) enum Collection {
     Object,
 }
 
-/// What a `with` modifier replaces.
+/// The override that a `with` modifier applies.
 pub(super) enum Replacement {
     Input(Vec<Value>, Term),
     Data(Vec<Value>, Term),
@@ -120,7 +120,7 @@ pub(super) struct Definition {
     pub(super) clauses: Result<Vec<Clause>, String>,
 }
 
-/// What the rules at one path define.
+/// The kind of the rules at one path.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Kind {
     Complete,

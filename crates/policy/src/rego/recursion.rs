@@ -14,10 +14,10 @@ struct Call {
     place: Place,
 }
 
-/// Each function's calls of other functions, under its path.
+/// The call graph, keyed by function path.
 type Calls = BTreeMap<String, Vec<Call>>;
 
-/// A mistake for each circle of functions, at one of its calls.
+/// Returns one error per cycle of functions, located at one of its calls.
 pub(super) fn find(files: &[RegoFile]) -> Vec<Mistake> {
     let mut calls = Calls::new();
     for RegoFile { module, .. } in files {
@@ -59,7 +59,7 @@ pub(super) fn find(files: &[RegoFile]) -> Vec<Mistake> {
         .collect()
 }
 
-/// For each circle the first of its functions, and the call in it that leads around.
+/// Returns the first function of each cycle, and its call that continues the cycle.
 fn circles(calls: &Calls) -> Vec<(&str, &Call)> {
     let mut known = BTreeSet::new();
     let mut circles = Vec::new();
@@ -78,7 +78,7 @@ fn circles(calls: &Calls) -> Vec<(&str, &Call)> {
     circles
 }
 
-/// A function with all that it comes to call.
+/// Returns `function` and all functions that it calls transitively.
 fn reachable<'a>(calls: &'a Calls, function: &'a str) -> BTreeSet<&'a str> {
     let mut found = BTreeSet::new();
     let mut open = vec![function];
@@ -90,7 +90,7 @@ fn reachable<'a>(calls: &'a Calls, function: &'a str) -> BTreeSet<&'a str> {
     found
 }
 
-/// The full path of what a call names: by an import, in `data`, or in the package itself.
+/// Resolves a called name to its full path through imports, `data` or the current package.
 fn absolute(path: &[String], package: &str, module: &Module) -> String {
     let import = module.imports.iter().find_map(|import| {
         let target = path_of(&import.refr)?;
@@ -105,7 +105,7 @@ fn absolute(path: &[String], package: &str, module: &Module) -> String {
     }
 }
 
-/// Tells `found` of every call in a query, with what is called and where.
+/// Calls `found` with the callee and span of every call in a query.
 fn query(query_: &Query, found: &mut dyn FnMut(&Expr, &Span)) {
     for statement in &query_.stmts {
         match &statement.literal {

@@ -16,14 +16,14 @@ use crate::{Mistake, Place, SetFolder};
 
 /// A Rego or data file of a set.
 pub(super) struct SourceFile {
-    /// The name in messages.
+    /// The file's name in diagnostics.
     pub(super) name: String,
     /// The path relative to the set.
     pub(super) path: String,
     pub(super) text: String,
 }
 
-/// A file that parses.
+/// A parsed Rego file.
 pub(super) struct RegoFile {
     pub(super) name: String,
     pub(super) text: String,
@@ -49,7 +49,7 @@ pub(super) fn read(folder: &SetFolder, mistakes: &mut Vec<Mistake>) -> Vec<Sourc
     read.collect()
 }
 
-/// Parses a file in `version`, or in the version that it is written in.
+/// Parses a file as `version`, or detects the version if that is `None`.
 pub(super) fn parse_file(file: SourceFile, version: Option<RegoVersion>) -> Result<RegoFile, Mistake> {
     let SourceFile { name, text, .. } = file;
     let module = match version {
@@ -77,7 +77,7 @@ pub(super) fn is_only_v0(file: &SourceFile) -> bool {
         && parse(&file.name, &file.text, RegoVersion::V0).is_ok()
 }
 
-/// The path that a query names, if it is nothing but a path.
+/// Parses a query as a plain path. Returns `None` for any other expression.
 pub(super) fn path_of_query(query: &str) -> Option<Vec<String>> {
     let source = Source::from_contents("query".to_owned(), query.to_owned()).ok()?;
     let expression = Parser::new(&source).ok()?.parse_expr().ok()?;
@@ -100,7 +100,7 @@ pub(super) fn path_of(expression: &Expr) -> Option<Vec<String>> {
     Some(path)
 }
 
-/// What to write instead of a query that names no rule.
+/// Builds the help message for a query that matches no rule.
 pub(super) fn nearest_rule(files: &[RegoFile], query: &str) -> String {
     let paths = files.iter().flat_map(|file| {
         file.module.policy.iter().map(|rule| {
@@ -123,7 +123,7 @@ pub(super) fn nearest_rule(files: &[RegoFile], query: &str) -> String {
     }
 }
 
-/// The error of a file that is Rego in no version: from the version in which it is written, as far as one can tell.
+/// Picks the parse error of the Rego version that the file was most likely written in.
 fn meant(as_v1: Mistake, as_v0: Mistake) -> Mistake {
     let misses_keyword = as_v1.message.contains("keyword is required");
     match misses_keyword || as_v0.place > as_v1.place {
@@ -183,10 +183,10 @@ fn head_of(rule: &Rule) -> &Expr {
     }
 }
 
-/// regorus puts the place of an error into its text, above the line and a caret.
+/// The marker that precedes the location in a regorus error message.
 const ARROW: &str = "\n--> ";
 
-/// The place that an error of regorus names.
+/// Extracts the location from a regorus error.
 fn place_in(error: &anyhow::Error) -> Option<Place> {
     let text = error.to_string();
     let (_, after) = text.split_once(ARROW)?;
@@ -196,7 +196,7 @@ fn place_in(error: &anyhow::Error) -> Option<Place> {
     Some(Place { line, column })
 }
 
-/// What an error says, without the excerpt of the source.
+/// Returns an error's message without the source snippet.
 pub(super) fn message_of(error: &anyhow::Error) -> String {
     let text = error.to_string();
     let message = text.split_once("\nerror: ").map_or(text.as_str(), |(_, message)| message);

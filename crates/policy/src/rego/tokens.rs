@@ -1,4 +1,4 @@
-//! Rego source as tokens, for what can be said before or without parsing it.
+//! Tokenizes Rego source for checks that need no parse tree.
 
 use std::{
     num::{NonZeroU32, NonZeroUsize},
@@ -10,7 +10,7 @@ use regorus::{
     unstable::{Lexer, TokenKind},
 };
 
-/// Columns in a line of a policy; regorus' own bound is 1,024, which long messages exceed.
+/// The maximum line length. Long messages exceed regorus' default of 1,024.
 pub(super) const MAX_COLUMNS: NonZeroU32 = NonZeroU32::new(16_384).unwrap();
 pub(super) const MAX_BYTES: NonZeroUsize = NonZeroUsize::new(4 * 1024 * 1024).unwrap();
 pub(super) const MAX_LINES: NonZeroUsize = NonZeroUsize::new(200_000).unwrap();
@@ -21,15 +21,15 @@ pub(super) const KEYWORDS: [&str; 4] = ["contains", "if", "in", "every"];
 /// A token of a Rego file.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Token<'a> {
-    /// Its text; for strings without the quotes.
+    /// The token's text, without the quotes of a string.
     pub(super) text: &'a str,
     pub(super) span: Range<usize>,
     pub(super) line: u32,
-    /// Whether it is a word or a sign, not a string or a number.
+    /// Whether the token is an identifier or symbol, rather than a literal.
     pub(super) is_code: bool,
 }
 
-/// The tokens of a file up to the first place that is not Rego.
+/// Tokenizes a file, stopping at the first lexer error.
 pub(super) fn tokens<'a>(file: &str, text: &'a str) -> Vec<Token<'a>> {
     let source = Source::from_contents_with_limits(file.to_owned(), text.to_owned(), MAX_BYTES, MAX_LINES);
     let Ok(source) = source else { return Vec::new() };
@@ -50,8 +50,8 @@ pub(super) fn tokens<'a>(file: &str, text: &'a str) -> Vec<Token<'a>> {
     tokens
 }
 
-/// The first word that is meant as a keyword of later Rego and is none in v0 without an import. regorus would take
-/// it for a variable and read another policy than the one that was written.
+/// Finds the first future keyword that a v0 file uses without importing it. regorus would parse it as a variable,
+/// changing the policy's meaning.
 pub(super) fn keyword_without_import<'a>(tokens: &[Token<'a>]) -> Option<(&'a str, Range<usize>)> {
     let is = |index: usize, word: &str| tokens.get(index).is_some_and(|t| t.is_code && t.text == word);
     let mut imported = Vec::new();
@@ -69,7 +69,7 @@ pub(super) fn keyword_without_import<'a>(tokens: &[Token<'a>]) -> Option<(&'a st
     if imported.contains(&"every") {
         imported.push("in");
     }
-    // A keyword stands next to an operand on its line. A name stands next to an operator.
+    // A keyword is adjacent to an operand on its line, whereas an identifier is adjacent to an operator.
     let meant = |index: usize, token: &Token<'_>| {
         if !token.is_code || !KEYWORDS.contains(&token.text) || imported.contains(&token.text) {
             return false;
@@ -107,7 +107,7 @@ mod tests {
     }
 
     #[test]
-    fn keywords_of_later_rego_are_found_where_they_are_not_imported() {
+    fn detects_unimported_future_keywords() {
         assert_eq!(found("package a\ndeny contains \"x\" if input.x"), Some("contains"));
         assert_eq!(
             found("package a\nimport future.keywords.contains\ndeny contains \"x\" if input.x"),

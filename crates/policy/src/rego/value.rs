@@ -8,10 +8,10 @@ use serde_json::value::RawValue;
 
 use super::number;
 
-/// `{"plan": …, "run": …}`.
+/// Builds the input document, `{"plan": …, "run": …}`.
 pub(crate) fn input(plan_json: &str, run: &serde_json::Value) -> Result<Value, String> {
     let plan = from_json(plan_json).map_err(|e| {
-        // a number that is too large is told with its place
+        // Reparse to report the location of an oversized number.
         let why = match read_document(plan_json.as_bytes()) {
             Err(number @ DocumentError::NumberTooLarge { .. }) => number.to_string(),
             _ => e.to_string(),
@@ -83,7 +83,7 @@ pub(super) fn child<'v>(value: &'v Value, key: &Value) -> Option<&'v Value> {
     Some(&value[key]).filter(|child| !matches!(child, Value::Undefined))
 }
 
-/// A copy of `document` with `value` at `path`. Whatever is not an object on the way becomes one.
+/// Returns a copy of `document` with `value` at `path`, replacing non-objects along the path with objects.
 pub(super) fn with_value_at(document: &Value, path: &[Value], value: Value) -> Value {
     let Some((key, rest)) = path.split_first() else { return value };
     let mut fields = document.as_object().cloned().unwrap_or_default();
@@ -114,7 +114,7 @@ pub(super) fn compare(left: &Value, right: &Value) -> Ordering {
     }
 }
 
-/// A value in Rego's own notation; a string without its quotes.
+/// Formats a value in Rego syntax, without quotes if it is a string.
 pub(super) fn show(value: &Value) -> String {
     match value {
         Value::String(text) => text.to_string(),

@@ -1,15 +1,14 @@
-//! Sentinel policy sets: `sentinel.hcl` and what it names, on the crate `sentinel`.
+//! Sentinel policy sets, defined by `sentinel.hcl` and evaluated by the `sentinel` crate.
 //!
-//! - What `sentinel.hcl` says holds: policies with sources, levels and parameters, modules, static imports, globals.
-//!   Its `mock` and `test` blocks are for whoever writes the policies: here the run's own data is looked at, and
-//!   what is not used is said ([`CompiledSet::warnings`]).
-//! - A set is loaded whole or not at all: a policy or an import that cannot be had or compiled, an import that nobody
-//!   defines and a parameter without a value are mistakes of the set.
-//! - The Terraform imports are derived once for a plan, whatever number of sets and policies ask for them.
-//! - Programs (`import "plugin"` with a source) are never run; `http` reaches the hosts that the set allows.
-//! - `terraform providers schema` is not asked for. Only the old `tfplan` import would look at it, for attributes
-//!   whose values are not known yet: without it such an attribute is found as a scalar, as a list and as a map, so
-//!   that a policy finds it however it asks. The schemas of a large provider take seconds and a hundred megabytes.
+//! - The manifest's policies, enforcement levels, parameters, modules, static imports and globals all apply. Its `mock`
+//!   and `test` blocks are ignored with a warning ([`CompiledSet::warnings`]), because policies see the run's data.
+//! - Loading is all or nothing. It fails if a policy or import cannot be fetched or compiled, an import is undefined,
+//!   or a parameter has no value.
+//! - The Terraform imports are computed once per plan, and shared by all sets.
+//! - External plugins (`import "plugin"` with a source) are never executed. `http` reaches only allowed hosts.
+//! - `terraform providers schema` is not run, because a large provider's schemas take seconds and 100 MB. Only the
+//!   legacy `tfplan` import would use them, for unknown attributes. It exposes those as scalar, list and map instead,
+//!   so that any lookup finds them.
 
 mod network;
 mod source;
@@ -48,7 +47,7 @@ impl PolicyEngine for SentinelEngine {
         let mistake = |error: &Error| source::mistake(error, folder);
         let mut config = Config::parse(&manifest, &text).map_err(|error| mistake(&error))?;
         if config.policies.is_empty() {
-            // a set that checks nothing would pass everything
+            // An empty set would pass every plan.
             return Err(Mistake::of_file(manifest, "the set has no policy")
                 .help("write policy \"NAME\" { source = \"./NAME.sentinel\" }")
                 .into());
@@ -92,7 +91,7 @@ impl PolicyEngine for SentinelEngine {
     }
 }
 
-/// Takes out what has no meaning in a run, with a word on each.
+/// Removes the parts of the manifest that do not apply to runs, and returns a warning for each.
 fn without_what_is_not_used(config: &mut Config, manifest: &str) -> Vec<String> {
     let mut warnings: Vec<String> =
         config.warnings.iter().map(|warning| format!("{manifest}: {warning}")).collect();
@@ -100,7 +99,7 @@ fn without_what_is_not_used(config: &mut Config, manifest: &str) -> Vec<String> 
     warnings.extend(mocks.iter().map(|(name, _)| {
         format!("{manifest}: mock \"{name}\" is for tests; policies see the data of the run instead")
     }));
-    // the data of the run wins over whatever the set gives it; a set that thinks otherwise has to know
+    // The run's data overrides imports of the same name, so warn about those.
     let shadowed = |(name, _): &&(String, _)| IMPORTS.contains(&name.as_str());
     warnings.extend(config.imports.iter().filter(shadowed).map(|(name, _)| {
         format!("{manifest}: import \"{name}\" has no effect; policies see the data of the run instead")
@@ -114,7 +113,7 @@ fn without_what_is_not_used(config: &mut Config, manifest: &str) -> Vec<String> 
     warnings
 }
 
-/// Files beside the manifest that the command line would read, and a run does not.
+/// Returns warnings for `.hcl` files next to the manifest, which the Sentinel CLI reads but runs ignore.
 fn files_that_are_not_read(folder: &SetFolder) -> Vec<String> {
     let manifest = folder.name_in_set(MANIFEST);
     let at_root = |name: &&str| *name == folder.name_in_set(name.rsplit('/').next().unwrap_or(name));
@@ -137,7 +136,7 @@ struct SentinelSet {
     warnings: Vec<String>,
     http_hosts: Vec<String>,
     params: HashMap<String, Data>,
-    /// Those of the parameters.
+    /// The values of sensitive parameters.
     secrets: Secrets,
 }
 
@@ -151,7 +150,7 @@ impl CompiledSet for SentinelSet {
     }
 
     fn prepare(&self, input: &Input) {
-        // an error shows again in each evaluation
+        // Each evaluation reports this error.
         let Ok(imports) = input.sentinel() else { return };
         input.secrets();
         for (name, import) in imports {
@@ -185,7 +184,7 @@ impl CompiledSet for SentinelSet {
     }
 }
 
-/// What the value of `main` means. One that is not a boolean says what is wrong.
+/// Converts the outcome of `main` to a verdict. A failing non-boolean value supplies the messages.
 fn judge(outcome: &Outcome) -> Verdict {
     if let Some(error) = outcome.error() {
         return Verdict::Errored { error: source::words(error) };
@@ -203,7 +202,7 @@ fn judge(outcome: &Outcome) -> Verdict {
     Verdict::Failed { messages: truncate::lines(messages) }
 }
 
-/// A string is shown without quotes.
+/// Formats a value, without quotes if it is a string.
 fn show(data: &Data) -> String {
     data.as_str().map_or_else(|| format!("{data:?}"), str::to_owned)
 }

@@ -1,5 +1,5 @@
-//! What of the network a policy set reaches: its remote sources when it is loaded, and the hosts that the
-//! configuration allows for the `http` import. Nothing goes through a proxy that the set does not name.
+//! Network access for Sentinel sets: remote sources at load time, and allow-listed hosts for the `http` import. A proxy
+//! is used only if the set configures one.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -11,28 +11,27 @@ use reqwest::redirect::{Attempt, Policy};
 use reqwest::{Client, ClientBuilder, Method, Proxy};
 use url::Url;
 
-/// Redirects that are followed.
 const MAX_REDIRECTS: usize = 10;
-/// A longer answer is no data for a policy.
+/// The maximum response body size for the `http` import.
 const MAX_ANSWER: usize = 16 << 20;
-/// A longer remote source is not a policy.
+/// The maximum size of a remote source, in bytes.
 const MAX_SOURCE: usize = 4 << 20;
-/// For a remote source as a whole.
+/// The total timeout for fetching a remote source.
 const SOURCE_TIMEOUT: Duration = Duration::from_secs(30);
-/// Before the second attempt; doubled before each further one, up to the longest.
+/// The delay before the first retry. It doubles with each further retry.
 const FIRST_WAIT: Duration = Duration::from_secs(1);
 const LONGEST_WAIT: Duration = Duration::from_secs(30);
 
-/// The world of one evaluation: the system's clock, and the hosts that its policy may reach.
+/// The host interface for one evaluation: the system clock, and HTTP access to allowed hosts.
 pub struct PolicyHost<'h> {
     hosts: &'h [String],
     deadline: Instant,
-    /// How long it waits after so many attempts that failed.
+    /// Maps the number of failed attempts to the retry delay.
     wait: fn(u64) -> Duration,
 }
 
 impl<'h> PolicyHost<'h> {
-    /// For an evaluation that begins now and may last so long.
+    /// Creates a host whose deadline is `time` from now.
     pub fn new(hosts: &'h [String], time: Duration) -> Self {
         let now = Instant::now();
         Self { hosts, deadline: now.checked_add(time).unwrap_or(now), wait }
@@ -75,19 +74,18 @@ impl Host for PolicyHost<'_> {
     }
 }
 
-/// How long to wait after so many attempts that failed.
+/// Returns the retry delay after `failed` attempts.
 fn wait(failed: u64) -> Duration {
     let doubled = u32::try_from(failed.saturating_sub(1)).ok().and_then(|times| 2u32.checked_pow(times));
     doubled.map_or(LONGEST_WAIT, |factor| FIRST_WAIT.saturating_mul(factor).min(LONGEST_WAIT))
 }
 
-/// Whether the same request may do better later.
+/// Whether a response with this status should be retried.
 fn is_temporary(status: u16) -> bool {
     (500..600).contains(&status) && status != 501
 }
 
-/// The URL, if its host is one of those that the set may reach. A host is a name, which stands for the scheme's own
-/// port, or a name with a port.
+/// Parses `url`, and checks it against the allow-list. An entry without a port allows only the scheme's default port.
 fn allowed(url: &str, hosts: &[String]) -> Result<Url, String> {
     let url = Url::parse(url).map_err(|error| format!("this is not a URL: {error}"))?;
     if !matches!(url.scheme(), "http" | "https") {
@@ -105,7 +103,7 @@ fn allowed(url: &str, hosts: &[String]) -> Result<Url, String> {
     })
 }
 
-/// The host, with the port if it is not the scheme's own.
+/// Returns the host, with the port unless it is the scheme's default.
 fn authority(url: &Url) -> String {
     let host = url.host_str().unwrap_or_default();
     url.port().map_or_else(|| host.to_owned(), |port| format!("{host}:{port}"))
@@ -133,7 +131,7 @@ fn client(request: &HttpRequest, hosts: &[String]) -> Result<Client, String> {
     client.map_err(|error| text::innermost(&error))
 }
 
-/// Follows redirects, but never to where the set may not go.
+/// Builds a redirect policy that follows only `allowed` URLs.
 fn redirects(allowed: impl Fn(&Url) -> bool + Send + Sync + 'static, otherwise: &'static str) -> Policy {
     Policy::custom(move |attempt: Attempt<'_>| {
         if attempt.previous().len() > MAX_REDIRECTS {
@@ -182,7 +180,7 @@ async fn send(
     Ok(HttpResponse { status, headers, body: body(answer, MAX_ANSWER).await? })
 }
 
-/// Headers by name; the values of one that is repeated are one list, as HTTP has it.
+/// Converts headers to a map, joining repeated values with commas.
 fn joined(headers: &HeaderMap) -> BTreeMap<String, String> {
     let values = |name: &HeaderName| {
         let values = headers.get_all(name).iter();
@@ -202,10 +200,10 @@ async fn body(mut answer: reqwest::Response, most: usize) -> Result<Vec<u8>, Fai
     Ok(body)
 }
 
-/// Fetches a remote source. Who calls it has seen that it is an https URL, and checks the sum of what comes.
+/// Fetches a remote source. The caller must check that the URL uses HTTPS, and verify the checksum.
 ///
 /// # Errors
-/// In words: nobody there, a redirect to something else than https, an answer that is none or too long.
+/// Returns a message if the request fails or redirects to a non-HTTPS URL, or the response is too large.
 pub fn fetch_source(url: &str) -> Result<Vec<u8>, String> {
     let is_https = |url: &Url| url.scheme() == "https";
     get(url, |builder| builder.redirect(redirects(is_https, "a URL that is not https")))
@@ -223,7 +221,7 @@ fn get(url: &str, configure: impl Fn(ClientBuilder) -> ClientBuilder + Sync) -> 
     })
 }
 
-/// Runs what waits for the network to its end, in a thread of its own: the caller's may belong to a runtime already.
+/// Blocks on a future in a separate thread, because the calling thread may already belong to a runtime.
 fn on_its_own<T, F>(work: impl FnOnce() -> F + Send) -> Result<T, String>
 where
     T: Send,
@@ -245,9 +243,9 @@ mod tests {
 
     use super::*;
 
-    /// The page of the import has the wait start at a second, grow with each attempt and end at 30 seconds.
+    /// The `http` import's documentation specifies a backoff from 1 to 30 seconds.
     #[test]
-    fn the_wait_before_an_attempt_is_doubled_up_to_half_a_minute() {
+    fn backoff_doubles_up_to_30_seconds() {
         let waits = [1, 2, 3, 4, 5, 6, 7, 10, u64::MAX].map(|failed| wait(failed).as_secs());
         assert_eq!(waits, [1, 2, 4, 8, 16, 30, 30, 30, 30]);
     }
@@ -265,7 +263,7 @@ mod tests {
         }
     }
 
-    /// The status of the last answer to a request that may be repeated so often, and how many were given.
+    /// Sends a request with up to `retries` retries. Returns the final status and the number of responses served.
     fn statuses(answers: &'static [&'static str], retries: u64) -> (u16, usize) {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         let host = listener.local_addr().unwrap().to_string();
@@ -285,20 +283,20 @@ mod tests {
         let mut host = PolicyHost::new(&hosts, Duration::from_secs(60));
         host.wait = |_| Duration::ZERO;
         let status = host.http(&request(url.clone(), retries)).unwrap().status;
-        // one that waits for a further request is told that there is none
+        // Unblock the server if it is waiting for another request.
         let _ = std::net::TcpStream::connect(url.trim_start_matches("http://").trim_end_matches('/'));
         (status, served.join().unwrap())
     }
 
     #[test]
-    fn a_status_that_may_pass_is_asked_for_again() {
+    fn transient_status_is_retried() {
         assert_eq!(statuses(&["503 Busy", "500 No", "200 OK", "200 OK"], 3), (200, 3));
         assert_eq!(statuses(&["503 Busy", "503 Busy", "200 OK"], 1), (503, 2));
         assert_eq!(statuses(&["404 No", "200 OK"], 3), (404, 1));
     }
 
     #[test]
-    fn the_end_of_the_policys_time_is_the_end_of_the_attempts() {
+    fn retries_stop_at_policy_deadline() {
         let hosts = ["127.0.0.1:9".to_owned()];
         let host = PolicyHost::new(&hosts, Duration::ZERO);
         let why = host.http(&request("http://127.0.0.1:9/".into(), 3)).unwrap_err();
@@ -306,7 +304,7 @@ mod tests {
     }
 
     #[test]
-    fn a_header_that_is_repeated_is_one_list() {
+    fn repeated_headers_are_joined() {
         let mut headers = HeaderMap::new();
         headers.append("x-a", "1".parse().unwrap());
         headers.append("x-a", "2".parse().unwrap());

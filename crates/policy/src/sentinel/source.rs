@@ -1,4 +1,4 @@
-//! The files of a set as the language sees them, and its errors as mistakes of the set.
+//! Exposes a set's files to the `sentinel` crate, and converts its errors to diagnostics.
 
 use std::io;
 
@@ -42,19 +42,19 @@ impl Files for FolderFiles<'_> {
     }
 }
 
-/// A mistake without its file name, which the caller reports.
+/// Formats a diagnostic without its file name, which the caller reports.
 fn problem(mistake: &Mistake) -> String {
     let line = mistake.place.map(|place| format!(" (line {})", place.line)).unwrap_or_default();
     let help = mistake.help.as_ref().map(|help| format!("; {help}")).unwrap_or_default();
     format!("{}{line}{help}", mistake.message)
 }
 
-/// An error of an evaluation, with its place if it has one.
+/// Formats an error with its location, if any.
 pub(super) fn words(error: &Error) -> String {
     mistake_of_file("", error).to_string()
 }
 
-/// An error of the language as a mistake of the set. What has no place of its own is about what the manifest says.
+/// Converts a Sentinel error to a diagnostic. An error without a location is attributed to the manifest.
 pub(super) fn mistake(error: &Error, folder: &SetFolder) -> Mistake {
     let mistake = mistake_of_file(&folder.name_in_set(super::MANIFEST), error);
     match error.kind() {
@@ -71,7 +71,7 @@ pub(super) fn mistake_of_file(file: &str, error: &Error) -> Mistake {
         Some(place) => {
             let position = &place.position;
             let count = |n: usize| u32::try_from(n).unwrap_or(u32::MAX);
-            // the language counts bytes, people count characters
+            // Sentinel columns count bytes, but diagnostics count characters.
             let before = place.line.get(..position.column.saturating_sub(1)).unwrap_or(&place.line);
             Mistake {
                 file: position.filename.clone(),

@@ -62,7 +62,7 @@ fn plan() -> String {
 }
 
 #[test]
-fn a_plan_of_20000_resources_is_evaluated_within_the_default_limit() {
+fn large_plan_evaluates_within_default_limit() {
     let dir = crate::common::folder(&[("policies.hcl", MANIFEST), ("big.rego", REGO)]);
     let set = PolicySet::load("big", dir.path(), &SetSettings::default()).unwrap();
     let plan = plan();

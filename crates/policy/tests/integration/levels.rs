@@ -1,4 +1,4 @@
-//! What each kind of answer means at each level: T11, T12 and T15 over real policies.
+//! The outcome of each kind of policy result at each enforcement level (T11, T12 and T15).
 #![cfg(feature = "rego")]
 
 use std::time::{Duration, Instant};
@@ -65,21 +65,21 @@ fn outcome_of_failure(level: EnforcementLevel) -> PolicyOutcome {
 }
 
 #[test]
-fn an_empty_set_passes_at_every_level() {
+fn empty_result_passes_at_every_level() {
     for (_, verdict, outcome) in results_of("pass", crate::common::SECOND) {
         assert_eq!((verdict, outcome), (Verdict::Passed, PolicyOutcome::Passed));
     }
 }
 
 #[test]
-fn a_set_with_elements_fails_at_its_level_with_them_as_messages() {
+fn violations_fail_at_enforcement_level() {
     for (level, verdict, outcome) in results_of("fail", crate::common::SECOND) {
         assert_eq!((verdict, outcome), (failed(&["a.b is public"]), outcome_of_failure(level)));
     }
 }
 
 #[test]
-fn an_error_inside_a_policy_fails_at_its_level_and_names_its_place() {
+fn runtime_error_fails_with_location() {
     for (level, verdict, outcome) in results_of("error", crate::common::SECOND) {
         let error = error_of(verdict);
         assert!(error.starts_with("rules.rego:19:"), "{error}");
@@ -88,7 +88,7 @@ fn an_error_inside_a_policy_fails_at_its_level_and_names_its_place() {
 }
 
 #[test]
-fn an_undefined_answer_is_an_error_at_its_level() {
+fn undefined_result_fails_at_enforcement_level() {
     for (level, verdict, outcome) in results_of("undefined", crate::common::SECOND) {
         assert!(error_of(verdict).contains("undefined"));
         assert_eq!(outcome, outcome_of_failure(level));
@@ -96,7 +96,7 @@ fn an_undefined_answer_is_an_error_at_its_level() {
 }
 
 #[test]
-fn an_answer_that_is_no_set_and_no_array_is_an_error_at_its_level() {
+fn boolean_result_fails_at_enforcement_level() {
     for (level, verdict, outcome) in results_of("not_a_set", crate::common::SECOND) {
         assert_eq!(
             error_of(verdict),
@@ -107,7 +107,7 @@ fn an_answer_that_is_no_set_and_no_array_is_an_error_at_its_level() {
 }
 
 #[test]
-fn a_policy_without_end_is_an_error_at_its_level_soon_after_its_time() {
+fn runaway_policy_times_out() {
     let started = Instant::now();
     let limits = Limits { time: Duration::from_millis(300) };
     for (level, verdict, outcome) in results_of("runaway", limits) {
@@ -118,7 +118,7 @@ fn a_policy_without_end_is_an_error_at_its_level_soon_after_its_time() {
 }
 
 #[test]
-fn a_policy_that_is_stopped_keeps_what_it_printed() {
+fn timed_out_policy_retains_prints() {
     let rego = r#"package test
 n := numbers.range(1, 4000)
 deny contains "x" if {
@@ -136,7 +136,7 @@ deny contains "x" if {
 }
 
 #[test]
-fn every_kind_of_answer_is_judged() {
+fn only_sets_and_arrays_are_valid_results() {
     let cases = [
         ("deny := []", Ok(vec![])),
         ("deny := set()", Ok(vec![])),

@@ -1,4 +1,4 @@
-//! Mistakes of policy sets, each with its place and what would be right.
+//! Policy set load errors, with their locations and help.
 #![cfg(feature = "rego")]
 
 use std::{os::unix::fs::symlink, path::Path};
@@ -10,7 +10,7 @@ const POLICY: &str = "policy \"p\" { query = \"data.test.deny\" }\n";
 const REGO: &str = "package test\n\ndeny contains \"x\" if input.plan.x\n";
 
 #[test]
-fn every_mistake_of_a_set_is_reported_at_once() {
+fn all_load_errors_are_reported_together() {
     let outside = folder(&[("secret.rego", REGO)]);
     let dir = folder(&[
         (
@@ -28,7 +28,7 @@ fn every_mistake_of_a_set_is_reported_at_once() {
 }
 
 #[test]
-fn queries_that_name_no_rule_are_mistakes_with_what_was_probably_meant() {
+fn unknown_query_suggests_nearest_rule() {
     let manifest = "policy \"a\" { query = \"data.test.dney\" }\npolicy \"b\" { query = \"test.deny\" }\n\
                     policy \"c\" { query = \"data.elsewhere.completely\" }\npolicy \"d\" { query = \"data.test\" }\n\
                     policy \"e\" { query = \"count(data.test.deny)\" }\n";
@@ -36,7 +36,7 @@ fn queries_that_name_no_rule_are_mistakes_with_what_was_probably_meant() {
 }
 
 #[test]
-fn queries_that_name_something_else_than_a_set_are_mistakes() {
+fn non_set_query_is_rejected() {
     for rego in ["deny[\"x\"] := 1", "deny.x := 1"] {
         let error = mistakes(&[("policies.hcl", POLICY), ("a.rego", &format!("package test\n{rego}\n"))]);
         assert_eq!(error.mistakes()[0].file, "policies.hcl", "{error}");
@@ -44,7 +44,7 @@ fn queries_that_name_something_else_than_a_set_are_mistakes() {
 }
 
 #[test]
-fn files_that_do_not_fit_together_are_a_mistake_with_its_place() {
+fn unsafe_variable_error_has_location() {
     let unsafe_variable = "package test\n\ndeny contains \"x\" if {\n  input.plan.x == y\n}\n";
     let error = mistakes(&[("policies.hcl", POLICY), ("a.rego", unsafe_variable), ("b.rego", REGO)]);
     let mistake = &error.mistakes()[0];
@@ -52,7 +52,7 @@ fn files_that_do_not_fit_together_are_a_mistake_with_its_place() {
 }
 
 #[test]
-fn functions_that_call_themselves_are_a_mistake_at_the_call() {
+fn recursive_functions_are_rejected() {
     let rego = "package test\n\nimport data.lib as l\n\nf(x) := f(x + 1)\n\ng(x) := l.h(x)\n\nfine(x) := count([f(y) | some y in x])\n\n\
                 deny contains \"x\" if fine([1])\n";
     let lib = "package lib\n\nh(x) := y if {\n  some y in [data.test.g(x)]\n}\n";
@@ -62,15 +62,15 @@ fn functions_that_call_themselves_are_a_mistake_at_the_call() {
 }
 
 #[test]
-fn new_rego_with_a_mistake_is_not_read_as_another_policy_of_old_rego() {
-    // without `if` this is no v1; as v0, `contains` would be a rule of its own, and `deny` true
+fn invalid_v1_is_not_misread_as_v0() {
+    // Without `if`, this is invalid in v1. In v0, `contains` would be a separate rule, and `deny` would be true.
     let rego = "package test\n\ndeny contains \"x\" {\n  input.plan.x\n}\n";
     let error = mistakes(&[("policies.hcl", POLICY), ("a.rego", rego)]).to_string();
     assert!(error.starts_with("a.rego:3:"), "{error}");
 }
 
 #[test]
-fn the_version_of_a_set_holds_for_each_of_its_files() {
+fn rego_version_applies_to_every_file() {
     let old = "package test\n\ndeny[msg] {\n  msg := \"x\"\n}\n";
     for (version, rego, good) in
         [("v0", old, true), ("v1", old, false), ("v1", REGO, true), ("v0", REGO, false)]
@@ -89,7 +89,7 @@ fn the_version_of_a_set_holds_for_each_of_its_files() {
 }
 
 #[test]
-fn a_folder_with_the_manifests_of_two_engines_is_refused() {
+fn conflicting_manifests_are_rejected() {
     let error = mistakes(&[
         ("policies.hcl", POLICY),
         ("a.rego", REGO),
@@ -103,7 +103,7 @@ fn a_folder_with_the_manifests_of_two_engines_is_refused() {
 }
 
 #[test]
-fn folders_that_are_no_policy_sets_are_refused_with_what_would_be_right() {
+fn invalid_set_directories_are_rejected() {
     let none = PolicySet::load("test", Path::new("/no/such/folder"), &SetSettings::default())
         .unwrap_err()
         .to_string();
@@ -121,7 +121,7 @@ fn folders_that_are_no_policy_sets_are_refused_with_what_would_be_right() {
 }
 
 #[test]
-fn a_set_in_a_subfolder_has_its_own_policies_and_may_use_modules_beside_it() {
+fn nested_set_can_use_sibling_modules() {
     let dir = folder(&[
         (
             "aws/sentinel.hcl",
@@ -133,7 +133,7 @@ fn a_set_in_a_subfolder_has_its_own_policies_and_may_use_modules_beside_it() {
         ("gcp/a.rego", REGO),
         ("a.rego", "package other\n"),
     ]);
-    // what is of no set is no mistake of this one
+    // An unused symlink outside the set's subdirectory is not an error.
     symlink("/etc/passwd", dir.path().join("lib/link")).unwrap();
     let load = |path: &Path, policies_path: &str| {
         let settings = SetSettings { policies_path: policies_path.into(), ..SetSettings::default() };
@@ -156,7 +156,7 @@ fn a_set_in_a_subfolder_has_its_own_policies_and_may_use_modules_beside_it() {
 }
 
 #[test]
-fn a_set_that_is_larger_than_any_set_is_refused() {
+fn oversized_set_is_rejected() {
     let dir = folder(&[]);
     let mut manifest = "policy \"a\" {}\n".to_owned();
     for number in 0..20 {
@@ -171,7 +171,7 @@ fn a_set_that_is_larger_than_any_set_is_refused() {
 }
 
 #[test]
-fn metadata_that_is_no_mapping_is_a_mistake_where_it_is_asked_for() {
+fn invalid_metadata_is_rejected_when_used() {
     let rego = "package test\n\n# METADATA\n# title: [\ndeny contains rego.metadata.rule().title\n";
     let error = mistakes(&[("policies.hcl", POLICY), ("a.rego", rego)]);
     let mistake = &error.mistakes()[0];
@@ -182,7 +182,7 @@ fn metadata_that_is_no_mapping_is_a_mistake_where_it_is_asked_for() {
 }
 
 #[test]
-fn bytes_that_could_hide_a_part_of_a_file_are_refused_in_both_languages() {
+fn deceptive_encodings_are_rejected() {
     let rego = [("policies.hcl", POLICY), ("a.rego", REGO), ("data.yaml", "a: 1\n")];
     let sentinel = [("sentinel.hcl", "policy \"a\" {}\n"), ("a.sentinel", "main = false\n")];
     for files in [&rego[..], &sentinel] {
@@ -205,7 +205,7 @@ fn bytes_that_could_hide_a_part_of_a_file_are_refused_in_both_languages() {
 }
 
 #[test]
-fn definitions_that_would_hide_each_other_are_refused() {
+fn conflicting_definitions_are_rejected() {
     for (name, text, cause) in [
         ("data.json", r#"{"test": {"deny": []}}"#, "conflicts with a value in the set's data files"),
         ("data.json", r#"{"test": 1}"#, "conflicts with a value in the set's data files"),
@@ -226,7 +226,7 @@ fn definitions_that_would_hide_each_other_are_refused() {
 }
 
 #[test]
-fn a_set_whose_opa_does_not_work_is_not_loaded() {
+fn broken_opa_binary_fails_load() {
     let dir = folder(&[("policies.hcl", POLICY), ("a.rego", REGO)]);
     for (program, cause) in
         [("/no/such/opa", "cannot start it"), ("true", "is not what OPA"), ("false", "exit status: 1")]

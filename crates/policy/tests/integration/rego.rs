@@ -1,4 +1,4 @@
-//! How policies are evaluated: errors are never swallowed, and what OPA has beyond regorus is there.
+//! Rego evaluation: strict errors, and OPA features that regorus lacks.
 #![cfg(feature = "rego")]
 
 use crate::common::{error_of, evaluate, failed, result, verdict};
@@ -6,7 +6,7 @@ use policy::Verdict;
 use serde_json::json;
 
 #[test]
-fn a_deny_rule_with_a_failing_function_in_it_never_passes() {
+fn failing_function_in_deny_never_passes() {
     let cases = [
         ("to_number", r#"deny contains "x" if to_number("abc") > 1"#),
         ("not", r#"deny contains "x" if { not to_number("abc") }"#),
@@ -31,7 +31,7 @@ fn a_deny_rule_with_a_failing_function_in_it_never_passes() {
 }
 
 #[test]
-fn functions_that_are_silent_in_the_engine_are_errors_with_a_place_and_else_work() {
+fn invalid_builtin_arguments_error_with_location() {
     for call in [
         r#"units.parse_bytes("10xx")"#,
         r#"units.parse("10xx")"#,
@@ -51,7 +51,7 @@ fn functions_that_are_silent_in_the_engine_are_errors_with_a_place_and_else_work
 }
 
 #[test]
-fn http_send_is_an_error_that_says_so_and_never_a_pass() {
+fn http_send_is_rejected() {
     for rego in [
         r#"deny contains "x" if http.send({"method": "get", "url": "http://localhost"}).status_code != 200"#,
         r#"deny contains "x" if not http.send({"method": "get", "url": "http://localhost"})"#,
@@ -63,13 +63,13 @@ fn http_send_is_an_error_that_says_so_and_never_a_pass() {
 }
 
 #[test]
-fn sprintf_formats_as_opa_does_inside_a_policy() {
+fn sprintf_matches_opa() {
     let rego = r#"deny contains sprintf("%q costs %8.2f (%T), %-6s| %d%%", ["a", 1234.5, 1, "ab", 7])"#;
     assert_eq!(verdict(rego), failed(&[r#""a" costs  1234.50 (int), ab    | 7%"#]));
 }
 
 #[test]
-fn networks_can_be_compared() {
+fn cidr_builtins_compare_networks() {
     let rego = r#"
 deny contains "intersects" if net.cidr_intersects("10.0.0.0/8", "10.1.0.0/16")
 deny contains "apart" if not net.cidr_intersects("10.0.0.0/8", "11.0.0.0/8")
@@ -83,7 +83,7 @@ deny contains sprintf("%v", [net.cidr_contains_matches("::/0", {"fe80::/10", "10
 }
 
 #[test]
-fn metadata_of_a_rule_is_that_of_the_rule_which_asks() {
+fn metadata_belongs_to_calling_rule() {
     let rego = r#"
 # METADATA
 # title: First
@@ -115,7 +115,7 @@ deny contains msg if {
 }
 
 #[test]
-fn each_file_is_read_in_the_version_it_is_written_in() {
+fn rego_version_is_detected_per_file() {
     let manifest = r#"
 policy "old" { query = "data.old.deny" }
 policy "new" { query = "data.new.deny" }
@@ -132,13 +132,13 @@ policy "new" { query = "data.new.deny" }
 }
 
 #[test]
-fn policies_see_the_plan_and_the_run() {
+fn input_contains_plan_and_run() {
     let rego = r#"deny contains sprintf("%s %s", [input.run.workspace.name, input.run.id]) if input.plan.resource_changes == []"#;
     assert_eq!(verdict(rego), failed(&["network-prod run-test"]));
 }
 
 #[test]
-fn prints_and_notes_are_kept_with_the_result_even_of_a_policy_that_errs() {
+fn errored_policy_retains_prints_and_trace() {
     let rego = "deny contains \"x\" if {\n  print(\"seen\", [1, \"a\"], input.no)\n  trace(\"a note\")\n  to_number(\"abc\") > 1\n}";
     let result = result(rego);
     assert!(matches!(result.verdict, Verdict::Errored { .. }));
@@ -147,7 +147,7 @@ fn prints_and_notes_are_kept_with_the_result_even_of_a_policy_that_errs() {
 }
 
 #[test]
-fn policies_of_a_set_do_not_see_what_others_did() {
+fn policies_do_not_share_state() {
     let manifest = r#"
 policy "broken" { query = "data.a.deny" }
 policy "fine" { query = "data.b.deny" }
@@ -166,20 +166,20 @@ policy "again" { query = "data.a.deny" }
 }
 
 #[test]
-fn a_policy_with_very_many_messages_keeps_the_first_and_counts_the_rest() {
+fn excess_messages_are_truncated() {
     let Verdict::Failed { messages } = verdict("deny := numbers.range(1, 2500)") else { panic!() };
     assert_eq!(messages.len(), 1_001);
     assert_eq!(messages[1_000], "… and 1500 more");
 }
 
 #[test]
-fn a_rule_that_depends_on_itself_is_an_error() {
+fn recursive_rule_errors() {
     let error = error_of(verdict("deny contains \"x\" if count(deny) > 0"));
     assert!(error.starts_with("p.rego:2:1: recursion detected"), "{error}");
 }
 
 #[test]
-fn a_set_rule_of_old_rego_with_a_constant_message_is_a_policy() {
+fn v0_set_rule_accepts_constant_message() {
     assert_eq!(verdict("deny[\"no\"] { input.plan }"), failed(&["no"]));
     assert_eq!(verdict("deny[\"no\"] { input.nothing }"), Verdict::Passed);
 }
@@ -198,12 +198,12 @@ fn walk_iterates_in_every_position() {
 }
 
 #[test]
-fn an_undefined_message_does_not_discard_the_other_violations() {
+fn undefined_message_preserves_other_violations() {
     assert_eq!(verdict(r#"deny contains r.name if some r in [{"name": "a"}, {}]"#), failed(&["a"]));
 }
 
 #[test]
-fn a_negated_call_with_an_undefined_argument_is_undefined() {
+fn negated_call_with_undefined_argument_is_undefined() {
     for condition in [r#"not startswith(input.none, "a")"#, "not 1 in input.none", "not input.none != 1"] {
         assert_eq!(
             verdict(&format!("ok if {condition}\ndeny contains 1 if not ok")),
@@ -215,7 +215,7 @@ fn a_negated_call_with_an_undefined_argument_is_undefined() {
 }
 
 #[test]
-fn a_reference_with_a_variable_reaches_the_rules_of_other_packages() {
+fn dynamic_reference_reaches_other_packages() {
     let files = [
         ("policies.hcl", r#"policy "p" { query = "data.main.deny" }"#),
         ("main.rego", "package main\ndeny contains data.checks[_].deny[_]"),
@@ -244,20 +244,20 @@ fn data_files_tests_and_hidden_files_are_loaded() {
 }
 
 #[test]
-fn rego_v0_has_its_own_names_rules_and_functions() {
+fn supports_v0_syntax_and_builtins() {
     let rego = r#"deny[in] { every := ["a"]; in := every[_] } { in := re_match("^a", "ab") }
 deny[[any([true]), all([false])]]"#;
     assert_eq!(verdict(rego), failed(&["true", "a", "[true, false]"]));
 }
 
 #[test]
-fn arithmetic_rounds_as_opas_does() {
+fn arithmetic_rounding_matches_opa() {
     let rego = "deny := [0.1 + 0.2 == 0.3, 3 / 10 * 100 > 30, 1 / 3 * 3, 9223372036854775807 + 10]";
     assert_eq!(verdict(rego), failed(&["true", "true", "1", "9223372036854775817"]));
 }
 
 #[test]
-fn an_unsupported_function_is_an_error_only_when_it_is_called() {
+fn unsupported_function_errors_only_when_called() {
     assert_eq!(verdict("deny contains 1 if { input.none; io.jwt.decode(\"\") }"), Verdict::Passed);
     let error = error_of(verdict("deny contains 1 if io.jwt.decode(\"\")"));
     assert!(error.ends_with("does not support io.jwt.decode; set `opa` in the policy_set block"), "{error}");

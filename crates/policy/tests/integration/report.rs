@@ -1,4 +1,4 @@
-//! The report, the log, and the process entry around them.
+//! The report, the log and the `policy-check` entry point.
 #![cfg(feature = "rego")]
 #![allow(clippy::unwrap_used, reason = "a helper of tests fails the test")]
 
@@ -74,23 +74,23 @@ fn not_loaded() -> SetReport {
 }
 
 #[test]
-fn the_log_shows_every_policy_with_level_result_description_messages_and_prints() {
+fn log_shows_policy_details() {
     insta::assert_snapshot!(render_text(&mixed()));
 }
 
 #[test]
-fn the_log_shows_the_mistakes_of_a_set_that_cannot_be_loaded_with_their_places() {
+fn log_shows_load_errors() {
     insta::assert_snapshot!(render_text(&report(vec![not_loaded()])));
 }
 
 #[test]
-fn the_log_of_a_check_that_passed_says_that_the_run_may_go_on() {
+fn log_shows_passing_summary() {
     let passed = policy("size", EnforcementLevel::HardMandatory, Verdict::Passed);
     insta::assert_snapshot!(render_text(&report(vec![set("baseline", vec![passed])])));
 }
 
 #[test]
-fn counts_add_every_policy_to_exactly_one_place() {
+fn each_policy_is_counted_once() {
     let counts = mixed().counts;
     assert_eq!(
         counts,
@@ -100,7 +100,7 @@ fn counts_add_every_policy_to_exactly_one_place() {
 }
 
 #[test]
-fn a_set_that_cannot_be_loaded_is_a_hard_mandatory_failure_t11() {
+fn t11_load_error_is_hard_failure() {
     let passed = set("fine", vec![policy("p", EnforcementLevel::HardMandatory, Verdict::Passed)]);
     let report = report(vec![passed, not_loaded()]);
     assert_eq!(report.outcome, PolicyOutcome::HardFailed);
@@ -108,7 +108,7 @@ fn a_set_that_cannot_be_loaded_is_a_hard_mandatory_failure_t11() {
 }
 
 #[test]
-fn a_report_is_read_as_it_was_written() {
+fn report_round_trips() {
     let dir = tempfile::tempdir().unwrap();
     let path = dir.path().join("report.json");
     let mut sets = mixed().sets;
@@ -121,7 +121,7 @@ fn a_report_is_read_as_it_was_written() {
 }
 
 #[test]
-fn a_report_of_another_format_or_a_damaged_one_is_refused() {
+fn incompatible_or_corrupt_report_is_rejected() {
     let dir = tempfile::tempdir().unwrap();
     let path = dir.path().join("report.json");
     fs::write(&path, json!({"format": REPORT_FORMAT + 1, "from": "the future"}).to_string()).unwrap();
@@ -177,7 +177,7 @@ const SUCCESS: &str = "ExitCode(unix_exit_status(0))";
 const FAILURE: &str = "ExitCode(unix_exit_status(1))";
 
 #[test]
-fn a_check_that_fails_writes_its_report_and_exits_with_success() {
+fn failed_check_writes_report_and_exits_zero() {
     let dir = tempfile::tempdir().unwrap();
     let request = request(dir.path());
     assert_eq!(run(dir.path(), &request), SUCCESS);
@@ -187,7 +187,7 @@ fn a_check_that_fails_writes_its_report_and_exits_with_success() {
 }
 
 #[test]
-fn sets_are_checked_whatever_becomes_of_the_others() {
+fn load_error_does_not_skip_other_sets() {
     let dir = tempfile::tempdir().unwrap();
     let mut request = request(dir.path());
     request.sets.insert(0, set_request("bad", dir.path().join("bad")));
@@ -200,7 +200,7 @@ fn sets_are_checked_whatever_becomes_of_the_others() {
 }
 
 #[test]
-fn a_check_without_sets_passes() {
+fn check_without_sets_passes() {
     let dir = tempfile::tempdir().unwrap();
     let mut request = request(dir.path());
     request.sets.clear();
@@ -208,7 +208,7 @@ fn a_check_without_sets_passes() {
 }
 
 #[test]
-fn without_a_usable_request_or_plan_there_is_no_report_and_no_success() {
+fn invalid_request_fails_without_report() {
     let dir = tempfile::tempdir().unwrap();
     let good = request(dir.path());
     let mut cases = Vec::new();

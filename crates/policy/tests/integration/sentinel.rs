@@ -1,4 +1,4 @@
-//! Sentinel policy sets through the engine: what they may do, what they say, and what they are kept from.
+//! Sentinel policy sets: loading, results, limits and network access.
 
 #![allow(clippy::unwrap_used, clippy::panic, reason = "a helper of tests fails the test")]
 
@@ -33,7 +33,7 @@ fn plan() -> Value {
     })
 }
 
-/// The results of the set of these files for the plan.
+/// Evaluates a set of `files` against the test plan.
 fn results(files: &[(&str, &str)]) -> Vec<PolicyResult> {
     evaluate(files, &plan(), SECONDS)
 }
@@ -58,7 +58,7 @@ fn warnings(manifest: &str, settings: SetSettings) -> Vec<String> {
 }
 
 #[test]
-fn every_answer_counts_at_its_level() {
+fn outcome_follows_enforcement_level() {
     let bodies = [
         ("passes", "main = rule { true }\n"),
         ("fails", "main = rule { false }\n"),
@@ -89,7 +89,7 @@ fn every_answer_counts_at_its_level() {
 }
 
 #[test]
-fn a_main_that_is_no_boolean_says_what_is_wrong() {
+fn non_boolean_main_supplies_messages() {
     for (main, messages) in [
         ("[\"a is public\", 3]", vec!["a is public", "3"]),
         ("{\"a\": \"is public\", \"b\": [1]}", vec!["a: is public", "b: [1]"]),
@@ -103,7 +103,7 @@ fn a_main_that_is_no_boolean_says_what_is_wrong() {
 }
 
 #[test]
-fn policies_see_the_plan_the_configuration_the_state_and_the_run() {
+fn terraform_imports_are_available() {
     let sentinel = r#"
 import "tfplan/v2" as tfplan
 import "tfconfig/v2" as tfconfig
@@ -122,7 +122,7 @@ main = true
 }
 
 #[test]
-fn modules_static_imports_and_parameters_come_from_the_set() {
+fn loads_modules_static_imports_and_parameters() {
     let manifest = r#"
 policy "p" {
   source            = "./policies/p.sentinel"
@@ -163,7 +163,7 @@ main = rule { sizes.allowed("big") }
 }
 
 #[test]
-fn the_log_shows_description_prints_and_the_rules_with_their_values() {
+fn log_shows_description_prints_and_rules() {
     let sentinel = r#"// Servers are small.
 // Others cost too much.
 
@@ -205,7 +205,7 @@ main = rule { sizes or length(big) is 0 }
 }
 
 #[test]
-fn an_undefined_rule_is_still_undefined_when_its_report_is_read() {
+fn undefined_rule_survives_report_round_trip() {
     let result = result("import \"tfplan/v2\" as tfplan\nmain = rule { tfplan.raw.nothing }\n");
     let again: PolicyResult = serde_json::from_str(&serde_json::to_string(&result).unwrap()).unwrap();
     assert_eq!(again, result);
@@ -213,7 +213,7 @@ fn an_undefined_rule_is_still_undefined_when_its_report_is_read() {
 
 #[cfg(feature = "rego")]
 #[test]
-fn sensitive_values_of_the_plan_and_the_run_are_shown_by_no_engine() {
+fn both_engines_mask_sensitive_values() {
     const SECRETS: [&str; 2] = ["hunter2-hunter2", "s3cr3t-token"];
     let sentinel = r#"
 import "tfplan/v2" as tfplan
@@ -249,7 +249,7 @@ deny contains to_number(concat(" ", [after.password, token])) if trace(token)
 }
 
 #[test]
-fn a_policy_without_end_is_an_error_soon_after_its_time_and_keeps_its_prints() {
+fn runaway_policy_times_out_and_retains_prints() {
     let sentinel = "print(\"begun\")\nfor range(1000) as a {\n\tfor range(1000) as b {\n\t\tfor range(1000) as c {\n\t\t\td = a * b * c\n\t\t}\n\t}\n}\nmain = true\n";
     let started = Instant::now();
     let limits = Limits { time: Duration::from_millis(200) };
@@ -262,7 +262,7 @@ fn a_policy_without_end_is_an_error_soon_after_its_time_and_keeps_its_prints() {
 }
 
 #[test]
-fn recursion_and_memory_without_end_are_errors() {
+fn recursion_and_memory_are_limited() {
     for (sentinel, words) in [
         ("f = func(n) {\n\treturn f(n + 1)\n}\nmain = rule { f(0) }\n", "nested"),
         ("s = \"xxxxxxxx\"\nfor range(100) as _ {\n\ts = s + s\n}\nmain = true\n", "holds more than"),
@@ -273,7 +273,7 @@ fn recursion_and_memory_without_end_are_errors() {
 }
 
 #[test]
-fn a_policy_that_says_too_much_is_cut() {
+fn excess_output_is_truncated() {
     let sentinel = "for range(5000) as n {\n\tprint(n)\n}\nmain = rule { range(100000) }\n";
     let result = result(sentinel);
     assert_eq!((result.prints.len(), result.prints[1000].as_str()), (1001, "… and 4000 more"));
@@ -281,7 +281,7 @@ fn a_policy_that_says_too_much_is_cut() {
 }
 
 #[test]
-fn every_mistake_of_a_sentinel_set_is_reported_at_once_with_its_place() {
+fn all_load_errors_are_reported_together() {
     let manifest = r#"
 policy "broken" { source = "./broken.sentinel" }
 policy "gone" { source = "./gone.sentinel" }
@@ -306,7 +306,7 @@ import "static" "data" {
 }
 
 #[test]
-fn a_mistake_of_the_manifest_has_its_place() {
+fn manifest_errors_have_locations() {
     for (manifest, words) in [
         ("policy \"a\" {\n  source = \n}\n", "sentinel.hcl:2:"),
         ("policy \"a\" {\n  enforcement_level = \"strict\"\n}\n", "sentinel.hcl:2:"),
@@ -321,7 +321,7 @@ fn a_mistake_of_the_manifest_has_its_place() {
 }
 
 #[test]
-fn what_is_for_tests_is_not_used_and_that_is_said() {
+fn test_only_config_is_ignored_with_warnings() {
     let manifest = r#"
 policy "p" {}
 mock "tfplan/v2" { data = { resource_changes = {} } }
@@ -359,7 +359,7 @@ sentinel { features = { x = true } }
 }
 
 #[test]
-fn parameters_of_the_configuration_win_and_sensitive_ones_are_masked() {
+fn configured_parameters_override_and_mask_secrets() {
     let manifest = "policy \"p\" {\n  params = { size = \"of the file\" }\n}\n";
     let sentinel =
         "param size\nparam token\nprint(size, token.key)\nmain = rule { error(\"with\", token) }\n";
@@ -382,7 +382,7 @@ fn parameters_of_the_configuration_win_and_sensitive_ones_are_masked() {
 
 #[cfg(feature = "rego")]
 #[test]
-fn hosts_of_a_set_whose_language_has_no_http_are_said_to_have_no_effect() {
+fn http_hosts_warns_for_rego_sets() {
     let settings = || hosts(&["example.com"]);
     assert_eq!(warnings("policy \"p\" {}\n", settings()), Vec::<String>::new());
     let dir = folder(&[
@@ -393,7 +393,7 @@ fn hosts_of_a_set_whose_language_has_no_http_are_said_to_have_no_effect() {
     assert!(set.warnings()[0].contains("http_hosts has no effect"));
 }
 
-/// Answers each request with the next of these, and gives back what was asked.
+/// Serves the given responses in order. The thread returns the requests that it received.
 fn server(answers: Vec<String>) -> (u16, std::thread::JoinHandle<Vec<String>>) {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let port = listener.local_addr().unwrap().port();
@@ -423,7 +423,7 @@ fn with_hosts(hosts: &[String], sentinel: &str) -> PolicyResult {
 }
 
 #[test]
-fn http_reaches_the_hosts_that_the_set_allows_and_no_other() {
+fn http_enforces_host_allowlist() {
     let ok = answer("200 OK", "x-kind: fruit\r\n", r#"{"name": "apple"}"#);
     let away = answer("302 Found", "location: http://example.com:81/\r\n", "");
     let (port, served) = server(vec![ok, away]);
@@ -457,7 +457,7 @@ fn http_reaches_the_hosts_that_the_set_allows_and_no_other() {
 }
 
 #[test]
-fn a_proxy_is_a_host_that_has_to_be_allowed_too() {
+fn proxy_must_be_allowlisted() {
     let manifest = "policy \"p\" {}\nimport \"plugin\" \"http\" {\n  config = { proxy_address = \"http://127.0.0.1:9\" }\n}\n";
     let sentinel = "import \"http\"\nmain = rule { http.get(\"http://example.com\").status_code is 200 }\n";
     let dir = folder(&[("sentinel.hcl", manifest), ("p.sentinel", sentinel)]);
@@ -469,7 +469,7 @@ fn a_proxy_is_a_host_that_has_to_be_allowed_too() {
 }
 
 #[test]
-fn an_answer_that_does_not_come_ends_with_the_policy() {
+fn stalled_request_stops_at_policy_deadline() {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let host = listener.local_addr().unwrap().to_string();
     let sentinel =

@@ -1,4 +1,4 @@
-//! Policies over a plan that terraform itself wrote.
+//! Evaluates policies against a real Terraform plan.
 #![cfg(feature = "rego")]
 #![allow(clippy::unwrap_used, reason = "a helper of tests fails the test")]
 
@@ -64,7 +64,7 @@ fn terraform(dir: &Path, args: &[&str]) -> String {
 }
 
 #[test]
-fn policies_judge_the_plan_that_terraform_shows() {
+fn evaluates_real_terraform_plan() {
     let configuration = crate::common::folder(&[("main.tf", CONFIGURATION)]);
     terraform(configuration.path(), &["init", "-input=false", "-no-color"]);
     terraform(configuration.path(), &["plan", "-input=false", "-no-color", "-out=tfplan"]);

@@ -25,7 +25,7 @@ const BASE64: GeneralPurpose =
     GeneralPurpose::new(&alphabet::STANDARD, PAD.with_decode_allow_trailing_bits(true));
 const BASE64_URL: GeneralPurpose =
     GeneralPurpose::new(&alphabet::URL_SAFE, PAD.with_decode_allow_trailing_bits(true));
-/// What Go escapes in a query, except for the space.
+/// The characters that Go percent-encodes in a query. Spaces are handled separately.
 const QUERY: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'_').remove(b'.').remove(b'~').remove(b' ');
 
 pub(super) fn find(name: &str) -> Option<(usize, Implementation)> {

@@ -1,11 +1,11 @@
-//! Floats as Go prints them.
+//! Go-compatible float formatting.
 
 use super::spec::Spec;
 
-/// No float has more digits than this; behind them are zeros.
+/// An upper bound on the digits of an `f64`. Any further digits are zeros.
 const EXACT: usize = 1_100;
 
-/// Formats under one of the verbs `e`, `E`, `f`, `F`, `g` and `G`.
+/// Formats `value` with the verb `e`, `E`, `f`, `F`, `g` or `G`.
 pub(super) fn format(verb: char, spec: Spec, value: f64) -> Option<String> {
     match verb {
         'e' | 'E' => {
@@ -20,7 +20,7 @@ pub(super) fn format(verb: char, spec: Spec, value: f64) -> Option<String> {
     }
 }
 
-/// The fewest digits that mean this value, with an exponent from a million on and below a ten-thousandth.
+/// Formats `value` with the fewest digits that round-trip. Uses an exponent from 1e6 and below 1e-4.
 pub(super) fn shortest(value: f64, spec: Spec, upper: bool) -> String {
     let (_, exponent) = parts(&format!("{:e}", value.abs()));
     let text = match (-4..6).contains(&exponent) || value == 0.0 {
@@ -30,7 +30,7 @@ pub(super) fn shortest(value: f64, spec: Spec, upper: bool) -> String {
     finish(&text, value, spec)
 }
 
-/// `%g` with a precision: so many digits that count, without zeros at the end.
+/// Formats `%g` with `precision` significant digits, without trailing zeros.
 fn general(value: f64, precision: usize, verb: char) -> String {
     let rounded = format!("{value:.*e}", (precision - 1).min(EXACT));
     let (mantissa, exponent) = parts(&rounded);
@@ -54,7 +54,7 @@ fn scientific(value: f64, precision: Option<usize>, letter: char) -> String {
     with_exponent(&format!("{mantissa}{}", zeros_after(value, precision)), exponent, letter)
 }
 
-/// So many digits after the point.
+/// Formats `value` with `precision` decimal places.
 fn fixed(value: f64, precision: usize) -> String {
     format!("{value:.*}{}", precision.min(EXACT), zeros_after(value, precision))
 }
@@ -64,7 +64,7 @@ fn zeros_after(value: f64, precision: usize) -> String {
     "0".repeat(count)
 }
 
-/// Mantissa and exponent of what `{:e}` prints.
+/// Splits the output of `{:e}` into mantissa and exponent.
 fn parts(text: &str) -> (&str, i32) {
     match text.split_once('e') {
         Some((mantissa, exponent)) => (mantissa, exponent.parse().unwrap_or(0)),

@@ -30,12 +30,12 @@ use super::{
     value::{child, compare, entries},
 };
 
-/// What built-in functions keep during one evaluation.
+/// The state of built-in functions during one evaluation.
 #[derive(Default)]
 pub(super) struct State {
     arithmetic: Arithmetic,
     patterns: patterns::Cache,
-    /// The results of functions that give one answer per evaluation, such as `time.now_ns`.
+    /// The cached results of functions that must be stable within an evaluation, such as `time.now_ns`.
     fixed: BTreeMap<(Arc<str>, Vec<Value>), Value>,
     /// The arguments of `trace`.
     pub(super) notes: Vec<String>,
@@ -49,7 +49,7 @@ enum Implementation {
     Partial(fn(&[Value]) -> Result<Option<Value>>),
     /// The function of the same name in regorus.
     Library,
-    /// The same, called once per evaluation for the same arguments.
+    /// A regorus function whose first result for given arguments is reused throughout the evaluation.
     Fixed,
     /// Adapts the arguments or the result of functions in regorus.
     Adapted(fn(&[Value], &Span) -> Result<Value>),

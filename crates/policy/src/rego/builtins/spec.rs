@@ -13,9 +13,9 @@ pub(super) struct Spec {
 }
 
 impl Spec {
-    /// Fills text up to the width.
+    /// Pads `text` to the width.
     pub(super) fn pad(&self, text: &str) -> String {
-        // the standard library's own widths end where Go's do not yet
+        // Pad manually, because Go allows larger widths than `format!`.
         let fill = if self.zero && !self.minus { "0" } else { " " };
         let fill = fill.repeat(self.width.unwrap_or(0).saturating_sub(text.chars().count()));
         match self.minus {
@@ -24,7 +24,7 @@ impl Spec {
         }
     }
 
-    /// Puts sign and prefix before digits, and fills up to the width: with zeros between the two, if asked to.
+    /// Prepends the sign and prefix, and pads to the width. With `zeros`, pads between the prefix and the digits.
     pub(super) fn pad_number(&self, negative: bool, prefix: &str, digits: &str, zeros: bool) -> String {
         let sign = match (negative, self.plus, self.space) {
             (true, ..) => "-",

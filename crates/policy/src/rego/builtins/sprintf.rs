@@ -1,9 +1,9 @@
-//! `sprintf` as OPA has it, which is Go's `fmt.Sprintf` over Rego values.
+//! OPA's `sprintf`, which is Go's `fmt.Sprintf` over Rego values.
 //!
-//! regorus' own knows neither flags nor `%T`, `%p`, `%#v`, refuses width together with precision, and prints nothing
-//! at all where verb and value do not fit. Here, as in Go, a misfit shows in the text (`%!d(string=x)`): a policy
-//! that has found a violation reports it even when its format string is wrong. Unlike OPA's, the verbs
-//! for floats take integers, because a value does not record whether it was written as `5` or `5.0`.
+//! regorus' version lacks flags, `%T`, `%p` and `%#v`, rejects a width with a precision, and prints nothing on a type
+//! mismatch. Here, as in Go, a mismatch appears inline (`%!d(string=x)`), so a bad format string cannot hide a
+//! violation. Unlike in OPA, float verbs accept integers, because a value does not record whether it was written as `5`
+//! or `5.0`.
 
 use std::{iter::Peekable, str::Chars};
 
@@ -58,7 +58,7 @@ impl Formatter<'_> {
         let mut good_index = self.index();
         match self.size() {
             Ok(Some(width)) => {
-                // a negative `*` means: to the left
+                // A negative `*` width means left-aligned.
                 spec.minus |= width < 0;
                 spec.width = usize::try_from(width.unsigned_abs()).ok();
             }
@@ -93,7 +93,7 @@ impl Formatter<'_> {
         self.out.push_str(&text);
     }
 
-    /// Reads an explicit argument number, `[3]`. False if there is one that fits no argument.
+    /// Parses an optional argument index, such as `[3]`. Returns `false` if it is invalid.
     fn index(&mut self) -> bool {
         if self.chars.next_if_eq(&'[').is_none() {
             return true;
@@ -148,12 +148,12 @@ fn type_name(value: &Value) -> &'static str {
     }
 }
 
-/// `type=value`, as Go shows a value that fits no verb.
+/// Formats `type=value`, as Go does for an extra argument.
 fn typed(value: &Value) -> String {
     format!("{}={}", type_name(value), plain(value))
 }
 
-/// What `%v` prints.
+/// Formats a value as `%v` does.
 fn plain(value: &Value) -> String {
     match value {
         Value::Number(n) if !n.is_integer() => {
@@ -163,7 +163,7 @@ fn plain(value: &Value) -> String {
     }
 }
 
-/// The value under the verb; `None` if they do not fit.
+/// Formats `value` with `verb`. Returns `None` on a type mismatch.
 fn format_arg(verb: char, spec: Spec, value: &Value) -> Option<String> {
     match (verb, value) {
         ('T', _) => Some(spec.pad(type_name(value))),
@@ -198,7 +198,7 @@ fn integer(verb: char, spec: Spec, value: &Value) -> Option<String> {
         None => (false, digits),
     };
     let zeros = spec.zero && spec.precision.is_none();
-    // a width in `format!` is limited to 65,535
+    // `format!` limits widths to 65,535.
     let leading = "0".repeat(spec.precision.unwrap_or(0).saturating_sub(digits.len()));
     Some(spec.pad_number(negative, prefix, &(leading + &digits), zeros))
 }
@@ -232,7 +232,7 @@ fn text(verb: char, spec: Spec, text: &str) -> Option<String> {
     }
 }
 
-/// Go's quoted form of a text.
+/// Quotes a string in Go syntax.
 fn quoted(text: &str, quote: char, ascii: bool) -> String {
     let mut out = String::with_capacity(text.len() + 2);
     out.push(quote);
@@ -277,7 +277,7 @@ mod tests {
     }
 
     #[test]
-    fn strings_and_other_values() {
+    fn formats_strings_and_collections() {
         check(&[
             ("plain", "[]", "plain"),
             ("100%%", "[]", "100%"),
@@ -303,7 +303,7 @@ mod tests {
     }
 
     #[test]
-    fn integers() {
+    fn formats_integers() {
         check(&[
             ("%d %d", "[0, -17]", "0 -17"),
             (
@@ -325,7 +325,7 @@ mod tests {
     }
 
     #[test]
-    fn floats() {
+    fn formats_floats() {
         check(&[
             (
                 "%f %.2f %5.2f|%-8.1f|%08.3f|%+.1f",
@@ -350,7 +350,7 @@ mod tests {
     }
 
     #[test]
-    fn arguments_by_number_and_sizes_from_arguments() {
+    fn supports_argument_indexes_and_star_widths() {
         check(&[
             ("%[2]s %[1]s", r#"["a", "b"]"#, "b a"),
             ("%[1]d %[1]x", "[10]", "10 a"),
@@ -360,7 +360,7 @@ mod tests {
     }
 
     #[test]
-    fn misfits_show_in_the_text_and_lose_nothing_else() {
+    fn format_errors_appear_inline() {
         check(&[
             ("deny %d", r#"["x"]"#, "deny %!d(string=x)"),
             ("%d", "[1.5]", "%!d(float64=1.5)"),
@@ -377,7 +377,7 @@ mod tests {
     }
 
     #[test]
-    fn widths_and_precisions_are_as_large_as_those_of_go() {
+    fn supports_large_widths_and_precisions() {
         let long = |format: &str| sprintf(format, &[Value::from(1.5)]);
         assert_eq!(long("%100000v|"), format!("{}1.5|", " ".repeat(99_997)));
         assert_eq!(long("%.100000f"), format!("1.5{}", "0".repeat(99_999)));
@@ -388,7 +388,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn no_format_and_no_value_makes_it_panic(
+        fn sprintf_never_panics(
             format in "([%a-zA-Z]|[0-9]{1,6}|[-+# .*]|\\[[0-9]\\]|é){0,12}",
             args in prop::collection::vec(any_value(), 0..4),
         ) {

@@ -19,11 +19,11 @@ use super::{
 };
 use crate::{Mistake, Place};
 
-/// Why a rule does not compile.
+/// A compile error in a rule.
 struct Problem {
     span: Span,
     message: String,
-    /// Whether it fails only the policies that evaluate the rule, and not the whole set.
+    /// Whether the error fails only the policies that evaluate the rule, rather than the whole set.
     is_deferred: bool,
 }
 

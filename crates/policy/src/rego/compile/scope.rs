@@ -24,7 +24,7 @@ pub(super) struct Globals<'a> {
 }
 
 impl Globals<'_> {
-    /// The document and the path in it that a name stands for.
+    /// Resolves a global name to its root document and path.
     pub(super) fn resolve(&self, name: &str) -> Option<(Root, Vec<Value>)> {
         let absolute = |path: &[String]| match path.split_first()? {
             (root, rest) if root == "input" => Some((Root::Input, values(rest))),
@@ -153,7 +153,7 @@ impl<'a> Lowering<'a> {
         self.scopes.iter().any(|scope| scope.declared.contains_key(name) || scope.reserved.contains(name))
     }
 
-    /// What a name refers to.
+    /// Resolves a name to a local variable or a global path.
     pub(super) fn resolve(&mut self, name: &str) -> (Root, Vec<Value>) {
         let variable = |slot| (Root::Term(Term::Var(slot)), Vec::new());
         if name == "_" {

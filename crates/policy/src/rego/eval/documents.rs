@@ -21,7 +21,7 @@ enum Partial {
 }
 
 impl Partial {
-    /// Returns false if the two conflict.
+    /// Merges `other` into `self`. Returns `false` on a conflict.
     fn merge(&mut self, other: Self) -> bool {
         match (self, other) {
             (Self::Value(own), Self::Value(other)) => *own == other,
@@ -109,7 +109,7 @@ impl Evaluator<'_> {
         })
     }
 
-    /// The whole value at a node. `data` is what is stored at the same path.
+    /// Evaluates the whole document at a node. `data` is the base document at the same path.
     pub(super) fn document(
         &self,
         id: NodeId,
@@ -248,7 +248,7 @@ fn clauses(definition: &Definition) -> Outcome<&[Clause]> {
     definition.clauses.as_deref().map_err(|message| Stop::Error(message.clone()))
 }
 
-/// What one solution of a clause adds to its partial rule.
+/// Returns the contribution of one solution of a clause to its partial rule.
 fn part(clause: &Clause, is_member: bool, frame: &Frame, span: &Span) -> Outcome<Partial> {
     let value = bound(&clause.value, frame, span)?;
     let leaf = if is_member { Partial::Set([value].into()) } else { Partial::Value(value) };

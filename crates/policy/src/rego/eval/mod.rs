@@ -41,7 +41,7 @@ enum Mock {
     Function(Function),
 }
 
-/// What `with` can replace, and the rule values that follow from it.
+/// The state that `with` can override, and the rule values cached for that state.
 struct Context {
     input: Value,
     data: Value,

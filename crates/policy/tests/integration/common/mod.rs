@@ -1,4 +1,4 @@
-//! Policy sets written for one test, and what they say about a plan.
+//! Helpers that create and evaluate temporary policy sets.
 #![allow(clippy::unwrap_used, clippy::panic, reason = "a helper of tests fails the test")]
 #![cfg_attr(not(feature = "rego"), allow(dead_code, reason = "only the Rego tests use some helpers"))]
 
@@ -8,7 +8,7 @@ use policy::{Input, Limits, LoadError, PolicyResult, PolicySet, SetSettings, Ver
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
-/// A folder with these files.
+/// Creates a temporary directory with `files`.
 pub(crate) fn folder(files: &[(&str, &str)]) -> TempDir {
     let dir = tempfile::tempdir().unwrap();
     write(dir.path(), files);
@@ -23,7 +23,7 @@ pub(crate) fn write(dir: &Path, files: &[(&str, &str)]) {
     }
 }
 
-/// The mistakes of a set of these files.
+/// Loads a set of `files`, and returns the expected error.
 pub(crate) fn mistakes(files: &[(&str, &str)]) -> LoadError {
     PolicySet::load("test", folder(files).path(), &SetSettings::default()).unwrap_err()
 }
@@ -38,20 +38,20 @@ pub(crate) fn input(plan: &Value) -> Arc<Input> {
 
 pub(crate) const SECOND: Limits = Limits { time: Duration::from_secs(1) };
 
-/// The results of a set of these files for the plan.
+/// Evaluates a set of `files` against `plan`.
 pub(crate) fn evaluate(files: &[(&str, &str)], plan: &Value, limits: Limits) -> Vec<PolicyResult> {
     let dir = folder(files);
     let set = PolicySet::load("test", dir.path(), &SetSettings::default()).unwrap_or_else(|e| panic!("{e}"));
     set.evaluate(&input(plan), limits)
 }
 
-/// The verdict of `data.test.deny` in a file of these lines (without its package line).
+/// Returns the verdict of `data.test.deny`. `rego` must omit the package line.
 pub(crate) fn verdict(rego: &str) -> Verdict {
     let result = result(rego);
     result.verdict
 }
 
-/// The same with everything around it.
+/// Like [`verdict`], but returns the full result.
 pub(crate) fn result(rego: &str) -> PolicyResult {
     let manifest = "policy \"p\" { query = \"data.test.deny\" }";
     let rego = format!("package test\n{rego}");
