@@ -1,4 +1,4 @@
-//! What a configuration says about HCP Terraform or Terraform Enterprise.
+//! Reads a configuration's HCP Terraform or Terraform Enterprise settings.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;

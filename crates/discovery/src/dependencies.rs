@@ -14,7 +14,7 @@ use crate::tree::Tree;
 use crate::units::Units;
 use crate::workspace::Workspace;
 
-/// The most dependencies between two execution order groups.
+/// The maximum number of dependencies between two execution order groups.
 const MAX_GROUP_EDGES: usize = 10_000;
 
 pub(crate) fn derive(
@@ -40,7 +40,7 @@ pub(crate) fn derive(
     }
 }
 
-/// Workspaces are identified by their index.
+/// The dependency graph. Workspaces are identified by index.
 struct Graph<'a> {
     workspaces: &'a [Workspace],
     notes: &'a mut Notes,
@@ -151,7 +151,7 @@ fn index_by<'w, K: Ord>(
     groups
 }
 
-/// Why reading this backend gives outdated values once Signalbox stores the state.
+/// Returns a warning if reads from this backend will be stale once Signalbox stores the state.
 fn obstacle(backend: &Backend) -> Option<String> {
     let host = backend.text("hostname").unwrap_or("app.terraform.io");
     match backend.kind.as_str() {

@@ -31,7 +31,8 @@ impl Files {
         self.0.values().flatten().cloned().collect()
     }
 
-    /// For a module with one state, where nothing says which of several environments applies.
+    /// Drops environment-specific files if there are several environments. Used for a module with one state, where the
+    /// right one is unknown.
     pub(crate) fn drop_alternatives(&mut self) {
         if self.named().count() > 1 {
             self.0.retain(|name, _| name.is_empty());
@@ -42,7 +43,7 @@ impl Files {
         self.0.keys().filter(|name| !name.is_empty())
     }
 
-    /// Shared files come first, so that the environment's own override them.
+    /// Returns an environment's files. Shared files come first, so that its own override them.
     fn of(&self, name: &str) -> Vec<String> {
         BTreeSet::from(["", name])
             .into_iter()
@@ -53,7 +54,7 @@ impl Files {
     }
 }
 
-/// One workspace for each environment. `takes_arguments` says whether the module has a `backend` block.
+/// Returns one workspace per environment. `takes_arguments` is true if the module has a `backend` block.
 pub(crate) fn split(
     root: &Path,
     survey: &Survey,
@@ -85,7 +86,7 @@ pub(crate) fn split(
     let local = states.iter().filter_map(|(path, _)| terraform_workspace_of(path));
     let mut workspaces = BTreeMap::new();
     for name in local.chain(survey.selected.as_deref()) {
-        // `prod_eu` and `prod-eu.tfvars` are one environment, but two workspaces never are
+        // `prod_eu` and `prod-eu.tfvars` are one environment, but two Terraform workspaces are never merged.
         let key = Some(environment_of(name)).filter(|key| !key.is_empty());
         let key = key.filter(|key| workspaces.get(key).is_none_or(|other| other == name));
         if check_terraform_workspace(name).is_ok() {
@@ -95,7 +96,7 @@ pub(crate) fn split(
     let names: BTreeSet<&String> =
         variables.named().chain(backends.named()).chain(workspaces.keys()).collect();
     let by_backend_file = backends.named().next().is_some();
-    // one backend holds several environments only in separate Terraform workspaces
+    // Environments can share a backend only through separate Terraform workspaces.
     let by_workspace = !by_backend_file && (!workspaces.is_empty() || has_backend && names.len() > 1);
 
     let mut found = Vec::new();
@@ -197,7 +198,7 @@ mod tests {
     }
 
     #[test]
-    fn common_layouts_name_the_same_environment() {
+    fn common_layouts_yield_same_environment() {
         for path in [
             "prod.tfvars",
             "env/prod.tfvars.json",
@@ -224,7 +225,7 @@ mod tests {
     }
 
     #[test]
-    fn environments_never_share_the_state_of_one_backend() {
+    fn environments_never_share_backend_state() {
         assert_eq!(
             described(true, "a.tfvars b.tfvars", "", "", None),
             ["a: a.tfvars||a|", "b: b.tfvars||b|"]
@@ -237,7 +238,7 @@ mod tests {
     }
 
     #[test]
-    fn each_local_state_goes_to_its_environment_or_is_listed() {
+    fn local_states_are_assigned_or_reported() {
         let prod = "terraform.tfstate.d/prod/terraform.tfstate";
         assert_eq!(
             described(false, "prod.tfvars", "", &format!("terraform.tfstate {prod}"), None),

@@ -1,4 +1,4 @@
-//! The part of Terraform's expressions that state locations are usually built from. An unknown value is `null`.
+//! Evaluates the subset of Terraform expressions that state locations usually use. An unknown value is `null`.
 
 use std::collections::BTreeMap;
 
@@ -93,7 +93,7 @@ impl Expr {
     }
 }
 
-/// What references refer to.
+/// The variables, locals and workspace name available to expressions.
 pub(crate) struct Scope<'a> {
     pub(crate) variables: &'a Values,
     pub(crate) locals: &'a BTreeMap<String, Expr>,

@@ -5,7 +5,7 @@ use std::path::Path;
 use crate::expression::Values;
 use crate::paths::{file_name, is_among, parent, words};
 
-/// Backend arguments that say where a state is.
+/// Backend arguments that identify a state's location.
 const LOCATING: &str =
     "bucket key storage_account_name container_name conn_str secret_suffix workspaces lock_address";
 const OTHER_ARGUMENTS: &str = "access_key acl address assume_role client_id client_secret credentials dynamodb_table encrypt \
@@ -20,14 +20,14 @@ pub(crate) enum FileKind {
     TerragruntStack,
     Terramate,
     Atlantis,
-    /// For `-var-file`.
+    /// A file for `-var-file`.
     Variables,
-    /// For `-backend-config`.
+    /// A file for `-backend-config`.
     Backend,
 }
 
 impl FileKind {
-    /// `content` is called only if the name is ambiguous.
+    /// Classifies a file. Calls `content` only if the name is ambiguous.
     pub(crate) fn of(path: &Path, content: impl Fn() -> Values) -> Option<Self> {
         let name = file_name(path);
         let (stem, extension) = name.strip_suffix(".json").unwrap_or(name).rsplit_once('.')?;

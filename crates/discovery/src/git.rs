@@ -103,7 +103,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn urls_lose_their_secrets() {
+    fn url_credentials_are_stripped() {
         for (url, expected) in [
             ("https://token@host/a.git", "https://host/a.git"),
             ("https://user:p/a@ss@host/a.git?token=x", "https://host/a.git"),

@@ -1,4 +1,4 @@
-//! Where a workspace's state is, and whether the repository says so completely.
+//! Determines each workspace's state location, and reports incomplete backends.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -26,7 +26,7 @@ fn arguments(kind: &str) -> (&'static str, &'static [&'static str]) {
     }
 }
 
-/// The locating arguments that a backend lacks. Those with a default count, since a script may override them.
+/// Returns the location arguments that a backend lacks, including those with defaults, which a script may override.
 pub(crate) fn missing(backend: &Backend) -> Vec<&'static str> {
     let (name, container) = arguments(&backend.kind);
     let lacks = |name: &&str| backend.arguments.get(*name).is_none_or(|value| value == "");
@@ -36,12 +36,12 @@ pub(crate) fn missing(backend: &Backend) -> Vec<&'static str> {
 #[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Location {
     name: String,
-    /// `None` for an unknown argument.
+    /// The container arguments, such as the bucket. `None` marks an unknown one.
     container: Vec<Option<String>>,
 }
 
 impl Location {
-    /// `None` if the state's name is unknown.
+    /// Returns the location of a Terraform workspace's state, or `None` if its key is unknown.
     pub(crate) fn new(backend: &Backend, workspace: &str, directory: &Path) -> Option<Self> {
         let (name, container) = arguments(&backend.kind);
         let name = match (backend.kind.as_str(), workspace) {
@@ -78,7 +78,7 @@ impl Location {
         Self::new(&backend, selected, &workspace.directory)
     }
 
-    /// Whether nothing that is known tells the two apart.
+    /// Whether both locations may be the same. Unknown arguments match anything.
     pub(crate) fn may_be(&self, other: &Self) -> bool {
         self.name == other.name
             && self.container.iter().zip(&other.container).all(|(a, b)| a.is_none() || b.is_none() || a == b)
@@ -140,7 +140,7 @@ pub(crate) fn resolve(
     }
 }
 
-/// Reports workspaces that would use one state.
+/// Reports workspaces that would share a state.
 pub(crate) fn report_shared(workspaces: &[Workspace], notes: &mut Notes) {
     let mut owners = BTreeMap::new();
     for workspace in workspaces.iter().filter(|workspace| matches!(workspace.state, State::Backend(_))) {

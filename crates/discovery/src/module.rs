@@ -1,4 +1,4 @@
-//! What the configuration files of one directory declare.
+//! Reads the declarations of a Terraform module.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
@@ -19,7 +19,7 @@ pub(crate) struct Backend {
 }
 
 impl Backend {
-    /// Whether it refers to HCP Terraform or Terraform Enterprise.
+    /// Whether the backend is HCP Terraform or Terraform Enterprise.
     pub(crate) fn is_cloud(&self) -> bool {
         matches!(self.kind.as_str(), "cloud" | "remote")
     }
@@ -37,14 +37,14 @@ impl Backend {
 /// A data source that reads another configuration's state.
 #[derive(Debug)]
 pub(crate) struct StateRead {
-    /// `tfe_outputs` rather than `terraform_remote_state`.
+    /// Whether the data source is `tfe_outputs` rather than `terraform_remote_state`.
     pub(crate) is_tfe_outputs: bool,
     pub(crate) body: Expr,
 }
 
 #[derive(Debug, Default)]
 pub(crate) struct Module {
-    /// The types of its top-level blocks.
+    /// The types of the module's top-level blocks.
     blocks: BTreeSet<String>,
     pub(crate) backend: Option<Backend>,
     pub(crate) required_versions: BTreeSet<String>,
@@ -54,7 +54,7 @@ pub(crate) struct Module {
     /// Variables for which `-var` takes HCL rather than text.
     pub(crate) structured: BTreeSet<String>,
     pub(crate) locals: BTreeMap<String, Expr>,
-    /// The directories of the local modules that it calls.
+    /// The directories of local child modules.
     pub(crate) calls: BTreeSet<PathBuf>,
     pub(crate) remote_sources: BTreeSet<String>,
     pub(crate) reads: Vec<StateRead>,
@@ -83,7 +83,7 @@ impl Module {
         self.blocks.contains(block)
     }
 
-    /// Whether it only declares variables, providers and the like.
+    /// Whether the module has no resources, data sources, module calls, outputs or backend.
     pub(crate) fn is_fragment(&self) -> bool {
         let has_content = ["resource", "data", "module", "output"].iter().any(|block| self.has(block));
         !has_content && self.backend.is_none() && self.broken.is_empty()

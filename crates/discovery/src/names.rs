@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use crate::notes::Notes;
 use crate::workspace::Workspace;
 
-/// A valid name made from any text: `live/prod` becomes `live-prod`.
+/// Converts any text to a valid name: `live/prod` becomes `live-prod`.
 pub fn name_of(text: &str, otherwise: &str) -> String {
     let fits = |c: char| if c.is_ascii_alphanumeric() || c == '_' { c } else { '-' };
     let name: String = text.chars().map(fits).take(90).collect();
@@ -13,7 +13,7 @@ pub fn name_of(text: &str, otherwise: &str) -> String {
     if name.is_empty() { otherwise } else { name }.to_owned()
 }
 
-/// Names each workspace. Names that the repository states have priority over those made from paths.
+/// Assigns unique workspace names. Declared names take priority over those derived from paths.
 pub(crate) fn assign(workspaces: &mut [Workspace], otherwise: &str, notes: &mut Notes) {
     let mut ordered: Vec<_> = workspaces.iter_mut().collect();
     ordered.sort_by_key(|workspace| (!workspace.has_fixed_name, workspace.name.is_empty()));

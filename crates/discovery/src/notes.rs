@@ -1,23 +1,23 @@
-//! What the user must know about a proposal.
+//! Notes that accompany a proposal.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
-/// A remark about a file or directory.
+/// A note about a file or directory.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, serde::Serialize)]
 pub struct Note {
-    /// Relative to the searched directory, except for state files.
+    /// The path, relative to the searched directory unless it is a state file.
     pub path: PathBuf,
     /// The problem, then the fix. It quotes no variable values, which may be secret.
     pub text: String,
 }
 
-/// The remarks of a proposal, in the order of their paths.
+/// A proposal's notes, sorted by path.
 #[derive(Debug, Default)]
 pub struct Notes {
     /// Files and directories that no workspace uses.
     pub left_out: BTreeSet<Note>,
-    /// Assumptions that the files do not prove, and obstacles to a first run.
+    /// Unverified assumptions, and problems to fix before the first run.
     pub to_check: BTreeSet<Note>,
     /// Settings of other tools that the config file does not reproduce.
     pub not_translated: BTreeSet<Note>,

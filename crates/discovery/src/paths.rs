@@ -1,4 +1,4 @@
-//! Relative paths, and the words in them.
+//! Helpers for relative paths and environment names.
 
 use std::ffi::OsStr;
 use std::path::{Component, Path, PathBuf};
@@ -22,7 +22,7 @@ pub(crate) fn normal(path: &Path) -> Option<PathBuf> {
     Some(normal)
 }
 
-/// The path of `file` as seen from `directory`.
+/// Returns the path of `file` relative to `directory`.
 pub(crate) fn relative(directory: &Path, file: &Path) -> String {
     let common = directory.iter().zip(file).take_while(|(a, b)| a == b).count();
     let up = directory.iter().skip(common).map(|_| OsStr::new(".."));
@@ -46,14 +46,16 @@ pub(crate) fn is_among(word: &str, list: &str) -> bool {
     list.split(' ').any(|other| other == word)
 }
 
-/// `prod` for `env/prod.tfvars`, `prod/terraform.tfvars` and `backend-prod.hcl`. Empty for a shared file.
+/// Derives an environment name: `prod` for `env/prod.tfvars`, `prod/terraform.tfvars` and `backend-prod.hcl`. Empty for
+/// a shared file.
 pub(crate) fn environment_of(path: &str) -> String {
     let mut own: Vec<_> = words(path).filter(|word| !is_among(word, GENERIC)).collect();
     own.dedup();
     own.join("-")
 }
 
-/// `aws/vpc` for `git::https://host/repository//aws/vpc?ref=v1`, which may be this repository.
+/// Extracts a module source's subdirectory: `aws/vpc` for `git::https://host/repository//aws/vpc?ref=v1`. The source
+/// may be this repository.
 pub(crate) fn subdirectory(source: &str) -> Option<&str> {
     let (_, path) = source.split('?').next()?.rsplit("://").next()?.split_once("//")?;
     Some(path.trim_matches('/')).filter(|path| !["", "."].contains(path))

@@ -12,7 +12,7 @@ use crate::tree::Tree;
 use crate::workspace::Workspace;
 
 const LOCK_FILE: &str = ".terraform.lock.hcl";
-/// Within a directory, the first file wins.
+/// Version pin files, in order of precedence within a directory.
 const FILES: [&str; 9] = [
     ".terraform-version",
     ".opentofu-version",
@@ -27,7 +27,7 @@ const FILES: [&str; 9] = [
 
 struct Pin {
     file: PathBuf,
-    /// How many directories above the workspace it is.
+    /// The number of directory levels between the workspace and the pin file.
     distance: usize,
     engine: Engine,
     version: String,
@@ -38,7 +38,7 @@ pub(crate) fn has_own(tree: &Tree, directory: &Path) -> bool {
     FILES.iter().chain(&[LOCK_FILE]).any(|name| tree.has(&directory.join(name)))
 }
 
-/// The engine that a program or a version manager's tool stands for.
+/// Maps a program or version manager tool name to an engine.
 pub(crate) fn engine_named(tool: &str) -> Option<Engine> {
     match tool.rsplit(['/', ':']).next()? {
         "terraform" => Some(Engine::Terraform),
@@ -47,7 +47,7 @@ pub(crate) fn engine_named(tool: &str) -> Option<Engine> {
     }
 }
 
-/// The engine that `.tofu` files or the lock file in a directory prove.
+/// Infers the engine from a directory's `.tofu` files or lock file.
 fn engine_used_in(tree: &Tree, directory: &Path) -> Option<Engine> {
     let lock = tree.read_lossy(&directory.join(LOCK_FILE)).unwrap_or_default();
     let is_tofu = |file: &Path| file_name(file).trim_end_matches(".json").ends_with(".tofu");

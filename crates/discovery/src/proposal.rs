@@ -1,4 +1,4 @@
-//! Combines what the readers found.
+//! Combines the discovered modules, units and Atlantis projects into a proposal.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -27,7 +27,7 @@ pub struct Options {
     pub has_tofu: bool,
 }
 
-/// Where runs get their configuration.
+/// The configuration source of the proposed workspaces.
 #[derive(Debug, Clone)]
 pub enum Source {
     /// The searched directory.
@@ -47,14 +47,14 @@ impl Source {
     }
 }
 
-/// The workspaces for a directory.
+/// The workspaces proposed for a directory.
 #[derive(Debug)]
 pub struct Proposal {
-    /// From `cloud` blocks, or else the directory's name.
+    /// The organization name from `cloud` blocks, or else the directory's name.
     pub organization: String,
-    /// In the order of their directories.
+    /// The workspaces, sorted by directory.
     pub workspaces: Vec<Workspace>,
-    /// Complete after [`Proposal::set_source`].
+    /// Notes for the user. Incomplete until [`Proposal::set_source`] is called.
     pub notes: Notes,
     /// The Atlantis configuration that was read.
     pub atlantis_file: Option<PathBuf>,
@@ -65,10 +65,10 @@ pub struct Proposal {
     inputs: BTreeSet<PathBuf>,
 }
 
-/// Reads the directory `base`, a canonical path.
+/// Proposes workspaces for the directory `base`, a canonical path.
 ///
 /// # Errors
-/// Its `atlantis.yaml` is invalid.
+/// If its `atlantis.yaml` is invalid.
 pub fn discover(base: &Path, options: Options) -> Result<Proposal, InvalidAtlantis> {
     let mut notes = Notes::default();
     let tree = Tree::scan(base, &mut notes);
@@ -161,7 +161,8 @@ fn collect(
     workspaces
 }
 
-/// A unit without evidence gets the engine of most other units, or else Terragrunt's default on this machine.
+/// Gives each unit with an unknown engine the one that most other units use, or else Terragrunt's default on this
+/// machine.
 fn assume_unit_engines(workspaces: &mut [Workspace], has_tofu: bool, notes: &mut Notes) {
     let count =
         |engine| workspaces.iter().filter(|one| one.options.terragrunt && one.engine == Some(engine)).count();

@@ -21,9 +21,9 @@ const SECRET_WORDS: &str = "secret password passwd passphrase token credentials 
 /// When a setting may move to `workspace_defaults`.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Sharing {
-    /// It identifies a workspace or its state, so one that is added later must not inherit it.
+    /// The setting identifies a workspace or its state, so new workspaces must not inherit it.
     Never,
-    /// It would merge with a workspace's own value.
+    /// Shared only if all workspaces agree, because a default would merge with a workspace's own value.
     IfUnanimous,
     IfMajority,
 }
@@ -102,7 +102,7 @@ impl Proposal {
         .collect()
     }
 
-    /// A unit can include files from anywhere in the repository.
+    /// Returns the root of a workspace's source. A Terragrunt unit can include files from anywhere in the repository.
     fn source_root(&self, workspace: &Workspace) -> &Path {
         if workspace.options.terragrunt || self.source.repository().is_some() {
             &self.repository_root
@@ -171,7 +171,7 @@ fn shared(all: &[Vec<Setting>]) -> Vec<Setting> {
     all.iter().flatten().filter(is_shared).cloned().collect()
 }
 
-/// Aligned attributes, then blocks.
+/// Renders aligned attributes, followed by blocks.
 fn body(settings: &[Setting]) -> String {
     let (blocks, attributes): (Vec<_>, Vec<_>) = settings.iter().partition(|setting| setting.is_block);
     let width = attributes.iter().map(|setting| setting.name.len()).max().unwrap_or(0);

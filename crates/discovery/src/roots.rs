@@ -1,4 +1,4 @@
-//! Tells root modules from the directories that only other configurations use.
+//! Distinguishes root modules from child modules, examples and shared files.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
@@ -64,7 +64,7 @@ struct Context<'a> {
 }
 
 impl Context<'_> {
-    /// Why the directory is not a root module.
+    /// Returns the reason why the directory is not a root module, if any.
     fn objection(&self, path: &Path, module: &Module, survey: &Survey) -> Option<&'static str> {
         let tree = self.tree;
         let has = |kind| tree.below(path, kind).next().is_some();
@@ -119,7 +119,7 @@ impl Context<'_> {
     fn is_in_library(&self, path: &Path) -> bool {
         path.ancestors().any(|directory| match file_name(directory) {
             "tests" => true,
-            // Next to `prod`, it is an environment.
+            // A `test` directory next to `prod` is an environment.
             "test" => {
                 let exists = |name: &&str| self.tree.base.join(directory.with_file_name(name)).is_dir();
                 !["dev", "staging", "prod", "production"].iter().any(exists)

@@ -129,7 +129,8 @@ impl<'a> SettingsFiles<'a> {
         files
     }
 
-    /// The files named after the root with their shared neighbours, then the nearest files that supply what is missing.
+    /// Selects the files named after the root module and their shared neighbours, or else the nearest files that set
+    /// the `missing` values.
     fn choose<'f>(
         &self,
         root: &Path,

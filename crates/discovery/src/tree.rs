@@ -15,7 +15,7 @@ const MAX_DEPTH: usize = 16;
 /// Larger files are not read.
 const MAX_BYTES: u64 = 4 << 20;
 
-/// All paths are relative to `base`.
+/// An index of the relevant files. All paths are relative to `base`.
 #[derive(Default)]
 pub(crate) struct Tree {
     pub(crate) base: PathBuf,
@@ -73,7 +73,7 @@ impl Tree {
         self.base.ancestors().position(|directory| directory.join(".git").exists()).unwrap_or(0)
     }
 
-    /// `base` if there is no repository.
+    /// Returns the root of the git repository, or `base` if there is none.
     pub(crate) fn repository_root(&self) -> &Path {
         self.base.ancestors().nth(self.depth_in_repository()).unwrap_or(&self.base)
     }

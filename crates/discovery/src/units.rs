@@ -1,4 +1,4 @@
-//! Tells Terragrunt units from the files that they include.
+//! Finds Terragrunt units, and distinguishes them from the files that they include.
 
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
@@ -15,9 +15,9 @@ use crate::paths::{parent, relative, subdirectory};
 use crate::pins::engine_named;
 use crate::tree::Tree;
 
-/// Paths are relative to the searched directory.
+/// A Terragrunt unit. Paths are relative to the searched directory.
 pub(crate) struct Unit {
-    /// Its Terraform code if that is in the repository, and its own directory otherwise.
+    /// The directory of the unit's local source, or else the unit's own directory.
     configuration: PathBuf,
     pub(crate) dependencies: Vec<PathBuf>,
     pub(crate) engine: Option<Engine>,

@@ -11,22 +11,22 @@ use crate::expression::Values;
 use crate::module::Backend;
 use crate::tree::Tree;
 
-/// A `workspace` block, and what must happen before its first run.
+/// A proposed `workspace` block, and its current state location.
 #[derive(Debug, Clone, Default)]
 pub struct Workspace {
-    /// Unique within the proposal.
+    /// The workspace's name, unique within the proposal.
     pub name: String,
     /// The working directory, relative to the searched directory.
     pub directory: PathBuf,
     /// Variable files, backend arguments and the Terraform workspace.
     pub options: CommandOptions,
-    /// Where its state is now.
+    /// The current location of the workspace's state.
     pub state: State,
     /// Whether a `cloud` block or the `remote` backend dictates the name.
     pub(crate) has_fixed_name: bool,
-    /// The environment that its files' names suggest.
+    /// The environment name inferred from file names.
     pub(crate) suffix: Option<String>,
-    /// With the arguments from `options`.
+    /// The backend, merged with the arguments from `options`.
     pub(crate) backend: Option<Backend>,
     pub(crate) engine: Option<Engine>,
     pub(crate) version: Option<String>,
@@ -42,13 +42,13 @@ pub struct Workspace {
     pub(crate) is_manual: bool,
     /// Further trigger paths, relative to the searched directory.
     pub(crate) trigger_paths: Vec<String>,
-    /// A regular expression for the branch that it follows, which choosing the source replaces with a name.
+    /// A regular expression for the tracked branch. Setting the proposal's source resolves it to a name.
     pub(crate) branch: Option<String>,
     pub(crate) order: Option<ProjectOrder>,
 }
 
 impl Workspace {
-    /// The values that a run gives to variables.
+    /// Returns the effective variable values of a run.
     pub(crate) fn values(&self, tree: &Tree) -> Values {
         let exported = self.environment.iter();
         let exported = exported.filter_map(|(k, v)| Some((k.strip_prefix("TF_VAR_")?.into(), v.clone())));
@@ -57,17 +57,17 @@ impl Workspace {
     }
 }
 
-/// Where a workspace's state is before the move to Signalbox.
+/// The location of a workspace's state before migration.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub enum State {
-    /// None was found, or Terragrunt decides.
+    /// No state was found, or Terragrunt configures the backend.
     #[default]
     Unknown,
-    /// In a backend of this type, where it stays.
+    /// An external backend of this type. No migration is needed.
     Backend(String),
-    /// In this local file, with a summary. It must be uploaded.
+    /// A local file that must be uploaded, with a summary of its content.
     File(PathBuf, String),
-    /// In a service or former backend, from which it must be pulled with this Terraform workspace selected.
+    /// A service or former backend, from which the state must be pulled with this Terraform workspace selected.
     Remote(Option<String>),
 }
 

@@ -14,9 +14,9 @@ const WITH_VALUE: &str = "var var-file backend-config parallelism lock-timeout o
 /// Options that only affect prompts, output or a reused working directory.
 const NEEDLESS: &str = "input no-color out auto-approve reconfigure detailed-exitcode compact-warnings non-interactive \
     terragrunt-non-interactive terragrunt-no-color tf-forward-stdout terragrunt-forward-tf-stdout";
-/// Stands for the paths of the saved plan and its JSON form.
+/// A placeholder for the paths of the saved plan and its JSON form.
 pub(super) const PLAN_FILE: &str = "\0plan";
-/// Stands for the absolute path of the project.
+/// A placeholder for the project's absolute path.
 pub(super) const DIRECTORY: &str = "\0directory";
 
 /// A workspace whose settings are being collected from a workflow.
@@ -26,7 +26,7 @@ pub(super) struct Settings<'a> {
     pub(super) workspace: Workspace,
     /// The variables that the workflow's shell commands see.
     pub(super) variables: Variables,
-    /// What the current step could not translate.
+    /// The translation problems of the current step.
     pub(super) problems: Vec<String>,
 }
 
@@ -136,7 +136,7 @@ impl Settings<'_> {
             _ if value.contains(UNKNOWN) => {
                 return Err("it is computed on the Atlantis server; set it in `sensitive_environment`".into());
             }
-            // The workflow reads it from `variables` when it plans.
+            // The plan step reads this from `variables`.
             "TF_WORKSPACE" => {}
             _ if name.starts_with("TF_CLI_ARGS") => {
                 self.arguments(&shell::words(value, &Variables::new()).ok_or("not a list of options")?);

@@ -10,7 +10,7 @@ use crate::workspace::Hook;
 const UNAVAILABLE: &str = "ATLANTIS_PR_APPROVED ATLANTIS_PR_MERGEABLE ATLANTIS_TERRAFORM_VERSION BASE_BRANCH_NAME \
     BASE_REPO_NAME BASE_REPO_OWNER COMMENT_ARGS HEAD_BRANCH_NAME HEAD_COMMIT HEAD_REPO_NAME HEAD_REPO_OWNER POLICYCHECKFILE \
     PULL_AUTHOR PULL_NUM PULL_URL USER_NAME ATLANTIS_TERRAFORM_DISTRIBUTION";
-/// Leaves room for the lines that are put before the script.
+/// The maximum script size, which leaves room for the generated preamble.
 const MAX_SCRIPT: usize = 32 << 10;
 
 pub(super) fn translate(script: &str, when: &'static str, variables: &Variables) -> Result<Hook, String> {

@@ -5,7 +5,7 @@ use std::path::Path;
 use super::yaml::Fields;
 use crate::notes::Notes;
 
-/// Lists the keys that were not read, unless their value describes what Signalbox does anyway.
+/// Reports untranslated keys, unless their value matches Signalbox's behaviour.
 pub(super) fn report(rest: Fields, path: &Path, notes: &mut Notes) {
     for (key, value) in rest.0 {
         let (advice, same_as_signalbox) = match key.as_str() {

@@ -1,4 +1,4 @@
-//! Translates `atlantis.yaml`. Every key becomes a setting, describes what Signalbox does anyway, or is listed.
+//! Translates `atlantis.yaml`. Every key becomes a setting, already matches Signalbox's behaviour, or is reported.
 
 mod arguments;
 mod hook;
@@ -36,9 +36,9 @@ pub struct InvalidAtlantis {
 
 #[derive(Default)]
 pub(crate) struct Atlantis {
-    /// `None` if the repository does not use Atlantis.
+    /// The path of `atlantis.yaml`, or `None` if the repository does not use Atlantis.
     pub(crate) file: Option<PathBuf>,
-    /// By directory.
+    /// The translated projects, by directory.
     pub(crate) projects: BTreeMap<PathBuf, Vec<Workspace>>,
     only_projects: bool,
     ignored: Vec<GlobMatcher>,

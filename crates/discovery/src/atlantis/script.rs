@@ -38,7 +38,7 @@ impl<'w> Call<'w> {
     }
 }
 
-/// Errs towards yes, so that a command in a substitution or in `sh -c` counts.
+/// Whether a script may run a stateful Terraform command. Conservatively includes substitutions and `sh -c`.
 pub(super) fn manages_state(script: &str, commands: &[Vec<String>]) -> bool {
     let mentions = |text: &str| {
         let tokens = text.split(|c: char| c.is_whitespace() || "()`\"';$".contains(c));
@@ -71,7 +71,7 @@ fn is_message(words: &[String]) -> bool {
     words[0] == "echo" && !words.iter().any(|word| word.starts_with('>') || word.contains(UNKNOWN))
 }
 
-/// Whether every run has this command's effect anyway.
+/// Whether a command is redundant in a Signalbox run.
 pub(super) fn is_needless(words: &[String]) -> bool {
     let Some((name, arguments)) = words.split_first() else { return true };
     let is_cache = |word: &str| is_among(word.trim_end_matches('/'), ".terraform .terragrunt-cache");

@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 use std::iter::Peekable;
 use std::str::Chars;
 
-/// Stands in a word for a part that only the Atlantis server knows.
+/// A placeholder for text that is computed on the Atlantis server.
 pub(super) const UNKNOWN: char = '\0';
-/// Variables are no longer expanded in a word of this length.
+/// The maximum length to which variables may expand a word.
 const MAX_WORD: usize = 4096;
 
 pub(super) type Variables = BTreeMap<String, String>;
@@ -40,7 +40,7 @@ pub(super) fn commands(script: &str, variables: &Variables) -> Option<Vec<Vec<St
     Some(commands)
 }
 
-/// The words of text that is at most one command.
+/// Splits one command into shell words. Returns `None` for several commands or an unclosed quote.
 pub(super) fn words(text: &str, variables: &Variables) -> Option<Vec<String>> {
     commands(text, variables).filter(|commands| commands.len() < 2).map(|commands| commands.concat())
 }

@@ -120,7 +120,7 @@ impl Run<'_, '_> {
         Ok(())
     }
 
-    /// Known only for a plain `echo`.
+    /// Returns a command's output, which is known only for a plain `echo`.
     fn output_of(&self, command: &str) -> String {
         let is_text = |word: &String| !word.starts_with(['-', '>']);
         match shell::words(command, &self.settings.variables).as_deref() {

@@ -7,12 +7,12 @@ use std::rc::Rc;
 use granit_parser::{Event, Options, Parser, ScalarStyle, StrInput};
 
 const MAX_DEPTH: usize = 64;
-/// The size of the document with its aliases expanded.
+/// The maximum size of the document with its aliases expanded.
 const MAX_EXPANDED: usize = 32 << 20;
-/// What a value counts towards that size, in addition to its text.
+/// The overhead per node that counts towards the expanded size.
 const NODE_BYTES: usize = 32;
 
-/// A mistake in the file.
+/// An error in the YAML file.
 #[derive(Debug, thiserror::Error)]
 #[error("line {line}: {problem}")]
 pub(super) struct Invalid {
@@ -125,7 +125,7 @@ fn document(text: &str) -> Result<Node> {
     Ok(root)
 }
 
-/// The parser may notice a no-break space one line late.
+/// Adds a hint about a nearby no-break space, which the parser may report one line late.
 fn with_hint(mut error: Invalid, text: &str) -> Invalid {
     if text.lines().take(error.line).skip(error.line.saturating_sub(2)).any(|line| line.contains('\u{a0}')) {
         error.problem += " (replace the no-break space in this line or the previous one)";

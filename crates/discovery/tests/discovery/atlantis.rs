@@ -1,3 +1,5 @@
+//! Translation of `atlantis.yaml`.
+
 use discovery::{Options, discover};
 
 use crate::support::{Checkout, Found, RESOURCE, s3};
@@ -22,7 +24,7 @@ fn with_steps(stage: &str, steps: &[&str]) -> Found {
 }
 
 #[test]
-fn projects_replace_guesses() {
+fn projects_override_inferred_workspaces() {
     let yaml = r#"
 version: 3
 projects:

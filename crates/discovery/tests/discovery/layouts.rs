@@ -1,3 +1,5 @@
+//! Discovery in common Terraform repository layouts.
+
 use discovery::State;
 
 use crate::support::{Checkout, PARTIAL, RESOURCE, propose, s3};
@@ -38,7 +40,7 @@ fn modules_and_fragments_are_not_roots() {
 }
 
 #[test]
-fn outside_files_complete_a_root() {
+fn root_uses_external_var_and_backend_files() {
     let found = propose(&[
         ("prod/app/main.tf", &format!("{PARTIAL}variable \"account\" {{}}\nvariable \"unset\" {{}}")),
         ("prod/config/backend.tfvars", "bucket = \"b\""),
@@ -54,7 +56,7 @@ fn outside_files_complete_a_root() {
 }
 
 #[test]
-fn a_root_takes_only_its_own_environment() {
+fn root_uses_only_matching_environment() {
     let found = propose(&[
         ("prod/app/main.tf", PARTIAL),
         ("dns/main.tf", PARTIAL),
@@ -115,7 +117,7 @@ fn cloud_tags_are_flagged() {
 }
 
 #[test]
-fn the_nearest_pin_wins() {
+fn nearest_version_pin_wins() {
     for (file, text, expected) in [
         ("README", "", r#"terraform_version = "1.9.0""#),
         (".terraform-version", "\u{feff}v1.5.7\r\n", r#"terraform_version = "1.5.7""#),
@@ -150,7 +152,7 @@ fn dependencies_form_no_cycle() {
 }
 
 #[test]
-fn odd_names_stay_text() {
+fn special_characters_in_names_are_sanitized() {
     let found = propose(&[("odd \"name\" ${x}/main.tf", RESOURCE), ("a\nb/main.tf", RESOURCE)]);
     assert_eq!(found.names(), ["odd--name----x"]);
 }

@@ -1,4 +1,4 @@
-//! Repositories, and the configuration that is proposed for them.
+//! Tests the configuration proposed for sample repositories.
 #![expect(clippy::unwrap_used, reason = "tests")]
 
 mod atlantis;

@@ -1,3 +1,5 @@
+//! Repository fixtures and assertions on proposals.
+
 use std::collections::BTreeSet;
 use std::fs;
 use std::path::PathBuf;

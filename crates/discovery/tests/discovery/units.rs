@@ -1,3 +1,5 @@
+//! Discovery of Terragrunt units.
+
 use crate::support::{Checkout, PARTIAL, RESOURCE};
 
 const INCLUDE: &str = "include { path = find_in_parent_folders() }\n";
@@ -28,14 +30,14 @@ fn only_units_become_workspaces() {
 }
 
 #[test]
-fn a_subdirectory_sees_its_parents() {
+fn subdirectory_resolves_parent_includes() {
     let found = live(&[]).propose("prod");
     found.sets("app", r#"working_directory = "prod/app" depends_on = ["vpc"]"#);
     found.omits("external backend");
 }
 
 #[test]
-fn lock_files_and_pins_choose_the_engine() {
+fn lock_files_and_pins_select_engine() {
     live(&[(".terraform-version", "1.9.0")]).propose("").omits("tofu");
     let lock = "provider \"registry.terraform.io/hashicorp/aws\" {}";
     live(&[("prod/vpc/.terraform.lock.hcl", lock)]).propose("").omits("tofu");
@@ -64,7 +66,7 @@ workflows:
 }
 
 #[test]
-fn a_computed_source_is_not_a_root() {
+fn computed_source_is_not_root_module() {
     let unit = "terraform {\n source = get_env(\"CI\") == \"\" ? \"../../lib//db\" : \"../../v2\"\n}";
     live(&[("prod/db/terragrunt.hcl", unit), ("lib/db/main.tf", RESOURCE)]).propose("").leaves_out("lib/db");
 }
