@@ -67,7 +67,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn addresses_are_normalized_and_cannot_escape_a_directory() {
+    fn addresses_are_normalized_and_path_safe() {
         let parse = |source| Address::parse(source, Engine::Tofu).map(|address| address.to_string());
         assert_eq!(parse("AWS").unwrap(), "registry.opentofu.org/hashicorp/aws");
         assert_eq!(parse("Example.com:443/Acme/x").unwrap(), "example.com/acme/x");

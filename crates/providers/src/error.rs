@@ -1,3 +1,5 @@
+//! Installation errors, and reasons to bypass the cache.
+
 use std::io;
 use std::path::{Path, PathBuf};
 

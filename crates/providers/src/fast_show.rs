@@ -10,8 +10,8 @@ use serde_json::json;
 
 use crate::lock_file::Selection;
 
-/// A JSON object of the variables for `show` of a plan that was just made, and for no other subcommand. It exists only if
-/// there are providers to skip.
+/// Returns the path of a JSON file with environment variables for `show` of a newly created plan. No other subcommand
+/// may use it. The file exists only if there are providers to skip.
 pub fn show_environment_file(packages_dir: &Path) -> PathBuf {
     packages_dir.join("show-environment.json")
 }

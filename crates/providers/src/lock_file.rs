@@ -53,7 +53,7 @@ impl LockFile {
         self.entries.get(&address.to_string())
     }
 
-    /// The text with these packages recorded, or `None` if it already records them.
+    /// Returns the lock file's text with `selections` added, or `None` if it already has them.
     pub(crate) fn completed(&self, selections: &[Selection]) -> Option<String> {
         let mut edits = Vec::new();
         for Selection { address, version, h1, .. } in selections {

@@ -1,3 +1,5 @@
+//! The input of a provider installation.
+
 use std::path::{Path, PathBuf};
 use std::{fmt, io};
 

@@ -18,7 +18,7 @@ const BLOCK_BYTES: u64 = 4096;
 
 #[derive(Serialize, Deserialize)]
 pub(super) struct Manifest {
-    /// By relative path.
+    /// The package's files, by relative path.
     pub(super) files: BTreeMap<String, Record>,
     /// The `h1:` hash of the archive. Unlike that of the unpacked package, it covers directory entries.
     pub(super) archive_h1: String,

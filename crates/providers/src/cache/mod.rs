@@ -32,7 +32,7 @@ const MANIFEST: &str = "manifest.json";
 const VERIFY: &str = "verify";
 const MAX_RECEIPTS: usize = 4096;
 
-/// The exclusive right to fetch a package from one source.
+/// An exclusive lock for fetching a package from one source.
 pub(crate) struct Slot<'c> {
     root: &'c Path,
     receipt: PathBuf,
@@ -68,7 +68,7 @@ impl<'c> Slot<'c> {
         Ok(intact(&directory).map(|manifest| Entry { digest, directory, manifest, _lock: lock }))
     }
 
-    /// Where to write the archive. Only a private copy is certain not to change between hashing and unpacking.
+    /// Returns the download path. Only a private copy cannot change between hashing and unpacking.
     pub(crate) fn archive(&self) -> PathBuf {
         self.staging.join("package.zip")
     }

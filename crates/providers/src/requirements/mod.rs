@@ -36,7 +36,7 @@ pub(crate) fn find(request: &InstallRequest) -> Result<Requirements, Bypass> {
     Ok(requirements)
 }
 
-/// Follows module calls, because an uploaded manifest can list modules that are no longer called.
+/// Loads modules by following calls, because an uploaded manifest can list modules that are no longer called.
 fn load_modules(request: &InstallRequest) -> Result<BTreeMap<PathBuf, Module>, Bypass> {
     let installed = installed_modules(request)?;
     let mut pending = vec![(String::new(), request.working_dir.clone())];

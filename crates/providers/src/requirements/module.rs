@@ -9,7 +9,7 @@ use super::syntax::Node;
 use crate::error::Bypass;
 use crate::request::InstallRequest;
 
-/// Each map is keyed by what identifies a block to an override file.
+/// A module's provider usage. Map keys identify blocks in the same way as override files do.
 #[derive(Default)]
 pub(super) struct Module {
     /// `required_providers`, by local name.
@@ -139,7 +139,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn tofu_files_shadow_only_the_same_syntax_and_only_for_opentofu() {
+    fn tofu_files_shadow_tf_only_for_opentofu() {
         let names = [".x.tf", "a_override.tf", "b.tf", "b.tf.json", "b.tfvars", "b.tofu"].map(str::to_owned);
         assert_eq!(configuration_files(&names, Engine::Terraform), ["b.tf", "b.tf.json", "a_override.tf"]);
         assert_eq!(configuration_files(&names, Engine::Tofu), ["b.tf.json", "b.tofu", "a_override.tf"]);

@@ -19,7 +19,7 @@ const MAX_ARCHIVE_BYTES: u64 = 1 << 30;
 pub(super) struct FilesystemMirror<'s> {
     request: &'s InstallRequest,
     root: PathBuf,
-    /// In the order in which the engine finds them.
+    /// The packages, in the engine's search order.
     packages: Vec<Package>,
 }
 

@@ -54,7 +54,7 @@ pub(super) fn host(url: &Url) -> &str {
     &url[Position::BeforeHost..Position::AfterPort]
 }
 
-/// Names only the host: the other parts of a URL can be credentials.
+/// Builds a request error that names only the host, because the rest of a URL may contain credentials.
 pub(super) fn failed(url: &Url, cause: &str) -> Bypass {
     Bypass::new(format!("a request to {} failed: {cause}", host(url)))
 }
@@ -131,7 +131,7 @@ impl Http {
         Some(format!("{url} {revision} {}", header(CONTENT_LENGTH).unwrap_or_default()))
     }
 
-    /// Like the engine, sends no token with the request for an archive.
+    /// Downloads an archive. Like the engine, sends no token.
     pub(super) fn download(&self, url: &Url, to: &Path) -> Result<(), Bypass> {
         match self.runtime.block_on(toolchain::download(&self.client, url, to, &|_, _| {})) {
             Ok(_) => Ok(()),

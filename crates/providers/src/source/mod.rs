@@ -58,7 +58,8 @@ impl<'r> Sources<'r> {
             .collect()
     }
 
-    /// A provider that is in any implied mirror is never installed from its registry.
+    /// Returns the sources without a `provider_installation` block: the implied mirrors that have the provider, or else
+    /// its registry.
     fn implied(&self, address: &Address) -> Result<Vec<Box<dyn Source + '_>>, Bypass> {
         let request = self.request;
         let mut sources: Vec<Box<dyn Source>> = Vec::new();

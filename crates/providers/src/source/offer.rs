@@ -1,4 +1,4 @@
-//! What every installation method provides.
+//! The interface of provider installation methods.
 
 use std::path::{Path, PathBuf};
 
@@ -14,7 +14,7 @@ pub(crate) trait Source {
     /// The package for this platform, if the source has one.
     fn offer(&self, version: &Version) -> Result<Option<Offer<'_>>, Bypass>;
 
-    /// The absolute directory of that package, if the source has it unpacked.
+    /// Returns the absolute directory of this platform's package, if the source has it unpacked.
     fn unpacked(&self, _: &Version) -> Option<PathBuf> {
         None
     }
@@ -25,8 +25,8 @@ pub(crate) type Fetch<'s> = Box<dyn FnOnce(&Path) -> Result<(), Bypass> + 's>;
 
 /// A package that the run is authorized to fetch.
 pub(crate) struct Offer<'s> {
-    /// Equal only for the same package from the same source with the same authority, so a workspace must be unable to
-    /// reproduce another's identity. `None` if the package must be fetched every time.
+    /// The cache key, covering the package, its source and the credentials. A workspace must be unable to forge
+    /// another's key. `None` if the package must be fetched every time.
     pub(crate) identity: Option<String>,
     /// The package must match one of these, if there are any.
     pub(crate) checksums: Vec<String>,

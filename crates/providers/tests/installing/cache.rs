@@ -9,7 +9,7 @@ use crate::fixture::*;
 use crate::server::sha256;
 
 #[test]
-fn twenty_concurrent_runs_share_one_download_per_provider() {
+fn concurrent_runs_share_one_download() {
     for (via, downloads) in Via::ALL.into_iter().zip([2, 2, 0]) {
         let fixture = Fixture::new();
         fixture.publish("b", &["1.0.0"]);
@@ -28,7 +28,7 @@ fn twenty_concurrent_runs_share_one_download_per_provider() {
 }
 
 #[test]
-fn a_replaced_package_is_fetched_again() {
+fn replaced_package_is_refetched() {
     let fixture = Fixture::new();
     for content in ["first", "the second"] {
         fixture.release("a", "1.0.0", &package("a", content));
@@ -44,7 +44,7 @@ fn a_replaced_package_is_fetched_again() {
 }
 
 #[test]
-fn eviction_removes_the_least_recently_used_package_that_no_run_holds() {
+fn eviction_is_lru_and_skips_linked_packages() {
     let fixture = Fixture::new();
     let waiting = fixture.run(Via::Registry, &[USES_A]);
     waiting.fetches();
@@ -65,7 +65,7 @@ fn eviction_removes_the_least_recently_used_package_that_no_run_holds() {
 }
 
 #[test]
-fn damaged_entries_and_interrupted_installations_are_repaired() {
+fn corrupt_and_partial_entries_are_repaired() {
     let fixture = Fixture::new();
     let digest = sha256(&package("a", "1.0.0"));
     let cache = fixture.path("data/cache");
@@ -103,7 +103,7 @@ fn damaged_entries_and_interrupted_installations_are_repaired() {
 }
 
 #[test]
-fn an_unusable_cache_does_not_fail_the_run() {
+fn unusable_cache_is_bypassed() {
     let fixture = Fixture::new();
     let run = fixture.run(Via::Registry, &[USES_A]);
     write(&run.request.cache_dir, "not a directory");
@@ -112,7 +112,7 @@ fn an_unusable_cache_does_not_fail_the_run() {
 }
 
 #[test]
-fn the_step_reads_its_request_from_a_file() {
+fn run_install_reads_request_file() {
     let fixture = Fixture::new();
     let (run, file) = (fixture.run(Via::Registry, &[USES_A]), fixture.path("request.json"));
     assert_eq!(providers::run_install(&file), ExitCode::FAILURE);

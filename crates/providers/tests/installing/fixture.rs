@@ -96,7 +96,7 @@ impl Fixture {
         fs::read_dir(self.path("data/cache").join(cache_subdirectory)).unwrap().count()
     }
 
-    /// Each executable contains its version number.
+    /// Publishes provider versions. Each executable contains its version number.
     pub(crate) fn publish(&self, name: &str, versions: &[&str]) {
         let list: Vec<_> = versions.iter().map(|version| json!({ "version": version })).collect();
         self.server.put(&format!("/v1/hashicorp/{name}/versions"), json!({ "versions": list }).to_string());
@@ -199,7 +199,7 @@ impl Run {
         self.configure(|_| {});
     }
 
-    /// Returns the log.
+    /// Installs the providers, and returns the log.
     pub(crate) fn install(&self) -> String {
         let log = Mutex::new(String::new());
         providers::install(&self.request, &|line| log.lock().unwrap().extend([line, "\n"])).unwrap();

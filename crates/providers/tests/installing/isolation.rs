@@ -7,7 +7,7 @@ use std::process::Command;
 use crate::fixture::*;
 
 #[test]
-fn a_cached_private_package_requires_a_valid_token_every_time() {
+fn cached_private_package_requires_valid_token() {
     for via in [Via::Registry, Via::NetworkMirror] {
         let fixture = Fixture::new();
         fixture.server.state().token = Some("valid");
@@ -23,7 +23,7 @@ fn a_cached_private_package_requires_a_valid_token_every_time() {
 }
 
 #[test]
-fn another_server_cannot_claim_or_replace_a_cached_package() {
+fn other_server_cannot_read_or_poison_cache() {
     // Each fixture proxies this hostname to itself, so only the proxy and CA settings differ.
     let same_url = requiring("a = { source = \"registry.test/hashicorp/a\" }");
     for (via, main) in [(Via::Registry, USES_A.1), (Via::NetworkMirror, USES_A.1), (Via::Registry, &same_url)]
@@ -45,7 +45,7 @@ fn another_server_cannot_claim_or_replace_a_cached_package() {
 }
 
 #[test]
-fn hidden_files_are_not_read_through_mirrors_links_or_modules() {
+fn hidden_files_cannot_be_read_indirectly() {
     let fixture = Fixture::new();
     let archive = packed_path("a", "1.0.0");
     let hidden = fixture.path("data/other-run");
@@ -68,7 +68,7 @@ fn hidden_files_are_not_read_through_mirrors_links_or_modules() {
 }
 
 #[test]
-fn nothing_is_written_outside_the_working_directory() {
+fn writes_stay_inside_working_directory() {
     let fixture = Fixture::new();
     let outside = fixture.path("outside");
     write(&outside.join("lock"), "# shared");

@@ -11,7 +11,7 @@ fn locking(hashes: &[&str]) -> String {
 }
 
 #[test]
-fn a_lock_file_from_another_platform_is_accepted() {
+fn accepts_lock_file_from_other_platform() {
     let fixture = Fixture::new();
     fixture.publish("a", &["1.0.0", "2.0.0"]);
     let lock = locking(&[OTHER_H1, &format!("zh:{}", sha256(&package("a", "1.0.0")))]);
@@ -21,7 +21,7 @@ fn a_lock_file_from_another_platform_is_accepted() {
 }
 
 #[test]
-fn an_incomplete_lock_file_is_completed_once() {
+fn lock_file_completion_is_idempotent() {
     let fixture = Fixture::new();
     fixture.publish("b", &["1.0.0"]);
     let new_run =
@@ -33,7 +33,7 @@ fn an_incomplete_lock_file_is_completed_once() {
 }
 
 #[test]
-fn wrong_hashes_are_rejected_even_if_the_package_is_cached() {
+fn cached_package_must_match_locked_hashes() {
     let fixture = Fixture::new();
     for via in Via::ALL {
         assert!(fixture.run(via, &[USES_A]).fetches());
@@ -45,7 +45,7 @@ fn wrong_hashes_are_rejected_even_if_the_package_is_cached() {
 }
 
 #[test]
-fn a_locked_version_must_match_the_constraints() {
+fn locked_version_must_match_constraints() {
     let fixture = Fixture::new();
     let new_run =
         || fixture.run(Via::Registry, &[("main.tf", &requiring("a = \"> 1\"")), (LOCK_FILE, &locking(&[]))]);
@@ -53,7 +53,7 @@ fn a_locked_version_must_match_the_constraints() {
 }
 
 #[test]
-fn a_tampered_release_is_rejected_and_not_cached() {
+fn tampered_release_is_rejected_and_not_cached() {
     for (extension, content, reason) in [
         ("zip", package("a", "tampered"), "does not match its source's checksum"),
         ("sums", format!("{}  package.zip\n", sha256(b"other")).into_bytes(), "checksum list"),
@@ -67,7 +67,7 @@ fn a_tampered_release_is_rejected_and_not_cached() {
 }
 
 #[test]
-fn a_withdrawn_version_is_rejected_even_if_it_is_cached() {
+fn withdrawn_version_is_rejected_despite_cache() {
     let fixture = Fixture::new();
     let new_run = || fixture.run(Via::Registry, &[USES_A, (LOCK_FILE, &locking(&[]))]);
     new_run().fetches();
@@ -80,7 +80,7 @@ fn a_withdrawn_version_is_rejected_even_if_it_is_cached() {
 }
 
 #[test]
-fn init_skips_cached_providers_and_plan_still_verifies_them() {
+fn plan_verifies_providers_that_init_skips() {
     let fixture = Fixture::new();
     fixture.publish("b", &["1.0.0"]);
     // Only the state requires `b`, so `init` installs it and rewrites the lock file.

@@ -1,9 +1,9 @@
-//! Which providers, versions and sources are selected.
+//! Selection of providers, versions and sources.
 
 use crate::fixture::*;
 
 #[test]
-fn constraints_select_the_same_versions_as_the_engine() {
+fn version_selection_matches_engine() {
     let fixture = Fixture::new();
     let constraints = [
         "",
@@ -35,7 +35,7 @@ fn constraints_select_the_same_versions_as_the_engine() {
 }
 
 #[test]
-fn requirements_come_from_every_kind_of_file_and_block() {
+fn requirements_cover_all_files_and_blocks() {
     let fixture = Fixture::new();
     for name in ["a", "b", "c", "d", "e", "f", "g", "h", "i"] {
         fixture.publish(name, &["1.0.0", "2.0.0"]);
@@ -107,7 +107,7 @@ fn methods_are_filtered_and_tried_in_order() {
 }
 
 #[test]
-fn an_unpacked_mirror_is_used_in_place() {
+fn unpacked_mirror_is_used_in_place() {
     let fixture = Fixture::new();
     let unpacked = fixture.path(&format!(
         "mirror/{}/1.0.0/{}/terraform-provider-a",
@@ -122,7 +122,7 @@ fn an_unpacked_mirror_is_used_in_place() {
 }
 
 #[test]
-fn show_keeps_a_cli_configuration_that_has_development_overrides() {
+fn show_preserves_user_dev_overrides() {
     let fixture = Fixture::new();
     for (methods, is_replaced) in
         [("direct {}", true), ("dev_overrides { \"hashicorp/b\" = \"/b\" } direct {}", false)]
@@ -136,7 +136,7 @@ fn show_keeps_a_cli_configuration_that_has_development_overrides() {
 }
 
 #[test]
-fn unsupported_settings_are_left_to_the_engine() {
+fn unsupported_settings_bypass_cache() {
     let fixture = Fixture::new();
     let mirror = format!("network_mirror {{ url = \"https://{}/mirror/\" }}", fixture.server.host);
     for (config, reason) in [
@@ -154,7 +154,7 @@ fn unsupported_settings_are_left_to_the_engine() {
 }
 
 #[test]
-fn a_configuration_without_external_providers_touches_nothing() {
+fn install_without_external_providers_is_noop() {
     let fixture = Fixture::new();
     let run = fixture.run(Via::Registry, &[("main.tf", "resource \"terraform_data\" \"x\" {}")]);
     assert_eq!(run.install(), "");
@@ -162,7 +162,7 @@ fn a_configuration_without_external_providers_touches_nothing() {
 }
 
 #[test]
-fn a_mirror_url_without_a_trailing_slash_loses_its_last_segment() {
+fn mirror_url_without_slash_drops_last_segment() {
     let fixture = Fixture::new();
     assert_installs_like_engine(|| {
         let run = fixture.run(Via::Registry, &[USES_A]);
