@@ -26,9 +26,9 @@ const MAX_FILES: usize = 100;
 /// The settings of one or more CLI configuration files.
 #[derive(Clone, Default)]
 pub struct CliConfig {
-    /// By normalized hostname.
+    /// API tokens by normalized hostname.
     tokens: BTreeMap<String, String>,
-    /// By normalized hostname.
+    /// Service overrides by normalized hostname.
     services: BTreeMap<String, Object>,
     installation: Option<Installation>,
     /// Blocks that are passed through, by type and label.
@@ -39,7 +39,7 @@ pub struct CliConfig {
 }
 
 impl CliConfig {
-    /// Loads what the engine would read if the workspace's variables were added to the daemon's.
+    /// Loads the configuration that the engine would read with the workspace's environment added to the daemon's.
     ///
     /// Files that only the workspace selects are relative to `working_dir` and must be within `scope`. The daemon's
     /// `TF_TOKEN_*` variables become credentials; they override the daemon's files, but not the workspace's.
@@ -208,7 +208,7 @@ impl CliConfig {
         self.installation.as_ref()
     }
 
-    /// One sentence for each file or setting that was ignored.
+    /// Returns a warning for each ignored file or setting.
     pub fn warnings(&self) -> &[String] {
         &self.warnings
     }
@@ -237,7 +237,7 @@ impl fmt::Debug for CliConfig {
     }
 }
 
-/// These paths are relative to the file that contains them, and the rendered file is in another directory.
+/// Resolves `docker_style_config_files` against their source file, because the rendered file is in another directory.
 fn anchor_docker_files(mut block: Object, file: &Path) -> Result<Object, String> {
     let file = std::path::absolute(file).map_err(|error| error.to_string())?;
     let anchor = |path: &String| Value::String(file.with_file_name(path).display().to_string());

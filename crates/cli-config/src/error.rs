@@ -1,7 +1,9 @@
+//! Errors from loading a CLI configuration.
+
 use std::io;
 use std::path::PathBuf;
 
-/// Why a CLI configuration cannot be loaded.
+/// An error from loading a CLI configuration.
 #[derive(Debug, thiserror::Error)]
 pub enum Error {
     /// A file or directory exists but cannot be read.
@@ -17,7 +19,7 @@ pub enum Error {
     Invalid {
         /// The file.
         path: PathBuf,
-        /// What is wrong with it.
+        /// A description of the problem.
         problem: String,
     },
 }

@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use crate::tree::{Object, Value, get, render};
 
-/// How the engine installs providers.
+/// A `provider_installation` block.
 #[derive(Clone, Default)]
 pub struct Installation {
     /// The installation methods, in order.
@@ -16,7 +16,7 @@ pub struct Installation {
 /// An installation method and the providers that it applies to.
 #[derive(Clone)]
 pub struct Method {
-    /// Where packages come from.
+    /// The source of packages.
     pub location: Location,
     /// Address patterns. An empty list includes every provider.
     pub include: Vec<String>,
@@ -24,7 +24,7 @@ pub struct Method {
     pub exclude: Vec<String>,
 }
 
-/// Where an installation method finds packages.
+/// The package source of an installation method.
 #[derive(Clone, PartialEq, Eq)]
 pub enum Location {
     /// The provider's origin registry.
@@ -62,7 +62,7 @@ impl Installation {
     }
 }
 
-/// A CLI configuration that takes each of these providers from a directory, and has no other setting.
+/// Renders a CLI configuration that contains only `dev_overrides` for `providers`.
 pub fn with_dev_overrides<'a>(providers: impl IntoIterator<Item = (String, &'a Path)>) -> String {
     let block = |name: &str, body: Object| vec![(name.to_owned(), Value::Object(body))];
     let overrides =

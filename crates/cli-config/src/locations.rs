@@ -1,4 +1,4 @@
-//! Where the engines look for configuration files and local providers.
+//! The engines' search paths for configuration files and local providers.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
@@ -11,7 +11,7 @@ use crate::scope::ReadScope;
 /// Environment variables by name.
 pub type Environment = BTreeMap<String, String>;
 
-/// Each replaces all default locations. The first takes precedence.
+/// Variables that replace all default config file locations, in order of precedence.
 const FILE_VARIABLES: [&str; 2] = ["TF_CLI_CONFIG_FILE", "TERRAFORM_CONFIG"];
 
 /// The value of a variable. The engines treat an empty variable as unset.

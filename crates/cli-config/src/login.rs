@@ -1,4 +1,4 @@
-//! The configuration file of the `terraform` command that lets it in at a daemon.
+//! Generates the Terraform CLI configuration for authenticating with a daemon.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -22,7 +22,7 @@ const SERVICES: [(&str, &str); 5] = [
 /// URLs by service name.
 pub type Services = BTreeMap<&'static str, String>;
 
-/// The daemon as terraform names it.
+/// Returns the daemon's hostname in Terraform's format, which omits port 443.
 pub fn host(url: &Url) -> String {
     let host = url.host_str().unwrap_or_default();
     match url.port_or_known_default() {
@@ -35,7 +35,7 @@ pub(crate) fn services(url: &Url) -> Services {
     SERVICES.map(|(name, path)| (name, format!("{}{path}", url.as_str().trim_end_matches('/')))).into()
 }
 
-/// The daemon's services, if terraform cannot discover them: it does so only with TLS, and at the root.
+/// Returns the daemon's services if Terraform cannot discover them. Discovery requires HTTPS and no path prefix.
 pub fn services_at(url: &Url) -> Option<Services> {
     let found = url.scheme() == "https" && url.path().trim_end_matches('/').is_empty();
     (!found).then(|| services(url))
@@ -47,7 +47,7 @@ pub fn aliases(url: &Url, configured: &[String]) -> BTreeSet<String> {
     all.map(normalize_host).filter(|alias| *alias != host(url)).collect()
 }
 
-/// The blocks that lead terraform to the daemon under each of its names, and let it in with this token.
+/// Renders the `host` and `credentials` blocks for the daemon's hostname and each alias.
 pub fn cli_config(url: &Url, aliases: &BTreeSet<String>, token: &str) -> String {
     let blocks = |host: &str, services: Option<Services>| {
         let host = quoted(&label(host));
@@ -68,7 +68,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn terraform_is_told_what_it_does_not_find_out() {
+    fn services_are_listed_only_without_discovery() {
         let told = |address: &str| {
             let url = Url::parse(address).unwrap();
             (host(&url), services_at(&url).map(|services| services["tfe.v2"].clone()))

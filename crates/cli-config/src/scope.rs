@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
 
-/// The contents of these depend on the process that reads them.
+/// Pseudo-filesystems whose contents depend on the reading process.
 const ALWAYS_HIDDEN: [&str; 3] = ["/proc", "/sys", "/dev"];
 
 /// The paths that a run may read. The deepest rule that matches a path applies; a path without a rule is readable.

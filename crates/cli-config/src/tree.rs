@@ -1,4 +1,4 @@
-//! The values of an HCL 1 document, and how they are written.
+//! The HCL 1 value tree and its serialization.
 
 /// Keys and values in source order. Keys may repeat, and a block's labels are nested objects.
 pub(crate) type Object = Vec<(String, Value)>;
@@ -64,7 +64,7 @@ pub(crate) fn render_labelled(kind: &str, label: &str, body: &Object) -> String 
     format!("{kind} {} {{\n{}}}\n", quote(label), render(body, "  "))
 }
 
-/// HCL 1 accepts JSON's escapes, but suspends them after `${` and has no `$${`.
+/// Quotes a string. HCL 1 accepts JSON's escapes, but suspends them after `${` and has no `$${`.
 fn quote(text: &str) -> String {
     serde_json::Value::from(text).to_string().replace("${", "\\u0024{")
 }

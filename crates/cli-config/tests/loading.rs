@@ -78,7 +78,7 @@ fn each_engine_follows_its_own_precedence() {
 }
 
 #[test]
-fn token_files_include_files_that_are_shadowed() {
+fn token_files_include_shadowed_files() {
     let mut home = Home::new();
     let names =
         [".config/opentofu/tofurc", ".terraform.d/credentials.tfrc.json", ".terraformrc", ".tofurc", "rc"];
@@ -89,7 +89,7 @@ fn token_files_include_files_that_are_shadowed() {
 }
 
 #[test]
-fn a_workspace_cannot_select_a_hidden_or_special_file() {
+fn workspace_cannot_select_hidden_or_special_file() {
     let mut home = Home::new();
     home.write("work/large", &" ".repeat((1 << 20) + 1));
     std::os::unix::fs::symlink(home.login("other-run"), home.path("work/link")).unwrap();
@@ -109,7 +109,7 @@ fn a_workspace_cannot_select_a_hidden_or_special_file() {
 }
 
 #[test]
-fn the_rendered_file_omits_removed_tokens_and_terraform_accepts_it() {
+fn rendered_config_is_valid_without_removed_tokens() {
     let mut config = parse(
         r#"# token = "secret"
         /* secret */ plugin_cache_dir = "${HOME}/secret" // secret
@@ -147,7 +147,7 @@ fn the_rendered_file_omits_removed_tokens_and_terraform_accepts_it() {
 }
 
 #[test]
-fn json_keeps_the_order_of_installation_methods() {
+fn json_preserves_installation_method_order() {
     let json = r#"{"provider_installation": [{"network_mirror": [{"url": "a"}, {"url": "b", "include": null}],
         "oci_mirror": {"repository_template": "x/${type}"}, "direct": {}}]}"#;
     let config = parse(&parse(json).unwrap().render()).unwrap();
@@ -169,7 +169,7 @@ fn strings_follow_hcl_1() {
 }
 
 #[test]
-fn errors_name_the_problem_without_quoting_values() {
+fn errors_never_quote_values() {
     for (text, expected) in [
         ("credentials h {\n token = \"secret\n}", "line 2: unterminated string"),
         ("credentials h { token = secret }", "double quotes"),
