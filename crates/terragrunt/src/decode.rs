@@ -8,7 +8,7 @@ use serde_json::Value as Json;
 use crate::value::{Map, Value};
 
 const MAX_YAML_DEPTH: usize = 32;
-/// How many entries the merge keys of one document may copy, for each of its bytes.
+/// The maximum number of entries that YAML merge keys may copy, per byte of input.
 const MERGES_PER_BYTE: usize = 2;
 
 pub(crate) fn from_json(json: &Json) -> Value {

@@ -9,10 +9,10 @@ use crate::path;
 pub const UNIT_FILES: [&str; 2] = ["terragrunt.hcl.json", "terragrunt.hcl"];
 /// The name of a file from which Terragrunt generates units.
 pub const STACK_FILE: &str = "terragrunt.stack.hcl";
-/// A larger file is not evaluated.
+/// The maximum size of a file that is evaluated.
 pub const MAX_FILE_BYTES: usize = 1 << 20;
 
-/// What a path names.
+/// The type of a file system entry.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Entry {
     /// A regular file.
@@ -23,14 +23,14 @@ pub enum Entry {
 
 /// A repository. Paths start at its root, which is `""`. Both methods follow symbolic links that stay inside it.
 pub trait Files {
-    /// `None` if the path does not exist.
+    /// Returns the type of `path`, or `None` if it does not exist.
     fn entry(&self, path: &str) -> Option<Entry>;
 
     /// A file's text. `None` if it is unavailable, not UTF-8, or larger than [`MAX_FILE_BYTES`].
     fn read(&self, path: &str) -> Option<Cow<'_, str>>;
 }
 
-/// Texts by path.
+/// An in-memory repository that maps paths to file contents.
 impl Files for BTreeMap<&str, &str> {
     fn entry(&self, path: &str) -> Option<Entry> {
         if self.contains_key(path) {

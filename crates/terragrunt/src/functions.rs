@@ -11,7 +11,7 @@ use crate::value::{ANY, Map, Value};
 
 const MAX_REGEX_BYTES: usize = 1 << 17;
 
-/// What a call costs, in the units of [`Value::weight`].
+/// Returns a call's budget cost, in the units of [`Value::weight`].
 pub(crate) fn cost(name: &str, arguments: &[Value]) -> usize {
     let weight = arguments.iter().map(Value::weight).sum();
     match (name, arguments) {
@@ -23,7 +23,7 @@ pub(crate) fn cost(name: &str, arguments: &[Value]) -> usize {
     }
 }
 
-/// `None` if the result is unknown.
+/// Evaluates a function. Returns `None` if the result is unknown.
 pub(crate) fn call(name: &str, arguments: &[Value]) -> Option<Value> {
     on_values(name, arguments).or_else(|| {
         let texts: Vec<_> = arguments.iter().map(Value::known_text).collect::<Option<_>>()?;
@@ -163,7 +163,7 @@ fn flattened(items: &[Value]) -> Option<Vec<Value>> {
     Some(flat)
 }
 
-/// Everything from the first verb with options is unknown.
+/// Evaluates `format`. The result is unknown from the first verb other than a plain `%s`, `%v` or `%d`.
 fn formatted(format: &str, values: &[Value]) -> Value {
     let mut pieces = format.split('%');
     let mut parts: Vec<Rc<str>> = pieces.next().map(Rc::from).into_iter().collect();

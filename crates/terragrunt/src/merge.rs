@@ -2,7 +2,7 @@
 
 use crate::value::{Map, Value};
 
-/// `deep` is `merge_strategy = "deep"`.
+/// Merges `child` over `parent`. `deep` corresponds to `merge_strategy = "deep"`.
 pub(crate) fn configurations(mut parent: Map, child: Map, deep: bool) -> Map {
     parent.remove("locals");
     for (name, value) in child {
@@ -20,7 +20,7 @@ pub(crate) fn configurations(mut parent: Map, child: Map, deep: bool) -> Map {
     parent
 }
 
-/// Below `levels` of collections, the child replaces the parent.
+/// Merges collections up to `levels` deep. Below that, the child replaces the parent.
 fn values(parent: &Value, child: &Value, levels: usize) -> Value {
     match (parent, child) {
         (_, Value::Null) => parent.clone(),

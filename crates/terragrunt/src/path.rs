@@ -2,15 +2,15 @@
 
 use crate::value::ANY;
 
-/// Stands for the absolute path of the repository.
+/// A placeholder for the repository's absolute path.
 pub(crate) const ROOT: &str = "/\u{2}";
 pub(crate) const MAX_PATH_BYTES: usize = 4096;
 
-/// Where a path leads.
+/// A path resolved against the repository.
 #[derive(Debug, PartialEq)]
 pub(crate) enum Location {
     Exact(String),
-    /// Contains [`ANY`].
+    /// A partly unknown path that contains [`ANY`].
     Pattern(String),
     Outside,
     Unknown,
@@ -57,7 +57,7 @@ pub(crate) fn parent(path: &str) -> &str {
     path.rsplit_once('/').map_or("", |(directory, _)| directory)
 }
 
-/// Whether the path is the directory or lies below it.
+/// Whether `path` is `directory` or one of its descendants.
 pub(crate) fn contains(directory: &str, path: &str) -> bool {
     directory.is_empty()
         || path.strip_prefix(directory).is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
@@ -86,7 +86,7 @@ pub(crate) fn widen(glob: &str) -> String {
     format!("{}{ANY}{}", &glob[..first], glob[last + 1..].trim_start_matches('/'))
 }
 
-/// Replaces the internal markers.
+/// Replaces the internal placeholders with `**` for display.
 pub(crate) fn shown(text: &str) -> String {
     text.replace(ANY, "**").replace(&ROOT[1..], "**")
 }

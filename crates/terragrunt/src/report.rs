@@ -18,7 +18,7 @@ pub(crate) struct Report {
 }
 
 impl Report {
-    /// Whether the work may be done.
+    /// Charges `cost` to the budget. Returns `false` once the budget is exhausted.
     pub(crate) fn spend(&mut self, cost: usize) -> bool {
         self.spent = self.spent.saturating_add(cost);
         !self.is_exhausted()
@@ -71,7 +71,7 @@ impl Report {
         value.children().for_each(|child| self.name_paths(child, by));
     }
 
-    /// Records the words in a value that are paths out of a directory.
+    /// Records the `../` paths in a value, resolved against `directory`.
     pub(crate) fn name_relative_paths(&mut self, value: &Value, directory: &str, by: &str) {
         let text = value.choices().join(" ");
         let words = text.split([' ', '\n', '"', '\'', '=', ';']);

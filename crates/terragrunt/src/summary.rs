@@ -80,7 +80,8 @@ impl Summary<'_> {
         }
     }
 
-    /// Repositories often choose between a local directory and a release of it. Only the directory can change.
+    /// Resolves a possibly conditional source. Prefers a local directory to a remote release, because only the
+    /// directory can change.
     fn possible_source(&mut self, value: &Value) -> Source {
         let sources = value.choices().into_iter().map(|address| self.source(&address));
         let mut local: Vec<_> = sources.filter(|source| !matches!(source, Source::Remote(_))).collect();
@@ -177,7 +178,7 @@ impl Summary<'_> {
     }
 }
 
-/// Terragrunt takes any address that go-getter does not recognize for a path, even without `./`.
+/// Whether go-getter recognizes `address` as remote. Terragrunt treats any other address as a path, even without `./`.
 fn is_remote(address: &str) -> bool {
     let host = address.split('/').next().unwrap_or(address);
     host.contains(':')

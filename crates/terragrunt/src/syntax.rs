@@ -17,7 +17,7 @@ pub(crate) fn from_json(text: &str) -> Option<String> {
     body("", &serde_json::from_str(text.trim_start_matches('\u{feff}')).ok()?)
 }
 
-/// A list of objects can stand wherever a block's object can.
+/// Returns a block's bodies, which the JSON syntax allows as one object or a list.
 fn objects(value: &Value) -> &[Value] {
     value.as_array().map_or(std::slice::from_ref(value), Vec::as_slice)
 }

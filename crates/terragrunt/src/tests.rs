@@ -1,3 +1,5 @@
+//! Tests that read units from in-memory repositories.
+
 use std::collections::BTreeMap;
 
 use crate::{Backend, Overrides, ReadKind, Source, Subject, Unit, read_unit};
@@ -34,7 +36,7 @@ fn local(root: &str, module: &str) -> Source {
 }
 
 #[test]
-fn expressions_in_an_include() {
+fn evaluates_expressions_in_included_file() {
     for (expression, expected) in [
         ("path_relative_to_include()", "prod/app"),
         ("path_relative_from_include()", "../.."),
@@ -67,7 +69,7 @@ fn expressions_in_an_include() {
 }
 
 #[test]
-fn sources() {
+fn resolves_local_and_remote_sources() {
     let root = "locals {\n base = \"${local.top}/modules\"\n top = get_repo_root()\n}";
     let remote = |address: &str| Source::Remote(address.to_owned());
     for (address, expected) in [
@@ -99,7 +101,7 @@ fn defaults_apply_without_overrides() {
 }
 
 #[test]
-fn dependencies_follow_the_merge_strategy() {
+fn dependencies_follow_merge_strategy() {
     let root = r#"dependency "a" { config_path = "../a" }
         dependency "b" {
           config_path = "../old"
@@ -122,7 +124,7 @@ fn dependencies_follow_the_merge_strategy() {
 }
 
 #[test]
-fn reads() {
+fn records_file_reads() {
     let root = r#"locals {
           a = get_env("A") == "" ? filemd5("a.txt") : sops_decrypt_file("../secret.yaml")
           b = [for name in fileset(".", "rules/*.json") : file(name)]
@@ -146,7 +148,7 @@ fn reads() {
 }
 
 #[test]
-fn every_alternative_is_read() {
+fn unknown_paths_record_every_alternative() {
     let unit = with_root(r#"a = file(find_in_parent_folders("vars/${get_env("E")}.json"))"#, "");
     assert_eq!(paths(&unit, ReadKind::File), ["live/prod/vars/**.json", "live/vars/**.json", "vars/**.json"]);
     assert_eq!(unit.unresolved, []);
@@ -155,7 +157,7 @@ fn every_alternative_is_read() {
 }
 
 #[test]
-fn backends() {
+fn detects_backend_type() {
     let generate = |contents| format!("generate \"b\" {{\n path = \"b.tf\"\n contents = {contents}\n}}");
     for (root, expected) in [
         ("remote_state { backend = \"s3\" }".to_owned(), Backend::RemoteState(Some("s3".to_owned()))),
@@ -171,7 +173,7 @@ fn backends() {
 }
 
 #[test]
-fn refusals() {
+fn reports_unsupported_settings() {
     let root = r#"terraform {
           before_hook "lint" { commands = ["plan"] }
           before_hook "build" { commands = get_terraform_commands_that_need_vars() }
@@ -195,7 +197,7 @@ fn refusals() {
 }
 
 #[test]
-fn json_syntax() {
+fn parses_json_syntax() {
     let text = r#"{ "include": { "path": "${find_in_parent_folders()}", "expose": true },
         "locals": { "all": "${include.locals}" },
         "terraform": [{ "source": "../${lookup(local.all, "name")}" }],
@@ -208,7 +210,7 @@ fn json_syntax() {
 }
 
 #[test]
-fn problems_are_named() {
+fn unresolved_items_report_their_cause() {
     for (root, expected) in [
         ("a = = 1", "cannot be parsed at line 1, column 5"),
         (INCLUDE, "is included, so it cannot include a file"),
@@ -226,7 +228,7 @@ fn problems_are_named() {
 }
 
 #[test]
-fn work_is_bounded() {
+fn evaluation_cost_is_bounded() {
     let chain = |count: usize, form: &str| {
         let lines =
             (0..count).map(|n| format!("a{n} = {}\n", form.replace('@', &format!("local.a{}", n + 1))));

@@ -5,31 +5,31 @@ use std::fmt;
 /// A unit, merged with its includes.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Unit {
-    /// Its configuration file.
+    /// The unit's configuration file.
     pub file: String,
-    /// The files of its `include` blocks. A `terragrunt.hcl` that others include is usually not a unit itself.
+    /// The files of the unit's `include` blocks. A `terragrunt.hcl` that others include is usually not a unit itself.
     pub includes: Vec<String>,
-    /// Its Terraform code.
+    /// The source of the unit's Terraform code.
     pub source: Source,
-    /// The directories of its enabled dependencies, sorted. A dependency that may be enabled is listed.
+    /// The sorted directories of dependencies that are, or may be, enabled.
     pub dependencies: Vec<String>,
-    /// The paths that its evaluation depends on, with the includes. They need not exist.
+    /// The paths that evaluation depends on, including the includes. They need not exist.
     pub reads: Vec<Read>,
     /// The backend that Terragrunt configures.
     pub backend: Backend,
-    /// `terraform_binary`
+    /// The `terraform_binary` attribute.
     pub terraform_binary: Option<String>,
-    /// `terraform_version_constraint`
+    /// The `terraform_version_constraint` attribute.
     pub terraform_version_constraint: Option<String>,
-    /// `terragrunt_version_constraint`
+    /// The `terragrunt_version_constraint` attribute.
     pub terragrunt_version_constraint: Option<String>,
-    /// Where the other fields may be incomplete.
+    /// Problems that may leave the other fields incomplete.
     pub unresolved: Vec<Unresolved>,
     /// The blocks and attributes that runs refuse, such as `after_hook "notify"` or `iam_role`.
     pub refused: Vec<String>,
 }
 
-/// `terraform { source }`
+/// The `source` attribute of the `terraform` block.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub enum Source {
     /// Not set: the code is in the unit's directory.
@@ -44,19 +44,19 @@ pub enum Source {
     },
     /// An address that Terragrunt downloads. `**` replaces its unknown parts.
     Remote(String),
-    /// See [`Unit::unresolved`].
+    /// The source could not be determined. See [`Unit::unresolved`].
     Unknown,
 }
 
 /// How Terragrunt configures the backend. The type, such as `s3`, is `None` if it is computed.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub enum Backend {
-    /// It does not. The Terraform code may declare one.
+    /// Terragrunt configures no backend. The Terraform code may declare one.
     #[default]
     None,
-    /// With `remote_state`.
+    /// Configured by `remote_state`.
     RemoteState(Option<String>),
-    /// With a `generate` block. The type of a `cloud` block is `cloud`.
+    /// Configured by a `generate` block. A `cloud` block has the type `cloud`.
     Generated(Option<String>),
     /// An include or a generated file could not be evaluated.
     Unknown,
@@ -65,56 +65,56 @@ pub enum Backend {
 /// A path that a unit depends on.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Read {
-    /// How it is used.
+    /// How the unit uses the path.
     pub kind: ReadKind,
-    /// `**` stands for unknown text, which may contain slashes.
+    /// The path. `**` replaces unknown text, which may contain slashes.
     pub path: String,
-    /// The configuration file that names it. For merged settings, it is the unit's.
+    /// The configuration file that refers to the path. For merged settings, this is the unit's own file.
     pub by: String,
 }
 
 /// How a unit uses a path.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum ReadKind {
-    /// In an `include` block.
+    /// The target of an `include` block.
     Include,
-    /// In `read_terragrunt_config`.
+    /// Read by `read_terragrunt_config`.
     Configuration,
-    /// In `file`, `templatefile`, `sops_decrypt_file` or a similar function.
+    /// Read by `file`, `templatefile`, `sops_decrypt_file` or a similar function.
     File,
-    /// As a variable or backend file in `extra_arguments`.
+    /// A variable or backend file in `extra_arguments`.
     VarFile,
-    /// As a module source in generated code.
+    /// A module source in generated code.
     Module,
-    /// In an input, a hook or a command. It may be a directory.
+    /// A file or directory mentioned in an input, a hook or a command.
     Named,
-    /// It does not exist, and `find_in_parent_folders` would return it if it did.
+    /// A missing path that `find_in_parent_folders` would return if it existed.
     Absent,
 }
 
 /// Something that only running Terragrunt can determine, or an error in the configuration.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Unresolved {
-    /// What is affected.
+    /// The affected part of the unit.
     pub subject: Subject,
     /// The configuration file.
     pub file: String,
-    /// Completes a sentence that starts with the file. It may contain names from the repository.
+    /// The message, worded to follow the file name. It may contain names from the repository.
     pub problem: String,
 }
 
 /// The part of a [`Unit`] that may be incomplete.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Subject {
-    /// Any part, because the unit or an include was not evaluated.
+    /// Any field may be incomplete, because the unit or an include was not evaluated.
     Configuration,
-    /// The source.
+    /// The source is unknown.
     Source,
-    /// The dependencies.
+    /// The dependencies may be incomplete.
     Dependency,
-    /// The reads, because a path is unknown.
+    /// The list of reads may be incomplete, because a path is unknown.
     Read,
-    /// The reads, because `run_cmd` starts a program.
+    /// The list of reads may be incomplete, because `run_cmd` starts a program.
     Command,
 }
 

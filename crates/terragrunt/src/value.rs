@@ -3,9 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
-/// Stands for unknown text within a string.
+/// A placeholder for unknown text within a string.
 pub(crate) const ANY: &str = "\u{1}";
-/// A heavier or deeper value is unknown, which bounds every traversal.
+/// Values that exceed this size or the depth limit become unknown, which bounds every traversal.
 const MAX_WEIGHT: usize = 4 << 20;
 const MAX_DEPTH: usize = 48;
 const MAX_CHOICES: usize = 16;
@@ -14,29 +14,29 @@ pub(crate) const NODE_WEIGHT: usize = 32;
 
 pub(crate) type Map = BTreeMap<Rc<str>, Value>;
 
-/// Clones are cheap.
+/// A possibly unknown HCL value. Cloning is cheap.
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) enum Value {
     Unknown,
-    /// Terragrunt would fail too, unless `try` or `can` catches it.
+    /// An evaluation error. Terragrunt would fail too, unless `try` or `can` catches it.
     Error,
     Null,
     Bool(bool),
-    /// Other numbers are unknown.
+    /// An integer. Other numbers are treated as unknown.
     Integer(i64),
-    /// May contain [`ANY`].
+    /// A string, which may contain [`ANY`].
     Text(Rc<str>),
     List(Rc<[Value]>, Extent),
     /// Sorted, distinct strings.
     Set(Rc<[Value]>, Extent),
     Map(Rc<Map>, Extent),
-    /// Any number of strings of this form, as from `fileset`.
+    /// Any number of strings that match this pattern, as from `fileset`.
     Matches(Rc<str>),
     /// One of these strings, as from a conditional whose condition is unknown.
     OneOf(Rc<[Rc<str>]>),
 }
 
-/// A summary of a collection, with shared elements counted each time.
+/// A collection's weight and depth. Shared elements count once per use.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub(crate) struct Extent {
     weight: usize,
@@ -59,7 +59,7 @@ impl Value {
         if text == ANY { Self::Unknown } else { Self::Text(text.into()) }
     }
 
-    /// Stops at the size limit, before it allocates more.
+    /// Concatenates strings. Text beyond the size limit becomes unknown.
     pub(crate) fn concat(parts: impl IntoIterator<Item = impl AsRef<str>>) -> Self {
         let mut text = String::new();
         for part in parts {
@@ -94,12 +94,12 @@ impl Value {
         }
     }
 
-    /// The cost of traversing it.
+    /// Returns the cost of traversing the value.
     pub(crate) fn weight(&self) -> usize {
         self.extent().weight
     }
 
-    /// The value within a template, with [`ANY`] for unknown parts.
+    /// Returns the value's interpolated text, with [`ANY`] for unknown parts.
     pub(crate) fn pattern(&self) -> Rc<str> {
         match self {
             Self::Text(text) => text.clone(),
@@ -125,7 +125,7 @@ impl Value {
         }
     }
 
-    /// A template. It retains the alternatives of the first part that has any.
+    /// Evaluates a template, retaining the alternatives of the first part that has any.
     pub(crate) fn interpolate(parts: &[Self]) -> Self {
         let joined = |parts: &[Self]| Self::concat(parts.iter().map(Self::pattern)).pattern();
         match parts.iter().position(|part| matches!(part, Self::OneOf(_))) {
@@ -171,7 +171,7 @@ impl Value {
         self.as_list().into_iter().flatten().chain(self.entries().map(|(_, value)| value))
     }
 
-    /// The elements of a list setting. One element stands for all of an unknown list.
+    /// Returns the elements of a list setting. An unknown list yields one placeholder element.
     pub(crate) fn possible_items(&self) -> Vec<Self> {
         match self {
             Self::Null => Vec::new(),
@@ -180,7 +180,7 @@ impl Value {
         }
     }
 
-    /// An attribute of a block, which is null if either is not set.
+    /// Returns a block's attribute, or null if the block or the attribute is unset.
     pub(crate) fn setting(&self, name: &str) -> &Self {
         match self {
             Self::Map(map, _) => map.get(name).unwrap_or(&Self::Null),
@@ -189,7 +189,7 @@ impl Value {
         }
     }
 
-    /// `self[key]`
+    /// Evaluates `self[key]`.
     pub(crate) fn index(&self, key: &Self) -> Self {
         let found = match (self, key.known_text()) {
             _ if *self == Self::Error || *key == Self::Error => None,
@@ -209,7 +209,7 @@ impl Value {
         }
     }
 
-    /// A value that covers both.
+    /// Returns a value that represents either `self` or `other`.
     pub(crate) fn or(&self, other: &Self) -> Self {
         match (self, other) {
             _ if self == other => self.clone(),
@@ -221,7 +221,8 @@ impl Value {
     }
 }
 
-/// What sorted texts start with. Unknown text is assumed to stay below the directory before it, so `..` cannot follow.
+/// Returns the common prefix of sorted strings. It is empty if `..` follows, because unknown text is assumed not to
+/// leave its directory.
 fn common_start(texts: &[Rc<str>]) -> &str {
     let [first, .., last] = texts else { return "" };
     let same = first.bytes().zip(last.bytes()).take_while(|(first, last)| first == last).count();

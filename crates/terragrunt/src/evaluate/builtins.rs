@@ -8,7 +8,7 @@ use crate::value::{ANY, Value};
 use crate::{decode, syntax};
 
 impl Scope<'_, '_> {
-    /// `None` for other functions.
+    /// Evaluates a context-dependent function. Returns `None` for other functions, or if it cannot be evaluated.
     pub(super) fn builtin(&mut self, name: &str, arguments: &[Value]) -> Option<Value> {
         let base = path::parent(self.file);
         Some(match (name, arguments) {
@@ -124,7 +124,7 @@ impl Scope<'_, '_> {
         })
     }
 
-    /// For a name that is partly unknown, any parent may have the file.
+    /// Evaluates `find_in_parent_folders` for a partly unknown name, which may match in any parent.
     fn find_in_any_parent(&mut self, name: &str, fallback: Option<&Value>) -> Value {
         let (mut directory, mut found) = (self.directory, fallback.map(Value::choices).unwrap_or_default());
         while !directory.is_empty() && self.reader.report.spend(name.len()) {
@@ -149,7 +149,7 @@ impl Scope<'_, '_> {
                 return Value::text(&path::absolute(&found));
             }
         }
-        // A commit does not contain the directory by which some repositories find their root.
+        // Some repositories find their root through `.git`, which a commit does not contain.
         let git = (&*name == ".git").then(|| Value::text(&path::absolute(".git")));
         git.or_else(|| arguments.get(1).cloned()).unwrap_or(Value::Error)
     }

@@ -13,12 +13,12 @@ use crate::value::{Map, Value};
 use crate::{merge, syntax};
 
 const VALUES_FILE: &str = "terragrunt.values.hcl";
-/// A file takes as much stack as several expressions.
+/// The recursion depth charged per file, which uses as much stack as several expressions.
 const FILE_DEPTH: usize = 6;
 const MAX_INCLUDES: usize = 100;
 
 impl Reader<'_> {
-    /// The file merged with its includes. `subject` is what a failure leaves unresolved.
+    /// Evaluates a file and merges its includes. A failure marks `subject` as unresolved.
     pub(crate) fn configuration(&mut self, file: &str, subject: Subject) -> Value {
         if let Some(value) = self.configurations.get(file) {
             return value.clone();
@@ -28,7 +28,7 @@ impl Reader<'_> {
         value
     }
 
-    /// `includer` is the directory of the file that includes this one.
+    /// Evaluates a file and reports any failure. `includer` is the directory of the including file.
     fn load(&mut self, file: &str, includer: Option<&str>, subject: Subject) -> Value {
         self.depth += FILE_DEPTH;
         let result = self.evaluate(file, includer, subject);
@@ -151,7 +151,7 @@ impl<'a> Scope<'a, '_> {
         self.globals.insert("feature", Value::map(flags));
     }
 
-    /// Blocks with labels become maps by label.
+    /// Evaluates a body. Labelled blocks become maps keyed by label.
     fn body(&mut self, body: &'a Body<'a>) -> Map {
         let mut map: Map =
             body.attributes.iter().map(|it| (it.name.as_str().into(), self.value(&it.value))).collect();

@@ -54,7 +54,7 @@ impl<'a> Scope<'a, '_> {
             Some(Local::Evaluated(value)) => return value.clone(),
             None => return Value::Error,
         };
-        // A cycle finds this entry.
+        // This placeholder breaks reference cycles.
         self.locals.insert(name, Local::Evaluated(Value::Unknown));
         let bound = std::mem::take(&mut self.bound);
         let value = self.value(expression);
@@ -214,7 +214,7 @@ impl<'a> Scope<'a, '_> {
         }
     }
 
-    /// `try`. An unknown value may turn out to be an error, so later choices count too.
+    /// Evaluates `try`. An unknown value may turn out to be an error, so later arguments count too.
     fn first_success(&mut self, choices: &'a [Expression<'a>]) -> Value {
         let mut result = Value::Error;
         for choice in choices {

@@ -9,7 +9,7 @@ use crate::files::{Files, MAX_FILE_BYTES};
 use crate::report::Report;
 use crate::value::{NODE_WEIGHT, Value};
 
-/// How deeply expressions, locals and files may refer to each other.
+/// The maximum recursion depth across expressions, locals and files.
 const MAX_DEPTH: usize = 128;
 
 /// Whether a run may override the defaults of `get_env` and of feature flags.
@@ -21,7 +21,7 @@ pub enum Overrides {
     Possible,
 }
 
-/// What all files of one unit share.
+/// The evaluation state shared by all files of one unit.
 pub(crate) struct Reader<'f> {
     pub(crate) files: &'f dyn Files,
     pub(crate) report: Report,
@@ -82,12 +82,12 @@ impl<'a, 'f> Scope<'a, 'f> {
         Self { reader, file, directory, includes, locals, globals, bound }
     }
 
-    /// Pays for traversing or creating a value.
+    /// Charges a value's weight to the budget. Returns an unknown value if the budget is exhausted.
     pub(super) fn paid(&mut self, value: Value) -> Value {
         if self.reader.report.spend(value.weight()) { value } else { Value::Unknown }
     }
 
-    /// Records the paths in a value whose further use is not followed.
+    /// Records the paths in a value that escapes the analysis.
     pub(super) fn name_paths(&mut self, value: &Value) {
         if self.reader.report.spend(value.weight()) {
             self.reader.report.name_paths(value, self.file);
