@@ -14,16 +14,16 @@ const NICKNAMES: [(&str, &str); 7] = [
     ("@annually", "0 0 1 1 *"),
 ];
 
-/// Why a cron expression cannot be parsed.
+/// An error from parsing a cron expression.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum SyntaxError {
-    /// It is too long.
+    /// The expression is too long.
     #[error("longer than {MAX_BYTES} bytes")]
     TooLong,
-    /// It has this many fields.
+    /// The expression has the wrong number of fields.
     #[error("a cron expression has five fields, not {0}")]
     FieldCount(usize),
-    /// It begins with `@`, but is not a known nickname.
+    /// The expression starts with `@`, but is not a known nickname.
     #[error("not one of {}", NICKNAMES.map(|(name, _)| name).join(", "))]
     Nickname,
     /// One field is invalid.
@@ -31,12 +31,12 @@ pub enum SyntaxError {
     Field {
         /// The field's name.
         field: &'static str,
-        /// The invalid item of its list.
+        /// The invalid list item.
         item: String,
         /// The values that the field allows.
         values: &'static str,
     },
-    /// The fields are valid only separately.
+    /// Each field is valid, but their combination is not.
     #[error("not a cron expression")]
     Combination,
 }
@@ -98,7 +98,8 @@ impl Field {
             && crontab(&FIELDS.map(|field| if field == *self { item } else { "*" }).join(" ")).is_some()
     }
 
-    /// Sunday can end a range, and a step beyond the field's range selects only the first value.
+    /// Rewrites cronie's extensions: Sunday can end a range, and a step beyond the field's range selects only the first
+    /// value.
     fn rewrite(&self, item: &str) -> Option<String> {
         let (range, step) = item.split_once('/').unwrap_or((item, "1"));
         let step: u32 = step.parse().ok()?;

@@ -14,19 +14,19 @@ use jiff::{SignedDuration, Timestamp};
 
 pub use expression::SyntaxError;
 
-/// The longest delay that spreads the starts of workspaces with the same schedule.
+/// The maximum jitter, which staggers workspaces with the same schedule.
 const MAX_SPREAD: SignedDuration = SignedDuration::from_mins(5);
 
 /// An occurrence that is overdue by more than this was missed.
 const GRACE: SignedDuration = SignedDuration::from_mins(10);
 
-/// Why a schedule is invalid.
+/// An error from parsing a schedule.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum Error {
     /// The expression cannot be parsed.
     #[error(transparent)]
     Expression(#[from] SyntaxError),
-    /// No date matches it.
+    /// The expression never matches a date.
     #[error("no date in the next four years matches it")]
     Never,
     /// The time zone is not in the system's database.
@@ -45,11 +45,11 @@ pub struct Schedule {
 /// Whether a schedule has an occurrence that has not been handled.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Due {
-    /// Not before this time.
+    /// The next occurrence is due at this time.
     Later(Timestamp),
-    /// Yes, a recent one.
+    /// An occurrence is due now.
     Now,
-    /// Only occurrences that are long past, because the daemon was down.
+    /// All unhandled occurrences are past the grace period, because the daemon was down.
     Missed,
 }
 
@@ -84,7 +84,8 @@ impl Schedule {
         }
     }
 
-    /// What is due `now`, if the schedule last fired at `last`. Each `seed` delays the starts by its own fixed amount.
+    /// Checks whether an occurrence is due at `now`, given that the schedule last fired at `last`. `seed` selects a
+    /// fixed jitter.
     pub fn due(&self, last: Timestamp, now: Timestamp, seed: u16) -> Due {
         let delay = self.delay(seed);
         let start_after =
@@ -129,7 +130,7 @@ mod tests {
     }
 
     #[test]
-    fn a_time_that_daylight_saving_skips_or_repeats_occurs_once() {
+    fn skipped_or_repeated_dst_time_fires_once() {
         let schedule = in_central_europe("30 2 * * *");
         assert_eq!(schedule.next(at("2026-03-28T12:00Z")), at("2026-03-29T01:30Z"));
         assert_eq!(schedule.next(at("2026-03-29T01:30Z")), at("2026-03-30T00:30Z"));
@@ -140,7 +141,7 @@ mod tests {
     }
 
     #[test]
-    fn each_occurrence_is_due_once_after_its_delay() {
+    fn occurrence_is_due_once_after_jitter() {
         let schedule = Schedule::new("0 6 * * MON-FRI", "UTC").unwrap();
         let (last, start) = (at("2026-01-02T06:01:40Z"), at("2026-01-05T06:01:40Z"));
         assert_eq!(schedule.due(last, at("2026-01-05T06:01Z"), 100), Due::Later(start));
