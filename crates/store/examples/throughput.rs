@@ -1,5 +1,5 @@
-//! How many changes of state a second this disk takes, alone and from many runs at once, beside what the
-//! disk itself gives: `cargo run --release -p store --example throughput [DIRECTORY]`.
+//! Measures run transitions per second at several concurrency levels, against the disk's raw sync rate: `cargo run
+//! --release -p store --example throughput [DIRECTORY]`.
 
 #![expect(clippy::print_stdout, reason = "a table is what it is for")]
 
@@ -44,7 +44,7 @@ fn report(what: &str, mut waits: Vec<Duration>, took: Duration) {
     println!("{what:<44} {:>10.0} {median:>12.2?}", waits.len() as f64 / took.as_secs_f64());
 }
 
-/// What one write of a page and its way to the disk takes, which bounds what one run after the other can get.
+/// Measures writing and syncing one page, which bounds sequential throughput.
 fn fsyncs(dir: &Path) -> Result<(), Failure> {
     let mut file = File::create(dir.join("fsync"))?;
     let (began, mut waits) = (Instant::now(), Vec::new());
@@ -58,7 +58,7 @@ fn fsyncs(dir: &Path) -> Result<(), Failure> {
     Ok(())
 }
 
-/// Whole runs in a workspace, one after the other; the wait of each change.
+/// Completes runs sequentially in one workspace, and returns each transition's latency.
 async fn changes(store: Store, workspace: usize, until: Instant) -> Result<Vec<Duration>, Failure> {
     let workspace =
         store.create_workspace(NewWorkspace::named(format!("w{workspace}"), Timestamp::now())).await?.id;
@@ -94,7 +94,7 @@ async fn changes(store: Store, workspace: usize, until: Instant) -> Result<Vec<D
     Ok(waits)
 }
 
-/// The reads that a page of workspaces and a run's own page need, over all that was written above.
+/// Measures the queries behind the workspace list and the run page.
 async fn reads(store: &Store) -> Result<(), Failure> {
     let run = store.journal_after(0, 1).await?[0].run;
     let (began, mut waits) = (Instant::now(), Vec::new());

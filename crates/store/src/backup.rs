@@ -40,18 +40,18 @@ pub struct Manifest {
     pub blobs: u64,
     /// The SHA-256 of the database. Backups of earlier releases have none.
     pub(crate) database: Option<Digest>,
-    /// What was already missing or damaged when the backup was taken.
+    /// Data that was already missing or damaged at backup time.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) problems: Vec<Problem>,
 }
 
-/// A backup that was written.
+/// The result of a backup.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[must_use = "the backup is incomplete if `contents` has problems"]
 pub struct BackedUp {
     /// Its manifest.
     pub manifest: Manifest,
-    /// What it holds, and what it lacks.
+    /// The verification report for the backed-up data.
     pub contents: Examined,
 }
 

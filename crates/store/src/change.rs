@@ -1,18 +1,20 @@
+//! Change notifications.
+
 use lifecycle::id::{RunId, WorkspaceId};
 
-/// Something that was committed: a hint to read again, never the truth itself.
+/// A notification of a commit. It is only a hint: subscribers must re-read the store.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum Change {
     /// A run was queued or changed.
     Run {
-        /// Where it runs.
+        /// The run's workspace.
         workspace: WorkspaceId,
-        /// Which run.
+        /// The run's ID.
         run: RunId,
     },
     /// A workspace was added, removed, locked or unlocked, or has a new configuration or state version.
     Workspace {
-        /// Which workspace.
+        /// The workspace's ID.
         id: WorkspaceId,
     },
 }

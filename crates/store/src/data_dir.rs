@@ -1,4 +1,4 @@
-//! The data directory, and the lock that gives it to one daemon alone.
+//! The data directory and its exclusive lock.
 
 use std::fs::{self, DirBuilder, File, OpenOptions};
 use std::io::{Read as _, Seek as _, Write as _};
@@ -11,7 +11,7 @@ use rustix::io::Errno;
 
 use crate::Error;
 
-/// Where blobs are written before they have their name. Emptied when the data directory is opened.
+/// The directory for partially written blobs, emptied on open.
 pub(crate) const UNFINISHED: &str = "unfinished";
 
 pub(crate) const DATABASE: &str = "signalbox.db";
@@ -20,8 +20,7 @@ pub(crate) const KEYS: &str = "keys";
 /// The staging directory of a restore.
 pub(crate) const RESTORING: &str = ".restoring";
 
-/// A data directory that is ours while this lives. The kernel drops the lock with the process, however
-/// that ends.
+/// A locked data directory. The lock is released on drop, or by the kernel when the process dies.
 #[derive(Debug)]
 pub(crate) struct DataDir {
     path: PathBuf,
@@ -30,7 +29,7 @@ pub(crate) struct DataDir {
 }
 
 impl DataDir {
-    /// Makes the directory and what belongs in it, and locks it.
+    /// Creates the directory layout if needed, and locks it.
     pub(crate) fn claim(path: &Path) -> Result<Self, Error> {
         private_dir(path).map_err(|error| Error::data_dir(path, &error))?;
         // children may run in another directory, and paths are recorded
@@ -58,7 +57,7 @@ impl DataDir {
         &self.path
     }
 
-    /// When it was claimed, by the clock of its file system.
+    /// Returns when the lock was acquired, by the file system's clock.
     pub(crate) const fn claimed_at(&self) -> SystemTime {
         self.claimed_at
     }
@@ -79,24 +78,23 @@ impl DataDir {
         emptied.map_err(|error| Error::data_dir(&self.blobs(), &error))
     }
 
-    /// SQLite would make the file readable for all; its journals take over the mode of the file.
+    /// Creates the database file with mode 0600, which its journals inherit. SQLite would make it world-readable.
     fn prepare_database(&self, database: &Path) -> std::io::Result<()> {
         OpenOptions::new().create(true).append(true).mode(0o600).open(database)?;
         files::sync_directory(&self.path)
     }
 }
 
-/// How long a daemon that is there may take to stop: it may have been told so just now.
+/// How long to wait for a live lock holder, which may be shutting down.
 const WHILE_IT_STOPS: Duration = Duration::from_secs(1);
 
-/// How long the lock may outlive its holder. A child that the holder was about to start has the lock, as it has all open
-/// files, from the moment at which it is made to that at which its program starts, which is short after; and it lives on
-/// when the holder is killed in between.
+/// How long to wait if the lock holder is dead. A child inherits the lock between fork and exec, and may outlive a
+/// killed parent.
 const WHILE_NOBODY_IS_LEFT: Duration = Duration::from_secs(10);
 
 const LOCK_PAUSE: Duration = Duration::from_millis(10);
 
-/// Who says in the file that it has the lock.
+/// Reads the holder's PID from the lock file.
 fn holder(file: &mut File) -> Option<u32> {
     let mut holder = String::new();
     file.rewind().ok()?;
@@ -137,7 +135,7 @@ fn lock(dir: &Path) -> Result<File, Error> {
     Ok(file)
 }
 
-/// Makes a directory for this user alone, parents included; one that is there is left as it is.
+/// Creates a directory and its parents with mode 0700. Existing directories are unchanged.
 pub(crate) fn private_dir(path: &Path) -> std::io::Result<()> {
     if path.is_dir() {
         return Ok(());
@@ -146,7 +144,7 @@ pub(crate) fn private_dir(path: &Path) -> std::io::Result<()> {
         private_dir(parent)?;
     }
     match DirBuilder::new().mode(0o700).create(path) {
-        // somebody else was faster, which is fine for a directory and nothing else
+        // The directory was created concurrently.
         Err(error) if error.kind() == std::io::ErrorKind::AlreadyExists && path.is_dir() => Ok(()),
         Err(error) => Err(error),
         Ok(()) => match path.parent().filter(|parent| !parent.as_os_str().is_empty()) {
@@ -156,7 +154,7 @@ pub(crate) fn private_dir(path: &Path) -> std::io::Result<()> {
     }
 }
 
-/// Removes what a process left behind that died while it put a blob.
+/// Removes partially written blobs left by a crash.
 fn remove_unfinished(blobs: &Path) -> Result<(), Error> {
     let dir = blobs.join(UNFINISHED);
     let remove = || fs::read_dir(&dir)?.try_for_each(|entry| fs::remove_file(entry?.path()));

@@ -1,3 +1,5 @@
+//! SHA-256 digests.
+
 use std::collections::HashSet;
 use std::fmt;
 use std::str::FromStr;
@@ -29,7 +31,7 @@ impl Digest {
     }
 }
 
-/// A text that is not a digest.
+/// The error returned when parsing an invalid [`Digest`].
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{0:?} is not a SHA-256: expected 64 lower-case hexadecimal digits")]
 pub struct InvalidDigest(String);
@@ -56,7 +58,7 @@ impl FromStr for Digest {
     }
 }
 
-/// Adds whatever looks like a digest in the text.
+/// Adds every digest-shaped substring of `text` to `found`.
 pub(crate) fn digests_in(text: &str, found: &mut HashSet<Digest>) {
     let is_digit = |byte: &u8| matches!(byte, b'0'..=b'9' | b'a'..=b'f');
     let words = text.as_bytes().split(|byte| !is_digit(byte)).filter(|word| word.len() == 64);
@@ -92,7 +94,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_digest_is_written_as_sha256sum_does_and_read_back() {
+    fn digest_round_trips_as_hex() {
         let text = "ba7816bf8f01cfea414140de5dae2223b00361a396177a9cb410ff61f20015ad";
         let digest = Digest::of(b"abc");
         assert_eq!(digest.to_string(), text);
@@ -100,7 +102,7 @@ mod tests {
     }
 
     #[test]
-    fn what_could_leave_the_blob_folder_is_no_digest() {
+    fn rejects_paths_and_malformed_digests() {
         let good = Digest::of(b"").to_string();
         for text in
             ["", "../../etc/passwd", &good[1..], &good.to_uppercase(), &format!("{good}0"), &"é".repeat(32)]

@@ -34,7 +34,7 @@ struct State {
 }
 
 impl DiskProbe {
-    /// Writes nothing yet.
+    /// Creates a probe without touching the disk.
     pub fn new(data_dir: &Path) -> Self {
         Self { file: data_dir.join(FILE).into(), state: watch::Sender::default() }
     }

@@ -1,9 +1,8 @@
-//! That a state can't be recorded without an event, as far as the compiler sees to it.
+//! Compile-fail tests: a run's state cannot change without an event.
 //!
-//! Each example that must not compile stands below one that does, and differs from it in one place: that is what is
-//! refused, and not a mistake in the example. (Only a nightly compiler compares the codes of errors.)
+//! Only nightly checks error codes, so each failing example follows a passing one that differs in a single detail.
 //!
-//! # What is recorded is an event, and no state
+//! # `record` takes an event, not a state
 //!
 //! ```
 //! use lifecycle::{Event, State, WorkspaceRights};
@@ -27,7 +26,7 @@
 //! }
 //! ```
 //!
-//! # A record that was changed by hand can't be given back
+//! # A modified run cannot be written back
 //!
 //! ```
 //! use store::{RecordError, Run, RunEvent, Store};
@@ -45,7 +44,7 @@
 //! }
 //! ```
 //!
-//! # What is learnt on the way holds no state
+//! # `RunUpdate` has no state
 //!
 //! ```
 //! use lifecycle::State;
@@ -61,7 +60,7 @@
 //! let update = RunUpdate { state: State::Applied, ..RunUpdate::default() };
 //! ```
 //!
-//! # A new run is pending, and nothing else
+//! # A new run is always pending
 //!
 //! ```
 //! use lifecycle::State;
@@ -81,7 +80,7 @@
 //! }
 //! ```
 //!
-//! # Who only reads can't record
+//! # `Records` cannot write
 //!
 //! ```
 //! use store::{RecordError, Records, Run, RunEvent, Store};
@@ -99,7 +98,7 @@
 //! }
 //! ```
 //!
-//! # Nobody outside of the store writes by other means
+//! # Raw writes are private
 //!
 //! ```
 //! async fn close(store: store::Store) {

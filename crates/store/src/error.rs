@@ -1,3 +1,5 @@
+//! The store's error types.
+
 use std::path::{Path, PathBuf};
 
 use files::Failure;
@@ -6,13 +8,13 @@ use lifecycle::{BackingRefused, Illegal};
 
 use crate::record::lock::Lock;
 
-/// Why the store could not do something. Nothing was changed, except where it says otherwise.
+/// A store error. Nothing was changed unless the variant documents otherwise.
 ///
-/// Cloneable, so that one failed commit can answer everybody who waited for it.
+/// It is `Clone` so that a failed commit can be reported to every write in its batch.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum Error {
-    /// Another daemon works on these data.
+    /// Another daemon has locked the data directory.
     #[error(
         "data directory {} is in use by {}: stop it, or give this daemon another data_dir",
         path.display(),
@@ -21,15 +23,15 @@ pub enum Error {
     DataDirInUse {
         /// The data directory.
         path: PathBuf,
-        /// Who has it, as far as that can be told.
+        /// The lock holder's PID, if known.
         pid: Option<u32>,
     },
-    /// The data directory can't be made, read or written.
+    /// The data directory cannot be created, read or written.
     #[error("data directory {}: {reason}: give data_dir a directory that this user can write to", path.display())]
     DataDir {
-        /// What could not be used.
+        /// The failing path.
         path: PathBuf,
-        /// In the words of the operating system.
+        /// The OS error.
         reason: Failure,
     },
     /// The data were written by a newer release.
@@ -43,9 +45,9 @@ pub enum Error {
     /// The database failed.
     #[error("database: {kind}: {reason}")]
     Database {
-        /// What that means.
+        /// The failure's category.
         kind: DatabaseFailure,
-        /// In its own words.
+        /// The database's error message.
         reason: String,
     },
     /// The PostgreSQL database is not this data directory's.
@@ -60,41 +62,41 @@ pub enum Error {
     /// A request to the bucket failed.
     #[error("bucket: {0}")]
     Bucket(String),
-    /// A record can't be understood.
+    /// A record cannot be decoded.
     #[error("the record of {id} can't be read: {reason}")]
     Damaged {
-        /// Whose.
+        /// The record's ID.
         id: String,
-        /// What is wrong with it.
+        /// The decoding error.
         reason: String,
     },
     /// There is no such record.
     #[error("there is no {0}")]
     NotFound(String),
-    /// The workspace was taken out of the config file, and takes nothing new.
+    /// The workspace was removed from the config file.
     #[error("workspace {0} was removed from the configuration")]
     WorkspaceRemoved(String),
-    /// A record with this id is there already.
+    /// The record already exists.
     #[error("{0} exists already")]
     Exists(String),
-    /// What was asked for contradicts other records.
+    /// The request is invalid, or conflicts with other records.
     #[error("{0}")]
     Refused(String),
-    /// A file of ours can't be written or read.
+    /// A stored file cannot be read or written.
     #[error("{}: {reason}", path.display())]
     Blob {
         /// The file.
         path: PathBuf,
-        /// In the words of the operating system.
+        /// The OS error.
         reason: Failure,
     },
-    /// The bytes of a blob are not those that were put there.
+    /// A blob's content does not match its digest.
     #[error("{}: the content does not match its name: the file was damaged", path.display())]
     BlobDamaged {
         /// The file.
         path: PathBuf,
     },
-    /// Something is encrypted with a key that was not given.
+    /// Data is encrypted with a key that is not configured.
     #[error(
         "{} is encrypted with key {key}, which is not among the keys of the configuration: add that key to \
          previous_encryption_keys",
@@ -103,10 +105,10 @@ pub enum Error {
     NoKey {
         /// A file, or the data directory.
         path: PathBuf,
-        /// Which.
+        /// The missing key's ID.
         key: seal::KeyId,
     },
-    /// The store was closed, or the work on this change broke off.
+    /// The store was closed, or the write was aborted.
     #[error("the store is closed")]
     Closed,
 }
@@ -114,7 +116,7 @@ pub enum Error {
 /// Why a data directory may not use its database.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum NotOwner {
-    /// It has another owner.
+    /// Another data directory owns the database.
     #[error(
         "the database belongs to another data directory. If that directory's daemon is permanently lost, run `signalbox storage \
          adopt`; otherwise use another database"
@@ -129,32 +131,32 @@ pub enum NotOwner {
     /// Another daemon of the cluster has taken the lease.
     #[error("another daemon is now the leader; restart this one to make it a follower")]
     Replaced,
-    /// It has no installation.
+    /// The database is empty.
     #[error(
         "the database is empty, but this installation has records: correct the URL, or restore the database"
     )]
     Empty,
-    /// It lacks commits.
+    /// The database has lost commits.
     #[error(
         "the database has lost changes, as after a restore or a failover to an asynchronous replica: run `signalbox storage \
          adopt`, which ends the unfinished runs"
     )]
     RolledBack,
-    /// A daemon has started on it meanwhile.
+    /// Another daemon has claimed the database.
     #[error("another daemon has taken over the database; to run several, add a cluster block to each")]
     TakenOver,
 }
 
-/// What a failure of the database means.
+/// The category of a database failure.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum DatabaseFailure {
     /// No space left.
     #[error("the disk is full")]
     Full,
-    /// Somebody else holds it: a backup, a database shell.
+    /// Another process, such as a backup or a database shell, holds the lock.
     #[error("busy, another process holds it")]
     Busy,
-    /// It can't be written.
+    /// The database is read-only.
     #[error("it can't be written")]
     ReadOnly,
     /// The file is damaged, or is not a database.
@@ -166,17 +168,16 @@ pub enum DatabaseFailure {
     /// The server cannot be reached, or refuses connections.
     #[error("unavailable")]
     Unavailable,
-    /// A unique value is taken.
+    /// A unique constraint was violated.
     #[error("duplicate value")]
     Duplicate,
-    /// Anything else.
+    /// Any other failure.
     #[error("failed")]
     Other,
 }
 
 impl Error {
-    /// Whether it can pass by itself, so that the same thing may work later. What can't is not tried again: it has to come
-    /// to an end, with these words.
+    /// Whether a retry may succeed. Callers must report other errors instead of retrying.
     pub const fn can_pass(&self) -> bool {
         match self {
             // A daemon that is not the owner stops, and must not end runs meanwhile.
@@ -202,7 +203,7 @@ impl Error {
         }
     }
 
-    /// What the operating system says of a file.
+    /// Wraps an I/O error with the file's path.
     pub fn file(path: impl Into<PathBuf>, reason: &std::io::Error) -> Self {
         Self::Blob { path: path.into(), reason: reason.into() }
     }
@@ -265,11 +266,11 @@ impl From<sqlx::Error> for Error {
 /// Why an event was not recorded.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum RecordError {
-    /// It may not happen in the state that the run is in.
+    /// The event is illegal in the run's current state.
     #[error(transparent)]
     Illegal(#[from] Illegal),
-    /// T1 asked for a run whose turn has not come: others are ahead of it or the workspace is locked.
-    /// Nothing is wrong; ask again when the workspace changes.
+    /// The run cannot start (T1), because other runs are ahead or the workspace is locked. Retry when the workspace
+    /// changes.
     #[error("{0} has to wait for its turn")]
     NotItsTurn(RunId),
     /// See [`Workspace::hold_reason`](crate::Workspace::hold_reason).
@@ -283,7 +284,7 @@ pub enum RecordError {
     /// The plan did not pass the gate.
     #[error("{0} can't be applied: {1}")]
     Denied(RunId, lifecycle::gate::Denied),
-    /// The run is not any more in the state in which it was decided: it has to be decided anew.
+    /// The run has left the state on which the caller based its decision.
     #[error("{0} has changed state; check it and try again")]
     GoneOn(RunId),
     /// The store failed.
@@ -292,7 +293,7 @@ pub enum RecordError {
 }
 
 impl RecordError {
-    /// See [`Error::can_pass`]. What is illegal now, or has to wait, is no failure.
+    /// Whether a retry may succeed. See [`Error::can_pass`].
     pub const fn can_pass(&self) -> bool {
         match self {
             Self::Illegal(_) | Self::Denied(..) => false,
@@ -302,7 +303,7 @@ impl RecordError {
     }
 }
 
-/// Who holds a lock, in the words by which clients tell people from teams.
+/// Formats a lock holder with the prefix that clients use to distinguish users from teams.
 fn locker(by: &str) -> String {
     match by.strip_prefix("team:") {
         Some(team) => format!("Team {team}"),
@@ -313,16 +314,16 @@ fn locker(by: &str) -> String {
 /// Why a workspace was not locked or unlocked.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum LockError {
-    /// It is locked already.
+    /// The workspace is already locked.
     #[error("the workspace is locked by {}", locker(&.0.by))]
     Locked(Lock),
-    /// A run holds it, which can't be locked out (docs/reference/api.md, "Locks").
+    /// A run holds the workspace (docs/reference/api.md, "Locks").
     #[error("the workspace is locked by Run {0}")]
     HeldByRun(RunId),
-    /// It is not locked.
+    /// The workspace is not locked.
     #[error("the workspace is not locked")]
     NotLocked,
-    /// Only the holder may unlock it, or who may force it.
+    /// Another principal holds the lock, so unlocking requires force.
     #[error("the workspace is locked by {}", locker(&.0.by))]
     LockedByAnother(Lock),
     /// The store failed.
@@ -333,7 +334,7 @@ pub enum LockError {
 /// Why a state was not added.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum AddStateError {
-    /// It does not continue the workspace's current state.
+    /// The state conflicts with the current one.
     #[error(transparent)]
     Conflict(#[from] StateConflict),
     /// The store failed.
@@ -341,13 +342,13 @@ pub enum AddStateError {
     Store(#[from] Error),
 }
 
-/// Why a state that a person brought was not taken.
+/// An error from pushing a state.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum PushStateError {
-    /// The workspace is not locked by them: a run could be changing its state.
+    /// The user does not hold the workspace's lock, so a run could be changing the state.
     #[error(transparent)]
     Lock(#[from] LockError),
-    /// It does not continue the workspace's current state.
+    /// The state conflicts with the current one.
     #[error(transparent)]
     Conflict(#[from] StateConflict),
     /// The store failed.
@@ -355,47 +356,47 @@ pub enum PushStateError {
     Store(#[from] Error),
 }
 
-/// A state that does not continue the current one.
+/// The reason that a state cannot replace the current one.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum StateConflict {
-    /// An apply wrote it, and another state has become current since that apply was planned.
+    /// The current state changed after the apply was planned.
     #[error(
         "the workspace's state has changed since the apply was planned, so each may have resources that the other lacks"
     )]
     Diverged,
-    /// It belongs to the history of another state.
+    /// The lineages differ.
     #[error(
         "the state's lineage is {given:?}, but the workspace's is {current:?}: it belongs to other infrastructure"
     )]
     OtherLineage {
-        /// The workspace's.
+        /// The current lineage.
         current: String,
-        /// The refused one.
+        /// The rejected lineage.
         given: String,
     },
-    /// It is older.
+    /// The serial is lower than the current one.
     #[error("the state's serial is {given}, and the workspace is at {current} already: it is older")]
     OlderSerial {
-        /// The workspace's.
+        /// The current serial.
         current: u64,
-        /// The refused one.
+        /// The rejected serial.
         given: u64,
     },
-    /// It has the number of the current state, and is another.
+    /// The serials are equal, but the content differs.
     #[error("the workspace has another state with serial {serial}: a changed state needs a higher serial")]
     OtherContent {
-        /// Of both.
+        /// The shared serial.
         serial: u64,
     },
 }
 
-/// Why the file behind a version stays as it is.
+/// An error from deleting or restoring a version's backing data.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum BackingError {
-    /// By the rules.
+    /// The action is not allowed.
     #[error(transparent)]
     Refused(#[from] BackingRefused),
-    /// For a failure.
+    /// The store failed.
     #[error(transparent)]
     Store(#[from] Error),
 }

@@ -18,7 +18,7 @@ use crate::sql::references::References;
 use crate::storage::{Inspected, Storage};
 use crate::{Digest, Error, blocking, sql, wal};
 
-/// Something that is missing or damaged.
+/// A missing or damaged record or blob.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Problem {
     /// The blob that is affected, if any.
@@ -101,9 +101,6 @@ pub async fn examine(storage: &Storage, deep: bool) -> Result<Examined, Error> {
 }
 
 /// The runs that have a [`Run::stall`](crate::Run::stall); a daemon may be running.
-///
-/// # Errors
-/// When the database cannot be read.
 pub async fn stalled_runs(storage: &Storage) -> Result<Vec<crate::Run>, Error> {
     let mut runs = read_records(storage, sql::runs::non_final).await?;
     runs.retain(|run| run.stall.is_some());
@@ -111,9 +108,6 @@ pub async fn stalled_runs(storage: &Storage) -> Result<Vec<crate::Run>, Error> {
 }
 
 /// As [`Records::held_or_orphaned`](crate::Records::held_or_orphaned), without opening the store; a daemon may be running.
-///
-/// # Errors
-/// When the database cannot be read.
 pub async fn held_or_orphaned(storage: &Storage) -> Result<Vec<Workspace>, Error> {
     read_records(storage, sql::workspaces::held_or_orphaned).await
 }
@@ -146,7 +140,7 @@ impl From<Inventory> for Examined {
     }
 }
 
-/// What the checks of a database found.
+/// The results of checking a database.
 pub(crate) struct Findings {
     problems: Vec<Problem>,
     references: References,
@@ -173,7 +167,7 @@ impl Findings {
     }
 }
 
-/// Where blobs are checked. A bucket's own objects are checked, never the daemon's cache.
+/// The source of the blobs to verify. With a bucket, its objects are checked, never the daemon's cache.
 pub(crate) struct Stock {
     /// Has `blobs/`, or receives the downloads.
     pub(crate) root: PathBuf,
@@ -194,7 +188,7 @@ impl Stock {
         Ok(Self { root: scratch.to_owned(), bucket: Some(listed), keeps_files })
     }
 
-    /// The outer error is one of the bucket or the scratch directory.
+    /// Finds a blob, optionally downloading it. The outer error is a failure of the bucket or the scratch directory.
     async fn locate(&self, digest: Digest, download: bool) -> Result<io::Result<Option<StoredBlob>>, Error> {
         if let Some((bucket, objects)) = &self.bucket {
             let Some((path, object)) = blob_paths(digest).iter().find_map(|path| objects.get_key_value(path))

@@ -1,38 +1,37 @@
-//! What Signalbox remembers: workspaces, runs and their journal, configurations, states, and the files
-//! that belong to them.
+//! Persistent storage for workspaces, runs, journals, configuration versions, states and their files.
 //!
 //! ```text
 //! <data_dir>/            0700, one daemon at a time
-//!   lock                 held as long as the store is open; says by which process
-//!   signalbox.db         SQLite: the records
-//!   storage.json         the PostgreSQL database and the bucket that it belongs to, if any
-//!   keys                 the ids of the keys that files are sealed with
-//!   blobs/ab/abcdef…     0600, named by the SHA-256 of the content; `.sealed` behind it where it is encrypted
-//!   runs/, locks/, …     the engine's
+//!   lock                 held while the store is open; contains the holder's PID
+//!   signalbox.db         the SQLite database
+//!   storage.json         the bound PostgreSQL database and bucket, if any
+//!   keys                 the IDs of the encryption keys in use
+//!   blobs/ab/abcdef…     0600, named by the content's SHA-256, plus `.sealed` if encrypted
+//!   runs/, locks/, …     managed by the engine
 //! ```
 //!
-//! [`Store`] is the one door, and [`Records`] the same door for those who only read. Reads go to a few read-only
-//! connections; writes go through one writer (`writer.rs`), where those that wait together share a transaction. The SQL
-//! is in `sql/`, and `db/` runs it on SQLite or PostgreSQL; what a change makes of a record is decided by pure functions (`transition.rs`, `state_file.rs`) and by
-//! the [`lifecycle`] crate. Time and ids come from the caller.
+//! [`Store`] is the read-write handle, and [`Records`] the read-only one. Reads use a connection pool. Writes go
+//! through one task (`writer.rs`), which batches them into transactions. Queries are in `sql/`, and `db/` runs them on
+//! SQLite or PostgreSQL. Pure functions (`transition.rs`, `state_file.rs`) and the [`lifecycle`] crate compute the
+//! changes. Callers supply times and IDs.
 //!
-//! Invariants, each proven by the suite in `tests/`:
+//! # Invariants
 //!
-//! * What was acknowledged survives the death of the process and a power cut: nobody gets an answer
-//!   before the disk has it.
-//! * A run's state changes by [`Store::record`] alone, which is given an event and asks `lifecycle::step` inside of the
-//!   write: what is illegal can't be recorded, and a state without its event does not compile (`does_not_compile.rs`). The run's row in the journal is part of the same write. A final run never
-//!   changes, and the journal never does: the database itself refuses.
-//! * One run at a time holds a workspace: a start (T1) is held against the queue in its own transaction,
-//!   and an index refuses a second holder.
-//! * A workspace's state only goes forward: rising serials, and one lineage unless a person forces another.
-//! * A blob that was acknowledged is there as a whole, and never changes.
-//! * With a key nothing that is kept in a file is written in clear, and a data directory whose keys are not all given is not
-//!   opened.
+//! * Writes are acknowledged only once they are durable.
+//! * A run's state changes only through an event ([`Store::record`]), which `lifecycle::step` validates inside the
+//!   transaction that also writes the journal. Setting a state directly does not compile (`does_not_compile.rs`).
+//!   Database triggers make final runs and the journal immutable.
+//! * One run holds a workspace at a time. A start (T1) is checked against the queue in its transaction, and a unique
+//!   index rejects a second holder.
+//! * A state's serial never decreases, and its lineage changes only on a forced push.
+//! * An acknowledged blob is complete and immutable.
+//! * With a key, no blob is written in plaintext. The store does not open unless it has every key in use.
 //!
-//! When something fails, nothing is half done: a full disk, a busy database or a broken record is an
-//! [`Error`] in words, and the next write begins on a fresh connection. A write goes to its end even if
-//! who asked for it stops waiting.
+//! # Failures
+//!
+//! Any method that accesses storage can return an [`Error`], for example for a full disk, a busy database or a damaged
+//! record. Writes are atomic, and the writer reconnects after a failed transaction. A queued write completes even if
+//! its caller stops waiting.
 
 mod audit_scope;
 mod backup;
@@ -111,7 +110,7 @@ pub use store::{Expired, Records, Store, SyncMode};
 pub use sweep_lock::SweepLock;
 pub use sync::{FileWorkspaces, Synced, WorkspaceBlock};
 
-/// File work, away from the threads that drive everything else.
+/// Runs file I/O on the blocking thread pool.
 async fn blocking<T: Send + 'static>(
     work: impl FnOnce() -> Result<T, Error> + Send + 'static,
 ) -> Result<T, Error> {

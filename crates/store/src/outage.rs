@@ -88,7 +88,7 @@ impl Outage {
         }
     }
 
-    /// The same for an error of which only the message remains, such as a [`lifecycle::StageError`].
+    /// Classifies an error by its message alone, as for a [`lifecycle::StageError`].
     pub fn in_message(message: &str) -> Option<Self> {
         if let Some(response) = message.strip_prefix("bucket: ") {
             return Some(Self::of_bucket(response));
@@ -119,7 +119,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_outage_is_recognized_in_an_error_and_in_its_message() {
+    fn outage_is_recognized_from_error_or_message() {
         let disk = DISK_ERRORS.map(|(errno, outage)| (Error::file("file", &errno.into()), Some(outage)));
         let database = DATABASE_ERRORS
             .map(|(kind, outage)| (Error::Database { kind, reason: String::new() }, Some(outage)));

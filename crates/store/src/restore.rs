@@ -19,7 +19,7 @@ use crate::data_dir::{BLOBS, DATABASE, KEYS, RESTORING, private_dir};
 use crate::examine::{Findings, Inventory, Problem, Stock, blob_paths};
 use crate::{Error, blocking};
 
-/// What is moved into an existing data directory before the database.
+/// The entries that are moved into an existing data directory before the database.
 const BEFORE_DATABASE: [&str; 3] = [BLOBS, KEYS, "signalbox.db-wal"];
 
 /// A backup that is unpacked and verified, but not in place yet. Dropping it removes the unpacked files.
@@ -27,7 +27,7 @@ const BEFORE_DATABASE: [&str; 3] = [BLOBS, KEYS, "signalbox.db-wal"];
 pub struct Restoring {
     /// Its manifest.
     pub manifest: Manifest,
-    /// What is missing from it or damaged. Everything else is restored.
+    /// Missing or damaged data. Everything else is restored.
     pub problems: Vec<Problem>,
     staging: Staging,
 }

@@ -1,27 +1,27 @@
-//! Whether what was read still holds, told without a look into the database.
+//! In-memory change tracking, which validates cached reads without a query.
 
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use lifecycle::id::WorkspaceId;
 
-/// So many workspaces are told apart; then all count as written, and it begins anew.
+/// The maximum number of workspaces tracked individually. Beyond it, all count as changed and tracking restarts.
 const MOST: usize = 4096;
 
-/// How many commits have ended since the store was opened.
+/// The number of commits since the store was opened.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Revision(u64);
 
-/// The records that a write may have changed, or that something was read from.
+/// The scope of a read or write.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Extent {
-    /// Any of them. So it is for a write that says nothing else.
+    /// All records. This is the default for writes.
     All,
     /// One workspace with its runs, their journals and comments, its configurations and its states.
     Workspace(WorkspaceId),
 }
 
-/// When what was written last.
+/// The revision at which each extent was last written.
 #[derive(Clone, Default)]
 pub(crate) struct Revisions(Arc<Mutex<Written>>);
 
@@ -33,7 +33,7 @@ struct Written {
     workspaces: HashMap<WorkspaceId, Revision>,
 }
 
-/// A commit of the one writer, as long as this is kept.
+/// A guard for a commit in progress. Dropping it advances the revision.
 pub(crate) struct Committing<'r>(&'r Revisions);
 
 impl Revisions {
@@ -51,7 +51,7 @@ impl Revisions {
         }
     }
 
-    /// These count as changed from now on, also for who reads them before the commit has ended: they may see it or not.
+    /// Marks `extents` as changed. This also invalidates reads during the commit, which may or may not see it.
     pub(crate) fn committing(&self, extents: &[Extent]) -> Committing<'_> {
         let mut written = self.written();
         let next = Revision(written.current.0 + 1);
@@ -90,7 +90,7 @@ mod tests {
     }
 
     #[test]
-    fn a_commit_changes_what_it_reaches_for_all_who_read_before_its_end() {
+    fn commit_invalidates_earlier_and_concurrent_reads() {
         let (one, other) = (workspace(), workspace());
         let many = std::iter::once(one).chain(std::iter::repeat_with(workspace).take(MOST)).collect();
         for (written, unchanged) in [

@@ -19,14 +19,14 @@ const FORMAT: u64 = 4;
 /// Stands in for the engine version of an encrypted state, which is part of the ciphertext.
 const ENCRYPTED: &str = "encrypted";
 
-/// What a state says about itself.
+/// A state file's metadata.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct StateMeta {
-    /// Counts the changes of one state.
+    /// The serial, which increases with each change.
     pub serial: u64,
-    /// The same for every version of one state, and different between states.
+    /// The lineage, shared by all versions of one state.
     pub lineage: String,
-    /// The terraform that wrote it.
+    /// The Terraform version that wrote the state.
     pub terraform_version: String,
 }
 
@@ -37,16 +37,14 @@ pub struct StateOutput {
     pub name: String,
     /// Its type, as terraform writes it: `"string"`, `["object",{…}]`.
     pub detailed_type: Value,
-    /// Its value as terraform wrote it, since its numbers may have more digits than 64 bits hold; even if sensitive:
-    /// who shows it has to look.
+    /// The raw JSON value, which preserves numbers beyond 64 bits. Callers must check `sensitive` before displaying it.
     pub value: Box<RawValue>,
     /// Whether it was declared sensitive.
     pub sensitive: bool,
 }
 
 impl StateOutput {
-    /// The kind of the value in one word, as the API's `type` gives it: a map is an `object`, a list, set or
-    /// tuple an `array`.
+    /// Returns the API's `type` of the value: `object` for a map, and `array` for a list, set or tuple.
     pub fn type_name(&self) -> &'static str {
         match self.value.get().as_bytes().first() {
             Some(b'n') | None => "null",
@@ -59,21 +57,21 @@ impl StateOutput {
     }
 }
 
-/// A file that is not a whole state.
+/// The reason that a state file is invalid.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum InvalidState {
-    /// No bytes.
+    /// The file is empty.
     #[error("the state is empty: terraform was stopped while it wrote it, or never wrote it")]
     Empty,
-    /// It ends too early.
+    /// The file is truncated.
     #[error("the state is cut off at line {line}, column {column}: the file is incomplete")]
     Truncated {
-        /// From 1 on.
+        /// The line, starting at 1.
         line: usize,
-        /// From 1 on.
+        /// The column, starting at 1.
         column: usize,
     },
-    /// Anything else that is not a state.
+    /// The file is not a Terraform state.
     #[error("not a terraform state: {0}")]
     Malformed(String),
     /// Its encoding is not one that terraform reads.
@@ -102,13 +100,13 @@ impl From<serde_json::Error> for InvalidState {
     }
 }
 
-/// Why a state file was not read.
+/// An error from reading a state file.
 #[derive(Debug, thiserror::Error)]
 pub enum ReadStateError {
-    /// It is not a whole state.
+    /// The state is invalid.
     #[error(transparent)]
     Invalid(#[from] InvalidState),
-    /// It can't be read.
+    /// The file cannot be read.
     #[error(transparent)]
     Store(#[from] Error),
 }
@@ -119,10 +117,10 @@ impl StateMeta {
         self.terraform_version == ENCRYPTED
     }
 
-    /// Reads a state file.
+    /// Parses the metadata of a state file.
     ///
     /// # Errors
-    /// [`InvalidState`] for anything but a whole state of a known format.
+    /// [`InvalidState`] unless it is a complete state in a known format.
     pub fn parse(bytes: &[u8]) -> Result<Self, InvalidState> {
         Self::read(bytes, Path::new("bytes in memory")).map_err(|error| match error {
             ReadStateError::Invalid(invalid) => invalid,
@@ -131,10 +129,7 @@ impl StateMeta {
         })
     }
 
-    /// Reads a state file of any size, piece by piece. `path` is what words call it.
-    ///
-    /// # Errors
-    /// [`ReadStateError`].
+    /// Streams a state file and returns its metadata. `path` is used in errors.
     pub fn read(file: impl Read, path: &Path) -> Result<Self, ReadStateError> {
         #[derive(Deserialize)]
         struct File {
@@ -167,7 +162,7 @@ pub(crate) fn or_default<'de, D: Deserializer<'de>, T: Deserialize<'de> + Defaul
     Option::deserialize(from).map(Option::unwrap_or_default)
 }
 
-/// Whether nothing but white space was read from what is wrapped.
+/// A reader that tracks whether it has seen only whitespace.
 struct Blank<R> {
     inner: R,
     blank: bool,
@@ -181,7 +176,7 @@ impl<R: Read> Read for Blank<R> {
     }
 }
 
-/// JSON from a file of any size. What is not asked for passes by and stays nowhere.
+/// Deserializes JSON from a stream, without buffering ignored fields.
 fn from_reader<T: DeserializeOwned>(file: impl Read, path: &Path) -> Result<T, ReadStateError> {
     let mut file = Blank { inner: file, blank: true };
     let parsed = serde_json::from_reader(BufReader::with_capacity(64 * 1024, &mut file));
@@ -193,10 +188,7 @@ fn from_reader<T: DeserializeOwned>(file: impl Read, path: &Path) -> Result<T, R
     })
 }
 
-/// The outputs of a state file of any size, by name. `path` is what words call it.
-///
-/// # Errors
-/// [`ReadStateError`].
+/// Streams a state file and returns its outputs, sorted by name. `path` is used in errors.
 pub fn state_outputs(file: impl Read, path: &Path) -> Result<Vec<StateOutput>, ReadStateError> {
     #[derive(Deserialize)]
     struct File {
@@ -226,10 +218,7 @@ pub fn state_outputs(file: impl Read, path: &Path) -> Result<Vec<StateOutput>, R
     Ok(file.outputs.into_iter().map(output).collect())
 }
 
-/// The names of the outputs of a state file of any size. `path` is what words call it.
-///
-/// # Errors
-/// [`ReadStateError`].
+/// Streams a state file and returns its output names. `path` is used in errors.
 pub(crate) fn state_output_names(file: impl Read, path: &Path) -> Result<Vec<String>, ReadStateError> {
     let mut names = None;
     let mut json = serde_json::Deserializer::from_reader(BufReader::with_capacity(64 * 1024, file));
@@ -267,19 +256,19 @@ impl<'de> serde::de::Visitor<'de> for UntilOutputs<'_> {
 /// A resource in a state.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct StateResource {
-    /// As `terraform state list` prints it.
+    /// The address, as `terraform state list` prints it.
     pub address: String,
     /// The address of its module; empty for the root.
     pub module: String,
     /// `managed` or `data`.
     pub mode: String,
-    /// `aws_instance`.
+    /// The resource type, such as `aws_instance`.
     pub kind: String,
     /// Its name in the configuration.
     pub name: String,
-    /// Whose it is, as terraform writes it: `provider["registry.terraform.io/hashicorp/aws"]`.
+    /// The provider address, such as `provider["registry.terraform.io/hashicorp/aws"]`.
     pub provider: String,
-    /// Which of those that `count` or `for_each` make.
+    /// The `count` index or `for_each` key.
     pub index: Option<String>,
     /// Its `id` attribute, if that is a string.
     pub id: Option<String>,
@@ -287,10 +276,7 @@ pub struct StateResource {
     pub deposed: bool,
 }
 
-/// The resources of a state file of any size, in its order. `path` is what words call it.
-///
-/// # Errors
-/// [`ReadStateError`].
+/// Streams a state file and returns its resources in file order. `path` is used in errors.
 pub fn state_resources(file: impl Read, path: &Path) -> Result<Vec<StateResource>, ReadStateError> {
     #[derive(Deserialize)]
     struct File {
@@ -351,12 +337,12 @@ pub fn state_resources(file: impl Read, path: &Path) -> Result<Vec<StateResource
     Ok(found)
 }
 
-/// Copies a state, with another serial. Everything else stays as it was written, and it is never in memory as a whole.
+/// Streams a copy of a state, changing only its serial.
 ///
 /// # Errors
-/// It can't be read or written, or has no serial.
+/// Fails on I/O errors, or if the state has no serial.
 pub fn copy_with_serial(state: impl Read, serial: u64, into: &mut impl Write) -> io::Result<()> {
-    /// What the next byte belongs to.
+    /// The scanner's state.
     #[derive(Clone, Copy)]
     enum At {
         Outside,
@@ -408,17 +394,17 @@ pub fn copy_with_serial(state: impl Read, serial: u64, into: &mut impl Write) ->
     into.flush()
 }
 
-/// What a state is to the current one.
+/// How a new state relates to the current one.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Succession {
-    /// The very same.
+    /// The states are identical.
     Same,
-    /// A later one of the same history.
+    /// The new state succeeds the current one.
     Next,
 }
 
-/// Whether a state that somebody insists on may become the current one: also one of another lineage, or another with the
-/// same serial, but never one with a lower serial (docs/reference/api.md, "State versions").
+/// Validates a forced push. It may change the lineage or reuse the serial, but never lower it (docs/reference/api.md,
+/// "State versions").
 pub(crate) fn forced_succession(
     current: (&StateMeta, Digest),
     given: (&StateMeta, Digest),
@@ -447,7 +433,7 @@ pub(crate) fn applied_succession(
     }
 }
 
-/// Whether a state of which no more is known than this may become the current one, as far as that decides.
+/// Validates the declared lineage and serial of a pending upload against the current state.
 pub(crate) fn announced_succession(
     current: &StateMeta,
     lineage: Option<&str>,
@@ -461,7 +447,7 @@ pub(crate) fn announced_succession(
         return Err(StateConflict::OtherLineage { current, given });
     }
     match serial {
-        // by force it gets a later one
+        // A forced push is assigned a higher serial.
         Some(given) if given < current.serial && !force => {
             Err(StateConflict::OlderSerial { current: current.serial, given })
         }
@@ -506,13 +492,13 @@ mod tests {
     }
 
     #[test]
-    fn a_state_says_its_serial_lineage_and_terraform() {
+    fn parses_state_metadata() {
         let meta = StateMeta { serial: 7, lineage: "a-b-c".into(), terraform_version: "1.11.4".into() };
         assert_eq!(StateMeta::parse(file(7).to_string().as_bytes()), Ok(meta));
     }
 
     #[test]
-    fn every_cut_of_a_state_is_refused_as_cut_off() {
+    fn detects_truncation_at_every_offset() {
         let text = serde_json::to_string_pretty(&file(7)).unwrap();
         assert_eq!(StateMeta::parse(b""), Err(InvalidState::Empty));
         assert_eq!(StateMeta::parse(b"\n "), Err(InvalidState::Empty));
@@ -523,7 +509,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_state_is_refused_with_the_reason() {
+    fn invalid_state_reports_reason() {
         let with = |key: &str, value: Value| {
             let mut file = file(7);
             file[key] = value;
@@ -539,7 +525,7 @@ mod tests {
     }
 
     #[test]
-    fn outputs_come_by_name_with_their_type_and_whether_they_are_sensitive() {
+    fn outputs_include_type_and_sensitivity() {
         let outputs = state_outputs(file(7).to_string().as_bytes(), Path::new("state")).unwrap();
         let seen: Vec<_> = outputs.iter().map(|o| (o.name.as_str(), o.type_name(), o.sensitive)).collect();
         assert_eq!(seen, [("plain", "string", false), ("secret", "object", true)]);
@@ -549,7 +535,7 @@ mod tests {
     }
 
     #[test]
-    fn resources_are_told_as_terraform_tells_them() {
+    fn resource_addresses_match_terraform() {
         let mut file = file(7);
         file["resources"] = json!([
             { "mode": "managed", "type": "a", "name": "b", "provider": "p", "instances": [{}] },
@@ -562,10 +548,10 @@ mod tests {
     }
 
     #[test]
-    fn a_copy_differs_in_its_serial_alone() {
+    fn copy_changes_only_serial() {
         let mut before = file(7);
         before["outputs"]["exact"] = json!({ "value": "VALUE", "type": "number" });
-        // what looks like the serial
+        // Decoys that resemble the serial.
         before["outputs"]["serial"] = json!({ "serial": 7, "value": "\"serial\":7", "type": "serial" });
         for before in [before.to_string(), serde_json::to_string_pretty(&before).unwrap()] {
             let before = before.replace("\"VALUE\"", "12345678901234567890123.10");
@@ -585,7 +571,7 @@ mod tests {
     }
 
     #[test]
-    fn an_output_is_kept_digit_by_digit_and_its_kind_is_told() {
+    fn outputs_preserve_precision_and_type() {
         let table = [
             ("12345678901234567890123", "number"),
             ("-0.1000000000000000055511151231257827", "number"),
@@ -606,7 +592,7 @@ mod tests {
     }
 
     #[test]
-    fn only_the_next_state_of_the_same_history_follows() {
+    fn successor_needs_same_lineage_and_higher_serial() {
         let meta = |serial, lineage: &str| StateMeta {
             serial,
             lineage: lineage.to_owned(),

@@ -1,11 +1,11 @@
-//! Who removes what nothing refers to, and who copies what is there, keep out of each other's way.
+//! Mutual exclusion between garbage collection and backups.
 
 use std::fs::{File, TryLockError};
 use std::path::Path;
 
 use crate::Error;
 
-/// A lock below the data directory, held by processes. Gone when this is.
+/// A file lock in the data directory, released on drop.
 #[derive(Debug)]
 pub struct SweepLock(#[expect(dead_code, reason = "it is held")] File);
 
@@ -18,10 +18,7 @@ impl SweepLock {
         Ok((file.map_err(|error| Error::data_dir(&path, &error))?, path))
     }
 
-    /// For who removes. `None` while anybody copies or removes.
-    ///
-    /// # Errors
-    /// [`Error::DataDir`].
+    /// Takes the exclusive lock for garbage collection. Returns `None` if the lock is held.
     pub fn try_alone(data_dir: &Path) -> Result<Option<Self>, Error> {
         let (file, path) = Self::open(data_dir)?;
         match file.try_lock() {
@@ -31,10 +28,7 @@ impl SweepLock {
         }
     }
 
-    /// For who copies: waits until nobody removes any more. Blocks.
-    ///
-    /// # Errors
-    /// [`Error::DataDir`].
+    /// Takes a shared lock, blocking until garbage collection has finished.
     pub fn shared(data_dir: &Path) -> Result<Self, Error> {
         let (file, path) = Self::open(data_dir)?;
         file.lock_shared().map_err(|error| Error::data_dir(&path, &error))?;

@@ -1,4 +1,4 @@
-//! What a change makes of a run's record: pure.
+//! Pure functions that apply events to run records.
 
 use std::collections::BTreeMap;
 
@@ -8,7 +8,7 @@ use lifecycle::{Event, Execution, Illegal, Rule, State, TaskStage, Transition, W
 
 use crate::record::{Cancel, NewRun, Run, RunEvent, RunUpdate, Verdict};
 
-/// The record of a run that was just queued; its place in the order is given by the database.
+/// Builds the record of a new run. The database assigns its `seq`.
 pub(crate) fn queued(new: NewRun) -> Run {
     let NewRun { id, workspace, facts, options, source, created_by, created_at, configuration_version } = new;
     Run {
@@ -37,10 +37,10 @@ pub(crate) fn queued(new: NewRun) -> Run {
     }
 }
 
-/// The record after the event, and the row of the table that allowed it.
+/// Applies an event, and returns the updated run and the transition rule.
 ///
 /// # Errors
-/// [`Illegal`] when the event may not happen now, or launches an apply without its `permit`; nothing is changed then.
+/// [`Illegal`] if the state forbids the event, or it launches an apply without a `permit`.
 pub(crate) fn after(
     mut run: Run,
     happened: &RunEvent,
@@ -84,7 +84,7 @@ pub(crate) const fn launches_apply(from: State, event: Event) -> bool {
     matches!((from, event), (State::Applying(Work::Queued), Event::Launch))
 }
 
-/// What a transition says about the run's configuration. `run` is the record after it.
+/// Returns whether a transition accepts or rejects the run's configuration. `run` is the updated record.
 pub(crate) fn verdict(run: &Run, rule: Rule) -> Option<Verdict> {
     let facts = run.facts;
     let covers_all = !facts.destroy && !run.is_partial();
@@ -101,11 +101,11 @@ pub(crate) fn verdict(run: &Run, rule: Rule) -> Option<Verdict> {
     }
 }
 
-/// The event with what the run's own record says about it.
+/// Recomputes a force-cancel's cool-off flag from the run's record.
 fn as_of(event: Event, run: &Run, at: Timestamp) -> Event {
     match event {
         Event::ForceCancel { .. } => {
-            // a clock that went back, or a record that could not be read, keeps nobody from the way out
+            // Neither a backward clock jump nor a damaged record may block a force-cancel.
             let is_over = |cancel: &Cancel| cancel.force_available_at <= at || at < cancel.at;
             let is_canceling = matches!(run.state.execution(), Some((_, Execution::Canceling)));
             Event::ForceCancel { cool_off_over: run.cancel.as_ref().map_or(is_canceling, is_over) }
@@ -114,14 +114,14 @@ fn as_of(event: Event, run: &Run, at: Timestamp) -> Event {
     }
 }
 
-/// A person said yes to the plan.
+/// Whether the transition is a user's confirmation of the plan.
 pub(crate) fn is_confirmation(to: State, rule: Rule) -> bool {
     let is_on_its_way = matches!(to, State::Applying(Work::Queued) | State::Tasks(TaskStage::PreApply));
     is_on_its_way && matches!(rule, Rule::T9 | Rule::T17 | Rule::SavedPlanConfirmed)
 }
 
-/// The `status-timestamps` of the API (docs/reference/api.md, "Run attributes") that a change of state sets. A wish to
-/// cancel sets none: the status stays what it is until the execution is gone.
+/// Returns the `status-timestamps` keys that a transition sets (docs/reference/api.md, "Run attributes"). A cancel
+/// request sets none, because the status changes only when the execution ends.
 pub(crate) fn status_timestamps(from: State, to: State, rule: Rule) -> &'static [&'static str] {
     use Execution::{Canceling, ForceCanceling, Running};
     use Work::{Executing, Queued};
@@ -171,7 +171,7 @@ mod tests {
 
     use super::*;
 
-    /// Runs through the events and collects the keys in their order.
+    /// Applies the events, and collects the timestamp keys in order.
     fn keys(facts: Facts, events: &[Event]) -> Vec<&'static str> {
         let mut state = State::Pending;
         let mut keys = Vec::new();
@@ -185,7 +185,7 @@ mod tests {
     }
 
     #[test]
-    fn every_way_through_a_run_leaves_the_timestamps_that_the_api_shows() {
+    fn run_paths_set_expected_timestamps() {
         use Event::{
             ApplyEnded, AutoApply, Cancel, Confirm, Discard, ForceCancel, Launch, Override, PolicyCheckEnded,
             Start,
@@ -313,7 +313,7 @@ mod tests {
     }
 
     #[test]
-    fn every_change_of_the_wire_status_is_dated_and_no_other() {
+    fn only_status_changes_set_timestamps() {
         for facts in Facts::all() {
             for from in State::all() {
                 for event in Event::all() {

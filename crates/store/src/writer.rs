@@ -1,14 +1,13 @@
-//! The one writer.
+//! The single writer task.
 //!
-//! All writes go through one task with one connection, in the order in which they were asked for. Writes
-//! that wait at the same time share one transaction, and so one wait for the disk: each is a savepoint, so
-//! that one which is refused takes none of the others with it. Nobody gets an answer before the commit.
+//! All writes execute in order on one connection. Concurrent writes share a transaction, and therefore one fsync. Each
+//! runs in a savepoint, so its failure does not affect the others. No reply is sent before the commit.
 //!
 //! ```text
 //!  write ─┐            BEGIN IMMEDIATE
-//!  write ─┼─> queue ─>   SAVEPOINT … RELEASE        (refused: ROLLBACK TO)
+//!  write ─┼─> queue ─>   SAVEPOINT … RELEASE        (on error: ROLLBACK TO)
 //!  write ─┘              SAVEPOINT … RELEASE
-//!                      COMMIT (fsync) ─> publish changes ─> answer all
+//!                      COMMIT (fsync) ─> publish changes ─> reply to all
 //! ```
 
 use std::any::Any;
@@ -25,32 +24,32 @@ use crate::db::Db;
 use crate::revision::{Extent, Revisions};
 use crate::storage::Primary;
 
-/// Writes that may wait before those who ask have to.
+/// The number of queued writes at which callers start to wait.
 const QUEUE: usize = 1024;
 
-/// Writes that share one transaction at most: a bound on how long the first of them waits.
+/// The maximum number of writes per transaction, which bounds the first write's latency.
 const BATCH: usize = 64;
 
-/// What a write does, as a future that borrows the transaction.
+/// A write's future, which borrows the transaction.
 pub(crate) type Job<'t, R> = Pin<Box<dyn Future<Output = R> + Send + 't>>;
 
 /// A write's view of the transaction.
 pub(crate) struct Tx {
     db: Db,
     changes: Vec<Change>,
-    /// Of the write that is being done.
+    /// The scope that the current write invalidates.
     extent: Option<Extent>,
-    /// The IDs of the records that it has created.
+    /// The IDs of the records that the current write has created.
     created: Vec<String>,
 }
 
 impl Tx {
-    /// For the functions of [`crate::sql`].
+    /// Returns the connection, for the queries in [`crate::sql`].
     pub(crate) fn sql(&mut self) -> &mut Db {
         &mut self.db
     }
 
-    /// This whole write changes nothing outside of the workspace: what was read of others still holds.
+    /// Declares that the write changes only this workspace, so cached reads of others stay valid.
     pub(crate) fn stays_within(&mut self, workspace: WorkspaceId) {
         self.extent = Some(Extent::Workspace(workspace));
     }
@@ -60,7 +59,8 @@ impl Tx {
         self.extent = Some(Extent::All);
     }
 
-    /// This whole write is about deliveries, progress records or the audit log, which lie in no [`Extent`].
+    /// Declares that the write changes only records outside every [`Extent`], such as deliveries, progress records or
+    /// the audit log.
     pub(crate) fn stays_within_deliveries(&mut self) {
         self.extent = None;
     }
@@ -74,7 +74,7 @@ impl Tx {
         std::mem::take(&mut self.created)
     }
 
-    /// Is published if this write is committed.
+    /// Queues a change to publish if the write commits.
     pub(crate) fn changed(&mut self, change: Change) {
         self.changes.push(change);
     }
@@ -148,7 +148,7 @@ impl Request {
     }
 }
 
-/// The door to the writer. The writer ends when the last clone is gone.
+/// A handle to the writer task, which stops when the last clone is dropped.
 #[derive(Clone)]
 pub(crate) struct Writer {
     queue: mpsc::Sender<Request>,
@@ -156,7 +156,7 @@ pub(crate) struct Writer {
 }
 
 impl Writer {
-    /// Starts the writer. It keeps the data directory until it is done.
+    /// Spawns the writer, which holds the data directory's lock until it stops.
     pub(crate) fn start(
         db: Option<Db>,
         primary: Arc<Primary>,
@@ -184,7 +184,7 @@ impl Writer {
         answer.await.map_err(|_| Error::Closed)?
     }
 
-    /// Waits until everything that was asked for is done and the database is closed.
+    /// Waits for queued writes to finish and the database to close.
     pub(crate) async fn close(self) {
         self.close.send_replace(true);
         self.queue.closed().await;
@@ -192,7 +192,7 @@ impl Writer {
     }
 }
 
-/// What the writer's batches share.
+/// State shared by all batches.
 struct Shared {
     primary: Arc<Primary>,
     changes: broadcast::Sender<Change>,
@@ -209,7 +209,7 @@ async fn serve(mut db: Option<Db>, mut requests: mpsc::Receiver<Request>, shared
         let received = tokio::select! {
             biased;
             received = requests.recv_many(&mut batch, BATCH) => received,
-            // what is in the queue by now is still carried out
+            // Writes that are already queued still execute.
             _ = closing.wait_for(|closing| *closing), if !requests.is_closed() => {
                 requests.close();
                 continue;
@@ -219,8 +219,7 @@ async fn serve(mut db: Option<Db>, mut requests: mpsc::Receiver<Request>, shared
             break;
         }
         let work = carry_out(db.take(), std::mem::take(&mut batch), Arc::clone(shared));
-        // in its own task, so that a panic costs one batch (whose transaction ends with its connection) and
-        // not the writer
+        // A separate task confines a panic to one batch, which rolls back when its connection drops.
         db = tokio::spawn(work).await.unwrap_or_else(|panic| {
             let reason = panic.try_into_panic().map(reason).unwrap_or_default();
             tracing::error!(reason, "a write panicked: it and those that shared its transaction were undone");
@@ -241,11 +240,11 @@ fn reason(panic: Box<dyn Any + Send>) -> String {
     }
 }
 
-/// Carries out a batch and answers it. Returns the connection, if it can be used again.
+/// Executes a batch and sends its replies. Returns the connection if it is reusable.
 async fn carry_out(db: Option<Db>, mut batch: Vec<Request>, shared: Arc<Shared>) -> Option<Db> {
     let (db, failure) = match Box::pin(transact(db, &mut batch, &shared)).await {
         Ok((db, committed)) => {
-            // without a reader there is nobody to tell
+            // Sending fails only if there are no subscribers.
             committed.into_iter().for_each(|change| drop(shared.changes.send(change)));
             (db, None)
         }
@@ -258,8 +257,8 @@ async fn carry_out(db: Option<Db>, mut batch: Vec<Request>, shared: Arc<Shared>)
     db
 }
 
-/// All writes in one transaction. After an error there is no telling what is left of the transaction, so
-/// its connection is dropped, and with it the transaction.
+/// Runs a batch in one transaction. After an error the transaction's state is unknown, so the connection is dropped to
+/// roll it back.
 async fn transact(
     db: Option<Db>,
     batch: &mut [Request],

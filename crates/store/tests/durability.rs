@@ -1,5 +1,4 @@
-//! What was acknowledged is there after the process was killed, or the disk took no more; what was not
-//! acknowledged is there as a whole or not at all.
+//! Acknowledged writes survive a kill or a full disk, and unacknowledged writes are atomic.
 
 #![expect(clippy::unwrap_used, reason = "a test fails by it")]
 
@@ -13,23 +12,23 @@ use lifecycle::id::RunId;
 use lifecycle::{Event, Facts, WorkspaceRights};
 use store::{Actor, NewRun, NewWorkspace, Run, RunEvent, RunOptions, RunUpdate, Store};
 
-/// Where the child finds its data directory.
+/// The environment variable with the child's data directory.
 const DATA: &str = "SIGNALBOX_TEST_DATA";
 
 const WRITERS: usize = 8;
 
-/// Writes until it is stopped, and says on its standard output what was acknowledged: `run version` or
-/// `error text`. Started by the tests below.
+/// The child process of the tests below. Writes until stopped, printing `RUN VERSION` or `error TEXT` to stderr for
+/// each write.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "the child of the other tests"]
-async fn writes_until_it_is_stopped() {
+async fn child_writes_until_stopped() {
     let Ok(data) = std::env::var(DATA) else { return };
     let store = Store::open(data).await.unwrap();
     let writers: Vec<_> = (0..WRITERS)
         .map(|n| {
             let store = store.clone();
             tokio::spawn(async move {
-                // of several children each has workspaces of its own
+                // The PID makes workspace names unique across children.
                 let name = format!("w{n} of {}", std::process::id());
                 let new = NewWorkspace::named(name, Timestamp::now());
                 let workspace = store.create_workspace(new).await.unwrap().id;
@@ -39,7 +38,7 @@ async fn writes_until_it_is_stopped() {
                         Ok(()) => {}
                         Err(error) => {
                             errors += 1;
-                            say(&format!("error {error}"));
+                            report(&format!("error {error}"));
                         }
                     }
                 }
@@ -51,8 +50,8 @@ async fn writes_until_it_is_stopped() {
     }
 }
 
-/// Whole lines, past the capture of the test harness.
-fn say(line: &str) {
+/// Prints a whole line, bypassing the test harness's capture.
+fn report(line: &str) {
     std::io::stderr().write_all(format!("{line}\n").as_bytes()).unwrap();
 }
 
@@ -60,7 +59,7 @@ async fn one_run(store: &Store, workspace: lifecycle::id::WorkspaceId) -> Result
     let new = NewRun {
         id: RunId::generate(),
         workspace,
-        // outside the queue, so that a run that was cut short stops no other
+        // Plan-only runs bypass the queue, so an interrupted run blocks no other.
         facts: Facts { plan_only: true, ..Facts::default() },
         options: RunOptions { message: "x".repeat(2000), ..RunOptions::default() },
         source: "tfe-api".into(),
@@ -69,7 +68,7 @@ async fn one_run(store: &Store, workspace: lifecycle::id::WorkspaceId) -> Result
         configuration_version: None,
     };
     let mut run = store.create_run(new).await?;
-    say(&format!("{} {}", run.id, run.version));
+    report(&format!("{} {}", run.id, run.version));
     let unchanged = Event::PlanEnded { outcome: lifecycle::PlanOutcome::NoChanges, policies: false };
     for event in [Event::Start, Event::Launch, unchanged] {
         let happened = RunEvent {
@@ -82,14 +81,14 @@ async fn one_run(store: &Store, workspace: lifecycle::id::WorkspaceId) -> Result
             update: RunUpdate::default(),
         };
         run = store.record(happened).await?;
-        say(&format!("{} {}", run.id, run.version));
+        report(&format!("{} {}", run.id, run.version));
     }
     Ok(())
 }
 
 fn child(program: &mut Command, data: &Path) -> Child {
     program
-        .args(["--ignored", "--exact", "--nocapture", "writes_until_it_is_stopped"])
+        .args(["--ignored", "--exact", "--nocapture", "child_writes_until_stopped"])
         .env(DATA, data)
         .stdout(Stdio::null())
         .stderr(Stdio::piped())
@@ -97,16 +96,16 @@ fn child(program: &mut Command, data: &Path) -> Child {
         .unwrap()
 }
 
-/// What a child said: the last acknowledged version of each run, and errors.
+/// A child's output: the last acknowledged version of each run, and any errors.
 #[derive(Default)]
-struct Said {
+struct ChildOutput {
     versions: HashMap<RunId, i64>,
     errors: Vec<String>,
     lines: usize,
 }
 
-impl Said {
-    fn hear(&mut self, line: &str) {
+impl ChildOutput {
+    fn parse_line(&mut self, line: &str) {
         self.lines += 1;
         let (what, rest) = line.split_once(' ').unwrap_or((line, ""));
         match (what.parse::<RunId>(), rest.parse::<i64>()) {
@@ -121,8 +120,8 @@ impl Said {
     }
 }
 
-/// Everything acknowledged is there, and every run is in one piece.
-async fn verify(data: &Path, said: &Said) {
+/// Asserts that every acknowledged write was stored, and that each run matches its journal.
+async fn verify(data: &Path, output: &ChildOutput) {
     let store = Store::open(data).await.unwrap();
     let mut journal = store.journal_after(0, u32::MAX).await.unwrap();
     journal.sort_by_key(|entry| (entry.run, entry.seq));
@@ -142,7 +141,7 @@ async fn verify(data: &Path, said: &Said) {
         there.len() as u64,
         "no run without a journal"
     );
-    for (run, version) in &said.versions {
+    for (run, version) in &output.versions {
         let kept = there.get(run).copied();
         assert!(kept >= Some(*version), "{run}: acknowledged {version}, kept {kept:?}");
     }
@@ -154,44 +153,43 @@ async fn verify(data: &Path, said: &Said) {
 }
 
 #[tokio::test]
-async fn what_was_acknowledged_before_a_kill_is_kept() {
+async fn acknowledged_writes_survive_kill() {
     let dir = tempfile::tempdir().unwrap();
     for round in 1..=3 {
         let mut child = child(&mut Command::new(std::env::current_exe().unwrap()), dir.path());
-        let mut said = Said::default();
+        let mut output = ChildOutput::default();
         let mut lines = BufReader::new(child.stderr.take().unwrap()).lines();
-        while said.versions.len() < 40 * round {
-            let line = lines.next().unwrap_or_else(|| panic!("it ended by itself: {:?}", said.errors));
-            said.hear(&line.unwrap());
+        while output.versions.len() < 40 * round {
+            let line = lines.next().unwrap_or_else(|| panic!("it ended by itself: {:?}", output.errors));
+            output.parse_line(&line.unwrap());
         }
         child.kill().unwrap();
         assert_eq!(std::os::unix::process::ExitStatusExt::signal(&child.wait().unwrap()), Some(9));
-        lines.for_each(|line| said.hear(&line.unwrap()));
-        assert_eq!(said.errors, Vec::<String>::new());
-        verify(dir.path(), &said).await;
+        lines.for_each(|line| output.parse_line(&line.unwrap()));
+        assert_eq!(output.errors, Vec::<String>::new());
+        verify(dir.path(), &output).await;
     }
 }
 
-/// A limit on the size of files is the nearest to a full disk that needs no rights: writes fail in the
-/// middle of a file, at any place in a commit.
+/// A file size limit simulates a full disk without privileges: writes fail at any point in a commit.
 #[tokio::test]
-async fn a_disk_that_takes_no_more_is_told_and_leaves_nothing_half_done() {
+async fn full_disk_fails_writes_atomically() {
     let dir = tempfile::tempdir().unwrap();
     // the migrations must not use up the limit
     Store::open(dir.path()).await.unwrap().close().await;
     let mut shell = Command::new("sh");
-    // in units of 512 or 1024 bytes: far below where the journal of the database starts over
+    // In blocks of 512 or 1024 bytes, well below the WAL's checkpoint size.
     shell
         .args(["-c", r#"trap "" XFSZ; ulimit -f 1600; exec "$0" "$@""#])
         .arg(std::env::current_exe().unwrap());
     let mut child = child(&mut shell, dir.path());
-    let mut said = Said::default();
-    BufReader::new(child.stderr.take().unwrap()).lines().for_each(|line| said.hear(&line.unwrap()));
-    assert!(child.wait().unwrap().success(), "{:?}", said.errors);
-    assert!(said.versions.len() >= 10, "it failed before it did anything: {:?}", said.errors);
-    assert!(said.errors.len() >= WRITERS * 3);
-    for error in &said.errors {
+    let mut output = ChildOutput::default();
+    BufReader::new(child.stderr.take().unwrap()).lines().for_each(|line| output.parse_line(&line.unwrap()));
+    assert!(child.wait().unwrap().success(), "{:?}", output.errors);
+    assert!(output.versions.len() >= 10, "it failed before it did anything: {:?}", output.errors);
+    assert!(output.errors.len() >= WRITERS * 3);
+    for error in &output.errors {
         assert!(error.starts_with("database: input or output failed: "), "{error}");
     }
-    verify(dir.path(), &said).await;
+    verify(dir.path(), &output).await;
 }

@@ -1,4 +1,4 @@
-//! What holds of the files below a data directory: the lock, modes, blobs, and what is left after a death.
+//! The data directory's lock, permissions, blobs and crash recovery.
 
 #![expect(clippy::unwrap_used, reason = "a test fails by it")]
 
@@ -26,7 +26,7 @@ fn now() -> jiff::Timestamp {
 }
 
 #[tokio::test]
-async fn a_missing_data_directory_is_made_for_this_user_alone() {
+async fn new_data_directory_is_private() {
     let dir = tempfile::tempdir().unwrap();
     let data = dir.path().join("var/lib/signalbox");
     let store = Store::open(&data).await.unwrap();
@@ -46,7 +46,7 @@ async fn a_missing_data_directory_is_made_for_this_user_alone() {
 }
 
 #[tokio::test]
-async fn a_second_store_on_the_same_data_is_refused_and_told_by_whom() {
+async fn second_open_reports_lock_holder() {
     let dir = tempfile::tempdir().unwrap();
     let path = dir.path().canonicalize().unwrap();
     let store = Store::open(dir.path()).await.unwrap();
@@ -55,14 +55,14 @@ async fn a_second_store_on_the_same_data_is_refused_and_told_by_whom() {
     assert_eq!(refused, Error::DataDirInUse { path: path.clone(), pid: Some(pid) });
     let text = format!("data directory {} is in use by process {pid}", path.display());
     assert!(refused.to_string().starts_with(&text), "{refused}");
-    // the refusal did the holder no harm
+    // The first store still works.
     store.create_workspace(NewWorkspace::named("network", now())).await.unwrap();
     store.close().await;
     Store::open(dir.path()).await.unwrap();
 }
 
 #[tokio::test]
-async fn a_data_directory_that_cannot_be_used_is_named_with_the_reason() {
+async fn unusable_data_directory_reports_reason() {
     let dir = tempfile::tempdir().unwrap();
     let file = dir.path().join("file");
     File::create(&file).unwrap();
@@ -82,7 +82,7 @@ async fn a_data_directory_that_cannot_be_used_is_named_with_the_reason() {
 }
 
 #[tokio::test]
-async fn a_file_that_is_no_database_is_refused_and_left_alone() {
+async fn invalid_database_is_rejected_unmodified() {
     let dir = tempfile::tempdir().unwrap();
     let database = dir.path().join("signalbox.db");
     let text = "not a database, but somebody's only copy of something\n".repeat(100);
@@ -93,7 +93,7 @@ async fn a_file_that_is_no_database_is_refused_and_left_alone() {
 }
 
 #[tokio::test]
-async fn everything_is_there_again_after_a_close_and_after_a_drop() {
+async fn data_survives_close_and_drop() {
     let dir = tempfile::tempdir().unwrap();
     let store = Store::open(dir.path()).await.unwrap();
     let workspace = store.create_workspace(NewWorkspace::named("network", now())).await.unwrap();
@@ -102,7 +102,7 @@ async fn everything_is_there_again_after_a_close_and_after_a_drop() {
     store.close().await;
     assert_eq!(other.create_workspace(NewWorkspace::named("storage", now())).await, Err(Error::Closed));
     assert_eq!(other.workspaces().await, Err(Error::Closed));
-    // in order, so that nothing but the database itself is left
+    // A clean shutdown removes the WAL files.
     assert_eq!(names(dir.path()), ["blobs", "keys", "lock", "signalbox.db"]);
 
     let store = Store::open(dir.path()).await.unwrap();
@@ -120,7 +120,7 @@ async fn everything_is_there_again_after_a_close_and_after_a_drop() {
 }
 
 #[tokio::test]
-async fn a_blob_is_found_by_its_content_and_put_once() {
+async fn blobs_are_deduplicated_by_content() {
     let dir = tempfile::tempdir().unwrap();
     let store = Store::open(dir.path()).await.unwrap();
     let blobs = store.blobs();
@@ -153,7 +153,7 @@ async fn a_blob_is_found_by_its_content_and_put_once() {
 }
 
 #[tokio::test]
-async fn a_file_that_is_written_on_after_it_was_put_does_not_reach_the_blob() {
+async fn modifying_source_file_leaves_blob_unchanged() {
     let dir = tempfile::tempdir().unwrap();
     let store = Store::open(dir.path().join("data")).await.unwrap();
     let path = dir.path().join("terraform.tfstate");
@@ -165,7 +165,7 @@ async fn a_file_that_is_written_on_after_it_was_put_does_not_reach_the_blob() {
 }
 
 #[tokio::test]
-async fn what_cannot_be_put_leaves_nothing_behind() {
+async fn failed_put_leaves_no_files() {
     let dir = tempfile::tempdir().unwrap();
     let store = Store::open(dir.path().join("data")).await.unwrap();
     let fifo = dir.path().join("fifo");
@@ -184,7 +184,7 @@ async fn what_cannot_be_put_leaves_nothing_behind() {
 }
 
 #[tokio::test]
-async fn a_damaged_blob_is_noticed_and_healed_when_it_is_put_again() {
+async fn put_repairs_damaged_blob() {
     let dir = tempfile::tempdir().unwrap();
     let store = Store::open(dir.path()).await.unwrap();
     let blob = store.blobs().put_bytes(*b"the true content").await.unwrap();
@@ -196,7 +196,7 @@ async fn a_damaged_blob_is_noticed_and_healed_when_it_is_put_again() {
 }
 
 #[tokio::test]
-async fn half_written_blobs_of_a_dead_process_are_removed_at_the_next_start() {
+async fn open_removes_partial_blobs() {
     let dir = tempfile::tempdir().unwrap();
     let unfinished = dir.path().join("blobs/unfinished");
     fs::create_dir_all(&unfinished).unwrap();
@@ -207,7 +207,7 @@ async fn half_written_blobs_of_a_dead_process_are_removed_at_the_next_start() {
 }
 
 #[tokio::test]
-async fn another_process_that_holds_the_database_is_waited_for() {
+async fn write_waits_for_external_database_lock() {
     let dir = tempfile::tempdir().unwrap();
     let store = Store::open(dir.path()).await.unwrap();
     let options = sqlx::sqlite::SqliteConnectOptions::new().filename(dir.path().join("signalbox.db"));
@@ -215,7 +215,7 @@ async fn another_process_that_holds_the_database_is_waited_for() {
     sqlx::query("BEGIN IMMEDIATE").execute(&mut shell).await.unwrap();
     let mut write = Box::pin(store.create_workspace(NewWorkspace::named("network", now())));
     assert!(tokio::time::timeout(Duration::from_millis(50), &mut write).await.is_err());
-    // reads go on meanwhile
+    // Reads are not blocked.
     assert_eq!(store.workspaces().await.unwrap(), []);
     sqlx::query("ROLLBACK").execute(&mut shell).await.unwrap();
     assert_eq!(write.await.unwrap().name, "network");
@@ -229,7 +229,7 @@ async fn another_process_that_holds_the_database_is_waited_for() {
 }
 
 #[tokio::test]
-async fn the_database_itself_refuses_what_must_never_happen() {
+async fn schema_enforces_run_invariants() {
     use lifecycle::{Event, Facts, WorkspaceRights};
     let dir = tempfile::tempdir().unwrap();
     let store = Store::open(dir.path()).await.unwrap();
@@ -274,7 +274,7 @@ async fn the_database_itself_refuses_what_must_never_happen() {
 }
 
 #[tokio::test]
-async fn data_of_a_newer_release_are_refused_and_left_alone() {
+async fn newer_schema_is_rejected() {
     let dir = tempfile::tempdir().unwrap();
     Store::open(dir.path()).await.unwrap().close().await;
     let database = dir.path().join("signalbox.db");
@@ -291,7 +291,7 @@ async fn data_of_a_newer_release_are_refused_and_left_alone() {
 }
 
 #[tokio::test]
-async fn commits_write_over_a_log_that_has_its_full_length_from_the_start() {
+async fn wal_is_preallocated() {
     let dir = tempfile::tempdir().unwrap();
     let store = Store::open(dir.path()).await.unwrap();
     let log = dir.path().join("signalbox.db-wal");

@@ -1,4 +1,4 @@
-//! With a key, what is kept in files is encrypted.
+//! Encryption of stored files.
 
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, reason = "helpers of tests are tests")]
 
@@ -27,7 +27,7 @@ fn files(dir: &Path) -> Vec<PathBuf> {
     found
 }
 
-fn lies_in_clear(dir: &Path) -> bool {
+fn contains_plaintext(dir: &Path) -> bool {
     let within = |bytes: Vec<u8>| bytes.windows(SECRET.len()).any(|window| window == SECRET);
     files(dir).into_iter().any(|file| within(fs::read(file).unwrap()))
 }
@@ -39,7 +39,7 @@ fn content(blob: &Blob) -> Vec<u8> {
 }
 
 #[tokio::test]
-async fn nothing_that_is_put_lies_in_clear_and_all_of_it_is_read_back() {
+async fn all_write_paths_encrypt_and_round_trip() {
     let dir = tempfile::tempdir().unwrap();
     let store = Store::open_with(dir.path(), with(&key())).await.unwrap();
     let blobs = store.blobs();
@@ -59,7 +59,7 @@ async fn nothing_that_is_put_lies_in_clear_and_all_of_it_is_read_back() {
     }
     let scratch = scratch.finish().unwrap();
     assert_eq!(content(&scratch), SECRET.repeat(10_000));
-    assert!(!lies_in_clear(dir.path()));
+    assert!(!contains_plaintext(dir.path()));
     assert_eq!(blobs.read(digest).await.unwrap(), SECRET);
     assert_eq!(content(&blobs.open(digest).await.unwrap()), SECRET);
     let copy = outside.path().join("copy");
@@ -69,7 +69,7 @@ async fn nothing_that_is_put_lies_in_clear_and_all_of_it_is_read_back() {
 }
 
 #[tokio::test]
-async fn a_data_directory_is_not_opened_without_each_of_its_keys() {
+async fn open_requires_every_key_in_use() {
     let dir = tempfile::tempdir().unwrap();
     let (first, second) = (key(), key());
     let id = first.id();
@@ -88,7 +88,7 @@ async fn a_data_directory_is_not_opened_without_each_of_its_keys() {
 }
 
 #[tokio::test]
-async fn a_sealed_blob_that_was_changed_is_damaged_and_replaced_when_it_comes_again() {
+async fn tampered_blob_is_detected_and_replaced() {
     let dir = tempfile::tempdir().unwrap();
     let store = Store::open_with(dir.path(), with(&key())).await.unwrap();
     let blob = store.blobs().put_bytes(SECRET).await.unwrap();
@@ -102,7 +102,7 @@ async fn a_sealed_blob_that_was_changed_is_damaged_and_replaced_when_it_comes_ag
 }
 
 #[tokio::test]
-async fn a_blob_in_the_place_of_another_is_handed_to_nobody() {
+async fn swapped_blob_is_rejected() {
     for keys in [with(&key()), Keyring::default()] {
         let dir = tempfile::tempdir().unwrap();
         let store = Store::open_with(dir.path(), keys).await.unwrap();
@@ -120,7 +120,7 @@ async fn a_blob_in_the_place_of_another_is_handed_to_nobody() {
 }
 
 #[tokio::test]
-async fn what_lay_in_clear_is_sealed_and_a_key_can_be_changed_and_given_up() {
+async fn encryption_can_be_enabled_rotated_and_disabled() {
     let dir = tempfile::tempdir().unwrap();
     let (first, second) = (key(), key());
     let beside = dir.path().join("settings.json");
@@ -135,17 +135,17 @@ async fn what_lay_in_clear_is_sealed_and_a_key_can_be_changed_and_given_up() {
         let clear = keys.writes_with().is_none();
         let store = Store::open_with(dir.path(), keys.clone()).await.unwrap();
         assert!(store.lies_in_clear() || !clear);
-        // beside a store that is open with the same keys
+        // Re-encrypt while a store is open with the same keys.
         let one = std::slice::from_ref(&beside);
         let done = reseal(&store::Storage::local(dir.path(), &keys), one, |_| ()).unwrap();
         assert_eq!((done.rewritten, done.failed.as_slice()), (2, [].as_slice()));
         assert_eq!(reseal(&store::Storage::local(dir.path(), &keys), one, |_| ()).unwrap().unchanged, 2);
-        assert_eq!(lies_in_clear(dir.path()), clear);
+        assert_eq!(contains_plaintext(dir.path()), clear);
         assert_eq!(store.blobs().read(blob.digest).await.unwrap(), large);
         let settings = fs::read(&beside).unwrap();
         assert_eq!(store.blobs().unseal(settings, &beside).unwrap(), SECRET);
         store.close().await;
-        // the other keys are needed no more
+        // The previous keys are no longer needed.
         let alone = Keyring::new(keys.current().cloned(), []);
         let store = Store::open_with(dir.path(), alone).await.unwrap();
         assert_eq!(store.lies_in_clear(), clear);
@@ -155,7 +155,7 @@ async fn what_lay_in_clear_is_sealed_and_a_key_can_be_changed_and_given_up() {
 }
 
 #[tokio::test]
-async fn a_daemon_that_writes_with_another_key_is_not_gone_past() {
+async fn rotation_rejects_daemon_with_old_key() {
     let dir = tempfile::tempdir().unwrap();
     let (first, second) = (key(), key());
     let store = Store::open_with(dir.path(), with(&first)).await.unwrap();
@@ -168,7 +168,7 @@ async fn a_daemon_that_writes_with_another_key_is_not_gone_past() {
 }
 
 #[tokio::test]
-async fn what_can_not_be_read_stays_and_keeps_its_key_in_use() {
+async fn unreadable_blob_keeps_old_key_required() {
     let dir = tempfile::tempdir().unwrap();
     let (first, second) = (key(), key());
     let store = Store::open_with(dir.path(), with(&first)).await.unwrap();

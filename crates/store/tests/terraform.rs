@@ -1,4 +1,4 @@
-//! States that the real terraform wrote.
+//! State versions from real Terraform applies.
 
 #![expect(clippy::unwrap_used, reason = "a test fails by it")]
 
@@ -52,7 +52,7 @@ async fn take(store: &Store, file: &Path) -> Result<StateVersion, AddStateError>
 }
 
 #[tokio::test]
-async fn the_states_of_real_applies_follow_each_other_and_those_of_others_do_not() {
+async fn real_states_obey_serial_and_lineage_rules() {
     let dir = tempfile::tempdir().unwrap();
     let store = Store::open(dir.path().join("data")).await.unwrap();
     let [work, other] = ["work", "other"].map(|name| {

@@ -1,3 +1,5 @@
+//! Reads a blob's content.
+
 use std::fs::File;
 use std::io::{self, Read, Seek, SeekFrom};
 use std::os::unix::fs::FileExt as _;
@@ -7,7 +9,7 @@ use seal::{Keyring, OpenError, Opened};
 
 use crate::Error;
 
-/// Bytes that don't change any more, in clear for whoever has this, wherever and however they lie.
+/// Immutable content in memory or in a file, decrypted transparently on read.
 #[derive(Debug)]
 pub struct Blob(Kind);
 
@@ -23,23 +25,23 @@ impl Blob {
         Self(Kind::Memory(bytes))
     }
 
-    /// A file that is what it holds now.
+    /// Wraps an unencrypted file.
     pub(super) fn clear(file: File) -> io::Result<Self> {
         let length = file.metadata()?.len();
         Ok(Self(Kind::Clear { file, length }))
     }
 
-    /// A sealed file.
+    /// Wraps an encrypted file.
     pub(super) fn sealed(file: File, path: &Path, keys: &Keyring) -> Result<Self, Error> {
         let length = file.metadata().map_err(|error| Error::blob(path, &error))?.len();
         let opened = Opened::new(file, length, keys).map_err(|error| Error::sealed(path, error))?;
         Ok(Self(Kind::Sealed(opened)))
     }
 
-    /// Its bytes, if they are in memory.
+    /// Returns the bytes of an in-memory blob.
     ///
     /// # Errors
-    /// Itself, if they are in a file.
+    /// Returns `self` if the blob is backed by a file.
     pub fn into_memory(self) -> Result<Vec<u8>, Self> {
         match self.0 {
             Kind::Memory(bytes) => Ok(bytes),
@@ -47,7 +49,7 @@ impl Blob {
         }
     }
 
-    /// Its bytes.
+    /// Returns the content's length in bytes.
     pub const fn len(&self) -> u64 {
         match &self.0 {
             Kind::Memory(bytes) => bytes.len() as u64,
@@ -56,12 +58,12 @@ impl Blob {
         }
     }
 
-    /// Whether there are none.
+    /// Whether the content is empty.
     pub const fn is_empty(&self) -> bool {
         self.len() == 0
     }
 
-    /// The key that it is sealed with; `None` if it lies in clear.
+    /// Returns the encryption key's ID, or `None` for plaintext.
     pub fn key(&self) -> Option<seal::KeyId> {
         match &self.0 {
             Kind::Memory(_) | Kind::Clear { .. } => None,
@@ -69,10 +71,10 @@ impl Blob {
         }
     }
 
-    /// Reads bytes from this offset on; none at the end. Blocks.
+    /// Reads from `offset`, returning 0 at the end. Blocks.
     ///
     /// # Errors
-    /// When the file can't be read, or is not what was sealed.
+    /// Fails on I/O errors, or if decryption fails.
     pub fn read_at(&self, buffer: &mut [u8], offset: u64) -> io::Result<usize> {
         match &self.0 {
             Kind::Memory(bytes) => {
@@ -106,7 +108,7 @@ impl Blob {
         Ok(())
     }
 
-    /// Reads it from its beginning to its end. Blocks.
+    /// Returns a blocking reader over the content.
     pub const fn reader(&self) -> impl Read + Seek {
         Reader { blob: self, offset: 0 }
     }

@@ -1,3 +1,5 @@
+//! Tracks the encryption keys that stored files need.
+
 use std::collections::BTreeSet;
 use std::fmt;
 use std::fs;
@@ -12,7 +14,7 @@ use super::UNFINISHED;
 use crate::Error;
 use crate::bucket::Bucket;
 
-/// How files of a data directory lie there.
+/// How a stored file is encrypted.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Lies {
     InClear,
@@ -20,7 +22,7 @@ pub(crate) enum Lies {
 }
 
 impl Lies {
-    /// How what is written with these keys lies there.
+    /// Returns the state of files written with this keyring.
     pub(crate) fn written_with(keys: &Keyring) -> Self {
         keys.writes_with().map_or(Self::InClear, Self::SealedWith)
     }
@@ -43,8 +45,8 @@ impl FromStr for Lies {
     }
 }
 
-/// `<data_dir>/keys`: how the files of a data directory may lie there, one way a line. A daemon that lacks one of the keys
-/// learns of it here when it starts, and not from a run that can't be read.
+/// `<data_dir>/keys`, which lists the encryption states of stored files, one per line. It lets the daemon detect a
+/// missing key at startup.
 #[derive(Debug, Clone)]
 pub(crate) struct KeysInUse {
     path: PathBuf,
@@ -52,12 +54,12 @@ pub(crate) struct KeysInUse {
 }
 
 impl KeysInUse {
-    /// Reads them.
+    /// Reads the data directory's list.
     pub(crate) fn read(data_dir: &Path) -> Result<Self, Error> {
         let path = data_dir.join(crate::data_dir::KEYS);
         let ways = match fs::read_to_string(&path) {
             Ok(text) => parse(&text, &path)?,
-            // an earlier release wrote what is there
+            // Any existing blobs predate encryption support.
             Err(error) if error.kind() == io::ErrorKind::NotFound => {
                 let there =
                     any_blob(&data_dir.join("blobs")).map_err(|error| Error::data_dir(&path, &error))?;
@@ -68,12 +70,12 @@ impl KeysInUse {
         Ok(Self { path, ways })
     }
 
-    /// Reads them, along with those that the bucket lists.
+    /// Reads the data directory's list, merged with the bucket's.
     pub(crate) fn read_with(data_dir: &Path, bucket: Option<&Bucket>) -> Result<Self, Error> {
         let mut in_use = Self::read(data_dir)?;
         if let Some(bucket) = bucket {
             if !in_use.path.exists() {
-                // Cached files say nothing about how they are encrypted.
+                // The presence of cached files does not imply that they are plaintext.
                 in_use.ways.clear();
             }
             in_use.ways.extend(parse(&bucket.keys()?, Path::new("`keys` in the bucket"))?);
@@ -88,7 +90,7 @@ impl KeysInUse {
         bucket.upload(Path::new(crate::data_dir::KEYS), &mut text.as_bytes())
     }
 
-    /// Refuses keys with which not everything can be read.
+    /// Fails if the keyring lacks a key that is in use.
     pub(crate) fn check(&self, keys: &Keyring) -> Result<(), Error> {
         for way in &self.ways {
             if let Lies::SealedWith(key) = way
@@ -105,12 +107,12 @@ impl KeysInUse {
         self.ways.contains(&way)
     }
 
-    /// Remembers that files may lie in this way. Durable when this returns.
+    /// Durably adds an encryption state to the list.
     pub(crate) fn add(&mut self, way: Lies) -> Result<(), Error> {
         if self.ways.insert(way) { self.write() } else { Ok(()) }
     }
 
-    /// Remembers that all of them lie in this way.
+    /// Records that all files have this encryption state.
     pub(crate) fn only(&mut self, way: Lies) -> Result<(), Error> {
         self.ways = BTreeSet::from([way]);
         self.write()

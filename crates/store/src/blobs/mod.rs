@@ -1,4 +1,4 @@
-//! Files that are named by their content: configurations, plans, logs, states, reports.
+//! Content-addressed storage for configurations, plans, logs, states and reports.
 
 mod blob;
 mod cache;
@@ -32,27 +32,26 @@ use crate::bucket::Bucket;
 use crate::data_dir::UNFINISHED;
 use crate::{Digest, Error, blocking};
 
-/// What stands behind the name of a blob that is sealed.
+/// The file extension of encrypted blobs.
 pub(crate) const SEALED: &str = "sealed";
 
-/// The blobs of a data directory, for reading: `blobs/<first two digits>/<digest>`, for this user alone (0600), with
-/// `.sealed` behind it where it is encrypted.
+/// Read access to blobs, stored with mode 0600 at `blobs/<first two digits>/<digest>`, plus `.sealed` if encrypted.
 ///
-/// A blob that was acknowledged is there as a whole, also after a power cut, and never changes.
+/// An acknowledged blob is complete, durable and immutable.
 #[derive(Debug, Clone)]
 pub struct Blobs {
     dir: Arc<Path>,
     keys: Keyring,
-    /// If there is one, `dir` is its cache.
+    /// The backing bucket, if any. `dir` is then its cache.
     bucket: Option<Bucket>,
 }
 
-/// The blobs of a data directory, for reading and writing. Putting the same content twice is fine. What no record refers to
-/// goes a day after it was put last.
+/// Read and write access to blobs. Writes are idempotent. An unreferenced blob may be deleted a day after its last
+/// write.
 #[derive(Debug, Clone)]
 pub struct BlobStore {
     blobs: Blobs,
-    /// Held by who gives a blob its name, and alone by who takes one away.
+    /// Held shared to publish a blob, and exclusively to delete one.
     publishing: Arc<RwLock<()>>,
 }
 
@@ -64,33 +63,33 @@ impl Deref for BlobStore {
     }
 }
 
-/// A blob that was put.
+/// The result of storing a blob.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct PutBlob {
-    /// Its name.
+    /// The content's digest.
     pub digest: Digest,
-    /// The bytes of its content.
+    /// The content's size in bytes.
     pub size: u64,
 }
 
 impl Blobs {
-    /// The keys that it reads and writes with.
+    /// Returns the encryption keyring.
     pub const fn keys(&self) -> &Keyring {
         &self.keys
     }
 
-    /// Where the blob with this digest is, or would be, when it lies in clear.
+    /// Returns the path of a blob's unencrypted file.
     fn clear_path(&self, digest: Digest) -> PathBuf {
         let name = digest.to_string();
         self.dir.join(&name[..2]).join(name)
     }
 
-    /// The same when it is sealed.
+    /// Returns the path of a blob's encrypted file.
     fn sealed_path(&self, digest: Digest) -> PathBuf {
         self.clear_path(digest).with_extension(SEALED)
     }
 
-    /// The file of the blob with this digest, as a blob that is put now would have it.
+    /// Returns the path at which a blob would be written with the current keyring.
     pub fn path(&self, digest: Digest) -> PathBuf {
         match self.keys.current() {
             Some(_) => self.sealed_path(digest),
@@ -98,10 +97,10 @@ impl Blobs {
         }
     }
 
-    /// Opens a blob for reading. Its content is not verified.
+    /// Opens a blob without verifying its digest.
     ///
     /// # Errors
-    /// [`Error::NotFound`], [`Error::Blob`]; [`Error::NoKey`], [`Error::BlobDamaged`] of one that is sealed.
+    /// [`Error::NotFound`] if it is missing; [`Error::NoKey`] or [`Error::BlobDamaged`] if it cannot be decrypted.
     pub async fn open(&self, digest: Digest) -> Result<Blob, Error> {
         let blobs = self.clone();
         blocking(move || blobs.open_now(digest)).await
@@ -126,7 +125,7 @@ impl Blobs {
 
     fn open_file(&self, digest: Digest) -> Result<Blob, Error> {
         let (sealed, clear) = (self.sealed_path(digest), self.clear_path(digest));
-        // Either may be made, and the other removed then, while this looks. So each is asked for again.
+        // Key rotation may replace one form with the other between attempts, so retry the first.
         for path in [&sealed, &clear, &sealed] {
             match File::open(path) {
                 Ok(file) if *path == sealed => return Blob::sealed(file, path, &self.keys),
@@ -138,11 +137,10 @@ impl Blobs {
         Err(Error::NotFound(format!("blob {digest}")))
     }
 
-    /// Opens a blob of which all will be read, after holding its content against its name: one that was damaged, or exchanged for
-    /// another, is handed to nobody.
+    /// Opens a blob after verifying its digest, which detects corrupt or swapped files.
     ///
     /// # Errors
-    /// As [`read`](Self::read).
+    /// See [`read`](Self::read).
     pub async fn open_verified(&self, digest: Digest) -> Result<Blob, Error> {
         let blobs = self.clone();
         blocking(move || blobs.open_verified_now(digest)).await
@@ -161,10 +159,10 @@ impl Blobs {
         if Digest::new(sha256) == digest { Ok(blob) } else { Err(Error::BlobDamaged { path }) }
     }
 
-    /// The whole content of a blob, verified.
+    /// Reads and verifies a whole blob.
     ///
     /// # Errors
-    /// As [`open`](Self::open); [`Error::BlobDamaged`] when it is not what was put.
+    /// [`Error::BlobDamaged`] on a digest mismatch. See also [`open`](Self::open).
     pub async fn read(&self, digest: Digest) -> Result<Vec<u8>, Error> {
         let blobs = self.clone();
         blocking(move || {
@@ -179,19 +177,19 @@ impl Blobs {
         .await
     }
 
-    /// Reads a blob to its end, and holds it against its name.
+    /// Verifies a blob's content against its digest.
     ///
     /// # Errors
-    /// As [`read`](Self::read).
+    /// See [`read`](Self::read).
     pub async fn verify(&self, digest: Digest) -> Result<(), Error> {
         self.open_verified(digest).await.map(drop)
     }
 
-    /// A file in which other processes can read the content, which is verified: that of the blob if it lies in clear, or else
-    /// `copy`, which is made for it, for this user alone.
+    /// Verifies a blob, and returns a plaintext file for other processes to read. An encrypted or bucket-backed blob is
+    /// written to `copy`, with mode 0600.
     ///
     /// # Errors
-    /// As [`read`](Self::read); [`Error::Blob`] when the copy can't be written.
+    /// See [`read`](Self::read).
     pub async fn in_clear(&self, digest: Digest, copy: PathBuf) -> Result<PathBuf, Error> {
         let blobs = self.clone();
         blocking(move || {
@@ -212,10 +210,10 @@ impl Blobs {
         .await
     }
 
-    /// Bytes as they lie on the disk: sealed if this seals.
+    /// Encrypts bytes with the current key, or returns them unchanged if there is none.
     ///
     /// # Errors
-    /// When the operating system has no random bytes.
+    /// Fails if the OS random number generator fails.
     pub fn seal(&self, bytes: Vec<u8>) -> io::Result<Vec<u8>> {
         match self.keys.current() {
             Some(key) => seal::seal(key, &bytes),
@@ -223,10 +221,10 @@ impl Blobs {
         }
     }
 
-    /// What [`seal`](Self::seal) was given. `path` is what words call it.
+    /// Reverses [`seal`](Self::seal). `path` is used in errors.
     ///
     /// # Errors
-    /// [`Error::NoKey`], [`Error::BlobDamaged`].
+    /// [`Error::NoKey`] or [`Error::BlobDamaged`] if decryption fails.
     pub fn unseal(&self, bytes: Vec<u8>, path: &Path) -> Result<Vec<u8>, Error> {
         if seal::sealed_with(&bytes).is_none() {
             return Ok(bytes);
@@ -240,13 +238,13 @@ impl BlobStore {
         Self { blobs: Blobs { dir: dir.into(), keys, bucket }, publishing: Arc::default() }
     }
 
-    /// The same, for who only reads.
+    /// Returns a read-only view.
     pub(crate) const fn reader(&self) -> &Blobs {
         &self.blobs
     }
 }
 
-/// Writes all of the source.
+/// Copies `source` to `into`, naming the failing side in errors.
 fn copy(
     mut source: impl Read,
     name: &Path,
@@ -278,7 +276,7 @@ pub(crate) fn digest_of(path: &Path) -> Option<Digest> {
     path.file_stem()?.to_str()?.parse().ok()
 }
 
-/// A name that nobody else uses.
+/// Returns a unique temporary path.
 fn unfinished_name(blobs: &Path) -> PathBuf {
     static COUNT: AtomicU64 = AtomicU64::new(0);
     let name = format!("{}-{}", std::process::id(), COUNT.fetch_add(1, Ordering::Relaxed));

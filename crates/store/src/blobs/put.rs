@@ -12,52 +12,37 @@ use super::{Blob, BlobStore, Blobs, PutBlob, SEALED, copy, unfinished_name};
 use crate::{Digest, Error, blocking};
 
 impl BlobStore {
-    /// Keeps these bytes.
-    ///
-    /// # Errors
-    /// [`Error::Blob`]: nothing was kept.
+    /// Stores bytes as a blob.
     pub async fn put_bytes(&self, bytes: impl Into<Vec<u8>>) -> Result<PutBlob, Error> {
         let (blobs, bytes) = (self.clone(), bytes.into());
         blocking(move || blobs.put(bytes.as_slice(), Path::new("bytes in memory"))).await
     }
 
-    /// Keeps a copy of what a file holds now.
+    /// Stores a copy of a regular file.
     ///
-    /// A copy and never a hard link: terraform writes its state file in place, and would write into the
-    /// blob. The digest is that of the bytes that were copied, even if the file changes meanwhile.
-    ///
-    /// # Errors
-    /// [`Error::Blob`], also when the file can't be read or is none: nothing was kept.
+    /// It never hard-links, because Terraform rewrites its state file in place. The digest covers the copied bytes,
+    /// even if the file changes meanwhile.
     pub async fn put_file(&self, path: impl AsRef<Path>) -> Result<PutBlob, Error> {
         let (blobs, path) = (self.clone(), path.as_ref().to_owned());
         blocking(move || blobs.put(open_regular(&path)?, &path)).await
     }
 
-    /// The same of a file that is open. `path` is what words call it.
-    ///
-    /// # Errors
-    /// [`Error::Blob`]: nothing was kept.
+    /// Stores a copy of an open file. `path` is used in errors.
     pub async fn put_opened(&self, file: File, path: impl AsRef<Path>) -> Result<PutBlob, Error> {
         let (blobs, path) = (self.clone(), path.as_ref().to_owned());
         blocking(move || blobs.put(file, &path)).await
     }
 
-    /// Keeps what was written elsewhere first, as a request is.
-    ///
-    /// # Errors
-    /// [`Error::Blob`]: nothing was kept.
+    /// Stores buffered content, such as a request body.
     pub async fn put_blob(&self, blob: Blob) -> Result<PutBlob, Error> {
         let blobs = self.clone();
         blocking(move || blobs.put(blob.reader(), Path::new("the upload"))).await
     }
 
-    /// Keeps a file without writing it again: the blob is a second name of it (or a copy, where the file system
-    /// can't do that, or blobs are sealed), and it is this user's alone from now on.
+    /// Stores a file by hard-linking it and setting its mode to 0600. Copies it instead if linking is unsupported or
+    /// encryption is enabled.
     ///
-    /// For what nobody writes to any more: the log and the files of an execution that is over.
-    ///
-    /// # Errors
-    /// As for [`BlobStore::put_file`].
+    /// Use this only for files that no longer change, such as the output of a finished execution.
     pub async fn adopt_file(&self, path: impl AsRef<Path>) -> Result<PutBlob, Error> {
         let (blobs, path) = (self.clone(), path.as_ref().to_owned());
         blocking(move || blobs.adopt(&path)).await
@@ -81,7 +66,7 @@ impl BlobStore {
         let digest = Digest::new(sha256);
         let owned = || {
             if fs::symlink_metadata(source)?.is_symlink() {
-                // it would be the link that gets the other name
+                // A hard link would refer to the symlink itself.
                 return Err(io::ErrorKind::CrossesDevices.into());
             }
             file.set_permissions(Permissions::from_mode(0o600))
@@ -96,12 +81,12 @@ impl BlobStore {
         }
     }
 
-    /// Gives a file the name of its content, and has the disk keep both.
+    /// Links a file to its content-addressed path, durably.
     pub(super) fn publish(&self, file: &Path, digest: Digest) -> Result<(), Error> {
         let path = self.path(digest);
         self.try_publish(file, &path, digest).map_err(|error| error.of(&path))?;
         if self.keys.current().is_some() {
-            // what lay in clear is there a second time
+            // Remove any redundant plaintext copy.
             match fs::remove_file(self.clear_path(digest)) {
                 Err(error) if error.kind() != io::ErrorKind::NotFound => {
                     return Err(Error::blob(&path, &error));
@@ -119,7 +104,7 @@ impl BlobStore {
             _ => {}
         }
         let _no_sweep = self.publishing.read().unwrap_or_else(PoisonError::into_inner);
-        // a link never replaces what is there, as a rename would
+        // Unlike a rename, a link never replaces an existing file.
         match fs::hard_link(file, path) {
             Err(error) if error.kind() == io::ErrorKind::AlreadyExists => {
                 if !self.holds(path, digest)? {
@@ -128,25 +113,24 @@ impl BlobStore {
                     fs::hard_link(file, &other)?;
                     fs::rename(&other, path)?;
                 }
-                // so that a sweep sees that it was put again
+                // Update the ctime to restart the sweep's grace period.
                 fs::set_permissions(path, Permissions::from_mode(0o600))?;
             }
             done => done?,
         }
-        // The content, its name, and the directory's: without any of them the blob is lost in a power cut, also one
-        // that was there, since who put it may not have got so far. The content after its name, and not before: the
-        // file system writes all that has changed in its directories at once, so that the last two find nothing to
-        // do. A name whose content never came is not a blob that anybody was told of, and is replaced if it comes again.
+        // Sync the file and both directories, even for an existing blob, whose writer may have crashed before syncing.
+        // Syncing after the link lets one journal commit cover all three. A crash in between leaves only an
+        // unacknowledged blob, which the next write of that content replaces.
         File::open(path)?.sync_all()?;
         sync_directory(shard)?;
         sync_directory(&self.dir)?;
-        // Even if the bucket has it, so that a sweep sees that it was put again.
+        // Upload even an existing object, to restart the sweep's grace period.
         self.bucket.iter().try_for_each(|bucket| self.upload(bucket, path)).map_err(PublishError::Store)
     }
 }
 
 impl Blobs {
-    /// Whether a file of ours has this content.
+    /// Whether a blob file's content matches `digest`.
     pub(super) fn holds(&self, path: &Path, digest: Digest) -> Result<bool, PublishError> {
         let file = File::open(path)?;
         let blob = if path.extension().is_some_and(|extension| extension == SEALED) {
@@ -167,7 +151,7 @@ impl Blobs {
     }
 }
 
-/// Why a file did not get the name of its content.
+/// An error from publishing a blob.
 pub(super) enum PublishError {
     Io(io::Error),
     Store(Error),
@@ -188,8 +172,7 @@ impl PublishError {
     }
 }
 
-/// Whether a file can't be given another name, which does not keep anybody from copying it: another file system below,
-/// more names than this one gives to a file, or none at all, or the file of another user.
+/// Whether a failed hard link should fall back to a copy.
 fn can_be_copied(error: &io::Error) -> bool {
     matches!(
         error.kind(),
@@ -200,10 +183,10 @@ fn can_be_copied(error: &io::Error) -> bool {
     )
 }
 
-/// Opens a file of which all can be read.
+/// Opens a file, rejecting anything but a regular file.
 fn open_regular(path: &Path) -> Result<File, Error> {
     let unusable = |error: io::Error| Error::blob(path, &error);
-    // opening a FIFO would wait for somebody to write into it
+    // Opening a FIFO would block until it has a writer.
     if !fs::metadata(path).map_err(unusable)?.is_file() {
         return Err(unusable(io::Error::other("not a regular file")));
     }

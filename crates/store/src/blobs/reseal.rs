@@ -1,4 +1,4 @@
-//! A new key for what lies there already, or the first, or none any more.
+//! Rewrites stored files to enable, rotate or disable encryption.
 
 use std::fs::{self, File};
 use std::io::{self, Read as _, Write as _};
@@ -13,27 +13,27 @@ use crate::Error;
 use crate::bucket::Bucket;
 use crate::data_dir::DataDir;
 
-/// What was done, as far as it got.
+/// The progress or result of re-encryption.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Resealed {
-    /// Files that were written anew.
+    /// The number of files rewritten.
     pub rewritten: u64,
-    /// The bytes of their content.
+    /// The plaintext size of the rewritten files, in bytes.
     pub bytes: u64,
-    /// Files that lay as they should.
+    /// The number of files that needed no change.
     pub unchanged: u64,
-    /// Files that stay as they were, each with the reason.
+    /// An error message for each file that could not be rewritten.
     pub failed: Vec<String>,
 }
 
-/// Has all that is kept in a data directory lie as these keys write: blobs, and these small files beside them. A daemon may
-/// run meanwhile, if it was started with the same key: files are replaced as a whole, by the same content.
+/// Rewrites all blobs, and the small files in `beside`, with the current key. Files are replaced atomically, so a
+/// daemon with the same key may be running.
 ///
-/// What can't be read stays as it is and is told; then the old keys have to be kept. Calling again goes on.
+/// Unreadable files are reported and skipped, and the old keys then remain required. Calling again resumes.
 ///
 /// # Errors
-/// [`Error::NoKey`] when something is there for which no key is given, before anything is done; [`Error::Refused`] when a
-/// daemon runs that writes with another key; [`Error::DataDir`].
+/// [`Error::NoKey`], before any change, if a key in use is missing; [`Error::Refused`] if a running daemon writes with
+/// another key.
 pub(crate) fn reseal(
     data_dir: &Path,
     keys: &Keyring,
@@ -94,7 +94,7 @@ pub(crate) fn reseal(
 }
 
 impl Resealed {
-    /// `None` of a file that lay as it should, or is not there any more.
+    /// Counts one file's result. `None` means that it needed no change or no longer exists.
     fn count(&mut self, path: &Path, resealed: Result<Option<u64>, Error>) {
         match resealed {
             Ok(Some(bytes)) => {
@@ -139,7 +139,7 @@ impl BlobStore {
         Ok(Some(bytes))
     }
 
-    /// Has one file lie as this writes. Gives the bytes of its content if it was written anew.
+    /// Rewrites one blob with the current key. Returns its size if it was rewritten.
     fn reseal(&self, path: &Path) -> Result<Option<u64>, Error> {
         let sealed = path.extension().is_some_and(|extension| extension == SEALED);
         let digest = digest_of(path).ok_or_else(|| Error::damaged(path.display(), "it is not a blob"))?;
@@ -172,7 +172,7 @@ impl BlobStore {
     }
 }
 
-/// The same of a small file that is sealed as a whole.
+/// Re-encrypts a small file in memory. Returns its size if it was rewritten.
 fn reseal_small(blobs: &BlobStore, path: &Path) -> Result<Option<u64>, Error> {
     let cannot = |error: &io::Error| Error::blob(path, error);
     let mut bytes = Vec::new();
@@ -190,7 +190,7 @@ fn reseal_small(blobs: &BlobStore, path: &Path) -> Result<Option<u64>, Error> {
         let mut file = Replacement::begin(path)?;
         file.file().write_all(&sealed)?;
         if !path.exists() {
-            // its run is over, and nothing of it comes back
+            // The run has finished, so do not recreate its file.
             return Ok(());
         }
         file.commit_durably()

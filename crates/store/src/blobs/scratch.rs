@@ -1,3 +1,5 @@
+//! Temporary buffers that spill to disk.
+
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, Write};
 use std::os::unix::fs::OpenOptionsExt as _;
@@ -9,11 +11,11 @@ use super::blob::Blob;
 use super::unfinished_name;
 use crate::Error;
 
-/// Up to here it stays in memory.
+/// The size above which content spills to disk.
 const IN_MEMORY: usize = 64 * 1024;
 
-/// A place for bytes that nobody keeps: an answer until it is read, a request until it is understood. A few stay in memory,
-/// more go into a file without a name. Where blobs are sealed, that file is sealed as well, with a key that nobody keeps.
+/// A temporary buffer for request and response bodies. Large content spills to an unlinked file, which uses an
+/// ephemeral key if encryption is enabled.
 pub struct Scratch {
     blobs: Blobs,
     memory: Vec<u8>,
@@ -26,17 +28,14 @@ enum Spilled {
 }
 
 impl Blobs {
-    /// A place for bytes that nobody keeps.
+    /// Creates a temporary buffer.
     pub fn scratch(&self) -> Scratch {
         Scratch { blobs: self.clone(), memory: Vec::new(), file: None }
     }
 }
 
 impl Scratch {
-    /// What was written. Blocks.
-    ///
-    /// # Errors
-    /// [`Error::Blob`].
+    /// Returns the buffered content. Blocks.
     pub fn finish(self) -> Result<Blob, Error> {
         let dir = self.blobs.dir.clone();
         let done = match self.file {

@@ -1,3 +1,5 @@
+//! Streams content into a new blob.
+
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, Write};
 use std::os::unix::fs::OpenOptionsExt as _;
@@ -9,7 +11,7 @@ use seal::Sealer;
 use super::{BlobStore, PutBlob, unfinished_name};
 use crate::{Digest, Error};
 
-/// A blob that is being written. Without [`finish`](Self::finish) nothing is kept. Blocks.
+/// A blocking writer for a new blob. Dropping it without calling [`finish`](Self::finish) discards the content.
 pub struct BlobSink {
     blobs: BlobStore,
     unfinished: Unfinished,
@@ -22,10 +24,7 @@ enum Into {
 }
 
 impl BlobStore {
-    /// Begins a blob.
-    ///
-    /// # Errors
-    /// [`Error::Blob`].
+    /// Creates a writer for a new blob.
     pub fn sink(&self) -> Result<BlobSink, Error> {
         let path = unfinished_name(&self.dir);
         let begin = || {
@@ -43,15 +42,12 @@ impl BlobStore {
 }
 
 impl BlobSink {
-    /// The file that is written to, for words.
+    /// Returns the temporary file's path, for error messages.
     pub(super) fn path(&self) -> &Path {
         &self.unfinished.path
     }
 
-    /// Keeps what was written.
-    ///
-    /// # Errors
-    /// [`Error::Blob`]: nothing was kept.
+    /// Stores the written content as a blob.
     pub fn finish(self) -> Result<PutBlob, Error> {
         let blobs = self.blobs.clone();
         let (unfinished, _, blob) = self.end()?;
@@ -59,7 +55,8 @@ impl BlobSink {
         Ok(blob)
     }
 
-    /// Puts what was written in the place of a file, if it has this digest.
+    /// Atomically replaces `path` with the written content. Returns false instead if the content does not match
+    /// `digest`.
     pub(super) fn replace(self, digest: Digest, path: &Path) -> Result<bool, Error> {
         let (unfinished, file, blob) = self.end()?;
         if blob.digest != digest {
@@ -112,14 +109,14 @@ impl Write for BlobSink {
     }
 }
 
-/// A file without its name yet; gone when this is.
+/// A temporary file, deleted on drop.
 pub(super) struct Unfinished {
     pub(super) path: PathBuf,
 }
 
 impl Drop for Unfinished {
     fn drop(&mut self) {
-        // after a replacement it is not there any more, and what can't be removed now is at the next start
+        // The file may have been renamed. Leftovers are removed at the next start.
         let _ = fs::remove_file(&self.path);
     }
 }

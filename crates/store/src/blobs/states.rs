@@ -7,43 +7,28 @@ use crate::state_file::{StateResource, state_output_names, state_resources};
 use crate::{Digest, ReadStateError, StateMeta, StateOutput, blocking, state_outputs};
 
 impl Blobs {
-    /// What the state file in this blob says of itself.
-    ///
-    /// # Errors
-    /// [`ReadStateError`].
+    /// Reads the metadata of a stored state.
     pub async fn state_meta(&self, digest: Digest) -> Result<StateMeta, ReadStateError> {
         self.read_state(digest, |blob, path| StateMeta::read(blob.reader(), path)).await
     }
 
-    /// The outputs of the state file in this blob, by name. They are all of it that is in memory.
-    ///
-    /// # Errors
-    /// [`ReadStateError`].
+    /// Reads the outputs of a stored state, sorted by name, without buffering the rest.
     pub async fn state_outputs(&self, digest: Digest) -> Result<Vec<StateOutput>, ReadStateError> {
         self.read_state(digest, |blob, path| state_outputs(blob.reader(), path)).await
     }
 
-    /// The names of the outputs of the state file in this blob.
-    ///
-    /// # Errors
-    /// [`ReadStateError`].
+    /// Reads the output names of a stored state.
     pub async fn state_output_names(&self, digest: Digest) -> Result<Vec<String>, ReadStateError> {
         self.read_state(digest, |blob, path| state_output_names(blob.reader(), path)).await
     }
 
-    /// How many resources terraform manages by a state that is kept.
-    ///
-    /// # Errors
-    /// [`ReadStateError`].
+    /// Counts the managed resource instances in a stored state.
     pub async fn state_resource_count(&self, digest: Digest) -> Result<usize, ReadStateError> {
         let resources = self.state_resources(digest).await?;
         Ok(resources.iter().filter(|resource| resource.mode == "managed").count())
     }
 
-    /// The resources of a state that is kept.
-    ///
-    /// # Errors
-    /// [`ReadStateError`].
+    /// Reads the resources of a stored state.
     pub async fn state_resources(&self, digest: Digest) -> Result<Vec<StateResource>, ReadStateError> {
         self.read_state(digest, |blob, path| state_resources(blob.reader(), path)).await
     }
@@ -54,7 +39,7 @@ impl Blobs {
         read: impl FnOnce(&Blob, &Path) -> Result<T, ReadStateError> + Send + 'static,
     ) -> Result<T, ReadStateError> {
         let blobs = self.clone();
-        // its errors are those of the blob and those of what is in it
+        // The outer error comes from opening the blob, the inner one from parsing it.
         blocking(move || Ok(read(&blobs.open_now(digest)?, &blobs.path(digest)))).await?
     }
 }

@@ -1,4 +1,4 @@
-//! Removing blobs that nothing refers to.
+//! Garbage collection of unreferenced blobs.
 
 use std::collections::HashSet;
 use std::fs;
@@ -11,21 +11,21 @@ use std::time::{Duration, SystemTime};
 use super::{BlobStore, UNFINISHED, digest_of};
 use crate::{Digest, Error};
 
-/// What was put, or put again, less long ago stays: the record that refers to it may be still to come.
+/// Blobs written within this period are retained, because their records may not be committed yet.
 pub(super) const GRACE: Duration = Duration::from_secs(24 * 60 * 60);
 
-/// What a sweep removed.
+/// The result of garbage collection.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Swept {
-    /// Files.
+    /// The number of files deleted.
     pub files: u64,
-    /// Their bytes.
+    /// The number of bytes freed.
     pub bytes: u64,
 }
 
 impl BlobStore {
-    /// Removes blobs that are not among these and were not put of late. What can't be removed stays for the next time.
-    /// `may_delete` is false if another daemon may be using the bucket.
+    /// Deletes unreferenced blobs older than [`GRACE`]. Failed deletions are left for the next sweep. `may_delete` is
+    /// false if another daemon may be using the bucket.
     pub(crate) fn sweep(
         &self,
         referred_to: &HashSet<Digest>,
@@ -53,13 +53,13 @@ impl BlobStore {
         let mut files = Vec::new();
         for shard in listed(&self.dir)?.iter().filter(|shard| shard.is_dir() && !shard.ends_with(UNFINISHED))
         {
-            // what has another name is none of ours
+            // Ignore files that are not named by a digest.
             files.extend(listed(shard)?.into_iter().filter(|file| digest_of(file).is_some()));
         }
         Ok(files)
     }
 
-    /// Its bytes if it was removed.
+    /// Deletes the file if it is older than [`GRACE`], and returns its size.
     pub(super) fn remove_if_old(&self, file: &Path, now: SystemTime) -> Option<u64> {
         self.try_remove_if_old(file, now).unwrap_or_else(|error| {
             if error.kind() != io::ErrorKind::NotFound {
@@ -69,11 +69,11 @@ impl BlobStore {
         })
     }
 
-    /// Whoever puts the same content meanwhile waits, and puts it anew.
+    /// Holds the publishing lock, so a concurrent write of the same content waits and then recreates the blob.
     fn try_remove_if_old(&self, file: &Path, now: SystemTime) -> io::Result<Option<u64>> {
         let _alone = self.publishing.write().unwrap_or_else(PoisonError::into_inner);
         let metadata = fs::symlink_metadata(file)?;
-        // the time of its last name or of its last touch, whichever is later
+        // Both linking and storing the blob again update its ctime.
         let changed = u64::try_from(metadata.ctime()).unwrap_or_default();
         let changed = SystemTime::UNIX_EPOCH + Duration::from_secs(changed);
         if now.duration_since(changed).is_ok_and(|age| age >= GRACE) {

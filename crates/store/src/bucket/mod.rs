@@ -39,15 +39,15 @@ impl Bucket {
     pub(crate) fn keys(&self) -> Result<String, Error> {
         let mut text = Vec::new();
         if !self.0.get(Path::new(KEYS), None, &mut text)? {
-            let place = self.0.place();
+            let location = self.0.location();
             return Err(Error::Bucket(format!(
-                "{place} does not have this installation's files; check `url` and `endpoint`"
+                "{location} does not have this installation's files; check `url` and `endpoint`"
             )));
         }
         Ok(String::from_utf8_lossy(&text).into_owned())
     }
 
-    /// Stores an object, whole or not at all.
+    /// Uploads an object atomically.
     pub(crate) fn upload(&self, name: &Path, content: &mut dyn Read) -> Result<(), Error> {
         self.0.put(name, content)
     }

@@ -25,8 +25,8 @@ const PART: u64 = 8 << 20;
 pub(super) struct Client {
     s3: AmazonS3,
     root: Key,
-    /// For messages.
-    place: String,
+    /// The `s3://` URL, for messages.
+    location: String,
     runtime: Handle,
     /// Its sender is in a task, so it closes when the runtime shuts down.
     is_running: watch::Receiver<()>,
@@ -34,11 +34,11 @@ pub(super) struct Client {
 
 impl std::fmt::Debug for Client {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.write_str(&self.place)
+        f.write_str(&self.location)
     }
 }
 
-/// Limits silence rather than the time of a whole transfer.
+/// Builds an HTTP client with a read timeout instead of a total timeout.
 #[derive(Debug)]
 struct Connector;
 
@@ -121,7 +121,7 @@ impl Client {
         let root = Key::from(format!("{prefix}/{directory}"));
         let (running, is_running) = watch::channel(());
         tasks::spawn(async move { running.closed().await });
-        Ok(Self { s3, place: format!("s3://{name}/{root}"), root, runtime: Handle::current(), is_running })
+        Ok(Self { s3, location: format!("s3://{name}/{root}"), root, runtime: Handle::current(), is_running })
     }
 
     /// Blocks on a request. A shutdown ends it with an error, because its timers would panic.
@@ -136,8 +136,8 @@ impl Client {
         })
     }
 
-    pub(super) fn place(&self) -> &str {
-        &self.place
+    pub(super) fn location(&self) -> &str {
+        &self.location
     }
 
     fn key(&self, name: &Path) -> Key {

@@ -17,7 +17,7 @@ impl Client {
         ))
     }
 
-    pub(super) fn place(&self) -> &str {
+    pub(super) fn location(&self) -> &str {
         match *self {}
     }
 

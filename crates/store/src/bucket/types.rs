@@ -2,7 +2,7 @@
 
 use std::time::SystemTime;
 
-/// Where a bucket is. Holds credentials, so it has no `Debug`.
+/// A bucket's connection settings. Holds credentials, so it has no `Debug`.
 #[derive(Clone)]
 pub struct BucketSettings {
     /// The bucket's name.

@@ -130,7 +130,7 @@ pub(crate) enum Readers {
 }
 
 impl Readers {
-    /// For single statements.
+    /// Acquires a connection for a single query.
     pub(crate) fn reader(&self) -> BoxFuture<'_, Result<Db, Error>> {
         Box::pin(async move {
             match self {
@@ -140,7 +140,7 @@ impl Readers {
         })
     }
 
-    /// For statements that have to see the same moment.
+    /// Begins a read transaction, for queries that need a consistent view.
     pub(crate) fn snapshot(&self) -> BoxFuture<'_, Result<Db, Error>> {
         Box::pin(async move {
             match self {

@@ -18,7 +18,7 @@ impl DatabaseUrl {
         self.0.read().unwrap_or_else(PoisonError::into_inner).clone()
     }
 
-    /// Has new connections use the user and password of `text`, unless it differs in anything else.
+    /// Uses the credentials in `text` for new connections, unless any other part of the URL differs.
     pub fn rotate(&self, text: &str) {
         if without_credentials(text) == without_credentials(&self.text()) {
             *self.0.write().unwrap_or_else(PoisonError::into_inner) = text.into();

@@ -11,7 +11,7 @@ use crate::Error;
 /// A version, a name and SQL.
 type Step = (i64, &'static str, &'static str);
 
-/// In their order; a migration that was released never changes.
+/// The SQLite migrations, in order. Never edit a released one.
 pub(super) const SQLITE: [Step; 25] = [
     (1, "records", include_str!("../../migrations/0001_records.sql")),
     (2, "state keeper", include_str!("../../migrations/0002_state_keeper.sql")),
@@ -40,12 +40,12 @@ pub(super) const SQLITE: [Step; 25] = [
     (25, "former secrets", include_str!("../../migrations/0025_former_secrets.sql")),
 ];
 
-/// The newest that this release knows.
+/// Returns the latest schema version that this release supports.
 pub(crate) fn newest_migration() -> i64 {
     SQLITE.last().map_or(0, |(version, ..)| *version)
 }
 
-/// The first creates the schema that SQLite has at the same version.
+/// The PostgreSQL migrations. The first creates the schema that SQLite has at the same version.
 #[cfg(any(test, feature = "postgres"))]
 pub(super) const POSTGRES: [Step; 8] = [
     (18, "schema", include_str!("../../migrations/postgres/0018_schema.sql")),
@@ -82,7 +82,7 @@ mod tests {
     use super::{POSTGRES, SQLITE};
 
     #[test]
-    fn every_migration_in_the_folder_is_applied_in_its_order() {
+    fn migration_lists_match_files() {
         for (folder, steps) in [("migrations", &SQLITE[..]), ("migrations/postgres", &POSTGRES[..])] {
             let files =
                 std::fs::read_dir(std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join(folder)).unwrap();

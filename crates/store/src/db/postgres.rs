@@ -25,7 +25,7 @@ use crate::{DatabaseFailure, Error};
 
 const READERS: u32 = 8;
 
-/// How long the server may be silent. A partition does not close a TCP connection.
+/// The timeout for each response. A network partition does not close a TCP connection.
 const SILENCE_LIMIT: Duration = Duration::from_secs(30);
 
 /// A connection that was idle this long is tested before use.
@@ -143,7 +143,7 @@ pub(crate) struct Connection {
     /// `None` after it was lost.
     db: Option<PoolConnection<Postgres>>,
     in_transaction: bool,
-    /// A statement was sent, and its answer was not read to the end.
+    /// Whether a statement's response is still unread.
     is_busy: bool,
     last_loss: LastLoss,
 }
@@ -293,7 +293,7 @@ fn convert(error: sqlx::Error) -> Error {
     Error::Database { kind, reason: error.to_string() }
 }
 
-/// What an SQLSTATE means.
+/// Classifies an SQLSTATE code.
 fn kind_of(code: &str) -> DatabaseFailure {
     match (code, code.get(..2).unwrap_or_default()) {
         ("23505", _) => DatabaseFailure::Duplicate,
@@ -314,7 +314,7 @@ mod tests {
     use super::{TEST_AFTER, escape, needs_test, unescape};
 
     #[test]
-    fn a_recently_used_connection_is_tested_only_after_a_recent_loss() {
+    fn recent_connection_is_pinged_only_after_loss() {
         let recent = TEST_AFTER / 2;
         assert!(needs_test(TEST_AFTER, None));
         assert!(needs_test(recent, Some(recent)));
@@ -324,7 +324,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn escaping_is_reversible_and_keeps_the_order(one in "[\\x00-\\x04a]{0,6}", other in "[\\x00-\\x04a]{0,6}") {
+        fn escaping_round_trips_and_preserves_order(one in "[\\x00-\\x04a]{0,6}", other in "[\\x00-\\x04a]{0,6}") {
             prop_assert!(!escape(&one).contains('\0'));
             prop_assert_eq!(&unescape(&escape(&one)), &one);
             prop_assert_eq!(escape(&one).cmp(&escape(&other)), one.cmp(&other));

@@ -73,7 +73,7 @@ impl Row {
     }
 }
 
-/// Can be read from a column.
+/// A type that can be decoded from a column.
 pub(crate) trait Column<'r>: Sized {
     fn read(row: &'r Row, position: usize) -> Result<Self, Error>;
 }
@@ -126,7 +126,7 @@ converted! {
     bool = |number: i64| Ok(number != 0);
 }
 
-/// Can be read from a whole row: its first column, or a tuple of its first columns.
+/// A type that can be decoded from a row's leading columns.
 pub(crate) trait FromRow: Sized {
     fn from_row(row: &Row) -> Result<Self, Error>;
 }

@@ -13,10 +13,10 @@ use super::format1;
 use super::migrations::{self, SQLITE, migrator};
 use crate::Error;
 
-/// Begins a transaction that is the writer from its start: one that became it later could fail as busy without waiting.
+/// Takes the write lock up front, because a later upgrade could fail as busy without waiting.
 pub(crate) const BEGIN: &str = "BEGIN IMMEDIATE";
 
-/// Reads that can go on at once.
+/// The size of the reader pool.
 const READERS: u32 = 4;
 
 /// How long to wait for another process that holds the database, or for a free reader.
@@ -26,10 +26,9 @@ fn options(database: &Path) -> SqliteConnectOptions {
     SqliteConnectOptions::new().filename(database).busy_timeout(PATIENCE).foreign_keys(true)
 }
 
-/// The one connection that writes.
+/// Opens the single write connection.
 pub(crate) async fn writer(database: &Path) -> Result<SqliteConnection, Error> {
-    // FULL: in WAL mode each commit waits until the disk has it (one fdatasync), so that what was acknowledged
-    // survives a power cut
+    // With FULL, each WAL commit is synced to disk, so acknowledged writes survive a power failure.
     let options = options(database).journal_mode(SqliteJournalMode::Wal).synchronous(SqliteSynchronous::Full);
     Ok(options.connect().await?)
 }
@@ -43,22 +42,18 @@ pub(crate) async fn buffered(mut db: SqliteConnection) -> Result<SqliteConnectio
     Ok(db)
 }
 
-/// Bytes of the log (`signalbox.db-wal`) that SQLite writes before it moves them to the database and begins the log
-/// anew: 1,000 pages of 4 KiB with their headers.
+/// The size at which SQLite checkpoints and restarts its WAL: 1,000 pages of 4 KiB, plus headers.
 const LOG_SIZE: u64 = 1000 * (4096 + 24) + 32;
 
-/// Makes the log as long as it gets, with nothing in it.
+/// Preallocates the WAL.
 ///
-/// A commit that makes a file longer waits for the file system's own journal as well, which takes milliseconds; one
-/// that writes over what is there waits for its bytes alone, a fraction of that. And on a full disk there is still
-/// space to write down how runs end. After an error there is no telling what is left of the transaction: the
-/// connection is of no use any more.
+/// Overwriting is much faster than appending, which also waits for the file system's journal. It also reserves space to
+/// record run results on a full disk. After an error, discard the connection: its transaction state is unknown.
 pub(crate) async fn lengthen_log(db: &mut SqliteConnection, database: &Path) -> Result<(), Error> {
     if std::fs::metadata(crate::wal::path(database)).is_ok_and(|log| log.len() >= LOG_SIZE) {
         return Ok(());
     }
-    // without a cache the pages of a transaction go into the log before its end, and count for nothing if that is a
-    // rollback
+    // A tiny cache spills the pages to the WAL before the transaction rolls back.
     db.execute("PRAGMA cache_size = 1").await?;
     fill_log(db).await?;
     db.execute("ROLLBACK").await?;
@@ -73,7 +68,7 @@ async fn fill_log(db: &mut SqliteConnection) -> Result<(), Error> {
     Ok(())
 }
 
-/// A connection to read a database as a whole, that changes nothing of it.
+/// Opens a database for verification or backup, without modifying it.
 pub(crate) async fn to_copy(database: &Path) -> Result<SqliteConnection, Error> {
     // Closing a writable connection checkpoints and removes the log, even a damaged one. A read-only connection
     // leaves an empty log behind if there was none.
@@ -81,7 +76,7 @@ pub(crate) async fn to_copy(database: &Path) -> Result<SqliteConnection, Error> 
     Ok(options(database).create_if_missing(false).read_only(has_log).connect().await?)
 }
 
-/// Connections that can only read; they see what was committed when their statement began.
+/// Creates the pool of read-only connections.
 pub(crate) fn reader_pool(database: &Path) -> SqlitePool {
     SqlitePoolOptions::new()
         .max_connections(READERS)
@@ -90,12 +85,12 @@ pub(crate) fn reader_pool(database: &Path) -> SqlitePool {
         .connect_lazy_with(options(database).read_only(true))
 }
 
-/// Brings the database to the format of this release.
+/// Migrates the database to the current schema.
 pub(crate) async fn migrate(db: &mut SqliteConnection, database: &Path) -> Result<(), Error> {
     if format1::is_used(db).await? {
         format1::convert(db).await?;
     }
-    // not `run`: its future can't cross threads as far as the compiler sees, for which sqlx has this way around
+    // The compiler cannot prove that the future of `run` is `Send`; `run_direct` is sqlx's workaround.
     let migrated = migrator(&SQLITE).run_direct(None, db, false).await;
     migrated.map_err(|error| migrations::failure(error, database, Error::from))
 }
@@ -128,7 +123,7 @@ pub(crate) async fn is_migrated(db: &mut SqliteConnection, database: &Path) -> R
     Ok(applied.len() == SQLITE.len())
 }
 
-/// What SQLite finds wrong with the file. `deep` also compares indexes with their tables and checks foreign keys.
+/// Runs SQLite's integrity check. `deep` also compares indexes with their tables and checks foreign keys.
 pub(crate) async fn structure(db: &mut SqliteConnection, deep: bool) -> Result<Vec<String>, Error> {
     let check = if deep { "PRAGMA integrity_check(20)" } else { "PRAGMA quick_check(20)" };
     let mut found: Vec<String> = sqlx::query_scalar(check).fetch_all(&mut *db).await?;
@@ -160,7 +155,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn changed_pages_are_buffered_up_to_a_limit() {
+    async fn dirty_pages_spill_above_limit() {
         let directory = tempfile::tempdir().unwrap();
         let path = directory.path().join("test.db");
         std::fs::write(&path, "").unwrap();

@@ -13,7 +13,7 @@ impl Value {
     }
 }
 
-/// Can be a parameter.
+/// A type that can be bound as a query parameter.
 pub(crate) trait Bind {
     const NULL: Value;
 

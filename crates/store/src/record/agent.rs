@@ -14,7 +14,7 @@ pub struct Agent {
     pub id: AgentId,
     /// Its pool.
     pub pool: AgentPoolId,
-    /// What it says of itself.
+    /// The agent's self-reported metadata.
     pub description: AgentDescription,
     /// Its last recorded contact.
     pub last_seen: Timestamp,
@@ -34,12 +34,12 @@ pub struct AgentDescription {
     pub data_dir: String,
     /// How many jobs it executes at once.
     pub slots: u32,
-    /// Whether it takes jobs.
+    /// Whether the agent accepts jobs.
     pub availability: lifecycle::job::Availability,
 }
 
 impl AgentDescription {
-    /// What the agents of a plan and its apply must have in common.
+    /// Returns the platform and data directory, which must match between a plan's agent and its apply's.
     pub fn site(&self) -> String {
         format!("{} {}", self.platform, self.data_dir)
     }
@@ -64,7 +64,7 @@ pub struct JobRecord {
     pub result: Option<String>,
 }
 
-/// What is stored together with a job's event. `None` keeps a field.
+/// The fields to update with a job's event. `None` leaves a field unchanged.
 #[derive(Debug, Clone, Default)]
 pub struct JobUpdate {
     /// See [`JobRecord::site`].

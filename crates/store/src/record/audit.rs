@@ -7,7 +7,7 @@ use std::str::FromStr;
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
-/// Who did what. It never holds a secret or free text.
+/// An audited action. It never holds a secret or free text.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AuditEvent {
     /// The principal.
@@ -16,11 +16,11 @@ pub struct AuditEvent {
     pub token: Option<String>,
     /// The kind of event.
     pub action: String,
-    /// What it was done to.
+    /// The action's target.
     pub target: String,
     /// The names of the attributes that were set.
     pub attributes: Vec<String>,
-    /// The values of those that cannot be secret, such as an access level.
+    /// The values of attributes that cannot be secret, such as an access level.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub facts: BTreeMap<String, serde_json::Value>,
     /// The records involved. The store adds their names, their parents, and the records that the write creates.
@@ -48,7 +48,7 @@ impl AuditResource {
 pub struct AuditEntry {
     /// Its position and time.
     pub cursor: AuditCursor,
-    /// What happened.
+    /// The recorded event.
     pub event: AuditEvent,
 }
 

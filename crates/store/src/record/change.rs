@@ -12,7 +12,7 @@ pub fn change_id(cause: &[&str]) -> ChangeId {
     ChangeId::from_entropy(std::array::from_fn(|index| digest.as_bytes()[index]))
 }
 
-/// A change, as far as one user may see it.
+/// A summary of a change, limited to the runs that one user may see.
 #[derive(Debug, Clone, PartialEq)]
 pub struct ChangeOutline {
     /// Its ID.

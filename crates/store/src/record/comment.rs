@@ -5,13 +5,13 @@ use serde::{Deserialize, Serialize};
 
 use super::ObjectData;
 
-/// What somebody said of a run, which is its parent, beside an action.
+/// A standalone comment on its parent run.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub struct Comment {
-    /// Who.
+    /// The author's name.
     pub by: String,
-    /// What.
+    /// The comment's text.
     pub body: String,
     /// Set if it records a decision that does not change the run's state.
     #[serde(default, skip_serializing_if = "Option::is_none")]

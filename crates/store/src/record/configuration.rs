@@ -1,3 +1,5 @@
+//! Configuration versions.
+
 use jiff::Timestamp;
 use lifecycle::Backing;
 use lifecycle::id::{ConfigurationVersionId, WorkspaceId};
@@ -6,33 +8,33 @@ use serde::{Deserialize, Serialize};
 use super::vcs::PinnedCommit;
 use crate::Digest;
 
-/// A configuration that runs can be made of: a tar.gz in the blobs.
+/// A version of a workspace's Terraform configuration, stored as a `.tar.gz` blob.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ConfigurationVersion {
-    /// Which.
+    /// The version's ID.
     pub id: ConfigurationVersionId,
-    /// Whose.
+    /// The owning workspace.
     pub workspace: WorkspaceId,
-    /// Where it came from: `tfe-api`, `terraform+cloud`, `git`, …
+    /// The origin, such as `tfe-api`, `terraform+cloud` or `git`.
     pub source: String,
-    /// Whether its content is there.
+    /// The upload status.
     pub status: ConfigurationStatus,
-    /// The commit that it was taken from.
+    /// The source commit, if any.
     pub commit: Option<Commit>,
-    /// What is to come of it.
+    /// How runs may use this version.
     pub purpose: ConfigurationPurpose,
-    /// When it was announced.
+    /// The creation time.
     pub created_at: Timestamp,
-    /// Who announced it; `None` for one that a run took from the source of its workspace.
+    /// The creator, or `None` if a run fetched it from the workspace's source.
     pub created_by: Option<String>,
-    /// When it was uploaded, or errored.
+    /// When the upload succeeded or failed.
     pub finished_at: Option<Timestamp>,
-    /// Whether the content that was uploaded is still there.
+    /// The status of the backing data.
     pub backing: Backing,
 }
 
 impl ConfigurationVersion {
-    /// The blob with its content, if that is there.
+    /// Returns the archive's digest, if it is uploaded and not deleted.
     pub const fn digest(&self) -> Option<Digest> {
         match self.status {
             ConfigurationStatus::Uploaded { digest, .. } if matches!(self.backing, Backing::Kept) => {
@@ -42,27 +44,27 @@ impl ConfigurationVersion {
         }
     }
 
-    /// Whether it had content, and that was taken away.
+    /// Whether the backing data was soft-deleted or permanently deleted.
     pub const fn is_archived(&self) -> bool {
         !matches!(self.backing, Backing::Kept)
     }
 }
 
-/// What is to come of a configuration.
+/// Flags that control how runs use a configuration version.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct ConfigurationPurpose {
     /// Its runs are plan-only.
     pub speculative: bool,
-    /// It is for a saved plan, and counts as the workspace's only once that is applied.
+    /// Whether the version becomes current only after a run of it is applied.
     pub provisional: bool,
-    /// A run is queued as soon as its content is there.
+    /// Whether a run is queued when the upload completes.
     pub auto_queue_runs: bool,
 }
 
-/// What users decided about a configuration. An acceptance is final, a rejection is not.
+/// A user's decision on a configuration version. An acceptance is final, a rejection is not.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Verdict {
-    /// A user with the permission to apply agreed to all of it.
+    /// A user with apply permission approved the whole configuration.
     Accepted,
     /// A run of it was discarded or canceled.
     Rejected,
@@ -77,27 +79,27 @@ impl Verdict {
     }
 }
 
-/// Whether a configuration's content is there.
+/// The upload status of a configuration version.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum ConfigurationStatus {
-    /// Not yet.
+    /// Awaiting upload.
     Pending,
-    /// It is.
+    /// The archive is stored.
     Uploaded {
-        /// Of the tar.gz.
+        /// The archive's digest.
         digest: Digest,
-        /// Its bytes.
+        /// The archive's size in bytes.
         size: u64,
     },
-    /// It could not be taken.
+    /// The upload or fetch failed.
     Errored {
-        /// Why.
+        /// The error message.
         message: String,
     },
 }
 
 impl ConfigurationStatus {
-    /// The word in the API and in records.
+    /// Returns the name used in the API and the database.
     pub const fn as_str(&self) -> &'static str {
         match self {
             Self::Pending => "pending",
@@ -107,21 +109,21 @@ impl ConfigurationStatus {
     }
 }
 
-/// How taking a configuration ended.
+/// The outcome of uploading or fetching a configuration.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum ConfigurationResult {
-    /// Its content is in the blobs.
+    /// The archive is stored.
     Uploaded {
-        /// Of the tar.gz.
+        /// The archive's digest.
         digest: Digest,
-        /// Its bytes.
+        /// The archive's size in bytes.
         size: u64,
-        /// The commit that it was taken from.
+        /// The source commit, if any.
         commit: Option<Commit>,
     },
-    /// It could not be taken.
+    /// The upload or fetch failed.
     Errored {
-        /// Why.
+        /// The error message.
         message: String,
     },
 }
@@ -132,31 +134,31 @@ pub enum ConfigurationResult {
 pub struct Commit {
     /// The full hash.
     pub sha: String,
-    /// The branch or tag that it was found by.
+    /// The branch or tag that resolved to this commit.
     #[serde(rename = "ref")]
     pub reference: String,
     /// The repository, without credentials.
     pub url: String,
-    /// Its message, or the beginning of a long one.
+    /// The commit message, truncated if long.
     pub message: Option<String>,
     /// The name of its author.
     pub author: Option<String>,
-    /// Where it came from, if it was pinned when its run was queued.
+    /// The commit's provenance, if it was pinned when its run was queued.
     pub pinned: Option<Box<PinnedCommit>>,
 }
 
-/// A configuration to be announced.
+/// The parameters for creating a configuration version.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct NewConfigurationVersion {
-    /// A fresh id, made by the caller.
+    /// A new ID, generated by the caller.
     pub id: ConfigurationVersionId,
-    /// Whose.
+    /// The owning workspace.
     pub workspace: WorkspaceId,
     /// See [`ConfigurationVersion::source`].
     pub source: String,
     /// See [`ConfigurationVersion::purpose`].
     pub purpose: ConfigurationPurpose,
-    /// When.
+    /// The creation time.
     pub created_at: Timestamp,
     /// See [`ConfigurationVersion::created_by`].
     pub created_by: Option<String>,

@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use super::{Notification, Object, ObjectData, Project, RunTask, Variable, VariableSet, WorkspaceTask};
 use crate::Digest;
 
-/// What the config file declares. The same object has the same ID in every declaration.
+/// The objects declared in the config file. Their IDs are stable across reloads.
 #[derive(Debug, Clone, Default)]
 pub struct Declared {
     /// Its projects.
@@ -43,7 +43,7 @@ pub struct Labels {
     pub tag_names: BTreeSet<String>,
 }
 
-/// What the config file declared last, and may therefore change or delete. There is at most one.
+/// A singleton record of the objects that the config file last declared, and may therefore change or delete.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case", default)]
 pub struct FileInventory {
@@ -53,7 +53,7 @@ pub struct FileInventory {
     pub(crate) labels: BTreeMap<String, Labels>,
     /// See [`Declared::secrets`].
     pub secrets: BTreeSet<Digest>,
-    /// Of the whole declaration, so that an unchanged one needs no write.
+    /// A hash of the whole declaration, so that an unchanged one needs no write.
     pub(crate) fingerprint: Option<Digest>,
 }
 

@@ -2,7 +2,7 @@
 
 use lifecycle::id::{RunId, StateVersionId, WorkspaceId};
 
-/// What a workspace uses and holds, as lines of text.
+/// A workspace's search index, as lines of text.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Inventory {
     /// Its engine, providers and modules.
@@ -20,6 +20,6 @@ pub struct InventorySources {
     pub state: Option<StateVersionId>,
     /// Its last finished run that had a plan and could apply it.
     pub planned: Option<RunId>,
-    /// The last of those that was applied or had no changes.
+    /// Its last run that was applied or had no changes, excluding plan-only runs.
     pub succeeded: Option<RunId>,
 }

@@ -1,3 +1,5 @@
+//! The journal of run transitions.
+
 use std::fmt;
 
 use jiff::Timestamp;
@@ -5,18 +7,18 @@ use lifecycle::id::{RunEventId, RunId};
 use lifecycle::{Rule, State};
 use serde::{Deserialize, Serialize};
 
-/// Who did something.
+/// The initiator of an event.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Actor {
-    /// A person, by name.
+    /// A user, by name.
     User(String),
-    /// The daemon, by itself.
+    /// The daemon.
     System,
 }
 
 impl Actor {
-    /// The person's name.
+    /// Returns the user's name, or `None` for the daemon.
     pub fn user(&self) -> Option<&str> {
         match self {
             Self::User(name) => Some(name),
@@ -31,18 +33,18 @@ impl fmt::Display for Actor {
     }
 }
 
-/// One change of a run's state. Never changed, and there as long as its run.
+/// An immutable record of a run's state transition, retained as long as the run.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct JournalEntry {
-    /// For the API's `run-events`.
+    /// The ID in the API's `run-events`.
     pub id: RunEventId,
-    /// Whose state changed.
+    /// The run whose state changed.
     pub run: RunId,
-    /// Position in the journal of all runs: what was committed later has the higher number.
+    /// The position in the global journal, in commit order.
     pub seq: i64,
-    /// When.
+    /// The time of the transition.
     pub at: Timestamp,
-    /// Who.
+    /// The initiator of the transition.
     pub by: Actor,
     /// The state before; `None` for the creation of the run.
     pub from: Option<State>,
@@ -50,6 +52,6 @@ pub struct JournalEntry {
     pub to: State,
     /// The row of the transition table; `None` for the creation of the run.
     pub rule: Option<Rule>,
-    /// A person's comment, or the reason in words.
+    /// A user's comment or the daemon's explanation.
     pub why: Option<String>,
 }

@@ -1,18 +1,20 @@
+//! Workspace locks.
+
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
-/// A person's lock on a workspace.
+/// A manual lock on a workspace.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Lock {
     /// The user's name.
     pub by: String,
-    /// Why, in their words; may be empty.
+    /// The reason given, which may be empty.
     pub reason: String,
-    /// Since when.
+    /// When the lock was acquired.
     pub at: Timestamp,
 }
 
 impl Lock {
-    /// [`Lock::by`] of a lock that the daemon set itself, since a run left a state that it could not keep.
+    /// The [`Lock::by`] of a lock that the daemon set because it could not store a run's state.
     pub const DAEMON: &str = lifecycle::access::DAEMON;
 }

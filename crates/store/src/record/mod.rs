@@ -1,4 +1,4 @@
-//! What the store keeps, one module for each record.
+//! The record types, one per module.
 
 mod agent;
 mod agent_pool;
@@ -78,17 +78,17 @@ pub use workspace::{
     NamePattern, NewWorkspace, Origin, StateKeeper, Visibility, Workspace, WorkspaceFilter, WorkspaceOrder,
 };
 
-/// Which part of a list.
+/// Pagination parameters.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct PageRequest {
-    /// From 1 on.
+    /// The page number, starting at 1.
     pub number: u32,
-    /// Records on a page, at least 1.
+    /// The page size, at least 1.
     pub size: u32,
 }
 
 impl PageRequest {
-    /// The first page, of this many records.
+    /// Requests the first page of `size` records.
     pub const fn first(size: u32) -> Self {
         Self { number: 1, size }
     }
@@ -102,20 +102,20 @@ impl PageRequest {
     }
 }
 
-/// A part of a list that nobody has counted, newest first.
+/// A page of results without a total count.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Slice<T> {
-    /// The records in this part; empty past the end.
+    /// The records on this page; empty past the end.
     pub items: Vec<T>,
-    /// Whether there are more behind it.
+    /// Whether there is a next page.
     pub more: bool,
 }
 
-/// A part of a list, newest first.
+/// A page of results with a total count.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Page<T> {
     /// The records on this page; empty past the end.
     pub items: Vec<T>,
-    /// How many records there are on all pages, at the same moment.
+    /// The number of records on all pages, from the same snapshot.
     pub total: u64,
 }

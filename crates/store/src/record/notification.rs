@@ -9,19 +9,19 @@ use serde_json::Value;
 use super::ObjectData;
 use crate::Digest;
 
-/// Tells another system what happens to runs of the workspace or the project that is its parent.
+/// A notification configuration for the runs of its parent workspace or project.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub struct Notification {
-    /// What it is sent to.
+    /// The destination type.
     pub destination: Destination,
-    /// Whether anything is sent.
+    /// Whether notifications are sent.
     pub enabled: bool,
-    /// Where to. Whoever knows it may often write there, so it is kept as a sensitive value is ([`SALT`](super::SALT)).
+    /// The blob with the URL. Webhook URLs often act as credentials, so it is [salted](super::SALT) like a secret.
     pub url: Digest,
-    /// What messages are signed with, kept in the same way.
+    /// The secret blob with the signing token.
     pub token: Option<Digest>,
-    /// At which moments, by the words of the API: `run:created`.
+    /// The triggering events, such as `run:created`.
     pub triggers: Vec<String>,
 }
 
@@ -29,19 +29,19 @@ impl ObjectData for Notification {
     type Kind = id::Notification;
 }
 
-/// A message to another system.
+/// An outgoing notification and its retry state.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Delivery {
-    /// The same message has the same id, so that it is made once.
+    /// A deterministic ID, which deduplicates the delivery.
     pub id: String,
-    /// What it is sent for.
+    /// The notification configuration.
     pub notification: NotificationId,
-    /// What is sent.
+    /// The request body.
     pub body: String,
-    /// How often that was tried.
+    /// The number of attempts so far.
     pub attempts: u32,
-    /// When it is to be tried; `None` when it is over.
+    /// The time of the next attempt, or `None` once finished.
     pub due_at: Option<Timestamp>,
-    /// What came of the last try.
+    /// The result of the last attempt.
     pub answer: Option<Value>,
 }

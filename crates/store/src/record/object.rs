@@ -10,42 +10,42 @@ use serde::de::DeserializeOwned;
 
 use crate::sql::table::Table;
 
-/// What an object holds beside its name.
+/// The kind-specific data of an [`Object`].
 pub trait ObjectData:
     Serialize + DeserializeOwned + Clone + PartialEq + std::fmt::Debug + Send + Sync + 'static
 {
-    /// The kind of its id.
+    /// The object's ID type.
     type Kind: Kind + 'static;
-    /// What their ids begin with, by which the store tells kinds apart.
+    /// The ID prefix, which identifies the kind in the database.
     const KIND: &'static str = Self::Kind::PREFIX;
-    /// Whether it decides who may do what.
+    /// Whether objects of this kind affect authorization.
     const GRANTS: bool = false;
-    /// Where it is stored.
+    /// The table that stores this kind.
     #[doc(hidden)]
     const TABLE: Table<Self> = Table::OBJECTS;
 }
 
-/// Something that is kept.
+/// A stored record with a parent, an optional name and kind-specific data.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Object<D: ObjectData> {
-    /// Made with it.
+    /// The object's ID.
     pub id: Id<D::Kind>,
-    /// The organization that it belongs to.
+    /// The owning organization.
     pub organization: OrganizationId,
-    /// The id of what it lies in, and is removed with.
+    /// The parent's ID. Deleting the parent deletes the object.
     pub parent: String,
-    /// Unique among those of its kind in the same place; `None` for what has no name.
+    /// The name, unique per kind and parent.
     pub name: Option<String>,
-    /// The rest.
+    /// The kind-specific data.
     pub data: D,
-    /// When it was made.
+    /// The creation time.
     pub created_at: Timestamp,
-    /// When it last changed.
+    /// The time of the last update.
     pub updated_at: Timestamp,
 }
 
 impl<D: ObjectData> Object<D> {
-    /// A new one with a fresh id.
+    /// Creates an object with a random ID.
     pub fn new(
         organization: OrganizationId,
         parent: impl ToString,
@@ -57,24 +57,24 @@ impl<D: ObjectData> Object<D> {
         Self { id, organization, parent, name, data, created_at: now, updated_at: now }
     }
 
-    /// Its name; empty for what has none.
+    /// Returns the name, or an empty string if there is none.
     pub fn name(&self) -> &str {
         self.name.as_deref().unwrap_or_default()
     }
 }
 
-/// What may belong to several things at once.
+/// A type of many-to-many relationship.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Link {
     /// A team and the name of a user in it.
     Member,
-    /// A variable set, and a workspace or a project whose runs get it.
+    /// A variable set, and a workspace or project that it is attached to.
     VariableSet,
     /// A workspace, and another that may read its state.
     StateConsumer,
     /// A policy set, and a workspace or a project that it applies to.
     PolicySet,
-    /// A policy set, and a workspace or a project that it leaves out.
+    /// A policy set, and a workspace or project that it excludes.
     PolicySetExclusion,
     /// A policy set and a policy in it.
     Policy,
@@ -87,7 +87,7 @@ pub enum Link {
 }
 
 impl Link {
-    /// Whether it decides who may do what, or which policies apply.
+    /// Whether the link affects authorization or which policies apply.
     pub const fn grants(self) -> bool {
         match self {
             Self::Member | Self::StateConsumer | Self::PolicySet | Self::PolicySetExclusion => true,
@@ -114,36 +114,36 @@ impl Link {
     }
 }
 
-/// How links change.
+/// An operation on a set of links.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Relink {
-    /// These are added to those that are there.
+    /// Adds the given links.
     Add,
-    /// These are taken away.
+    /// Removes the given links.
     Remove,
-    /// These take the place of all of them.
+    /// Replaces all existing links.
     Replace,
 }
 
-/// Which objects; an empty filter passes all of their kind.
+/// A filter for objects. The default matches every object of a kind.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct ObjectFilter {
-    /// Of this organization.
+    /// Matches objects in this organization.
     pub organization: Option<OrganizationId>,
-    /// That lie in one of these.
+    /// Matches children of any of these parents.
     pub parents: Option<Vec<String>>,
-    /// That have one of these names.
+    /// Matches any of these names.
     pub names: Option<Vec<String>>,
-    /// That are one of these.
+    /// Matches any of these IDs.
     pub ids: Option<Vec<String>>,
-    /// That have this in their names, capitals aside.
+    /// Matches names that contain this text, ignoring case.
     pub search: Option<String>,
-    /// That are linked to one of these.
+    /// Matches objects linked to any of these targets.
     pub linked_to: Option<(Link, Vec<String>)>,
 }
 
 impl ObjectFilter {
-    /// Those that lie in this.
+    /// Matches the children of `parent`.
     pub fn within(parent: impl ToString) -> Self {
         Self { parents: Some(vec![parent.to_string()]), ..Self::default() }
     }

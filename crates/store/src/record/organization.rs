@@ -1,3 +1,5 @@
+//! Organizations, projects, teams, access grants and tokens.
+
 use std::collections::BTreeMap;
 
 use lifecycle::AccessLevel;
@@ -8,15 +10,15 @@ use serde_json::Value;
 use super::ObjectData;
 use crate::Digest;
 
-/// An organization that was made through the API. That of the config file is there without a record.
+/// An organization created through the API. The config file's organization needs no record.
 #[derive(Debug, Clone, PartialEq, Default, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case", default)]
 pub struct Organization {
-    /// Whom to write to.
+    /// The contact email address.
     pub email: String,
-    /// How runs of its new workspaces are carried out.
+    /// The default execution mode of its workspaces.
     pub default_execution_mode: super::ExecutionMode,
-    /// Whether admins of a workspace may delete it although it has resources.
+    /// Whether workspace admins may delete a workspace that still has resources.
     pub allow_force_delete_workspaces: bool,
     /// API attributes that are stored as they were given.
     pub notes: BTreeMap<String, Value>,
@@ -27,33 +29,33 @@ impl ObjectData for Organization {
     const GRANTS: bool = true;
 }
 
-/// A project: workspaces that belong together.
+/// A group of workspaces.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case", default)]
 pub struct Project {
-    /// For people.
+    /// The project's description.
     pub description: String,
-    /// The execution mode of its workspaces that have none of their own; `None`: as the organization says.
+    /// The default execution mode of its workspaces. `None` inherits the organization's.
     pub default_execution_mode: Option<super::ExecutionMode>,
 }
 
 impl ObjectData for Project {
     type Kind = id::Project;
-    // the directory holds its default execution mode
+    // The authorizer caches the default execution mode.
     const GRANTS: bool = true;
 }
 
-/// A team that was made through the API.
+/// A team created through the API.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case", default)]
 pub struct Team {
     /// The keys of `organization-access` that are true.
     pub organization_access: Vec<String>,
-    /// Whether only its members see it.
+    /// Whether the team is visible only to its members.
     pub secret: bool,
-    /// Whether its members may make tokens for it.
+    /// Whether members may manage team tokens.
     pub allow_member_token_management: bool,
-    /// What a provider of single sign-on calls it.
+    /// The team's ID at the SSO provider.
     pub sso_team_id: Option<String>,
 }
 
@@ -62,42 +64,41 @@ impl ObjectData for Team {
     const GRANTS: bool = true;
 }
 
-/// What a team may do in a workspace; its parent is the workspace.
+/// A team's permissions on the parent workspace.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub struct TeamAccess {
-    /// Its id.
+    /// The team's ID.
     pub team: id::TeamId,
-    /// A fixed level, or else each right by itself.
+    /// The granted permissions.
     pub access: Access,
 }
 
-/// What a team may do in a project and its workspaces; its parent is the project.
+/// A team's permissions on the parent project and its workspaces.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub struct TeamProjectAccess {
-    /// Its id.
+    /// The team's ID.
     pub team: id::TeamId,
     /// `read`, `write`, `maintain`, `admin` or `custom`.
     pub level: String,
-    /// In the project, by bits of [`lifecycle::access::ProjectRights`].
+    /// The project permissions, as [`lifecycle::access::ProjectRights`] bits.
     pub project: u32,
-    /// In each of its workspaces.
+    /// The permissions on each workspace in the project.
     pub workspaces: Access,
 }
 
-/// What a team may do in a workspace.
+/// A team's workspace permissions.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Access {
     /// A fixed level.
     Level(AccessLevel),
-    /// Each right by itself, by bits of [`lifecycle::WorkspaceRights`].
+    /// Custom permissions, as [`lifecycle::WorkspaceRights`] bits.
     Custom(u32),
 }
 
-/// Somebody's membership in an organization. Its name is the address to which they were invited, in lower case, or the name of a
-/// user.
+/// An organization membership. The object's name is the invited email address in lowercase, or a username.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct Membership {}
 
@@ -106,20 +107,20 @@ impl ObjectData for Membership {
     const GRANTS: bool = true;
 }
 
-/// A token. Its secret is shown once and kept nowhere. Its parent is what it goes with: a team, an organization, an agent pool,
-/// or [`Token::USERS`].
+/// An API token, whose secret is never stored. Its parent is a team, an organization, an agent pool or
+/// [`Token::USERS`].
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub struct Token {
-    /// Of its secret.
+    /// The hash of the secret.
     pub digest: Digest,
-    /// Whom it lets in, by the name under which they act.
+    /// The principal that the token authenticates.
     pub who: String,
-    /// For people.
+    /// The token's description.
     pub description: String,
-    /// Who made it.
+    /// The creator's name.
     pub created_by: String,
-    /// When it stops to be good.
+    /// The expiry time, if any.
     pub expires_at: Option<jiff::Timestamp>,
 }
 

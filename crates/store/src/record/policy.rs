@@ -1,4 +1,4 @@
-//! Policies and policy sets that were made through the API.
+//! API-managed policies and policy sets.
 
 use std::collections::BTreeMap;
 
@@ -9,19 +9,19 @@ use serde_json::Value;
 use super::ObjectData;
 use crate::Digest;
 
-/// What evaluates a policy.
+/// A policy framework.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum PolicyKind {
     /// Sentinel.
     #[default]
     Sentinel,
-    /// Rego, which Open Policy Agent made known.
+    /// Open Policy Agent (Rego).
     Opa,
 }
 
 impl PolicyKind {
-    /// The word in the API.
+    /// Returns the name used in the API.
     pub const fn as_str(self) -> &'static str {
         match self {
             Self::Sentinel => "sentinel",
@@ -30,19 +30,19 @@ impl PolicyKind {
     }
 }
 
-/// A policy, which has to be in a policy set to count.
+/// A policy. It takes effect only as part of a policy set.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case", default)]
 pub struct Policy {
-    /// What evaluates it.
+    /// The policy framework.
     pub kind: PolicyKind,
-    /// For people.
+    /// The policy's description.
     pub description: String,
-    /// The rule of a Rego policy that lists what is wrong: `data.terraform.deny`.
+    /// The Rego query that lists violations, such as `data.terraform.deny`.
     pub query: Option<String>,
     /// `advisory`, `soft-mandatory` or `hard-mandatory`.
     pub level: String,
-    /// Its text; `None` until it was sent.
+    /// The blob with the source code, once uploaded.
     pub code: Option<Digest>,
 }
 
@@ -50,21 +50,21 @@ impl ObjectData for Policy {
     type Kind = id::Policy;
 }
 
-/// A policy set. What is in it are policies, or the version that was sent last.
+/// A policy set, consisting of individual policies or of its latest uploaded version.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case", default)]
 pub struct PolicySet {
-    /// What evaluates its policies.
+    /// The policy framework.
     pub kind: PolicyKind,
-    /// For people.
+    /// The set's description.
     pub description: String,
     /// Whether it applies to every workspace of the organization.
     pub global: bool,
-    /// Whether its mandatory policies are beyond any override: OPA has one word for both levels, and says this of the set.
+    /// Whether mandatory failures cannot be overridden. OPA has a single mandatory level, so the set decides.
     pub forbids_override: bool,
-    /// The folder of a version in which the set is; empty for its root.
+    /// The set's directory within an uploaded version; empty for the root.
     pub policies_path: String,
-    /// The version that counts.
+    /// The current version.
     pub version: Option<PolicySetVersionId>,
     /// API attributes that are stored as they were given.
     pub notes: BTreeMap<String, Value>,
@@ -75,13 +75,13 @@ impl ObjectData for PolicySet {
     const GRANTS: bool = true;
 }
 
-/// A version of a policy set, which is its parent: a `.tar.gz` with all that belongs to it.
+/// A version of the parent policy set, stored as a `.tar.gz`.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case", default)]
 pub struct PolicySetVersion {
-    /// What was sent; `None` until then.
+    /// The archive's digest, once uploaded.
     pub content: Option<Digest>,
-    /// Who announced it, and still has to have the right when it comes.
+    /// The creator, who must still have permission at upload time.
     pub announced_by: String,
 }
 

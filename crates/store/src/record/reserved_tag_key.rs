@@ -5,11 +5,11 @@ use serde::{Deserialize, Serialize};
 
 use super::ObjectData;
 
-/// A key of tags that the organization keeps for a purpose of its own. It is the object's name.
+/// A tag key that the organization reserves. The key is the object's name.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub struct ReservedTagKey {
-    /// Whether the value that a project gives it holds for all of its workspaces.
+    /// Whether workspaces are forbidden to override their project's value.
     pub disable_overrides: bool,
 }
 

@@ -1,4 +1,4 @@
-//! What a removed or held workspace still manages.
+//! The resources that a removed or held workspace still manages.
 
 use std::fmt;
 

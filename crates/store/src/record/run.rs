@@ -1,3 +1,5 @@
+//! Runs, their events and their list filters.
+
 use std::collections::BTreeMap;
 
 use jiff::Timestamp;
@@ -21,27 +23,27 @@ pub const DRIFT_CHECK: &str = "drift-check";
 /// A run.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Run {
-    /// Its plan, apply and policy check have the sibling ids.
+    /// The run's ID, from which its plan, apply and policy check IDs are derived.
     pub id: RunId,
-    /// Where it runs.
+    /// The run's workspace.
     pub workspace: WorkspaceId,
-    /// Its place among all runs: what was queued later has the higher number.
+    /// The global sequence number, in creation order.
     pub seq: i64,
-    /// Counts the changes of this record. A change names the version that it is based on.
+    /// The record's version, incremented on each update to detect conflicting writes.
     pub version: i64,
-    /// Where it is.
+    /// The lifecycle state.
     pub state: State,
-    /// What its transitions depend on, fixed when it was queued.
+    /// The inputs to state transitions, fixed at creation.
     pub facts: Facts,
-    /// What else was asked for, fixed when it was queued.
+    /// The other run options, fixed at creation.
     pub options: RunOptions,
-    /// Where it came from: `tfe-api`, `terraform+cloud`, `signalbox-cli`, … (docs/reference/api.md, "Creating a run").
+    /// The origin, such as `tfe-api`, `terraform+cloud` or `signalbox-cli` (docs/reference/api.md, "Creating a run").
     pub source: String,
-    /// The name of who queued it.
+    /// The creator's name.
     pub created_by: String,
-    /// The name of who confirmed its plan; `None` if nobody did, or if it was auto-applied.
+    /// The user who confirmed the plan, or `None` if it is unconfirmed or was auto-applied.
     pub confirmed_by: Option<String>,
-    /// When it was queued.
+    /// The creation time.
     pub created_at: Timestamp,
     /// When this record last changed.
     pub updated_at: Timestamp,
@@ -49,25 +51,25 @@ pub struct Run {
     pub state_changed_at: Timestamp,
     /// `status-timestamps` of the API, by key (`planning-at`).
     pub timestamps: BTreeMap<String, Timestamp>,
-    /// Who wanted it to stop, once somebody did.
+    /// The cancel request, if any.
     pub cancel: Option<Cancel>,
-    /// What the plan says, once there is one.
+    /// The plan's summary, once planning has finished.
     pub plan: Option<PlanSummary>,
-    /// What it runs on, once that is known.
+    /// The configuration version, once known.
     pub configuration_version: Option<ConfigurationVersionId>,
-    /// Why it errored, in words.
+    /// The error message, if the run errored.
     pub error: Option<String>,
-    /// What the policies said, once they did.
+    /// The policy check's result, once available.
     pub policy: Option<PolicyCheckRecord>,
-    /// The blobs with the logs of the stages that are over. A stage that never ran has none, unless a run task kept it back.
+    /// The log blobs of finished stages. A stage that never ran has none, unless a run task blocked it.
     pub logs: BTreeMap<Stage, Digest>,
-    /// What of this record could not be read, in words, and was given up. Nothing more is begun then.
+    /// A description of the unreadable columns that a repair discarded. A damaged run starts no further stage.
     pub damaged: Option<String>,
     /// The fault that keeps it from making progress. It is for display, and not part of the record's version.
     pub stall: Option<Box<Stall>>,
 }
 
-/// The run as its queue sees it. A run that fetches its configuration has it when there is a version of it.
+/// Builds a queue entry. A run's fetch is done once it has a configuration version.
 pub(crate) const fn entry(run: RunId, state: State, facts: Facts, has_configuration: bool) -> queue::Entry {
     let fetch = match (facts.fetches, has_configuration) {
         (false, _) => queue::Fetch::None,
@@ -85,7 +87,7 @@ pub(crate) const fn entry(run: RunId, state: State, facts: Facts, has_configurat
 }
 
 impl Run {
-    /// The run as its workspace's queue sees it.
+    /// Returns the run's entry in its workspace's queue.
     pub const fn entry(&self) -> queue::Entry {
         entry(self.id, self.state, self.facts, self.configuration_version.is_some())
     }
@@ -105,7 +107,7 @@ impl Run {
         self.options.commit.as_ref()?.revision.as_ref()
     }
 
-    /// The run as dependent workspaces see it.
+    /// Returns the data used to order runs across dependent workspaces.
     pub fn ordered(&self) -> OrderedRun {
         let initiator = match self.options.triggered_by {
             Some(_) => Initiator::Trigger,
@@ -116,7 +118,7 @@ impl Run {
         OrderedRun { id: self.id, seq: self.seq, initiator, since: self.state_changed_at }
     }
 
-    /// What its plan was based on.
+    /// Returns the inputs that the plan was based on.
     pub fn basis(&self) -> Option<&Basis> {
         self.plan.as_ref()?.basis.as_deref()
     }
@@ -142,22 +144,22 @@ impl Run {
         self.timestamps.contains_key("applying-at")
     }
 
-    /// What kind of run it is.
+    /// Returns the run's operation type.
     pub const fn operation(&self) -> Operation {
         Operation::of(self.facts, self.options.plan.refresh_only)
     }
 }
 
-/// What was asked for when a run was queued, beside its [`Facts`].
+/// The options given at a run's creation, other than its [`Facts`].
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case", default)]
 pub struct RunOptions {
-    /// Why it was queued, for people.
+    /// The run's message.
     pub message: String,
-    /// What `terraform plan` is told.
+    /// The options for `terraform plan`.
     #[serde(flatten)]
     pub plan: PlanOptions,
-    /// Values for this run alone; they win over the workspace's. They are never written to the database.
+    /// Run-specific variables, which override the workspace's. They are never written to the database.
     #[serde(skip_serializing)]
     pub variables: Vec<RunVariable>,
     /// The names of those variables.
@@ -166,9 +168,9 @@ pub struct RunOptions {
     /// The names of the variables whose text is a string or an expression, depending on their declared type.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub command_line_variables: Vec<String>,
-    /// Begin with a new state although another was found.
+    /// Whether to start from an empty state even though an existing one was detected.
     pub allow_new_state: bool,
-    /// Have terraform write configuration for what is imported and has none.
+    /// Whether Terraform generates configuration for imported resources.
     pub generate_configuration: bool,
     /// Addresses for OpenTofu's `-exclude`.
     #[serde(skip_serializing_if = "Vec::is_empty")]
@@ -176,7 +178,7 @@ pub struct RunOptions {
     /// The ID of a backend lock that this plan-only run releases before it plans.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub force_unlock: Option<String>,
-    /// What queued it, if a run trigger did.
+    /// The upstream run, if a run trigger queued this one.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub triggered_by: Option<TriggeredBy>,
     /// The commit to run, in a workspace that watches its repository.
@@ -199,7 +201,7 @@ pub struct ChosenPool {
     pub name: String,
 }
 
-/// The apply that a run follows.
+/// The upstream apply that triggered a run.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct TriggeredBy {
     /// The run that was applied.
@@ -211,22 +213,22 @@ pub struct TriggeredBy {
 /// The kind of a run, as the API's `filter[operation]` names it (docs/reference/api.md, "Run attributes").
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum Operation {
-    /// Never applied.
+    /// A speculative plan, which is never applied.
     PlanOnly,
     /// Its plan is saved, and applied later.
     SavePlan,
     /// The plan destroys everything.
     Destroy,
-    /// Only the state is brought up to date.
+    /// The run only refreshes the state.
     RefreshOnly,
     /// A plan without changes may be applied as well.
     EmptyApply,
-    /// None of the others.
+    /// A standard plan and apply.
     PlanAndApply,
 }
 
 impl Operation {
-    /// All of them.
+    /// All operations.
     pub const ALL: [Self; 6] = [
         Self::PlanOnly,
         Self::SavePlan,
@@ -236,7 +238,7 @@ impl Operation {
         Self::PlanAndApply,
     ];
 
-    /// The one kind of a run; what becomes of the plan wins over what it plans.
+    /// Classifies a run. Plan-only and saved plans take precedence over the planning mode.
     pub const fn of(facts: Facts, refresh_only: bool) -> Self {
         match facts {
             Facts { plan_only: true, .. } => Self::PlanOnly,
@@ -248,7 +250,7 @@ impl Operation {
         }
     }
 
-    /// The word in the API and in records.
+    /// Returns the name used in the API and the database.
     pub const fn as_str(self) -> &'static str {
         match self {
             Self::PlanOnly => "plan_only",
@@ -261,26 +263,26 @@ impl Operation {
     }
 }
 
-/// Somebody's wish that a run stops.
+/// A request to cancel a run.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub struct Cancel {
-    /// Who cancelled.
+    /// The requesting user.
     pub by: String,
-    /// When.
+    /// The time of the request.
     pub at: Timestamp,
-    /// From when on it may be force-cancelled.
+    /// When force-cancel becomes available.
     pub force_available_at: Timestamp,
     /// When it was force-cancelled.
     #[serde(default)]
     pub forced_at: Option<Timestamp>,
 }
 
-/// What a plan says, read from the plan file.
+/// A summary of a plan file.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub struct PlanSummary {
-    /// Resources or outputs change.
+    /// Whether any resource or output changes.
     pub has_changes: bool,
     /// Resources to create.
     pub additions: u64,
@@ -290,36 +292,36 @@ pub struct PlanSummary {
     pub destructions: u64,
     /// Resources to import.
     pub imports: u64,
-    /// The blob with the plan file: only this very file may be applied.
+    /// The digest of the plan file. Only this exact file may be applied.
     pub plan_digest: Digest,
     /// The blob with `terraform show -json` of the plan.
     #[serde(default)]
     pub plan_json: Option<Digest>,
-    /// The same without the values that the workspace calls sensitive, if some stand in it.
+    /// The JSON plan with the workspace's sensitive values masked, if it contains any.
     #[serde(default)]
     pub masked_plan_json: Option<Digest>,
-    /// What the providers say of the resources in it, of saved plans: terraform shows no plan without it.
+    /// The provider schemas of a saved plan, which the Terraform CLI needs to render it.
     #[serde(default)]
     pub provider_schemas: Option<Digest>,
-    /// The state that it was made on; `None` if there was none, or a backend keeps it.
+    /// The state version that was planned against; `None` if there was none, or an external backend stores the state.
     #[serde(default)]
     pub state: Option<StateVersionId>,
-    /// What else it was based on; `None` for a plan of an earlier release.
+    /// The plan's other inputs; `None` for a plan of an earlier release.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub basis: Option<Box<Basis>>,
-    /// Whether terraform wrote configuration for what is imported.
+    /// Whether Terraform generated configuration for imported resources.
     #[serde(default)]
     pub generated_configuration: bool,
-    /// Whether it destroys all that there is, although the run was not asked to: a folder was emptied, or is the wrong one.
+    /// Whether a non-destroy run would destroy every resource, which suggests an empty or wrong directory.
     #[serde(default)]
     pub destroys_all: bool,
-    /// The blob with those of the run's own variables that are not secret.
+    /// The blob with the non-secret run variables.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub plain_variables: Option<Digest>,
     /// For the run of a push: how it compares with the plan of the merged pull request.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reviewed: Option<Box<ReviewComparison>>,
-    /// The terraform that made it.
+    /// The Terraform version that created the plan.
     pub terraform_version: String,
 }
 
@@ -331,37 +333,37 @@ impl PlanSummary {
     }
 }
 
-/// What the policies said about a plan.
+/// The result of a policy check.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PolicyCheckRecord {
-    /// All of them together.
+    /// The overall outcome.
     pub outcome: PolicyOutcome,
     /// The blob with the whole report.
     pub report: Digest,
-    /// Of single policies.
+    /// The number of policies with each result.
     pub counts: PolicyCounts,
 }
 
-/// How many policies ended how.
+/// The number of policies with each result.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub struct PolicyCounts {
-    /// Passed.
+    /// Policies that passed.
     pub passed: u64,
-    /// Failed, and can't be overridden.
+    /// Failures that cannot be overridden.
     pub hard_failed: u64,
-    /// Failed, and can be overridden.
+    /// Failures that can be overridden.
     pub soft_failed: u64,
-    /// Failed, which stops nothing.
+    /// Advisory failures, which do not block the run.
     pub advisory_failed: u64,
 }
 
 /// A run to be queued.
 #[derive(Debug, Clone, PartialEq)]
 pub struct NewRun {
-    /// A fresh id, made by the caller.
+    /// A new ID, generated by the caller.
     pub id: RunId,
-    /// Where it runs.
+    /// The run's workspace.
     pub workspace: WorkspaceId,
     /// See [`Run::facts`].
     pub facts: Facts,
@@ -369,38 +371,37 @@ pub struct NewRun {
     pub options: RunOptions,
     /// See [`Run::source`].
     pub source: String,
-    /// The name of who queues it.
+    /// The creator's name.
     pub created_by: String,
-    /// When.
+    /// The creation time.
     pub created_at: Timestamp,
-    /// If it is known already. It has to be one of the same workspace.
+    /// The configuration version, if already known. It must belong to the same workspace.
     pub configuration_version: Option<ConfigurationVersionId>,
 }
 
-/// Something that happened to a run. What it makes of the run's state is decided by [`lifecycle::step`](fn@lifecycle::step)
-/// when it is recorded, and by nobody else: there is no way to name a state here.
+/// An event to record for a run. Callers cannot set a state: [`lifecycle::step`](fn@lifecycle::step) derives it.
 #[derive(Debug, Clone, PartialEq)]
 pub struct RunEvent {
-    /// Which run.
+    /// The run's ID.
     pub run: RunId,
-    /// What happened. Whether the time before a force-cancel is over is read from the run's record.
+    /// The event. For a force-cancel, the store checks the cool-off period against the run's record.
     pub event: Event,
-    /// What who queued the run may do in its workspace now: whether its plan is applied by itself depends on that.
+    /// The current workspace permissions of the run's creator, on which auto-apply depends.
     pub creator: WorkspaceRights,
-    /// Who did it.
+    /// The event's initiator.
     pub by: Actor,
-    /// A person's comment, or the reason in words.
+    /// A user's comment or the daemon's explanation.
     pub why: Option<String>,
-    /// When.
+    /// The time of the event.
     pub at: Timestamp,
-    /// What is known now beside the state.
+    /// Other fields to update in the same transaction.
     pub update: RunUpdate,
 }
 
 /// New values of a run's other fields; `None` leaves a field as it is.
 #[derive(Debug, Clone, PartialEq, Default)]
 pub struct RunUpdate {
-    /// From when on the run may be force-cancelled, when a person cancels it. See [`Run::cancel`].
+    /// For a cancel event, when force-cancel becomes available. See [`Run::cancel`].
     pub force_cancel_from: Option<Timestamp>,
     /// See [`Run::plan`].
     pub plan: Option<PlanSummary>,
@@ -410,48 +411,48 @@ pub struct RunUpdate {
     pub error: Option<String>,
     /// See [`Run::policy`].
     pub policy: Option<PolicyCheckRecord>,
-    /// One more of [`Run::logs`].
+    /// A log to add to [`Run::logs`].
     pub log: Option<(Stage, Digest)>,
-    /// What the apply left, unless it never started. It updates the workspace's baseline.
+    /// The apply's effect on the workspace's baseline, if the apply started.
     pub apply: Option<ApplyEffect>,
 }
 
-/// A run that is not over, as far as the queue of the organization cares.
+/// An unfinished run in the organization's queue.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Waiting {
     /// See [`Run::seq`].
     pub seq: i64,
-    /// Where it runs.
+    /// The run's workspace.
     pub workspace: WorkspaceId,
     /// Its entry in the queue of its workspace.
     pub entry: queue::Entry,
 }
 
-/// Which runs; an empty filter passes all of them, and an empty list passes none.
+/// A filter for runs. The default matches all runs, and an empty list matches none.
 #[derive(Debug, Clone, PartialEq, Default)]
 pub struct RunFilter {
-    /// In a workspace that the reader sees.
+    /// The workspaces that the user may see.
     pub visible: Visibility,
-    /// In this workspace.
+    /// Matches runs in this workspace.
     pub workspace: Option<WorkspaceId>,
-    /// In one of the workspaces of these names.
+    /// Matches runs in any of the named workspaces.
     pub workspace_names: Option<Vec<String>>,
-    /// In one of these states.
+    /// Matches any of these states.
     pub states: Option<Vec<State>>,
-    /// Of one of these kinds.
+    /// Matches any of these operations.
     pub operations: Option<Vec<Operation>>,
-    /// From one of these sources.
+    /// Matches any of these sources.
     pub sources: Option<Vec<String>>,
-    /// Executed by a pool with one of these names.
+    /// Matches runs on any of the named agent pools.
     pub agent_pools: Option<Vec<String>>,
-    /// Queued by this user.
+    /// Matches runs created by this user.
     pub created_by: Option<String>,
-    /// Whose configuration is of a commit that starts with this.
+    /// Matches a prefix of the commit SHA.
     pub commit: Option<String>,
-    /// Whose id, message, creator or commit contains this, capitals aside.
+    /// Matches a substring of the ID, message, creator or commit SHA, ignoring case.
     pub search: Option<String>,
-    /// Queued at this moment or later.
+    /// The inclusive lower bound of the creation time.
     pub created_from: Option<Timestamp>,
-    /// Queued before this moment.
+    /// The exclusive upper bound of the creation time.
     pub created_before: Option<Timestamp>,
 }

@@ -1,4 +1,4 @@
-//! Run tasks: other systems that are asked whether a run may go on, and what they answered.
+//! Run tasks, which call external services during a run, and their results.
 
 use jiff::Timestamp;
 use lifecycle::TaskStage;
@@ -9,21 +9,21 @@ use serde::{Deserialize, Serialize};
 use super::ObjectData;
 use crate::Digest;
 
-/// Another system, known to the organization that is its parent.
+/// A run task of its parent organization.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub struct RunTask {
-    /// What it is for.
+    /// The task's description.
     pub description: String,
-    /// Whether it is asked at all.
+    /// Whether the task is enabled.
     pub enabled: bool,
-    /// Where it is asked, kept as a sensitive value is.
+    /// The secret blob with the endpoint URL.
     pub url: Digest,
-    /// What requests are signed with, kept in the same way.
+    /// The secret blob with the key that signs requests.
     pub hmac_key: Option<Digest>,
-    /// On what terms it is asked in every workspace, if it is.
+    /// The stages and enforcement level, if the task applies to every workspace.
     pub everywhere: Option<TaskTerms>,
-    /// The terms of a global configuration that is disabled. They only read back.
+    /// A disabled global configuration, stored only so that the API can return it.
     #[serde(default)]
     pub disabled_terms: Option<TaskTerms>,
 }
@@ -32,13 +32,13 @@ impl ObjectData for RunTask {
     type Kind = id::RunTask;
 }
 
-/// Has a task asked in the workspace that is its parent. Its name is the task's id, so that there are no two for the same.
+/// Attaches a run task to the parent workspace. The object's name is the task's ID, which prevents duplicates.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub struct WorkspaceTask {
-    /// Which.
+    /// The attached task.
     pub task: RunTaskId,
-    /// On what terms.
+    /// The stages and enforcement level.
     pub terms: TaskTerms,
 }
 
@@ -46,11 +46,11 @@ impl ObjectData for WorkspaceTask {
     type Kind = id::WorkspaceTask;
 }
 
-/// A moment at which the run that is its parent asks other systems, once it is settled whom. Its name is the word for the stage.
+/// Records that the tasks for a stage of the parent run have been selected. The object's name is the stage's name.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub struct AskedStage {
-    /// Which.
+    /// The task stage.
     pub stage: TaskStage,
 }
 
@@ -58,27 +58,27 @@ impl ObjectData for AskedStage {
     type Kind = id::TaskStage;
 }
 
-/// What a system has answered.
+/// The status of a task result.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum TaskStatus {
-    /// Nothing yet.
+    /// The service has not reported yet.
     Pending,
-    /// That it is working on it.
+    /// The service reported that the task is in progress.
     Running,
-    /// That the run may go on.
+    /// The task passed.
     Passed,
-    /// That it objects.
+    /// The task failed.
     Failed,
-    /// Nothing, for too long, or that could not be understood.
+    /// The task timed out, or its response was invalid.
     Errored,
 }
 
 impl TaskStatus {
-    /// All of them.
+    /// All statuses.
     pub const ALL: [Self; 5] = [Self::Pending, Self::Running, Self::Passed, Self::Failed, Self::Errored];
 
-    /// The word in the API.
+    /// Returns the name used in the API.
     pub const fn as_str(self) -> &'static str {
         match self {
             Self::Pending => "pending",
@@ -89,43 +89,43 @@ impl TaskStatus {
         }
     }
 
-    /// Whether nothing more is waited for.
+    /// Whether the task has finished.
     pub const fn is_final(self) -> bool {
         matches!(self, Self::Passed | Self::Failed | Self::Errored)
     }
 }
 
-/// One system that is asked about the run that is its parent. Whatever becomes of the task, this says how it is asked.
+/// One task's execution for the parent run. It copies the task's settings, so later edits do not affect it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub struct TaskResult {
-    /// At which stage.
+    /// The task stage.
     pub stage: TaskStage,
-    /// Which task.
+    /// The task's ID.
     pub task: RunTaskId,
-    /// Its name.
+    /// The task's name.
     pub task_name: String,
-    /// The id of what has it asked in the workspace; none for one that is asked everywhere.
+    /// The workspace attachment, or `None` for a global task.
     pub workspace_task: Option<id::WorkspaceTaskId>,
-    /// Whether the run ends if it objects.
+    /// Whether a failure stops the run.
     pub is_mandatory: bool,
-    /// Where it is asked, and what requests are signed with, as in [`RunTask`].
+    /// See [`RunTask::url`].
     pub url: Digest,
-    /// See `url`.
+    /// See [`RunTask::hmac_key`].
     pub hmac_key: Option<Digest>,
-    /// The token with which it answers and reads the plan, kept in the same way.
+    /// The secret blob with the token for the callback and for reading the plan.
     pub token: Digest,
-    /// Its answer.
+    /// The current status.
     pub status: TaskStatus,
-    /// In its words, or in ours where there are none.
+    /// The service's message, or the daemon's if the service sent none.
     pub message: String,
-    /// Where it says more.
+    /// A URL with more details.
     pub details: Option<String>,
-    /// How often it was asked in vain.
+    /// The number of failed requests.
     pub attempts: u32,
-    /// When it took the question.
+    /// When the service accepted the request.
     pub asked_at: Option<Timestamp>,
-    /// When it was asked, or said anything, last.
+    /// The time of the last request or callback.
     pub heard_at: Option<Timestamp>,
 }
 

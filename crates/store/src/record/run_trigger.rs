@@ -5,12 +5,12 @@ use serde::{Deserialize, Serialize};
 
 use super::ObjectData;
 
-/// Queues a run in the workspace that is its parent, whenever an apply of another changed something. Its name is the id of that
-/// other workspace, so that there are no two for the same.
+/// Queues a run in its parent workspace when the source workspace applies changes. The object's name is the source's
+/// ID, which prevents duplicates.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub struct RunTrigger {
-    /// The other workspace.
+    /// The source workspace.
     pub source: WorkspaceId,
 }
 

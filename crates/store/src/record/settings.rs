@@ -1,3 +1,5 @@
+//! Workspace settings.
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::path::PathBuf;
@@ -10,21 +12,21 @@ use versions::{Engine, EngineSettings};
 use super::vcs::VcsRepo;
 use crate::Digest;
 
-/// Where the runs of a workspace are carried out.
+/// Where a workspace's runs execute.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum ExecutionMode {
-    /// Here.
+    /// On the daemon's machine.
     #[default]
     Remote,
-    /// Where people call terraform; only its state is kept here.
+    /// On the user's machine. The daemon only stores the state.
     Local,
     /// On the agents of this pool.
     Agent(lifecycle::id::AgentPoolId),
 }
 
 impl ExecutionMode {
-    /// The word in the API.
+    /// Returns the name used in the API.
     pub const fn as_str(self) -> &'static str {
         match self {
             Self::Remote => "remote",
@@ -42,15 +44,15 @@ impl ExecutionMode {
     }
 }
 
-/// What the runs of a workspace are made with.
+/// A workspace's settings.
 #[derive(Clone, PartialEq, Default, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case", default)]
 pub struct Settings {
-    /// Where its runs are carried out; `None`: as its project or organization says.
+    /// The execution mode. `None` inherits from the project or organization.
     pub execution_mode: Option<ExecutionMode>,
-    /// Whether runs that another workspace queued are applied by themselves.
+    /// Whether runs queued by run triggers are auto-applied.
     pub auto_apply_run_trigger: bool,
-    /// Whether no run may destroy everything.
+    /// Whether destroy runs are forbidden.
     pub forbid_destroy: bool,
     /// Whether every workspace of the organization may read its state.
     pub global_remote_state: bool,
@@ -67,24 +69,24 @@ pub struct Settings {
     pub auto_apply_reviewed: bool,
     /// API attributes that are stored as they were given, such as trigger paths and the spelling of the version.
     pub notes: BTreeMap<String, Value>,
-    /// A line for people.
+    /// The workspace's description.
     pub description: Option<String>,
-    /// Where the terraform configuration comes from; `None` where it is uploaded.
+    /// The configuration's source, or `None` if it is uploaded.
     pub source: Option<Source>,
-    /// The folder of the source in which terraform runs, with `/` between its parts and no `..`; empty for its root.
+    /// The working directory within the source, `/`-separated and without `..`. Empty for the root.
     pub working_directory: String,
-    /// The program that carries the runs out.
+    /// The Terraform or OpenTofu binary to use.
     #[serde(flatten)]
     pub engine: EngineSettings,
-    /// Whether runs that can be auto-applied are.
+    /// Whether eligible runs are auto-applied.
     pub auto_apply: bool,
     /// Terraform variables.
     pub variables: BTreeMap<String, Value>,
-    /// Terraform variables that must not be seen. No name is in both maps.
+    /// Sensitive Terraform variables, disjoint from [`Self::variables`].
     pub sensitive_variables: BTreeMap<String, Value>,
     /// Environment variables for terraform.
     pub environment: BTreeMap<String, String>,
-    /// Environment variables that must not be seen. No name is in both maps.
+    /// Sensitive environment variables, disjoint from [`Self::environment`].
     pub sensitive_environment: BTreeMap<String, String>,
     /// The names of the environment variables that were set through the API, and not by the operator.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
@@ -95,7 +97,7 @@ pub struct Settings {
     /// The run's own variables. Only a run's snapshot has them; they are never in the database.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub run_variables: Vec<lifecycle::RunVariable>,
-    /// Terraform variables whose values a run does not change.
+    /// Terraform variables that a run cannot override.
     pub fixed_variables: BTreeSet<String>,
     /// Options of terraform commands.
     pub command_options: CommandOptions,
@@ -108,7 +110,7 @@ pub struct Settings {
     /// The hooks of a config file workspace. Only a run's snapshot has them.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub hooks: Vec<lifecycle::hook::Hook>,
-    /// The SSH key itself, which only runs have.
+    /// The private SSH key. Only a run's snapshot has it.
     pub ssh_private_key: Option<String>,
 }
 
@@ -118,19 +120,19 @@ pub struct Settings {
 pub enum Source {
     /// A commit of a Git repository.
     Git {
-        /// What `git clone` takes; never begins with `-`.
+        /// The clone URL; never begins with `-`.
         url: String,
         /// A branch, tag, full ref or commit; never begins with `-`.
         reference: String,
     },
     /// A directory on the daemon's machine, absolute.
     Directory {
-        /// Whether it is there is found out when a run takes it.
+        /// The absolute path. Its existence is checked when a run fetches it.
         path: PathBuf,
     },
 }
 
-/// Says nothing of values: a log that shows settings shows no secret.
+/// Omits variable values, so that logging the settings leaks no secret.
 impl fmt::Debug for Settings {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let names = |text: &BTreeMap<String, String>| text.keys().cloned().collect::<Vec<_>>();
@@ -153,7 +155,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn settings_of_a_release_that_knew_only_binaries_are_read() {
+    fn legacy_binary_setting_deserializes() {
         let old = r#"{"description": null, "source": null, "working-directory": "", "terraform": "terraform",
             "auto-apply": false, "variables": {"n": 1.5}, "sensitive-variables": {}, "environment": {},
             "sensitive-environment": {}}"#;
@@ -163,7 +165,7 @@ mod tests {
     }
 
     #[test]
-    fn debug_says_nothing_of_values() {
+    fn debug_omits_variable_values() {
         let settings = Settings {
             sensitive_variables: [("password".to_owned(), Value::from("hunter2"))].into(),
             sensitive_environment: [("TOKEN".to_owned(), "hunter2".to_owned())].into(),

@@ -6,15 +6,15 @@ use serde::{Deserialize, Serialize};
 
 use super::ObjectData;
 
-/// What the identity provider said at the last sign-in. The object's name is the email address.
+/// The identity provider's claims from the last sign-in. The object's name is the email address.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub struct SignIn {
-    /// The provider. Another provider's groups mean nothing.
+    /// The issuer. The groups are valid only for this provider.
     pub issuer: String,
-    /// As the provider names them.
+    /// The provider's group names.
     pub groups: Vec<String>,
-    /// When they stop granting anything.
+    /// When the group memberships expire.
     pub expires_at: Timestamp,
 }
 

@@ -6,11 +6,11 @@ use serde::{Deserialize, Serialize};
 use super::ObjectData;
 use crate::Digest;
 
-/// What the daemon signs the tokens of runs with.
+/// The key that signs workload identity tokens.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub struct SigningKey {
-    /// The key itself, kept as a sensitive value is.
+    /// The secret blob with the private key.
     pub key: Digest,
 }
 

@@ -6,11 +6,11 @@ use serde::{Deserialize, Serialize};
 use super::ObjectData;
 use crate::Digest;
 
-/// A private key that runs get code with.
+/// An SSH key for fetching modules.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub struct SshKey {
-    /// The key itself, kept as a sensitive value is.
+    /// The secret blob with the private key.
     pub value: Digest,
 }
 

@@ -1,10 +1,10 @@
-//! What ties a workspace to one state.
+//! The binding between a workspace and its state.
 
 use lifecycle::id::StateVersionId;
 
 use crate::Digest;
 
-/// What earlier runs established about a workspace's state.
+/// Information about a workspace's state, recorded by earlier runs.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct StateBinding {
     /// The value of `terraform.workspace` for a state that the daemon stores.
@@ -24,7 +24,7 @@ pub struct StateBinding {
 pub struct BackendLocation {
     /// Equal for two configurations that use the same state.
     pub fingerprint: Digest,
-    /// For messages. Holds no secrets.
+    /// A description for messages. Holds no secrets.
     pub description: String,
 }
 

@@ -1,4 +1,4 @@
-//! Variables that were made through the API, and sets of them.
+//! Variables and variable sets.
 
 use lifecycle::id;
 use serde::{Deserialize, Serialize};
@@ -6,18 +6,18 @@ use serde::{Deserialize, Serialize};
 use super::{Object, ObjectData};
 use crate::Digest;
 
-/// What a variable is for.
+/// A variable's category.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum VariableCategory {
-    /// A variable of the environment that terraform runs in.
+    /// An environment variable.
     Env,
-    /// A variable of the configuration.
+    /// A Terraform input variable.
     Terraform,
 }
 
 impl VariableCategory {
-    /// The word in the API.
+    /// Returns the name used in the API.
     pub const fn as_str(self) -> &'static str {
         match self {
             Self::Env => "env",
@@ -26,34 +26,35 @@ impl VariableCategory {
     }
 }
 
-/// A variable of a workspace or of a variable set, which is its parent. Its name is its category and its key, so that a place
-/// has no two of them.
+/// A variable of its parent workspace or variable set. The object's name combines category and key, which makes them
+/// unique per parent.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub struct Variable {
-    /// What terraform knows it by.
+    /// The variable's name.
     pub key: String,
-    /// What it is for.
+    /// The variable's category.
     pub category: VariableCategory,
-    /// For people.
+    /// The variable's description.
     pub description: String,
-    /// Whether the value is an HCL literal, and no text.
+    /// Whether the value is parsed as HCL.
     pub hcl: bool,
     /// Its value.
     pub value: VariableValue,
 }
 
-/// Where the value of a variable is.
+/// A variable's value, stored inline or in a blob.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum VariableValue {
-    /// Here.
+    /// A non-sensitive value, stored inline.
     Clear(String),
-    /// In a blob, since nobody may see it: a database has a log. Behind [`SALT`] random bytes, so that the digest tells nothing.
+    /// A sensitive value, stored in a blob to keep it out of the database and its log. A prefix of [`SALT`] random
+    /// bytes prevents guessing it from the digest.
     Sensitive(Digest),
 }
 
-/// The random bytes in front of a sensitive value.
+/// The length of the random prefix of a sensitive value, in bytes.
 pub const SALT: usize = 32;
 
 impl Variable {
@@ -62,7 +63,7 @@ impl Variable {
         format!("{}/{}", self.category.as_str(), self.key)
     }
 
-    /// Whether nobody may see its value.
+    /// Whether the value is sensitive.
     pub const fn is_sensitive(&self) -> bool {
         matches!(self.value, VariableValue::Sensitive(_))
     }
@@ -72,15 +73,15 @@ impl ObjectData for Variable {
     type Kind = id::Variable;
 }
 
-/// A set of variables. Its parent is what it belongs to: an organization, or a project.
+/// A variable set, owned by its parent organization or project.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case", default)]
 pub struct VariableSet {
-    /// For people.
+    /// The set's description.
     pub description: String,
-    /// Whether every workspace of the organization has its variables.
+    /// Whether the set applies to every workspace of the organization.
     pub global: bool,
-    /// Whether its values win over those of runs and workspaces.
+    /// Whether its values override run and workspace variables.
     pub priority: bool,
 }
 
@@ -88,30 +89,30 @@ impl ObjectData for VariableSet {
     type Kind = id::VariableSet;
 }
 
-/// How a variable set reaches a workspace.
+/// The scope through which a variable set applies to a workspace.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Reach {
-    /// It is linked to the workspace.
+    /// Attached to the workspace.
     Workspace,
-    /// It is linked to the project of the workspace.
+    /// Attached to the workspace's project.
     Project,
-    /// It is global.
+    /// Global to the organization.
     Organization,
 }
 
-/// A variable set that a workspace has, with its variables.
+/// A variable set that applies to a workspace, with its variables.
 #[derive(Debug, Clone, PartialEq)]
 pub struct AppliedSet {
     /// The set.
     pub set: Object<VariableSet>,
-    /// The widest way in which it reaches the workspace.
+    /// The widest scope through which the set applies.
     pub reach: Reach,
-    /// What is in it, by name.
+    /// The set's variables, sorted by name.
     pub variables: Vec<Object<Variable>>,
 }
 
 impl AppliedSet {
-    /// Whether it belongs to a project, and not to the organization.
+    /// Whether a project owns the set.
     pub fn is_of_project(&self) -> bool {
         self.set.parent.parse::<id::ProjectId>().is_ok()
     }

@@ -1,4 +1,4 @@
-//! What runs, configurations and workspaces record about their repository.
+//! VCS metadata of runs, configuration versions and workspaces.
 
 use lifecycle::id::{self, OAuthClientId, RunId};
 use lifecycle::revision::Revision;
@@ -33,7 +33,7 @@ pub struct PinnedCommit {
     /// Whether the workspace already had another revision when the run was queued.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub was_outdated: bool,
-    /// For a pull request: what is planned.
+    /// For a pull request, the merge that is planned.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub merge: Option<PlannedMerge>,
 }
@@ -91,7 +91,7 @@ pub struct PullRequestLink {
     pub title: String,
     /// The user who opened it.
     pub author: String,
-    /// Its page.
+    /// Its web URL.
     pub url: String,
 }
 
@@ -118,11 +118,11 @@ pub struct ReviewComparison {
     /// The numbers of the others that the run covers.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub others: Vec<u64>,
-    /// The speculative run of the last one.
+    /// The speculative run of the last merged pull request.
     pub run: RunId,
     /// How many addresses differ.
     pub difference_count: usize,
-    /// The first of them.
+    /// The first few differences.
     pub differences: Vec<Difference>,
 }
 
@@ -160,13 +160,13 @@ impl VcsRepo {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub struct OAuthClient {
-    /// The API's word for the forge, such as `gitlab_hosted`.
+    /// The forge's name in the API, such as `gitlab_hosted`.
     pub service_provider: String,
     /// Its API dialect.
     pub kind: ForgeKind,
-    /// Its web address.
+    /// The forge's web URL.
     pub http_url: String,
-    /// Its API address.
+    /// The forge's API URL.
     pub api_url: String,
     /// The blob with the access token.
     pub token: Digest,

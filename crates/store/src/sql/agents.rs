@@ -1,3 +1,5 @@
+//! The `agents` table.
+
 use jiff::Timestamp;
 use lifecycle::id::{AgentId, AgentPoolId, WorkspaceId};
 

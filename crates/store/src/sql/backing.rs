@@ -1,3 +1,5 @@
+//! The `backing` column of state and configuration versions.
+
 use lifecycle::Backing;
 use lifecycle::id::{ConfigurationVersionId, StateVersionId};
 
@@ -5,7 +7,7 @@ use super::blob_refs::{self, Holder};
 use crate::Error;
 use crate::db::{Db, Statement};
 
-/// Whose file.
+/// The version that owns the backing data.
 #[derive(Debug, Clone, Copy)]
 pub(crate) enum Of {
     Configuration(ConfigurationVersionId),

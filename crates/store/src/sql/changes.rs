@@ -46,7 +46,7 @@ pub(crate) async fn outline(
     Ok(Some(ChangeOutline { id, first, states }))
 }
 
-/// Returns one more than the page holds, if there is one.
+/// Lists change IDs, newest first, with one extra if there is a next page.
 pub(crate) async fn newest(
     db: &mut Db,
     visible: &Visibility,

@@ -1,3 +1,5 @@
+//! The `configuration_versions` table.
+
 use jiff::Timestamp;
 use lifecycle::id::{ConfigurationVersionId, RunId, WorkspaceId};
 
@@ -58,7 +60,7 @@ pub(crate) async fn by_id(db: &mut Db, id: ConfigurationVersionId) -> Result<Con
     read(&row.ok_or_else(|| Error::not_found(id))?)
 }
 
-/// Those with these ids, in no order.
+/// Returns the configuration versions with these IDs, in no particular order.
 pub(crate) async fn by_ids(
     db: &mut Db,
     ids: &[ConfigurationVersionId],
@@ -89,7 +91,7 @@ pub(crate) async fn page(
     Ok(Page { items: readable(&rows, read), total: total.unsigned_abs() })
 }
 
-/// Which configuration of the workspace the next run gets that names none: the newest that can be applied. For the place of `$1`.
+/// Selects the default configuration for runs of workspace `$1`: the newest one that can be applied.
 pub(crate) const CURRENT: &str = "SELECT seq FROM configuration_versions c WHERE c.workspace = $1 AND c.status = 'uploaded' \
      AND c.backing = 'kept' AND c.speculative = 0 AND (c.provisional = 0 OR EXISTS (SELECT 1 FROM runs \
           WHERE runs.configuration_version = c.id AND runs.state = 'applied')) ORDER BY c.seq DESC LIMIT 1";
@@ -142,7 +144,7 @@ pub(crate) async fn insert(db: &mut Db, new: &NewConfigurationVersion) -> Result
     Ok(())
 }
 
-/// A run that is made of it and not over.
+/// Returns an unfinished run that uses the configuration version, if any.
 pub(crate) async fn run_in(db: &mut Db, id: ConfigurationVersionId) -> Result<Option<RunId>, Error> {
     let select = "SELECT id FROM runs WHERE configuration_version = $1 AND final = 0 LIMIT 1";
     let row = query(select).bind(id.to_string()).fetch_optional(db).await?;

@@ -6,7 +6,7 @@ use sha2::{Digest as _, Sha256};
 use crate::Error;
 use crate::db::{Db, Row, Statement, Value, query};
 
-/// Each comes after those that it refers to.
+/// The tables to copy, in foreign key order.
 const TABLES: [&str; 23] = [
     "workspaces",
     "objects",
@@ -33,7 +33,7 @@ const TABLES: [&str; 23] = [
     "inventories",
 ];
 
-/// The tables that count `seq` up, and never reuse a number.
+/// The tables with an auto-incrementing `seq`.
 const COUNTED: [&str; 11] = [
     "workspaces",
     "objects",

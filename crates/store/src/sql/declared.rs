@@ -16,7 +16,7 @@ use crate::{Conflict, Error, SyncError};
 const ORGANIZATION: OrganizationId = OrganizationId::OF_FILE;
 const INVENTORY: FileInventoryId = ORGANIZATION.sibling();
 
-/// How many of the records that keep a project from being deleted are named.
+/// The maximum number of records named in a "project still in use" error.
 const MAX_NAMED: usize = 5;
 
 /// Well below SQLite's limit of bound values.
@@ -41,7 +41,7 @@ pub(crate) async fn store(
     let gone = before.objects.difference(&after.objects);
     let gone_projects: Vec<ProjectId> = gone.clone().filter_map(|id| id.parse().ok()).collect();
     remove_all(db, &Vec::from_iter(gone.filter(|id| id.parse::<ProjectId>().is_err()))).await?;
-    // parents first, and their conflicts alone, because their children cannot be written
+    // Parents go first. Stop at their conflicts, because their children cannot be written.
     let mut conflicts = put(db, &declared.projects).await?;
     conflicts.extend(put(db, &declared.variable_sets).await?);
     conflicts.extend(put(db, &declared.run_tasks).await?);

@@ -1,4 +1,4 @@
-//! How far the journal was read, and messages to other systems.
+//! The journal cursor and notification deliveries.
 
 use jiff::Timestamp;
 use lifecycle::id::NotificationId;
@@ -11,7 +11,7 @@ use crate::record::Delivery;
 
 const READER: &str = "follow-up";
 
-/// How many messages of a notification are kept.
+/// The number of deliveries retained per notification configuration.
 const KEPT: i64 = 20;
 
 pub(super) fn read(row: &Row) -> Result<Delivery, Error> {
@@ -39,7 +39,7 @@ pub(crate) async fn set_followed_up(db: &mut Db, seq: i64) -> Result<(), Error> 
     Ok(())
 }
 
-/// Keeps a message, unless it is there already.
+/// Inserts a delivery unless it exists.
 pub(crate) async fn insert(db: &mut Db, new: &Delivery) -> Result<(), Error> {
     query(
         "INSERT INTO deliveries (id, notification, body, attempts, due_at) VALUES ($1, $2, $3, $4, $5) ON CONFLICT DO NOTHING",
@@ -54,7 +54,7 @@ pub(crate) async fn insert(db: &mut Db, new: &Delivery) -> Result<(), Error> {
     Ok(())
 }
 
-/// Those that are due, the longest overdue first. Of those that were never tried, only the oldest of each notification is.
+/// Returns due deliveries, most overdue first. Of a notification's unattempted deliveries, only the oldest is due.
 pub(crate) async fn due(db: &mut Db, now: Timestamp, limit: u32) -> Result<Vec<Delivery>, Error> {
     let select = query(
         "SELECT * FROM deliveries WHERE due_at <= $1 AND (attempts > 0 OR seq IN \
@@ -64,13 +64,13 @@ pub(crate) async fn due(db: &mut Db, now: Timestamp, limit: u32) -> Result<Vec<D
     all(&select.bind(time(now)).bind(limit).fetch_all(db).await?, read)
 }
 
-/// The newest of a notification, the newest first.
+/// Returns a notification's recent deliveries, newest first.
 pub(crate) async fn of(db: &mut Db, notification: NotificationId) -> Result<Vec<Delivery>, Error> {
     let select = query("SELECT * FROM deliveries WHERE notification = $1 ORDER BY seq DESC LIMIT $2");
     all(&select.bind(notification.to_string()).bind(KEPT).fetch_all(db).await?, read)
 }
 
-/// Writes down what came of a try, of a message that was not kept before too, and removes what is not kept any more of its notification.
+/// Upserts the result of a delivery attempt, and prunes the notification's old deliveries.
 pub(crate) async fn update(db: &mut Db, tried: &Delivery) -> Result<(), Error> {
     insert(db, tried).await?;
     query("UPDATE deliveries SET attempts = $1, due_at = $2, answer = $3 WHERE id = $4")

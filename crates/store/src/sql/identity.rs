@@ -23,7 +23,7 @@ const STAMP: &str = "CASE WHEN w.origin = 'api' THEN w.name || coalesce(w.remove
     || ' ' || coalesce((SELECT r.id || r.state FROM runs r WHERE r.id = w.current_run), '') \
     || ' ' || coalesce(w.locked_by, '') || ' ' || coalesce(w.backend_fingerprint, '')";
 
-/// Every start waits for this, so it reads as few columns as possible.
+/// Loads the workspaces to sync. Startup waits for this, so it reads as few columns as possible.
 pub(crate) async fn all(db: &mut Db) -> Result<Vec<Stored>, Error> {
     let mut access = workspaces::all_access(db).await?;
     let select = "SELECT id, seq, name, origin, removed_at, renamed_from, conflict, resources, resources_stamp \

@@ -1,3 +1,5 @@
+//! The `jobs` table.
+
 use lifecycle::Stage;
 use lifecycle::id::RunId;
 use lifecycle::job::{Job, JobState};

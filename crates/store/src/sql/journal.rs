@@ -1,3 +1,5 @@
+//! The `journal` table.
+
 use std::collections::{HashMap, HashSet};
 
 use lifecycle::id::{RunEventId, RunId};
@@ -43,7 +45,7 @@ pub(crate) async fn of_run(db: &mut Db, run: RunId) -> Result<Vec<JournalEntry>,
     all(&rows, read)
 }
 
-/// The ids of the entries of these runs, by run.
+/// Returns the journal entry IDs of each run.
 pub(crate) async fn ids_of_runs(
     db: &mut Db,
     runs: &[RunId],
@@ -67,7 +69,7 @@ pub(crate) async fn by_id(db: &mut Db, id: RunEventId) -> Result<JournalEntry, E
     read(&row.ok_or_else(|| Error::not_found(id))?)
 }
 
-/// Writes down how the run came into the state that it is in.
+/// Records the transition into the run's current state.
 pub(crate) async fn insert(
     db: &mut Db,
     run: &Run,
@@ -105,7 +107,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_row_of_the_table_can_be_read_back() {
+    fn every_transition_rule_is_decodable() {
         for facts in Facts::all() {
             for state in State::all() {
                 for transition in Event::all().into_iter().filter_map(|event| step(state, facts, event).ok())

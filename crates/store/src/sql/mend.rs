@@ -1,4 +1,4 @@
-//! The record of a run that can't be read is made readable, by giving up what of it is not.
+//! Repairs a damaged run record by resetting its unreadable columns.
 
 use std::collections::BTreeMap;
 
@@ -13,7 +13,7 @@ use crate::db::{Db, Statement, query};
 use crate::record::{Cancel, Operation, PlanSummary, RunOptions};
 use crate::{Digest, Error, sql};
 
-/// Where a run lies, whatever else of it can be read.
+/// Returns a run's workspace, even if its other columns are damaged.
 pub(crate) async fn workspace_of(db: &mut Db, run: RunId) -> Result<WorkspaceId, Error> {
     let row = query("SELECT id, workspace FROM runs WHERE id = $1")
         .bind(run.to_string())
@@ -22,7 +22,7 @@ pub(crate) async fn workspace_of(db: &mut Db, run: RunId) -> Result<WorkspaceId,
     Record::new(&row.ok_or_else(|| Error::not_found(run))?)?.parse("workspace")
 }
 
-/// Gives up what can't be read. What its transitions depend on is taken as its least: nothing is applied by itself.
+/// Resets unreadable columns to safe defaults, which never allow auto-apply.
 pub(crate) async fn mend(db: &mut Db, run: RunId, now: Timestamp) -> Result<(), Error> {
     let row = query("SELECT * FROM runs WHERE id = $1").bind(run.to_string()).fetch_one(db).await?;
     let record = Record::new(&row)?;
@@ -84,15 +84,15 @@ pub(crate) async fn mend(db: &mut Db, run: RunId, now: Timestamp) -> Result<(), 
     }
     update.push(" WHERE final = 0 AND id = ").push_bind(run.to_string());
     update.execute(db).await?;
-    // and what follows from it: whether it is over, and holds its workspace
+    // Recompute the derived columns, such as `final` and `holds`.
     let mut mended = sql::runs::by_id(db, run).await?;
     mended.version += 1;
     sql::runs::update(db, &mended).await?;
     blob_refs::refresh(db, Holder::Run, run.to_string()).await
 }
 
-/// The state that the journal knows last. If that can't be read either, the one in which nothing is begun and nothing that may
-/// go on is forgotten.
+/// Returns the run's last journaled state. Falls back to a running apply, which launches nothing and abandons no live
+/// process.
 async fn last_state(db: &mut Db, run: RunId) -> Result<State, Error> {
     let row = query("SELECT to_state FROM journal WHERE run = $1 ORDER BY seq DESC LIMIT 1")
         .bind(run.to_string())

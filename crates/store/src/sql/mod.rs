@@ -1,4 +1,4 @@
-//! The statements on records. Each runs on SQLite and on PostgreSQL.
+//! SQL queries for records, shared by SQLite and PostgreSQL.
 
 pub(crate) mod agents;
 pub(crate) mod audit;
@@ -46,12 +46,12 @@ use std::str::FromStr;
 use crate::Error;
 use crate::db::{Row, Statement};
 
-/// Reads each row.
+/// Decodes all rows, failing on the first damaged one.
 fn all<T>(rows: &[Row], read: impl Fn(&Row) -> Result<T, Error>) -> Result<Vec<T>, Error> {
     rows.iter().map(read).collect()
 }
 
-/// Reads those rows that can be read, for lists: one that is damaged hides no other.
+/// Decodes rows for a list, logging and skipping damaged ones.
 fn readable<T>(rows: &[Row], read: impl Fn(&Row) -> Result<T, Error>) -> Vec<T> {
     let told = |row| {
         let read = read(row);
@@ -60,7 +60,7 @@ fn readable<T>(rows: &[Row], read: impl Fn(&Row) -> Result<T, Error>) -> Vec<T> 
     rows.iter().filter_map(told).collect()
 }
 
-/// The ids of the rows by what is in that column, in the order of the rows.
+/// Groups row IDs by `column`, preserving their order.
 fn grouped<K, V>(rows: &[Row], column: &str) -> Result<HashMap<K, Vec<V>>, Error>
 where
     K: FromStr<Err: Display> + Eq + Hash,
@@ -74,7 +74,7 @@ where
     Ok(groups)
 }
 
-/// The rest of a condition: is one of these. An empty list passes nothing.
+/// Appends `IN (…)`. An empty list matches nothing.
 fn push_in(sql: &mut Statement, values: impl IntoIterator<Item: ToString>) {
     sql.push(" IN (");
     let mut any = false;

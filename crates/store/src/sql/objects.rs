@@ -1,3 +1,5 @@
+//! Queries for objects and their links.
+
 use jiff::Timestamp;
 use lifecycle::id::{AgentPoolId, Id, Kind, OrganizationId, TeamId};
 
@@ -153,17 +155,17 @@ async fn rows_of_kind<D: ObjectData>(db: &mut Db) -> Result<Vec<Row>, Error> {
     select.push(" ORDER BY o.seq").fetch_all(db).await
 }
 
-/// All of a kind, in the order in which they were made.
+/// Returns all objects of a kind, in creation order.
 pub(crate) async fn all<D: ObjectData>(db: &mut Db) -> Result<Vec<Object<D>>, Error> {
     super::all(&rows_of_kind::<D>(db).await?, read)
 }
 
-/// The same, without the damaged ones.
+/// Like [`all`], but skips damaged rows.
 pub(crate) async fn readable<D: ObjectData>(db: &mut Db) -> Result<Vec<Object<D>>, Error> {
     Ok(super::readable(&rows_of_kind::<D>(db).await?, read))
 }
 
-/// The IDs of the damaged ones, each with its organization if that is readable.
+/// Returns the IDs of damaged objects, each with its organization if that is readable.
 pub(crate) async fn damaged<D: ObjectData>(
     db: &mut Db,
 ) -> Result<Vec<(Id<D::Kind>, Option<OrganizationId>)>, Error> {
@@ -209,7 +211,7 @@ fn ordered<D: ObjectData>(filter: &ObjectFilter) -> Statement {
     select
 }
 
-/// All that pass the filter, by name.
+/// Returns the objects that match the filter, sorted by name.
 pub(crate) async fn matching<D: ObjectData>(
     db: &mut Db,
     filter: &ObjectFilter,
@@ -232,7 +234,7 @@ pub(crate) async fn page<D: ObjectData>(
     Ok(Page { items, total: total.unsigned_abs() })
 }
 
-/// Removes it with all that lies in it, and what links to any of that.
+/// Deletes an object, its descendants, and their links, tags and deliveries.
 pub(crate) async fn remove(db: &mut Db, id: &str) -> Result<(), Error> {
     // The subquery gives the parameter the column's collation, which PostgreSQL requires.
     const GONE: &str = "WITH RECURSIVE gone (id) AS (SELECT coalesce((SELECT id FROM objects WHERE id = $1), $1) \
@@ -261,7 +263,7 @@ pub(crate) async fn remove_named<D: ObjectData>(db: &mut Db, name: &str) -> Resu
     Ok(())
 }
 
-/// Removes everything of an organization.
+/// Deletes all objects of an organization.
 pub(crate) async fn remove_organization(db: &mut Db, organization: OrganizationId) -> Result<(), Error> {
     let organization = organization.to_string();
     for statement in [
@@ -275,7 +277,7 @@ pub(crate) async fn remove_organization(db: &mut Db, organization: OrganizationI
     Ok(())
 }
 
-/// What each of these is linked to.
+/// Returns the `(owner, target)` pairs of a link type, optionally only for `owners`.
 pub(crate) async fn links(
     db: &mut Db,
     link: Link,
@@ -290,7 +292,7 @@ pub(crate) async fn links(
     select.all(db).await
 }
 
-/// What links to this.
+/// Returns the owners that link to `other`.
 pub(crate) async fn linking(db: &mut Db, link: Link, other: &str) -> Result<Vec<String>, Error> {
     let select = query("SELECT owner FROM links WHERE kind = $1 AND other = $2 ORDER BY owner");
     select.bind(link.as_str()).bind(other).all(db).await

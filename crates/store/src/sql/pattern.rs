@@ -1,6 +1,6 @@
-//! Texts as patterns of `LIKE … ESCAPE '\'`.
+//! Escaping for `LIKE … ESCAPE '\'` patterns.
 
-/// A text as a pattern that only matches itself.
+/// Escapes the wildcards in `text`.
 pub(super) fn literal(text: &str) -> String {
     text.replace('\\', r"\\").replace('%', r"\%").replace('_', r"\_")
 }

@@ -1,4 +1,4 @@
-//! How values are written into columns, and read back.
+//! Encodes and decodes column values.
 
 use std::fmt::Display;
 use std::str::FromStr;
@@ -10,7 +10,7 @@ use serde::de::DeserializeOwned;
 use crate::db::{Column, Row};
 use crate::{DatabaseFailure, Error};
 
-/// A row of a record, which says whose it is when something in it can't be read.
+/// A row whose decoding errors include the record's ID.
 pub(super) struct Record<'r> {
     row: &'r Row,
     id: String,
@@ -22,33 +22,33 @@ impl<'r> Record<'r> {
         Ok(Self { row, id: row.try_get("id")? })
     }
 
-    /// A text, a number or a flag.
+    /// Reads a string, integer or boolean.
     pub(super) fn get<T: Column<'r>>(&self, column: &str) -> Result<T, Error> {
         self.row.try_get(column).map_err(|error| self.damaged(column, error))
     }
 
-    /// A count, which is never negative.
+    /// Reads a non-negative integer.
     pub(super) fn count<T: TryFrom<i64, Error: Display>>(&self, column: &str) -> Result<T, Error> {
         self.get::<i64>(column)?.try_into().map_err(|error| self.damaged(column, error))
     }
 
-    /// A value that is kept as its text.
+    /// Parses a text column.
     pub(super) fn parse<T: FromStr<Err: Display>>(&self, column: &str) -> Result<T, Error> {
         self.get::<&str>(column)?.parse().map_err(|error| self.damaged(column, error))
     }
 
-    /// A value that is kept as its text, if there is any.
+    /// Parses a nullable text column.
     pub(super) fn parse_some<T: FromStr<Err: Display>>(&self, column: &str) -> Result<Option<T>, Error> {
         let text = self.get::<Option<&str>>(column)?;
         text.map(str::parse).transpose().map_err(|error| self.damaged(column, error))
     }
 
-    /// A structure that is kept as JSON.
+    /// Deserializes a JSON column.
     pub(super) fn json<T: DeserializeOwned>(&self, column: &str) -> Result<T, Error> {
         serde_json::from_str(self.get(column)?).map_err(|error| self.damaged(column, error))
     }
 
-    /// A structure that is kept as JSON, if there is any.
+    /// Deserializes a nullable JSON column.
     pub(super) fn json_some<T: DeserializeOwned>(&self, column: &str) -> Result<Option<T>, Error> {
         let text = self.get::<Option<&str>>(column)?;
         text.map(serde_json::from_str).transpose().map_err(|error| self.damaged(column, error))
@@ -59,22 +59,22 @@ impl<'r> Record<'r> {
     }
 }
 
-/// A moment as it is kept: UTC, of one width, so that texts sort as moments do.
+/// Formats a timestamp as fixed-width UTC, so that it sorts chronologically.
 pub(super) fn time(at: Timestamp) -> String {
     format!("{at:.9}")
 }
 
-/// A structure as JSON.
+/// Serializes a value for a JSON column.
 pub(super) fn json(value: &impl Serialize) -> Result<String, Error> {
     serde_json::to_string(value).map_err(|error| Error::damaged("a new record", error))
 }
 
-/// A size. Nothing real comes near the border.
+/// Converts a size to a database integer.
 pub(super) fn integer(value: u64) -> Result<i64, Error> {
     value.try_into().map_err(|_| Error::Refused(format!("{value} is too large a number")))
 }
 
-/// Says that a record with this id is there already, rather than which constraint failed.
+/// Maps a unique constraint violation to [`Error::Exists`].
 pub(super) fn exists(error: Error, id: impl Display) -> Error {
     match error {
         Error::Database { kind: DatabaseFailure::Duplicate, .. } => Error::Exists(id.to_string()),

@@ -80,12 +80,12 @@ impl Holder {
         self.parts().0
     }
 
-    /// Its column in `blob_refs`.
+    /// The record type's column in `blob_refs`.
     pub(super) const fn column(self) -> &'static str {
         self.parts().1
     }
 
-    /// Every digest whose blob a row of its table keeps.
+    /// Returns every digest that the row protects from garbage collection.
     pub(super) fn digests(self, row: &Row) -> HashSet<Digest> {
         let mut found = References::default();
         found.add(self, row);

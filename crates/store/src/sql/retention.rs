@@ -1,4 +1,4 @@
-//! Removing what is not kept.
+//! Deletes expired records.
 
 use jiff::{SignedDuration, Timestamp};
 use lifecycle::id::{RunId, StateVersionId, WorkspaceId};
@@ -14,20 +14,20 @@ use crate::record::DRIFT_CHECK;
 /// How many drift checks of a workspace are kept.
 const DRIFT_CHECKS: usize = 20;
 
-/// What is younger is needed: somebody may be reading it.
+/// Younger records never expire, because a client may be reading them.
 const FRESH: SignedDuration = SignedDuration::from_hours(24);
 
-/// Whether the workspace $1 was deleted: then nothing in it is current.
+/// Whether workspace `$1` was deleted, in which case its current run and state may expire too.
 const DELETED: &str = "(SELECT origin = 'api' AND removed_at IS NOT NULL FROM workspaces WHERE id = $1)";
 
-/// The runs of the workspace that may go, the oldest last.
+/// Returns the workspace's expired runs, newest first.
 pub(crate) async fn expired_runs(
     db: &mut Db,
     workspace: WorkspaceId,
     keep: Keep,
     now: Timestamp,
 ) -> Result<Vec<RunId>, Error> {
-    // the run that the workspace shows, and the one that made its current state, stay
+    // Retain the current run, and the run that created the current state.
     let select = format!(
         "SELECT r.id, r.source, r.state_changed_at AS at, r.final = 1 AND ({DELETED} \
            OR r.id IS DISTINCT FROM (SELECT current_run FROM workspaces WHERE id = $1) \
@@ -43,7 +43,7 @@ pub(crate) async fn expired_runs(
     Ok(expired)
 }
 
-/// The state versions of the workspace that may go, the oldest last.
+/// Returns the workspace's expired state versions, newest first.
 pub(crate) async fn expired_states(
     db: &mut Db,
     workspace: WorkspaceId,
@@ -59,7 +59,7 @@ pub(crate) async fn expired_states(
     chosen(&rows, keep, now)
 }
 
-/// Of rows with `id`, `at` and `may_go`, the newest first. What can't be read stays.
+/// Selects the expired IDs from rows of `id`, `at` and `may_go`, sorted newest first. Unreadable rows are retained.
 fn chosen<I: std::str::FromStr>(rows: &[Row], keep: Keep, now: Timestamp) -> Result<Vec<I>, Error>
 where
     I::Err: std::fmt::Display,
@@ -74,8 +74,7 @@ where
     expired(keep, &kept, now).into_iter().map(|place| Record::new(&rows[place])?.parse("id")).collect()
 }
 
-/// Removes these runs, which are over, with their journals, and the configurations that no other run is made of and none
-/// will be.
+/// Deletes finished runs, their journals, and any configuration versions that become unused.
 pub(crate) async fn remove_runs(db: &mut Db, workspace: WorkspaceId, runs: &[RunId]) -> Result<(), Error> {
     let mut select = Statement::new(
         "SELECT DISTINCT configuration_version FROM runs WHERE configuration_version IS NOT NULL AND id",
@@ -100,8 +99,8 @@ pub(crate) async fn remove_runs(db: &mut Db, workspace: WorkspaceId, runs: &[Run
     Ok(())
 }
 
-/// Of configurations of the workspace $1: no run is made of them, and none will be. The newest that came stays, and so does the one
-/// that the next run gets.
+/// A condition for the configuration versions of workspace `$1` that no run uses, except the newest upload and the
+/// current version.
 fn unused() -> String {
     format!(
         "workspace = $1 AND seq IS DISTINCT FROM ({CURRENT}) \
@@ -123,7 +122,7 @@ pub(crate) async fn has_unused_configurations(
     Ok(found.is_some())
 }
 
-/// Removes configurations that no run is made of, and that are older than this.
+/// Deletes unused configuration versions created before `before`.
 pub(crate) async fn remove_unused_configurations(
     db: &mut Db,
     workspace: WorkspaceId,
@@ -135,14 +134,14 @@ pub(crate) async fn remove_unused_configurations(
     Ok(())
 }
 
-/// Whether the workspace was deleted, so long ago that nobody can be reading it.
+/// Whether the workspace was deleted at least [`FRESH`] ago.
 pub(crate) async fn is_deleted(db: &mut Db, workspace: WorkspaceId, now: Timestamp) -> Result<bool, Error> {
     let select = query("SELECT 1 FROM workspaces WHERE id = $1 AND origin = 'api' AND removed_at < $2");
     let select = select.bind(workspace.to_string()).bind(time(now - FRESH));
     Ok(select.fetch_optional(db).await?.is_some())
 }
 
-/// Removes what is left of a workspace that [`is_deleted`], once it has neither runs nor states.
+/// Purges a workspace that [`is_deleted`], once it has neither runs nor state versions.
 pub(crate) async fn remove_workspace(db: &mut Db, workspace: WorkspaceId) -> Result<(), Error> {
     const EMPTY: &str = "$1 NOT IN (SELECT workspace FROM runs WHERE workspace = $1) \
         AND $1 NOT IN (SELECT workspace FROM state_versions WHERE workspace = $1)";
@@ -158,7 +157,6 @@ pub(crate) async fn remove_workspace(db: &mut Db, workspace: WorkspaceId) -> Res
     Ok(())
 }
 
-/// Removes these state versions.
 pub(crate) async fn remove_states(db: &mut Db, states: &[StateVersionId]) -> Result<(), Error> {
     let mut delete = Statement::new("DELETE FROM state_versions WHERE id");
     push_in(&mut delete, states);

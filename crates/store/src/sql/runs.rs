@@ -1,3 +1,5 @@
+//! The `runs` table.
+
 use std::collections::HashMap;
 
 use lifecycle::id::{RunId, WorkspaceId};
@@ -96,7 +98,7 @@ pub(crate) async fn non_final(db: &mut Db) -> Result<Vec<Run>, Error> {
     Ok(readable(&query("SELECT * FROM runs WHERE final = 0 ORDER BY seq").fetch_all(db).await?, read))
 }
 
-/// What the queue of the organization needs of the runs that are not over.
+/// Returns the queue entries of all unfinished runs.
 pub(crate) async fn waiting(db: &mut Db) -> Result<Vec<Waiting>, Error> {
     let rows =
         query("SELECT seq, id, workspace, state, facts, configuration_version FROM runs WHERE final = 0 ORDER BY seq")
@@ -112,7 +114,7 @@ pub(crate) async fn waiting(db: &mut Db) -> Result<Vec<Waiting>, Error> {
     }))
 }
 
-/// Those with these ids, in no order.
+/// Returns the runs with these IDs, in no particular order.
 pub(crate) async fn by_ids(db: &mut Db, ids: &[RunId]) -> Result<Vec<Run>, Error> {
     let mut select = Statement::new("SELECT * FROM runs WHERE id");
     push_in(&mut select, ids);
@@ -129,7 +131,7 @@ pub(crate) async fn busy_workspaces(db: &mut Db) -> Result<Vec<WorkspaceId>, Err
         .collect()
 }
 
-/// The runs that these workspaces show.
+/// Returns the current runs of these workspaces.
 pub(crate) async fn current_of(db: &mut Db, workspaces: &[WorkspaceId]) -> Result<Vec<Run>, Error> {
     let mut select =
         Statement::new("SELECT r.* FROM workspaces w JOIN runs r ON r.id = w.current_run WHERE w.id");
@@ -148,7 +150,7 @@ pub(crate) async fn counts(db: &mut Db) -> Result<HashMap<State, u64>, Error> {
         .collect()
 }
 
-/// Writes a new run down, and returns it with its place in the order.
+/// Inserts a run, and returns it with its sequence number.
 pub(crate) async fn insert(db: &mut Db, run: &Run) -> Result<Run, Error> {
     let statement = query(
         "INSERT INTO runs (version, state, final, holds, confirmed_by, updated_at, state_changed_at, \
@@ -175,7 +177,7 @@ pub(crate) async fn insert(db: &mut Db, run: &Run) -> Result<Run, Error> {
     Ok(Run { seq: row.try_get("seq")?, ..run.clone() })
 }
 
-/// A saved plan is to be applied: from now on it is one of the runs that its workspace may show.
+/// Makes a confirmed saved plan eligible to be its workspace's current run.
 pub(crate) async fn enters_queue(db: &mut Db, run: RunId) -> Result<(), Error> {
     query("UPDATE runs SET plan_only = 0 WHERE id = $1").bind(run.to_string()).execute(db).await?;
     Ok(())
@@ -186,7 +188,7 @@ pub(crate) async fn set_stall(db: &mut Db, run: RunId, stall: Option<&Stall>) ->
     update.bind(stall.map(json).transpose()?).execute(db).await.map(drop)
 }
 
-/// Writes a changed run down, over the version before this one.
+/// Updates a run whose stored version is `run.version - 1`.
 pub(crate) async fn update(db: &mut Db, run: &Run) -> Result<(), Error> {
     let statement = query(
         "UPDATE runs SET version = $1, state = $2, final = $3, holds = $4, confirmed_by = $5, updated_at = $6, \
@@ -202,7 +204,7 @@ pub(crate) async fn update(db: &mut Db, run: &Run) -> Result<(), Error> {
         .await?;
     match done {
         1 => Ok(()),
-        // it was read in this very transaction: somebody writes to the database beside its one writer
+        // The run was read in this transaction, so a mismatch means a second writer.
         _ => Err(Error::damaged(
             run.id,
             "it changed while it was written: something else writes to the database",
@@ -210,7 +212,7 @@ pub(crate) async fn update(db: &mut Db, run: &Run) -> Result<(), Error> {
     }
 }
 
-/// The columns that change during a run, in the order in which both statements above name them.
+/// Binds the mutable columns, in the order that [`insert`] and [`update`] share.
 fn bind_changing(statement: Statement, run: &Run) -> Result<Statement, Error> {
     let policy = run.policy.as_ref();
     Ok(statement
@@ -232,33 +234,32 @@ fn bind_changing(statement: Statement, run: &Run) -> Result<Statement, Error> {
         .bind(json(&run.logs)?))
 }
 
-/// How the runs that pass a filter are found.
+/// The query strategy for a filtered list of runs.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Way {
-    /// By an index on what is asked for, and sorted afterwards.
+    /// Use an index on the filtered column, then sort.
     LookUp,
-    /// In the order of the list, until the page is full.
+    /// Scan in list order until the page is full.
     Walk,
 }
 
 impl Way {
-    /// The column, as a condition on it names it. The `+` keeps SQLite from an index on it, since it would sort all that it
-    /// finds there.
+    /// Formats a column for a condition. A `+` stops SQLite from using the column's index and sorting every match.
     fn column(self, column: &str) -> String {
         if self == Self::Walk { format!("+{column}") } else { column.to_owned() }
     }
 
-    /// How a condition on the column begins.
+    /// Returns the start of an `AND` condition on the column.
     fn and(self, column: &str) -> String {
         format!(" AND {}", self.column(column))
     }
 }
 
-/// So many are quickly sorted.
+/// The largest result that is still cheap to sort.
 const FEW: i64 = 1_000;
 
 impl Way {
-    /// The better one for so many. PostgreSQL needs no hint.
+    /// Chooses the strategy for `found` matches. PostgreSQL needs no hint.
     fn to(found: i64, db: &Db) -> Self {
         if found > FEW && !db.is_postgres() { Self::Walk } else { Self::LookUp }
     }
@@ -272,7 +273,7 @@ pub(crate) async fn page(db: &mut Db, filter: &RunFilter, page: PageRequest) -> 
     Ok(Page { items, total: total.unsigned_abs() })
 }
 
-/// Counts no more than it needs to know the way.
+/// Returns a page without a total, counting only enough rows to choose a strategy.
 pub(crate) async fn slice(db: &mut Db, filter: &RunFilter, page: PageRequest) -> Result<Slice<Run>, Error> {
     let mut count = Statement::new("SELECT count(*) FROM (SELECT 1 FROM runs r ");
     push_conditions(&mut count, filter, Way::LookUp);
@@ -333,7 +334,7 @@ fn push_conditions(sql: &mut Statement, filter: &RunFilter, way: Way) {
     }
     if let Some(operations) = operations {
         if !operations.contains(&Operation::PlanOnly) {
-            // in the words of the indexes that leave them out
+            // Matches the predicate of the partial indexes.
             sql.push(" AND r.operation <> 'plan_only'");
         }
         push_in(sql.push(way.and("r.operation")), operations.iter().map(|operation| operation.as_str()));

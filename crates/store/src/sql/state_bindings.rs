@@ -1,3 +1,5 @@
+//! The state binding columns of workspaces.
+
 use lifecycle::id::WorkspaceId;
 
 use super::blob_refs::{self, Holder};

@@ -1,3 +1,5 @@
+//! The `state_uploads` table.
+
 use jiff::Timestamp;
 use lifecycle::id::StateVersionId;
 
@@ -49,7 +51,7 @@ pub(crate) async fn insert(db: &mut Db, new: &StateUpload) -> Result<(), Error> 
 }
 
 pub(crate) async fn set_json(db: &mut Db, id: StateVersionId, json: Digest) -> Result<(), Error> {
-    // wherever it stands by now
+    // The upload may already have become a state version.
     for update in [
         "UPDATE state_uploads SET json = $2 WHERE id = $1",
         "UPDATE state_versions SET json = $2 WHERE id = $1",
@@ -65,7 +67,7 @@ pub(crate) async fn remove(db: &mut Db, id: StateVersionId) -> Result<(), Error>
     Ok(())
 }
 
-/// Those that nobody sends any more.
+/// Deletes abandoned uploads created before `moment`.
 pub(crate) async fn remove_before(db: &mut Db, moment: Timestamp) -> Result<(), Error> {
     query("DELETE FROM state_uploads WHERE created_at < $1").bind(time(moment)).execute(db).await?;
     Ok(())

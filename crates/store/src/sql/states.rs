@@ -1,3 +1,5 @@
+//! The `state_versions` table.
+
 use std::collections::HashMap;
 
 use lifecycle::id::{RunId, StateVersionId, WorkspaceId};
@@ -75,7 +77,7 @@ pub(crate) async fn page(
     Ok(Page { items: readable(&rows, read), total: total.unsigned_abs() })
 }
 
-/// The ids of those that these runs made, by run.
+/// Returns the IDs of the state versions that each run created.
 pub(crate) async fn ids_of_runs(
     db: &mut Db,
     runs: &[RunId],
@@ -85,7 +87,7 @@ pub(crate) async fn ids_of_runs(
     grouped(&select.push(" ORDER BY seq").fetch_all(db).await?, "run")
 }
 
-/// Those with these ids, in no order.
+/// Returns the state versions with these IDs, in no particular order.
 pub(crate) async fn by_ids(db: &mut Db, ids: &[StateVersionId]) -> Result<Vec<StateVersion>, Error> {
     let mut select = Statement::new("SELECT * FROM state_versions WHERE id");
     push_in(&mut select, ids);

@@ -1,3 +1,5 @@
+//! The `tags` table.
+
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use lifecycle::id::OrganizationId;
@@ -64,7 +66,7 @@ pub(crate) async fn change(
     Ok(())
 }
 
-/// The tag names that workspaces of the organization have, with the number of those.
+/// Returns the organization's tag names, each with its workspace count.
 pub(crate) async fn of_organization(
     db: &mut Db,
     organization: OrganizationId,
@@ -76,7 +78,7 @@ pub(crate) async fn of_organization(
     select.bind(organization.to_string()).all(db).await
 }
 
-/// Takes these tag names from every workspace of the organization.
+/// Removes these tag names from every workspace of the organization.
 pub(crate) async fn remove(db: &mut Db, organization: OrganizationId, keys: &[String]) -> Result<(), Error> {
     let mut delete = Statement::new("DELETE FROM tags WHERE kind = 'name' AND key");
     push_in(&mut delete, keys);

@@ -7,11 +7,11 @@ use super::read::time;
 use crate::db::Statement;
 use crate::record::Visibility;
 
-/// How long the access to a removed workspace stands after the end of its last run.
+/// How long teams retain access to a removed workspace after its last run finishes.
 const LOOK_BACK: SignedDuration = SignedDuration::from_hours(24);
 
-/// Whether the access to a workspace stands: see [`Workspace::access`](crate::Workspace::access). `w` is what the statement calls it.
-/// A destroy run that is queued after the removal does not revive it.
+/// Appends a condition that [`Workspace::access`](crate::Workspace::access) still applies to the workspace aliased `w`.
+/// A destroy run queued after the removal does not restore access.
 pub(super) fn push_access_stands(sql: &mut Statement, w: &str, now: Timestamp) {
     sql.push(format_args!(
         "({w}.removed_at IS NULL OR EXISTS (SELECT 1 FROM runs u WHERE u.workspace = {w}.id AND u.final = 0 \
@@ -22,7 +22,7 @@ pub(super) fn push_access_stands(sql: &mut Statement, w: &str, now: Timestamp) {
     sql.push_bind(time(now - LOOK_BACK)).push("))");
 }
 
-/// A condition on the id of a workspace, which that column has: the reader sees it. Nothing if they see all.
+/// Appends a condition that the workspace ID in `column` is visible. Appends nothing for [`Visibility::All`].
 pub(super) fn push_visible(sql: &mut Statement, visible: &Visibility, before: &str, column: &str) {
     if *visible == Visibility::All {
         return;
@@ -39,7 +39,7 @@ pub(super) fn push_visible(sql: &mut Statement, visible: &Visibility, before: &s
             sql.push(")");
         }
         Visibility::Any(any) => {
-            // what nobody gave is seen by nobody
+            // An empty list matches nothing.
             sql.push("(1 = 0");
             for one in any {
                 if *one == Visibility::All {

@@ -14,11 +14,11 @@ use crate::Error;
 use crate::db::{Db, Statement};
 use crate::record::{NamePattern, Page, PageRequest, Visibility, Workspace, WorkspaceFilter, WorkspaceOrder};
 
-/// Of a workspace `w` with its current run `r`.
+/// The later of the change times of workspace `w` and its current run `r`.
 const LATEST_CHANGE: &str =
     "CASE WHEN r.state_changed_at > w.updated_at THEN r.state_changed_at ELSE w.updated_at END";
 
-/// How many of those that are there show a run in which state; `None` for those without a run.
+/// Counts workspaces by the state of their current run; `None` counts those without a run.
 pub(crate) async fn count_by_state(
     db: &mut Db,
     visible: &Visibility,
@@ -35,7 +35,7 @@ pub(crate) async fn count_by_state(
     })
 }
 
-/// A page of those that are there, with their current runs joined as `r`.
+/// Returns a page of the workspaces that match the filter.
 pub(crate) async fn page(
     db: &mut Db,
     filter: &WorkspaceFilter,
@@ -48,7 +48,7 @@ pub(crate) async fn page(
     push_conditions(&mut count, filter, filter.states.is_some());
     let total: i64 = count.one(db).await?;
 
-    // the order first, and the rest of those that are on the page alone
+    // Sort IDs only, then load the full rows for the page.
     let mut select = Statement::new("SELECT w.id FROM workspaces w");
     push_conditions(&mut select, filter, by_run);
     let way = if descending { " DESC" } else { "" };
@@ -56,7 +56,7 @@ pub(crate) async fn page(
     match order {
         WorkspaceOrder::Name => {}
         WorkspaceOrder::CurrentRunCreatedAt => {
-            // those without a run at the end, whichever way the rest goes
+            // Workspaces without a run sort last in both directions.
             select.push("r.seq IS NULL, r.seq").push(way).push(", ");
         }
         WorkspaceOrder::LatestChange => {
@@ -71,7 +71,7 @@ pub(crate) async fn page(
             let waiting = State::all().into_iter().filter(|state| state.waits_for_person());
             push_in(select.push("CASE WHEN r.state"), waiting.map(|state| state.as_str()));
             select.push(" THEN 0 WHEN r.final = 0 THEN 1 ELSE 2 END").push(way).push(", ");
-            // the latest first, whichever way the rest goes
+            // In ascending order, the most recent change breaks ties first.
             select.push(LATEST_CHANGE).push(if descending { ", " } else { " DESC, " });
         }
     }

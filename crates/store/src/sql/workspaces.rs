@@ -1,3 +1,5 @@
+//! The `workspaces` and `workspace_access` tables.
+
 use std::collections::{BTreeMap, HashMap, HashSet};
 
 use futures::TryStreamExt as _;
@@ -16,7 +18,7 @@ use crate::sync::TeamAccess;
 
 const SELECT_ACCESS: &str = "SELECT workspace AS id, team, level FROM workspace_access";
 
-/// A statement that begins with all of a workspace `w`, but for what teams may do in it.
+/// Starts a `SELECT` of workspaces, aliased `w`, without their team access.
 fn select(now: Timestamp) -> Statement {
     let mut select = Statement::new(
         "SELECT w.id, w.organization, w.project, w.name, w.origin, w.locked_by, w.lock_reason, w.locked_at, w.state_keeper, w.created_at, w.updated_at, w.removed_at, w.restored_at, \
@@ -29,7 +31,7 @@ fn select(now: Timestamp) -> Statement {
     select
 }
 
-/// The workspace without its access, and whether that stands.
+/// Decodes a workspace without its team access, and whether that access still applies.
 fn read(row: &Row) -> Result<(Workspace, bool), Error> {
     let record = Record::new(row)?;
     let lock = match record.get("locked_by")? {
@@ -56,8 +58,8 @@ fn read(row: &Row) -> Result<(Workspace, bool), Error> {
     Ok((workspace, record.get("access_stands")?))
 }
 
-/// Runs the statement, and reads the access of those whose access stands. Row by row: there may be ten thousand, and a
-/// row takes more memory than what it says.
+/// Loads the selected workspaces with their team access. Rows are streamed, because there may be thousands, and each is
+/// larger than its decoded form.
 async fn fetch(db: &mut Db, select: Statement) -> Result<Vec<Workspace>, Error> {
     let mut found = Vec::new();
     let mut rows = select.fetch(db);
@@ -66,7 +68,7 @@ async fn fetch(db: &mut Db, select: Statement) -> Result<Vec<Workspace>, Error> 
     }
     drop(rows);
     let mut select = Statement::new(SELECT_ACCESS);
-    // for many it is all of them
+    // For large results, load the whole table.
     if found.len() <= 100 {
         select.push(" WHERE workspace");
         push_in(&mut select, found.iter().map(|(workspace, _)| workspace.id));
@@ -115,7 +117,7 @@ pub(crate) async fn by_id(db: &mut Db, id: WorkspaceId) -> Result<Workspace, Err
     fetch(db, select).await?.pop().ok_or_else(|| Error::not_found(id))
 }
 
-/// The one that is there, or else the last that had the name and may come back.
+/// Returns the live workspace with this name, or else the newest one that was removed from the config file.
 pub(crate) async fn by_name(
     db: &mut Db,
     organization: OrganizationId,
@@ -142,14 +144,14 @@ pub(crate) async fn count_in_project(db: &mut Db, project: ProjectId) -> Result<
     Ok(usize::try_from(count).unwrap_or(usize::MAX))
 }
 
-/// Those with these ids, in no order.
+/// Returns the workspaces with these IDs, in no particular order.
 pub(crate) async fn by_ids(db: &mut Db, ids: &[WorkspaceId]) -> Result<Vec<Workspace>, Error> {
     let mut select = select(Timestamp::now());
     push_in(select.push(" WHERE w.id"), ids);
     fetch(db, select).await
 }
 
-/// Those that somebody locked.
+/// Returns the IDs of locked workspaces.
 pub(crate) async fn locked(db: &mut Db) -> Result<Vec<WorkspaceId>, Error> {
     let rows = query("SELECT id FROM workspaces WHERE locked_by IS NOT NULL").fetch_all(db).await?;
     all_of(&rows, |row| Record::new(row)?.parse("id"))
@@ -184,7 +186,7 @@ pub(crate) async fn insert(
     set_access(db, *id, access).await
 }
 
-/// Changes what the API may change of a workspace that was made through it.
+/// Updates the name, project and settings of an API-managed workspace.
 pub(crate) async fn update(
     db: &mut Db,
     workspace: &Workspace,
@@ -203,7 +205,7 @@ pub(crate) async fn update(
     blob_refs::refresh(db, Holder::Workspace, workspace.id.to_string()).await
 }
 
-/// Puts these workspaces into the project.
+/// Moves workspaces to a project.
 pub(crate) async fn set_project(db: &mut Db, ids: &[WorkspaceId], project: ProjectId) -> Result<(), Error> {
     let mut update = Statement::new("UPDATE workspaces SET project = ");
     update.push_bind(project.to_string());
@@ -212,7 +214,7 @@ pub(crate) async fn set_project(db: &mut Db, ids: &[WorkspaceId], project: Proje
     Ok(())
 }
 
-/// The settings that are kept here: those of a workspace of the config file are not.
+/// Returns the stored settings, or `None` for a config file workspace.
 pub(crate) async fn settings(db: &mut Db, id: WorkspaceId) -> Result<Option<Settings>, Error> {
     let row = query("SELECT id, settings FROM workspaces WHERE id = $1")
         .bind(id.to_string())
@@ -221,19 +223,19 @@ pub(crate) async fn settings(db: &mut Db, id: WorkspaceId) -> Result<Option<Sett
     Record::new(&row.ok_or_else(|| Error::not_found(id))?)?.json_some("settings")
 }
 
-/// The workspaces that let others of their project read their state.
+/// Returns the workspaces that share their state with their project.
 pub(crate) async fn with_project_state(db: &mut Db) -> Result<HashSet<WorkspaceId>, Error> {
     sharing(db, "%\"project-remote-state\":true%").await
 }
 
-/// The project of each workspace that is there.
+/// Returns the project of each live workspace.
 pub(crate) async fn projects(db: &mut Db) -> Result<HashMap<WorkspaceId, ProjectId>, Error> {
     let select = "SELECT id, project FROM workspaces WHERE removed_at IS NULL";
     let rows: Vec<(String, String)> = query(select).all(db).await?;
     Ok(rows.iter().filter_map(|(id, project)| Some((id.parse().ok()?, project.parse().ok()?))).collect())
 }
 
-/// The workspaces that let all others of their organization read their state.
+/// Returns the workspaces that share their state with their organization.
 pub(crate) async fn with_global_state(db: &mut Db) -> Result<HashSet<WorkspaceId>, Error> {
     sharing(db, "%\"global-remote-state\":true%").await
 }
@@ -265,7 +267,7 @@ pub(crate) async fn automated(db: &mut Db) -> Result<Vec<(Workspace, Settings)>,
     Ok(found)
 }
 
-/// The same of these workspaces; those of the config file are left out.
+/// Returns the settings of these workspaces, omitting config file workspaces.
 pub(crate) async fn settings_with(
     db: &mut Db,
     ids: &[WorkspaceId],
@@ -344,7 +346,7 @@ pub(crate) async fn set_lock(
     blob_refs::refresh(db, Holder::Workspace, id.to_string()).await
 }
 
-/// Whether that was said of the workspace last: see [`Store::made_of`](crate::Store::made_of).
+/// Whether `source` is the workspace's last recorded source. See [`Store::made_of`](crate::Store::made_of).
 pub(crate) async fn is_made_of(db: &mut Db, id: WorkspaceId, source: &str) -> Result<bool, Error> {
     let select = query("SELECT 1 FROM workspaces WHERE id = $1 AND made_of = $2");
     Ok(select.bind(id.to_string()).bind(source).fetch_optional(db).await?.is_some())
@@ -356,7 +358,8 @@ pub(crate) async fn set_made_of(db: &mut Db, id: WorkspaceId, source: &str) -> R
     Ok(())
 }
 
-/// The name of another workspace of the config file that was made of the same, was removed last, and has a state with resources.
+/// Returns the name of the most recently removed config file workspace that has the same source and still has
+/// resources.
 pub(crate) async fn removed_and_made_of(
     db: &mut Db,
     id: WorkspaceId,
@@ -368,21 +371,21 @@ pub(crate) async fn removed_and_made_of(
     query(select).bind(id.to_string()).bind(source).optional(db).await
 }
 
-/// Says of every workspace when a backup was brought back.
+/// Marks every workspace as restored from a backup.
 pub(crate) async fn set_restored(db: &mut Db, at: Timestamp) -> Result<(), Error> {
     query("UPDATE workspaces SET restored_at = $1").bind(time(at)).execute(db).await?;
     Ok(())
 }
 
-/// Forgets that a backup was brought back.
+/// Clears the workspace's restore marker.
 pub(crate) async fn was_looked_at(db: &mut Db, id: WorkspaceId) -> Result<(), Error> {
     let update = "UPDATE workspaces SET restored_at = NULL WHERE id = $1 AND restored_at IS NOT NULL";
     query(update).bind(id.to_string()).execute(db).await?;
     Ok(())
 }
 
-/// Brings the run that the workspace shows in line with its runs: the one that holds it, or else the newest final one, or
-/// else the first that waits. Plan-only runs never are.
+/// Recomputes the current run: the run that holds the workspace, else the newest finished run, else the first queued
+/// run. Plan-only runs are excluded.
 pub(crate) async fn set_current_run(db: &mut Db, id: WorkspaceId) -> Result<(), Error> {
     query(
         "UPDATE workspaces SET current_run = coalesce(\

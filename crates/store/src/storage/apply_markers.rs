@@ -174,7 +174,7 @@ mod tests {
     }
 
     #[test]
-    fn a_marker_is_parsed_from_its_name() {
+    fn marker_name_round_trips() {
         for phase in [Phase::Started, Phase::Ended(None), Phase::Ended(Some(Digest::of(b"state")))] {
             let marker = Marker { phase, ..started() };
             assert_eq!(Marker::parse(&marker.name()), Some(marker));
@@ -183,7 +183,7 @@ mod tests {
     }
 
     #[test]
-    fn only_an_older_or_diverged_database_is_behind_a_marker() {
+    fn marker_detects_older_or_diverged_database() {
         let (marker, other) = (started(), RunId::generate());
         for (phase, latest, is_unfinished, is_ahead) in [
             (Phase::Started, None, false, true),
@@ -204,7 +204,7 @@ mod tests {
     }
 
     #[test]
-    fn a_lost_apply_without_an_end_has_the_state_of_the_previous_one() {
+    fn unfinished_lost_apply_uses_previous_state() {
         let (last, state) = (started(), Some(Digest::of(b"state")));
         let previous = Marker { number: 1, run: RunId::generate(), phase: Phase::Ended(state), ..last };
         let lost = Markers(vec![previous, last]).ahead_of(&HashMap::new(), &HashSet::new());

@@ -39,7 +39,7 @@ pub(super) struct DatabaseBinding {
     pub(super) commits: i64,
 }
 
-/// What a data directory holds itself.
+/// The kinds of data stored in the data directory itself.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Local {
     pub(super) records: bool,
@@ -88,7 +88,7 @@ impl Binding {
         Ok(id)
     }
 
-    /// Refuses settings that lack a place where data is.
+    /// Rejects settings that omit the bound database or bucket.
     pub(super) fn check_nothing_is_left_out(&self, storage: &Storage) -> Result<(), Error> {
         let missing = match self {
             Self { database: Some(_), .. } if storage.database_url.is_none() => {
@@ -105,7 +105,7 @@ impl Binding {
         )))
     }
 
-    /// Refuses settings that do not name the places where the data is.
+    /// Rejects settings that do not match the data's actual location.
     pub(super) fn check(&self, storage: &Storage, local: Local) -> Result<(), Error> {
         self.check_nothing_is_left_out(storage)?;
         let (setting, what) = match self {

@@ -17,16 +17,16 @@ const EXPIRES_AFTER: Duration = Duration::from_secs(5);
 /// Identifies a daemon's config files.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct ConfigStamp {
-    /// Of their content.
+    /// The digest of the files' content.
     pub digest: Digest,
-    /// When the last of them changed.
+    /// The latest modification time.
     pub changed_at: Timestamp,
 }
 
 /// The row of the `cluster` table.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct LeaseRow {
-    /// `None` if nobody holds the lease.
+    /// The leader's address, or `None` if the lease is free.
     pub(super) address: Option<String>,
     pub(super) renewals: i64,
     config: Option<String>,
@@ -43,7 +43,7 @@ impl LeaseRow {
         }
     }
 
-    /// The same, if the table is known to exist.
+    /// Like [`Self::find`], but assumes that the table exists.
     pub(super) async fn read(db: &mut Db) -> Result<Option<Self>, Error> {
         let Some(row) = query("SELECT * FROM cluster").fetch_optional(db).await? else { return Ok(None) };
         Ok(Some(Self {
@@ -61,10 +61,10 @@ impl LeaseRow {
     }
 }
 
-/// What a follower knows about the lease.
+/// The lease's status, as observed by a follower.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Standing {
-    /// Its holder has renewed it since the last look.
+    /// The holder has renewed the lease since the last poll.
     Renewed,
     /// It may still be valid.
     Held,
@@ -101,7 +101,7 @@ mod tests {
     }
 
     #[test]
-    fn a_lease_is_free_only_after_its_holder_has_stopped_trusting_it() {
+    fn lease_expires_after_holder_validity_ends() {
         let (mut watch, start) = (Watch::default(), Instant::now());
         assert_eq!(watch.see(&row(Some("a"), 1), start), Standing::Held);
         assert_eq!(watch.see(&row(Some("a"), 1), start + VALID_FOR), Standing::Held);
@@ -112,12 +112,12 @@ mod tests {
     }
 
     #[test]
-    fn a_released_lease_is_free_at_once() {
+    fn released_lease_is_immediately_free() {
         assert_eq!(Watch::default().see(&row(None, 7), Instant::now()), Standing::Free);
     }
 
     #[test]
-    fn only_different_and_older_config_files_are_superseded() {
+    fn only_older_differing_config_is_superseded() {
         let stamp = |content: &str, second| ConfigStamp {
             digest: Digest::of(content.as_bytes()),
             changed_at: Timestamp::from_second(second).unwrap(),

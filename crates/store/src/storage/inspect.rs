@@ -12,7 +12,7 @@ use crate::data_dir::DATABASE;
 use crate::db::{Db, migrations, sqlite};
 use crate::{Error, Resealed};
 
-/// The places outside the data directory that hold data already.
+/// The external database and bucket in use, if any.
 pub(crate) struct Inspected {
     /// A snapshot of the PostgreSQL database.
     pub(crate) records: Option<Db>,
@@ -45,9 +45,6 @@ impl Storage {
     }
 
     /// The address of the daemon that holds the cluster's lease, if there is one.
-    ///
-    /// # Errors
-    /// If the database cannot be read.
     pub async fn leader(&self) -> Result<Option<String>, Error> {
         let Some(url) = &self.database_url else { return Ok(None) };
         let mut db = Server::connect(url).await?.readers.reader().await?;

@@ -86,7 +86,7 @@ impl Lease {
         if is_held { Ok(()) } else { Err(Error::NotOwner(NotOwner::Replaced)) }
     }
 
-    /// Tells the other daemons which config files the leader has loaded.
+    /// Publishes the digest of the leader's config files to the followers.
     pub async fn publish_config(&self, digest: Digest) {
         self.0.config.send_replace(digest);
         // Otherwise the next renewal does it.

@@ -27,16 +27,16 @@ pub struct Member {
     address: String,
     data_dir: DataDir,
     binding: Binding,
-    /// What the data directory has of `binding`, and since when.
+    /// The last saved binding, and when it was saved.
     saved: Option<(Binding, Instant)>,
     server: Server,
     watch: Watch,
     disk: DiskProbe,
-    /// Since when nobody has taken the free lease.
+    /// When the lease was first seen to be free.
     free_since: Option<Instant>,
 }
 
-/// What a follower has seen.
+/// The result of polling the lease.
 pub struct Leadership {
     /// The address of the daemon that holds the lease, unless it is this daemon's own.
     pub leader: Option<String>,
@@ -166,7 +166,7 @@ impl Member {
         self.server.writer.url().rotate(url);
     }
 
-    /// Ends the wait.
+    /// Promotes the follower after it has won the lease.
     pub async fn promote(self, lease: Lease) -> Candidate {
         self.server.readers.close().await;
         let Self { storage, data_dir, binding, .. } = self;

@@ -1,4 +1,4 @@
-//! Where an installation stores its records and blobs, and the checks that tie a data directory to those places.
+//! Storage locations for records and blobs, and the checks that bind a data directory to them.
 
 pub(crate) mod apply_markers;
 mod binding;
@@ -32,7 +32,7 @@ use crate::db::DatabaseUrl;
 /// The storage settings. Holds credentials, so it has no `Debug`.
 #[derive(Clone)]
 pub struct Storage {
-    /// Has the working directories of runs, and whatever is not stored elsewhere.
+    /// The directory for runs' working directories and all locally stored data.
     pub data_dir: PathBuf,
     /// Blobs are encrypted with the current key, if there is one.
     pub keys: Keyring,
@@ -43,7 +43,7 @@ pub struct Storage {
 }
 
 impl Storage {
-    /// Everything is in the data directory.
+    /// Returns settings that store everything in the data directory.
     pub fn local(data_dir: impl Into<PathBuf>, keys: &Keyring) -> Self {
         Self { data_dir: data_dir.into(), keys: keys.clone(), database_url: None, bucket: None }
     }

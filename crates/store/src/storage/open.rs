@@ -19,12 +19,12 @@ use crate::{Error, NotOwner, blocking};
 pub(crate) struct Opened {
     pub(crate) data_dir: Arc<DataDir>,
     pub(crate) primary: Arc<Primary>,
-    /// For the first write.
+    /// The writer's initial connection.
     pub(crate) connection: Option<Db>,
     pub(crate) readers: Readers,
     pub(crate) blobs: BlobStore,
     pub(crate) has_unencrypted: bool,
-    /// Of a cluster's leader.
+    /// The lease, if this daemon leads a cluster.
     pub(crate) lease: Option<Lease>,
 }
 
@@ -46,7 +46,7 @@ pub(super) async fn claim(storage: &Storage) -> Result<(DataDir, Binding, Local)
     .await
 }
 
-/// A PostgreSQL database that was not changed yet.
+/// Connections to a PostgreSQL database that has not been migrated or claimed yet.
 pub(super) struct Server {
     pub(super) writer: Pool,
     pub(super) readers: Readers,

@@ -87,7 +87,7 @@ pub(crate) struct Ownership {
 }
 
 impl Ownership {
-    /// Takes the database from whoever had it when `seen` was read.
+    /// Claims the database from the owner in `seen`.
     pub(super) async fn claim(
         pool: Pool,
         seen: Option<&Installation>,
@@ -156,7 +156,7 @@ impl Ownership {
         self.verify(stored, self.commits() + 1).await.map(drop)
     }
 
-    /// If the answer to the commit is lost, waits for the database to say whether it happened. Returns the connection if it
+    /// Commits. If the acknowledgement is lost, polls the database to learn the outcome. Returns the connection if it
     /// is still usable.
     pub(super) async fn commit(
         &self,
@@ -220,7 +220,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_the_owner_of_an_up_to_date_database_may_use_it() {
+    fn requires_owner_and_current_database() {
         let stored = |owner: &str, commits| {
             Some(Installation { owner: owner.to_owned(), epoch: 1, commits, bucket: None })
         };

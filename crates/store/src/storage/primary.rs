@@ -53,7 +53,7 @@ impl Primary {
         }
     }
 
-    /// Runs beside the writer.
+    /// Monitors database ownership while the writer runs.
     pub(crate) async fn watch(&self) -> Infallible {
         match self {
             Self::Sqlite(_) => pending().await,

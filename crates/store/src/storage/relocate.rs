@@ -13,7 +13,7 @@ use crate::data_dir::DataDir;
 use crate::db::{Db, Statement, sqlite};
 use crate::{Error, blocking, sql};
 
-/// What was moved.
+/// The result of a storage move.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Moved {
     /// Rows, if the records were moved.
@@ -22,11 +22,11 @@ pub struct Moved {
     pub files: Option<u64>,
 }
 
-/// Moves whatever is still in the data directory to the places that the settings name. The daemon must be stopped.
+/// Moves local data to the configured database and bucket. The daemon must be stopped.
 ///
 /// # Errors
-/// [`Error::DataDirInUse`]; [`Error::NotOwner`] if the database is not empty; any failure of the database or the bucket. The
-/// installation then works as before.
+/// [`Error::DataDirInUse`], or [`Error::NotOwner`] if the database is not empty. After any error, the installation
+/// works as before.
 pub async fn move_storage(storage: &Storage) -> Result<Moved, Error> {
     let (data_dir, mut binding, local) = claim(storage).await?;
     binding.check_nothing_is_left_out(storage)?;

@@ -1,3 +1,5 @@
+//! Stores agents and their jobs.
+
 use jiff::Timestamp;
 use lifecycle::id::{AgentId, AgentPoolId, RunId, WorkspaceId};
 use lifecycle::job::{Job, JobEvent};
@@ -9,9 +11,6 @@ use crate::{Error, RecordError, sql};
 
 impl Store {
     /// Records an agent's contact.
-    ///
-    /// # Errors
-    /// [`Error`].
     pub async fn put_agent(&self, agent: Agent) -> Result<(), Error> {
         self.write(move |tx| {
             tx.stays_within_deliveries();
@@ -20,10 +19,7 @@ impl Store {
         .await
     }
 
-    /// Removes the agents that have no job and were not seen since then.
-    ///
-    /// # Errors
-    /// [`Error`].
+    /// Removes idle agents last seen before `since`.
     pub async fn remove_unseen_agents(&self, since: Timestamp) -> Result<(), Error> {
         self.write(move |tx| {
             tx.stays_within_deliveries();
@@ -32,10 +28,7 @@ impl Store {
         .await
     }
 
-    /// Offers a stage to a pool, unless it has a job already. An apply gets the site of its plan.
-    ///
-    /// # Errors
-    /// [`Error`].
+    /// Offers a stage to a pool, unless it already has a job. An apply inherits its plan's [`JobRecord::site`].
     pub async fn offer_job(&self, run: RunId, stage: Stage, pool: AgentPoolId) -> Result<JobRecord, Error> {
         self.write(move |tx| {
             Box::pin(async move {
@@ -60,10 +53,7 @@ impl Store {
         .await
     }
 
-    /// The only way to change a job. `None`: the event is not legal, and nothing was changed.
-    ///
-    /// # Errors
-    /// [`Error`].
+    /// Applies an event to a job. Returns `None`, leaving the job unchanged, if the event is not allowed.
     pub async fn change_job(
         &self,
         run: RunId,
@@ -125,42 +115,27 @@ impl Store {
 }
 
 impl Records {
-    /// One agent.
-    ///
-    /// # Errors
-    /// [`Error`].
+    /// Returns the agent with this ID, if any.
     pub async fn agent(&self, id: AgentId) -> Result<Option<Agent>, Error> {
         sql::agents::by_id(&mut self.reader().await?, id).await
     }
 
     /// The agents of all pools.
-    ///
-    /// # Errors
-    /// [`Error`].
     pub async fn agents(&self) -> Result<Vec<Agent>, Error> {
         sql::agents::all(&mut self.reader().await?).await
     }
 
     /// The job of a run's stage.
-    ///
-    /// # Errors
-    /// [`Error`].
     pub async fn job(&self, run: RunId, stage: Stage) -> Result<Option<JobRecord>, Error> {
         sql::jobs::of(&mut self.reader().await?, run, stage).await
     }
 
     /// The offered, claimed and started jobs of unfinished runs.
-    ///
-    /// # Errors
-    /// [`Error`].
     pub async fn open_jobs(&self) -> Result<Vec<JobRecord>, Error> {
         sql::jobs::open(&mut self.reader().await?).await
     }
 
     /// The API-managed workspaces that use a pool.
-    ///
-    /// # Errors
-    /// [`Error`].
     pub async fn workspaces_of_pool(&self, pool: AgentPoolId) -> Result<Vec<WorkspaceId>, Error> {
         sql::agents::workspaces_of(&mut self.reader().await?, pool).await
     }

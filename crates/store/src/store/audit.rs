@@ -6,14 +6,11 @@ use super::{Records, Store};
 use crate::record::{AuditCursor, AuditEntry, AuditEvent};
 use crate::{Error, audited, sql};
 
-/// The most that one write removes: others wait for it.
+/// The maximum number of deletions per write, which limits how long other writes wait.
 const AT_ONCE: u32 = 1000;
 
 impl Store {
     /// Stores an event that has no write of its own, such as a download.
-    ///
-    /// # Errors
-    /// [`Error`] of the database.
     pub async fn record_audit(&self, event: AuditEvent) -> Result<(), Error> {
         let nothing_else = self.write(|tx| {
             tx.stays_within_deliveries();
@@ -23,9 +20,6 @@ impl Store {
     }
 
     /// Stores the events of a config change, together with the description that the next start compares with.
-    ///
-    /// # Errors
-    /// [`Error`] of the database.
     pub async fn record_config_audit(&self, events: Vec<AuditEvent>, baseline: String) -> Result<(), Error> {
         self.write(move |tx| {
             Box::pin(async move {
@@ -38,9 +32,6 @@ impl Store {
     }
 
     /// Deletes older entries, a batch at a time.
-    ///
-    /// # Errors
-    /// [`Error`] of the database.
     pub async fn expire_audit_log(&self, before: Timestamp) -> Result<(), Error> {
         loop {
             let removed = self.write(move |tx| {
@@ -58,7 +49,7 @@ impl Records {
     /// The next entries, oldest first. A page of large entries ends early, so only an empty one marks the end.
     ///
     /// # Errors
-    /// [`Error::Refused`] for a cursor that this log did not issue; [`Error`] of the database.
+    /// [`Error::Refused`] for a cursor that this log did not issue.
     pub async fn audit_log(
         &self,
         after: Option<AuditCursor>,
@@ -78,9 +69,6 @@ impl Records {
     }
 
     /// The last baseline given to [`Store::record_config_audit`].
-    ///
-    /// # Errors
-    /// [`Error`] of the database.
     pub async fn config_audit_baseline(&self) -> Result<Option<String>, Error> {
         sql::audit::baseline(&mut self.reader().await?).await
     }

@@ -1,5 +1,5 @@
-//! Taking away the file behind a version, and bringing it back. What is gone for good leaves the disk with the next clean-up, unless
-//! something else has the same content.
+//! Deletes and restores the backing data of versions. Garbage collection removes permanently deleted data, unless
+//! another record shares the blob.
 
 use lifecycle::id::{ConfigurationVersionId, StateVersionId, WorkspaceId};
 use lifecycle::{Backing, BackingChange, BackingRefused, BackingUse};
@@ -11,10 +11,10 @@ use crate::writer::Tx;
 use crate::{BackingError, Error, sql};
 
 impl Store {
-    /// Changes whether the content of a configuration is there.
+    /// Archives, deletes or restores a configuration version's backing data.
     ///
     /// # Errors
-    /// [`BackingError`]: nothing was changed.
+    /// [`BackingError::Refused`] if the version is in use, or its status forbids the change.
     pub async fn change_configuration_backing(
         &self,
         id: ConfigurationVersionId,
@@ -39,10 +39,10 @@ impl Store {
         .await
     }
 
-    /// Changes whether the files of a state are there.
+    /// Deletes or restores a state version's backing data.
     ///
     /// # Errors
-    /// [`BackingError`]: nothing was changed.
+    /// [`BackingError::Refused`] if the version is current, or its status forbids the change.
     pub async fn change_state_backing(
         &self,
         id: StateVersionId,

@@ -8,10 +8,7 @@ use crate::record::{ChangeOutline, PageRequest, Run, Slice, Visibility};
 use crate::sql::changes as sql;
 
 impl Records {
-    /// A page of changes, the last one to start first.
-    ///
-    /// # Errors
-    /// [`Error`] of the database.
+    /// Returns a page of changes, newest first.
     pub async fn newest_changes(
         &self,
         visible: &Visibility,
@@ -26,9 +23,6 @@ impl Records {
     }
 
     /// A change and its current runs.
-    ///
-    /// # Errors
-    /// [`Error`] of the database.
     pub async fn change_with_runs(
         &self,
         id: ChangeId,

@@ -15,9 +15,9 @@ use crate::{Digest, Error, RecordError, SyncError, sql};
 /// Whether a sync is committed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum SyncMode {
-    /// It is.
+    /// Commits the changes.
     Commit,
-    /// It is rolled back, and only reports what it would do.
+    /// Reports the changes, and rolls them back.
     DryRun,
 }
 
@@ -33,9 +33,6 @@ impl From<Error> for RolledBack {
 impl Store {
     /// Creates, updates and removes the config file's workspaces. The runs of a removed one continue, and one that returns keeps
     /// its ID. An API-managed workspace with one of these names is held.
-    ///
-    /// # Errors
-    /// [`Error`] of the database: nothing was changed.
     pub async fn sync_workspaces(
         &self,
         access: BTreeMap<String, TeamAccess>,
@@ -50,11 +47,11 @@ impl Store {
         self.write(move |tx| Box::pin(async move { store_workspaces(tx, &file, surveys, now).await })).await
     }
 
-    /// Does the same, renames and adopts workspaces, and stores what `declare` returns for the IDs of the file's workspaces, by
-    /// name. All of it is one transaction. `declare` may be called twice.
+    /// Like [`Self::sync_workspaces`], but also renames and adopts workspaces and stores declared objects, in one
+    /// transaction. `declare` receives the workspace IDs by name, and may be called twice.
     ///
     /// # Errors
-    /// [`SyncError`]: nothing was changed.
+    /// Nothing is changed on any [`SyncError`].
     pub async fn sync_config_file(
         &self,
         file: FileWorkspaces,
@@ -91,15 +88,12 @@ impl Store {
     /// The blob that [`Self::set_last_settings`] recorded.
     ///
     /// # Errors
-    /// [`Error::NotFound`]; [`Error`] of the database.
+    /// [`Error::NotFound`] if the record does not exist.
     pub async fn last_settings(&self, id: WorkspaceId) -> Result<Option<Digest>, Error> {
         sql::identity::last_settings(&mut self.reader().await?, id).await
     }
 
     /// Records the blob with the settings that a destroy run needs after the workspace's block is removed.
-    ///
-    /// # Errors
-    /// [`Error`] of the database.
     pub async fn set_last_settings(&self, id: WorkspaceId, blob: Digest) -> Result<(), Error> {
         self.write(move |tx| {
             tx.stays_within(id);
@@ -116,10 +110,7 @@ impl Records {
         Ok((stored, surveys))
     }
 
-    /// What the config file declared last.
-    ///
-    /// # Errors
-    /// [`Error`] of the database.
+    /// Returns the objects that the config file last declared.
     pub async fn file_inventory(&self) -> Result<FileInventory, Error> {
         sql::declared::inventory(&mut self.reader().await?).await
     }

@@ -1,3 +1,5 @@
+//! Creates and reads configuration versions.
+
 use std::collections::HashMap;
 
 use jiff::Timestamp;
@@ -12,11 +14,10 @@ use crate::writer::Tx;
 use crate::{Error, sql};
 
 impl Store {
-    /// Announces a configuration whose content is still to come.
+    /// Creates a pending configuration version.
     ///
     /// # Errors
-    /// [`Error::NotFound`] for its workspace; [`Error::Exists`] for an id that was used; [`Error`] of the
-    /// database.
+    /// [`Error::NotFound`] if the workspace does not exist; [`Error::Exists`] for a duplicate ID.
     pub async fn create_configuration_version(
         &self,
         new: NewConfigurationVersion,
@@ -24,10 +25,10 @@ impl Store {
         self.write(move |tx| Box::pin(create(tx, new))).await
     }
 
-    /// Says how taking its content ended, once. Saying the same again does no harm.
+    /// Records the result of an upload or fetch. Idempotent.
     ///
     /// # Errors
-    /// [`Error::NotFound`]; [`Error::Refused`] when it ended otherwise before; [`Error`] of the database.
+    /// [`Error::NotFound`] if the version does not exist; [`Error::Refused`] if it already has a different result.
     pub async fn finish_configuration_version(
         &self,
         id: ConfigurationVersionId,
@@ -37,10 +38,10 @@ impl Store {
         self.write(move |tx| Box::pin(finish(tx, id, result, now))).await
     }
 
-    /// Announces a configuration, unless that was done before, and says how taking its content ended, at once.
+    /// Creates a configuration version if needed, and finishes it in the same transaction.
     ///
     /// # Errors
-    /// As for [`Store::create_configuration_version`] and [`Store::finish_configuration_version`].
+    /// See [`Store::create_configuration_version`] and [`Store::finish_configuration_version`].
     pub async fn keep_configuration_version(
         &self,
         new: NewConfigurationVersion,
@@ -65,10 +66,10 @@ impl Store {
 }
 
 impl Records {
-    /// The configuration version with this id.
+    /// The configuration version with this ID.
     ///
     /// # Errors
-    /// [`Error::NotFound`]; [`Error`] of the database.
+    /// [`Error::NotFound`] if the record does not exist.
     pub async fn configuration_version(
         &self,
         id: ConfigurationVersionId,
@@ -76,18 +77,12 @@ impl Records {
         sql::configurations::by_id(&mut self.reader().await?, id).await
     }
 
-    /// What users decided about the configuration, if anything.
-    ///
-    /// # Errors
-    /// [`Error`] of the database.
+    /// Returns whether the configuration version was accepted or rejected, if decided.
     pub async fn configuration_verdict(&self, id: ConfigurationVersionId) -> Result<Option<Verdict>, Error> {
         sql::configurations::verdict(&mut self.reader().await?, id).await
     }
 
     /// The workspace's configuration versions, newest first.
-    ///
-    /// # Errors
-    /// [`Error`] of the database.
     pub async fn configuration_versions(
         &self,
         workspace: WorkspaceId,
@@ -96,11 +91,8 @@ impl Records {
         sql::configurations::page(&mut self.snapshot().await?, workspace, page).await
     }
 
-    /// The one that a run gets which names none: the newest that was uploaded and is neither speculative nor for a saved plan
-    /// that was not applied (docs/reference/api.md, "Creating a run").
-    ///
-    /// # Errors
-    /// [`Error`] of the database.
+    /// Returns the default version for new runs: the newest upload that is neither speculative nor provisional and
+    /// unapplied (docs/reference/api.md, "Creating a run").
     pub async fn current_configuration_version(
         &self,
         workspace: WorkspaceId,
@@ -108,10 +100,7 @@ impl Records {
         sql::configurations::current(&mut self.reader().await?, workspace).await
     }
 
-    /// The configuration versions with these ids.
-    ///
-    /// # Errors
-    /// [`Error`] of the database.
+    /// The configuration versions with these IDs.
     pub async fn configuration_versions_with(
         &self,
         ids: &[ConfigurationVersionId],

@@ -11,18 +11,15 @@ use crate::record::{Actor, Lock, Run, RunEvent, RunUpdate};
 use crate::{Error, sql};
 
 impl Records {
-    /// What earlier runs established about the workspace.
+    /// Returns the baseline that the workspace's earlier runs established.
     ///
     /// # Errors
-    /// [`Error::NotFound`]; [`Error`] of the database.
+    /// [`Error::NotFound`] if the workspace does not exist.
     pub async fn baseline(&self, workspace: WorkspaceId) -> Result<Baseline, Error> {
         sql::baselines::of(&mut self.reader().await?, workspace).await
     }
 
     /// Why the run's plan could not be applied now, even with a confirmation.
-    ///
-    /// # Errors
-    /// [`Error`] of the database.
     pub async fn apply_denied(&self, run: &Run) -> Result<Option<Denied>, Error> {
         Ok(check(&mut self.snapshot().await?, run, Approval::Confirmed).await?.err())
     }
@@ -33,7 +30,7 @@ impl Store {
     /// locks it unless a user has.
     ///
     /// # Errors
-    /// [`Error::NotFound`]; [`Error`] of the database.
+    /// [`Error::NotFound`] if the record does not exist.
     pub async fn record_late_apply(&self, run: RunId, lock: Lock) -> Result<(), Error> {
         self.write(move |tx| {
             Box::pin(async move {
@@ -58,7 +55,7 @@ impl Store {
     }
 }
 
-/// `creator`: see [`RunEvent::creator`].
+/// Determines how the run's apply was approved. For `creator`, see [`RunEvent::creator`].
 pub(super) fn approval(run: &Run, creator: WorkspaceRights) -> Approval {
     if run.confirmed_by.is_some() || run.timestamps.contains_key("confirmed-at") {
         Approval::Confirmed

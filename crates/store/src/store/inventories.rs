@@ -9,17 +9,11 @@ use crate::sql::inventories as sql;
 
 impl Records {
     /// The workspaces whose inventories are missing or were derived from older records.
-    ///
-    /// # Errors
-    /// [`Error`] of the database.
     pub async fn outdated_inventories(&self, visible: &Visibility) -> Result<Vec<InventorySources>, Error> {
         sql::outdated(&mut self.reader().await?, visible).await
     }
 
     /// Passes one inventory at a time to `each`. Its resources may be left out if none contains `term`.
-    ///
-    /// # Errors
-    /// [`Error`] of the database.
     pub async fn scan_inventories(
         &self,
         visible: &Visibility,
@@ -32,9 +26,6 @@ impl Records {
 
 impl Store {
     /// Replaces a workspace's inventory.
-    ///
-    /// # Errors
-    /// [`Error`] of the database.
     pub async fn set_inventory(&self, sources: InventorySources, inventory: Inventory) -> Result<(), Error> {
         self.write(move |tx| {
             Box::pin(async move {

@@ -1,4 +1,4 @@
-//! The one door to the records.
+//! The [`Store`] and [`Records`] handles.
 
 mod agents;
 mod audit;
@@ -46,13 +46,13 @@ use crate::{Error, NotOwner};
 pub use config_file::SyncMode;
 pub use retention::Expired;
 
-/// How long a write takes, from the moment at which it is asked for to that at which the disk has it.
+/// The histogram of write latency, from submission to durable commit.
 const WRITE_SECONDS: &str = "signalbox_store_write_seconds";
 
 /// How many changes a reader of [`Records::changes`] may fall behind before it loses some.
 const CHANGES_KEPT: usize = 4096;
 
-/// The records of one data directory, for reading: a handle that can't write. Clones are cheap and share everything.
+/// A read-only handle to the store. Cloning is cheap.
 #[derive(Clone)]
 pub struct Records {
     readers: Readers,
@@ -66,7 +66,7 @@ pub struct Records {
     lease: Option<Lease>,
 }
 
-/// The records of one data directory, for reading and writing. Clones are cheap and share everything.
+/// A read-write handle to the store. Cloning is cheap.
 #[derive(Clone)]
 pub struct Store {
     records: Records,
@@ -97,30 +97,28 @@ impl std::fmt::Debug for Records {
 }
 
 impl Store {
-    /// Opens the records below `data_dir`, which is made (0700) if it is missing, and brings them to the
-    /// format of this release. Needs a tokio runtime.
+    /// Opens and migrates the store in `data_dir`, creating the directory (0700) if needed. Requires a Tokio runtime.
     ///
     /// # Errors
-    /// [`Error::DataDirInUse`] when another store is open on it, in this process or another;
-    /// [`Error::DataDir`] when it can't be made or written; [`Error::NewerRelease`] when its format is not
-    /// known yet; [`Error::Database`].
+    /// [`Error::DataDirInUse`] if another store has it open, in any process; [`Error::DataDir`] if it is not writable;
+    /// [`Error::NewerRelease`] if its schema is too new.
     pub async fn open(data_dir: impl AsRef<Path>) -> Result<Self, Error> {
         Self::open_with(data_dir, Keyring::default()).await
     }
 
-    /// The same, with keys: what is kept in files is encrypted with the current one.
+    /// Like [`open`](Self::open), but encrypts files with the keyring's current key.
     ///
     /// # Errors
-    /// [`Error::NoKey`] when something is there that is encrypted with another key than these; and as [`open`](Self::open).
+    /// [`Error::NoKey`] if stored data needs a key that is not in the keyring.
     pub async fn open_with(data_dir: impl AsRef<Path>, keys: Keyring) -> Result<Self, Error> {
         Self::open_storage(&Storage::local(data_dir.as_ref(), &keys)).await
     }
 
-    /// The same, with the database and the bucket that the settings name.
+    /// Like [`open_with`](Self::open_with), but uses the configured database and bucket.
     ///
     /// # Errors
-    /// [`Error::Refused`], [`Error::NotOwner`] or [`Error::Bucket`] when they cannot be used, or the data is elsewhere;
-    /// [`Error::LostApply`]; and as [`open_with`](Self::open_with).
+    /// [`Error::Refused`], [`Error::NotOwner`] or [`Error::Bucket`] if they are unusable or the data is elsewhere;
+    /// [`Error::LostApply`] if the database was rolled back.
     pub async fn open_storage(storage: &Storage) -> Result<Self, Error> {
         Self::new(Box::pin(storage::open(storage)).await?).unless_rolled_back().await
     }
@@ -176,26 +174,25 @@ impl Store {
         })
     }
 
-    /// Waits until every write that was begun is done, closes the database and frees the data directory.
-    /// Other clones answer [`Error::Closed`] from now on. A store that is dropped instead does the same
-    /// a little later.
+    /// Waits for pending writes, closes the database and unlocks the data directory. Other clones then return
+    /// [`Error::Closed`]. Dropping the last clone closes the store in the background.
     pub async fn close(self) {
         self.records.readers.close().await;
         self.writer.close().await;
     }
 
-    /// The same, for who only reads.
+    /// Returns a read-only handle.
     pub const fn records(&self) -> &Records {
         &self.records
     }
 
-    /// Files that are named by their content.
+    /// Returns the writable blob store.
     pub const fn blobs(&self) -> &BlobStore {
         &self.blobs
     }
 
-    /// Carries out one write. It goes to its end even if the caller stops waiting for it, so that a
-    /// client that hangs up can't undo or hide what it asked for. It also stores the caller's pending audit event.
+    /// Executes a write, together with the caller's pending audit event. Once queued, it completes even if the future
+    /// is dropped, so a client cannot undo or hide a request by disconnecting.
     fn write<T, E, F>(&self, work: F) -> impl Future<Output = Result<T, E>>
     where
         T: Send + 'static,
@@ -232,7 +229,7 @@ impl Store {
 }
 
 impl Records {
-    /// Where it keeps its files.
+    /// Returns the data directory's path.
     pub fn data_dir(&self) -> &Path {
         &self.path
     }
@@ -247,42 +244,42 @@ impl Records {
         self.lease.as_ref()
     }
 
-    /// When this store was opened, by the clock of the file system that its files are dated by: what is older there was
-    /// left by another one.
+    /// Returns when the store was opened, by the file system's clock. Older files were left by a previous process.
     pub const fn claimed_at(&self) -> SystemTime {
         self.claimed_at
     }
 
-    /// Whether some of the files that are kept may lie in clear: those of a store that was opened without a key, now or
-    /// before, as long as they were not sealed since ([`reseal`](crate::reseal)).
+    /// Whether any stored file may be unencrypted: the store has been opened without a key, and
+    /// [`reseal`](crate::reseal) has not encrypted it since.
     pub const fn lies_in_clear(&self) -> bool {
         self.in_clear
     }
 
-    /// Files that are named by their content.
+    /// Returns the read-only blob store.
     pub const fn blobs(&self) -> &Blobs {
         &self.blobs
     }
 
-    /// What is committed from now on, in that order.
+    /// Subscribes to changes, in commit order.
     ///
-    /// A receiver that falls behind by thousands of changes gets `RecvError::Lagged`: it has to read again
-    /// whatever it watches. Subscribe first and read then, so that nothing falls between.
+    /// A receiver that falls thousands of changes behind gets `RecvError::Lagged`, and must re-read its data. Subscribe
+    /// before reading, to avoid missing a change.
     pub fn changes(&self) -> broadcast::Receiver<Change> {
         self.changes.subscribe()
     }
 
-    /// Taken before something is read, to ask later whether it [is unchanged](Self::is_unchanged).
+    /// Returns the current revision. Call it before a read, and pass the result to [`Self::is_unchanged`] later.
     pub fn revision(&self) -> Revision {
         self.revisions.current()
     }
 
-    /// Whether nothing of these records can have changed since. It is false before anybody can see a write, or hears of it.
+    /// Whether `extent` is certainly unchanged since a revision. It becomes false before a write is visible or
+    /// announced.
     pub fn is_unchanged(&self, extent: Extent, since: Revision) -> bool {
         self.revisions.is_unchanged(extent, since)
     }
 
-    /// For single statements.
+    /// Acquires a connection for a single query.
     async fn reader(&self) -> Result<Db, Error> {
         self.readers.reader().await
     }
@@ -294,10 +291,7 @@ impl Records {
         }
     }
 
-    /// Checks that the database answers.
-    ///
-    /// # Errors
-    /// [`Error::Database`].
+    /// Checks that the database responds within two seconds.
     pub async fn ping(&self) -> Result<(), Error> {
         let ping = async { self.reader().await?.run("SELECT 1").await };
         let silent = |_| Error::Database {
@@ -307,7 +301,7 @@ impl Records {
         tokio::time::timeout(std::time::Duration::from_secs(2), ping).await.map_err(silent)?
     }
 
-    /// For statements that have to see the same moment.
+    /// Begins a read transaction, for queries that need a consistent view.
     async fn snapshot(&self) -> Result<Db, Error> {
         self.readers.snapshot().await
     }
@@ -332,9 +326,9 @@ mod tests {
         done.unwrap();
     }
 
-    /// Actors and handlers are spawned; a future that can't cross threads would be found there only.
+    /// Actors and handlers are spawned, so these futures must be `Send`.
     #[test]
-    fn every_kind_of_access_can_be_awaited_in_a_task() {
+    fn store_futures_are_send() {
         fn spawnable<F: Future + Send + 'static>(_: impl FnOnce(Store) -> F) {}
         spawnable(async |_: Store| Store::open("data").await.map(drop));
         spawnable(async |store: Store| store.close().await);
@@ -347,7 +341,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn every_commit_waits_for_the_disk_and_readers_cannot_write() {
+    async fn commits_are_durable_and_readers_read_only() {
         let dir = tempfile::tempdir().unwrap();
         let store = Store::open(dir.path()).await.unwrap();
         let settings: Result<(i64, String, i64), Error> = store
@@ -367,7 +361,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_full_database_is_told_and_works_again_when_there_is_space() {
+    async fn full_database_errors_then_recovers() {
         let dir = tempfile::tempdir().unwrap();
         let store = Store::open(dir.path()).await.unwrap();
         let now = jiff::Timestamp::UNIX_EPOCH;
@@ -391,7 +385,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_write_that_panics_is_undone_and_the_next_ones_go_on() {
+    async fn writer_rolls_back_and_survives_panic() {
         let dir = tempfile::tempdir().unwrap();
         let store = Store::open(dir.path()).await.unwrap();
         let mut changes = store.changes();
@@ -413,7 +407,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_write_that_is_refused_takes_none_of_those_with_it_that_share_its_transaction() {
+    async fn failed_write_does_not_abort_batch() {
         let dir = tempfile::tempdir().unwrap();
         let store = Store::open(dir.path()).await.unwrap();
         let mut changes = store.changes();
@@ -428,7 +422,7 @@ mod tests {
                 })
             })
         };
-        // on one thread the writer does not get to work before all three wait for it
+        // On a single thread, all three writes are queued before the writer runs.
         let (first, second, third) = tokio::join!(insert("a", false), insert("b", true), insert("c", false));
         assert_eq!(second, Err(Error::Refused("no".into())));
         let names: Vec<_> = store.workspaces().await.unwrap().into_iter().map(|w| w.name).collect();

@@ -9,9 +9,6 @@ use crate::{Error, sql};
 
 impl Store {
     /// Publishes a version, unless the module already has it. Returns the stored version in both cases.
-    ///
-    /// # Errors
-    /// [`Error`] of the database.
     pub async fn publish_module_version(
         &self,
         module: &str,
@@ -42,9 +39,6 @@ impl Store {
 
 impl Records {
     /// The published versions of a module.
-    ///
-    /// # Errors
-    /// [`Error`] of the database.
     pub async fn module_versions(&self, module: &str) -> Result<Vec<Object<ModuleVersion>>, Error> {
         self.all_matching(&ObjectFilter::within(Module::id(module))).await
     }

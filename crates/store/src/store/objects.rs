@@ -1,4 +1,4 @@
-//! Objects, what links them, and tags.
+//! Objects, links and tags.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
@@ -13,10 +13,10 @@ use crate::record::{
 use crate::{Error, sql};
 
 impl Store {
-    /// Keeps a new object.
+    /// Creates an object.
     ///
     /// # Errors
-    /// [`Error::Exists`] for a name that is taken; [`Error::NotFound`] if its parent is gone; [`Error`] of the database.
+    /// [`Error::Exists`] if the name is taken; [`Error::NotFound`] if the parent does not exist.
     pub async fn create<D: ObjectData>(&self, new: Object<D>) -> Result<Object<D>, Error> {
         self.write(move |tx| {
             Box::pin(async move {
@@ -28,10 +28,11 @@ impl Store {
         .await
     }
 
-    /// Changes an object as it is now. What `change` refuses stays as it is.
+    /// Atomically updates an object with `change`.
     ///
     /// # Errors
-    /// Of `change`; [`Error::NotFound`]; [`Error::Exists`] for a name that is taken; [`Error`] of the database.
+    /// Any error from `change`; [`Error::NotFound`] if the object does not exist; [`Error::Exists`] if the name is
+    /// taken.
     pub async fn change<D, E, F>(&self, id: Id<D::Kind>, now: Timestamp, change: F) -> Result<Object<D>, E>
     where
         D: ObjectData,
@@ -50,19 +51,13 @@ impl Store {
         .await
     }
 
-    /// Removes an object with all that lies in it. One that is not there is none.
-    ///
-    /// # Errors
-    /// [`Error`] of the database.
+    /// Deletes an object and its descendants, if it exists.
     pub async fn remove(&self, id: impl ToString) -> Result<(), Error> {
         let id = id.to_string();
         self.write(move |tx| Box::pin(async move { sql::objects::remove(tx.sql(), &id).await })).await
     }
 
     /// Removes the memberships of these handles in the organization.
-    ///
-    /// # Errors
-    /// [`Error`] of the database.
     pub async fn remove_memberships(
         &self,
         organization: OrganizationId,
@@ -80,10 +75,10 @@ impl Store {
         .await
     }
 
-    /// Keeps a new organization with its default project and its owners, of whom this user is the first.
+    /// Creates an organization with its default project, and an owners team that contains `owner`.
     ///
     /// # Errors
-    /// [`Error::Exists`] for a name that is taken; [`Error`] of the database.
+    /// [`Error::Exists`] if the name is taken.
     pub async fn create_organization(
         &self,
         new: Object<Organization>,
@@ -107,7 +102,7 @@ impl Store {
     /// Removes a project, which has to be empty.
     ///
     /// # Errors
-    /// [`Error::Refused`] while it has workspaces; [`Error`] of the database.
+    /// [`Error::Refused`] while it has workspaces.
     pub async fn remove_project(&self, id: ProjectId) -> Result<(), Error> {
         self.write(move |tx| {
             Box::pin(async move {
@@ -127,10 +122,10 @@ impl Store {
         .await
     }
 
-    /// Removes an organization with all that it has but its workspaces, which have to be gone.
+    /// Deletes an organization and its objects.
     ///
     /// # Errors
-    /// [`Error::Refused`] while it has workspaces; [`Error`] of the database.
+    /// [`Error::Refused`] if it has workspaces.
     pub async fn remove_organization(&self, id: OrganizationId) -> Result<(), Error> {
         self.write(move |tx| {
             Box::pin(async move {
@@ -143,10 +138,7 @@ impl Store {
         .await
     }
 
-    /// Changes what something is linked to.
-    ///
-    /// # Errors
-    /// [`Error`] of the database.
+    /// Adds, removes or replaces the links of `owner`.
     pub async fn relink(
         &self,
         link: Link,
@@ -162,9 +154,6 @@ impl Store {
     }
 
     /// Changes the tag bindings of a workspace or a project.
-    ///
-    /// # Errors
-    /// [`Error`] of the database.
     pub async fn change_tags(
         &self,
         owner: impl ToString,
@@ -179,9 +168,6 @@ impl Store {
     }
 
     /// Changes the tag names of a workspace.
-    ///
-    /// # Errors
-    /// [`Error`] of the database.
     pub async fn change_tag_names(
         &self,
         id: WorkspaceId,
@@ -195,10 +181,7 @@ impl Store {
         .await
     }
 
-    /// Takes these tag names from every workspace of the organization.
-    ///
-    /// # Errors
-    /// [`Error`] of the database.
+    /// Removes these tag names from every workspace of the organization.
     pub async fn remove_tags(&self, organization: OrganizationId, keys: Vec<String>) -> Result<(), Error> {
         self.write(move |tx| Box::pin(async move { sql::tags::remove(tx.sql(), organization, &keys).await }))
             .await
@@ -206,26 +189,24 @@ impl Store {
 }
 
 impl Records {
-    /// The object with this id.
+    /// The object with this ID.
     ///
     /// # Errors
-    /// [`Error::NotFound`]; [`Error`] of the database.
+    /// [`Error::NotFound`] if the record does not exist.
     pub async fn object<D: ObjectData>(&self, id: Id<D::Kind>) -> Result<Object<D>, Error> {
         sql::objects::by_id(&mut self.reader().await?, id).await
     }
 
-    /// All objects of a kind, in the order in which they were made.
+    /// Returns all objects of a kind, in creation order.
     ///
     /// # Errors
-    /// [`Error::Damaged`] if one cannot be decoded; [`Error`] of the database.
+    /// [`Error::Damaged`] if one cannot be decoded.
     pub async fn all_objects<D: ObjectData>(&self) -> Result<Vec<Object<D>>, Error> {
         sql::objects::all(&mut self.reader().await?).await
     }
 
-    /// The same, without those that cannot be decoded. Use it only where a missing object grants and deletes nothing.
-    ///
-    /// # Errors
-    /// [`Error`] of the database.
+    /// Like [`Self::all_objects`], but skips damaged objects. Use it only where a missing object cannot grant access or
+    /// cause a deletion.
     pub async fn readable_objects<D: ObjectData>(&self) -> Result<Vec<Object<D>>, Error> {
         sql::objects::readable(&mut self.reader().await?).await
     }
@@ -233,25 +214,19 @@ impl Records {
     /// The IDs of the objects that cannot be decoded, each with its organization if that is known.
     ///
     /// # Errors
-    /// [`Error::Damaged`] if even an ID cannot be decoded; [`Error`] of the database.
+    /// [`Error::Damaged`] if even an ID cannot be decoded.
     pub async fn damaged_objects<D: ObjectData>(
         &self,
     ) -> Result<Vec<(Id<D::Kind>, Option<OrganizationId>)>, Error> {
         sql::objects::damaged::<D>(&mut self.reader().await?).await
     }
 
-    /// Every object that passes the filter, by name.
-    ///
-    /// # Errors
-    /// [`Error`] of the database.
+    /// Returns all objects that match the filter, sorted by name.
     pub async fn all_matching<D: ObjectData>(&self, filter: &ObjectFilter) -> Result<Vec<Object<D>>, Error> {
         sql::objects::matching(&mut self.reader().await?, filter).await
     }
 
-    /// A page of the objects that pass the filter, by name.
-    ///
-    /// # Errors
-    /// [`Error`] of the database.
+    /// Returns a page of the objects that match the filter, sorted by name.
     pub async fn objects<D: ObjectData>(
         &self,
         filter: &ObjectFilter,
@@ -260,10 +235,7 @@ impl Records {
         sql::objects::page(&mut self.snapshot().await?, filter, page).await
     }
 
-    /// What each of these is linked to; those that are linked to nothing are left out.
-    ///
-    /// # Errors
-    /// [`Error`] of the database.
+    /// Returns the link targets of each owner, omitting owners without links.
     pub async fn linked(
         &self,
         link: Link,
@@ -278,26 +250,17 @@ impl Records {
         Ok(linked)
     }
 
-    /// All links of a kind, as owner and other.
-    ///
-    /// # Errors
-    /// [`Error`] of the database.
+    /// Returns all links of a type, as `(owner, target)` pairs.
     pub async fn all_links(&self, link: Link) -> Result<Vec<(String, String)>, Error> {
         sql::objects::links(&mut self.reader().await?, link, None).await
     }
 
-    /// What is linked to this.
-    ///
-    /// # Errors
-    /// [`Error`] of the database.
+    /// Returns the owners that link to `other`.
     pub async fn linking(&self, link: Link, other: impl ToString) -> Result<Vec<String>, Error> {
         sql::objects::linking(&mut self.reader().await?, link, &other.to_string()).await
     }
 
     /// The tag names and bindings of each of these workspaces and projects; those without any are left out.
-    ///
-    /// # Errors
-    /// [`Error`] of the database.
     pub async fn tags(
         &self,
         owners: impl IntoIterator<Item: ToString>,
@@ -306,10 +269,7 @@ impl Records {
         sql::tags::of(&mut self.reader().await?, None, owners).await
     }
 
-    /// The same for one kind of tags.
-    ///
-    /// # Errors
-    /// [`Error`] of the database.
+    /// Like [`Self::tags`], but for one kind of tag.
     pub async fn tags_of_kind(
         &self,
         kind: TagKind,
@@ -320,9 +280,6 @@ impl Records {
     }
 
     /// The tag names in the organization, and how many workspaces have each.
-    ///
-    /// # Errors
-    /// [`Error`] of the database.
     pub async fn tags_of_organization(
         &self,
         organization: OrganizationId,

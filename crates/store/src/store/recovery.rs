@@ -17,11 +17,11 @@ use crate::{Error, sql};
 const RETRY_INTERVAL: Duration = Duration::from_secs(2);
 
 impl Store {
-    /// Stores durable evidence of an apply in the bucket. Call it after the commit that starts the stage, and before every
-    /// attempt to execute it. It is idempotent, and does nothing for other stages or without a bucket.
+    /// Stores durable evidence of an apply in the bucket. It is idempotent, and does nothing for other stages or
+    /// without a bucket.
     ///
-    /// # Errors
-    /// [`Error`] of the database or the bucket. The apply must not be executed until a call succeeds.
+    /// Call it after the commit that starts the stage, and before every attempt to execute it. The apply must not
+    /// execute until a call succeeds.
     pub async fn mark_launch(&self, run: RunId, stage: Stage) -> Result<(), Error> {
         let (Stage::Apply, Some(bucket)) = (stage, self.blobs.bucket()) else { return Ok(()) };
         let marker = self.number_apply(run).await?;
@@ -99,9 +99,6 @@ impl Store {
     }
 
     /// The applies that the bucket records and the database has lost. Only a store from [`Store::adopt`] can have any.
-    ///
-    /// # Errors
-    /// [`Error`] of the database or the bucket.
     pub async fn lost_applies(&self) -> Result<Vec<LostApply>, Error> {
         let markers = Markers::list(self.blobs.bucket()).await?;
         markers.lost_by(&mut self.reader().await?).await
@@ -109,9 +106,6 @@ impl Store {
 
     /// Records a restore or an adoption, which lets a daemon start despite these lost applies. Call it after their workspaces
     /// were locked and the unfinished runs were ended.
-    ///
-    /// # Errors
-    /// [`Error`] of the database.
     pub async fn record_recovery(&self, lost: Vec<LostApply>, at: Timestamp) -> Result<(), Error> {
         self.write(move |tx| {
             Box::pin(async move {
@@ -127,9 +121,6 @@ impl Store {
 
     /// At the first start after a recovery, extends [`Store::set_restored`] to the workspaces that the config file has just
     /// added. They may have been created and applied in the period that the database has lost.
-    ///
-    /// # Errors
-    /// [`Error`] of the database.
     pub async fn finish_recovery(&self) -> Result<(), Error> {
         let Some(second) = recovery::pending_since(&mut self.reader().await?).await? else { return Ok(()) };
         self.set_restored(Timestamp::from_second(second).unwrap_or_default()).await?;

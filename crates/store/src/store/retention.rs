@@ -1,3 +1,5 @@
+//! Expires old records and collects unreferenced blobs.
+
 use std::sync::atomic::Ordering;
 use std::time::SystemTime;
 
@@ -10,27 +12,26 @@ use crate::blobs::Swept;
 use crate::sql::blob_refs::Holder;
 use crate::{Error, sql};
 
-/// The most that one write removes: others wait for it.
+/// The maximum number of records per write, which limits how long other writes wait.
 const AT_ONCE: usize = 200;
 
-/// What was removed of a workspace.
+/// The records deleted by one call to [`Store::expire`].
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Expired {
-    /// Runs, whose directories are still there.
+    /// The deleted runs. The caller must remove their directories.
     pub runs: Vec<RunId>,
-    /// State versions.
+    /// The number of deleted state versions.
     pub states: usize,
-    /// There is more that may go.
+    /// Whether more expired records remain.
     pub more: bool,
 }
 
 impl Store {
-    /// Removes a part of what is not kept of a workspace: the oldest runs and state versions. Nothing that goes on or that the
-    /// current state needs is among them. Their blobs go with the next [`sweep_blobs`](Self::sweep_blobs). Of a workspace that
-    /// was deleted everything may go, and at last the workspace itself.
+    /// Deletes a batch of a workspace's expired runs and state versions, oldest first. The next
+    /// [`sweep_blobs`](Self::sweep_blobs) removes their blobs.
     ///
-    /// # Errors
-    /// [`Error`] of the database: nothing was removed.
+    /// Unfinished runs, the current state and the run that created it are retained. In a deleted workspace everything
+    /// expires, and finally the workspace itself.
     pub async fn expire(
         &self,
         workspace: WorkspaceId,
@@ -42,7 +43,7 @@ impl Store {
         }
         self.write(move |tx| {
             Box::pin(async move {
-                // asked for again in the write: since then a run may have begun that needs one of them
+                // Query again in the transaction, because a new run may need one of these records.
                 let mut runs = sql::retention::expired_runs(tx.sql(), workspace, retention.runs, now).await?;
                 let mut states =
                     sql::retention::expired_states(tx.sql(), workspace, retention.states, now).await?;
@@ -75,9 +76,6 @@ impl Store {
 
     /// Compares `blob_refs` with every record and corrects it. Returns how many records it corrected: all that have
     /// blobs after an upgrade, and otherwise only those that were edited outside of the store.
-    ///
-    /// # Errors
-    /// [`Error`] of the database.
     pub async fn repair_blob_refs(&self) -> Result<usize, Error> {
         let mut repaired = 0;
         for holder in Holder::ALL {
@@ -98,11 +96,8 @@ impl Store {
         Ok(repaired)
     }
 
-    /// Removes blobs that no record refers to, and that were put more than a day ago. The first call after opening the
-    /// store also [repairs](Self::repair_blob_refs) the references.
-    ///
-    /// # Errors
-    /// [`Error`] of the database or of the directory of the blobs.
+    /// Deletes unreferenced blobs that were last written over a day ago. The first call after opening the store also
+    /// [repairs](Self::repair_blob_refs) the references.
     pub async fn sweep_blobs(&self, now: SystemTime) -> Result<Swept, Error> {
         if !self.blob_refs_repaired.load(Ordering::Acquire) {
             self.repair_blob_refs().await?;
@@ -119,7 +114,7 @@ impl Store {
 }
 
 impl Records {
-    /// Whether anything may go. A write for nothing would be one for each of ten thousand workspaces.
+    /// Whether the workspace has expired records. Checking first avoids an empty write per workspace.
     async fn has_expired(
         &self,
         workspace: WorkspaceId,
@@ -138,7 +133,7 @@ impl Records {
     }
 }
 
-/// What came before goes, if age counts.
+/// Returns the age cutoff, if there is an age limit.
 fn oldest(retention: Retention, now: Timestamp) -> Option<Timestamp> {
     let age = SignedDuration::from_hours(24 * i64::from(retention.runs.days?));
     Some(now.checked_sub(age).unwrap_or(Timestamp::MIN))

@@ -13,17 +13,11 @@ use crate::{Error, sql};
 
 impl Records {
     /// The hash that verdicts on the run's code are recorded under; `None` if it is not known to come from git.
-    ///
-    /// # Errors
-    /// [`Error`] of the database.
     pub async fn verdict_key(&self, run: &Run) -> Result<Option<String>, Error> {
         verdict_key(&mut self.reader().await?, run).await
     }
 
-    /// The current state version and the rollout of those of the workspaces that exist.
-    ///
-    /// # Errors
-    /// [`Error`] of the database.
+    /// Returns the current state version and the rollout of each workspace, omitting unknown IDs.
     pub async fn rollouts(
         &self,
         workspaces: &[WorkspaceId],

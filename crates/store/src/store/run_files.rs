@@ -5,9 +5,6 @@ use crate::{Error, RunFile, sql};
 
 impl Store {
     /// Records these files, in place of earlier ones with the same names.
-    ///
-    /// # Errors
-    /// [`Error`] of the database.
     pub async fn put_run_files(&self, files: Vec<RunFile>) -> Result<(), Error> {
         self.write(move |tx| {
             Box::pin(async move {
@@ -22,9 +19,6 @@ impl Store {
     }
 
     /// The files of unfinished runs. Forgets all others, so call it only while no run is being queued.
-    ///
-    /// # Errors
-    /// [`Error`] of the database.
     pub async fn take_over_run_files(&self) -> Result<Vec<RunFile>, Error> {
         self.write(|tx| {
             Box::pin(async move {

@@ -1,3 +1,5 @@
+//! Creates runs, records their events, and lists them.
+
 use std::collections::{HashMap, HashSet};
 
 use jiff::Timestamp;
@@ -15,20 +17,19 @@ use crate::writer::Tx;
 use crate::{Error, RecordError, sql, transition};
 
 impl Store {
-    /// Queues a run: it gets its place in the queue and the first row of its journal.
+    /// Queues a run, and writes its first journal entry.
     ///
     /// # Errors
-    /// [`Error::NotFound`] and [`Error::WorkspaceRemoved`] for its workspace; [`Error::Refused`] for a
-    /// configuration version that is another workspace's; [`Error::Exists`] for an id that was used;
-    /// [`Error`] of the database.
+    /// [`Error::NotFound`] or [`Error::WorkspaceRemoved`] for its workspace; [`Error::Refused`] for another workspace's
+    /// configuration version; [`Error::Exists`] for a duplicate ID.
     pub async fn create_run(&self, new: NewRun) -> Result<Run, Error> {
         self.create_tracked_run(new, Vec::new()).await
     }
 
-    /// Queues a run and records the progress that it stands for, in one transaction.
+    /// Queues a run and writes its progress records, in one transaction.
     ///
     /// # Errors
-    /// As [`create_run`](Self::create_run).
+    /// See [`create_run`](Self::create_run).
     pub async fn create_tracked_run(&self, new: NewRun, progress: Vec<TrackedWrite>) -> Result<Run, Error> {
         self.write(move |tx| {
             Box::pin(async move {
@@ -55,30 +56,28 @@ impl Store {
         .await
     }
 
-    /// Records what happened to a run: [`lifecycle::step`](fn@lifecycle::step) says what it makes of the state, inside of
-    /// the write, so that no decision is older than what it decides about. Record, timestamps and journal change together.
+    /// Records a run event. [`lifecycle::step`](fn@lifecycle::step) computes the new state inside the transaction, so
+    /// it never sees stale data. The run and its journal change atomically.
     ///
-    /// A start (T1) is also checked against the queue and the workspace's lock. A confirmation and the launch of an apply have to
-    /// pass [`lifecycle::gate`]. A denied launch cancels the run instead.
+    /// A start (T1) is also checked against the queue and the workspace's lock. A confirmation and the launch of an
+    /// apply must pass [`lifecycle::gate`]. A denied launch cancels the run instead.
     ///
     /// # Errors
-    /// [`RecordError`]: nothing was changed.
+    /// Nothing is changed on any [`RecordError`].
     pub async fn record(&self, happened: RunEvent) -> Result<Run, RecordError> {
         self.record_in(None, happened).await
     }
 
-    /// The same for what was decided in this state and holds for no other: who may end a plan may not end an apply.
+    /// Like [`record`](Self::record), but only if the run is still in the state `decided_in`. Permission to cancel a
+    /// plan, for example, does not cover an apply.
     ///
     /// # Errors
-    /// [`RecordError::GoneOn`]: it has to be decided anew. As [`record`](Self::record).
+    /// [`RecordError::GoneOn`] if the state has changed.
     pub async fn record_in(&self, decided_in: Option<State>, happened: RunEvent) -> Result<Run, RecordError> {
         self.write(move |tx| Box::pin(record(tx, decided_in, happened))).await
     }
 
     /// Sets [`Run::stall`], unless the run has ended.
-    ///
-    /// # Errors
-    /// [`Error`] of the database.
     pub async fn set_stall(&self, run: &Run, stall: Option<Stall>) -> Result<(), Error> {
         let (workspace, run) = (run.workspace, run.id);
         self.write(move |tx| {
@@ -91,11 +90,11 @@ impl Store {
         .await
     }
 
-    /// Makes the record of a run readable, by giving up what of it is not ([`Run::damaged`]). One that can be read, or is
-    /// over, stays as it is.
+    /// Repairs a run by resetting its unreadable columns (see [`Run::damaged`]). Intact and finished runs are
+    /// unchanged.
     ///
     /// # Errors
-    /// [`Error::NotFound`]; [`Error`] of the database.
+    /// [`Error::NotFound`] if the run does not exist.
     pub async fn mend_run(&self, run: RunId, now: Timestamp) -> Result<(), Error> {
         self.write(move |tx| {
             Box::pin(async move {
@@ -160,7 +159,7 @@ pub(super) async fn record(
     }
     gate::update_baseline(tx.sql(), &run, rule, &happened).await?;
     rollout::update(tx.sql(), &run, &happened).await?;
-    // the others change nothing about which run its workspace shows
+    // No other transition changes the workspace's current run.
     if matches!(rule, Rule::T1 | Rule::SavedPlanConfirmed) || run.state.is_final() {
         sql::workspaces::set_current_run(tx.sql(), run.workspace).await?;
     }
@@ -176,88 +175,62 @@ pub(super) async fn record(
 }
 
 impl Records {
-    /// The run with this id.
+    /// The run with this ID.
     ///
     /// # Errors
-    /// [`Error::NotFound`]; [`Error`] of the database.
+    /// [`Error::NotFound`] if the record does not exist.
     pub async fn run(&self, id: RunId) -> Result<Run, Error> {
         sql::runs::by_id(&mut self.reader().await?, id).await
     }
 
-    /// The runs that pass the filter, newest first.
-    ///
-    /// # Errors
-    /// [`Error`] of the database.
+    /// Returns a page of the runs that match the filter, newest first.
     pub async fn runs(&self, filter: &RunFilter, page: PageRequest) -> Result<Page<Run>, Error> {
         sql::runs::page(&mut self.snapshot().await?, filter, page).await
     }
 
-    /// The same without a count, which would take the longer the more runs there ever were.
-    ///
-    /// # Errors
-    /// [`Error`] of the database.
+    /// Like [`Self::runs`], but omits the total, whose cost grows with the run history.
     pub async fn newest_runs(&self, filter: &RunFilter, page: PageRequest) -> Result<Slice<Run>, Error> {
         sql::runs::slice(&mut self.snapshot().await?, filter, page).await
     }
 
-    /// The workspace's runs that are not over, in the order in which they were queued.
-    ///
-    /// # Errors
-    /// [`Error`] of the database.
+    /// Returns the workspace's unfinished runs, in queue order.
     pub async fn queue(&self, workspace: WorkspaceId) -> Result<Vec<queue::Entry>, Error> {
         sql::runs::queue(&mut self.reader().await?, workspace).await
     }
 
-    /// Where a run lies, whatever else of it can be read.
+    /// Returns a run's workspace, even if its other columns are damaged.
     ///
     /// # Errors
-    /// [`Error::NotFound`]; [`Error`] of the database.
+    /// [`Error::NotFound`] if the run does not exist.
     pub async fn workspace_of_run(&self, run: RunId) -> Result<WorkspaceId, Error> {
         sql::mend::workspace_of(&mut self.reader().await?, run).await
     }
 
-    /// The runs of all workspaces that are not over, in the order in which they were queued; but for those that can't be
-    /// read.
-    ///
-    /// # Errors
-    /// [`Error`] of the database.
+    /// Returns all unfinished runs in queue order, skipping damaged ones.
     pub async fn non_final_runs(&self) -> Result<Vec<Run>, Error> {
         sql::runs::non_final(&mut self.reader().await?).await
     }
 
-    /// The workspaces that have a run which is not over. Reads no run, so that one that is damaged hides no other.
-    ///
-    /// # Errors
-    /// [`Error`] of the database.
+    /// Returns the workspaces with unfinished runs. Decodes no run, so damaged runs count too.
     pub async fn busy_workspaces(&self) -> Result<Vec<WorkspaceId>, Error> {
         sql::runs::busy_workspaces(&mut self.reader().await?).await
     }
 
-    /// The run that each of these workspaces shows, if it has any: the one that holds it, or else the newest final one, or
-    /// else the first that waits. Plan-only runs never are.
-    ///
-    /// # Errors
-    /// [`Error`] of the database.
+    /// Returns each workspace's current run: the run that holds it, else the newest finished run, else the first queued
+    /// run. Plan-only runs are excluded.
     pub async fn current_runs(&self, workspaces: &[WorkspaceId]) -> Result<HashMap<WorkspaceId, Run>, Error> {
         let runs = sql::runs::current_of(&mut self.reader().await?, workspaces).await?;
         Ok(runs.into_iter().map(|run| (run.workspace, run)).collect())
     }
 
-    /// What the queue of the organization is made of, all seen at the same moment: the runs that are not over, in the
-    /// order in which they were queued, and the workspaces that somebody locked.
-    ///
-    /// # Errors
-    /// [`Error`] of the database.
+    /// Returns all unfinished runs in queue order, and the locked workspaces, from one snapshot.
     pub async fn waiting(&self) -> Result<(Vec<Waiting>, HashSet<WorkspaceId>), Error> {
         let mut snapshot = self.snapshot().await?;
         let waiting = sql::runs::waiting(&mut snapshot).await?;
         Ok((waiting, sql::workspaces::locked(&mut snapshot).await?.into_iter().collect()))
     }
 
-    /// The runs with these ids that are there.
-    ///
-    /// # Errors
-    /// [`Error`] of the database.
+    /// Returns the runs with these IDs, omitting missing and damaged ones.
     pub async fn runs_with(&self, ids: &[RunId]) -> Result<HashMap<RunId, Run>, Error> {
         let mut runs = Vec::new();
         // A statement can bind only so many values.
@@ -267,44 +240,31 @@ impl Records {
         Ok(runs.into_iter().map(|run| (run.id, run)).collect())
     }
 
-    /// How many runs are in which state; states without runs are left out.
-    ///
-    /// # Errors
-    /// [`Error`] of the database.
+    /// Counts runs by state, omitting states without runs.
     pub async fn counts(&self) -> Result<HashMap<State, u64>, Error> {
         sql::runs::counts(&mut self.reader().await?).await
     }
 
-    /// Everything that happened to a run, oldest first; empty for a run that is not there.
-    ///
-    /// # Errors
-    /// [`Error`] of the database.
+    /// Returns a run's journal, oldest first. It is empty for an unknown run.
     pub async fn journal(&self, run: RunId) -> Result<Vec<JournalEntry>, Error> {
         sql::journal::of_run(&mut self.reader().await?, run).await
     }
 
-    /// The entry with this id.
+    /// The entry with this ID.
     ///
     /// # Errors
-    /// [`Error::NotFound`]; [`Error`] of the database.
+    /// [`Error::NotFound`] if the record does not exist.
     pub async fn journal_entry(&self, id: RunEventId) -> Result<JournalEntry, Error> {
         sql::journal::by_id(&mut self.reader().await?, id).await
     }
 
-    /// What happened to any run after the entry with this [`JournalEntry::seq`] (0: from the beginning),
-    /// oldest first: with this a reader of [`Records::changes`] that fell behind, or comes back, misses
-    /// nothing.
-    ///
-    /// # Errors
-    /// [`Error`] of the database.
+    /// Returns the entries after this [`JournalEntry::seq`], oldest first; 0 starts at the beginning. This lets a
+    /// lagging subscriber of [`Records::changes`] catch up.
     pub async fn journal_after(&self, seq: i64, limit: u32) -> Result<Vec<JournalEntry>, Error> {
         sql::journal::after(&mut self.reader().await?, seq, limit).await
     }
 
-    /// The ids of the journal entries of each of these runs, oldest first.
-    ///
-    /// # Errors
-    /// [`Error`] of the database.
+    /// The IDs of the journal entries of each of these runs, oldest first.
     pub async fn journal_ids(&self, runs: &[RunId]) -> Result<HashMap<RunId, Vec<RunEventId>>, Error> {
         sql::journal::ids_of_runs(&mut self.reader().await?, runs).await
     }

@@ -1,3 +1,5 @@
+//! Binds workspaces to their state locations.
+
 use lifecycle::id::WorkspaceId;
 
 use super::{Records, Store};
@@ -6,18 +8,15 @@ use crate::record::{BackendLocation, RecordedOutputs, StateBinding};
 use crate::sql::state_bindings as sql;
 
 impl Records {
-    /// What earlier runs established about the workspace's state.
+    /// Returns the workspace's state binding.
     ///
     /// # Errors
-    /// [`Error::NotFound`]; [`Error`] of the database.
+    /// [`Error::NotFound`] if the workspace does not exist.
     pub async fn state_binding(&self, id: WorkspaceId) -> Result<StateBinding, Error> {
         sql::of(&mut self.reader().await?, id).await
     }
 
     /// The workspace other than `id` that owns this location.
-    ///
-    /// # Errors
-    /// [`Error`] of the database.
     pub async fn other_owner(
         &self,
         id: WorkspaceId,
@@ -29,9 +28,6 @@ impl Records {
 
 impl Store {
     /// Makes the workspace the owner of a location. If another workspace owns it, returns that one and changes nothing.
-    ///
-    /// # Errors
-    /// [`Error`] of the database.
     pub async fn claim_backend(
         &self,
         id: WorkspaceId,
@@ -50,26 +46,17 @@ impl Store {
     }
 
     /// Records `terraform.workspace` for a state that the daemon stores, and releases any backend location.
-    ///
-    /// # Errors
-    /// [`Error`] of the database.
     pub async fn set_terraform_workspace(&self, id: WorkspaceId, name: String) -> Result<(), Error> {
         self.write(move |tx| Box::pin(async move { sql::set_terraform_workspace(tx.sql(), id, &name).await }))
             .await
     }
 
     /// Sets [`StateBinding::secrets`].
-    ///
-    /// # Errors
-    /// [`Error`] of the database.
     pub async fn set_state_secrets(&self, id: WorkspaceId, blob: Option<crate::Digest>) -> Result<(), Error> {
         self.write(move |tx| Box::pin(async move { sql::set_secrets(tx.sql(), id, blob).await })).await
     }
 
     /// Records the outputs of a state that the daemon cannot read.
-    ///
-    /// # Errors
-    /// [`Error`] of the database.
     pub async fn set_outputs(&self, id: WorkspaceId, outputs: RecordedOutputs) -> Result<(), Error> {
         self.write(move |tx| Box::pin(async move { sql::set_outputs(tx.sql(), id, outputs).await })).await
     }

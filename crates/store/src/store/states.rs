@@ -1,3 +1,5 @@
+//! Adds and reads state versions.
+
 use std::collections::HashMap;
 
 use jiff::SignedDuration;
@@ -13,14 +15,12 @@ use crate::writer::Tx;
 use crate::{AddStateError, Digest, Error, LockError, PushStateError, StateConflict, StateMeta, sql};
 
 impl Store {
-    /// Makes a state the workspace's current one, if it continues the current one. The state that is
-    /// current already (same serial, same content) is returned as it is, so that taking a state back
-    /// twice does no harm. A run's state succeeds only the one that it was planned on, or its own checkpoint.
+    /// Makes a state current if it succeeds the current one. Adding the current state again returns the existing
+    /// version. A run's state succeeds only the one that it was planned on, or its own checkpoint.
     ///
     /// # Errors
-    /// [`AddStateError::Conflict`] for an older serial, another lineage, or another content with the same
-    /// serial; [`Error::NotFound`] for its workspace or run; [`Error::Refused`] for a run of another
-    /// workspace; [`Error`] of the database.
+    /// [`AddStateError::Conflict`] for a lower serial, another lineage, or other content with the same serial;
+    /// [`Error::NotFound`] for an unknown workspace or run; [`Error::Refused`] for another workspace's run.
     pub async fn add_state_version(&self, new: NewStateVersion) -> Result<StateVersion, AddStateError> {
         self.write(move |tx| {
             Box::pin(async move {
@@ -51,12 +51,11 @@ impl Store {
         .await
     }
 
-    /// Makes a state that a person brings the workspace's current one. The workspace has to be locked by them, or by
-    /// the daemon itself ([`Lock::DAEMON`]), and no run may hold it. `force` takes one of another lineage, or another
-    /// with the same serial.
+    /// Makes a user's state current. The user or the daemon ([`Lock::DAEMON`]) must hold the workspace's lock, and no
+    /// run may hold the workspace. `force` allows another lineage or a reused serial.
     ///
     /// # Errors
-    /// [`PushStateError`]: nothing was changed.
+    /// Nothing is changed on any [`PushStateError`].
     pub async fn push_state_version(
         &self,
         new: NewStateVersion,
@@ -65,10 +64,10 @@ impl Store {
         self.write(move |tx| Box::pin(async move { push(tx, &new, force).await })).await
     }
 
-    /// Announces a state whose bytes come later. What would be refused then, as far as it is known, is refused now.
+    /// Creates a pending state upload.
     ///
     /// # Errors
-    /// [`PushStateError`]: nothing was changed.
+    /// [`PushStateError`] if the lock or the declared metadata already rules out the push.
     pub async fn announce_state(&self, upload: StateUpload) -> Result<(), PushStateError> {
         self.write(move |tx| {
             Box::pin(async move {
@@ -86,11 +85,10 @@ impl Store {
         .await
     }
 
-    /// Makes a state that was announced the current one, now that its bytes are there.
+    /// Completes a pending upload, and makes its state current.
     ///
     /// # Errors
-    /// [`Error::NotFound`] if it was not announced, or has come already; otherwise [`PushStateError`], and it is announced
-    /// still.
+    /// [`Error::NotFound`] if there is no such pending upload. After any other error, the upload stays pending.
     pub async fn finish_state(&self, mut new: NewStateVersion) -> Result<StateVersion, PushStateError> {
         self.write(move |tx| {
             Box::pin(async move {
@@ -98,7 +96,7 @@ impl Store {
                 new.json = upload.json;
                 let mut version = push(tx, &new, upload.force).await?;
                 if version.id != new.id {
-                    // it is the current one again, and whoever announced it asks for its id
+                    // The content is unchanged, but the client will look up the new ID.
                     sql::states::insert(tx.sql(), &new).await?;
                     tx.created(new.id);
                     tx.changed(Change::Workspace { id: new.workspace });
@@ -111,24 +109,21 @@ impl Store {
         .await
     }
 
-    /// Remembers where the JSON of a state is that was announced, or has come already.
-    ///
-    /// # Errors
-    /// [`Error`] of the database.
+    /// Attaches the JSON representation to a pending upload or a state version.
     pub async fn set_state_json(&self, id: StateVersionId, json: Digest) -> Result<(), Error> {
         self.write(move |tx| Box::pin(async move { sql::state_uploads::set_json(tx.sql(), id, json).await }))
             .await
     }
 }
 
-/// How long the bytes of a state may be waited for.
+/// How long a state upload may stay pending.
 const ANNOUNCED_FOR: SignedDuration = SignedDuration::from_hours(25);
 
-/// Whether this user may bring a state there now.
+/// Checks that the workspace's lock allows `by` to push a state.
 async fn may_be_pushed(tx: &mut Tx, workspace: WorkspaceId, by: &str) -> Result<(), PushStateError> {
     let holder = queue::holder(&sql::runs::queue(tx.sql(), workspace).await?);
     match sql::workspaces::by_id(tx.sql(), workspace).await?.lock {
-        // who is told that it is not locked tries to lock it
+        // Name the holding run, because a client responds to "not locked" by trying to lock.
         None => return Err(holder.map_or(LockError::NotLocked, LockError::HeldByRun).into()),
         Some(held) if held.by != by && held.by != Lock::DAEMON => {
             return Err(LockError::LockedByAnother(held).into());
@@ -148,17 +143,11 @@ async fn push(tx: &mut Tx, new: &NewStateVersion, force: bool) -> Result<StateVe
 
 impl Records {
     /// The workspace's current state, if it has one.
-    ///
-    /// # Errors
-    /// [`Error`] of the database.
     pub async fn current_state(&self, workspace: WorkspaceId) -> Result<Option<StateVersion>, Error> {
         sql::states::current(&mut self.reader().await?, workspace).await
     }
 
     /// The newest of the workspace's state versions that has this content, if one has.
-    ///
-    /// # Errors
-    /// [`Error`] of the database.
     pub async fn state_version_with(
         &self,
         workspace: WorkspaceId,
@@ -167,26 +156,23 @@ impl Records {
         sql::states::with_content(&mut self.reader().await?, workspace, content).await
     }
 
-    /// A state that was announced, and has not come yet.
+    /// Returns a pending state upload.
     ///
     /// # Errors
-    /// [`Error::NotFound`]; [`Error`] of the database.
+    /// [`Error::NotFound`] if it does not exist.
     pub async fn state_upload(&self, id: StateVersionId) -> Result<StateUpload, Error> {
         sql::state_uploads::by_id(&mut self.reader().await?, id).await
     }
 
-    /// The state version with this id.
+    /// The state version with this ID.
     ///
     /// # Errors
-    /// [`Error::NotFound`]; [`Error`] of the database.
+    /// [`Error::NotFound`] if the record does not exist.
     pub async fn state_version(&self, id: StateVersionId) -> Result<StateVersion, Error> {
         sql::states::by_id(&mut self.reader().await?, id).await
     }
 
     /// The workspace's state versions, newest first.
-    ///
-    /// # Errors
-    /// [`Error`] of the database.
     pub async fn state_versions(
         &self,
         workspace: WorkspaceId,
@@ -195,10 +181,7 @@ impl Records {
         sql::states::page(&mut self.snapshot().await?, workspace, page).await
     }
 
-    /// The ids of the state versions that each of these runs made, oldest first.
-    ///
-    /// # Errors
-    /// [`Error`] of the database.
+    /// Returns the IDs of the state versions that each run created, oldest first.
     pub async fn state_version_ids(
         &self,
         runs: &[RunId],
@@ -206,10 +189,7 @@ impl Records {
         sql::states::ids_of_runs(&mut self.reader().await?, runs).await
     }
 
-    /// The state versions with these ids.
-    ///
-    /// # Errors
-    /// [`Error`] of the database.
+    /// The state versions with these IDs.
     pub async fn state_versions_with(
         &self,
         ids: &[StateVersionId],

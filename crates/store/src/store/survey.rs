@@ -10,25 +10,16 @@ use crate::{Error, sql};
 
 impl Records {
     /// The workspaces that are held, or were removed from the config file and still have resources, by name.
-    ///
-    /// # Errors
-    /// [`Error`] of the database.
     pub async fn held_or_orphaned(&self) -> Result<Vec<Workspace>, Error> {
         sql::workspaces::held_or_orphaned(&mut self.reader().await?).await
     }
 
     /// Whether a held or removed workspace has changed since the last sync, so that another one may decide differently.
-    ///
-    /// # Errors
-    /// [`Error`] of the database.
     pub async fn is_sync_outdated(&self) -> Result<bool, Error> {
         sql::identity::any_stamp_is_outdated(&mut self.reader().await?).await
     }
 
     /// The workspace's newest run that started an apply, or found nothing to change.
-    ///
-    /// # Errors
-    /// [`Error`] of the database.
     pub async fn last_applied_run(&self, id: WorkspaceId) -> Result<Option<Run>, Error> {
         sql::identity::last_applied(&mut self.reader().await?, id).await
     }
@@ -55,7 +46,7 @@ impl Records {
         Ok(surveys)
     }
 
-    /// Its resources, and whether it has a state.
+    /// Returns the workspace's resources, and whether it has a state.
     async fn contents(&self, id: WorkspaceId) -> Result<(Option<Resources>, bool), Error> {
         let (workspace, applied) = (self.workspace(id).await?, self.last_applied_run(id).await?);
         let resources = self.resources(&workspace, applied.as_ref()).await?;

@@ -6,17 +6,11 @@ use crate::{Error, sql};
 
 impl Store {
     /// Stores and deletes progress records in one transaction.
-    ///
-    /// # Errors
-    /// [`Error`] of the database.
     pub async fn track(&self, writes: Vec<TrackedWrite>) -> Result<(), Error> {
         self.track_for(None, writes).await
     }
 
-    /// The same, for records that the document of a workspace shows.
-    ///
-    /// # Errors
-    /// [`Error`] of the database.
+    /// Like [`Self::track`], but also publishes a change to the workspace whose API document shows the records.
     pub async fn track_for(
         &self,
         shown_in: Option<lifecycle::id::WorkspaceId>,
@@ -41,9 +35,6 @@ impl Store {
     }
 
     /// Deletes all records of these kinds and owners.
-    ///
-    /// # Errors
-    /// [`Error`] of the database.
     pub async fn untrack(&self, owners: Vec<(String, String)>) -> Result<(), Error> {
         self.write(move |tx| {
             Box::pin(async move {
@@ -59,26 +50,17 @@ impl Store {
 
 impl Records {
     /// The records of one owner.
-    ///
-    /// # Errors
-    /// [`Error`] of the database.
     pub async fn tracked<T: Tracked>(&self, owner: impl ToString + Send) -> Result<Vec<T>, Error> {
         Ok(self.tracked_of(Some(&[owner.to_string()])).await?.into_iter().map(|(_, record)| record).collect())
     }
 
-    /// One record.
-    ///
-    /// # Errors
-    /// [`Error`] of the database.
+    /// Returns a progress record by owner and name.
     pub async fn tracked_named<T: Tracked>(&self, owner: &str, name: &str) -> Result<Option<T>, Error> {
         let data = sql::tracked::named(&mut self.reader().await?, T::KIND, owner, name).await?;
         Ok(data.and_then(|data| decode(owner, &data)))
     }
 
     /// The records of these owners, or of all, each with its owner. One that cannot be decoded is logged and left out.
-    ///
-    /// # Errors
-    /// [`Error`] of the database.
     pub async fn tracked_of<T: Tracked>(&self, owners: Option<&[String]>) -> Result<Vec<(String, T)>, Error> {
         let rows = sql::tracked::read(&mut self.snapshot().await?, T::KIND, owners).await?;
         Ok(rows
@@ -88,9 +70,6 @@ impl Records {
     }
 
     /// The kinds and owners that have records.
-    ///
-    /// # Errors
-    /// [`Error`] of the database.
     pub async fn tracked_owners(&self) -> Result<Vec<(String, String)>, Error> {
         sql::tracked::owners(&mut self.reader().await?).await
     }

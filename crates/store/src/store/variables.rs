@@ -1,4 +1,4 @@
-//! Which variables a workspace has.
+//! Resolves the variable sets of a workspace.
 
 use lifecycle::id::ProjectId;
 
@@ -7,10 +7,7 @@ use crate::record::{AppliedSet, Link, Object, ObjectFilter, Reach, VariableSet, 
 use crate::{Error, sql};
 
 impl Records {
-    /// The variable sets that reach the workspace, by name, with what is in them.
-    ///
-    /// # Errors
-    /// [`Error`] of the database.
+    /// Returns the variable sets that apply to the workspace, sorted by name, with their variables.
     pub async fn variable_sets_of(&self, workspace: &Workspace) -> Result<Vec<AppliedSet>, Error> {
         let db = &mut self.snapshot().await?;
         let of_organization =
@@ -25,7 +22,7 @@ impl Records {
         let to_project = sql::objects::linking(db, Link::VariableSet, &project).await?;
         let reach = |set: &Object<VariableSet>| {
             let id = set.id.to_string();
-            // one that belongs to a project reaches nothing outside of it, whatever else is said of it
+            // A project's set never applies outside that project, even if it is global or attached.
             if set.parent.parse::<ProjectId>().is_ok_and(|own| own != applied_to.project) {
                 return None;
             }

@@ -1,3 +1,5 @@
+//! Creates, updates, locks and lists workspaces.
+
 use std::collections::{BTreeMap, HashMap, HashSet};
 
 use jiff::Timestamp;
@@ -19,10 +21,10 @@ async fn refuse_orphaned_name(db: &mut Db, organization: OrganizationId, name: &
 }
 
 impl Store {
-    /// Makes a workspace that is not the config file's.
+    /// Creates an API-managed workspace.
     ///
     /// # Errors
-    /// [`Error::Exists`] for a name that is taken; [`Error::NotFound`] for a project that is gone; [`Error`] of the database.
+    /// [`Error::Exists`] if the name is taken; [`Error::NotFound`] if the project does not exist.
     pub async fn create_workspace(&self, new: NewWorkspace) -> Result<Workspace, Error> {
         self.write(move |tx| {
             Box::pin(async move {
@@ -37,11 +39,8 @@ impl Store {
         .await
     }
 
-    /// Remembers what the runs of a workspace of the config file are made of. Gives the name of another that was made of the same, is
-    /// in the file no more, and has a state: the same under its old name.
-    ///
-    /// # Errors
-    /// [`Error`] of the database.
+    /// Records a config file workspace's source. Returns the name of a removed workspace that has the same source and
+    /// still has resources, which suggests an undeclared rename.
     pub async fn made_of(&self, id: WorkspaceId, source: Digest) -> Result<Option<String>, Error> {
         let source = source.to_string();
         if !sql::workspaces::is_made_of(&mut self.reader().await?, id, &source).await? {
@@ -54,12 +53,12 @@ impl Store {
         sql::workspaces::removed_and_made_of(&mut self.reader().await?, id, &source).await
     }
 
-    /// Changes the name, the project and the settings of a workspace that was made through the API, as they are now, and
-    /// gives it these tags instead of its own if there are any. What `change` refuses stays as it is.
+    /// Atomically updates the name, project and settings of an API-managed workspace. `tags`, if given, replaces its
+    /// tag bindings.
     ///
     /// # Errors
-    /// Of `change`; [`Error::Exists`] for a name that is taken; [`Error::Refused`] for a workspace of the config file;
-    /// [`Error::NotFound`], for a project that is gone too; [`Error`] of the database.
+    /// Any error from `change`; [`Error::Exists`] if the name is taken; [`Error::Refused`] for a config file workspace;
+    /// [`Error::NotFound`] for an unknown workspace or project.
     pub async fn change_workspace<E, F>(
         &self,
         id: WorkspaceId,
@@ -92,11 +91,11 @@ impl Store {
         .await
     }
 
-    /// Deletes an API-managed or removed workspace, with its objects. Its runs have to be over. What they left
-    /// stays until retention removes it.
+    /// Deletes an API-managed or removed workspace and its objects. Its runs and state remain until retention removes
+    /// them.
     ///
     /// # Errors
-    /// [`Error::Refused`] while a run is not over; [`Error::NotFound`]; [`Error`] of the database.
+    /// [`Error::Refused`] if it has an unfinished run; [`Error::NotFound`] if it does not exist.
     pub async fn delete_workspace(&self, id: WorkspaceId, now: Timestamp) -> Result<(), Error> {
         self.write(move |tx| {
             Box::pin(async move {
@@ -120,10 +119,10 @@ impl Store {
         .await
     }
 
-    /// Puts these workspaces into a project.
+    /// Moves workspaces to a project.
     ///
     /// # Errors
-    /// [`Error::NotFound`] for a project that is gone; [`Error`] of the database.
+    /// [`Error::NotFound`] if the project does not exist.
     pub async fn move_workspaces(&self, ids: Vec<WorkspaceId>, project: ProjectId) -> Result<(), Error> {
         self.write(move |tx| {
             Box::pin(async move {
@@ -136,26 +135,24 @@ impl Store {
         .await
     }
 
-    /// The settings of a workspace that is not the config file's. Not among what [`Records`] shows: they hold secrets.
+    /// Returns an API-managed workspace's settings. This is not a method of [`Records`], because settings hold secrets.
     ///
     /// # Errors
-    /// [`Error::NotFound`]; [`Error`] of the database.
+    /// [`Error::NotFound`] if the workspace does not exist.
     pub async fn workspace_settings(&self, id: WorkspaceId) -> Result<Option<Settings>, Error> {
         sql::workspaces::settings(&mut self.reader().await?, id).await
     }
 
-    /// The same of each of these workspaces that is not the config file's.
-    ///
-    /// # Errors
-    /// [`Error`] of the database.
+    /// Returns the settings of these workspaces, omitting config file workspaces.
     pub async fn settings_with(&self, ids: &[WorkspaceId]) -> Result<HashMap<WorkspaceId, Settings>, Error> {
         sql::workspaces::settings_with(&mut self.reader().await?, ids).await
     }
 
-    /// Locks the workspace. That nobody and no run holds it is checked in the same transaction.
+    /// Atomically locks the workspace.
     ///
     /// # Errors
-    /// [`LockError::Locked`], [`LockError::HeldByRun`]; [`Error::NotFound`]; [`Error`] of the database.
+    /// [`LockError::Locked`] or [`LockError::HeldByRun`] if a user or run holds it; [`Error::NotFound`] if it does not
+    /// exist.
     pub async fn lock_workspace(&self, id: WorkspaceId, lock: Lock) -> Result<Workspace, LockError> {
         self.write(move |tx| {
             Box::pin(async move {
@@ -173,11 +170,10 @@ impl Store {
         .await
     }
 
-    /// Locks the workspace although a run holds it: nothing else starts in it when that run is over. One that is
-    /// locked already stays as it is.
+    /// Locks the workspace even if a run holds it, so that the next run does not start. An existing lock is preserved.
     ///
     /// # Errors
-    /// [`Error::NotFound`]; [`Error`] of the database.
+    /// [`Error::NotFound`] if the workspace does not exist.
     pub async fn lock_out(&self, id: WorkspaceId, lock: Lock) -> Result<(), Error> {
         self.write(move |tx| {
             Box::pin(async move {
@@ -191,18 +187,12 @@ impl Store {
         .await
     }
 
-    /// Says of every workspace that a backup was brought back: see [`Workspace::restored_at`].
-    ///
-    /// # Errors
-    /// [`Error`] of the database.
+    /// Sets [`Workspace::restored_at`] on every workspace.
     pub async fn set_restored(&self, at: Timestamp) -> Result<(), Error> {
         self.write(move |tx| Box::pin(async move { sql::workspaces::set_restored(tx.sql(), at).await })).await
     }
 
-    /// Remembers who keeps the workspace's state.
-    ///
-    /// # Errors
-    /// [`Error`] of the database.
+    /// Records where the workspace's state is stored.
     pub async fn set_state_keeper(&self, id: WorkspaceId, keeper: StateKeeper) -> Result<(), Error> {
         self.write(move |tx| {
             Box::pin(async move {
@@ -214,11 +204,10 @@ impl Store {
         .await
     }
 
-    /// Takes the user's own lock off.
+    /// Releases the user's own lock.
     ///
     /// # Errors
-    /// [`LockError::NotLocked`], [`LockError::LockedByAnother`], [`LockError::HeldByRun`];
-    /// [`Error::NotFound`]; [`Error`] of the database.
+    /// [`LockError`] unless `by` holds the lock.
     pub async fn unlock_workspace(
         &self,
         id: WorkspaceId,
@@ -228,10 +217,10 @@ impl Store {
         self.unlock(id, Some(by.to_owned()), now).await
     }
 
-    /// Takes anybody's lock off.
+    /// Releases the lock, regardless of its holder.
     ///
     /// # Errors
-    /// [`LockError::NotLocked`], [`LockError::HeldByRun`]; [`Error::NotFound`]; [`Error`] of the database.
+    /// [`LockError::NotLocked`] or [`LockError::HeldByRun`] if there is no manual lock.
     pub async fn force_unlock_workspace(
         &self,
         id: WorkspaceId,
@@ -267,57 +256,36 @@ impl Store {
 
 impl Records {
     /// The workspaces that are managed through the API, and have a repository or drift detection.
-    ///
-    /// # Errors
-    /// [`Error`] of the database.
     pub async fn automated_workspaces(&self) -> Result<Vec<(Workspace, Settings)>, Error> {
         sql::workspaces::automated(&mut self.snapshot().await?).await
     }
 
     /// The names of the workspaces whose runs use the key.
-    ///
-    /// # Errors
-    /// [`Error`] of the database.
     pub async fn workspaces_with_ssh_key(&self, key: SshKeyId) -> Result<Vec<String>, Error> {
         sql::workspaces::with_ssh_key(&mut self.reader().await?, key).await
     }
 
     /// The workspaces that share their state with all others of their organization.
-    ///
-    /// # Errors
-    /// [`Error`] of the database.
     pub async fn workspaces_with_global_state(&self) -> Result<HashSet<WorkspaceId>, Error> {
         sql::workspaces::with_global_state(&mut self.reader().await?).await
     }
 
     /// The workspaces that let all others of their project read their state.
-    ///
-    /// # Errors
-    /// [`Error`] of the database.
     pub async fn workspaces_with_project_state(&self) -> Result<HashSet<WorkspaceId>, Error> {
         sql::workspaces::with_project_state(&mut self.reader().await?).await
     }
 
-    /// The project of each workspace that is there.
-    ///
-    /// # Errors
-    /// [`Error`] of the database.
+    /// Returns the project of each live workspace.
     pub async fn projects_of_workspaces(&self) -> Result<HashMap<WorkspaceId, ProjectId>, Error> {
         sql::workspaces::projects(&mut self.reader().await?).await
     }
 
-    /// All workspaces by name, with those that were removed.
-    ///
-    /// # Errors
-    /// [`Error`] of the database.
+    /// Returns all workspaces, including removed ones, sorted by name.
     pub async fn workspaces(&self) -> Result<Vec<Workspace>, Error> {
         sql::workspaces::all(&mut self.reader().await?).await
     }
 
-    /// The workspaces that are there and pass the filter.
-    ///
-    /// # Errors
-    /// [`Error`] of the database.
+    /// Returns a page of the workspaces that match the filter.
     pub async fn list_workspaces(
         &self,
         filter: &WorkspaceFilter,
@@ -328,18 +296,12 @@ impl Records {
         sql::workspace_lists::page(&mut self.snapshot().await?, filter, order, descending, page).await
     }
 
-    /// How many workspaces a reader sees, by the state of the run that they show; `None` for those that never had one.
-    ///
-    /// # Errors
-    /// [`Error`] of the database.
+    /// Counts visible workspaces by the state of their current run; `None` counts those without a run.
     pub async fn count_workspaces(&self, visible: &Visibility) -> Result<Vec<(Option<State>, u64)>, Error> {
         sql::workspace_lists::count_by_state(&mut self.snapshot().await?, visible).await
     }
 
-    /// The workspaces with these ids.
-    ///
-    /// # Errors
-    /// [`Error`] of the database.
+    /// The workspaces with these IDs.
     pub async fn workspaces_with(
         &self,
         ids: &[WorkspaceId],
@@ -352,26 +314,20 @@ impl Records {
         Ok(workspaces.into_iter().map(|workspace| (workspace.id, workspace)).collect())
     }
 
-    /// The workspace with this id.
+    /// The workspace with this ID.
     ///
     /// # Errors
-    /// [`Error::NotFound`]; [`Error`] of the database.
+    /// [`Error::NotFound`] if the record does not exist.
     pub async fn workspace(&self, id: WorkspaceId) -> Result<Workspace, Error> {
         sql::workspaces::by_id(&mut self.reader().await?, id).await
     }
 
-    /// The workspace of this name in the organization of the config file, if it was ever seen.
-    ///
-    /// # Errors
-    /// [`Error`] of the database.
+    /// Like [`Self::workspace_named`], in the config file's organization.
     pub async fn workspace_by_name(&self, name: &str) -> Result<Option<Workspace>, Error> {
         self.workspace_named(OrganizationId::OF_FILE, name).await
     }
 
-    /// The workspace of this name in that organization. One that was taken out of the config file still has its name.
-    ///
-    /// # Errors
-    /// [`Error`] of the database.
+    /// Finds a workspace by name, including one that was removed from the config file.
     pub async fn workspace_named(
         &self,
         organization: OrganizationId,

@@ -7,13 +7,13 @@ use lifecycle::id::{RunId, WorkspaceId};
 
 use crate::record::{Origin, Resources};
 
-/// What each team may do in a workspace.
+/// The access level of each team in a workspace.
 pub(crate) type TeamAccess = BTreeMap<String, AccessLevel>;
 
 /// The workspaces of the config file.
 #[derive(Debug, Clone, Default)]
 pub struct FileWorkspaces {
-    /// By name.
+    /// The `workspace` blocks, by name.
     pub blocks: BTreeMap<String, WorkspaceBlock>,
     /// If set, every outstanding rename and adoption is held for this reason.
     pub blocked_by: Option<String>,
@@ -32,7 +32,7 @@ pub struct WorkspaceBlock {
     pub variables: BTreeSet<String>,
 }
 
-/// What a sync does to workspaces, apart from creating them.
+/// A report of a sync's changes to existing workspaces.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Synced {
     /// The workspaces that leave the config file, with the resources that they leave behind.
@@ -65,9 +65,9 @@ pub(crate) struct Stored {
     /// The `renamed_from` that it already satisfies.
     pub(crate) renamed_from: Option<String>,
     pub(crate) conflict: Option<String>,
-    /// From the last [`Survey`], if it is removed or held.
+    /// The resources from the last [`Survey`], if the workspace is removed or held.
     pub(crate) resources: Option<Resources>,
-    /// Likewise.
+    /// The stamp of the last [`Survey`], if the workspace is removed or held.
     pub(crate) stamp: Option<String>,
 }
 
@@ -82,7 +82,7 @@ impl Stored {
     }
 }
 
-/// What a workspace contains.
+/// A summary of a workspace's contents.
 #[derive(Debug, Clone)]
 pub(crate) struct Survey {
     /// Changes whenever the other fields may have changed.

@@ -103,7 +103,7 @@ fn pack(entries: &[(PathBuf, Vec<u8>)]) -> Vec<u8> {
 }
 
 #[tokio::test]
-async fn every_kind_of_blob_is_required_and_other_digests_are_not() {
+async fn only_referenced_blobs_are_required() {
     let (dir, keys) = (tempfile::tempdir().unwrap(), Keyring::default());
     let store = populated(dir.path(), &keys).await;
     let next_week = SystemTime::now() + Duration::from_secs(7 * 86_400);
@@ -119,7 +119,7 @@ async fn every_kind_of_blob_is_required_and_other_digests_are_not() {
 }
 
 #[tokio::test]
-async fn everything_that_is_intact_is_saved_and_restored() {
+async fn partial_backup_restores_intact_blobs() {
     let keys = with_key();
     let mut files = data(&keys).await;
     let mut intact = blobs(files.clone());
@@ -133,7 +133,7 @@ async fn everything_that_is_intact_is_saved_and_restored() {
 }
 
 #[tokio::test]
-async fn a_backup_without_its_key_fails_but_can_be_restored_with_it() {
+async fn backup_without_key_restores_with_key() {
     let keys = with_key();
     let files = data(&keys).await;
     let (archive, problems) = back_up(&files, &Keyring::default()).await.unwrap();
@@ -143,7 +143,7 @@ async fn a_backup_without_its_key_fails_but_can_be_restored_with_it() {
 }
 
 #[tokio::test]
-async fn a_damaged_write_ahead_log_is_reported() {
+async fn damaged_wal_is_reported() {
     let (dir, keys) = (tempfile::tempdir().unwrap(), Keyring::default());
     populated(dir.path(), &keys).await.close().await;
     let store = Store::open(dir.path()).await.unwrap();
@@ -163,7 +163,7 @@ async fn a_damaged_write_ahead_log_is_reported() {
 }
 
 #[tokio::test]
-async fn an_interrupted_restore_cannot_be_opened_and_can_be_repeated() {
+async fn interrupted_restore_blocks_open_until_retried() {
     let (dir, keys) = (tempfile::tempdir().unwrap(), Keyring::default());
     let files = data(&keys).await;
     let (archive, _) = back_up(&files, &keys).await.unwrap();
@@ -283,7 +283,7 @@ impl Original {
 }
 
 #[test]
-fn after_damage_to_any_file_the_result_is_whole_or_the_command_fails() {
+fn corruption_is_harmless_or_reported() {
     let runtime = tokio::runtime::Runtime::new().unwrap();
     let originals = [Keyring::default(), with_key()].map(|keys| runtime.block_on(Original::new(keys)));
     let config = ProptestConfig {

@@ -11,7 +11,7 @@ use super::{Contents, blobs, restore, with_key};
 use crate::servers::storage;
 use crate::suite::{at, queued, workspace};
 
-/// What a restore of its backup holds.
+/// Backs up and restores the storage, and returns the restored contents.
 async fn contents(storage: &Storage) -> Contents {
     let scratch = tempfile::tempdir().unwrap();
     let archive = scratch.path().join("backup");
@@ -38,7 +38,7 @@ fn next_week() -> SystemTime {
 
 #[tokio::test]
 #[ignore = "needs PostgreSQL and S3"]
-async fn a_move_keeps_every_record_and_blob_in_either_order() {
+async fn move_preserves_data_in_either_order() {
     for (first_database, first_bucket) in [(true, true), (true, false), (false, true)] {
         let (remote, dir) = storage(&with_key()).await;
         populated(dir.path(), &remote.keys).await.close().await;
@@ -70,7 +70,7 @@ async fn a_move_keeps_every_record_and_blob_in_either_order() {
 
 #[tokio::test]
 #[ignore = "needs PostgreSQL and S3"]
-async fn a_move_that_fails_changes_nothing_and_can_be_repeated() {
+async fn failed_move_is_safe_to_retry() {
     let (remote, dir) = storage(&Keyring::default()).await;
     populated(dir.path(), &remote.keys).await.close().await;
     let local = Storage::local(dir.path(), &remote.keys);
@@ -98,7 +98,7 @@ async fn a_move_that_fails_changes_nothing_and_can_be_repeated() {
 
 #[tokio::test]
 #[ignore = "needs PostgreSQL and S3"]
-async fn the_cache_is_evicted_refilled_and_repaired_from_the_bucket() {
+async fn cache_is_evicted_refilled_and_repaired() {
     let (remote, dir) = storage(&Keyring::default()).await;
     populated(dir.path(), &remote.keys).await.close().await;
     move_storage(&remote).await.unwrap();
@@ -125,7 +125,7 @@ async fn the_cache_is_evicted_refilled_and_repaired_from_the_bucket() {
 
 #[tokio::test]
 #[ignore = "needs PostgreSQL and S3"]
-async fn rotation_encrypts_reencrypts_and_decrypts_the_bucket() {
+async fn key_rotation_rewrites_bucket() {
     let (remote, dir) = storage(&Keyring::default()).await;
     populated(dir.path(), &remote.keys).await.close().await;
     move_storage(&remote).await.unwrap();
@@ -157,7 +157,7 @@ async fn rotation_encrypts_reencrypts_and_decrypts_the_bucket() {
 
 #[tokio::test]
 #[ignore = "needs PostgreSQL and S3"]
-async fn a_daemon_cannot_write_after_a_copy_of_its_data_directory_has_started() {
+async fn copied_data_directory_fences_original_daemon() {
     let (remote, dir) = storage(&Keyring::default()).await;
     let first = Store::open_storage(&remote).await.unwrap();
     workspace(&first, "before").await;

@@ -77,7 +77,7 @@ fn token(secret: &str, expiry: Option<&str>) -> Value {
 }
 
 #[tokio::test]
-async fn tokens_access_and_encrypted_blobs_survive_an_upgrade_and_a_restore() {
+async fn upgrade_preserves_tokens_access_and_blobs() {
     let (dir, restored) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
     let (first_key, second_key) = (Key::ephemeral().unwrap(), Key::ephemeral().unwrap());
     let keys = Keyring::new(Some(first_key.clone()), []);
@@ -126,7 +126,7 @@ async fn tokens_access_and_encrypted_blobs_survive_an_upgrade_and_a_restore() {
 }
 
 #[tokio::test]
-async fn damaged_orphaned_and_superseded_rows_grant_nothing_after_an_upgrade() {
+async fn invalid_rows_grant_nothing_after_upgrade() {
     let (dir, keys) = (tempfile::tempdir().unwrap(), Keyring::default());
     let mut old = Old::create(dir.path(), &keys).await;
     let (team, workspace) = (old.team, old.workspace);

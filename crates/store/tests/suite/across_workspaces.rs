@@ -20,7 +20,7 @@ async fn discarded_plan(store: &Store, workspace: &Workspace, change: &str, dest
     through(store, &store.record(planned).await.unwrap(), &[Event::Discard]).await
 }
 
-pub(crate) async fn a_change_has_its_visible_current_runs(store: Store) {
+pub(crate) async fn change_lists_visible_current_runs(store: Store) {
     let (app, vault) = (workspace(&store, "app").await, workspace(&store, "vault").await);
     discarded_plan(&store, &vault, "both", 0).await;
     let first = discarded_plan(&store, &app, "both", 0).await;
@@ -37,7 +37,7 @@ pub(crate) async fn a_change_has_its_visible_current_runs(store: Store) {
     assert_eq!((&listed.items[0].first, listed.more), (&hidden, true));
 }
 
-pub(crate) async fn workspaces_sort_by_their_plans(store: Store) {
+pub(crate) async fn workspaces_sort_by_plan_counts(store: Store) {
     workspace(&store, "a").await;
     for (name, destructions) in [("b", 9), ("c", 0), ("d", 10)] {
         discarded_plan(&store, &workspace(&store, name).await, "", destructions).await;
@@ -48,7 +48,7 @@ pub(crate) async fn workspaces_sort_by_their_plans(store: Store) {
     assert_eq!(Vec::from_iter(page.unwrap().items.into_iter().map(|one| one.name)), ["d", "b", "c", "a"]);
 }
 
-pub(crate) async fn an_inventory_follows_its_workspace(store: Store) {
+pub(crate) async fn inventory_tracks_workspace_changes(store: Store) {
     let app = workspace(&store, "app").await;
     let inventory = Inventory { components: String::new(), resources: "a.B[\"\\%\"]\n".to_owned() };
     let outdated = async || store.outdated_inventories(&Visibility::All).await.unwrap();

@@ -7,7 +7,7 @@ fn event(action: &str) -> AuditEvent {
     AuditEvent { actor: "ada".to_owned(), action: action.to_owned(), ..AuditEvent::default() }
 }
 
-pub(crate) async fn an_event_is_stored_with_the_first_write_that_succeeds(store: Store) {
+pub(crate) async fn event_commits_with_first_successful_write(store: Store) {
     let create = |name: &str| {
         let (store, new) = (store.clone(), NewWorkspace::named(name, Timestamp::UNIX_EPOCH));
         async move { store.create_workspace(new).await }
@@ -29,7 +29,7 @@ pub(crate) async fn an_event_is_stored_with_the_first_write_that_succeeds(store:
     assert_eq!(events, [AuditEvent { resources, ..event("create") }]);
 }
 
-pub(crate) async fn old_entries_expire_and_their_cursors_stay_valid(store: Store) {
+pub(crate) async fn cursors_survive_entry_expiry(store: Store) {
     store.record_config_audit(vec![event("old"); 2500], "first".to_owned()).await.unwrap();
     let old = store.audit_log(None, None, 1).await.unwrap()[0].cursor;
     let border = Timestamp::now();
@@ -45,7 +45,7 @@ pub(crate) async fn old_entries_expire_and_their_cursors_stay_valid(store: Store
     assert_eq!(store.config_audit_baseline().await.unwrap().as_deref(), Some("second"));
 }
 
-pub(crate) async fn a_page_of_large_entries_ends_early(store: Store) {
+pub(crate) async fn large_entries_shorten_page(store: Store) {
     store.record_config_audit(vec![event(&"x".repeat(600_000)); 3], String::new()).await.unwrap();
     let first = store.audit_log(None, None, 10).await.unwrap();
     assert_eq!(first.len(), 2);

@@ -1,3 +1,5 @@
+//! Configuration versions.
+
 use lifecycle::Facts;
 use lifecycle::id::{ConfigurationVersionId, WorkspaceId};
 use store::{
@@ -26,7 +28,7 @@ fn uploaded(commit: Option<Commit>) -> ConfigurationResult {
     ConfigurationResult::Uploaded { digest: Digest::of(b"tar"), size: 3, commit }
 }
 
-pub(crate) async fn a_configuration_is_announced_and_then_finished_once(store: Store) {
+pub(crate) async fn configuration_version_finishes_once(store: Store) {
     let network = workspace(&store, "network").await;
     let pending = announced(&store, &network, true).await;
     assert_eq!(
@@ -70,9 +72,7 @@ pub(crate) async fn a_configuration_is_announced_and_then_finished_once(store: S
     assert_eq!(store.create_configuration_version(again).await, Err(Error::Exists(done.id.to_string())));
 }
 
-pub(crate) async fn the_current_configuration_is_the_newest_uploaded_one_that_is_not_speculative(
-    store: Store,
-) {
+pub(crate) async fn current_configuration_is_newest_non_speculative_upload(store: Store) {
     let network = workspace(&store, "network").await;
     let current = async || store.current_configuration_version(network.id).await.unwrap().map(|cv| cv.id);
     let ids = [
@@ -91,7 +91,7 @@ pub(crate) async fn the_current_configuration_is_the_newest_uploaded_one_that_is
     assert_eq!(store.current_configuration_version(workspace(&store, "other").await.id).await, Ok(None));
 }
 
-pub(crate) async fn a_run_takes_no_configuration_of_another_workspace(store: Store) {
+pub(crate) async fn run_rejects_other_workspaces_configuration(store: Store) {
     let (network, storage) = (workspace(&store, "network").await, workspace(&store, "storage").await);
     let configuration = announced(&store, &network, false).await.id;
     let with =

@@ -1,10 +1,10 @@
-//! Messages to other systems.
+//! Notification deliveries.
 
 use jiff::Timestamp;
 use lifecycle::id::NotificationId;
 use store::{Delivery, Store};
 
-pub(crate) async fn a_message_waits_until_the_one_before_it_was_tried(store: Store) {
+pub(crate) async fn first_delivery_attempts_are_ordered(store: Store) {
     let now = Timestamp::UNIX_EPOCH;
     let (chat, pager) = (NotificationId::generate(), NotificationId::generate());
     let message = |id: &str, notification| Delivery {

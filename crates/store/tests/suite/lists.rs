@@ -1,3 +1,5 @@
+//! Filtering, sorting and pagination.
+
 use std::collections::{BTreeMap, HashMap};
 
 use lifecycle::id::ConfigurationVersionId;
@@ -10,7 +12,7 @@ use store::{
 
 use super::{TO_CONFIRMATION, at, finished, new_run, queued, queued_plan_only, record, through, workspace};
 
-pub(crate) async fn runs_queued_at_once_get_one_order(store: Store) {
+pub(crate) async fn concurrent_runs_have_consistent_order(store: Store) {
     let workspaces = [workspace(&store, "a").await, workspace(&store, "b").await];
     let creations: Vec<_> = (0..60)
         .map(|n| {
@@ -35,7 +37,7 @@ pub(crate) async fn runs_queued_at_once_get_one_order(store: Store) {
     assert_eq!(journal, runs.iter().map(|run| run.id).collect::<Vec<_>>());
 }
 
-pub(crate) async fn runs_that_are_over_leave_the_queue(store: Store) {
+pub(crate) async fn finished_runs_leave_queue(store: Store) {
     let network = workspace(&store, "network").await;
     let [first, second, third] = [
         queued(&store, &network).await,
@@ -54,7 +56,7 @@ pub(crate) async fn runs_that_are_over_leave_the_queue(store: Store) {
     assert_eq!(store.counts().await.unwrap(), counts);
 }
 
-pub(crate) async fn the_current_run_holds_the_workspace_or_is_the_newest_final(store: Store) {
+pub(crate) async fn current_run_is_holder_or_newest_finished(store: Store) {
     let network = workspace(&store, "network").await;
     let current =
         async || store.current_runs(&[network.id]).await.unwrap().get(&network.id).map(|run| run.id);
@@ -108,7 +110,7 @@ async fn configuration(store: &Store, workspace: &Workspace, sha: &str) -> Confi
     id
 }
 
-pub(crate) async fn runs_are_found_by_each_filter_alone_and_together(store: Store) {
+pub(crate) async fn run_filters_work_alone_and_combined(store: Store) {
     let (network, storage) = (workspace(&store, "network").await, workspace(&store, "storage").await);
     let commit = configuration(&store, &storage, "c0ffee12").await;
     let facts = Facts::default();
@@ -183,7 +185,7 @@ pub(crate) async fn runs_are_found_by_each_filter_alone_and_together(store: Stor
     }
 }
 
-pub(crate) async fn a_reader_finds_what_lies_in_the_workspaces_of_their_teams(store: Store) {
+pub(crate) async fn lists_respect_team_visibility(store: Store) {
     let level = |team: &str| [(team.to_owned(), AccessLevel::Read)].into();
     for (name, access) in [("a", level("ops")), ("b", level("dev")), ("c", BTreeMap::new())] {
         let new = NewWorkspace { access, ..NewWorkspace::named(name, at(0)) };
@@ -207,14 +209,14 @@ pub(crate) async fn a_reader_finds_what_lies_in_the_workspaces_of_their_teams(st
     }
 }
 
-/// The names of the workspaces that pass, one after the other.
+/// Concatenates the names of the matching workspaces.
 async fn names(store: &Store, filter: &WorkspaceFilter, order: WorkspaceOrder, descending: bool) -> String {
     let page = store.list_workspaces(filter, order, descending, PageRequest::first(100)).await.unwrap();
     assert_eq!(page.total, page.items.len() as u64);
     page.items.into_iter().map(|workspace| workspace.name).collect()
 }
 
-pub(crate) async fn workspaces_are_found_by_name_and_by_the_state_of_their_run(store: Store) {
+pub(crate) async fn workspaces_filter_by_name_and_run_state(store: Store) {
     for name in ["Network-prod", "network_test", "storage"] {
         workspace(&store, name).await;
     }
@@ -246,7 +248,7 @@ pub(crate) async fn workspaces_are_found_by_name_and_by_the_state_of_their_run(s
     assert!(!all.contains("file"), "a removed workspace is in no list");
 }
 
-pub(crate) async fn workspaces_are_in_the_order_that_was_asked_for(store: Store) {
+pub(crate) async fn workspaces_sort_in_requested_order(store: Store) {
     let [a, b, c] = ["a", "b", "c"].map(|name| NewWorkspace::named(name, at(0)));
     let (b, c) = (store.create_workspace(b).await.unwrap(), store.create_workspace(c).await.unwrap());
     store.create_workspace(a).await.unwrap();
@@ -256,7 +258,7 @@ pub(crate) async fn workspaces_are_in_the_order_that_was_asked_for(store: Store)
         async |order, descending| names(&store, &WorkspaceFilter::default(), order, descending).await;
     assert_eq!(in_order(WorkspaceOrder::Name, false).await, "abc");
     assert_eq!(in_order(WorkspaceOrder::Name, true).await, "cba");
-    // what has no run comes last, either way
+    // Workspaces without a run come last in both directions.
     assert_eq!(in_order(WorkspaceOrder::CurrentRunCreatedAt, false).await, "cba");
     assert_eq!(in_order(WorkspaceOrder::CurrentRunCreatedAt, true).await, "bca");
     assert_eq!(in_order(WorkspaceOrder::LatestChange, false).await, "abc");
@@ -268,7 +270,7 @@ pub(crate) async fn workspaces_are_in_the_order_that_was_asked_for(store: Store)
     assert_eq!((second.items.len(), second.total), (1, 3));
 }
 
-pub(crate) async fn a_search_takes_signs_of_patterns_literally(store: Store) {
+pub(crate) async fn search_escapes_wildcards(store: Store) {
     let network = workspace(&store, "network").await;
     for message in ["100%", "1000", r"a\b", "a_b", "axb", "it's"] {
         let options = RunOptions { message: message.into(), ..RunOptions::default() };
@@ -282,7 +284,7 @@ pub(crate) async fn a_search_takes_signs_of_patterns_literally(store: Store) {
     }
 }
 
-pub(crate) async fn pages_are_newest_first_and_know_the_total(store: Store) {
+pub(crate) async fn pages_are_newest_first_with_total(store: Store) {
     let network = workspace(&store, "network").await;
     let mut seqs = Vec::new();
     for _ in 0..5 {
@@ -301,8 +303,8 @@ pub(crate) async fn pages_are_newest_first_and_know_the_total(store: Store) {
     assert_eq!(page(0, 0).await, seqs[..1], "out of range is as near as can be");
 }
 
-/// What is found one way among few is found another way among many.
-pub(crate) async fn a_long_history_is_listed_as_a_short_one_is(store: Store) {
+/// Large results use a different query strategy.
+pub(crate) async fn large_history_paginates_correctly(store: Store) {
     let (busy, quiet) = (workspace(&store, "busy").await, workspace(&store, "quiet").await);
     let creations: Vec<_> = (0..1_010)
         .map(|n| {
@@ -351,7 +353,7 @@ pub(crate) async fn a_long_history_is_listed_as_a_short_one_is(store: Store) {
     }
 }
 
-pub(crate) async fn text_keeps_its_control_characters_and_sorts_by_bytes(store: Store) {
+pub(crate) async fn text_preserves_control_characters_and_byte_order(store: Store) {
     let names = ["B", "a", "a\0b", "a\x01\x02", "a-b", "ab", "é"];
     for name in names.into_iter().rev() {
         workspace(&store, name).await;
@@ -361,7 +363,7 @@ pub(crate) async fn text_keeps_its_control_characters_and_sorts_by_bytes(store: 
     assert_eq!(stored, names);
 }
 
-pub(crate) async fn runs_and_workspaces_are_found_by_agent_pool(store: Store) {
+pub(crate) async fn runs_and_workspaces_filter_by_agent_pool(store: Store) {
     let (id, local) = (lifecycle::id::AgentPoolId::generate(), workspace(&store, "local").await);
     let mut new = NewWorkspace::named("remote", at(0));
     new.settings.execution_mode = Some(store::ExecutionMode::Agent(id));

@@ -1,3 +1,5 @@
+//! Objects, tokens and team access.
+
 use std::time::{Duration, SystemTime};
 
 use lifecycle::AccessLevel;
@@ -41,7 +43,7 @@ async fn counts(store: &Store) -> [usize; 3] {
     ]
 }
 
-pub(crate) async fn tokens_and_access_are_stored_changed_and_listed(store: Store) {
+pub(crate) async fn tokens_and_access_round_trip(store: Store) {
     let (net, app) = (workspace(&store, "net").await, workspace(&store, "app").await);
     let team = TeamId::generate();
     assert_eq!(create(&store, Token::USERS, token("a")).await.unwrap().data, token("a"));
@@ -60,7 +62,7 @@ pub(crate) async fn tokens_and_access_are_stored_changed_and_listed(store: Store
     assert!(matches!(store.object::<TeamAccess>(first.id).await, Err(Error::NotFound(_))));
 }
 
-pub(crate) async fn a_team_has_one_grant_per_workspace_and_project(store: Store) {
+pub(crate) async fn duplicate_team_access_is_rejected(store: Store) {
     let (net, team) = (workspace(&store, "net").await, TeamId::generate());
     create(&store, net.id, in_workspace(team)).await.unwrap();
     create(&store, net.project, in_project(team)).await.unwrap();
@@ -68,7 +70,7 @@ pub(crate) async fn a_team_has_one_grant_per_workspace_and_project(store: Store)
     assert!(matches!(create(&store, net.project, in_project(team)).await, Err(Error::Exists(_))));
 }
 
-pub(crate) async fn deleting_a_parent_or_team_deletes_its_tokens_and_access(store: Store) {
+pub(crate) async fn deletion_cascades_to_tokens_and_access(store: Store) {
     let (net, app) = (workspace(&store, "net").await, workspace(&store, "app").await);
     let project = create(&store, ACME, Project::default()).await.unwrap().id;
     let pool = create(&store, ACME, AgentPool { organization_scoped: true }).await.unwrap().id;
@@ -97,7 +99,7 @@ pub(crate) async fn deleting_a_parent_or_team_deletes_its_tokens_and_access(stor
     assert_eq!(counts(&store).await, [1, 0, 0]);
 }
 
-pub(crate) async fn an_object_needs_its_parent(store: Store) {
+pub(crate) async fn object_requires_existing_parent(store: Store) {
     let (net, deleted) = (workspace(&store, "net").await, workspace(&store, "deleted").await);
     store.delete_workspace(deleted.id, at(1)).await.unwrap();
     let missing = [
@@ -122,7 +124,7 @@ pub(crate) async fn an_object_needs_its_parent(store: Store) {
     assert!(matches!(store.create(grant).await, Err(Error::NotFound(_))));
 }
 
-pub(crate) async fn a_blob_is_kept_until_its_last_reference_is_gone(store: Store) {
+pub(crate) async fn blob_is_retained_while_referenced(store: Store) {
     let next_week = SystemTime::now() + Duration::from_secs(7 * 86_400);
     let swept = async || store.sweep_blobs(next_week).await.unwrap().files;
     // later sweeps read only `blob_refs`
@@ -143,7 +145,7 @@ pub(crate) async fn a_blob_is_kept_until_its_last_reference_is_gone(store: Store
     assert_eq!(swept().await, 1);
 }
 
-pub(crate) async fn a_module_version_is_permanent(store: Store) {
+pub(crate) async fn module_version_is_immutable(store: Store) {
     let publish = async |content: &str| {
         let archive = store.blobs().put_bytes(content).await.unwrap().digest;
         let (tag, commit) = ("v1.0.0".to_owned(), content.to_owned());

@@ -1,4 +1,4 @@
-//! Random runs in random workspaces, held against a model in memory.
+//! Compares random run histories with an in-memory model.
 
 use std::cell::Cell;
 
@@ -35,7 +35,7 @@ fn act() -> impl Strategy<Value = Act> {
     ]
 }
 
-/// What the journal should say: from, to, why, by whom.
+/// An expected journal entry: old state, new state, rule and actor.
 type Told = (Option<State>, State, Option<Rule>, Actor);
 
 struct Model {
@@ -50,7 +50,7 @@ impl Model {
     }
 }
 
-pub(crate) async fn random_runs_are_as_the_table_says(store: Store) {
+pub(crate) async fn random_runs_match_model(store: Store) {
     let config = Config { cases: 16, failure_persistence: None, ..Config::default() };
     let (round, starts) = (Cell::new(0), Cell::new(0));
     let runtime = tokio::runtime::Handle::current();
@@ -66,7 +66,7 @@ pub(crate) async fn random_runs_are_as_the_table_says(store: Store) {
     assert!(starts.get() > 16, "the events were no test: {} starts", starts.get());
 }
 
-/// Plays the acts in workspaces of their own. Returns how many runs started.
+/// Applies the actions in new workspaces, and returns the number of runs started.
 async fn play(store: &Store, round: u32, acts: &[Act]) -> u32 {
     let mut starts = 0;
     let mut workspaces = Vec::new();
@@ -100,7 +100,7 @@ async fn play(store: &Store, round: u32, acts: &[Act]) -> u32 {
     starts
 }
 
-/// One of the events that may happen to the run, or any other now and then.
+/// Picks an event, weighted towards legal ones.
 fn likely(run: &Run, choice: &prop::sample::Index) -> Event {
     let all = Event::all();
     let legal = all.iter().filter(|event| step(run.state, run.facts, **event).is_ok());
@@ -109,7 +109,7 @@ fn likely(run: &Run, choice: &prop::sample::Index) -> Event {
     *choice.get(&twelve_times)
 }
 
-/// True: the run started.
+/// Records an event, checks it against the model, and returns whether the run started.
 async fn record(
     store: &Store,
     workspaces: &[Workspace],
@@ -119,7 +119,7 @@ async fn record(
     now: jiff::Timestamp,
 ) -> bool {
     let run = model.runs[chosen].0.clone();
-    // nobody cancels with a time after which it may be forced: it may be at once
+    // These cancels have no cool-off period, so force-cancel is available immediately.
     let cool_off_over = matches!(run.state.execution(), Some((_, Execution::Canceling)));
     let expected = match event {
         Event::ForceCancel { .. } => step(run.state, run.facts, Event::ForceCancel { cool_off_over }),

@@ -1,3 +1,5 @@
+//! Expiry and garbage collection.
+
 use std::time::{Duration, SystemTime};
 
 use lifecycle::id::{ConfigurationVersionId, StateVersionId};
@@ -12,7 +14,7 @@ use super::{TO_CONFIRMATION, at, event, new_run, queued, record, through, worksp
 
 const DAY: i64 = 24 * 60 * 60;
 
-/// A run that ends on that day, with a log, and a configuration of its own.
+/// Creates a run that finishes on `day`, with its own log and configuration version.
 async fn ended_on(store: &Store, workspace: &Workspace, day: i64) -> (Run, Digest) {
     let log = store.blobs().put_bytes(format!("log of day {day}")).await.unwrap().digest;
     let configuration = NewConfigurationVersion {
@@ -74,12 +76,12 @@ async fn expire(store: &Store, workspace: &Workspace, retention: Retention, day:
     }
 }
 
-/// A day and an hour after all that was put.
+/// Returns a time past the garbage collection grace period.
 fn later() -> SystemTime {
     SystemTime::now() + Duration::from_secs(25 * 60 * 60)
 }
 
-pub(crate) async fn what_is_not_kept_goes_and_its_space_comes_back(store: Store) {
+pub(crate) async fn expiry_deletes_records_and_frees_blobs(store: Store) {
     let network = workspace(&store, "network").await;
     let mut runs = Vec::new();
     for day in 0..30 {
@@ -87,7 +89,7 @@ pub(crate) async fn what_is_not_kept_goes_and_its_space_comes_back(store: Store)
         state_of(&store, &network, Some(&run), day).await;
         runs.push((run, log));
     }
-    // what came within a day stays, and so does everything that is among the newest
+    // The newest records are retained.
     assert_eq!(expire(&store, &network, keep(1000, 200), 60).await, (0, 0));
     assert_eq!(expire(&store, &network, keep(10, 5), 60).await, (20, 25));
     assert_eq!(expire(&store, &network, keep(10, 5), 60).await, (0, 0), "once is enough");
@@ -101,7 +103,7 @@ pub(crate) async fn what_is_not_kept_goes_and_its_space_comes_back(store: Store)
     assert_eq!(store.run(gone.id).await, Err(Error::NotFound(gone.id.to_string())));
     assert!(store.journal(gone.id).await.unwrap().is_empty());
 
-    // blobs go a day after they were put last, and only those that nothing refers to
+    // Unreferenced blobs are deleted only after the grace period.
     assert_eq!(store.sweep_blobs(SystemTime::now()).await.unwrap().files, 0);
     let swept = store.sweep_blobs(later()).await.unwrap();
     assert_eq!(swept.files, 20 + 20 + 25);
@@ -109,15 +111,15 @@ pub(crate) async fn what_is_not_kept_goes_and_its_space_comes_back(store: Store)
     for (_, log) in &runs[20..] {
         store.blobs().read(*log).await.unwrap();
     }
-    // and what was put before can be put again
+    // Deleted content can be stored again.
     let again = store.blobs().put_bytes("log of day 0").await.unwrap();
     assert_eq!(store.blobs().read(again.digest).await.unwrap(), b"log of day 0");
 }
 
-pub(crate) async fn what_goes_on_or_is_needed_stays_however_old_it_is(store: Store) {
+pub(crate) async fn active_runs_and_current_state_never_expire(store: Store) {
     let network = workspace(&store, "network").await;
     let (first, _) = ended_on(&store, &network, 0).await;
-    // the state that is current was made by the oldest run
+    // The oldest run created the current state.
     let current = state_of(&store, &network, Some(&first), 0).await;
     let (_, log) = ended_on(&store, &network, 1).await;
     let waiting = through(&store, &queued(&store, &network).await, &TO_CONFIRMATION).await;
@@ -135,7 +137,7 @@ pub(crate) async fn what_goes_on_or_is_needed_stays_however_old_it_is(store: Sto
     record(&store, &waiting, Event::Confirm).await.unwrap();
 }
 
-pub(crate) async fn a_blob_that_only_an_error_names_stays(store: Store) {
+pub(crate) async fn sweep_retains_blob_named_in_error(store: Store) {
     let network = workspace(&store, "network").await;
     let blob = store.blobs().put_bytes("a state that its backend did not take").await.unwrap().digest;
     let run = through(&store, &queued(&store, &network).await, &[Event::Start, Event::Launch]).await;
@@ -147,8 +149,8 @@ pub(crate) async fn a_blob_that_only_an_error_names_stays(store: Store) {
     store.blobs().read(blob).await.unwrap();
 }
 
-pub(crate) async fn nothing_that_is_put_fails_for_a_sweep(store: Store) {
-    // the same again and again, while a clock that is a day ahead has all of it removed
+pub(crate) async fn puts_succeed_during_sweep(store: Store) {
+    // Store the same blobs repeatedly, while sweeps with a future clock delete them.
     let puts = async {
         for round in 0..200 {
             let content = format!("content {}", round % 7);
@@ -167,7 +169,7 @@ pub(crate) async fn nothing_that_is_put_fails_for_a_sweep(store: Store) {
     assert_eq!(store.blobs().read(kept.digest).await.unwrap(), b"content 0");
 }
 
-pub(crate) async fn a_file_that_is_taken_away_comes_back_until_it_is_gone_for_good(store: Store) {
+pub(crate) async fn only_soft_deleted_data_is_restorable(store: Store) {
     let network = workspace(&store, "network").await;
     let [older, current] =
         [state_of(&store, &network, None, 0).await, state_of(&store, &network, None, 1).await];
@@ -185,7 +187,7 @@ pub(crate) async fn a_file_that_is_taken_away_comes_back_until_it_is_gone_for_go
     store.sweep_blobs(later()).await.unwrap();
     assert!(store.blobs().open_verified(digest).await.is_err());
     assert!(change(older, BackingChange::Restore).await.is_err());
-    // nothing is missing that somebody could ask for
+    // The current configuration version cannot be archived.
     let (run, _) = ended_on(&store, &network, 2).await;
     let id = run.configuration_version.unwrap();
     let archived = store.change_configuration_backing(id, BackingChange::Archive).await;

@@ -1,3 +1,5 @@
+//! Run events and the journal.
+
 use std::time::Duration;
 
 use jiff::SignedDuration;
@@ -16,7 +18,7 @@ use super::{
     workspace,
 };
 
-pub(crate) async fn a_run_is_kept_with_everything_that_was_asked_for(store: Store) {
+pub(crate) async fn run_round_trips_with_options(store: Store) {
     let network = workspace(&store, "network").await;
     let new = NewRun {
         facts: Facts {
@@ -66,7 +68,7 @@ pub(crate) async fn a_run_is_kept_with_everything_that_was_asked_for(store: Stor
     assert_eq!((&first.by, first.at), (&Actor::User("ada".into()), at(1)));
 }
 
-pub(crate) async fn a_run_needs_a_workspace_and_an_id_of_its_own(store: Store) {
+pub(crate) async fn run_requires_workspace_and_unique_id(store: Store) {
     let network = workspace(&store, "network").await;
     let run = queued(&store, &network).await;
     let again = NewRun { id: run.id, ..new_run(&network, Facts::default()) };
@@ -79,7 +81,7 @@ pub(crate) async fn a_run_needs_a_workspace_and_an_id_of_its_own(store: Store) {
     assert_eq!(store.queue(network.id).await.unwrap(), [run.entry()]);
 }
 
-pub(crate) async fn of_many_decisions_at_once_one_wins(store: Store) {
+pub(crate) async fn concurrent_decisions_have_one_winner(store: Store) {
     let network = workspace(&store, "network").await;
     let run = through(&store, &queued(&store, &network).await, &TO_CONFIRMATION).await;
     let racers = (0..20).map(|n| {
@@ -91,7 +93,7 @@ pub(crate) async fn of_many_decisions_at_once_one_wins(store: Store) {
     for racer in racers.collect::<Vec<_>>() {
         match racer.await.unwrap() {
             Ok(run) => won.push(run),
-            // refused by what the first has made of it
+            // The winner has already changed the state.
             Err(RecordError::Illegal(illegal)) => assert_ne!(illegal.state, run.state),
             Err(other) => panic!("{other}"),
         }
@@ -100,12 +102,12 @@ pub(crate) async fn of_many_decisions_at_once_one_wins(store: Store) {
     assert_eq!(store.journal(run.id).await.unwrap().len(), 5);
 }
 
-pub(crate) async fn a_force_cancel_is_held_against_the_time_of_the_cancel(store: Store) {
+pub(crate) async fn force_cancel_uses_stored_cool_off(store: Store) {
     let network = workspace(&store, "network").await;
     let run = through(&store, &queued(&store, &network).await, &TO_CONFIRMATION[..2]).await;
     let update = RunUpdate { force_cancel_from: Some(at(30)), ..RunUpdate::default() };
     let run = store.record(RunEvent { update, ..event(&run, Event::Cancel) }).await.unwrap();
-    // whatever the caller says of it
+    // The store ignores the caller's cool-off flag.
     for (claimed, time, accepted) in [(true, at(29), false), (false, at(30), true)] {
         let force = Event::ForceCancel { cool_off_over: claimed };
         let recorded = store.record(RunEvent { at: time, ..event(&run, force) }).await;
@@ -115,20 +117,20 @@ pub(crate) async fn a_force_cancel_is_held_against_the_time_of_the_cancel(store:
     assert_eq!((cancel.by.as_str(), cancel.forced_at), ("grace", Some(at(30))));
 }
 
-pub(crate) async fn a_final_run_never_changes(store: Store) {
+pub(crate) async fn final_run_rejects_all_events(store: Store) {
     let network = workspace(&store, "network").await;
     let run = finished(&store, &network).await;
     for happened in Event::all() {
         let refused = RecordError::Illegal(Illegal { state: run.state, event: happened });
         let recorded = record(&store, &run, happened).await;
-        // a force-cancel is told as it was found: too early
+        // A force-cancel's error has the recomputed cool-off flag.
         assert!(recorded == Err(refused) || matches!(happened, Event::ForceCancel { .. }), "{recorded:?}");
         assert!(recorded.is_err());
     }
     assert_eq!(store.run(run.id).await.unwrap(), run);
 }
 
-pub(crate) async fn a_refused_event_leaves_no_trace(store: Store) {
+pub(crate) async fn rejected_event_changes_nothing(store: Store) {
     let network = workspace(&store, "network").await;
     let run = queued(&store, &network).await;
     let mut changes = store.changes();
@@ -145,7 +147,7 @@ pub(crate) async fn a_refused_event_leaves_no_trace(store: Store) {
     assert!(changes.try_recv().is_err());
 }
 
-pub(crate) async fn every_change_of_state_is_in_the_journal(store: Store) {
+pub(crate) async fn journal_records_every_transition(store: Store) {
     let network = workspace(&store, "network").await;
     let run = through(&store, &queued(&store, &network).await, &TO_CONFIRMATION).await;
     let confirm = RunEvent { why: Some("looks right".into()), ..event(&run, Event::Confirm) };
@@ -171,7 +173,7 @@ pub(crate) async fn every_change_of_state_is_in_the_journal(store: Store) {
     assert_eq!(store.journal_entry(unknown).await, Err(Error::NotFound(unknown.to_string())));
 }
 
-pub(crate) async fn what_is_learnt_on_the_way_is_kept(store: Store) {
+pub(crate) async fn run_updates_accumulate(store: Store) {
     let network = workspace(&store, "network").await;
     let configuration = NewConfigurationVersion {
         id: lifecycle::id::ConfigurationVersionId::generate(),
@@ -243,7 +245,7 @@ pub(crate) async fn what_is_learnt_on_the_way_is_kept(store: Store) {
     assert_eq!(run.timestamps["plan-queued-at"], at(2));
 }
 
-pub(crate) async fn who_confirmed_is_kept_and_an_auto_apply_is_nobodys(store: Store) {
+pub(crate) async fn only_manual_confirmation_records_user(store: Store) {
     let network = workspace(&store, "network").await;
     let run = through(&store, &queued(&store, &network).await, &TO_CONFIRMATION).await;
     let run = record(&store, &run, Event::Confirm).await.unwrap();
@@ -260,7 +262,7 @@ pub(crate) async fn who_confirmed_is_kept_and_an_auto_apply_is_nobodys(store: St
     assert_eq!((run.state, run.confirmed_by), (State::Applying(Work::Queued), None));
 }
 
-pub(crate) async fn a_run_starts_only_when_its_turn_has_come(store: Store) {
+pub(crate) async fn runs_start_in_queue_order(store: Store) {
     let network = workspace(&store, "network").await;
     let (first, second) = (queued(&store, &network).await, queued(&store, &network).await);
     let wait = Err(RecordError::NotItsTurn(second.id));
@@ -271,7 +273,7 @@ pub(crate) async fn a_run_starts_only_when_its_turn_has_come(store: Store) {
     through(&store, &second, &TO_CONFIRMATION).await;
 }
 
-pub(crate) async fn a_lock_keeps_runs_from_starting_but_no_plan_only_run(store: Store) {
+pub(crate) async fn lock_blocks_all_but_plan_only_runs(store: Store) {
     let network = workspace(&store, "network").await;
     let (run, speculative) = (queued(&store, &network).await, queued_plan_only(&store, &network).await);
     let lock = Lock { by: "ada".into(), reason: String::new(), at: at(2) };
@@ -282,14 +284,14 @@ pub(crate) async fn a_lock_keeps_runs_from_starting_but_no_plan_only_run(store: 
     record(&store, &run, Event::Start).await.unwrap();
 }
 
-pub(crate) async fn a_write_goes_to_its_end_when_nobody_waits_for_it(store: Store) {
+pub(crate) async fn dropped_write_still_commits(store: Store) {
     let network = workspace(&store, "network").await;
     let mut changes = store.changes();
     let new = new_run(&network, Facts::default());
     let id = new.id;
     {
         let mut create = std::pin::pin!(store.create_run(new));
-        // asked for once, and then given up
+        // Poll once, then drop the future.
         let asked = std::future::poll_fn(|cx| std::task::Poll::Ready(create.as_mut().poll(cx).is_ready()));
         assert!(!asked.await);
     }
@@ -298,7 +300,7 @@ pub(crate) async fn a_write_goes_to_its_end_when_nobody_waits_for_it(store: Stor
     assert_eq!(store.run(id).await.unwrap().id, id);
 }
 
-pub(crate) async fn changes_are_told_after_they_can_be_read(store: Store) {
+pub(crate) async fn changes_are_published_after_commit(store: Store) {
     let network = workspace(&store, "network").await;
     let mut changes = store.changes();
     let writer = tokio::spawn({
@@ -312,7 +314,7 @@ pub(crate) async fn changes_are_told_after_they_can_be_read(store: Store) {
     writer.await.unwrap();
 }
 
-pub(crate) async fn who_fell_behind_catches_up_from_the_journal(store: Store) {
+pub(crate) async fn lagging_subscriber_catches_up_from_journal(store: Store) {
     let network = workspace(&store, "network").await;
     let first = finished(&store, &network).await;
     let seen = store.journal(first.id).await.unwrap().last().unwrap().seq;

@@ -1,3 +1,5 @@
+//! State versions.
+
 use std::collections::HashMap;
 
 use lifecycle::Backing;
@@ -29,7 +31,7 @@ fn kept(new: NewStateVersion) -> StateVersion {
     StateVersion { id, workspace, run, meta, digest, size, created_at, created_by, json, backing }
 }
 
-pub(crate) async fn a_state_only_goes_forward(store: Store) {
+pub(crate) async fn state_must_succeed_current_version(store: Store) {
     let network = workspace(&store, "network").await;
     let run = queued(&store, &network).await;
     assert_eq!(store.current_state(network.id).await, Ok(None));
@@ -75,7 +77,7 @@ pub(crate) async fn a_state_only_goes_forward(store: Store) {
     }
 }
 
-pub(crate) async fn a_state_taken_twice_is_one_version(store: Store) {
+pub(crate) async fn adding_same_state_is_idempotent(store: Store) {
     let network = workspace(&store, "network").await;
     let first = store.add_state_version(state(&network, 1, "a", "one")).await.unwrap();
     let mut changes = store.changes();
@@ -84,14 +86,14 @@ pub(crate) async fn a_state_taken_twice_is_one_version(store: Store) {
     assert_eq!(store.state_versions(network.id, PageRequest::first(10)).await.unwrap().total, 1);
 }
 
-pub(crate) async fn states_of_workspaces_are_apart(store: Store) {
+pub(crate) async fn states_are_independent_per_workspace(store: Store) {
     let (network, storage) = (workspace(&store, "network").await, workspace(&store, "storage").await);
     store.add_state_version(state(&network, 9, "a", "nine")).await.unwrap();
     let other = store.add_state_version(state(&storage, 1, "b", "one")).await.unwrap();
     assert_eq!(store.current_state(storage.id).await, Ok(Some(other)));
 }
 
-pub(crate) async fn of_two_states_with_one_serial_one_is_taken(store: Store) {
+pub(crate) async fn concurrent_states_have_one_winner(store: Store) {
     let network = workspace(&store, "network").await;
     let additions: Vec<_> = (0..10)
         .map(|n| {
@@ -109,7 +111,7 @@ pub(crate) async fn of_two_states_with_one_serial_one_is_taken(store: Store) {
     assert_eq!(taken, [store.current_state(network.id).await.unwrap().unwrap()]);
 }
 
-pub(crate) async fn a_workspace_shows_its_newest_state(store: Store) {
+pub(crate) async fn workspace_reports_newest_state(store: Store) {
     let network = workspace(&store, "network").await;
     assert_eq!(network.current_state_version, None);
     for serial in [1, 2] {

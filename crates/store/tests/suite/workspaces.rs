@@ -1,3 +1,5 @@
+//! Workspace sync, access and locks.
+
 use std::collections::BTreeMap;
 
 use jiff::Timestamp;
@@ -14,7 +16,7 @@ fn lock(by: &str) -> Lock {
     Lock { by: by.into(), reason: "maintenance".into(), at: at(5) }
 }
 
-/// Has the config file say that these are its workspaces, with this access of a team in each.
+/// Syncs a config file that defines these workspaces, each with this team access.
 async fn configure(
     store: &Store,
     names: &[&str],
@@ -29,7 +31,7 @@ async fn named(store: &Store, name: &str) -> Workspace {
     store.workspace_by_name(name).await.unwrap().unwrap()
 }
 
-pub(crate) async fn a_name_keeps_its_id_and_a_workspace_that_comes_back_is_the_old_one(store: Store) {
+pub(crate) async fn readded_workspace_keeps_id(store: Store) {
     let mut changes = store.changes();
     let nobody = BTreeMap::new();
     configure(&store, &["network", "Network"], &nobody, at(0)).await;
@@ -54,20 +56,20 @@ pub(crate) async fn a_name_keeps_its_id_and_a_workspace_that_comes_back_is_the_o
     let unknown = WorkspaceId::generate();
     assert_eq!(store.workspace(unknown).await, Err(Error::NotFound(unknown.to_string())));
 
-    // two made, one removed, one back; what changed nothing was not told
+    // Two creations, one removal and one return. No-op syncs publish nothing.
     let told: Vec<_> = std::iter::from_fn(|| changes.try_recv().ok()).collect();
     assert_eq!(told.iter().filter(|change| **change == Change::Workspace { id: first.id }).count(), 3);
     assert_eq!(told.len(), 4);
 }
 
-pub(crate) async fn a_workspace_that_returns_without_access_does_not_regain_its_old_access(store: Store) {
+pub(crate) async fn readded_workspace_does_not_regain_old_access(store: Store) {
     configure(&store, &["network"], &[("operators".to_owned(), AccessLevel::Write)].into(), at(0)).await;
     configure(&store, &[], &BTreeMap::new(), at(1)).await;
     configure(&store, &["network"], &BTreeMap::new(), at(2)).await;
     assert_eq!(named(&store, "network").await.access, BTreeMap::new());
 }
 
-pub(crate) async fn the_config_file_touches_only_its_own_workspaces(store: Store) {
+pub(crate) async fn sync_preserves_api_managed_workspaces(store: Store) {
     let settings = Settings { auto_apply: true, ..Settings::default() };
     let made = NewWorkspace { settings: settings.clone(), ..NewWorkspace::named("made", at(0)) };
     let made = store.create_workspace(made).await.unwrap();
@@ -86,7 +88,7 @@ pub(crate) async fn the_config_file_touches_only_its_own_workspaces(store: Store
     assert!(!store.is_sync_outdated().await.unwrap());
 }
 
-pub(crate) async fn a_removed_workspace_takes_no_new_runs_and_its_runs_go_on(store: Store) {
+pub(crate) async fn removed_workspace_rejects_only_new_runs(store: Store) {
     configure(&store, &["network"], &BTreeMap::new(), at(0)).await;
     let network = named(&store, "network").await;
     let run = queued(&store, &network).await;
@@ -97,15 +99,13 @@ pub(crate) async fn a_removed_workspace_takes_no_new_runs_and_its_runs_go_on(sto
     through(&store, &run, &[Event::Discard]).await;
 }
 
-pub(crate) async fn a_removed_workspace_keeps_its_access_while_a_run_is_under_way_and_a_day_longer(
-    store: Store,
-) {
+pub(crate) async fn removed_workspace_access_has_grace_period(store: Store) {
     let access: BTreeMap<_, _> = [("operators".to_owned(), AccessLevel::Write)].into();
     configure(&store, &["now", "long ago", "idle"], &access, at(0)).await;
     let [ended_now, ended_long_ago, idle] = ["now", "long ago", "idle"].map(|name| named(&store, name));
     let (ended_now, ended_long_ago, idle) = (ended_now.await, ended_long_ago.await, idle.await);
     assert_eq!([&ended_now.access, &ended_long_ago.access, &idle.access], [&access; 3]);
-    // what a list shows is what a single one says
+    // List visibility must agree with the workspace's access.
     let operators = Visibility::Teams(vec!["operators".into()]);
     let now_of = async |id| {
         let access = store.workspace(id).await.unwrap().access;
@@ -115,7 +115,7 @@ pub(crate) async fn a_removed_workspace_keeps_its_access_while_a_run_is_under_wa
         access
     };
     let runs = [queued(&store, &ended_now).await, queued(&store, &ended_long_ago).await];
-    // one that ended before the removal is none that its people have to follow
+    // A run that finished before the removal does not extend access.
     let before = queued(&store, &idle).await;
     store.record(RunEvent { at: Timestamp::now(), ..event(&before, Event::Discard) }).await.unwrap();
     configure(&store, &["idle"], &access, at(2)).await;
@@ -131,7 +131,7 @@ pub(crate) async fn a_removed_workspace_keeps_its_access_while_a_run_is_under_wa
     assert_eq!(now_of(ended_long_ago.id).await, BTreeMap::new());
 }
 
-pub(crate) async fn of_two_who_lock_at_once_one_does(store: Store) {
+pub(crate) async fn concurrent_locks_have_one_winner(store: Store) {
     let network = workspace(&store, "network").await;
     let (ada, grace) = tokio::join!(
         store.lock_workspace(network.id, lock("ada")),
@@ -143,7 +143,7 @@ pub(crate) async fn of_two_who_lock_at_once_one_does(store: Store) {
     assert_eq!(store.workspace(network.id).await.unwrap().lock, Some(held));
 }
 
-pub(crate) async fn only_the_holder_unlocks_and_who_forces_it(store: Store) {
+pub(crate) async fn unlock_requires_holder_or_force(store: Store) {
     let network = workspace(&store, "network").await;
     assert_eq!(store.unlock_workspace(network.id, "ada", at(6)).await, Err(LockError::NotLocked));
     assert_eq!(store.force_unlock_workspace(network.id, at(6)).await, Err(LockError::NotLocked));
@@ -162,9 +162,9 @@ pub(crate) async fn only_the_holder_unlocks_and_who_forces_it(store: Store) {
     assert_eq!(store.lock_workspace(unknown, lock("ada")).await, Err(missing));
 }
 
-pub(crate) async fn a_workspace_that_a_run_holds_cannot_be_locked(store: Store) {
+pub(crate) async fn active_run_prevents_locking(store: Store) {
     let network = workspace(&store, "network").await;
-    // neither holds it: the one waits, the other never does
+    // Neither a pending run nor a plan-only run holds the workspace.
     let run = queued(&store, &network).await;
     let speculative = queued_plan_only(&store, &network).await;
     through(&store, &speculative, &TO_CONFIRMATION[..2]).await;
