@@ -1,17 +1,17 @@
-//! What a sealed file looks like: a head, and pieces of the content, each with its tag.
+//! The encrypted file format: a header, followed by authenticated chunks.
 //!
 //! ```text
-//! "signalbox\0" version(1) key id(8) nonce(19) | piece(65536) tag(16) | … | last piece(0…65536) tag(16)
+//! "signalbox\0" version(1) key id(8) nonce(19) | chunk(65536) tag(16) | … | last chunk(0…65536) tag(16)
 //! ```
 //!
-//! There is always a last piece, and it is the only one that may be shorter, or empty. The head is authenticated with each piece.
+//! There is always a last chunk, and only it may be short or empty. Each chunk also authenticates the header.
 
 use aead_stream::{NewStream as _, StreamBE32};
 use chacha20poly1305::XChaCha20Poly1305;
 
 use crate::key::{Key, KeyId};
 
-/// The bytes of the content in a piece.
+/// The plaintext size of a full chunk, in bytes.
 pub const PIECE: usize = 64 * 1024;
 pub(crate) const TAG: usize = 16;
 pub(crate) const NONCE: usize = 19;
@@ -21,7 +21,7 @@ const MAGIC: &[u8; 11] = b"signalbox\0\x01";
 
 pub(crate) type Stream = StreamBE32<XChaCha20Poly1305>;
 
-/// The beginning of a sealed file.
+/// The header of an encrypted file.
 #[derive(Clone, Copy)]
 pub(crate) struct Head(pub(crate) [u8; HEAD]);
 
@@ -34,7 +34,7 @@ impl Head {
         Self(bytes)
     }
 
-    /// `None` for what is not a head of this version.
+    /// Parses a header. Returns `None` if the magic or version differs.
     pub(crate) fn read(bytes: [u8; HEAD]) -> Option<Self> {
         bytes.starts_with(MAGIC).then_some(Self(bytes))
     }

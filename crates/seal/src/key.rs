@@ -1,4 +1,4 @@
-//! Keys, and the ring of those that a daemon knows.
+//! Encryption keys and the keyring.
 
 use std::fmt;
 use std::str::FromStr;
@@ -9,10 +9,10 @@ use base64::prelude::BASE64_STANDARD;
 use chacha20poly1305::{KeyInit as _, XChaCha20Poly1305};
 use sha2::{Digest as _, Sha256};
 
-/// The bytes of a key.
+/// The key length in bytes.
 const LENGTH: usize = 32;
 
-/// Names a key without telling it: the beginning of a digest.
+/// A non-secret key identifier: a truncated hash of the key.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub struct KeyId(pub(crate) [u8; 8]);
 
@@ -28,7 +28,7 @@ impl fmt::Debug for KeyId {
     }
 }
 
-/// A text that is not the id of a key.
+/// The error returned when parsing an invalid [`KeyId`].
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{0:?} is not a key ID, which has sixteen hexadecimal digits")]
 pub struct InvalidKeyId(String);
@@ -45,12 +45,12 @@ impl FromStr for KeyId {
     }
 }
 
-/// A text that is not a key. It is not repeated: it may be nearly one.
+/// The error returned when parsing an invalid [`Key`]. It omits the input, which may be a mistyped secret.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("is not a key: write 32 bytes in base64, as `signalbox encryption key` prints them")]
 pub struct InvalidKey;
 
-/// A key.
+/// An XChaCha20-Poly1305 key.
 #[derive(Clone)]
 pub struct Key {
     id: KeyId,
@@ -64,28 +64,28 @@ impl fmt::Debug for Key {
 }
 
 impl Key {
-    /// Reads a key as [`generate`](Self::generate) writes it. White space around it does no harm.
+    /// Parses a key from [`generate`](Self::generate), ignoring surrounding whitespace.
     ///
     /// # Errors
-    /// [`InvalidKey`].
+    /// [`InvalidKey`] unless the text is 32 bytes in base64.
     pub fn parse(text: &str) -> Result<Self, InvalidKey> {
         let bytes = BASE64_STANDARD.decode(text.trim()).map_err(|_| InvalidKey)?;
         let bytes: [u8; LENGTH] = bytes.try_into().map_err(|_| InvalidKey)?;
         Ok(Self::of(&bytes))
     }
 
-    /// The text of a new key.
+    /// Generates a base64-encoded key.
     ///
     /// # Errors
-    /// When the operating system has no random bytes.
+    /// Fails if the OS random number generator fails.
     pub fn generate() -> std::io::Result<String> {
         Ok(BASE64_STANDARD.encode(random::<LENGTH>()?))
     }
 
-    /// A key that ends with this process.
+    /// Generates a key that exists only in memory.
     ///
     /// # Errors
-    /// When the operating system has no random bytes.
+    /// Fails if the OS random number generator fails.
     pub fn ephemeral() -> std::io::Result<Self> {
         Ok(Self::of(&random::<LENGTH>()?))
     }
@@ -98,7 +98,7 @@ impl Key {
         Self { id: KeyId(id), cipher: XChaCha20Poly1305::new(bytes.into()) }
     }
 
-    /// Its name.
+    /// Returns the key's ID.
     pub const fn id(&self) -> KeyId {
         self.id
     }
@@ -114,7 +114,7 @@ pub(crate) fn random<const N: usize>() -> std::io::Result<[u8; N]> {
     Ok(bytes)
 }
 
-/// The keys that a daemon knows: the one that it writes with, if any, and those that it reads with besides.
+/// The current encryption key, if any, and previous keys for decryption.
 #[derive(Clone, Default)]
 pub struct Keyring {
     current: Option<Key>,
@@ -127,7 +127,7 @@ impl fmt::Debug for Keyring {
     }
 }
 
-/// By the ids of the keys.
+/// Compares key IDs.
 impl PartialEq for Keyring {
     fn eq(&self, other: &Self) -> bool {
         self.writes_with() == other.writes_with() && self.ids().eq(other.ids())
@@ -137,27 +137,27 @@ impl PartialEq for Keyring {
 impl Eq for Keyring {}
 
 impl Keyring {
-    /// Without `current` what is written lies in clear.
+    /// Creates a keyring. Without `current`, new files are unencrypted.
     pub fn new(current: Option<Key>, previous: impl IntoIterator<Item = Key>) -> Self {
         Self { current, previous: previous.into_iter().collect() }
     }
 
-    /// The key that is written with.
+    /// Returns the key that encrypts new files.
     pub const fn current(&self) -> Option<&Key> {
         self.current.as_ref()
     }
 
-    /// The id of the key that is written with.
+    /// Returns the current key's ID.
     pub fn writes_with(&self) -> Option<KeyId> {
         self.current.as_ref().map(Key::id)
     }
 
-    /// The key of this name.
+    /// Looks up a key by ID.
     pub fn key(&self, id: KeyId) -> Option<&Key> {
         self.current.iter().chain(self.previous.iter()).find(|key| key.id == id)
     }
 
-    /// The names of all of them, the one that is written with first.
+    /// Returns all key IDs, starting with the current one.
     pub fn ids(&self) -> impl Iterator<Item = KeyId> {
         self.current.iter().chain(self.previous.iter()).map(Key::id)
     }
@@ -168,7 +168,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_key_is_32_bytes_in_base64_and_told_by_its_id_alone() {
+    fn key_round_trips_and_debug_hides_secret() {
         let text = Key::generate().unwrap();
         let key = Key::parse(&format!(" {text}\n")).unwrap();
         assert_eq!(key.id(), Key::parse(&text).unwrap().id());

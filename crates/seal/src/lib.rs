@@ -1,22 +1,21 @@
-//! Encryption of what lies on a disk: whole files, written piece by piece and read from any place.
+//! File encryption at rest, with streaming writes and random-access reads.
 //!
 //! ```text
-//! key      a key, its id, and the ring of those that a daemon knows
-//! format   what a sealed file looks like
-//! write    bytes in, a sealed file out
-//! read     a sealed file in, its bytes out, at any offset
+//! key      keys, key IDs and the keyring
+//! format   the file format
+//! write    encryption
+//! read     decryption at any offset
 //! ```
 //!
-//! The cipher is XChaCha20-Poly1305 in the STREAM construction (Hoang, Reyhanitabar, Rogaway, Vizár, 2015): pieces of 64 KiB,
-//! each with its place and whether it is the last in its nonce. So pieces can't be changed, exchanged, left out or cut off
-//! without that being told when they are read. The nonce of a file is random, and long enough for that.
+//! The cipher is XChaCha20-Poly1305 in the STREAM construction (Hoang, Reyhanitabar, Rogaway, Vizár, 2015). The nonce
+//! of each 64 KiB chunk includes its index and a last-chunk flag, so reads detect modified, reordered, missing and
+//! truncated chunks. Each file has a random nonce, long enough to avoid collisions.
 //!
 //! Invariants:
-//! * A key is in memory and in what the person gave it in, and nowhere else: files name it by an id, which is a digest.
-//! * What can't be opened is an error that says which key it takes, and never empty or raw bytes.
+//! * Keys are never written to disk. Files identify their key by a hash.
+//! * A failed decryption returns an error, never empty or raw bytes.
 //!
-//! Failure modes: a key that is not known ([`OpenError::UnknownKey`]); bytes that are not those that were sealed
-//! ([`OpenError::Damaged`]). Neither passes by itself.
+//! [`OpenError::UnknownKey`], which names the missing key, and [`OpenError::Damaged`] are both permanent failures.
 
 mod format;
 mod key;

@@ -1,3 +1,5 @@
+//! Decryption with random access.
+
 use std::io;
 use std::os::unix::fs::FileExt;
 
@@ -6,26 +8,26 @@ use aead_stream::StreamPrimitive as _;
 use crate::format::{HEAD, Head, PIECE, Stream, TAG};
 use crate::key::{KeyId, Keyring};
 
-/// Why a sealed file can't be read.
+/// An error from decrypting a file.
 #[derive(Debug, thiserror::Error)]
 pub enum OpenError {
-    /// Its key is not among those that are known.
+    /// The file's key is not in the keyring.
     #[error("it is encrypted with key {0}, which is not among the keys of the configuration")]
     UnknownKey(KeyId),
-    /// It is not what was sealed, or not with the key of that name.
+    /// The file is truncated, or failed authentication.
     #[error("it was damaged or changed since it was encrypted")]
     Damaged,
-    /// It can't be read.
+    /// The file cannot be read.
     #[error(transparent)]
     Io(#[from] io::Error),
 }
 
-/// A sealed file that is open. Each read decrypts the pieces that it needs, and fails if one of them is not what was sealed.
+/// An open encrypted file. Each read decrypts and authenticates the chunk that it needs.
 pub struct Opened<F> {
     file: F,
     head: Head,
     stream: Stream,
-    /// Of the content.
+    /// The plaintext length in bytes.
     length: u64,
 }
 
@@ -39,10 +41,7 @@ impl<F> std::fmt::Debug for Opened<F> {
 }
 
 impl<F: FileExt> Opened<F> {
-    /// Opens a sealed file of that many bytes. Its last piece is looked at, so that one that was cut off is told here.
-    ///
-    /// # Errors
-    /// [`OpenError`].
+    /// Opens an encrypted file of size `bytes`. Authenticates the last chunk, to detect truncation early.
     pub fn new(file: F, bytes: u64, keys: &Keyring) -> Result<Self, OpenError> {
         let mut head = [0; HEAD];
         file.read_exact_at(&mut head, 0).map_err(cut_off)?;
@@ -55,25 +54,22 @@ impl<F: FileExt> Opened<F> {
         Ok(opened)
     }
 
-    /// The bytes of the content.
+    /// Returns the plaintext length in bytes.
     pub const fn len(&self) -> u64 {
         self.length
     }
 
-    /// Whether there are none.
+    /// Whether the plaintext is empty.
     pub const fn is_empty(&self) -> bool {
         self.length == 0
     }
 
-    /// The key that it is sealed with.
+    /// Returns the encryption key's ID.
     pub fn key(&self) -> KeyId {
         self.head.key()
     }
 
-    /// Reads bytes from this offset on; none at the end.
-    ///
-    /// # Errors
-    /// [`OpenError`].
+    /// Reads plaintext from `offset`, returning 0 at the end.
     pub fn read_at(&self, buffer: &mut [u8], offset: u64) -> Result<usize, OpenError> {
         if offset >= self.length || buffer.is_empty() {
             return Ok(0);
@@ -86,7 +82,7 @@ impl<F: FileExt> Opened<F> {
         Ok(read)
     }
 
-    /// The number of the last piece.
+    /// Returns the index of the last chunk.
     const fn last(&self) -> u64 {
         self.length.saturating_sub(1) / PIECE as u64
     }
@@ -106,8 +102,7 @@ impl<F: FileExt> Opened<F> {
     }
 }
 
-/// Of the content, from that of the pieces with their tags. A content that ends where a piece ends has no empty piece behind
-/// it, but for an empty content.
+/// Computes the plaintext length from the total size of the chunks and tags. Returns `None` for an impossible size.
 fn content_length(body: u64) -> Option<u64> {
     let whole = (PIECE + TAG) as u64;
     let (full, rest) = (body / whole, body % whole);
@@ -116,7 +111,7 @@ fn content_length(body: u64) -> Option<u64> {
         0 => None,
         rest => {
             let rest = rest.checked_sub(TAG as u64)?;
-            // an empty piece stands alone
+            // Only an empty file has an empty chunk.
             (rest > 0 || full == 0).then_some(full * PIECE as u64 + rest)
         }
     }
@@ -129,16 +124,13 @@ fn cut_off(error: io::Error) -> OpenError {
     }
 }
 
-/// The key that these bytes are sealed with; `None` if they are not sealed at all.
+/// Returns the key ID in an encrypted file's header, or `None` if there is no such header.
 pub fn sealed_with(bytes: &[u8]) -> Option<KeyId> {
     let head = bytes.get(..HEAD)?.try_into().ok()?;
     Head::read(head).map(|head| head.key())
 }
 
-/// The content of a sealed file in memory.
-///
-/// # Errors
-/// [`OpenError`].
+/// Decrypts a whole file in memory.
 pub fn open(keys: &Keyring, sealed: &[u8]) -> Result<Vec<u8>, OpenError> {
     let opened = Opened::new(Bytes(sealed), sealed.len() as u64, keys)?;
     let mut content = vec![0; usize::try_from(opened.len()).map_err(|_| OpenError::Damaged)?];
@@ -186,7 +178,7 @@ mod tests {
     }
 
     #[test]
-    fn what_was_sealed_is_opened_at_every_length_around_a_piece() {
+    fn round_trips_at_chunk_boundaries() {
         let (key, keys) = keys();
         for length in [0, 1, PIECE - 1, PIECE, PIECE + 1, 2 * PIECE, 3 * PIECE - 1, 200_000] {
             let sealed = seal(&key, &content(length)).unwrap();
@@ -195,7 +187,7 @@ mod tests {
     }
 
     #[test]
-    fn a_key_that_is_not_known_is_told_by_its_id() {
+    fn unknown_key_error_includes_id() {
         let (key, _) = keys();
         let error = open(&keys().1, &seal(&key, b"secret").unwrap()).unwrap_err();
         assert!(matches!(error, OpenError::UnknownKey(id) if id == key.id()), "{error}");
@@ -205,13 +197,13 @@ mod tests {
     }
 
     #[test]
-    fn the_same_content_is_never_sealed_to_the_same_bytes() {
+    fn encryption_is_randomized() {
         let (key, _) = keys();
         assert_ne!(seal(&key, b"secret").unwrap(), seal(&key, b"secret").unwrap());
     }
 
     #[test]
-    fn pieces_that_are_cut_off_left_out_or_exchanged_are_told() {
+    fn detects_truncated_missing_and_reordered_chunks() {
         let (key, keys) = keys();
         let sealed = seal(&key, &content(3 * PIECE + 5)).unwrap();
         let piece = PIECE + TAG;
@@ -231,7 +223,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn every_bit_counts(length in 0_usize..300, at in any::<prop::sample::Index>(), bit in 0_u8..8) {
+        fn detects_any_bit_flip(length in 0_usize..300, at in any::<prop::sample::Index>(), bit in 0_u8..8) {
             let (key, keys) = keys();
             let mut sealed = seal(&key, &content(length)).unwrap();
             let at = at.index(sealed.len());
@@ -240,7 +232,7 @@ mod tests {
         }
 
         #[test]
-        fn every_range_can_be_read(length in 0_usize..200_000, offset in 0_usize..210_000, wanted in 1_usize..70_000) {
+        fn reads_arbitrary_ranges(length in 0_usize..200_000, offset in 0_usize..210_000, wanted in 1_usize..70_000) {
             let (key, keys) = keys();
             let content = content(length);
             let sealed = seal(&key, &content).unwrap();

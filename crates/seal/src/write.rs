@@ -1,3 +1,5 @@
+//! Streaming encryption.
+
 use std::io::{self, Write};
 
 use aead_stream::StreamPrimitive as _;
@@ -5,21 +7,21 @@ use aead_stream::StreamPrimitive as _;
 use crate::format::{Head, PIECE, Stream, TAG};
 use crate::key::{Key, random};
 
-/// Seals what is written to it. Without [`finish`](Self::finish) the file has no end, and can't be read.
+/// An encrypting writer. The output is unreadable until [`finish`](Self::finish) is called.
 pub struct Sealer<W> {
     into: W,
     head: Head,
     stream: Stream,
     position: u32,
-    /// The piece that is not full yet.
+    /// The buffered plaintext of the current chunk.
     piece: Vec<u8>,
 }
 
 impl<W: Write> Sealer<W> {
-    /// Writes the head.
+    /// Creates the writer, and writes the file header.
     ///
     /// # Errors
-    /// Of the writer; or when the operating system has no random bytes.
+    /// Fails if `into` or the OS random number generator fails.
     pub fn new(key: &Key, mut into: W) -> io::Result<Self> {
         let head = Head::new(key.id(), random()?);
         into.write_all(&head.0)?;
@@ -27,10 +29,7 @@ impl<W: Write> Sealer<W> {
         Ok(Self { into, head, stream, position: 0, piece: Vec::with_capacity(PIECE + TAG) })
     }
 
-    /// Writes what is left, and the end.
-    ///
-    /// # Errors
-    /// Of the writer.
+    /// Writes the final chunk, and returns the flushed inner writer.
     pub fn finish(mut self) -> io::Result<W> {
         self.write_piece(true)?;
         self.into.flush()?;
@@ -53,7 +52,7 @@ impl<W: Write> Sealer<W> {
 
 impl<W: Write> Write for Sealer<W> {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-        // a full piece waits for more, since only then it is known not to be the last
+        // Hold a full chunk until more data shows that it is not the last.
         if self.piece.len() == PIECE && !bytes.is_empty() {
             self.write_piece(false)?;
         }
@@ -62,16 +61,16 @@ impl<W: Write> Write for Sealer<W> {
         Ok(taken)
     }
 
-    /// What is not a whole piece yet stays here.
+    /// Flushes the inner writer. The current chunk stays buffered.
     fn flush(&mut self) -> io::Result<()> {
         self.into.flush()
     }
 }
 
-/// Bytes as a sealed file.
+/// Encrypts a whole file in memory.
 ///
 /// # Errors
-/// When the operating system has no random bytes.
+/// Fails if the OS random number generator fails.
 pub fn seal(key: &Key, bytes: &[u8]) -> io::Result<Vec<u8>> {
     let mut sealer = Sealer::new(key, Vec::with_capacity(bytes.len() + PIECE))?;
     sealer.write_all(bytes)?;
