@@ -1,13 +1,14 @@
+//! Classifies I/O errors for retries.
+
 use std::fmt;
 use std::io;
 
 use rustix::io::Errno;
 
-/// Whether an error of the operating system can pass by itself, so that trying again later makes sense: what was
-/// refused for want of space, of memory, of descriptors or of time may be granted in a minute. A missing right, a missing
-/// file or one of the wrong kind stays so until somebody does something.
+/// Whether an I/O error is worth retrying. Resource exhaustion and timeouts are transient; missing files, denied
+/// permissions and wrong file types are not.
 ///
-/// This is the one place that decides it. What is not known can pass: it is tried again for a while, and not for ever.
+/// All crates share this classification. Unknown errors count as transient, because retries are bounded.
 pub fn can_pass(error: &io::Error) -> bool {
     match Errno::from_io_error(error) {
         Some(errno) => !matches!(
@@ -52,7 +53,7 @@ pub fn can_pass(error: &io::Error) -> bool {
     }
 }
 
-/// An error of the operating system that can be kept and copied: its words, and whether it [can pass](can_pass).
+/// A cloneable I/O error: its message, and whether it is [transient](can_pass).
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Failure {
     words: String,
@@ -60,7 +61,7 @@ pub struct Failure {
 }
 
 impl Failure {
-    /// Whether it can pass by itself.
+    /// Whether a retry may succeed.
     pub const fn can_pass(&self) -> bool {
         self.can_pass
     }
@@ -83,7 +84,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_short_can_pass_and_what_is_wrong_can_not() {
+    fn classifies_transient_and_permanent_errors() {
         for (errno, passes) in [
             (Errno::NOSPC, true),
             (Errno::DQUOT, true),
@@ -102,7 +103,7 @@ mod tests {
             let error = io::Error::from(errno);
             assert_eq!(can_pass(&error), passes, "{error}");
             assert_eq!(Failure::from(&error).can_pass(), passes);
-            // with the words of whoever passes it on
+            // Adding context drops the errno, but preserves the kind.
             let told = io::Error::new(error.kind(), format!("x: {error}"));
             if !passes {
                 assert!(!can_pass(&told), "{told}");

@@ -1,8 +1,10 @@
+//! A hashing writer.
+
 use std::io::{self, Write};
 
 use sha2::{Digest as _, Sha256};
 
-/// Counts and hashes what is written through it.
+/// A writer that counts and hashes the bytes passing through it.
 #[derive(Debug)]
 pub struct Hashed<W> {
     inner: W,
@@ -11,22 +13,19 @@ pub struct Hashed<W> {
 }
 
 impl<W: Write> Hashed<W> {
-    /// Writes on to `inner`.
+    /// Wraps `inner`.
     pub fn new(inner: W) -> Self {
         Self { inner, sha256: Sha256::new(), size: 0 }
     }
 
-    /// The SHA-256 of all bytes, and their number; what `inner` still held back has been written.
-    ///
-    /// # Errors
-    /// When that can't be written.
+    /// Flushes the inner writer, and returns the SHA-256 and the byte count.
     pub fn finish(mut self) -> io::Result<([u8; 32], u64)> {
         self.inner.flush()?;
         let (_, sha256, size) = self.into_parts();
         Ok((sha256, size))
     }
 
-    /// What was written to, with the SHA-256 of all bytes, and their number. Nothing is flushed.
+    /// Returns the inner writer, the SHA-256 and the byte count, without flushing.
     pub fn into_parts(self) -> (W, [u8; 32], u64) {
         (self.inner, self.sha256.finalize().into(), self.size)
     }
@@ -49,7 +48,7 @@ impl<W: Write> Write for Hashed<W> {
 mod tests {
     use super::*;
 
-    /// Takes two bytes at once.
+    /// A writer that accepts at most two bytes per call.
     struct Slow(Vec<u8>);
 
     impl Write for Slow {
@@ -63,7 +62,7 @@ mod tests {
     }
 
     #[test]
-    fn what_was_written_is_hashed_and_counted_once() {
+    fn short_writes_are_hashed_once() {
         let mut hashed = Hashed::new(Slow(Vec::new()));
         hashed.write_all(b"abcde").unwrap();
         assert_eq!(hashed.inner.0, b"abcde");

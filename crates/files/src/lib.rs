@@ -1,12 +1,10 @@
-//! Files where others may have put anything, and files that have to be whole: opening, replacing, hashing,
-//! removing. [`text`] reads the text files that users supply.
+//! File system helpers: opening untrusted paths, atomic replacement, hashing and removal. [`text`] reads user-supplied
+//! text files.
 //!
-//! Invariants: opening follows no link and waits for nobody ([`open`]); a file that is replaced is the old one or the
-//! new one, never a part, and readable by its owner alone ([`Replacement`]).
+//! [`open`] never follows a final symlink or blocks. A [`Replacement`] is atomic, and readable only by its owner. A
+//! failed one removes its temporary file, although a power failure may leave a `.tmp` file behind.
 //!
-//! Failure modes: all errors are the system's own, [`std::io::Error`]; whoever calls knows the path. Whether one can pass
-//! by itself is decided here, for everybody: [`can_pass`]. What is left of a
-//! replacement that failed is removed; after a power cut it may stay, under a name that ends in `.tmp`.
+//! Errors are plain [`std::io::Error`]s, to which callers add the path. [`can_pass`] classifies them for retries.
 
 mod failure;
 mod hashed;

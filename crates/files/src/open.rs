@@ -1,3 +1,5 @@
+//! Opens untrusted paths.
+
 use std::fs::File;
 use std::io;
 use std::os::fd::AsFd;
@@ -6,22 +8,22 @@ use std::path::Path;
 use rustix::fs::{CWD, Mode, OFlags};
 use rustix::io::Errno;
 
-/// What is at a path.
+/// The result of opening an untrusted path.
 #[derive(Debug)]
 pub enum Found {
     /// A regular file, open for reading.
     File(File),
-    /// Nothing.
+    /// The path does not exist.
     Nothing,
-    /// Anything else: what, as in "it is a symbolic link".
+    /// Another file type, with a description such as "a symbolic link".
     Other(&'static str),
 }
 
 impl Found {
-    /// The file.
+    /// Returns the open file.
     ///
     /// # Errors
-    /// When it is none.
+    /// Fails if the path is missing or is not a regular file.
     pub fn file(self) -> io::Result<File> {
         match self {
             Self::File(file) => Ok(file),
@@ -31,18 +33,12 @@ impl Found {
     }
 }
 
-/// Opens what is there. A link is not followed, and a pipe or a device is not waited for.
-///
-/// # Errors
-/// When something is there that can't be opened.
+/// Opens a path without following a final symlink, or blocking on a FIFO or device.
 pub fn open(path: &Path) -> io::Result<Found> {
     open_at(CWD, path)
 }
 
-/// The same for a path that is relative to an open directory. Links are followed in all but its last part.
-///
-/// # Errors
-/// When something is there that can't be opened.
+/// Like [`open`], but relative to an open directory. Symlinks are followed in all but the last component.
 pub fn open_at(directory: impl AsFd, path: &Path) -> io::Result<Found> {
     let flags = OFlags::RDONLY | OFlags::NOFOLLOW | OFlags::NONBLOCK | OFlags::NOCTTY | OFlags::CLOEXEC;
     let file = match rustix::fs::openat(directory, path, flags, Mode::empty()) {
@@ -61,7 +57,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_a_regular_file_is_opened_and_nothing_is_waited_for() {
+    fn opens_only_regular_files_without_blocking() {
         let dir = tempfile::tempdir().unwrap();
         let path = |name: &str| dir.path().join(name);
         std::fs::write(path("file"), "x").unwrap();

@@ -1,3 +1,5 @@
+//! Removes directory trees that `std::fs::remove_dir_all` cannot.
+
 use std::collections::BTreeSet;
 use std::ffi::{CString, OsStr};
 use std::fs;
@@ -10,15 +12,13 @@ use std::path::Path;
 use rustix::fs::{AtFlags, CWD, Dir, FileType, Mode, OFlags};
 use rustix::io::Errno;
 
-/// Removes what is at a path, with all that lies in it, if there is anything.
+/// Recursively removes a path if it exists, without following symlinks.
 ///
-/// It goes on past what it can't remove, and removes all the rest. A directory that its owner may not write to is no
-/// obstacle, and neither is one that is nested deeper than a path may be long: what lies in a directory is moved up
-/// until nothing is nested; and neither, for root, is what `chattr` keeps from being changed. Links are not followed. Nobody else
-/// may be at work in it.
+/// It continues past failures. It handles read-only directories, trees deeper than `PATH_MAX` (by moving subdirectories
+/// up) and, as root, `chattr` flags. The tree must not be modified concurrently.
 ///
 /// # Errors
-/// What could not be removed first, by its name, and how many more there are; calling again tries again.
+/// Names the first entry that could not be removed, and counts the others. The call can be retried.
 pub fn remove_tree(path: &Path) -> io::Result<()> {
     match fs::symlink_metadata(path) {
         Ok(found) if found.is_dir() => {}
@@ -33,11 +33,10 @@ pub fn remove_tree(path: &Path) -> io::Result<()> {
     }
 }
 
-/// Removes all that lies in a directory, as [`remove_tree`] does. The directory itself stays, and its owner may do
-/// everything in it.
+/// Removes a directory's contents as [`remove_tree`] does, and gives its owner full permissions.
 ///
 /// # Errors
-/// As those of [`remove_tree`].
+/// See [`remove_tree`].
 pub fn empty_directory(path: &Path) -> io::Result<()> {
     let directory = open_directory(CWD, path.as_os_str())?;
     let mut left = Left::default();
@@ -59,21 +58,21 @@ pub fn empty_directory(path: &Path) -> io::Result<()> {
                 left.skip.insert(name);
             }
         }
-        // what was moved up is new here
+        // Subdirectories that were moved up need another pass.
         if !nested && left.skip.len() == before {
             return left.into_result();
         }
     }
 }
 
-/// What can't be removed.
+/// Tracks the entries that could not be removed.
 #[derive(Default)]
 struct Left {
-    /// Names in the directory that is emptied.
+    /// Top-level entries to skip in later passes.
     skip: BTreeSet<CString>,
     first: Option<(CString, io::Error)>,
     count: usize,
-    /// For names of what is moved up.
+    /// A counter that gives moved directories unique names.
     moved: u64,
 }
 
@@ -94,7 +93,7 @@ impl Left {
     }
 }
 
-/// Removes a directory in `above`, after all in it was removed, or moved to `above` if it is a directory that is not empty.
+/// Removes a child directory of `above`, first deleting its files and moving its non-empty subdirectories to `above`.
 fn flatten(above: &OwnedFd, name: &CString, left: &mut Left) -> io::Result<()> {
     if unlink(above, name, AtFlags::REMOVEDIR).is_ok() {
         return Ok(());
@@ -115,14 +114,14 @@ fn flatten(above: &OwnedFd, name: &CString, left: &mut Left) -> io::Result<()> {
 }
 
 fn move_up(above: &OwnedFd, directory: &OwnedFd, name: &CString, left: &mut Left) -> io::Result<()> {
-    // its entry `..` changes, which takes the right to write to it
+    // Moving a directory updates its `..` entry, which requires write permission.
     drop(open_directory(directory, OsStr::from_bytes(name.to_bytes()))?);
     left.moved += 1;
     let to = format!(".signalbox-removes-{}-{}", std::process::id(), left.moved);
     Ok(rustix::fs::renameat(directory, name, above, to)?)
 }
 
-/// Opens a directory, and takes the right to do everything in it where that is missing.
+/// Opens a directory, adding any missing owner permissions.
 fn open_directory(at: impl AsFd, name: &OsStr) -> io::Result<OwnedFd> {
     let flags = OFlags::RDONLY | OFlags::DIRECTORY | OFlags::NOFOLLOW | OFlags::CLOEXEC;
     let open = || rustix::fs::openat(&at, name, flags, Mode::empty());
@@ -135,7 +134,7 @@ fn open_directory(at: impl AsFd, name: &OsStr) -> io::Result<OwnedFd> {
     };
     let mode = Mode::from_raw_mode(rustix::fs::fstat(&directory)?.st_mode);
     if !mode.contains(Mode::RWXU) {
-        // root needs none, and the owner is told by what follows if it fails
+        // Root needs no permissions. For other users, the next operation reports the failure.
         let _ = rustix::fs::fchmod(&directory, Mode::RWXU);
     }
     Ok(directory)
@@ -182,8 +181,7 @@ fn open_any(at: impl AsFd, name: impl rustix::path::Arg) -> rustix::io::Result<O
     rustix::fs::openat(at, name, flags, Mode::empty())
 }
 
-/// Takes back what keeps everybody from changing a file, its owner and root too: `chattr +i` and `+a`. Only root may, who also
-/// set it.
+/// Clears the immutable and append-only flags (`chattr +i` and `+a`). Only root can set or clear them.
 #[cfg(target_os = "linux")]
 fn make_changeable(file: impl AsFd) -> rustix::io::Result<()> {
     use rustix::fs::IFlags;
@@ -196,7 +194,7 @@ fn make_changeable(_: impl AsFd) -> rustix::io::Result<()> {
     Err(Errno::NOTSUP)
 }
 
-/// Changes what is at a path, also where nobody may.
+/// Runs `change`. If permission is denied, clears the path's `chattr` flags and retries.
 fn insist(path: &Path, change: impl Fn() -> io::Result<()>) -> io::Result<()> {
     match change() {
         Err(error) if error.kind() == io::ErrorKind::PermissionDenied => {
@@ -207,10 +205,7 @@ fn insist(path: &Path, change: impl Fn() -> io::Result<()>) -> io::Result<()> {
     }
 }
 
-/// Gives a directory another name, also one that its owner may not write to, or nobody may change.
-///
-/// # Errors
-/// Those of a rename.
+/// Renames a directory, even a read-only or immutable one.
 pub fn rename_directory(from: &Path, to: &Path) -> io::Result<()> {
     match fs::rename(from, to) {
         Err(error) if error.kind() == io::ErrorKind::PermissionDenied => {
@@ -234,9 +229,9 @@ mod tests {
         fs::set_permissions(path, fs::Permissions::from_mode(0o000)).unwrap();
     }
 
-    /// As root nothing is refused: the same test as an ordinary user is what shows it.
+    /// Root bypasses permission checks, so only an ordinary user fully exercises this test.
     #[test]
-    fn directories_without_rights_are_removed_and_links_are_not_followed() {
+    fn removes_inaccessible_directories_without_following_symlinks() {
         let dir = tempfile::tempdir().unwrap();
         let (tree, outside) = (dir.path().join("tree"), dir.path().join("outside"));
         fs::create_dir_all(tree.join("a/b/c")).unwrap();
@@ -257,9 +252,9 @@ mod tests {
         assert!(!outside.exists());
     }
 
-    /// Only root can do that to a file, and not on every file system.
+    /// Skipped unless run as root on a file system with `chattr` flags.
     #[test]
-    fn what_nobody_may_change_is_removed_and_renamed() {
+    fn removes_and_renames_immutable_files() {
         let dir = tempfile::tempdir().unwrap();
         let (tree, moved) = (dir.path().join("tree"), dir.path().join("moved"));
         fs::create_dir_all(tree.join("a/b")).unwrap();
@@ -286,7 +281,7 @@ mod tests {
     }
 
     #[test]
-    fn a_tree_deeper_than_any_path_is_removed() {
+    fn removes_tree_deeper_than_path_max() {
         let dir = tempfile::tempdir().unwrap();
         let tree = dir.path().join("tree");
         fs::create_dir(&tree).unwrap();
@@ -302,7 +297,7 @@ mod tests {
     }
 
     #[test]
-    fn an_emptied_directory_stays_and_can_be_written_to() {
+    fn emptied_directory_remains_writable() {
         let dir = tempfile::tempdir().unwrap();
         let tree = dir.path().join("tree");
         fs::create_dir_all(tree.join("x/y")).unwrap();

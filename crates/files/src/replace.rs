@@ -1,10 +1,12 @@
+//! Atomic and durable file operations.
+
 use std::fs::{self, File, OpenOptions};
 use std::io;
 use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering};
 
-/// A new content of a file, which takes the old one's place when it is whole. Dropped before that, it leaves nothing.
+/// An atomic file replacement. Dropping it before the commit deletes the temporary file.
 #[derive(Debug)]
 pub struct Replacement<'p> {
     path: &'p Path,
@@ -13,10 +15,7 @@ pub struct Replacement<'p> {
 }
 
 impl<'p> Replacement<'p> {
-    /// Begins one, in the directory of `path`, which has to be there.
-    ///
-    /// # Errors
-    /// When nothing can be written there.
+    /// Creates a temporary file in the directory of `path`, which must exist.
     pub fn begin(path: &'p Path) -> io::Result<Self> {
         static SERIAL: AtomicU64 = AtomicU64::new(0);
         let mut name = path.file_name().ok_or(io::ErrorKind::IsADirectory)?.to_owned();
@@ -25,23 +24,20 @@ impl<'p> Replacement<'p> {
         Ok(Self { path, file: create_private(&temporary)?, temporary })
     }
 
-    /// Where the content goes.
+    /// Returns the temporary file to write to.
     pub const fn file(&mut self) -> &mut File {
         &mut self.file
     }
 
-    /// Shows it to all who open the file from now on. After a power cut it may be the old one, or empty.
+    /// Atomically replaces the target without syncing. After a power failure, it may be empty or have its old content.
     ///
     /// # Errors
-    /// When it can't have its name: the old one stays.
+    /// If the rename fails, the target is unchanged.
     pub fn commit(self) -> io::Result<()> {
         fs::rename(&self.temporary, self.path)
     }
 
-    /// The same, and durable when this returns.
-    ///
-    /// # Errors
-    /// When the disk can't keep it, or its name.
+    /// Like [`commit`](Self::commit), but syncs the file and its directory.
     pub fn commit_durably(self) -> io::Result<()> {
         self.file.sync_all()?;
         let path = self.path;
@@ -52,23 +48,17 @@ impl<'p> Replacement<'p> {
 
 impl Drop for Replacement<'_> {
     fn drop(&mut self) {
-        // after a commit it is not there any more
+        // After a commit, the temporary file no longer exists.
         let _ = fs::remove_file(&self.temporary);
     }
 }
 
-/// Creates a file that only its owner may read, or empties one that is there.
-///
-/// # Errors
-/// When it can't be written.
+/// Creates a file with mode 0600, or truncates an existing one.
 pub fn create_private(path: &Path) -> io::Result<File> {
     OpenOptions::new().write(true).create(true).truncate(true).mode(0o600).open(path)
 }
 
-/// Removes a file, if it is there.
-///
-/// # Errors
-/// When it can't be removed.
+/// Removes a file if it exists.
 pub fn remove(path: &Path) -> io::Result<()> {
     match fs::remove_file(path) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
@@ -76,15 +66,12 @@ pub fn remove(path: &Path) -> io::Result<()> {
     }
 }
 
-/// Makes what was created, renamed or removed in a directory survive a power cut.
-///
-/// # Errors
-/// When the disk does not keep it.
+/// Syncs a directory, making changes to its entries durable.
 pub fn sync_directory(path: &Path) -> io::Result<()> {
     File::open(path)?.sync_all()
 }
 
-/// A name without a directory is one in the working directory.
+/// Returns the parent directory, or `.` for a bare file name.
 fn directory_of(path: &Path) -> &Path {
     path.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new("."))
 }
@@ -102,7 +89,7 @@ mod tests {
     }
 
     #[test]
-    fn the_old_content_stays_until_the_new_one_is_whole() {
+    fn old_content_remains_until_commit() {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("file");
         fs::write(&path, "old").unwrap();
@@ -119,14 +106,14 @@ mod tests {
     }
 
     #[test]
-    fn a_replacement_that_is_given_up_leaves_nothing() {
+    fn dropped_replacement_leaves_no_file() {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("file");
         let mut replacement = Replacement::begin(&path).unwrap();
         replacement.file().write_all(b"half").unwrap();
         drop(replacement);
         assert!(names(dir.path()).is_empty());
-        // what is in the way stays, and nothing beside it
+        // A failed commit preserves the target and removes the temporary file.
         fs::create_dir(&path).unwrap();
         Replacement::begin(&path).unwrap().commit().unwrap_err();
         assert_eq!(names(dir.path()), ["file"]);
@@ -134,7 +121,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_not_there_is_removed_already() {
+    fn remove_ignores_missing_file() {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("file");
         create_private(&path).unwrap();

@@ -13,11 +13,11 @@ const BYTE_ORDER_MARK: &[u8] = b"\xef\xbb\xbf";
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("{}; {}", self.problem(), self.fix())]
 pub enum TextError {
-    /// It is in this Unicode encoding instead of UTF-8.
+    /// The file uses this Unicode encoding instead of UTF-8.
     Encoding(&'static str),
-    /// It has a byte order mark where none is allowed.
+    /// The file has a byte order mark where none is allowed.
     ByteOrderMark,
-    /// It has bytes that are not UTF-8.
+    /// The file contains invalid UTF-8.
     NotUtf8 {
         /// The line of the first such byte, from 1.
         line: usize,
@@ -27,7 +27,7 @@ pub enum TextError {
 }
 
 impl TextError {
-    /// What is wrong, as a clause that begins with "it" or "its".
+    /// Describes the problem, in a clause that begins with "it" or "its".
     pub fn problem(self) -> String {
         match self {
             Self::Encoding(name) => format!("it is encoded as {name}, not UTF-8"),
@@ -39,7 +39,7 @@ impl TextError {
         }
     }
 
-    /// What to do about it.
+    /// Describes how to fix the file.
     pub const fn fix(self) -> &'static str {
         match self {
             Self::Encoding(_) | Self::ByteOrderMark => "save it as UTF-8 without a BOM",
@@ -145,7 +145,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_byte_order_mark_is_skipped_and_nothing_else_changes() {
+    fn decode_strips_only_leading_bom() {
         assert_eq!(decode("\u{feff}é\r\n\u{feff} ".as_bytes()), Ok("é\r\n\u{feff} "));
         assert_eq!(decode(b""), Ok(""));
         assert_eq!(check_unmarked(b"\xef\xbb\xbf{}"), Err(TextError::ByteOrderMark));
