@@ -10,18 +10,18 @@ use crate::Engine;
 const PER_DAEMON: [&str; 4] = ["listen", "metrics_listen", "data_dir", "cluster.address"];
 
 impl Engine {
-    /// Stores an event that has no write of its own; see [`store::audited`] for the others.
+    /// Records an event that accompanies no write. See [`store::audited`] for those that do.
     ///
     /// # Errors
-    /// Of the store. The request must then fail.
+    /// If the store fails, the request must fail too.
     pub async fn record_audit(&self, event: AuditEvent) -> Result<(), store::Error> {
         self.context.store.record_audit(event).await
     }
 
-    /// Records how `new` differs from the running configuration. Call it before [`Engine::reconfigure`].
+    /// Records how `new` differs from the running configuration. Call this before [`Engine::reconfigure`].
     ///
     /// # Errors
-    /// Of the store. The configuration must then stay as it is.
+    /// If the store fails, the new configuration must not be applied.
     pub async fn audit_reload(&self, new: &Config) -> Result<(), store::Error> {
         let changes = self.config().changes(new);
         if changes.is_empty() {
@@ -30,10 +30,7 @@ impl Engine {
         record(&self.context.store, "config.reload", new, changes, Checksums::of(new)).await
     }
 
-    /// Records that the reload which was just recorded did not take effect.
-    ///
-    /// # Errors
-    /// Of the store.
+    /// Records that the last audited reload was rejected.
     pub async fn audit_rejected_reload(&self) -> Result<(), store::Error> {
         let running = self.config();
         record(&self.context.store, "config.reject", &running, Vec::new(), Checksums::of(&running)).await

@@ -1,4 +1,4 @@
-//! What the engine works with, for every actor and every caller.
+//! State shared by all actors and callers.
 
 use std::collections::{BTreeSet, HashMap};
 use std::path::PathBuf;
@@ -31,11 +31,11 @@ use crate::runs::tokens::RunTokens;
 use crate::upkeep::clean_up::{Unclean, clean_up};
 use crate::workspaces::declare::FileManaged;
 
-/// What the engine is made of.
+/// The dependencies and options for starting an engine.
 pub struct Parts {
-    /// Where everything is kept; its data directory has to be the configuration's.
+    /// The store, whose data directory must match the configuration's.
     pub store: Store,
-    /// What runs stages.
+    /// The executor that runs stages.
     pub executor: Arc<dyn Executor>,
     /// Reaches repositories and forges.
     pub connector: Arc<dyn Connector>,
@@ -43,74 +43,74 @@ pub struct Parts {
     pub config: Arc<Config>,
     /// The binary whose hidden subcommands `take-configuration` and `policy-check` are steps of executions.
     pub program: PathBuf,
-    /// Files and directories that no code of a run may see, beside the data directory: what holds secrets of the daemon.
+    /// Paths with daemon secrets that are hidden from runs, in addition to the data directory.
     pub hidden: Vec<PathBuf>,
-    /// What the daemon's environment lends to terraform.
+    /// The parts of the daemon's environment that Terraform inherits.
     pub host: HostEnvironment,
-    /// Where clients reach the daemon.
+    /// The daemon's public URL.
     pub public_url: url::Url,
-    /// Whether what is not kept any more is removed every hour, and not only when that is asked for ([`Engine::sweep`](crate::Engine::sweep)).
+    /// Whether retention runs hourly, rather than only through [`Engine::sweep`](crate::Engine::sweep).
     pub sweeps: bool,
-    /// Since when others can reach the daemon.
+    /// When the daemon started accepting connections.
     pub hears_since: jiff::Timestamp,
     /// The current time.
     pub clock: fn() -> Timestamp,
 }
 
-/// What every actor shares. Nothing in it is truth: that is in the store.
+/// Handles and caches shared by all actors. The store remains the source of truth.
 pub(crate) struct Context {
     pub(crate) store: Store,
     pub(crate) executor: Arc<dyn Executor>,
     pub(crate) connector: Arc<dyn Connector>,
-    /// With the configuration of the same moment.
+    /// The current authorizer, which also holds the matching configuration.
     pub(crate) directory: watch::Sender<Arc<Directory>>,
-    /// Held by who brings the directory in line with the store.
+    /// Held while the authorizer is reloaded from the store.
     pub(crate) reading_directory: tokio::sync::Mutex<()>,
-    /// The directory may lack a stored change, because reading it failed.
+    /// Whether the authorizer's last reload failed.
     pub(crate) is_directory_stale: AtomicBool,
-    /// The configuration that was last copied into the store. Locked while one is.
+    /// The configuration last synced to the store. Locked during a sync.
     pub(crate) synced: tokio::sync::Mutex<Weak<Config>>,
-    /// What that configuration manages.
+    /// The objects that the synced configuration manages.
     pub(crate) file_managed: watch::Sender<Arc<FileManaged>>,
-    /// Absolute.
+    /// The absolute path of the data directory.
     pub(crate) data_dir: PathBuf,
     pub(crate) runner: Runner,
     pub(crate) agents: Board,
-    /// What no code of a run may see beside the data directory.
+    /// Paths hidden from runs, in addition to the data directory.
     pub(crate) hidden: Vec<PathBuf>,
-    /// Where clients reach the daemon, without a slash at its end.
+    /// The daemon's base URL, without a trailing slash.
     address: String,
     machine: String,
     clock: fn() -> Timestamp,
     pub(crate) run_tokens: RunTokens,
-    /// What tokens of runs for others are signed with, once it is known.
+    /// The token signer, initialized on first use.
     pub(crate) signer: tokio::sync::OnceCell<Signer>,
-    /// Tells other systems.
+    /// Sends outgoing webhooks.
     pub(crate) hooks: hooks::Sender,
     /// The addresses that users of the API can make the daemon contact.
     pub(crate) reach: Reach,
     pub(crate) watched: Watched,
-    /// When this daemon began to hear others. Who was silent before may have found nobody.
+    /// When the daemon started accepting connections. Timeouts ignore earlier silence from agents and run tasks.
     pub(crate) hears_since: Timestamp,
-    /// When the engine started, by the clock and by one that nobody sets.
+    /// The engine's start time, on the wall clock and the monotonic clock.
     began: (Timestamp, std::time::Instant),
     pub(crate) log_watch: LogWatch,
-    /// For the apply logs of unfinished runs.
+    /// The state dumps found in the apply logs of unfinished runs.
     printed_states: Mutex<HashMap<RunId, PrintedStates>>,
     pub(crate) unclean: Unclean,
-    /// Whether what is not kept any more is removed by itself.
+    /// Whether retention runs automatically.
     pub(crate) sweeps: bool,
-    /// Held by who removes what is not kept any more.
+    /// Held during a retention sweep.
     pub(crate) sweeping: tokio::sync::Mutex<()>,
     /// Held while the search index is updated.
     pub(crate) indexing: tokio::sync::Mutex<()>,
-    /// The free space where the data lies, when it is too little for new runs.
+    /// The data directory's free space, if it is too low to start runs.
     pub(crate) low_space: watch::Sender<Option<LowSpace>>,
-    /// Owned by the workspaces' supervisor; here to be looked at.
+    /// The execution slots, which the workspaces supervisor assigns.
     pub(crate) slots: watch::Sender<Slots>,
 }
 
-/// How much may go on at once, as the configuration has it.
+/// Returns the configured concurrency limits.
 pub(crate) fn slot_limits(config: &Config) -> SlotLimits {
     SlotLimits {
         terraform: config.server.max_concurrent_runs,
@@ -119,7 +119,7 @@ pub(crate) fn slot_limits(config: &Config) -> SlotLimits {
     }
 }
 
-/// Whether everybody who reaches the daemon is on its machine.
+/// Whether the URL's host is a loopback address.
 fn is_on_loopback(address: &Url) -> bool {
     match address.host() {
         Some(Host::Domain(name)) => name == "localhost",
@@ -183,7 +183,7 @@ impl Context {
         }
     }
 
-    /// Looks at the free space where the data lies. Says whether there is too little for new runs now, or was before.
+    /// Updates the low disk space status. Returns whether space is low now, or was at the last check.
     pub(crate) fn look_at_space(&self) -> bool {
         let least = self.config().server.min_free_space;
         let free = match executor::space_left(&self.data_dir) {
@@ -201,7 +201,7 @@ impl Context {
         low.is_some() || before.is_some()
     }
 
-    /// How far the clock was set ahead since the daemon began: by it everything looks that much older.
+    /// Returns how far the wall clock has jumped forward since startup.
     pub(crate) fn set_ahead(&self) -> SignedDuration {
         let (at, instant) = self.began;
         let passed = SignedDuration::try_from(instant.elapsed()).unwrap_or_default();
@@ -234,12 +234,12 @@ impl Context {
         self.directory.borrow().config.clone()
     }
 
-    /// Who may do what now.
+    /// Returns the current snapshot of tokens and permissions.
     pub(crate) fn directory(&self) -> Arc<Directory> {
         self.directory.borrow().clone()
     }
 
-    /// Brings the directory in line with what the store says: before whoever changed that gets an answer.
+    /// Reloads the authorizer from the store. Call this before responding to a request that changed grants.
     pub(crate) fn read_directory(&self) -> BoxFuture<'_, Result<(), store::Error>> {
         Box::pin(async move {
             let _alone = self.reading_directory.lock().await;
@@ -262,7 +262,7 @@ impl Context {
         source::Limits { max_bytes: server.max_configuration_size, max_files: server.max_configuration_files }
     }
 
-    /// What the user may do in the workspace now.
+    /// Returns the user's current permissions in the workspace.
     pub(crate) fn access(&self, user: &str, workspace: &Workspace) -> WorkspaceRights {
         self.directory.borrow().workspace_rights(user, workspace)
     }
@@ -275,7 +275,7 @@ impl Context {
         self.printed_states.lock().unwrap_or_else(PoisonError::into_inner).entry(run.id).or_default().clone()
     }
 
-    /// Removes what must not outlive a run that is over.
+    /// Revokes a finished run's tokens, and removes its temporary files.
     pub(crate) async fn clean_up(&self, run: RunId, logs: BTreeSet<Stage>) {
         self.run_tokens.take_back(run);
         self.printed_states.lock().unwrap_or_else(PoisonError::into_inner).remove(&run);

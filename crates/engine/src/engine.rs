@@ -1,3 +1,5 @@
+//! The engine's public handle.
+
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 
@@ -30,7 +32,7 @@ pub struct Engine {
 }
 
 impl Engine {
-    /// The records, for reading. Whoever changes something goes through the engine.
+    /// Returns read-only access to the store. All writes go through the engine.
     pub fn store(&self) -> &Records {
         self.context.store.records()
     }
@@ -40,15 +42,15 @@ impl Engine {
         self.context.store.lost().await
     }
 
-    /// Reads the stored tokens and permissions again if that failed after their last change. Call it before authenticating.
+    /// Reloads tokens and permissions if the last reload failed. Call this before authenticating.
     ///
     /// # Errors
-    /// Of the store. A revoked token may then still look valid, so refuse the request.
+    /// If the store fails, a revoked token may still look valid, so reject the request.
     pub async fn refresh_stale_directory(&self) -> Result<(), store::Error> {
         self.context.refresh_stale_directory().await
     }
 
-    /// Waits until every write that was begun is done, and frees the data directory.
+    /// Waits for pending writes, and releases the data directory.
     pub async fn close(&self) {
         self.context.store.clone().close().await;
     }
@@ -58,65 +60,56 @@ impl Engine {
         self.context.signer.get().filter(|_| self.context.is_clustered()).map(|signer| signer.url_key)
     }
 
-    /// Where clients reach the daemon, without a slash at its end.
+    /// Returns the daemon's base URL, without a trailing slash.
     pub fn address(&self) -> &str {
         self.context.address()
     }
 
-    /// The configuration as it is now.
+    /// Returns the current configuration.
     pub fn config(&self) -> Arc<Config> {
         self.context.config()
     }
 
-    /// Who may do what now.
+    /// Returns the current snapshot of tokens and permissions.
     pub fn directory(&self) -> Arc<Directory> {
         self.context.directory()
     }
 
-    /// The name of who has this token, if it is good now: a person, a team, an organization, or a run that goes on.
+    /// Returns the principal that owns a valid token: a user, team, organization or active run.
     pub fn who_has(&self, token: &TokenDigest, now: jiff::Timestamp) -> Option<String> {
         self.directory().who_has(token, now).or_else(|| self.context.run_tokens.who_has(token))
     }
 
-    /// What the steps of a stage took and how they ended; `None` before that, and after a release that kept it otherwise.
+    /// Returns the durations and outcomes of a stage's steps, or `None` if the result is absent or unreadable.
     pub async fn execution(&self, run: RunId, stage: Stage) -> Option<ExecutionResult> {
         let directory = RunDir::new(&self.context.data_dir, run).execution(stage);
         let read = tasks::spawn_blocking(move || executor::result_in(&directory));
         read.await.ok()?.inspect_err(|error| tracing::warn!(%error, %run, "a result can't be read")).ok()?
     }
 
-    /// Opens the log of a stage; `None` if there is none, or none yet. What was opened can be read on whatever happens to
-    /// its name: the blob is the same file. The log is whole as soon as the record says that the stage is over.
-    ///
-    /// # Errors
-    /// [`store::Error`]: the log or the record can't be read.
+    /// Opens a stage's log, if it exists. The handle stays valid when the file moves to the blob store. The log is
+    /// complete once the stage is recorded as finished.
     pub async fn open_log(&self, run: &Run, stage: Stage) -> Result<Option<Log>, store::Error> {
         log::open(&self.context, run, stage).await
     }
 
-    /// Follows the log of a stage that works, or soon will: says when there may be more of it to read.
+    /// Watches the log of a running or queued stage for new output.
     pub fn tail_log(&self, run: RunId, stage: Stage) -> LogTail {
         let Context { log_watch, data_dir, .. } = &*self.context;
         log_watch.tail(data_dir, &RunDir::new(data_dir, run).log(stage))
     }
 
-    /// What the workspace calls sensitive now; `None` if that is nothing, or if it was removed.
-    ///
-    /// # Errors
-    /// [`store::Error`]: its settings can't be read.
+    /// Returns a mask for the workspace's current secrets, or `None` if it has none or was removed.
     pub async fn mask_of(&self, workspace: &Workspace) -> Result<Option<Mask>, store::Error> {
         secrets::of_workspace(&self.context, workspace).await
     }
 
-    /// The run's own variables that are known not to be secret.
-    ///
-    /// # Errors
-    /// [`store::Error`]: their blob cannot be read.
+    /// Returns the run's own variables that are known not to be sensitive.
     pub async fn plain_variables(&self, run: &Run) -> Result<Vec<lifecycle::RunVariable>, store::Error> {
         run_variables::plain(&self.context, run).await
     }
 
-    /// The files of a run.
+    /// Returns the run's directory.
     pub fn run_dir(&self, run: RunId) -> RunDir {
         RunDir::new(&self.context.data_dir, run)
     }
@@ -127,10 +120,7 @@ impl Engine {
         (slots.held(), slots.waiting())
     }
 
-    /// What everybody sees of the settings of these workspaces, who may read them; one that was removed has none.
-    ///
-    /// # Errors
-    /// [`store::Error`]: settings can't be read.
+    /// Returns the settings that any reader of these workspaces may see. Removed workspaces are omitted.
     pub async fn public_settings(
         &self,
         workspaces: &[&Workspace],
@@ -138,58 +128,54 @@ impl Engine {
         self.context.public_settings(workspaces).await
     }
 
-    /// How the execution slots look to this run.
+    /// Returns the slot usage that is relevant to `run`.
     pub fn slots_beside(&self, run: RunId) -> SlotFacts {
         self.context.slots.borrow().beside(run)
     }
 
-    /// The free space where the data lies, when it is too little for new runs.
+    /// Returns the data directory's free space if it is too low to start runs.
     pub fn low_space(&self) -> Option<LowSpace> {
         *self.context.low_space.borrow()
     }
 
-    /// Removes what is not kept any more, as happens every hour by itself; `None` while that goes on already.
-    ///
-    /// # Errors
-    /// Of the store.
+    /// Runs the hourly retention sweep now. Returns `None` if one is in progress.
     pub async fn sweep(&self) -> Result<Option<Removed>, store::Error> {
         sweep(self.context.clone()).await
     }
 
-    /// Takes over a changed configuration: added, changed and removed workspaces, teams, limits.
+    /// Applies a changed configuration: workspaces, teams and limits.
     ///
-    /// What terraform sees of a run stays what it was when the run was queued: binary, environment, source and variables.
-    /// What is decided about it follows the configuration as it is then: who may act on it (and so whether it is
-    /// auto-applied), which policy sets are checked, and the grace period of a cancel.
+    /// Queued runs retain their binary, environment, source and variables. Permissions (and thus auto-apply), policy
+    /// sets and the cancel grace period always follow the current configuration.
     pub fn reconfigure(&self, config: Arc<Config>) {
         self.context.runner.reconfigure(machine_settings(&config, &self.context.hidden));
         self.context.directory.send_modify(|now| *now = Arc::new(Directory::new(config, now.granted())));
         ask_for_versions(&self.context);
     }
 
-    /// Copies a changed configuration into the store, and then [reconfigures](Self::reconfigure).
+    /// Syncs a changed configuration to the store, and then [reconfigures](Self::reconfigure).
     ///
     /// # Errors
-    /// Its conflicts with what was created through the API. Nothing was changed.
+    /// Returns the conflicts with API-managed objects, and changes nothing.
     pub async fn reload(&self, config: Arc<Config>) -> Result<(), Vec<String>> {
         sync::reload(&self.context, &config, || self.reconfigure(config.clone())).await
     }
 
-    /// What [`Self::reload`] would do to workspaces. Changes nothing.
+    /// Previews the workspace changes of [`Self::reload`], without applying them.
     ///
     /// # Errors
-    /// The conflicts that would reject the reload, or a failure of the store.
+    /// Returns the conflicts that would reject the reload, or a store error.
     pub async fn preview_reload(&self, config: &Arc<Config>) -> Result<store::Synced, sync::SyncError> {
         sync::dry_run(&self.context, config).await
     }
 
-    /// Stops the actors. Executions go on; the next start finds them.
+    /// Stops the actors. Executions keep running, and the next daemon reattaches to them.
     pub fn stop(&self) {
         self.root.stop(None);
     }
 }
 
-/// Asks every terraform of the configuration for its version, so that no run and no reader waits for the answer.
+/// Caches the version of each configured Terraform binary in the background, so that runs and requests need not wait.
 pub(crate) fn ask_for_versions(context: &Arc<Context>) {
     let context = context.clone();
     tasks::spawn(async move {

@@ -1,12 +1,11 @@
-//! Faults on demand, compiled for tests only (feature `fault-injection`).
+//! Fault injection for tests (feature `fault-injection`).
 //!
-//! A test puts a file named after a point into `<data_dir>/faults`; whoever passes the point takes the
-//! file away and panics. One file, one panic, however many pass at once. A number in the file is how many
-//! times it strikes.
+//! A test arms a fault point by creating a file with its name in `<data_dir>/faults`. Exactly one task that reaches the
+//! point claims the file and panics. A number in the file repeats the fault that many times.
 
 use std::path::Path;
 
-/// Panics if a fault waits at this point. Nothing at all in a product build.
+/// Panics if this fault point is armed. A no-op without the `fault-injection` feature.
 #[inline]
 pub(crate) fn point(data_dir: &Path, name: &str) {
     #[cfg(feature = "fault-injection")]
@@ -20,7 +19,7 @@ pub(crate) fn point(data_dir: &Path, name: &str) {
 fn strike(data_dir: &Path, name: &str) {
     let armed = data_dir.join("faults").join(name);
     let taken = armed.with_extension("taken");
-    // the rename is the claim: of all who try, one gets it
+    // The rename is atomic, so only one task claims the fault.
     if std::fs::rename(&armed, &taken).is_ok() {
         let left = std::fs::read_to_string(&taken).ok().and_then(|text| text.trim().parse::<u32>().ok());
         if let Some(left) = left.filter(|left| *left > 1) {

@@ -1,5 +1,5 @@
-//! Texts that nobody may read in the database, which has a log: each is a blob, behind random bytes, so that the digest that names
-//! it tells nothing.
+//! Stores secrets as blobs, to keep them out of the database and its log. Each is salted, so its digest reveals
+//! nothing.
 
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -9,12 +9,12 @@ use crate::Refusal;
 use crate::context::Context;
 
 impl Context {
-    /// Keeps a text.
+    /// Stores a secret, and returns its digest.
     pub(crate) async fn hide(&self, text: &str) -> Result<Digest, Refusal> {
         Ok(self.put_salted(text.as_bytes()).await?)
     }
 
-    /// Stores a value as JSON.
+    /// Stores a secret value as JSON.
     pub(crate) async fn hide_json(&self, value: &(impl Serialize + Sync)) -> Result<Digest, store::Error> {
         let json = serde_json::to_vec(value).map_err(|error| store::Error::Refused(error.to_string()))?;
         self.put_salted(&json).await
@@ -36,7 +36,7 @@ impl Context {
         serde_json::from_str(&self.reveal(digest).await?).map_err(damaged)
     }
 
-    /// The text that was kept.
+    /// Reads a stored secret.
     pub(crate) async fn reveal(&self, digest: Digest) -> Result<String, store::Error> {
         let bytes = self.store.blobs().read(digest).await?;
         let text = bytes.get(SALT..).and_then(|bytes| std::str::from_utf8(bytes).ok());

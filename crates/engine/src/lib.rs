@@ -1,30 +1,28 @@
-//! The actors that take runs through their lifecycle, and what they do in each stage.
+//! The actors, queues and stages that take runs through their lifecycle.
 //!
 //! ```text
-//!  act, request                what people ask for: decided and recorded in the caller's task
+//!  runs                        user requests, decided and recorded in the caller's task
 //!  store.changes() ─────────>  actors: Root ─ Workspaces ─ Workspace ─ Run
 //!                                       supervisor  slots      queue     one driver
 //!                                                                          │
-//!  drive                       one run: read it, see what is due, do it, record what came of it
+//!  drive                       reads one run, does the work that is due, and records the result
 //!  automation                  runs for pushes, pull requests, schedules and drift detection
 //!  agents                      plans and applies on other machines
-//!  stage                       what each stage executes, and what its end means
+//!  stage                       prepares each stage, and interprets its result
 //! ```
 //!
-//! * **Level-triggered.** An actor reads what it needs, and does what that asks for; its memory is a cache. A message says
-//!   "look again" (`actors`); a lost one costs seconds, since every run that is not over is looked at again and again.
-//! * **Deciding is elsewhere.** What may happen is [`lifecycle::step`](fn@lifecycle::step), asked by the store inside of
-//!   the write; what has to happen is [`lifecycle::due`].
-//! * **One road.** Whoever changes something writes to the store. The actors hear of it from the store, and from nobody
-//!   else.
-//! * **Nothing here owns terraform.** Stages are executions (`stage`) in processes of their own, which outlive every
-//!   actor and the daemon.
-//! * **State first.** A stage that could have written state is over only when the state is in the store
-//!   (`state_keeper`).
+//! * **Actors are level-triggered.** Their memory is a cache, and messages are hints. Unfinished runs are reconciled
+//!   periodically, so a lost message costs seconds.
+//! * **Decisions are pure.** The store validates each transition with [`lifecycle::step`](fn@lifecycle::step) inside
+//!   its transaction, and [`lifecycle::due`] determines the next work.
+//! * **All changes go through the store.** Actors learn of them only from its change feed.
+//! * **Terraform outlives the daemon.** Stages run in separate executor processes.
+//! * **State is stored first.** A stage that may have written state ends only once that state is stored
+//!   (`state::keeper`).
 //!
-//! Failure modes: an actor that fails is restarted with growing pauses (`supervise`); a run whose driver keeps failing
-//! is driven to its end in another mode (`drive::Mode`), with its processes gone, and its workspace goes on; a workspace is
-//! retried for ever; when the tree itself keeps failing the root ends, and the daemon with it.
+//! Failed actors restart with exponential backoff (`actors::supervise`). If a run's driver keeps failing, it ends the
+//! run in last-resort mode (`drive::driver::Mode`), and the queue continues. Workspace actors restart indefinitely. If
+//! their supervisor keeps failing, the daemon exits.
 
 mod actors;
 mod agents;

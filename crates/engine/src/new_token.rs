@@ -4,10 +4,10 @@ use base64::Engine as _;
 use base64::prelude::BASE64_URL_SAFE_NO_PAD;
 use config::TOKEN_PREFIX;
 
-/// A new token: 256 bits from the operating system, and a beginning by which it is found where it should not be.
+/// Generates a token of 256 random bits, with a prefix that secret scanners can detect.
 ///
 /// # Errors
-/// In words, when the operating system has no randomness.
+/// Fails if the operating system provides no randomness.
 pub fn new_token() -> Result<String, String> {
     let mut bytes = [0; 32];
     getrandom::fill(&mut bytes)
@@ -20,7 +20,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_token_has_256_bits_and_is_made_once() {
+    fn tokens_are_unique_and_256_bits() {
         let (one, other) = (new_token().unwrap(), new_token().unwrap());
         assert_ne!(one, other);
         let bits = BASE64_URL_SAFE_NO_PAD.decode(one.strip_prefix(TOKEN_PREFIX).unwrap()).unwrap().len() * 8;

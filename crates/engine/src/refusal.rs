@@ -1,48 +1,50 @@
+//! The error type for rejected requests.
+
 use lifecycle::{Contradiction, Illegal, WorkspaceRights};
 
-/// Why something that a person asked for was not done. Nothing was changed.
+/// The reason why a request was rejected. Nothing was changed.
 #[derive(Debug, thiserror::Error)]
 pub enum Refusal {
-    /// There is no such thing, or they may not see it: which of these is not told.
+    /// The resource does not exist or is hidden from the caller. The two cases are indistinguishable by design.
     #[error("{what} not found, or you are not authorized to see it")]
     NotFound {
-        /// "run run-…", "workspace network-prod".
+        /// The resource, such as "workspace network-prod".
         what: String,
     },
-    /// They may see it, and may not do this.
+    /// The caller can read the workspace, but lacks a required permission.
     #[error("you are not authorized to do this in workspace {workspace}: it requires {}", needs.words())]
     NotAuthorized {
-        /// Its name.
+        /// The workspace's name.
         workspace: String,
-        /// The least access that is enough.
+        /// The required permissions.
         needs: WorkspaceRights,
     },
-    /// They may see it, and may not do this: not in a workspace, but in an organization or a project.
+    /// The caller lacks a required organization or project permission.
     #[error("you are not authorized to do this in {place}: it requires {takes}")]
     Forbidden {
-        /// "organization acme".
+        /// The scope of the check, such as "organization acme".
         place: String,
-        /// Who may, in words.
+        /// A description of the required permission.
         takes: String,
     },
-    /// It is not legal in the state that the run is in.
+    /// The action is not allowed in the run's current state.
     #[error(transparent)]
     Illegal(#[from] Illegal),
-    /// It is not possible now for another reason, in words.
+    /// The request conflicts with the resource's current state.
     #[error("{0}")]
     Conflict(String),
-    /// Another system that the request names does not do its part, in words.
+    /// An external endpoint named in the request did not accept a delivery.
     #[error("{0}")]
     Undeliverable(String),
-    /// The request itself is not right.
+    /// The request is invalid.
     #[error("{detail}")]
     Invalid {
-        /// What is wrong, as a JSON pointer into the API's document: `/data/attributes/target-addrs`.
+        /// A JSON pointer to the invalid field, such as `/data/attributes/target-addrs`.
         pointer: &'static str,
-        /// Why, and what would be right.
+        /// The problem and its fix.
         detail: String,
     },
-    /// The daemon could not do it. It may work later.
+    /// A store operation failed. A retry may succeed.
     #[error("the request could not be recorded: {0}")]
     Failed(#[from] store::Error),
 }
@@ -63,7 +65,7 @@ impl From<Refusal> for lifecycle::StageError {
 }
 
 impl Refusal {
-    /// `what`: as it was asked for.
+    /// Creates a [`Refusal::NotFound`] for the resource as the request named it.
     pub fn not_found(what: impl std::fmt::Display) -> Self {
         Self::NotFound { what: what.to_string() }
     }

@@ -15,7 +15,7 @@ use crate::runs::{run_variables, shared_files};
 use crate::stage;
 use crate::workspaces::sync::{SyncError, sync};
 
-/// The engine stopped working by itself. The daemon has to end, so that it is started afresh.
+/// The engine stopped unexpectedly. The daemon must exit so that it can be restarted.
 #[derive(Debug, thiserror::Error)]
 #[error("the root supervisor stopped after repeated failures; see the log")]
 pub struct Ended;
@@ -29,18 +29,15 @@ pub enum StartError {
     /// The config file cannot be copied into the store.
     #[error(transparent)]
     Sync(#[from] SyncError),
-    /// The root supervisor.
+    /// The root supervisor could not be spawned.
     #[error(transparent)]
     Actors(#[from] ractor::SpawnErr),
 }
 
 impl Engine {
-    /// Starts the actors. What was under way when the last daemon died goes on.
+    /// Starts the actors, and resumes unfinished runs.
     ///
-    /// The second value resolves when the actors have ended: after [`Engine::stop`], or because they could not go on.
-    ///
-    /// # Errors
-    /// [`StartError`].
+    /// The join handle resolves when the actors stop, after [`Engine::stop`] or repeated failures.
     pub fn start(parts: Parts) -> BoxFuture<'static, Result<(Self, JoinHandle<()>), StartError>> {
         // An async function is compiled in each crate that awaits it, and this one reaches nearly the whole engine.
         Box::pin(Self::start_actors(parts))
@@ -50,7 +47,7 @@ impl Engine {
         crate::audit::record_start(&parts.store, &parts.config).await?;
         let granted = Granted::read(&parts.store).await?;
         let context = Arc::new(Context::new(parts, granted));
-        // whoever is told that the daemon is ready finds the workspaces there
+        // The workspaces must exist before the daemon reports that it is ready.
         sync(&context).await?;
         context.store.finish_recovery().await?;
         shared_files::restore_all(&context).await?;
@@ -59,7 +56,7 @@ impl Engine {
         stage::recover_tokens(&context).await?;
         crate::identity::load_signer(&context).await?;
         let data_dir = context.data_dir.clone();
-        // now, so that no apply waits for it; it tries again by itself
+        // Reserve disk space now, so that no apply waits for it. A failure is retried later.
         tasks::spawn_blocking(move || reserve::set_aside(&data_dir));
         #[expect(
             clippy::disallowed_methods,

@@ -10,11 +10,11 @@ use tokio::sync::oneshot;
 use super::supervise::Restart;
 
 pub(crate) enum WorkspacesMessage {
-    /// Workspaces or their runs have changed. Who sends it waits until it is handled.
+    /// Workspaces or their runs have changed. The sender waits for the acknowledgement.
     Changed(Changes, oneshot::Sender<()>),
     /// Read the configuration again.
     ConfigurationChanged,
-    /// Look at every run that is not over.
+    /// Reconcile every unfinished run.
     Reconcile,
     /// The slots that the runs of a workspace need now.
     Demand {
@@ -24,12 +24,12 @@ pub(crate) enum WorkspacesMessage {
     Restart(Restart<WorkspaceId>),
 }
 
-/// What has changed since the last message about it.
+/// A batch of store changes.
 #[derive(Debug, Default)]
 pub(crate) struct Changes {
-    /// Runs of these have changed.
+    /// Workspaces whose runs changed.
     pub(super) runs: BTreeSet<WorkspaceId>,
-    /// These have changed themselves.
+    /// Workspaces whose own record changed.
     pub(super) workspaces: BTreeSet<WorkspaceId>,
     /// Some changes were missed.
     pub(super) missed: bool,

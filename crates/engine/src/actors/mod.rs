@@ -1,4 +1,4 @@
-//! The actors: thin shells that ask `lifecycle` what to do and do it.
+//! The actors: thin shells that carry out the decisions of `lifecycle`.
 //!
 //! ```text
 //!  store.changes() ─┐
@@ -7,22 +7,22 @@
 //!                                   ──Granted───>
 //! ```
 //!
-//! Every message means "look again": what is true is in the store. Messages go down, and only the need for slots goes up.
+//! Messages are hints, and the store is the source of truth. Only slot demands travel up the tree.
 //!
-//! **Nothing that can go on waits for the two seconds.** They are for what went wrong: a store that could not be read, a
-//! message that got lost. Whatever makes something possible says so at once:
+//! **Normal progress never waits for the timer**, which only recovers from store errors and lost messages. Each event
+//! triggers reconciliation immediately:
 //!
-//! | what | who looks again |
+//! | Event | Reconciled by |
 //! |---|---|
-//! | a run or a workspace changed in the store | its workspace |
-//! | more changed than the store keeps for a reader | every workspace with a run that is not over, or an actor |
-//! | the configuration changed: rights, limits, what is there | the same, after the slots were given out |
-//! | a slot is free | the workspace of the run that is first in line |
-//! | something came for an actor that was about to end | its supervisor, which reads the queue once more |
-//! | an actor failed | it begins with that when it is restarted |
+//! | A run or workspace changed | Its workspace |
+//! | The change feed lagged | Every workspace with an unfinished run or an actor |
+//! | The configuration changed | The same workspaces, after slots are reassigned |
+//! | A slot became free | The workspace of the first waiting run |
+//! | A message raced with an actor's exit | Its supervisor, which rereads the queue |
+//! | An actor failed | The restarted actor |
 //!
-//! Whoever is to be told of a change is so before it reads for the first time, so that nothing falls between. The clock of
-//! `tests/inprocess` stands still, so that a test in which something waits for it fails.
+//! Actors subscribe before their first read, so they miss no change. `tests/inprocess` freezes the clock, so a test
+//! that depends on the timer fails.
 
 mod messages;
 mod root;

@@ -1,3 +1,5 @@
+//! The root supervisor.
+
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -10,17 +12,17 @@ use crate::automation::Automation;
 use crate::context::Context;
 use crate::follow_up::FollowUp;
 
-/// The top of the tree. When what is below fails again and again it fails too, and the daemon ends.
+/// The root supervisor. If the workspaces supervisor fails repeatedly, the root fails too and the daemon exits.
 pub(crate) struct Root;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub(crate) struct Only;
 
-/// The actor for what follows from runs.
+/// The child key of the follow-up actor.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub(crate) struct OnlyFollowUp;
 
-/// The actor for pushes, pull requests and schedules.
+/// The child key of the automation actor.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub(crate) struct OnlyAutomation;
 
@@ -48,7 +50,7 @@ impl From<Restart<OnlyAutomation>> for RootMessage {
     }
 }
 
-/// What is below the root.
+/// The root's children.
 pub(crate) struct RootState {
     workspaces: Children<Only, Workspaces>,
     follow_up: Children<OnlyFollowUp, FollowUp>,
@@ -63,7 +65,7 @@ const POLICY: Policy = Policy {
     exhausted: Exhausted::Escalate,
 };
 
-/// Runs go on without what follows from them.
+/// Never escalates, because runs do not depend on the follow-up and automation actors.
 const FOLLOW_UP: Policy = Policy { exhausted: Exhausted::KeepTrying, ..POLICY };
 
 impl Actor for Root {
@@ -127,7 +129,7 @@ impl Actor for Root {
         myself: ActorRef<Self::Msg>,
         _: &mut Self::State,
     ) -> Result<(), ActorProcessingErr> {
-        // ractor kills the children of an actor that stops: let them stop by themselves first
+        // ractor kills the children of a stopped actor, so stop them gracefully first.
         myself.get_cell().stop_children_and_wait(None, Some(STOP_GRACE)).await;
         Ok(())
     }

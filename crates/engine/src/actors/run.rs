@@ -1,3 +1,5 @@
+//! The actor that owns a run's driver.
+
 use std::sync::Arc;
 
 use lifecycle::id::RunId;
@@ -8,8 +10,7 @@ use tokio::task::{AbortHandle, JoinError};
 use crate::context::Context;
 use crate::drive::driver::{Driver, Mode};
 
-/// Executes one run: owns the [`Driver`] that takes it to its end, and wakes it when there may be something to do. No
-/// message waits for what the driver does.
+/// Owns and wakes the [`Driver`] of one run. Message handling never blocks on the driver.
 pub(crate) struct Run;
 
 pub(crate) struct RunState {
@@ -18,7 +19,7 @@ pub(crate) struct RunState {
 }
 
 pub(crate) enum RunMessage {
-    /// Something about the run may have changed. Any number of them before the driver looks are one.
+    /// The run may have changed. Repeated messages are coalesced.
     Reconcile,
     /// The driver has ended.
     Ended(Result<(), JoinError>),
@@ -39,7 +40,7 @@ impl Actor for Run {
         let driver = driving.abort_handle();
         tasks::spawn(async move {
             let ended = driving.await;
-            // an actor that has stopped meanwhile does not care
+            // The actor may have stopped already.
             let _ = myself.send_message(RunMessage::Ended(ended));
         });
         Ok(RunState { wake, driver })
@@ -62,12 +63,11 @@ impl Actor for Run {
 
 impl Drop for RunState {
     fn drop(&mut self) {
-        // the driving stops; the execution has an owner of its own
+        // Stops only the driver. The executor keeps running.
         self.driver.abort();
     }
 }
 
-/// Why the driver failed: what it panicked with.
 fn words(failed: JoinError) -> String {
     match failed.try_into_panic() {
         Ok(panic) => {

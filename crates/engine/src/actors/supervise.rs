@@ -1,7 +1,7 @@
-//! Restarting actors: when, how fast, and when to give up.
+//! Restart policies for actors.
 //!
-//! ractor restarts nothing by itself. [`Children`] is what every supervisor here has: which child is which actor, and
-//! what its end means. Deciding is pure ([`Intensity::on_exit`]).
+//! ractor does not restart actors, so each supervisor tracks its own in [`Children`]. The restart decision is pure
+//! ([`Intensity::on_exit`]).
 
 use std::collections::{HashMap, VecDeque};
 use std::fmt;
@@ -11,45 +11,42 @@ use std::time::Duration;
 use ractor::{Actor, ActorId, ActorProcessingErr, ActorRef, Message, SupervisionEvent};
 use tokio::time::Instant;
 
-/// How often a child may fail, and what happens then.
+/// A restart limit and backoff.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Policy {
-    /// Failures within [`Policy::window`] that are answered by a restart.
+    /// The maximum number of restarts within [`Policy::window`].
     pub(crate) most: usize,
     /// How far back failures count.
     pub(crate) window: Duration,
     /// The pause before the first restart; it doubles with each failure in the window.
     pub(crate) first_pause: Duration,
-    /// No pause is longer.
+    /// The upper bound of the backoff.
     pub(crate) longest_pause: Duration,
-    /// What one failure more means.
+    /// The action once the restart limit is exceeded.
     pub(crate) exhausted: Exhausted,
 }
 
-/// What a child that keeps failing means for its supervisor.
+/// The action to take when a child exceeds its restart limit.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Exhausted {
-    /// The supervisor fails as well: something larger is broken.
+    /// Fail the supervisor too.
     Escalate,
-    /// The child is given up: it is started once more, in its last resort, and restarted in that for ever.
+    /// Restart the child in last-resort mode from now on.
     GiveUp,
-    /// It is restarted for ever, with the longest pause.
+    /// Restart the child indefinitely, at the maximum backoff.
     KeepTrying,
 }
 
-/// What to do about a child that ended.
+/// The supervisor's response to a child's exit.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Decision {
-    /// Spawn it again after the pause.
-    Restart {
-        /// The pause.
-        after: Duration,
-    },
-    /// It ended as it should.
+    /// Respawn the child after a delay.
+    Restart { after: Duration },
+    /// The child exited normally.
     Forget,
-    /// It failed too often: see [`Exhausted::GiveUp`].
+    /// See [`Exhausted::GiveUp`].
     GiveUp,
-    /// It failed too often: see [`Exhausted::Escalate`].
+    /// See [`Exhausted::Escalate`].
     Escalate,
 }
 
@@ -84,10 +81,9 @@ impl Intensity {
     }
 }
 
-/// What an actor's end says: whether it failed.
+/// Returns the exited actor's ID, whether it failed, and the reason.
 ///
-/// `"killed"` and `"actor_task_cancelled"` are ractor's own words for an end that nobody asked the actor
-/// for; a test pins them.
+/// `"killed"` and `"actor_task_cancelled"` are ractor's reasons for an abnormal exit. A test pins them.
 fn failed(event: &SupervisionEvent) -> Option<(ActorId, bool, String)> {
     match event {
         SupervisionEvent::ActorFailed(cell, error) => Some((cell.get_id(), true, error.to_string())),
@@ -99,7 +95,7 @@ fn failed(event: &SupervisionEvent) -> Option<(ActorId, bool, String)> {
     }
 }
 
-/// A delayed restart. It is void once something else happened to the child.
+/// A delayed restart, ignored if the child's generation has changed.
 #[derive(Debug)]
 pub(crate) struct Restart<K> {
     key: K,
@@ -110,7 +106,7 @@ struct Child<M> {
     generation: u64,
     actor: Option<ActorRef<M>>,
     intensity: Intensity,
-    /// Why it was given up, if it was: it is started in its last resort from then on.
+    /// The failure that put the child in last-resort mode, if any.
     given_up: Option<String>,
 }
 
@@ -120,12 +116,12 @@ impl<M> Default for Child<M> {
     }
 }
 
-/// Makes a child's actor with its arguments. The text is there when the child is given up, and says why.
+/// Builds a child actor and its arguments. The string is the reason for last-resort mode, if any.
 type Make<K, A> = Box<dyn Fn(&K, Option<&str>) -> (A, <A as Actor>::Arguments) + Send + Sync>;
 
 /// The children of a supervisor, which are all of one kind: starts them, and restarts those that fail.
 pub(crate) struct Children<K, A: Actor> {
-    /// "run actor", for the log.
+    /// The actor kind for log messages, such as "run actor".
     name: &'static str,
     policy: Policy,
     make: Make<K, A>,
@@ -146,7 +142,7 @@ where
         Self { name, policy, make: Box::new(make), by_key: HashMap::new(), by_actor: HashMap::new() }
     }
 
-    /// Whether there is none, alive or about to be restarted.
+    /// Whether no child is alive or awaiting a restart.
     pub(crate) fn is_empty(&self) -> bool {
         self.by_key.is_empty()
     }
@@ -161,10 +157,10 @@ where
         self.by_key.iter().filter_map(|(key, child)| Some((key, child.actor.as_ref()?)))
     }
 
-    /// Sees that there is such a child. `None` while it waits to be restarted.
+    /// Starts the child if it does not exist. Returns `None` while it awaits a restart.
     ///
     /// # Errors
-    /// When it can't be started, and the supervisor can't go on without it: [`Exhausted::Escalate`].
+    /// Fails if a failed start triggers [`Exhausted::Escalate`].
     pub(crate) async fn ensure<S: Message + From<Restart<K>>>(
         &mut self,
         supervisor: &ActorRef<S>,
@@ -176,10 +172,10 @@ where
         Ok(self.get(key))
     }
 
-    /// Carries a delayed restart out, if it still stands.
+    /// Performs a delayed restart unless it is stale.
     ///
     /// # Errors
-    /// As for [`Children::ensure`].
+    /// See [`Children::ensure`].
     pub(crate) async fn restart<S: Message + From<Restart<K>>>(
         &mut self,
         supervisor: &ActorRef<S>,
@@ -208,10 +204,10 @@ where
         }
     }
 
-    /// Takes an event of the supervisor's: restarts a child that failed, and names one that ended as it should.
+    /// Handles a supervision event. Restarts a failed child, or returns the key of one that exited normally.
     ///
     /// # Errors
-    /// When a child failed so often that the supervisor can't go on: [`Exhausted::Escalate`].
+    /// Fails if the exit triggers [`Exhausted::Escalate`].
     pub(crate) fn ended<S: Message + From<Restart<K>>>(
         &mut self,
         supervisor: &ActorRef<S>,
@@ -234,7 +230,7 @@ where
         child.generation += 1;
         let mut policy = self.policy;
         if child.given_up.is_some() {
-            // there is nothing beyond the last resort
+            // Last-resort mode has no further fallback.
             policy.exhausted = Exhausted::KeepTrying;
         }
         let reason = failure.unwrap_or_default();
@@ -265,10 +261,10 @@ where
     }
 }
 
-/// A number in 0..=1 that differs between children.
+/// Returns a random number in 0..=1.
 pub(crate) fn jitter() -> f64 {
     let mut byte = [0_u8];
-    // without randomness the pauses are full, which is harmless
+    // Without randomness there is no jitter, which is harmless.
     let _ = getrandom::fill(&mut byte);
     f64::from(byte[0]) / 255.0
 }
@@ -289,7 +285,7 @@ mod tests {
     }
 
     #[test]
-    fn a_child_that_ended_as_it_should_is_forgotten() {
+    fn normal_exit_is_not_restarted() {
         let mut intensity = Intensity::default();
         assert_eq!(
             intensity.on_exit(policy(Exhausted::GiveUp), Instant::now(), false, 0.0),
@@ -298,7 +294,7 @@ mod tests {
     }
 
     #[test]
-    fn pauses_grow_and_then_the_child_is_given_up() {
+    fn backoff_doubles_until_restart_limit() {
         let now = Instant::now();
         for (exhausted, last) in [
             (Exhausted::GiveUp, Decision::GiveUp),
@@ -315,7 +311,7 @@ mod tests {
     }
 
     #[test]
-    fn failures_long_ago_are_forgiven() {
+    fn failures_outside_window_are_ignored() {
         let start = Instant::now();
         let mut intensity = Intensity::default();
         for hour in 0..10 {
@@ -327,7 +323,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn a_pause_is_never_longer_than_the_longest(
+        fn backoff_stays_within_bounds(
             gaps in prop::collection::vec((0_u64..100, 0.0..1.0_f64), 0..100),
         ) {
             let mut now = Instant::now();

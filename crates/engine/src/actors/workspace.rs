@@ -1,3 +1,5 @@
+//! The actor that owns a workspace's queue.
+
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -16,14 +18,14 @@ use crate::context::Context;
 use crate::drive::driver::Mode;
 use crate::fault;
 
-/// Owns the queue of one workspace: lets runs go (T1) and has an actor drive each that is under way. It is there as long
-/// as its workspace has a run that is not over.
+/// Owns one workspace's queue: starts runs (T1) and spawns an actor for each active run. Lives while the workspace has
+/// unfinished runs.
 pub(crate) struct Workspace;
 
 pub(crate) struct WorkspaceArguments {
     pub(crate) context: Arc<Context>,
     pub(crate) workspace: WorkspaceId,
-    /// Is told which slots the runs need, each time that the queue was read.
+    /// Receives the slot demands after each read of the queue.
     pub(crate) supervisor: ActorRef<WorkspacesMessage>,
 }
 
@@ -53,7 +55,7 @@ const POLICY: Policy = Policy {
     window: Duration::from_secs(120),
     first_pause: Duration::from_millis(100),
     longest_pause: Duration::from_secs(30),
-    // a run that always crashes its actor ends errored, and the workspace goes on
+    // A run that keeps crashing its actor ends as errored, and the queue continues.
     exhausted: Exhausted::GiveUp,
 };
 
@@ -97,7 +99,7 @@ impl Actor for Workspace {
         state: &mut WorkspaceState,
     ) -> Result<(), ActorProcessingErr> {
         if state.runs.ended(&myself, &event)?.is_some() {
-            // it is over: the next one's turn
+            // The run has finished, so the next one can start.
             myself.send_message(WorkspaceMessage::Reconcile)?;
         }
         Ok(())
@@ -114,7 +116,7 @@ impl Actor for Workspace {
 }
 
 impl WorkspaceState {
-    // not within the request that changed something, or whoever else sent the message
+    // A root span, so that the work is not attributed to the sender's request.
     #[tracing::instrument(name = "workspace", parent = None, skip_all, fields(workspace = %self.workspace))]
     async fn reconcile(&mut self, myself: &ActorRef<WorkspaceMessage>) -> Result<(), ActorProcessingErr> {
         fault::point(&self.context.data_dir, "workspace-actor");
@@ -122,14 +124,14 @@ impl WorkspaceState {
         for entry in entries.iter().filter(|entry| entry.state != State::Pending) {
             self.wake(myself, entry.run).await?;
         }
-        // a run that a person ended is no longer in the queue, and its actor has to clean up after it
+        // A run that a user ended has left the queue, but its actor still has to clean up.
         for (_, ended) in self.runs.alive().filter(|(run, _)| entries.iter().all(|entry| entry.run != **run))
         {
             let _ = ended.send_message(RunMessage::Reconcile);
         }
         let workspace = self.context.store.workspace(self.workspace).await?;
         Box::pin(self.context.discard_superseded(self.workspace, &entries)).await?;
-        // a lock lets plan-only runs through, and a full disk nobody
+        // A lock lets plan-only runs start. A full disk blocks all runs.
         let is_full = self.context.low_space.borrow().is_some();
         let stranded = self.stranded(&workspace, &entries).await?;
         let mut startable = queue::startable(&entries, workspace.lock.is_some());
@@ -142,7 +144,7 @@ impl WorkspaceState {
             startable.retain(|run| *run != first.run);
         }
         let mut active = entries.clone();
-        // a held run must not occupy a slot
+        // A held run must not occupy a slot.
         active.retain(|entry| workspace.hold_reason().is_none() || entry.state.execution().is_some());
         let demands = slots::demands(&active, &startable);
         self.supervisor.send_message(WorkspacesMessage::Demand { workspace: self.workspace, demands })?;
@@ -159,7 +161,7 @@ impl WorkspaceState {
         Ok(())
     }
 
-    /// Lets runs go that have a slot: T1, and out of the queue of their stage.
+    /// Starts runs that were granted a slot (T1), and launches their queued stage.
     #[tracing::instrument(name = "workspace", parent = None, skip_all, fields(workspace = %self.workspace))]
     async fn go(
         &mut self,
@@ -170,21 +172,20 @@ impl WorkspaceState {
             match self.launch(*run).await {
                 Ok(true) => self.wake(myself, *run).await?,
                 Ok(false) => {}
-                // the other runs of the workspace go on; the reconciler has this one tried again
+                // Continue with the other runs. The reconciler retries this one.
                 Err(error) => tracing::error!(%run, %error, "can't start the run; trying again"),
             }
         }
         Ok(())
     }
 
-    /// Whether it needs an actor now, which has to clean up if the run has ended meanwhile. False: it is not its turn after
-    /// all.
+    /// Launches the run, and returns whether it needs an actor, if only to clean up. Returns `false` if it has to wait.
     async fn launch(&self, run: RunId) -> Result<bool, RecordError> {
         let mut run = self.context.store.run(run).await?;
         loop {
             let event = match run.state {
                 State::Pending => Event::Start,
-                // an agent launches it, once its driver has offered it
+                // The driver offers the stage, and an agent launches it.
                 _ if run.entry().awaits_agent().is_some() => return Ok(true),
                 State::Planning(Work::Queued) | State::Applying(Work::Queued) => Event::Launch,
                 state => return Ok(state.execution().is_some() || state == State::Canceled(Stage::Apply)),
@@ -192,7 +193,7 @@ impl WorkspaceState {
             let by = store::Actor::System;
             run = match self.context.record(&run, event, by, None, RunUpdate::default()).await {
                 Ok(run) => run,
-                // others are ahead of it again
+                // The run is held, or no longer first in the queue.
                 Err(RecordError::NotItsTurn(_) | RecordError::Held(_)) => return Ok(false),
                 Err(RecordError::Illegal(moved)) => return Ok(moved.state.is_final()),
                 Err(error) => return Err(error),
@@ -244,8 +245,8 @@ impl WorkspaceState {
         Ok(pending)
     }
 
-    /// Ends what nothing and nobody can take on in a workspace that is no longer configured: what has not started can
-    /// never start, and what waits for a person waits in vain if none is left who may decide.
+    /// Cancels the runs of a removed workspace that can never progress: pending runs, and runs awaiting a decision that
+    /// no remaining user may make.
     async fn cancel_stranded(
         &self,
         workspace: &store::Workspace,
@@ -275,13 +276,13 @@ impl WorkspaceState {
         let run = self.context.store.run(run).await?;
         let (by, why) = (store::Actor::System, Some(why.to_owned()));
         match self.context.record(&run, Event::Cancel, by, why, RunUpdate::default()).await {
-            // one that somebody else ended first is as good
+            // `Illegal` means that the run has already ended.
             Ok(_) | Err(RecordError::Illegal(_)) => Ok(()),
             Err(error) => Err(error),
         }
     }
 
-    /// Sees that the run has an actor, and wakes it.
+    /// Wakes the run's actor, spawning it if needed.
     async fn wake(
         &mut self,
         myself: &ActorRef<WorkspaceMessage>,

@@ -1,3 +1,5 @@
+//! The supervisor of all workspace actors.
+
 use std::collections::hash_map;
 use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
@@ -25,26 +27,24 @@ use crate::upkeep::retention::sweep;
 use crate::upkeep::search_index;
 use crate::workspaces::sync::{revisit, sync};
 
-/// Supervises the actors of the workspaces: one for each that has a run which is not over, from the moment at which it has
-/// one. Owns the execution slots.
+/// Supervises one actor per workspace with unfinished runs, and owns the execution slots.
 ///
-/// Also the reconciler: every few seconds it has each non-final run looked at, so that a lost message or a crashed actor
-/// costs seconds and nothing else.
+/// Also reconciles all unfinished runs periodically, so a lost message or a crashed actor only costs a few seconds.
 pub(crate) struct Workspaces;
 
 pub(crate) struct WorkspacesState {
     context: Arc<Context>,
     children: Children<WorkspaceId, Workspace>,
-    /// Who was asked to reconcile and has not done so yet, and whether it has to once more after that.
+    /// Workspaces with a reconciliation in flight, and whether another must follow.
     asked: HashMap<WorkspaceId, bool>,
-    /// The configuration has changed, and the workspaces are not in line with it yet.
+    /// Whether a configuration change has yet to be synced to the store.
     sync_due: bool,
-    /// When it was last tried to remove what could not be removed.
+    /// When failed cleanups were last retried.
     cleaned_up_at: Instant,
     started_at: Instant,
-    /// When it was last begun to remove what is not kept any more.
+    /// When the last retention sweep started.
     swept_at: Option<Instant>,
-    /// Brings the messages of [`listen`] and [`watch_configuration`].
+    /// The [`listen`] and [`watch_configuration`] tasks.
     listeners: [AbortHandle; 2],
 }
 
@@ -53,7 +53,7 @@ const POLICY: Policy = Policy {
     window: Duration::from_secs(60),
     first_pause: Duration::from_millis(100),
     longest_pause: Duration::from_secs(30),
-    // one workspace that can't be helped must not take the others down
+    // One failing workspace must not take down the others.
     exhausted: Exhausted::KeepTrying,
 };
 
@@ -64,7 +64,7 @@ const RECONCILE_PER_WORKSPACE: Duration = Duration::from_millis(5);
 /// How often failed removals are retried, and the search index is updated.
 const CLEAN_UP_EVERY: Duration = Duration::from_secs(5 * 60);
 
-/// How often what is not kept any more is removed, and how long after the start that begins: there is more to do then.
+/// The interval between retention sweeps. The first waits for `SWEEP_AFTER`, because startup is busy.
 const SWEEP_EVERY: Duration = Duration::from_secs(60 * 60);
 const SWEEP_AFTER: Duration = Duration::from_secs(5 * 60);
 
@@ -78,7 +78,7 @@ impl Actor for Workspaces {
         myself: ActorRef<Self::Msg>,
         context: Self::Arguments,
     ) -> Result<WorkspacesState, ActorProcessingErr> {
-        // before anything is read, so that no change falls between
+        // Subscribe before the first read, so that no change is missed.
         let (changes, configuration) = (context.store.changes(), context.directory.subscribe());
         let occupied = occupied(&context).await?;
         context.slots.send_replace(occupied);
@@ -124,7 +124,7 @@ impl Actor for Workspaces {
         match message {
             WorkspacesMessage::Changed(changes, handled) => {
                 state.route(&myself, changes).await?;
-                // whoever waited for it may be gone with its supervisor
+                // The listener may have been aborted.
                 let _ = handled.send(());
                 Ok(())
             }
@@ -134,13 +134,13 @@ impl Actor for Workspaces {
                 let limits = slot_limits(&state.context.config());
                 let granted = state.change_slots(|slots| slots.set_limits(limits));
                 state.grant(granted);
-                // what is decided about a run follows the configuration: who has the right to apply again, for one
+                // Decisions about runs, such as permission to auto-apply, depend on the configuration.
                 state.wake_all(&myself).await
             }
             WorkspacesMessage::Reconcile => state.reconcile(&myself).await,
             WorkspacesMessage::Demand { workspace, demands } => {
                 let mut granted = state.change_slots(|slots| slots.set(workspace, &demands));
-                // again, should it have missed it the first time
+                // Repeat the grant in case the workspace missed it.
                 granted.insert(workspace);
                 state.grant(granted);
                 if state.asked.remove(&workspace) == Some(true) {
@@ -149,7 +149,7 @@ impl Actor for Workspaces {
                 Ok(())
             }
             WorkspacesMessage::Restart(restart) => {
-                // the actors of its runs went with it, and one of them may have had to clean up
+                // The workspace's run actors died with it, possibly before cleaning up.
                 tasks::spawn(clean_up_after_final_runs(state.context.clone()));
                 state.children.restart(&myself, restart).await
             }
@@ -164,7 +164,7 @@ impl Actor for Workspaces {
     ) -> Result<(), ActorProcessingErr> {
         let Some(idle) = state.children.ended(&myself, &event)? else { return Ok(()) };
         state.asked.remove(&idle);
-        // what came while it was about to end was for nobody
+        // Messages that raced with the actor's exit were lost.
         match state.context.store.queue(idle).await {
             Ok(entries) if entries.is_empty() => Ok(()),
             Ok(_) => state.wake(&myself, idle).await,
@@ -227,8 +227,7 @@ impl WorkspacesState {
         Ok(())
     }
 
-    /// Has every workspace looked at that has a run which is not over, or an actor: its last run may have ended, and nobody
-    /// has cleaned up after it yet.
+    /// Wakes every workspace that has an unfinished run or an actor, which may still have to clean up its last run.
     async fn wake_all(&mut self, myself: &ActorRef<WorkspacesMessage>) -> Result<(), ActorProcessingErr> {
         let mut workspaces: BTreeSet<_> = self.children.alive().map(|(workspace, _)| *workspace).collect();
         match self.context.store.busy_workspaces().await {
@@ -241,11 +240,11 @@ impl WorkspacesState {
         Ok(())
     }
 
-    /// Brings the workspaces in line with the configuration.
+    /// Syncs the stored workspaces with the configuration.
     async fn sync(&mut self) {
         match sync(&self.context).await {
             Ok(()) => self.sync_due = false,
-            // what is there works on; the reconciler tries again
+            // Existing workspaces keep working, and the reconciler retries.
             Err(error) => tracing::error!(%error, "the configuration can't be reloaded yet; trying again"),
         }
     }
@@ -261,12 +260,12 @@ impl WorkspacesState {
         for workspace in runs {
             self.wake(myself, workspace).await?;
         }
-        // one without an actor has nothing that could go on
+        // A workspace without an actor has no runs to advance.
         workspaces.into_iter().for_each(|workspace| self.request(workspace));
         Ok(())
     }
 
-    /// Sees that the workspace has an actor, and has it reconcile.
+    /// Reconciles the workspace, spawning its actor if needed.
     async fn wake(
         &mut self,
         myself: &ActorRef<WorkspacesMessage>,
@@ -275,21 +274,20 @@ impl WorkspacesState {
         if self.children.get(&workspace).is_some() {
             self.request(workspace);
         } else {
-            // it begins with that
+            // A new actor reconciles on startup.
             self.children.ensure(myself, &workspace).await?;
         }
         Ok(())
     }
 
-    /// Has the workspace's actor reconcile, if there is one. However often that is asked for before it does, it does so
-    /// once more at most.
+    /// Sends `Reconcile` to the workspace's actor, if any. Requests made while one is in flight are coalesced.
     fn request(&mut self, workspace: WorkspaceId) {
         let Some(actor) = self.children.get(&workspace) else { return };
         match self.asked.entry(workspace) {
             hash_map::Entry::Occupied(mut again) => *again.get_mut() = true,
             hash_map::Entry::Vacant(asked) => {
                 asked.insert(false);
-                // one that has just ended is started again if there is something to do
+                // An actor that has just exited is respawned if work remains.
                 let _ = actor.send_message(WorkspaceMessage::Reconcile);
             }
         }
@@ -304,7 +302,7 @@ impl WorkspacesState {
         granted
     }
 
-    /// Tells workspaces which of their runs have a slot and do not use it yet.
+    /// Notifies workspaces of their granted but unused slots.
     fn grant(&self, workspaces: BTreeSet<WorkspaceId>) {
         for workspace in workspaces {
             let runs = self.context.slots.borrow().granted(workspace);
@@ -315,7 +313,7 @@ impl WorkspacesState {
     }
 }
 
-/// The slots as they are when nothing was told yet: what executes has one, before anything else may start.
+/// Builds the initial slots. Executing runs get theirs before any other run can start.
 async fn occupied(context: &Context) -> Result<Slots, store::Error> {
     let mut slots = Slots::new(slot_limits(&context.config()));
     let mut entries: HashMap<WorkspaceId, Vec<_>> = HashMap::new();
@@ -335,8 +333,7 @@ async fn occupied(context: &Context) -> Result<Slots, store::Error> {
     Ok(slots)
 }
 
-/// Brings what was committed to the supervisor, which is the one way for it to hear of that. What comes while a message
-/// waits to be handled is one message more, however much it is.
+/// Forwards store commits to the supervisor, batching those that arrive while a message is in flight.
 async fn listen(mut changes: broadcast::Receiver<Change>, supervisor: ActorRef<WorkspacesMessage>) {
     loop {
         let mut changed = Changes::default();
@@ -356,7 +353,7 @@ async fn listen(mut changes: broadcast::Receiver<Change>, supervisor: ActorRef<W
         if supervisor.send_message(WorkspacesMessage::Changed(changed, handled)).is_err() {
             return;
         }
-        // one that failed in it is restarted, and reads everything then
+        // If the supervisor fails, it rereads everything on restart.
         let _ = done.await;
     }
 }
@@ -365,11 +362,11 @@ async fn watch_configuration(
     mut directory: watch::Receiver<Arc<Directory>>,
     supervisor: ActorRef<WorkspacesMessage>,
 ) {
-    // a change that came before this counts
+    // The first notification always counts as a change.
     let mut config = None;
     while directory.changed().await.is_ok() {
         let now = directory.borrow_and_update().config.clone();
-        // the rest of the directory is asked at the moment of each decision
+        // Other authorization data is read at each decision.
         if config.as_ref().is_some_and(|config| Arc::ptr_eq(&now, config)) {
             continue;
         }

@@ -27,7 +27,7 @@ pub(super) struct Posted {
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 enum Taker {
-    /// Any agent of the pool, or those with this site.
+    /// Any agent of the pool, optionally restricted to one site (platform and data directory).
     Any(Option<String>),
     Claimant(AgentId),
     Nobody,
@@ -49,7 +49,7 @@ pub(super) fn required_site(record: &JobRecord) -> Option<&str> {
     record.site.as_deref().filter(|_| record.job.stage == Stage::Apply)
 }
 
-/// What the runs of each pool wait for, according to its launcher.
+/// Wait reasons reported by launchers, by pool and run.
 type Notes = HashMap<AgentPoolId, HashMap<RunId, String>>;
 
 pub(crate) struct Board {

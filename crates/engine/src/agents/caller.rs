@@ -34,25 +34,25 @@ pub enum AgentError {
     /// The token is not a valid pool token.
     #[error("the token is not a valid agent pool token")]
     Unauthorized,
-    /// Repeating the request cannot help.
+    /// The request is invalid, and must not be retried.
     #[error("{0}")]
     Rejected(String),
-    /// The job does not exist, is over, or belongs to another agent.
+    /// The job does not exist, has ended, or belongs to another agent.
     #[error("the job is not assigned to this agent")]
     Withdrawn,
-    /// The daemon failed.
+    /// A store operation failed.
     #[error(transparent)]
     Store(#[from] store::Error),
-    /// The daemon failed.
+    /// The daemon could not prepare the stage or handle its files.
     #[error(transparent)]
     Stage(#[from] StageError),
 }
 
 impl Engine {
-    /// `key` is the agent's own secret, so no agent can act as another one of its pool.
+    /// Authenticates an agent. `key` is the agent's own secret, which prevents impersonation within a pool.
     ///
     /// # Errors
-    /// [`AgentError::Unauthorized`], or [`AgentError::Rejected`] for another protocol version or a missing key.
+    /// [`AgentError::Unauthorized`], or [`AgentError::Rejected`] for an unsupported protocol version or a missing key.
     pub fn admit_agent(&self, token: &str, version: &str, key: &str) -> Result<AgentCaller, AgentError> {
         let digest = TokenDigest::of(token);
         let of_pool = self.directory().pool_with(&digest, self.context.now());
@@ -96,7 +96,7 @@ impl AgentCaller {
         record.filter(|record| record.job.belongs_to(self.claim(ticket))).ok_or(AgentError::Withdrawn)
     }
 
-    /// Its name, for logs and messages.
+    /// Returns the agent's name, for logs and messages.
     pub(super) async fn name(&self, context: &Context) -> Result<String, store::Error> {
         name_of(context, self.id).await
     }

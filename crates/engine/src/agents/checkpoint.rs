@@ -16,10 +16,8 @@ use crate::Engine;
 use crate::runs::shared_files;
 
 impl Engine {
-    /// Makes a filled [job file](Self::begin_job_file) the apply's checkpoint, unless it is invalid or older than the last one.
-    ///
-    /// # Errors
-    /// [`AgentError`].
+    /// Stores an uploaded [job file](Self::begin_job_file) as the apply's checkpoint, unless it is invalid or older
+    /// than the last one.
     pub async fn store_checkpoint(
         &self,
         caller: AgentCaller,

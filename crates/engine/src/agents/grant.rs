@@ -29,11 +29,7 @@ pub enum JobInput {
 }
 
 impl Engine {
-    /// Lets the agent execute a job that it has claimed, and launches the run's stage in the same transaction. A repeated request
-    /// gets the same answer.
-    ///
-    /// # Errors
-    /// [`AgentError`].
+    /// Starts a claimed job, and launches the run's stage in the same transaction. Idempotent.
     pub async fn start_job(&self, caller: AgentCaller, ticket: Ticket) -> Result<Grant, AgentError> {
         let grant = self.grant_job(caller, ticket).await?;
         self.context.store.mark_launch(ticket.run, ticket.stage).await?;
@@ -47,7 +43,7 @@ impl Engine {
         let run_dir = RunDir::new(&context.data_dir, ticket.run);
         match record.job.state {
             JobState::Claimed(..) => {}
-            // the agent has restarted, or missed the reply
+            // The agent has restarted, or missed the reply.
             JobState::Started(..) => return stored(context, ticket)?.ok_or(AgentError::Withdrawn),
             _ => return Err(AgentError::Withdrawn),
         }
@@ -82,7 +78,7 @@ impl Engine {
         };
         let update = JobUpdate { log_start: Some(log_start), launch: Some(launch), ..JobUpdate::default() };
         if change(JobEvent::Start(claim), update).await?.is_none() {
-            // the run may have been canceled and cleaned up while its secrets were written
+            // The run may have been canceled and cleaned up while its secrets were written.
             let run = context.store.run(run.id).await?;
             if run.state.is_final() {
                 context.clean_up(run.id, run.logs.into_keys().collect()).await;
@@ -138,7 +134,7 @@ impl Engine {
         Ok(())
     }
 
-    /// One of the files that the job's spec names.
+    /// Opens an input file listed in the job's spec.
     ///
     /// # Errors
     /// [`AgentError::Withdrawn`] for any other file.
@@ -230,7 +226,7 @@ async fn save(
     let (stage, path) = (record.job.stage, run_dir.job(record.job.stage));
     write_sealed(&context.cipher(), &path, grant)
         .map_err(|error| StageError::file("write", &path, &error))?;
-    // the daemon masks them in the plan
+    // The daemon needs the identity tokens to mask them in the plan.
     identity::provide(&grant.spec.identity, run_dir, &mut Default::default())?;
     let (run_dir, earlier_start) = (run_dir.clone(), record.log_start);
     blocking(move || {

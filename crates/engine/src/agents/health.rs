@@ -1,4 +1,4 @@
-//! What agents last reported about their jobs and disks. It is only in memory, because later requests replace it.
+//! The job and disk health that agents last reported. Held only in memory, because each poll refreshes it.
 
 use std::collections::HashMap;
 
@@ -16,7 +16,7 @@ pub(super) struct Health {
     disk_problems: HashMap<AgentId, (AgentPoolId, Timestamp, Stall)>,
 }
 
-/// An agent's text is untrusted.
+/// Builds a stall from an agent's untrusted text, which is truncated and escaped.
 pub(super) fn agent_stall(name: &str, cause: &str) -> Stall {
     Stall { machine: format!("agent {name}"), cause: text::escaped(&format!("{cause:.500}")) }
 }

@@ -20,7 +20,7 @@ use crate::{Engine, Refusal, identity};
 /// An open job of a pool.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PoolJob {
-    /// Its current claim, or the next one if it is offered.
+    /// The job's current claim, or the next one if it is offered.
     pub ticket: Ticket,
     /// Offered, claimed or started.
     pub state: JobState,
@@ -62,10 +62,7 @@ impl Engine {
         Ok(JobSigner(identity::signer(&self.context).await?.job_key.clone()))
     }
 
-    /// The open jobs of a pool of the config file, the most urgent first.
-    ///
-    /// # Errors
-    /// Of the store.
+    /// Returns the open jobs of a config file pool, most urgent first.
     pub async fn jobs_of_pool(&self, pool: &str) -> Result<Vec<PoolJob>, store::Error> {
         let (pool, mut records) = (pool_of_file(pool), self.context.store.open_jobs().await?);
         records.retain(|record| record.pool == pool);
@@ -81,10 +78,7 @@ impl Engine {
         Ok(records.iter().map(job).collect())
     }
 
-    /// Ends the run with this error, unless the job is no longer offered.
-    ///
-    /// # Errors
-    /// The daemon failed.
+    /// Fails the run with the error `why`, unless the job is no longer offered.
     pub async fn refuse_job(&self, ticket: Ticket, why: String) -> Result<(), AgentError> {
         let (context, Ticket { run, stage, .. }) = (&*self.context, ticket);
         let record = context.store.job(run, stage).await?;
@@ -97,12 +91,12 @@ impl Engine {
         Ok(())
     }
 
-    /// Replaces what the runs of a pool wait for. Each text completes "it waits for …".
+    /// Replaces the wait reasons of a pool's runs. Each completes the sentence "it waits for …".
     pub fn explain_jobs(&self, pool: &str, notes: HashMap<RunId, String>) {
         self.context.agents.notes().insert(pool_of_file(pool), notes);
     }
 
-    /// What the launcher of the run's pool says that it waits for.
+    /// Returns the wait reason that the pool's launcher reported for the run.
     pub fn job_note(&self, run: &Run) -> Option<String> {
         let pool = run.options.agent_pool.as_ref()?;
         if run.entry().awaits_agent().is_none() && run.state.execution().is_none() {

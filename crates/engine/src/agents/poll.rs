@@ -17,10 +17,7 @@ use crate::context::Context;
 const RECORD_EVERY: SignedDuration = SignedDuration::from_secs(50);
 
 impl Engine {
-    /// Answers a poll. Dropping the future loses nothing.
-    ///
-    /// # Errors
-    /// [`AgentError`].
+    /// Handles an agent's long poll. Cancel-safe.
     pub async fn poll_for_agent(&self, caller: AgentCaller, poll: Poll) -> Result<News, AgentError> {
         let context = &*self.context;
         let description = describe(&poll).map_err(AgentError::Rejected)?;
@@ -173,7 +170,7 @@ async fn renew(
 ) -> Result<Option<Order>, AgentError> {
     Ok(match (state, ticket.stage) {
         (Some(JobState::Claimed(..) | JobState::Started(..)), _) => {
-            // a force-cancel ends within one lease, whatever the agent does
+            // A force-cancel ends within one lease, whatever the agent does.
             if posted != Some(Order::Kill) {
                 let event = JobEvent::Renew(caller.claim(ticket));
                 context
@@ -185,13 +182,13 @@ async fn renew(
         }
         (Some(JobState::Ended(_)), _) => None,
         (Some(JobState::Lost(_)), Stage::Apply) => Some(Order::Interrupt),
-        // after a restore, the daemon may not know an apply that is running
+        // After a restore, the daemon may not know an apply that is running.
         (_, Stage::Apply) => None,
         _ => Some(Order::Kill),
     })
 }
 
-/// `undelivered`: a claim of this agent that its poll does not list, because a reply was lost.
+/// Claims a job for the agent. `undelivered` is an earlier claim whose response was lost.
 async fn claim(
     context: &Context,
     caller: AgentCaller,
@@ -238,7 +235,7 @@ async fn claim_own(
                 context.store.change_job(run, stage, JobEvent::Claim(caller.id), context.now(), update);
             claimed.await?.ok_or(AgentError::Withdrawn)?.job
         }
-        // the state of a lost apply is still wanted
+        // The state of a lost apply is still wanted.
         (JobState::Claimed(..) | JobState::Started(..), _) | (JobState::Lost(_), Stage::Apply) => record.job,
         (JobState::Ended(_) | JobState::Revoked | JobState::Lost(_), _) => {
             return Err(AgentError::Unauthorized);

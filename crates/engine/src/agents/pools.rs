@@ -23,7 +23,8 @@ impl Context {
         }
     }
 
-    /// The pool, if this workspace may use it now. Pools of the config file are for its workspaces alone, except the cluster's.
+    /// Returns the pool if the workspace may use it. Config file pools serve only config file workspaces, except the
+    /// cluster's pool.
     pub(crate) async fn pool_for(
         &self,
         workspace: &Workspace,
@@ -46,7 +47,7 @@ impl Context {
         Ok(ChosenPool { id, name: name.ok_or_else(gone)? })
     }
 
-    /// `workspace` is `None` for one that is being created.
+    /// Returns an API-managed pool if the workspace may use it. `workspace` is `None` during its creation.
     pub(crate) async fn stored_pool_for(
         &self,
         organization: OrganizationId,

@@ -18,10 +18,7 @@ use crate::runs::shared_files;
 use crate::{Engine, fault, stage};
 
 impl Engine {
-    /// Writes a chunk at this offset of the job's output, unless that would leave a gap. Returns how many bytes there are.
-    ///
-    /// # Errors
-    /// [`AgentError`].
+    /// Writes a chunk of the job's log at `offset`, unless that would leave a gap. Returns the length received so far.
     pub async fn append_job_log(
         &self,
         caller: AgentCaller,
@@ -49,10 +46,8 @@ impl Engine {
         Ok(blocking(append).await?)
     }
 
-    /// A file for the job's result. The caller fills and finishes it.
-    ///
-    /// # Errors
-    /// [`AgentError`]; `None` if the result is stored already.
+    /// Starts the upload of a result file, which the caller writes and finishes. Returns `None` if the result is
+    /// already stored.
     pub async fn begin_job_file(
         &self,
         caller: AgentCaller,
@@ -68,10 +63,7 @@ impl Engine {
         Ok(is_wanted.then(|| Incoming::begin(&self.run_dir(ticket.run))).transpose()?)
     }
 
-    /// Stores the job's result. The run's driver concludes the stage from it.
-    ///
-    /// # Errors
-    /// [`AgentError`].
+    /// Stores the job's result, from which the run's driver concludes the stage.
     pub async fn end_job(
         &self,
         caller: AgentCaller,
@@ -95,7 +87,7 @@ impl Engine {
             Disposition::Store | Disposition::Defer => return Ok(Receipt::Incomplete),
             Disposition::StoreLate => {
                 let run = context.store.run(ticket.run).await?;
-                // its driver locks the workspace first
+                // Its driver locks the workspace first.
                 if !has_files || !run.state.is_final() {
                     return Ok(Receipt::Incomplete);
                 }
@@ -149,7 +141,7 @@ async fn store_late(context: &Context, run: &Run, executed: Box<Executed>) -> Re
         stage::conclude_late(context, run, &ended).await
     };
     match stored.await {
-        // the agent keeps its copy
+        // The agent keeps its copy.
         Err(StageError::Impossible(error)) => {
             tracing::error!(%error, run = %run.id, "cannot store the late state of an apply");
             Err(AgentError::Withdrawn)

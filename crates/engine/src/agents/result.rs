@@ -21,7 +21,7 @@ pub(super) fn decode(record: &JobRecord) -> Result<JobResult, StageError> {
         .map_err(|error| StageError::Impossible(format!("the agent's result is damaged: {error}")))
 }
 
-/// Puts its files where a local execution leaves them.
+/// Unpacks the result's files into the layout of a local execution.
 pub(super) async fn unpack(
     context: &Context,
     run: RunId,

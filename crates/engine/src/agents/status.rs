@@ -10,23 +10,23 @@ use store::{Agent, AgentPool};
 use crate::Engine;
 use crate::directory::pool_of_file;
 
-/// An agent that was not recorded for this long has missed several polls.
+/// An agent not seen for this long has missed several polls.
 const SILENCE: SignedDuration = SignedDuration::from_secs(120);
 
 /// A pool with its agents.
 #[derive(Debug, Clone)]
 pub struct PoolStatus {
-    /// The pool.
+    /// The pool's ID.
     pub id: AgentPoolId,
-    /// Its organization.
+    /// The organization that owns the pool.
     pub organization: OrganizationId,
-    /// Its name.
+    /// The pool's name.
     pub name: String,
     /// Whether the config file defines it.
     pub in_config_file: bool,
     /// The jobs that no agent has claimed.
     pub queued_jobs: usize,
-    /// By name, each with its status and its number of jobs.
+    /// The agents, sorted by name, each with its status and job count.
     pub agents: Vec<(Agent, AgentStatus, usize)>,
 }
 
@@ -45,10 +45,7 @@ fn status(agent: &Agent, jobs: usize, now: Timestamp) -> AgentStatus {
 }
 
 impl Engine {
-    /// The pools of all organizations: those of the config file first.
-    ///
-    /// # Errors
-    /// Of the store.
+    /// Returns the pools of all organizations, config file pools first.
     pub async fn agent_pools(&self) -> Result<Vec<PoolStatus>, store::Error> {
         let (store, config) = (&self.context.store, self.config());
         let of_file = config
@@ -69,7 +66,7 @@ impl Engine {
         let on_kubernetes: Vec<_> = on_kubernetes.map(|pool| pool_of_file(&pool.name)).collect();
         for agent in agents {
             let jobs = jobs.get(&agent.id).copied().unwrap_or_default();
-            // a pod ends with its job
+            // A pod ends with its job.
             if jobs == 0 && on_kubernetes.contains(&agent.pool) {
                 continue;
             }

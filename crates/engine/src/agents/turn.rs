@@ -1,4 +1,4 @@
-//! What a run's driver does about a stage that an agent executes.
+//! The driver's turn for a stage that runs on an agent.
 
 use lifecycle::job::{JobEvent, JobState, LEASE};
 use lifecycle::waiting::Stall;
@@ -14,19 +14,19 @@ use super::health::agent_stall;
 use super::result;
 use crate::context::Context;
 
-/// Where the stage is.
+/// The progress of a delegated stage.
 pub(crate) enum Progress {
-    /// Its job has just changed.
+    /// The job has just changed.
     Changed,
-    /// An agent is awaited, is working, or has this fault.
+    /// The job is queued or running, and possibly stalled.
     Waiting(Option<Stall>),
-    /// It cannot be executed, for this reason.
+    /// The stage cannot be executed, for this reason.
     Refused(String),
-    /// It is over, and its files are in the run's directory.
+    /// The stage has ended, and its files are in the run directory.
     Ended(Ended),
 }
 
-/// Offers the stage, passes on the run's wish, and expires leases. `may_start` is false if nothing may be launched any more.
+/// Offers the stage to agents, forwards cancel requests, and expires leases. Launches nothing unless `may_start`.
 pub(crate) async fn turn(
     context: &Context,
     run: &Run,
@@ -90,7 +90,7 @@ pub(crate) async fn turn(
             progress => progress,
         },
         JobState::Lost(agent) => {
-            // a restored data directory has none
+            // The run directory is missing after a restore.
             create_directory(RunDir::new(&context.data_dir, run.id).root())?;
             let name = name_of(context, agent).await?;
             Ok(Progress::Ended(Ended::Unknown(format!("agent {name} did not report a result"))))
@@ -114,7 +114,7 @@ async fn stall(context: &Context, run: &Run, record: &JobRecord) -> Result<Optio
     })
 }
 
-/// Withdraws the offers of a run that is over.
+/// Revokes the unstarted jobs of a finished run.
 pub(crate) async fn withdraw(context: &Context, run: &Run) -> Result<(), store::Error> {
     context.agents.remove(run.id);
     for stage in [Stage::Plan, Stage::Apply] {

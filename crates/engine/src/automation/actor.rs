@@ -23,7 +23,7 @@ pub(crate) struct Automation;
 
 pub(crate) struct AutomationState {
     context: Arc<Context>,
-    /// Dropping it ends them all.
+    /// Background tasks, aborted on drop.
     tasks: JoinSet<()>,
     repositories: HashMap<String, (Arc<Live>, AbortHandle)>,
     fetch_permits: Arc<Semaphore>,

@@ -1,4 +1,4 @@
-//! Asks git what merging a pull request would change.
+//! Determines which workspaces a pull request's merge would affect.
 
 use automation::{Analysis, Impact, Merge, Observed, PullRequest};
 use lifecycle::StageError;
@@ -10,7 +10,7 @@ use super::triggers::Diffs;
 use crate::context::Context;
 
 impl PullRequests<'_> {
-    /// `base` is the current commit of the target branch.
+    /// Merges the pull request into `base`, the tip of its target branch, and finds the affected workspaces.
     pub(super) async fn analyze(
         &self,
         record: &PullRequest,

@@ -17,7 +17,7 @@ use super::watched::Repository;
 use crate::context::Context;
 use crate::logs::secrets;
 
-/// For each workspace.
+/// The maximum number of lines per workspace.
 const MAX_LINES: usize = 100;
 /// How many plans are read for one comment.
 const MAX_PLANS: usize = 100;

@@ -26,7 +26,7 @@ const PUSH_KEPT: SignedDuration = SignedDuration::from_hours(1);
 const REFUSED_KEPT: Duration = Duration::from_hours(24);
 /// A pass starts no further request after this long.
 const PASS: Duration = Duration::from_millis(500);
-/// So many transient failures in a row are an outage.
+/// The number of consecutive transient failures that counts as an outage.
 const MAX_FAILURES: u32 = 5;
 /// While a pull request's runs are active, its comment on GitHub is written at most this often in each `EDIT_PERIOD`.
 const MAX_EDITS: u32 = 3;

@@ -51,7 +51,7 @@ pub(super) async fn start_requested(context: &Context, registry: &Registry) -> R
         }
     }
     let running: HashSet<WorkspaceId> = runs.values().map(|run| run.workspace).collect();
-    // a pool without agents must not stop the checks of other workspaces
+    // A pool without agents must not stop the checks of other workspaces.
     let active = runs.values().filter(|run| !run.state.is_final() && run.entry().awaits_agent().is_none());
     let mut room = context.config().server.max_concurrent_drift_checks.saturating_sub(active.count());
     requested.sort_by_key(|(_, request)| request.at);
@@ -108,7 +108,7 @@ pub(super) async fn postpone(context: &Context, id: WorkspaceId, why: &str) -> R
     context.store.track_for(Some(id), vec![unknown.saved(id)]).await
 }
 
-/// Says whether there was anything to check.
+/// Queues a drift check. Returns `false` if nothing has been applied.
 async fn start(
     context: &Context,
     workspace: &Workspace,
@@ -156,8 +156,8 @@ fn needs_apply(change: Hazard) -> String {
     format!("{change} since the last apply; apply a run to resume checks")
 }
 
-/// Records the result of a check that has ended, and requests a check after an apply that may have changed the result. Returns the
-/// assessment that this entry produced. Doing it again changes nothing.
+/// Records the result of a finished check, or requests a check after an apply that may have changed it. Returns the
+/// assessment that this entry produced. Idempotent.
 pub(crate) async fn follow(
     context: &Context,
     entry: &JournalEntry,
@@ -191,7 +191,7 @@ pub(crate) async fn follow(
     Ok(Some(assessment))
 }
 
-/// What a finished check found, or why it found nothing.
+/// Returns a finished check's findings, or the reason it has none.
 pub(super) async fn findings(context: &Context, run: &Run) -> Result<Result<Findings, String>, store::Error> {
     if !matches!(run.state, State::PlannedAndFinished | State::NoChanges) {
         return Ok(Err(run.error.clone().unwrap_or_else(|| "the check was canceled".to_owned())));
@@ -240,7 +240,7 @@ impl Assessment {
         (self.gap != Some(Gap::Skipped)).then_some(self.run)
     }
 
-    /// The notification triggers for what is new in it, each with its title.
+    /// Returns the notification triggers and titles for new findings.
     pub(crate) fn news(&self) -> Vec<(&'static str, &'static str)> {
         let before = self.known_before.clone().unwrap_or_default();
         let Ok(now) = &self.result else {
@@ -265,7 +265,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_finding_is_announced_once_even_if_a_check_fails_in_between() {
+    fn finding_notifies_once_across_failed_checks() {
         let drifted = || Ok(Findings { drifted: 1, ..Findings::default() });
         let failed = || Err("no credentials".to_owned());
         let checks = [

@@ -2,7 +2,7 @@
 
 use crate::Refusal;
 
-/// Each of these may pass, so the work is tried again.
+/// An error while following a repository. All variants are retried.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum Error {
     #[error(transparent)]

@@ -19,11 +19,11 @@ pub struct Explanation {
     pub follows: String,
     /// When the repository was last fetched.
     pub fetched_at: Option<Timestamp>,
-    /// What currently fails: fetching, listing pull requests or reporting.
+    /// Current errors from fetching, listing pull requests or reporting.
     pub errors: Vec<String>,
     /// The workspace's current commit.
     pub commit: Option<String>,
-    /// What was decided for it, and why.
+    /// The decision for that commit, with its reason.
     pub decision: Option<String>,
     /// The trigger paths at that commit, each with its reason.
     pub trigger_paths: Vec<(String, String)>,
@@ -31,18 +31,18 @@ pub struct Explanation {
     pub pull_requests: Vec<PullRequestStatus>,
 }
 
-/// What an open pull request means for one workspace.
+/// The status of an open pull request in one workspace.
 #[derive(Debug)]
 pub struct PullRequestStatus {
-    /// Its number, title and page.
+    /// The pull request's number, title and URL.
     pub link: PullRequestLink,
-    /// Its head.
+    /// The head commit.
     pub commit: String,
-    /// How its plan stands.
+    /// The status of the plan.
     pub outcome: Outcome,
-    /// Why it affects the workspace.
+    /// Why the pull request affects the workspace.
     pub reason: Option<String>,
-    /// Its plan's run.
+    /// The run that plans the pull request.
     pub run: Option<RunId>,
 }
 

@@ -18,9 +18,9 @@ use crate::actors::supervise::jitter;
 use crate::context::Context;
 use crate::measure;
 
-/// The least time between the starts of two fetches, however many webhooks arrive.
+/// The minimum interval between fetches, however many webhooks arrive.
 const FETCH_GAP: Duration = Duration::from_millis(200);
-/// The same for passes over pull requests, which may call the forge's API.
+/// The minimum interval between pull request reconciliations, which may call the forge's API.
 const RECONCILE_GAP: Duration = Duration::from_secs(1);
 /// After this long, a slow fetch no longer keeps other repositories waiting.
 const SLOW_FETCH: Duration = Duration::from_secs(10);
@@ -95,7 +95,7 @@ async fn fetch(context: &Context, repository: &Repository, permits: &Semaphore) 
     pushes::follow(context, repository, Arc::new(fetched?)).await
 }
 
-/// A loop of its own, so that a long history of tags delays no run.
+/// Publishes module versions in a separate loop, so that a long tag history does not delay runs.
 async fn publish_for_ever(context: &Context, key: &str, live: &Live) {
     let mut reported = HashSet::new();
     loop {
@@ -160,7 +160,7 @@ async fn reconcile_for_ever(context: &Context, key: &str, live: &Live, publish: 
     }
 }
 
-/// A loop of its own, so that slow or paced writes delay no plan.
+/// Sends reports in a separate loop, so that slow or rate-limited writes do not delay plans.
 async fn report_for_ever(context: &Context, key: &str, live: &Live, mut latest: watch::Receiver<Latest>) {
     let (mut reporter, mut outages, mut next_pass) = (Reporter::default(), 0, None);
     loop {
@@ -200,7 +200,7 @@ fn outage_pause(context: &Context, error: &Error, outages: u32) -> Duration {
     remaining.unwrap_or(Duration::MAX).clamp(retry_pause(1), retry_pause(outages))
 }
 
-/// Waits for a time, or forever.
+/// Sleeps until `time`, or forever if it is `None`.
 async fn reached(time: Option<Instant>) {
     match time {
         Some(time) => sleep_until(time).await,

@@ -16,7 +16,7 @@ use super::pull_requests::PullRequests;
 const GRACE: Duration = Duration::from_secs(5);
 const GRACE_POLL: Duration = Duration::from_secs(1);
 
-/// By merge request number.
+/// Pipeline lookups, keyed by merge request number.
 #[derive(Default)]
 pub(super) struct HeadPipelines(HashMap<u64, Lookup>);
 

@@ -24,7 +24,7 @@ const FETCH_TIME_LIMIT: Duration = Duration::from_secs(5);
 
 /// A module that the caller may read.
 pub struct RegistryModule {
-    /// Its block.
+    /// The module's block in the config file.
     pub config: ModuleConfig,
     /// Its repository's `owner/name`, or URL without credentials.
     pub repository: String,
@@ -99,7 +99,7 @@ impl RegistryModule {
         self.live.fetches.error().or_else(|| self.live.publications.error()).or_else(unfetched)
     }
 
-    /// Its releases, newest first.
+    /// Returns the module's releases, newest first.
     pub fn releases(&self) -> BoxFuture<'_, Result<Vec<Release>, store::Error>> {
         Box::pin(publishing::releases(&self.context, &self.live, &self.config))
     }

@@ -82,10 +82,7 @@ impl Context {
 }
 
 impl Engine {
-    /// The workspaces in dependency order, each with the nearest of them that it depends on.
-    ///
-    /// # Errors
-    /// Of the store.
+    /// Returns the workspaces in dependency order, each with its nearest dependencies within the set.
     pub async fn dependencies_among(
         &self,
         workspaces: &HashSet<WorkspaceId>,
@@ -93,10 +90,7 @@ impl Engine {
         Ok(self.context.registry().await?.dependencies.among(workspaces))
     }
 
-    /// Completes "it waits for …" if the run waits for an upstream workspace.
-    ///
-    /// # Errors
-    /// Of the store.
+    /// Describes the upstream run that blocks `run`, if any. The text completes "it waits for …".
     pub async fn upstream_wait(&self, run: &Run) -> Result<Option<String>, store::Error> {
         if run.state != State::Pending || !run.entry().is_ordered() {
             return Ok(None);

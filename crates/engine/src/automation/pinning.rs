@@ -1,4 +1,4 @@
-//! Gives a requested run its commit, and the restrictions that belong to that code.
+//! Pins a requested run to a commit, and applies that commit's trust restrictions.
 
 use std::time::Duration;
 
@@ -29,8 +29,8 @@ struct Draft<'a> {
     request: RunRequest,
 }
 
-/// Queues a run that a user, a run trigger or a schedule asks for. In a watched workspace it is pinned to the current commit. If the
-/// repository does not answer in time, the run fetches its ref when it starts.
+/// Queues a run for a user, run trigger or schedule. In a watched workspace, the run is pinned to the current commit.
+/// If that fetch times out, the run fetches its ref when it starts.
 pub(crate) async fn queue_current(
     context: &Context,
     workspace: &Workspace,
@@ -138,7 +138,7 @@ impl Draft<'_> {
         Ok(())
     }
 
-    /// A retry takes the place of the original in its change, unless it plans something else.
+    /// Adds a retry to the original run's change, unless their options differ.
     async fn join_change(&mut self, original: RunId) -> Result<(), store::Error> {
         let Some(original) = self.context.store.runs_with(&[original]).await?.remove(&original) else {
             return Ok(());
@@ -196,7 +196,7 @@ impl Draft<'_> {
         Ok(())
     }
 
-    /// Whether it plans what a push or a pull request would. No other run may change their statuses.
+    /// Whether the run has default plan options. Only such runs may update push and pull request statuses.
     fn is_plain(&self) -> bool {
         let RunRequest { options, destroy, .. } = &self.request;
         !destroy
@@ -205,7 +205,7 @@ impl Draft<'_> {
             && options.variables.is_empty()
     }
 
-    /// Lets the run take over the status of a push that has not been applied.
+    /// Reports the run under the commit status of an unapplied push.
     async fn report_as_repeat(&mut self) -> Result<(), store::Error> {
         let (Some((repository, watch)), Some(commit)) = (self.watched, &self.request.options.commit) else {
             return Ok(());

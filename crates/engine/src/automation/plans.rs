@@ -15,7 +15,8 @@ use crate::runs::queue::Asked;
 use crate::{Refusal, RunRequest};
 
 impl PullRequests<'_> {
-    /// Returns the record afterwards. `stored` already names each new run, so a crash cannot repeat one.
+    /// Cancels outdated runs, queues requested ones, and returns the updated record. `stored` already has each new
+    /// run's ID, so a crash cannot duplicate one.
     pub(super) async fn carry_out(&self, stored: &PullRequest) -> Result<PullRequest, store::Error> {
         let mut record = stored.clone();
         let why = if record.closed.is_some() {

@@ -59,7 +59,7 @@ pub(super) async fn publish(
     Ok(stored)
 }
 
-/// Publishes what is due, and logs each problem that is not yet in `reported`. A failure does not hold up other versions.
+/// Publishes pending versions, and logs each problem not yet in `reported`. One failure does not block other versions.
 pub(super) async fn publish_all(
     context: &Context,
     repository: &Repository,

@@ -1,4 +1,4 @@
-//! Keeps a record of what the forge says about each pull request.
+//! Syncs pull request records with the forge.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -44,7 +44,7 @@ impl<'a> PullRequests<'a> {
         Ok(records.into_iter().map(|record| (record.link.number, record)).collect())
     }
 
-    /// Brings the records and their plans in line with the forge. One pull request that fails does not hold up the others.
+    /// Syncs the records and their plans with the forge. One failing pull request does not block the others.
     pub(super) async fn list(&self) -> Result<(), Error> {
         let listed = self.read_forge().await;
         // The target branch can move while the forge's API is down.
@@ -173,7 +173,8 @@ impl<'a> PullRequests<'a> {
     }
 }
 
-/// Whoever can push a branch is trusted. Equal repository IDs do not show that: Gitea lets readers push to `refs/for/`.
+/// Whether the head is a branch tip, which proves push access. Equal repository IDs do not: Gitea lets readers push to
+/// `refs/for/`.
 fn is_branch_tip(listed: &forge::PullRequest, refs: &Refs) -> bool {
     listed.same_repository && refs.branches.get(&listed.head_branch) == Some(&listed.head)
 }

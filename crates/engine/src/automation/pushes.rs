@@ -21,7 +21,7 @@ use crate::{Refusal, RunRequest};
 /// The source of runs of pushes and pull requests, as in Terraform Enterprise.
 pub(super) const SOURCE: &str = "tfe-configuration-version";
 
-/// Runs that are queued side by side share their disk syncs.
+/// Runs that are queued concurrently share disk syncs.
 pub(super) const QUEUED_AT_ONCE: usize = 16;
 
 /// A push with more runs than this is recorded completely before any of them starts.

@@ -1,4 +1,4 @@
-//! What is stored about schedules and drift.
+//! Stored records for schedules and drift detection.
 
 use automation::Cursor;
 use jiff::Timestamp;
@@ -24,7 +24,7 @@ pub(super) fn is_in_use(registry: &Registry, kind: &str, owner: &str) -> bool {
 /// When a schedule was last handled.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Fired {
-    /// Empty for drift detection.
+    /// The schedule's name. Empty for drift detection.
     pub(super) name: String,
     pub(super) schedule: String,
     pub(super) at: Timestamp,
@@ -60,7 +60,7 @@ impl Tracked for CheckRunning {
     const KIND: &'static str = "drift-check";
 }
 
-/// What changes when a workspace's state does.
+/// The state version and last apply, used to detect a state change during a check.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Basis {
     pub(super) state: Option<StateVersionId>,
@@ -70,15 +70,15 @@ pub(super) struct Basis {
 /// The result of a drift check.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Assessment {
-    /// The run that checked.
+    /// The run that performed the check.
     pub run: RunId,
-    /// When it ended.
+    /// When the check ended.
     pub at: Timestamp,
-    /// What it found, or why the drift is unknown.
+    /// The findings, or the reason why drift is unknown.
     pub result: Result<Findings, String>,
-    /// The findings of the newest check that succeeded before it.
+    /// The findings of the previous successful check.
     pub(crate) known_before: Option<Findings>,
-    /// Whether the check before it failed.
+    /// Whether the previous check failed.
     pub(crate) failed_before: bool,
     /// Set if the drift is unknown although no check failed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -89,9 +89,9 @@ pub struct Assessment {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub(crate) enum Gap {
-    /// It is waiting. The assessment retains the run and time of the previous check.
+    /// The check is waiting. The assessment retains the previous check's run and time.
     Postponed,
-    /// It could not start. No run has the assessment's ID.
+    /// The check could not start, so no run has the assessment's ID.
     Skipped,
 }
 

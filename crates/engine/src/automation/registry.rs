@@ -1,4 +1,4 @@
-//! Builds the [`Registry`] from the config file and the store, and removes what has left it.
+//! Builds the [`Registry`] from the config file and the store, and sweeps unwatched data.
 
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
@@ -18,7 +18,7 @@ use super::watched::{Live, OnPush, Registry, Repository, Timetable, Watch};
 use crate::context::Context;
 
 impl Context {
-    /// What is watched now.
+    /// Returns the current registry, rebuilding it if stale.
     pub(super) fn registry(&self) -> BoxFuture<'_, Result<Arc<Registry>, store::Error>> {
         Box::pin(async move {
             let mut built_from = self.watched.built_from.lock().await;
@@ -258,7 +258,7 @@ impl Builder<'_> {
 /// Deletes the records and mirrors of what is no longer watched.
 #[derive(Default)]
 pub(super) struct Sweeper {
-    /// What the previous sweep found unused. Waiting for a second one lets a reload be undone.
+    /// Entries that the previous sweep found unused. Deletion waits for a second sweep, so a reload can be undone.
     unused: HashSet<(String, String)>,
 }
 

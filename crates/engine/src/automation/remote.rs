@@ -25,14 +25,14 @@ const POLL_WITH_WEBHOOKS: Duration = Duration::from_mins(5);
 /// A repository's address.
 #[derive(Clone, PartialEq)]
 pub(crate) struct Remote {
-    /// It may contain credentials.
+    /// The clone URL, which may contain credentials.
     pub(crate) url: String,
     pub(crate) link: Option<Link>,
     /// The environment of the first workspace that uses it, which may configure git and ssh.
     pub(crate) environment: BTreeMap<String, String>,
 }
 
-/// A repository's place on a forge.
+/// A repository's forge connection and identifier.
 #[derive(Clone, PartialEq)]
 pub(crate) struct Link {
     pub(crate) connection: Arc<Connection>,
@@ -110,8 +110,8 @@ impl Remote {
         Self { url: source.url.clone(), link, environment }
     }
 
-    /// Names its mirror and its records. All workspaces of one repository share it, unless their organizations bring their own
-    /// credentials.
+    /// Returns the key of the repository's mirror and records. Workspaces share it, unless they use API-managed
+    /// connections with separate credentials.
     pub(super) fn key(&self) -> String {
         let identity = match &self.link {
             Some(Link { connection, identifier, tenant }) => {
@@ -180,16 +180,16 @@ impl Remote {
 /// The result of contacting one repository.
 #[derive(Debug)]
 pub struct ConnectionCheck {
-    /// Its `owner/name` or URL.
+    /// The repository's `owner/name` or URL.
     pub repository: String,
-    /// What works, or what does not.
+    /// A description of the verified access, or the error.
     pub result: Result<&'static str, String>,
 }
 
-/// What the config file needs from one repository.
+/// The access to a repository that the config file requires.
 struct Usage<'a> {
     remote: Remote,
-    /// Whether it gets statuses, which a repository of policies does not.
+    /// Whether commit statuses are posted. False for policy and module repositories.
     reports: bool,
     /// The branches whose pushes start runs.
     branches: BTreeSet<&'a str>,

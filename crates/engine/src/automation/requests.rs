@@ -1,4 +1,4 @@
-//! What users and forges can ask of watched repositories and drift detection.
+//! User and webhook requests for watched repositories and drift detection.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -17,15 +17,15 @@ use super::records::{Assessment, CheckRequested, CheckRunning};
 use super::watched::Repository;
 use crate::{Engine, Refusal};
 
-/// For each of a sync's steps.
+/// The timeout for each step of a sync.
 const SYNC_TIME_LIMIT: Duration = Duration::from_secs(25);
 
 /// The result of polling one repository.
 #[derive(Debug)]
 pub struct Synced {
-    /// Its `owner/name` or URL.
+    /// The repository's `owner/name` or URL.
     pub repository: String,
-    /// Why it failed.
+    /// The error, if polling failed.
     pub error: Option<String>,
 }
 
@@ -37,15 +37,12 @@ pub(super) fn not_watched(workspace: &Workspace) -> Refusal {
 }
 
 impl Engine {
-    /// The connection that a webhook URL names.
-    ///
-    /// # Errors
-    /// Of the store.
+    /// Looks up a connection by the name in its webhook URL.
     pub async fn connection(&self, name: &str) -> Result<Option<Arc<Connection>>, store::Error> {
         Ok(self.context.registry().await?.connections.get(name).cloned())
     }
 
-    /// Has the repository of a verified webhook fetched soon.
+    /// Requests a fetch of the repositories named by a verified webhook.
     pub fn take_hint(&self, connection: &Connection, hint: &Hint) {
         for repository in self.context.watched.latest().repositories.values() {
             let is_meant = repository.remote.link.as_ref().is_some_and(|link| {
@@ -67,11 +64,8 @@ impl Engine {
         }
     }
 
-    /// Polls the repositories of the organization's workspaces in which the user may queue runs, and waits until their runs are queued.
-    /// Also polls those of its modules, and waits until their new versions are published.
-    ///
-    /// # Errors
-    /// Of the store.
+    /// Polls the repositories of the organization's modules, and of the workspaces in which the user may queue runs.
+    /// Waits until the resulting runs are queued and versions are published.
     pub async fn sync(&self, user: &str, organization: OrganizationId) -> Result<Vec<Synced>, Refusal> {
         let registry = self.context.registry().await?;
         let mut repositories: HashMap<&str, &Repository> = HashMap::new();
@@ -181,10 +175,10 @@ impl Engine {
         }
     }
 
-    /// Has a workspace checked for drift as soon as it is idle.
+    /// Requests a drift check, which starts once the workspace is idle.
     ///
     /// # Errors
-    /// [`Refusal`]: no permission, no drift detection, or nothing applied.
+    /// [`Refusal`] if permission is missing, drift detection is disabled, or nothing has been applied.
     pub async fn request_drift_check(&self, user: &str, id: WorkspaceId) -> Result<(), Refusal> {
         let name = self.workspace_for(user, id, Action::QueueRun).await?.name;
         if self.context.registry().await?.drift_of(id).is_none() {
@@ -210,10 +204,7 @@ impl Engine {
         Ok(())
     }
 
-    /// The current drift results of these workspaces, or of all.
-    ///
-    /// # Errors
-    /// Of the store.
+    /// Returns the current drift results of `workspaces`, or of all workspaces if `None`.
     pub async fn assessments(
         &self,
         workspaces: Option<&[WorkspaceId]>,
@@ -232,10 +223,7 @@ impl Engine {
             .collect())
     }
 
-    /// The result of the drift check with this run ID, and its workspace.
-    ///
-    /// # Errors
-    /// Of the store.
+    /// Returns the workspace and result of the drift check with this run ID.
     pub async fn assessment(&self, run: RunId) -> Result<Option<(WorkspaceId, Assessment)>, store::Error> {
         let Some(run) = self.context.store.runs_with(&[run]).await?.remove(&run) else {
             // A check that could not be started has no run.

@@ -25,7 +25,8 @@ struct Reviewed {
     masked_json: Option<Digest>,
 }
 
-/// `plan` is the JSON of the run's new plan. `None` unless the run covers merged pull requests whose last commits had been planned.
+/// Compares the run's plan JSON with the reviewed plans. Returns `None` unless the run covers merged pull requests
+/// whose last commits were planned.
 pub(crate) async fn compare(
     context: &Context,
     run: &Run,

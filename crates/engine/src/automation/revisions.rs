@@ -12,7 +12,7 @@ use crate::Engine;
 use crate::context::Context;
 
 impl Context {
-    /// Why no workspace setting may apply the run's commit. See [`Candidate::lacks_review`] for the last argument.
+    /// Returns the reason, if any, why the run's commit must not be auto-applied. See [`Candidate::lacks_review`].
     pub(crate) async fn objection(
         &self,
         run: &Run,
@@ -120,10 +120,7 @@ impl Context {
 }
 
 impl Engine {
-    /// The commit that has changed the workspace's code since this unfinished run's, if there is one.
-    ///
-    /// # Errors
-    /// Of the store.
+    /// Returns the newer commit, if any, that changed the workspace's code after this unfinished run's commit.
     pub async fn newer_commit(&self, run: &Run) -> Result<Option<String>, store::Error> {
         self.context.newer_commit(run).await
     }

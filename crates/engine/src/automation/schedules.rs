@@ -54,7 +54,7 @@ pub(super) async fn run_for_ever(context: Arc<Context>) {
     }
 }
 
-/// Returns when to look again.
+/// Fires the due schedules, and returns when the next one is due.
 async fn fire_due(context: &Context, registry: &Registry) -> Result<Timestamp, store::Error> {
     let stored = context.store.tracked_of::<Fired>(None).await?;
     let mut records: HashMap<_, _> =

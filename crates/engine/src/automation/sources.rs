@@ -1,4 +1,4 @@
-//! What the stages of a run get from watched repositories.
+//! Clone URLs and policy sets from watched repositories.
 
 use std::time::Duration;
 

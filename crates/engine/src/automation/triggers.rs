@@ -7,7 +7,7 @@ use vcs::{Changes, Tree, Triggers};
 
 use super::watched::{Repository, Watch};
 
-/// Reads each tree and each diff once, however many workspaces ask.
+/// Caches trees and diffs across workspaces.
 pub(super) struct Diffs<'r> {
     repository: &'r Repository,
     trees: HashMap<String, Tree>,

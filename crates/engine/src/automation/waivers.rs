@@ -13,9 +13,9 @@ use crate::{Engine, Refusal};
 /// Whether the failed soft-mandatory policies of a pull request's plan can be overridden.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum PullRequestOverride {
-    /// They can.
+    /// The policies can be overridden.
     Possible,
-    /// They have been.
+    /// The policies have been overridden.
     Done,
     /// The pull request is closed, or has a newer plan.
     Outdated,
@@ -42,10 +42,8 @@ impl Engine {
         self.waive(user, &run, &workspace, Waiver::Order, comment).await
     }
 
-    /// `None` unless the run is a pull request's plan that failed soft-mandatory policies.
-    ///
-    /// # Errors
-    /// Of the store.
+    /// Returns the override status, or `None` unless the run is a pull request's plan that failed soft-mandatory
+    /// policies.
     pub async fn pull_request_override(
         &self,
         run: &Run,

@@ -1,4 +1,4 @@
-//! The repositories and schedules that the daemon looks after, as data.
+//! In-memory state of watched repositories and schedules.
 
 use std::collections::{BTreeMap, HashMap, HashSet};
 use std::sync::Arc;
@@ -52,20 +52,20 @@ impl Watched {
     }
 }
 
-/// Everything that is watched at one moment.
+/// A snapshot of all watched repositories and schedules.
 #[derive(Default)]
 pub(crate) struct Registry {
-    /// By the last segment of their webhook URLs.
+    /// Connections, keyed by the last segment of their webhook URL.
     pub(super) connections: HashMap<String, Arc<Connection>>,
-    /// By key.
+    /// Repositories, keyed by [`Remote::key`].
     pub(super) repositories: HashMap<String, Repository>,
     /// The repository key of each workspace that has one.
     pub(super) workspaces: HashMap<WorkspaceId, String>,
-    /// The same for policy sets, by name.
+    /// The repository key of each Git policy set, by name.
     pub(super) policy_sets: HashMap<String, String>,
     pub(super) timetables: HashMap<WorkspaceId, Timetable>,
     pub(super) dependencies: Dependencies,
-    /// Whether something could not be read, so that absence from here proves nothing.
+    /// Whether some entries could not be loaded, in which case unlisted data must not be swept.
     pub(super) incomplete: bool,
 }
 
@@ -91,7 +91,7 @@ pub(super) struct Timetable {
 pub(super) struct Repository {
     pub(super) key: String,
     pub(super) remote: Remote,
-    /// Set if the remote has a link.
+    /// The forge client, if the remote has a connection.
     pub(super) forge: Option<Arc<dyn ForgeApi>>,
     pub(super) watches: BTreeMap<WorkspaceId, Watch>,
     /// The registry modules that its tags publish, by name.
@@ -119,14 +119,14 @@ impl Repository {
 pub(super) struct Watch {
     pub(super) workspace: WorkspaceId,
     pub(super) name: String,
-    /// Its clone URL, without credentials.
+    /// The clone URL, without credentials.
     pub(super) url: String,
     pub(super) reference: String,
     pub(super) tags: Option<TagFilter>,
     pub(super) push: OnPush,
     /// Whether a newer push discards an unconfirmed plan.
     pub(super) supersede: bool,
-    /// `None` if every change affects it.
+    /// The root module and trigger paths, or `None` if every change triggers a run.
     pub(super) root: Option<Root>,
     pub(super) pull_requests: Option<PullRequestConfig>,
 }
@@ -262,7 +262,7 @@ impl Rounds {
         *self.requested.borrow()
     }
 
-    /// Records a round's result, and says whether it differs from the previous one.
+    /// Records a round's result, and returns whether it differs from the previous one.
     pub(super) fn finish(&self, number: u64, error: Option<&String>) -> bool {
         self.finished.send_replace((number, error.cloned())).1.as_ref() != error
     }

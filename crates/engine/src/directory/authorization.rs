@@ -10,7 +10,7 @@ use super::grants::KnownTeam;
 use super::principals::{ActingRun, Who};
 
 impl Directory {
-    /// The organizations that they see, in the order of their names.
+    /// Returns the organizations visible to the principal, sorted by name.
     pub fn organizations(&self, who: &str) -> Vec<OrganizationId> {
         let all = std::iter::once(OrganizationId::OF_FILE).chain(self.grants().organizations.keys().copied());
         let mut seen: Vec<_> =
@@ -19,7 +19,7 @@ impl Directory {
         seen
     }
 
-    /// What they may do in the organization.
+    /// Returns the principal's permissions in the organization.
     pub fn organization_rights(&self, who: &str, organization: OrganizationId) -> OrganizationRights {
         let is_file = organization == OrganizationId::OF_FILE;
         if !is_file && !self.grants().organizations.contains_key(&organization) {
@@ -37,9 +37,9 @@ impl Directory {
                     || invited.any(|of| of.contains(&organization));
                 if is_member { OrganizationRights::MEMBER } else { OrganizationRights::NONE }
             }
-            // it may do what the owners do, but for runs and states: see `workspace_rights`
+            // Organization tokens act as owners, except for runs and state: see `workspace_rights`.
             Who::Organization(id) if id == organization => return OrganizationRights::OWNER,
-            // the organization is there for them; which workspaces are is another question
+            // Run and task tokens see their organization. Workspace access is checked separately.
             Who::Run(acting) | Who::Task(_, acting) if acting.organization == organization => {
                 OrganizationRights::MEMBER
             }
@@ -49,7 +49,7 @@ impl Directory {
         self.teams_of(who, organization).iter().fold(own, |rights, team| rights | team.rights)
     }
 
-    /// What they may do in the project.
+    /// Returns the principal's permissions in the project.
     pub fn project_rights(
         &self,
         who: &str,
@@ -65,7 +65,7 @@ impl Directory {
             .fold(through_organization, |rights, (in_project, _)| rights | *in_project)
     }
 
-    /// What they may do with the variable set: through the organization, and through the project that it belongs to.
+    /// Returns the principal's permissions on a variable set, from its organization and its project.
     pub fn variable_set_rights(&self, who: &str, set: &Object<VariableSet>) -> OrganizationRights {
         let through_organization = self.organization_rights(who, set.organization);
         let Ok(project) = set.parent.parse() else { return through_organization };
@@ -79,7 +79,7 @@ impl Directory {
         .fold(through_organization, |rights, (_, there)| rights | there)
     }
 
-    /// What they may do in the workspace: what they have through the organization, the project and the workspace adds up.
+    /// Returns the principal's permissions in the workspace: the union of organization, project and workspace grants.
     pub fn workspace_rights(&self, who: &str, workspace: &Workspace) -> WorkspaceRights {
         if workspace.origin == Origin::Api && workspace.removed_at.is_some() {
             return WorkspaceRights::NONE;
@@ -91,7 +91,7 @@ impl Directory {
             Who::Task(_, acting) if acting.workspace == workspace.id => return ASKED,
             Who::Run(_) | Who::Task(..) => return WorkspaceRights::NONE,
             Who::Organization(organization) if organization == workspace.organization => return ORGANIZATION,
-            // a run that another triggered is applied by itself where its workspace allows that
+            // Lets the daemon's runs auto-apply where the workspace allows it.
             Who::User(DAEMON) => return WorkspaceRights::WRITE,
             _ => {}
         }
@@ -100,7 +100,7 @@ impl Directory {
         teams.iter().fold(through_organization, |rights, team| rights | self.rights_of_team(team, workspace))
     }
 
-    /// What a team has in the workspace and its project.
+    /// Returns a team's permissions from workspace and project grants.
     fn rights_of_team(&self, team: &KnownTeam, workspace: &Workspace) -> WorkspaceRights {
         let of_file =
             || self.config.level(&team.name, &workspace.name, &workspace.access).map(|level| level.rights());
@@ -111,7 +111,7 @@ impl Directory {
         [of_file, here, in_project].into_iter().flatten().fold(WorkspaceRights::NONE, WorkspaceRights::union)
     }
 
-    /// What they may do in each workspace of the project, as far as that comes from the organization and the project.
+    /// Returns the workspace permissions that the principal inherits from the organization and the project.
     pub fn rights_in_workspaces_of(
         &self,
         who: &str,
@@ -124,7 +124,7 @@ impl Directory {
         teams.iter().filter_map(of_team).fold(through_organization, WorkspaceRights::union)
     }
 
-    /// The workspaces whose runs may read the state of this one, as far as the API was told.
+    /// Returns the workspace's remote state consumers, as configured through the API.
     pub fn state_consumers(&self, workspace: WorkspaceId) -> Vec<WorkspaceId> {
         if self.grants().shared_in_project.contains(&workspace) {
             let project = self.grants().projects.get(&workspace);
@@ -135,7 +135,7 @@ impl Directory {
         self.grants().shared_with.get(&workspace).into_iter().flatten().copied().collect()
     }
 
-    /// Whether it depends on projects who may read which state: then it has to know of every new workspace.
+    /// Whether any workspace shares state with its project. If so, creating or moving a workspace requires a reload.
     pub(crate) fn knows_projects(&self) -> bool {
         !self.grants().shared_in_project.is_empty()
     }
@@ -159,8 +159,8 @@ impl Directory {
                 .is_some_and(|consumers| consumers.contains(&with.workspace))
     }
 
-    /// Whether they may delete the workspace although terraform still manages something by its state: who manages all
-    /// workspaces may, and its admins where the organization allows that.
+    /// Whether the principal may delete a workspace that still manages resources. Organization-wide managers always
+    /// may, and workspace admins may if the organization allows it.
     pub fn may_force_delete(&self, who: &str, workspace: &Workspace) -> bool {
         let organization = workspace.organization;
         let manages = OrganizationRights::MANAGE_WORKSPACES | OrganizationRights::MANAGE_PROJECTS;
@@ -170,13 +170,13 @@ impl Directory {
                 && self.workspace_rights(who, workspace).allows(Action::Manage)
     }
 
-    /// The workspaces of the organization that they may see.
+    /// Returns the organization's workspaces that are visible to the principal.
     pub fn visible(&self, who: &str, organization: OrganizationId) -> Visibility {
         let everywhere = self.organization_rights(who, organization).in_workspaces();
         match Who::of(who) {
             Who::Run(acting) | Who::Task(_, acting) => return Visibility::Workspaces(vec![acting.workspace]),
             _ if everywhere.allows(Action::Read) => {
-                // without others there is nothing to leave out
+                // With a single organization, no filter is needed.
                 let is_alone = self.grants().organizations.is_empty();
                 return if is_alone { Visibility::All } else { Visibility::Organization(organization) };
             }
@@ -195,7 +195,7 @@ impl Directory {
         Visibility::Any(vec![of_file, Visibility::Workspaces(workspaces), Visibility::Projects(projects)])
     }
 
-    /// Whether the team is there for them: secret ones are for their members and for who manages teams.
+    /// Whether the principal can see the team. Secret teams require membership or an organization permission.
     pub fn sees_team(&self, who: &str, team: &KnownTeam) -> bool {
         let rights = self.organization_rights(who, team.organization);
         let manages = OrganizationRights::MANAGE_TEAMS | OrganizationRights::ACCESS_SECRET_TEAMS;
@@ -205,12 +205,12 @@ impl Directory {
                 || self.teams_of(who, team.organization).iter().any(|own| own.id == team.id))
     }
 
-    /// Whether they may make, list and take back the tokens of this one.
+    /// Whether the principal may create, list and revoke the tokens of `whose`.
     pub fn may_manage_tokens_of(&self, who: &str, whose: Who<'_>) -> bool {
         match whose {
             Who::User(name) => name == who,
             Who::Organization(id) => self.organization_rights(who, id).contains(OrganizationRights::OWN),
-            // who manages pools: see `Engine::token_for`
+            // `Engine::token_for` handles agent pool tokens.
             Who::AgentPool(_) | Who::Run(_) | Who::Task(..) => false,
             Who::Team(id) => self.team(id).is_some_and(|team| {
                 let rights = self.organization_rights(who, team.organization);
@@ -221,15 +221,14 @@ impl Directory {
     }
 }
 
-/// What the token of a run may do in its workspace, and in those that share their state with it. Who may read a state may read how
-/// it came about.
+/// A run token's permissions in its own workspace, and in those that share state with it.
 const CONSUMER: WorkspaceRights =
     WorkspaceRights::READ_RUNS.union(WorkspaceRights::READ_OUTPUTS).union(WorkspaceRights::READ_STATE);
 
-/// What another system may do that is asked about a run of the workspace: read the plan, as JSON too.
+/// A run task token's permissions: reading runs and plan JSON.
 const ASKED: WorkspaceRights = WorkspaceRights::READ_RUNS.union(WorkspaceRights::READ_PLAN_JSON);
 
-/// What the token of an organization may do in its workspaces: manage them, and neither run them nor touch their states.
+/// An organization token's permissions: it manages workspaces, but cannot queue runs or access state.
 const ORGANIZATION: WorkspaceRights = WorkspaceRights::READ_RUNS
     .union(WorkspaceRights::READ_VARIABLES)
     .union(WorkspaceRights::WRITE_VARIABLES)

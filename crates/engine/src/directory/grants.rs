@@ -12,36 +12,36 @@ use store::{
     SignIn, Team, TeamAccess, TeamProjectAccess, Token,
 };
 
-/// The id of a team of the config file: its name makes it, so that it is the same on every start.
+/// Derives a stable ID from the name of a config file team.
 pub fn team_of_file(name: &str) -> TeamId {
     let digest = Digest::of(format!("team/{name}").as_bytes());
     TeamId::from_entropy(std::array::from_fn(|index| digest.as_bytes()[index]))
 }
 
-/// A team, wherever it was made.
+/// A team from the config file or the API.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct KnownTeam {
-    /// Its id.
+    /// The team's ID.
     pub id: TeamId,
-    /// Where it is.
+    /// The team's organization.
     pub organization: OrganizationId,
-    /// Unique in its organization.
+    /// The name, unique within the organization.
     pub name: String,
-    /// Whether it is the config file's.
+    /// Whether the config file defines the team.
     pub of_file: bool,
-    /// What its members may do in the organization.
+    /// The team's organization permissions.
     pub rights: OrganizationRights,
     /// Whether only its members see it.
     pub secret: bool,
-    /// Whether its members may make tokens for it.
+    /// Whether members may manage the team's tokens.
     pub members_make_tokens: bool,
-    /// What a provider of single sign-on calls it.
+    /// The team's ID at the single sign-on provider.
     pub sso: Option<String>,
 }
 
 impl KnownTeam {
-    /// What it takes to make tokens for it: they do what its members may do. Who those are in a team of the config file is for that to
-    /// say, so that only owners give others its rights.
+    /// Returns the permissions needed to create a team token, which include the team's own. A config file team requires
+    /// an owner, because a token would bypass its configured membership.
     pub fn for_tokens(&self) -> OrganizationRights {
         let manages = if self.of_file { OrganizationRights::OWN } else { OrganizationRights::MANAGE_TEAMS };
         self.rights | manages
@@ -52,7 +52,7 @@ impl KnownTeam {
 #[derive(Debug, Default)]
 pub(crate) struct Granted {
     pub(super) grants: Arc<Grants>,
-    /// By the digests of their secrets.
+    /// Tokens, keyed by the digest of their secret.
     pub(super) tokens: HashMap<Digest, Arc<Object<Token>>>,
 }
 
@@ -72,7 +72,7 @@ pub(super) struct Grants {
     pub(super) project_modes: HashMap<ProjectId, ExecutionMode>,
     pub(super) teams: HashMap<TeamId, KnownTeam>,
     pub(super) teams_of: HashMap<String, Vec<TeamId>>,
-    /// By email address.
+    /// Single sign-on groups, keyed by email address.
     pub(super) sign_ins: HashMap<String, SignIn>,
     pub(super) members: HashMap<String, HashSet<OrganizationId>>,
     pub(super) in_workspaces: HashMap<TeamId, HashMap<WorkspaceId, WorkspaceRights>>,
@@ -85,9 +85,9 @@ pub(super) struct Grants {
     /// Workspaces, and those whose runs may read their state.
     pub(super) shared_with: HashMap<WorkspaceId, HashSet<WorkspaceId>>,
     pub(super) policy_sets: Vec<Object<PolicySet>>,
-    /// Their scope is unknown, so they apply to their whole organization, where every policy check fails on them.
+    /// Undecodable policy sets. Their scope is unknown, so they fail every policy check in their organization.
     pub(super) damaged_policy_sets: Vec<(PolicySetId, Option<OrganizationId>)>,
-    /// By policy set: the ids of what it applies to, and of what it leaves out.
+    /// The included and excluded workspace and project IDs of each policy set.
     pub(super) policy_sets_for: HashMap<String, HashSet<String>>,
     pub(super) policy_sets_not_for: HashMap<String, HashSet<String>>,
 }
@@ -165,7 +165,7 @@ impl Grants {
     }
 }
 
-/// What the members of such a team may do in the organization.
+/// Returns a team's organization permissions.
 pub(crate) fn organization_rights_of(name: &str, team: &Team) -> OrganizationRights {
     let given =
         ORGANIZATION_ACCESS.iter().filter(|(key, _)| team.organization_access.iter().any(|one| one == key));
@@ -175,7 +175,7 @@ pub(crate) fn organization_rights_of(name: &str, team: &Team) -> OrganizationRig
     }
 }
 
-/// What an access is, as a set of rights.
+/// Expands an access level or custom access into permissions.
 pub fn rights(access: Access) -> WorkspaceRights {
     match access {
         Access::Level(level) => level.rights(),

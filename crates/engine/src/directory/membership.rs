@@ -13,7 +13,7 @@ use super::grants::{KnownTeam, team_of_file};
 use super::principals::Who;
 
 impl Directory {
-    /// The organization of that name.
+    /// Looks up an organization by name.
     pub fn organization_named(&self, name: &str) -> Option<OrganizationId> {
         if self.config.organization == name {
             return Some(OrganizationId::OF_FILE);
@@ -25,7 +25,7 @@ impl Directory {
             .map(|one| one.id)
     }
 
-    /// The name of the organization; empty for one that is gone.
+    /// Returns the organization's name, or an empty string if it was deleted.
     pub fn organization_name(&self, id: OrganizationId) -> &str {
         match self.grants().organizations.get(&id) {
             _ if id == OrganizationId::OF_FILE => &self.config.organization,
@@ -34,7 +34,7 @@ impl Directory {
         }
     }
 
-    /// What is kept of an organization that was made through the API.
+    /// Returns the record of an API-managed organization.
     pub fn organization(&self, id: OrganizationId) -> Option<&Object<Organization>> {
         self.grants().organizations.get(&id)
     }
@@ -63,7 +63,7 @@ impl Directory {
         }
     }
 
-    /// The teams of an organization, in the order of their names.
+    /// Returns an organization's teams, sorted by name.
     pub fn teams_in(&self, organization: OrganizationId) -> Vec<KnownTeam> {
         let of_file = self.config.teams.keys().filter(|_| organization == OrganizationId::OF_FILE);
         let made = self.grants().teams.values().filter(|team| team.organization == organization).cloned();
@@ -72,7 +72,7 @@ impl Directory {
         teams
     }
 
-    /// The teams that they act for in the organization.
+    /// Returns the principal's teams in the organization.
     pub fn teams_of(&self, who: &str, organization: OrganizationId) -> Vec<KnownTeam> {
         let teams: Vec<KnownTeam> = match Who::of(who) {
             Who::Team(team) => self.team(team).into_iter().collect(),
@@ -113,25 +113,25 @@ impl Directory {
             .map(|team| team.name.as_str())
     }
 
-    /// What a user is known by: their name, and their address.
+    /// Returns a user's handles: their name and email address.
     pub(super) fn handles<'a>(&'a self, user: &'a str) -> impl Iterator<Item = &'a str> {
         let address = self.config.users.get(user).and_then(|user| user.email.as_deref());
         std::iter::once(user).chain(address)
     }
 
-    /// The name of the user whom a handle means, if there is one.
+    /// Resolves a name or email address to a user name.
     pub fn user_known_as(&self, handle: &str) -> Option<&str> {
         let by_name = self.config.users.get(handle);
         by_name.or_else(|| self.config.user_by_email(handle)).map(|user| user.name.as_str())
     }
 
-    /// All that the person with this handle is known by.
+    /// Returns all handles of the user that `handle` identifies.
     pub fn handles_of(&self, handle: &str) -> Vec<String> {
         let known = self.user_known_as(handle).unwrap_or(handle);
         self.handles(known).map(str::to_owned).collect()
     }
 
-    /// Who belongs to the organization, by their handles, whether there is a user for them yet or not.
+    /// Returns the handles of the organization's members, including invitees without an account.
     pub fn members(&self, organization: OrganizationId) -> Vec<String> {
         let of_file = self.config.users.keys().filter(|_| organization == OrganizationId::OF_FILE).cloned();
         let invited = self.grants().members.iter().filter(|(_, of)| of.contains(&organization));
@@ -141,13 +141,13 @@ impl Directory {
                 .any(|team| self.grants().teams.get(team).is_some_and(|one| one.organization == organization))
         });
         let made = invited.map(|(handle, _)| handle).chain(in_teams.map(|(handle, _)| handle));
-        // a person is listed once, by their name if there is one
+        // List each member once, by user name if possible.
         let named = made.map(|handle| self.user_known_as(handle).unwrap_or(handle).to_owned());
         let all: BTreeSet<String> = of_file.chain(named).collect();
         all.into_iter().collect()
     }
 
-    /// Who is in the team, by their handles.
+    /// Returns the handles of the team's members.
     pub fn members_of(&self, team: &KnownTeam) -> Vec<String> {
         if team.of_file {
             let listed = self.config.teams.get(&team.name).into_iter().flat_map(|team| &team.members);

@@ -1,15 +1,14 @@
-//! Who may do what, in every organization: the one place that answers it.
+//! Authentication and authorization for all organizations.
 //!
 //! ```text
-//! the config file   its organization, users and teams, and the teams' levels in its workspaces
-//! the store         organizations, teams, tokens and accesses that were made through the API
+//! config file   its organization, users, teams and workspace access levels
+//! store         API-managed organizations, teams, tokens and access grants
 //! ```
 //!
-//! Both are put together in memory, so that a question takes no read: requests ask it many times. What the API changes is
-//! read again before whoever changed it gets an answer; a changed config file takes effect at once.
+//! Both sources are merged in memory, so permission checks need no I/O. API changes are reloaded before the response is
+//! sent, and config reloads take effect immediately.
 //!
-//! People and tokens that act for nobody in particular are known by a name ([`Who`]), which is what records keep of them.
-//! The owners of the config file own every organization.
+//! Records identify a principal ([`Who`]) by its name. The config file's owners own every organization.
 
 mod authorization;
 mod defaults;
@@ -29,10 +28,10 @@ pub use grants::{KnownTeam, rights, team_of_file};
 pub use principals::{ActingRun, Who};
 pub(crate) use tokens::pool_of_file;
 
-/// The answers, as they are at one moment.
+/// An immutable snapshot of tokens, memberships and permissions.
 #[derive(Debug, Clone)]
 pub struct Directory {
-    /// The configuration of that moment.
+    /// The configuration that this snapshot was built from.
     pub config: Arc<Config>,
     granted: Arc<Granted>,
 }

@@ -9,8 +9,8 @@ use store::{Object, PolicySet, Workspace};
 use super::Directory;
 
 impl Directory {
-    /// The policy sets of the config file that apply to the workspace, in the order of the file: they are its own
-    /// organization's alone.
+    /// Returns the config file's policy sets that apply to the workspace, in file order. They apply only in the file's
+    /// organization.
     pub fn policy_sets_of<'a>(
         &'a self,
         workspace: &'a Workspace,
@@ -19,7 +19,7 @@ impl Directory {
         self.config.policy_sets_of(&workspace.name).filter(move |_| is_file)
     }
 
-    /// The policy sets that were made through the API and apply to the workspace, in the order of their names.
+    /// Returns the API-managed policy sets that apply to the workspace, sorted by name.
     pub fn policy_sets_of_api(&self, workspace: &Workspace) -> Vec<PolicySetId> {
         let (own, project) = (workspace.id.to_string(), workspace.project.to_string());
         let is_among = |links: &HashMap<String, HashSet<String>>, set: &Object<PolicySet>| {
@@ -38,7 +38,7 @@ impl Directory {
         sets.into_iter().map(|set| set.id).chain(damaged.map(|(id, _)| *id)).collect()
     }
 
-    /// Whether a run of the workspace is held against policies.
+    /// Whether any policy set applies to the workspace.
     pub fn has_policies(&self, workspace: &Workspace) -> bool {
         self.policy_sets_of(workspace).next().is_some() || !self.policy_sets_of_api(workspace).is_empty()
     }

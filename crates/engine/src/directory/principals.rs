@@ -1,32 +1,32 @@
-//! The principals that act, and the names under which records store them.
+//! Principals and their stored names.
 
 use lifecycle::id::{AgentPoolId, OrganizationId, RunId, TaskResultId, TeamId, WorkspaceId};
 
-/// Who acts, as their name says. Names of users have no colon.
+/// An authenticated principal. Its stored name has a `kind:` prefix, except for users, whose names contain no colon.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Who<'a> {
-    /// A person.
+    /// A user.
     User(&'a str),
-    /// The token of a team: `team:` and its id.
+    /// A team token, stored as `team:<id>`.
     Team(TeamId),
-    /// The token of an organization: `organization:` and its id.
+    /// An organization token, stored as `organization:<id>`.
     Organization(OrganizationId),
-    /// The token of an agent pool: `agent-pool:` and its id. It lets nobody in, since there are no agents.
+    /// An agent pool token, stored as `agent-pool:<id>`. It authenticates only agent requests.
     AgentPool(AgentPoolId),
-    /// The token of a run: `run:`, and what it is, with colons between.
+    /// A run token, stored as `run:` followed by the colon-separated fields of [`ActingRun`].
     Run(ActingRun<'a>),
-    /// The token of another system that is asked about a run: `task:`, the id of its answer, and the run.
+    /// A run task token, stored as `task:<task result ID>:` followed by the run.
     Task(TaskResultId, ActingRun<'a>),
 }
 
-/// A run that acts, and where it is.
+/// The run that a run or task token is scoped to.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct ActingRun<'a> {
-    /// Its id.
+    /// The run's ID.
     pub run: RunId,
-    /// Its workspace.
+    /// The run's workspace.
     pub workspace: WorkspaceId,
-    /// The organization of that.
+    /// The workspace's organization.
     pub organization: OrganizationId,
     /// The name of the workspace.
     pub name: &'a str,
@@ -53,7 +53,7 @@ impl<'a> ActingRun<'a> {
 }
 
 impl<'a> Who<'a> {
-    /// Whose name it is.
+    /// Parses a stored name. Any unrecognized name is a user's.
     pub fn of(name: &'a str) -> Self {
         let found = match name.split_once(':') {
             Some(("team", id)) => id.parse().ok().map(Self::Team),
@@ -68,7 +68,7 @@ impl<'a> Who<'a> {
         found.unwrap_or(Self::User(name))
     }
 
-    /// The name.
+    /// Returns the principal's stored name.
     pub fn name(self) -> String {
         match self {
             Self::User(name) => name.to_owned(),
@@ -87,7 +87,7 @@ mod tests {
     use crate::directory::team_of_file;
 
     #[test]
-    fn a_name_says_who_it_is() {
+    fn principal_names_round_trip() {
         let (run, workspace, organization) =
             (RunId::generate(), WorkspaceId::generate(), OrganizationId::OF_FILE);
         let all = [

@@ -17,7 +17,7 @@ pub(crate) fn pool_of_file(name: &str) -> AgentPoolId {
 }
 
 impl Directory {
-    /// The same directory with this token stored, or revoked if it is `None`.
+    /// Returns a copy with the token inserted, or revoked if `token` is `None`.
     pub(crate) fn with_token(&self, id: TokenId, token: Option<Object<Token>>) -> Self {
         let mut tokens = self.granted.tokens.clone();
         tokens.retain(|_, known| known.id != id);
@@ -25,7 +25,7 @@ impl Directory {
         Self::new(self.config.clone(), Arc::new(Granted { grants: self.granted.grants.clone(), tokens }))
     }
 
-    /// The name of who has this token, if it is good now.
+    /// Returns the principal that owns the token, if it is valid at `now`.
     pub fn who_has(&self, token: &TokenDigest, now: Timestamp) -> Option<String> {
         if let Some(user) = self.config.user_by_token(token) {
             return Some(user.name.clone());
@@ -36,13 +36,13 @@ impl Directory {
             Who::User(name) => self.config.users.contains_key(name),
             Who::Organization(_) => true,
             Who::AgentPool(_) => false,
-            // theirs end with the run, and are kept nowhere
+            // Run and task tokens are tracked separately, and end with the run.
             Who::Run(_) | Who::Task(..) => false,
         };
         is_there.then(|| who.to_owned())
     }
 
-    /// The agent pool that has this token, if it is valid now. Such a token authenticates nothing but agents.
+    /// Returns the agent pool that owns the token, if it is valid at `now`. Pool tokens authenticate only agents.
     pub fn pool_with(&self, token: &TokenDigest, now: Timestamp) -> Option<AgentPoolId> {
         if let Some(pool) = self.config.agent_pools.values().find(|pool| pool.tokens.contains(token)) {
             return Some(pool_of_file(&pool.name));
@@ -53,7 +53,8 @@ impl Directory {
         }
     }
 
-    /// How the audit log identifies a token: by its ID, or by the start of its digest in the config file. A run's has neither.
+    /// Identifies a token in the audit log: by ID, or by digest prefix for a config file token. Returns `None` for run
+    /// tokens.
     pub fn token_id(&self, token: &TokenDigest) -> Option<String> {
         let digest = token.to_string();
         if self.config.user_by_token(token).is_some() {
@@ -67,7 +68,7 @@ impl Directory {
         token.data.expires_at.is_none_or(|at| now < at).then_some(&token.data.who)
     }
 
-    /// The tokens that let this name in.
+    /// Returns the principal's stored tokens, oldest first.
     pub fn tokens_of(&self, who: &str) -> Vec<Object<Token>> {
         let own = self.granted.tokens.values().filter(|token| token.data.who == who);
         let mut tokens: Vec<_> = own.map(|token| Object::clone(token)).collect();

@@ -1,8 +1,7 @@
-//! Driving one run: see what is due in its state, do it, record what came of it, until it is over.
+//! The loop that drives one run to completion.
 //!
-//! A [`Driver`] is a level-triggered loop. It remembers nothing of the run: each turn reads the record, and does what that
-//! asks for. So it makes no difference whether it is the first that drives this run, or goes on where another died, in
-//! this daemon or the last one.
+//! A [`Driver`] is level-triggered: each turn reads the stored run, does the work that is due, and records the result.
+//! It can therefore resume after a crash of another driver or of the daemon.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -32,13 +31,12 @@ use runner::RunDir;
 /// How a run is driven.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Mode {
-    /// As it should be.
+    /// Normal operation.
     Ordinary,
-    /// To its end, since its driver failed again and again: nothing more is launched, a plan or a policy check is killed, and
-    /// the run ends errored. An apply is never killed for a fault of ours: it goes on to its own end, which decides,
-    /// unless somebody cancels it.
+    /// Ends the run after repeated driver failures: launches nothing, kills a plan or policy check, and marks the run
+    /// errored. A running apply is left to finish and determines the outcome, unless a user cancels it.
     LastResort {
-        /// Why, in words.
+        /// The error that caused the driver to give up.
         reason: String,
     },
 }
@@ -48,7 +46,7 @@ pub(crate) struct Driver {
     context: Arc<Context>,
     run: RunId,
     mode: Mode,
-    /// Somebody asks to look again.
+    /// Notified when the run may have changed.
     wake: Arc<Notify>,
     /// The action that the last turn requested of the execution.
     requested: Execution,
@@ -57,20 +55,20 @@ pub(crate) struct Driver {
     stalls: Stalls,
 }
 
-/// What comes after a turn.
+/// The driver's next step after a turn.
 enum Next {
-    /// There may be more to do at once.
+    /// Take another turn immediately.
     Again,
-    /// A person is waited for, or the run's turn.
+    /// Wait for a user or for the queue.
     Wait,
-    /// The run is over, and nothing is left to do.
+    /// The run is finished and cleaned up.
     Over,
 }
 
-/// The least time between two turns of which the first failed.
+/// The minimum delay after a failed turn.
 const LEAST_PAUSE: Duration = Duration::from_millis(250);
 
-/// How often the answers of other systems are looked for.
+/// The polling interval for run task results.
 const TASKS_PAUSE: Duration = Duration::from_secs(1);
 
 impl Driver {
@@ -88,7 +86,7 @@ impl Driver {
         }
     }
 
-    /// Drives the run until it is over and cleaned up after.
+    /// Drives the run until it is finished and cleaned up.
     #[tracing::instrument(name = "run", parent = None, skip_all, fields(run = %self.run))]
     pub(crate) async fn drive(mut self) {
         let mut retries = RetryState::default();
@@ -113,7 +111,7 @@ impl Driver {
                     // Even after giving up, because the run's end has to be recorded.
                     let pause = retry.pause;
                     tracing::error!(%error, ?pause, "can't continue the run; trying again");
-                    // whoever wakes it may have caused the failure, and must not make it spin
+                    // Ignore wakeups briefly, so that they cannot cause a busy loop.
                     sleep(LEAST_PAUSE).await;
                     tokio::select! {
                         () = sleep(pause.saturating_sub(LEAST_PAUSE)) => {}
@@ -134,19 +132,19 @@ impl Driver {
         }
         let facts = match self.mode {
             Mode::Ordinary => self.context.facts_now(&run).await?,
-            // nothing is applied any more that was not approved already
+            // Disables auto-apply.
             Mode::LastResort { .. } => run.facts.held_by(WorkspaceRights::NONE),
         };
         match due(run.state, facts) {
             Some(Due::Turn) if let Some(stage) = run.entry().awaits_agent() => {
                 self.delegate(&run, stage, Execution::Running).await
             }
-            // its workspace's actor lets it go
+            // The workspace actor starts queued runs.
             None | Some(Due::Turn) => Ok(Next::Wait),
             Some(Due::AutoApply) => {
                 let applied = self.record(&run, Event::AutoApply, None, RunUpdate::default()).await;
                 match applied {
-                    // who queued it has lost the right since a moment ago: a person decides
+                    // The run's creator has just lost the apply permission, so the run needs confirmation.
                     Err(DriverError::Record(RecordError::Illegal(_))) => Ok(Next::Again),
                     applied => applied,
                 }
@@ -166,13 +164,13 @@ impl Driver {
         }
     }
 
-    /// Asks other systems what is to be asked now, and goes on when all of them have answered.
+    /// Calls the stage's run tasks, and records the outcome once all have finished.
     #[tracing::instrument(name = "tasks", skip_all, fields(stage = stage.as_str()))]
     async fn ask_others(&self, run: &Run, stage: TaskStage) -> Result<Next, DriverError> {
         let answer = match &self.mode {
             Mode::Ordinary => {
                 match self.unless_changed(run, run_tasks::turn(&self.context, run, stage)).await? {
-                    // somebody may not want to wait any longer
+                    // The run changed, and may have been canceled.
                     None => return Ok(Next::Again),
                     Some(answer) => answer?,
                 }
@@ -182,7 +180,7 @@ impl Driver {
             }
         };
         let Some(answer) = answer else {
-            // what they answer is recorded beside the run, which wakes nobody
+            // Poll, because storing a task result does not wake the driver.
             let _ = tokio::time::timeout(TASKS_PAUSE, self.wake.notified()).await;
             return Ok(Next::Again);
         };
@@ -190,7 +188,7 @@ impl Driver {
         let policies = self.context.directory().has_policies(&workspace);
         let event = Event::TasksEnded { stage, passed: answer.is_ok(), policies };
         let why = answer.err();
-        // an apply that is over has no error, whoever objects
+        // A post-apply task cannot fail the run.
         let error = why.clone().filter(|_| stage != TaskStage::PostApply);
         let log = match &error {
             Some(why) => run_tasks::log_of_objection(&self.context, stage, why).await?,
@@ -199,7 +197,7 @@ impl Driver {
         self.record(run, event, why, RunUpdate { error, log, ..RunUpdate::default() }).await
     }
 
-    /// Sees that the stage's execution is as the run's state wants it, and concludes it when it is over.
+    /// Reconciles the stage's execution with the requested action, and concludes the stage once it ends.
     #[tracing::instrument(name = "stage", skip_all, fields(%stage))]
     async fn execute(&mut self, run: &Run, stage: Stage, wish: Execution) -> Result<Next, DriverError> {
         let job = Job::of(run, stage);
@@ -209,7 +207,7 @@ impl Driver {
         let grace = self.context.config().server.cancel_grace;
         let request = Request { stage, action: wish, grace, has_given_up: last_resort };
         self.requested = request.effective_action();
-        // a damaged record may have lost its facts
+        // A damaged record may have lost its facts.
         if matches!(job, Job::Stage(Stage::Plan | Stage::Apply))
             && (run.facts.on_agent
                 || last_resort && self.context.store.job(run.id, stage).await.is_ok_and(|job| job.is_some()))
@@ -234,7 +232,7 @@ impl Driver {
         self.record(run, event, why, RunUpdate { log, ..update }).await
     }
 
-    /// Has an agent execute the stage, and concludes it when it is over.
+    /// Delegates the stage to an agent, and concludes it once it ends.
     async fn delegate(&mut self, run: &Run, stage: Stage, wish: Execution) -> Result<Next, DriverError> {
         match turn::turn(&self.context, run, stage, wish, self.mode == Mode::Ordinary).await? {
             Progress::Changed => Ok(Next::Again),
@@ -242,7 +240,7 @@ impl Driver {
                 self.stalls.of_agent = stall;
                 Ok(Next::Wait)
             }
-            // only a launched stage can fail
+            // Only a launched stage can fail.
             _ if run.state.execution().is_none() => {
                 self.record(run, Event::Launch, None, RunUpdate::default()).await
             }
@@ -251,7 +249,7 @@ impl Driver {
         }
     }
 
-    /// `local`: the execution's directory and request, if it is on this machine.
+    /// Stores an ended stage's results and records its event. `local` is set if it executed on this machine.
     async fn conclude(
         &self,
         run: &Run,
@@ -269,14 +267,14 @@ impl Driver {
         };
         let conclude = async {
             match &self.mode {
-                // an apply that was never started has no end of its own that could decide
+                // An apply that never started has no outcome of its own.
                 Mode::LastResort { reason } if stage != Stage::Apply || ended.never_ran() => {
                     Ok(stage::failed(stage, format!("signalbox could not continue this run: {reason}")))
                 }
                 _ => stage::conclude(context, run, job, ended).await,
             }
         };
-        // side by side, since all wait for the disk; when the end is recorded, no process of the execution is alive
+        // These run concurrently, since all wait for the disk. Every process must exit before the end is recorded.
         let settle = self.unless_changed(run, async {
             let Some((directory, request)) = local else { return Ok(()) };
             self.supervisor.wait_for_exit(directory, request).await
@@ -284,18 +282,18 @@ impl Driver {
         let keep_log = async {
             rescued?;
             match job {
-                // it goes on in the plan, unless there is none
+                // After a successful fetch, the plan continues the same log.
                 Job::Fetch => Ok(None),
                 Job::Stage(stage) => log::keep(context, run, stage).await,
             }
         };
         let (conclusion, log, settled) = tokio::join!(conclude, keep_log, settle);
         match settled? {
-            // somebody may not want to wait any longer
+            // The run changed, and may have been canceled.
             None => return Ok(Next::Again),
             Some(exited) => exited?,
         }
-        // a stage that could have written state is over only when that is kept
+        // A stage that may have written state ends only once that state is stored.
         let Conclusion { event, why, update } = conclusion?;
         let log = if job == Job::Fetch && event != Event::Fetched {
             log::keep(context, run, stage).await
@@ -306,7 +304,7 @@ impl Driver {
             Err(StageError::NotNow(why)) if self.mode == Mode::Ordinary => {
                 return Err(StageError::NotNow(why).into());
             }
-            // it stays where it is
+            // The log stays in the run directory.
             Err(error) => {
                 tracing::error!(%error, "the log of the stage can't be stored");
                 None
@@ -323,7 +321,7 @@ impl Driver {
         self.record(run, event, why, RunUpdate { log, ..update }).await
     }
 
-    /// Records an event that happened by itself. A run that has moved meanwhile is simply looked at again.
+    /// Records a system event. If the run changed concurrently, the driver takes another turn.
     async fn record(
         &self,
         run: &Run,
@@ -334,7 +332,7 @@ impl Driver {
         let by = store::Actor::System;
         let recorded = match self.mode {
             Mode::Ordinary => self.context.record(run, event, by, why, update).await,
-            // what else would have to be read may be what is broken
+            // Skip the permission lookup, which may be the cause of the failures.
             Mode::LastResort { .. } => {
                 self.context.record_with(run, event, by, why, update, WorkspaceRights::NONE).await
             }
@@ -346,7 +344,7 @@ impl Driver {
         }
     }
 
-    /// Does the work, unless the run's record changes before it is done: then it is dropped.
+    /// Awaits `work`, or drops it and returns `None` if the run changes first.
     async fn unless_changed<T>(
         &self,
         run: &Run,

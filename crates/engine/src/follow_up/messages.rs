@@ -1,4 +1,4 @@
-//! Notifications: what is told of a run, to whom, and what the messages look like.
+//! Run notifications: triggers, subscribers and payloads.
 
 use hooks::{Answer, NOTIFICATION_SIGNATURE};
 use lifecycle::wire::run_status;
@@ -8,14 +8,14 @@ use store::{Delivery, Destination, JournalEntry, Notification, Object, ObjectFil
 
 use crate::context::Context;
 
-/// Which moment an entry of the journal is, with what is said of it.
+/// Maps a journal entry to a notification trigger and title.
 fn moment(entry: &JournalEntry, facts: Facts) -> Option<(&'static str, &'static str)> {
     let is_new_state = entry.from.is_none_or(|from| from.name() != entry.to.name());
     match (entry.rule, entry.to) {
         (None, _) => Some(("run:created", "Run Created")),
         (Some(Rule::Launched), State::Planning(_)) => Some(("run:planning", "Run Planning")),
         (Some(Rule::Launched), State::Applying(_)) => Some(("run:applying", "Run Applying")),
-        // one that goes on by itself asks for nobody
+        // A run that continues automatically needs no attention.
         (_, state) if is_new_state && state.waits_for_person() && lifecycle::due(state, facts).is_none() => {
             Some(("run:needs_attention", "Run Needs Attention"))
         }
@@ -29,14 +29,14 @@ fn moment(entry: &JournalEntry, facts: Facts) -> Option<(&'static str, &'static 
     }
 }
 
-/// The messages that follow from an entry of the journal.
+/// Builds the notification deliveries for a journal entry.
 pub(super) async fn of(
     context: &Context,
     entry: &JournalEntry,
     run: &Run,
     workspace: &Workspace,
 ) -> Result<Vec<Delivery>, store::Error> {
-    // nobody wants to hear of what is tried out
+    // Plan-only runs send no notifications.
     let Some((trigger, words)) =
         moment(entry, context.facts_now(run).await?).filter(|_| !run.facts.plan_only)
     else {
@@ -86,11 +86,11 @@ pub(super) async fn subscribed(
     Ok(all)
 }
 
-/// What a message says.
+/// The content of a notification.
 pub(crate) struct Message<'a> {
     trigger: &'a str,
     words: &'a str,
-    /// `None` for one that only tries the address.
+    /// `None` for a verification message.
     about: Option<About<'a>>,
 }
 
@@ -100,7 +100,7 @@ struct About<'a> {
     workspace: &'a Workspace,
     commit_author: Option<&'a str>,
     organization: &'a str,
-    /// Where the daemon is reached, without a slash at its end.
+    /// The daemon's base URL, without a trailing slash.
     address: &'a str,
 }
 
@@ -128,13 +128,13 @@ impl About<'_> {
     }
 }
 
-/// What an address is tried with.
+/// Returns the message that verifies a notification's URL.
 pub(crate) const fn verification() -> Message<'static> {
     Message { trigger: "verification", words: "Verification of the notification", about: None }
 }
 
 impl Message<'_> {
-    /// As this destination reads it.
+    /// Renders the request body for `destination`.
     pub(crate) fn body(
         &self,
         notification: lifecycle::id::NotificationId,
@@ -188,12 +188,12 @@ impl Message<'_> {
     }
 }
 
-/// A text of a person, where `<`, `>` and `&` are a language.
+/// Escapes Slack's control characters in user-supplied text.
 pub(super) fn escaped(text: &str) -> String {
     text.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;")
 }
 
-/// Sends a message where the notification says.
+/// Posts `body` to the notification's URL.
 pub(crate) async fn send(
     context: &Context,
     notification: &Notification,
@@ -208,7 +208,7 @@ pub(crate) async fn send(
         .then_some((NOTIFICATION_SIGNATURE, token.as_str()));
     Ok(match url.parse() {
         Ok(url) => context.hooks.post(&url, body.to_owned(), signed, context.now()).await,
-        // it was one when it was entered
+        // The URL was validated when it was stored.
         Err(error) => Answer {
             body: format!("this is not a URL: {error}"),
             code: None,

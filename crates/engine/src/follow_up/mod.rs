@@ -1,14 +1,13 @@
-//! What follows from a change of a run, beside what happens to the run itself: runs of other workspaces, and messages to other
-//! systems.
+//! Run triggers and notifications, driven by the run journal.
 //!
 //! ```text
-//!  journal ── entries after the last one that was read ──> run triggers: a run whose id the other run makes
-//!                                                     └──> messages, kept in the write that says how far the journal was read
-//!  messages that are due ── POST ──> their answers, and when to try again
+//!  journal ── entries after the cursor ──> run triggers: runs with derived IDs
+//!                                     └──> deliveries, committed with the cursor
+//!  due deliveries ── POST ──> responses and retry times
 //! ```
 //!
-//! So nothing is lost when the daemon dies in between, and nothing happens twice: a run that is there already is not queued again. A
-//! message may be sent twice, if the daemon dies between the answer and its record; it says the same then.
+//! A crash loses nothing, and never queues a triggered run twice. Notifications are delivered at least once: if the
+//! daemon dies before recording the response, it sends the same payload again.
 
 mod assessments;
 mod messages;
@@ -31,36 +30,36 @@ use crate::context::Context;
 
 pub(crate) use messages::{send, verification};
 
-/// Entries of the journal that are read at once.
+/// The number of journal entries per read.
 const ENTRIES: u32 = 100;
 
-/// Messages that are on their way at once, so that addresses which don't answer keep nobody from being told.
+/// Deliveries run concurrently, so that an unresponsive endpoint does not block the others.
 const SENDING: usize = 16;
 
-/// How often a message is tried. The pauses between double, from the first on.
+/// The maximum number of delivery attempts, with exponential backoff.
 const TRIES: u32 = 6;
 const FIRST_PAUSE: SignedDuration = SignedDuration::from_secs(5);
 
-/// How long what follows from a run is tried.
+/// How long transient errors are retried for one journal entry.
 const PATIENCE: SignedDuration = SignedDuration::from_hours(1);
 
-/// What went wrong is tried again that often, should nothing change meanwhile.
+/// The polling interval, which drives retries while no run changes.
 const LOOK_EVERY: Duration = Duration::from_secs(2);
 
-/// Reads the journal, and does what follows.
+/// The actor that turns journal entries into triggered runs and notifications.
 pub(crate) struct FollowUp;
 
 pub(crate) struct FollowUpState {
     context: Arc<Context>,
-    /// The ids of the messages that are on their way.
+    /// The IDs of the deliveries in flight.
     sending: HashSet<String>,
     listener: AbortHandle,
 }
 
 pub(crate) enum FollowUpMessage {
-    /// There may be something to do.
+    /// Check for new journal entries and due deliveries.
     Look,
-    /// A message was sent, or could not be: its id.
+    /// The attempt to send the delivery with this ID has ended.
     Sent(String),
 }
 
@@ -89,7 +88,7 @@ impl Actor for FollowUp {
         if let FollowUpMessage::Sent(id) = message {
             state.sending.remove(&id);
         }
-        // what can't be done now is done at the next look
+        // Failures are retried at the next poll.
         if let Err(error) = state.read_journal().await {
             tracing::error!(%error, "can't process run triggers and notifications; trying again");
         }
@@ -106,7 +105,7 @@ impl Drop for FollowUpState {
     }
 }
 
-/// Brings the news that runs have changed: one message for as many as came meanwhile.
+/// Wakes the actor when runs change.
 async fn listen(mut changes: broadcast::Receiver<Change>, actor: ActorRef<FollowUpMessage>) {
     loop {
         let is_run = match changes.recv().await {
@@ -114,7 +113,7 @@ async fn listen(mut changes: broadcast::Receiver<Change>, actor: ActorRef<Follow
             Ok(Change::Workspace { .. }) => false,
             Err(RecvError::Closed) => return,
         };
-        // what else is there says the same
+        // Coalesce pending changes.
         while changes.try_recv().is_ok() {}
         if is_run && actor.send_message(FollowUpMessage::Look).is_err() {
             return;
@@ -134,7 +133,7 @@ impl FollowUpState {
                 match self.follow(entry).await {
                     Ok(follows) => messages.extend(follows),
                     Err(error) if error.can_pass() && !self.has_waited(entry) => return Err(error),
-                    // one run that nobody can read must not keep others from what follows from them
+                    // One unreadable run must not block the rest of the journal.
                     Err(error) => {
                         tracing::error!(run = %entry.run, %error, "skipping the triggers and notifications of this run");
                     }
@@ -145,16 +144,16 @@ impl FollowUpState {
         }
     }
 
-    /// Whether what could pass has had its time to do so, for this entry and this daemon.
+    /// Whether the entry's retry period has elapsed. Daemon downtime does not count.
     fn has_waited(&self, entry: &JournalEntry) -> bool {
         let since = entry.at.max(self.context.hears_since);
         self.context.now().duration_since(since) >= PATIENCE
     }
 
-    /// Does what follows from an entry, but for the messages, which it gives.
+    /// Fires an entry's run triggers, records drift results, and returns the notifications to deliver.
     async fn follow(&self, entry: &JournalEntry) -> Result<Vec<Delivery>, store::Error> {
         let run = match self.context.store.run(entry.run).await {
-            // it was removed for its age: nobody was there for a long time
+            // Retention removed the run, for example after long downtime.
             Err(store::Error::NotFound(_)) => return Ok(Vec::new()),
             found => found?,
         };
@@ -189,10 +188,10 @@ impl FollowUpState {
     }
 }
 
-/// Sends a message, and writes down what came of it.
+/// Sends a notification and records the response.
 async fn deliver(context: &Context, delivery: Delivery) -> Result<(), store::Error> {
     let notification = match context.store.object::<store::Notification>(delivery.notification).await {
-        // it was removed while the message was made
+        // The notification configuration was deleted concurrently.
         Err(store::Error::NotFound(_)) => {
             return context.store.delivered(Delivery { due_at: None, ..delivery }).await;
         }

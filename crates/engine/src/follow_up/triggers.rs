@@ -12,10 +12,10 @@ use crate::context::Context;
 use crate::runs::queue::Asked;
 use crate::{Refusal, RunRequest};
 
-/// What triggered runs say of where they come from.
+/// The `source` attribute of triggered runs.
 const SOURCE: &str = "tfe-run-trigger";
 
-/// Queues what this entry triggers. A workspace that can't run now is left out, in words.
+/// Queues the runs that this entry triggers. Skips, with a warning, workspaces that refuse the run.
 pub(super) async fn fire(
     context: &Context,
     entry: &JournalEntry,
@@ -37,7 +37,7 @@ pub(super) async fn fire(
     Ok(())
 }
 
-/// The workspaces that an apply of this one triggers: by the API, and by the config file.
+/// Returns the workspaces triggered by an apply in `workspace`, from both the API and the config file.
 async fn targets(context: &Context, workspace: &Workspace) -> Result<Vec<Workspace>, store::Error> {
     let filter = ObjectFilter { names: Some(vec![workspace.id.to_string()]), ..ObjectFilter::default() };
     let triggers: Vec<Object<RunTrigger>> = context.store.all_matching(&filter).await?;
@@ -59,7 +59,7 @@ async fn targets(context: &Context, workspace: &Workspace) -> Result<Vec<Workspa
 }
 
 async fn queue(context: &Context, by: &Run, from: &Workspace, target: &Workspace) -> Result<(), Refusal> {
-    // the same apply triggers the same run, however often this is done
+    // Deriving the run ID makes this idempotent.
     let digest = Digest::of(format!("triggered/{}/{}", by.id, target.id).as_bytes());
     let id = RunId::from_entropy(std::array::from_fn(|index| digest.as_bytes()[index]));
     match context.store.run(id).await {
@@ -80,7 +80,7 @@ async fn queue(context: &Context, by: &Run, from: &Workspace, target: &Workspace
         source: SOURCE.to_owned(),
         ..RunRequest::default()
     };
-    // whoever manages the workspace allowed it by the trigger, and by `auto-apply-run-trigger`
+    // The workspace's admin authorized this by configuring the trigger and `auto-apply-run-trigger`.
     queue_current(context, target, Asked::by_daemon(id), &request).await.map(drop)
 }
 

@@ -1,4 +1,4 @@
-//! The documents with which others verify the tokens of runs.
+//! OpenID Connect discovery documents for workload identity tokens.
 
 use serde_json::{Value, json};
 
@@ -6,15 +6,12 @@ use super::signer;
 use crate::{Engine, Refusal};
 
 impl Engine {
-    /// What others need to check the tokens of runs (RFC 7517), and where they find it (OpenID Connect Discovery 1.0).
-    ///
-    /// # Errors
-    /// Of the store.
+    /// Returns the JSON Web Key Set (RFC 7517) that verifies workload identity tokens.
     pub async fn identity_keys(&self) -> Result<Value, Refusal> {
         Ok(json!({ "keys": [signer(&self.context).await?.public()] }))
     }
 
-    /// How the tokens of runs are made.
+    /// Returns the OpenID Connect Discovery 1.0 provider metadata.
     pub fn identity_provider(&self) -> Value {
         let issuer = self.context.address();
         json!({

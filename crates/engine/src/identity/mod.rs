@@ -1,13 +1,13 @@
-//! Workload identity: tokens that say which run it is, signed by the daemon. Clouds that trust the daemon give credentials for them
-//! that are good for a while, so that no workspace has to keep any (docs/guides/workload-identity.md).
+//! Workload identity: signed tokens that identify a run. Clouds that trust the daemon exchange them for temporary
+//! credentials, so workspaces need not store any (docs/guides/workload-identity.md).
 //!
 //! ```text
-//!  environment of the run ── wanted ──> for whom ── signer ──> a token for each, in a file of the run
-//!                                                                │
-//!  cloud <── GET /.well-known/jwks ── engine                     └──> told to the provider, and masked in logs
+//!  run environment ──> audiences ── signer ──> one token file per audience
+//!                                                │
+//!  cloud <── GET /.well-known/jwks ── engine     └──> passed to the provider, and masked in logs
 //! ```
 //!
-//! The plan and the apply have tokens of their own, so that a cloud may let the plan read and the apply write.
+//! Plan and apply get separate tokens, so a cloud can restrict the plan to read access.
 
 mod discovery;
 pub(crate) mod signer;
@@ -26,7 +26,7 @@ use crate::Refusal;
 use crate::context::Context;
 use signer::Signer;
 
-/// The most that clouds take: Google's refuses a token that is good for longer.
+/// Google Cloud rejects tokens with a longer lifetime.
 const LONGEST: Duration = Duration::from_hours(24);
 
 /// A token lasts as long as its stage may, because providers present it again when their credentials expire.
@@ -59,7 +59,7 @@ pub(crate) async fn issue(
     wanted.into_iter().map(sign).collect()
 }
 
-/// What a token says, by the names of HCP Terraform.
+/// Builds a token's claims, using HCP Terraform's claim names.
 fn claims(
     context: &Context,
     run: &Run,
@@ -93,7 +93,7 @@ fn claims(
     })
 }
 
-/// The key of this daemon. It is made when it is first needed.
+/// Returns the daemon's signer, generating its key on first use.
 pub(crate) async fn signer(context: &Context) -> Result<&Signer, Refusal> {
     context.signer.get_or_try_init(|| read_or_make(context)).await
 }

@@ -1,4 +1,4 @@
-//! The key that the daemon signs with, and what it signs.
+//! The daemon's signing key and JWT encoding.
 
 use base64::Engine as _;
 use base64::prelude::BASE64_URL_SAFE_NO_PAD as BASE64_URL;
@@ -12,7 +12,7 @@ use rsa::pkcs8::EncodePrivateKey as _;
 use rsa::rand_core::OsRng;
 use serde_json::{Value, json};
 
-/// Bits of the key. Every cloud takes RS256 with these, and no other algorithm is taken by all.
+/// The RSA key size. RS256 at this size is the only algorithm that every cloud accepts.
 const BITS: usize = 2048;
 
 /// Signs tokens.
@@ -21,13 +21,13 @@ pub(crate) struct Signer {
     public: PublicKeyComponents<Vec<u8>>,
     /// Authenticates the tokens of single jobs. It is derived from the private key.
     pub(crate) job_key: hmac::Key,
-    /// Signs URLs in a cluster. It is derived likewise.
+    /// Signs URLs in a cluster. Derived from the private key.
     pub(crate) url_key: [u8; 32],
 }
 
 impl Signer {
-    /// A new key in its stored form, which takes a moment. `ring` cannot generate RSA keys. The `rsa` crate does nothing else,
-    /// because its signing is not constant-time (RUSTSEC-2023-0071).
+    /// Generates a key in its stored form, which is slow. `ring` cannot generate RSA keys. The `rsa` crate is used for
+    /// nothing else, because its signing is not constant-time (RUSTSEC-2023-0071).
     pub(super) fn generate() -> Result<String, String> {
         let key = RsaPrivateKey::new(&mut OsRng, BITS)
             .map_err(|error| format!("cannot generate a key: {error}"))?;
@@ -35,7 +35,7 @@ impl Signer {
         Ok(BASE64_URL.encode(der.as_bytes()))
     }
 
-    /// The key that was kept.
+    /// Parses a stored key.
     pub(super) fn read(text: &str) -> Result<Self, String> {
         let der = BASE64_URL.decode(text).map_err(|error| error.to_string())?;
         let key = KeyPair::from_pkcs8(&der).map_err(|error| error.to_string())?;
@@ -49,7 +49,7 @@ impl Signer {
         Ok(Self { public: key.public().into(), key, job_key: job_key.into(), url_key })
     }
 
-    /// What others check signatures with (RFC 7517).
+    /// Returns the public key as a JWK (RFC 7517).
     pub(super) fn public(&self) -> Value {
         json!({
             "kty": "RSA", "use": "sig", "alg": "RS256", "kid": self.id(),
@@ -61,7 +61,7 @@ impl Signer {
         BASE64_URL.encode(&digest(&SHA256, &self.public.n).as_ref()[..12])
     }
 
-    /// A token that says this (RFC 7519).
+    /// Signs `claims` as a JWT (RFC 7519).
     pub(super) fn sign(&self, claims: &Value) -> Result<String, String> {
         let header = json!({ "alg": "RS256", "typ": "JWT", "kid": self.id() });
         let [header, claims] = [&header, claims].map(|part| BASE64_URL.encode(part.to_string()));
@@ -84,7 +84,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn another_implementation_verifies_a_token_and_derives_the_same_key_id() {
+    fn token_verifies_with_independent_implementation() {
         let stored = Signer::generate().unwrap();
         let public =
             RsaPrivateKey::from_pkcs8_der(&BASE64_URL.decode(&stored).unwrap()).unwrap().to_public_key();

@@ -1,4 +1,4 @@
-//! The log of a stage, wherever it is: beside its execution until that is over, and a blob from then on.
+//! Stage logs, which are files while the stage runs and blobs afterwards.
 
 use std::fs::OpenOptions;
 use std::io;
@@ -24,7 +24,7 @@ impl StoredLog for InBlob {
     }
 }
 
-/// What [`Engine::open_log`](crate::Engine::open_log) gives.
+/// Implements [`Engine::open_log`](crate::Engine::open_log).
 pub(crate) async fn open(context: &Context, run: &Run, stage: Stage) -> Result<Option<Log>, store::Error> {
     let Some(log) = open_unmasked(context, run, stage).await? else { return Ok(None) };
     let states = (stage == Stage::Apply).then(|| context.printed_states(run));
@@ -43,15 +43,15 @@ async fn open_unmasked(context: &Context, run: &Run, stage: Stage) -> Result<Opt
     let path = RunDir::new(data_dir, run.id).log(stage);
     match open_file(&path).await {
         Ok(Found::File(log)) => Ok(Some(Log::from(log))),
-        // its name may have gone since the record was read
+        // The file may have moved to the blob store since the run was read.
         Ok(Found::Nothing) => blob(&store.run(run.id).await?).await,
         Ok(Found::Other(_)) => Ok(None),
         Err(error) => Err(store::Error::file(path, &error)),
     }
 }
 
-/// Makes the log of a stage that is over a blob, which the record of its end has to name. Doing it again changes
-/// nothing. What ran may have removed it or put something else in its place, on which no end depends.
+/// Masks a finished stage's log and stores it as a blob, whose digest the caller must record. Idempotent. Returns
+/// `None` if the file is missing or was replaced, so run code cannot block the stage's end.
 pub(crate) async fn keep(
     context: &Context,
     run: &Run,
@@ -69,7 +69,7 @@ pub(crate) async fn keep(
                 runner::run_files::blocking(erase).await?;
             }
             if let Some(mask) = secrets::of_run(context, run).await?.and_then(|secrets| secrets.mask()) {
-                // it outlives the settings that say what is sensitive
+                // Mask the file now, because it outlives the settings that list the secrets.
                 let file = path.clone();
                 let masked = move || mask.rewrite(&OpenOptions::new().read(true).write(true).open(file)?);
                 let masked = tasks::spawn_blocking(masked).await.map_err(io::Error::other);
@@ -79,7 +79,7 @@ pub(crate) async fn keep(
             crate::measure::log(stage, kept.size);
             Ok(Some((stage, kept.digest)))
         }
-        // an execution that was taken back has written nothing
+        // A revoked execution writes no log.
         Ok(Found::Nothing) => Ok(None),
         Ok(Found::Other(_)) => {
             tracing::warn!(run = %run.id, %stage, "the log is no longer a regular file, and is not stored");

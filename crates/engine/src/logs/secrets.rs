@@ -56,7 +56,7 @@ async fn in_state(context: &Context, workspace: WorkspaceId) -> Result<BTreeSet<
         return Ok(BTreeSet::new());
     };
     match context.reveal_json(blob).await {
-        // otherwise no run could ever replace it
+        // Failing here would prevent any run from replacing the corrupt blob.
         Err(error) if !error.can_pass() => {
             tracing::error!(%error, %workspace, "cannot read the workspace's former secrets; they are no longer masked");
             Ok(BTreeSet::new())

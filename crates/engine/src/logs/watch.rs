@@ -1,12 +1,10 @@
-//! Tells whoever follows a log that it may have grown, as soon as something was written to it.
+//! Notifies log followers of new output.
 //!
-//! The processes of a stage write straight into the file, so it is the kernel that says when: one inotify instance
-//! for all logs, with one watch for each directory that has a log somebody follows. What is written in quick
-//! succession is told once, and a follower that is busy finds one note waiting however much has happened: nothing here
-//! grows with what is written.
+//! Stage processes write directly to their log file, so this uses one inotify instance, with a watch per followed
+//! directory. Notifications are coalesced, so memory does not grow with the output.
 //!
-//! Events are hints. Where the kernel has none (no instance or watch is left, or another machine writes the file) or
-//! loses some, each follower looks by itself once a second.
+//! Followers also poll once a second, since events can be lost or unavailable (inotify limits, or writes from another
+//! machine).
 
 use std::collections::{HashMap, HashSet};
 use std::io;
@@ -24,15 +22,14 @@ use tokio::sync::watch;
 use tokio::task::AbortHandle;
 use tokio::time::{Instant, Interval, MissedTickBehavior, interval_at};
 
-/// How often a follower looks without having been told to.
+/// The fallback polling interval.
 const POLL: Duration = Duration::from_secs(1);
-/// Between two readings of events. A process that writes line by line would otherwise wake every follower for each of
-/// its lines; the kernel makes one event of equal ones that wait.
+/// The delay between event reads. It lets the kernel merge events, so followers do not wake for every line.
 const REST: Duration = Duration::from_millis(10);
 
-/// The logs that somebody follows.
+/// Watches all followed logs.
 pub(crate) struct LogWatch {
-    /// `None`: the kernel has none for us.
+    /// `None` if inotify is unavailable.
     events: Option<Arc<Events>>,
     poll: Duration,
     reader: Option<AbortHandle>,
@@ -40,13 +37,13 @@ pub(crate) struct LogWatch {
 
 struct Events {
     inotify: OwnedFd,
-    /// By the number of their watch; the kernel gives no number twice.
+    /// Followers by watch descriptor. The kernel does not reuse descriptors.
     directories: Mutex<HashMap<i32, watch::Sender<()>>>,
     complaint: Once,
 }
 
 impl LogWatch {
-    /// Has to be called within a runtime.
+    /// Must be called within a Tokio runtime.
     pub(crate) fn new() -> Self {
         Self::with_events(POLL).unwrap_or_else(|error| {
             tracing::warn!(%error, "inotify is unavailable; followed logs are polled once a second");
@@ -71,7 +68,7 @@ impl LogWatch {
         Self { events: None, poll, reader: None }
     }
 
-    /// Follows the log at `path`. It does not have to be there yet, nor its directories below `top`.
+    /// Follows the log at `path`. Neither the file nor its directories below `top` need to exist yet.
     pub(crate) fn tail(&self, top: &Path, path: &Path) -> LogTail {
         let mut poll = interval_at(Instant::now() + self.poll, self.poll);
         poll.set_missed_tick_behavior(MissedTickBehavior::Delay);
@@ -91,7 +88,7 @@ impl Drop for LogWatch {
     }
 }
 
-/// Passes events on until that can't be done any more, from when on followers look by themselves.
+/// Forwards inotify events until an error occurs, after which followers rely on polling.
 async fn read_events(ready: AsyncFd<OwnedFd>, events: Arc<Events>) {
     loop {
         match ready.readable().await {
@@ -106,14 +103,14 @@ async fn read_events(ready: AsyncFd<OwnedFd>, events: Arc<Events>) {
 }
 
 impl Events {
-    /// A panic leaves nothing half changed in them.
+    /// Ignores poisoning, because a panic cannot leave the map inconsistent.
     fn directories(&self) -> MutexGuard<'_, HashMap<i32, watch::Sender<()>>> {
         self.directories.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// `None` if the directory is not there, or can't be watched.
     fn watch(self: &Arc<Self>, directory: &Path, depth: usize) -> Option<Watched> {
-        // outside of the log's own directory only names matter, and what runs may have put anything in its place
+        // Ancestors only need creation events. Run code may have replaced a directory with a symlink.
         let mut flags =
             WatchFlags::CREATE | WatchFlags::MOVED_TO | WatchFlags::ONLYDIR | WatchFlags::DONT_FOLLOW;
         flags.set(WatchFlags::MODIFY, depth == 0);
@@ -137,7 +134,7 @@ impl Events {
         }
     }
 
-    /// Reads all that wait, and tells each directory's followers once.
+    /// Drains pending events, and notifies each directory's followers once.
     fn read(&self) -> io::Result<()> {
         let mut buffer = [MaybeUninit::uninit(); 8192];
         let mut reader = inotify::Reader::new(&self.inotify, &mut buffer);
@@ -153,7 +150,7 @@ impl Events {
             }
         }
         let mut directories = self.directories();
-        // its followers learn of it by that
+        // Dropping the sender notifies followers that the directory is gone.
         directories.retain(|number, _| !gone.contains(number));
         for (_, followers) in directories.iter().filter(|(number, _)| lost || changed.contains(*number)) {
             followers.send_replace(());
@@ -165,16 +162,16 @@ impl Events {
 /// A follower of one log.
 pub struct LogTail {
     events: Option<Arc<Events>>,
-    /// That of the log, and those above it.
+    /// The log's directory, followed by its ancestors.
     directories: Vec<PathBuf>,
-    /// The innermost of them that is there.
+    /// The watch on the innermost existing directory.
     watched: Option<Watched>,
     poll: Interval,
 }
 
 struct Watched {
     events: Arc<Events>,
-    /// How far outside of the log's own directory.
+    /// The number of levels above the log's directory.
     depth: usize,
     number: i32,
     changes: watch::Receiver<()>,
@@ -183,18 +180,18 @@ struct Watched {
 impl Drop for Watched {
     fn drop(&mut self) {
         let mut directories = self.events.directories();
-        // the last of its followers is this one
+        // The last follower removes the watch.
         if directories.get(&self.number).is_some_and(|followers| followers.receiver_count() <= 1) {
             directories.remove(&self.number);
-            // fails when the directory itself has gone, which has ended the watch as well
+            // Fails when the directory itself has gone, which has ended the watch as well.
             let _ = inotify::remove_watch(&self.events.inotify, self.number);
         }
     }
 }
 
 impl LogTail {
-    /// Waits until the log may have grown, or come to be, since this returned last or was made; so whoever reads it
-    /// after each call misses nothing. Can be dropped and called again.
+    /// Waits until the log may have been created or extended. A caller that reads after each return misses no output.
+    /// Cancel-safe.
     pub async fn grown(&mut self) {
         loop {
             let before = self.depth();
@@ -214,7 +211,7 @@ impl LogTail {
                 },
             };
             self.settle();
-            // something beside the directories that are waited for
+            // Ignore unrelated entries in an ancestor directory.
             let nothing = before == self.depth() && before.is_some_and(|depth| depth > 0);
             if polled || !nothing {
                 return;
@@ -226,7 +223,7 @@ impl LogTail {
         self.watched.as_ref().map(|watched| watched.depth)
     }
 
-    /// Watches the log's directory, or as long as that is not there the innermost one that is.
+    /// Watches the log's directory, or its innermost existing ancestor.
     fn settle(&mut self) {
         if self.depth() == Some(0) {
             return;
@@ -235,7 +232,7 @@ impl LogTail {
         if let Some(found) = found {
             let mut depth = found.depth;
             self.watched = Some(found);
-            // the next one may have come just before this was watched
+            // A subdirectory may have appeared just before the watch was added.
             while depth > 0
                 && let Some(inner) = self.watch(depth - 1)
             {
@@ -257,7 +254,7 @@ mod tests {
 
     use super::*;
 
-    /// Beyond the end of any test.
+    /// Longer than any test.
     const NEVER: Duration = Duration::from_secs(86_400);
 
     struct Logs {
@@ -307,7 +304,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn what_is_written_is_told_without_a_poll() {
+    async fn write_notifies_without_polling() {
         let logs = Logs::with_events();
         logs.create_directory();
         let mut tail = logs.tail();
@@ -318,7 +315,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_log_whose_directories_come_later_is_found_without_a_poll() {
+    async fn late_directories_are_detected_without_polling() {
         let logs = Logs::with_events();
         let mut tail = logs.tail();
         let writer = async {
@@ -326,7 +323,7 @@ mod tests {
             for name in ["runs", "run-1", "plan"] {
                 path.push(name);
                 fs::create_dir(&path).unwrap();
-                // something beside it wakes nobody for good
+                // Unrelated files must not disturb the follower.
                 fs::write(path.with_extension("other"), "x").unwrap();
                 tokio::task::yield_now().await;
             }
@@ -336,7 +333,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_directory_that_is_removed_and_comes_again_is_watched_again() {
+    async fn recreated_directory_is_watched_again() {
         let logs = Logs::with_events();
         logs.create_directory();
         let mut tail = logs.tail();
@@ -350,7 +347,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn all_who_follow_a_log_share_a_watch_that_ends_with_the_last() {
+    async fn shared_watch_ends_with_last_follower() {
         let logs = Logs::with_events();
         logs.create_directory();
         let mut tails: Vec<_> = (0..100).map(|_| logs.tail()).collect();
@@ -367,7 +364,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_link_in_place_of_the_directory_is_not_followed() {
+    async fn symlinked_directory_is_not_followed() {
         let logs = Logs::with_events();
         let elsewhere = tempfile::tempdir().unwrap();
         fs::create_dir_all(logs.folder.path().join("runs/run-1")).unwrap();
@@ -376,7 +373,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn without_events_a_follower_looks_by_itself() {
+    async fn follower_polls_without_inotify() {
         let logs = Logs::new(LogWatch::without_events(POLL));
         let mut tail = logs.tail();
         logs.create_directory();
@@ -390,10 +387,10 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_lost_event_costs_no_more_than_a_poll() {
+    async fn polling_recovers_lost_events() {
         let logs = Logs::new(LogWatch::with_events(POLL).unwrap());
         logs.create_directory();
-        // nobody reads events any more
+        // Stop the event reader.
         logs.watch.reader.as_ref().unwrap().abort();
         let mut tail = logs.tail();
         tail.grown().await;

@@ -40,10 +40,10 @@ impl Engine {
         self.discard::<AgentPool>(pool.id).await
     }
 
-    /// Says which workspaces and projects may use a pool, or which workspaces may not, in place of those before.
+    /// Replaces a pool's allowed workspaces, allowed projects or excluded workspaces.
     ///
     /// # Errors
-    /// [`Refusal::NotFound`]: none of that id in the organization.
+    /// [`Refusal::NotFound`] if a target is not in the organization.
     pub async fn link_agent_pool(
         &self,
         pool: &Object<AgentPool>,

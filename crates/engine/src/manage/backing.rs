@@ -1,4 +1,4 @@
-//! Taking away the file behind a version of a configuration or a state: somebody found a secret in it, or has to delete it.
+//! Deletes and restores the backing data of configuration and state versions, for example after a secret leak.
 
 use lifecycle::BackingChange;
 use lifecycle::access::Action;
@@ -7,10 +7,10 @@ use store::{BackingError, ConfigurationVersion, StateVersion};
 use crate::{Engine, Refusal};
 
 impl Engine {
-    /// Changes whether the content of a configuration version is there.
+    /// Deletes or restores a configuration version's backing data.
     ///
     /// # Errors
-    /// [`Refusal`]: no right, or a run needs it.
+    /// [`Refusal`] if permission is missing, or a run needs the data.
     pub async fn change_configuration_backing(
         &self,
         user: &str,
@@ -22,10 +22,10 @@ impl Engine {
         Ok(())
     }
 
-    /// Changes whether the files of a state version are there.
+    /// Deletes or restores a state version's backing data.
     ///
     /// # Errors
-    /// [`Refusal`]: no right, or it is the current one.
+    /// [`Refusal`] if permission is missing, or the version is current.
     pub async fn change_state_backing(
         &self,
         user: &str,

@@ -1,4 +1,4 @@
-//! What people say of runs beside an action.
+//! Standalone comments on runs.
 
 use store::{Comment, Object, Run, Workspace};
 
@@ -6,10 +6,10 @@ use crate::runs::request::check_text;
 use crate::{Engine, Refusal};
 
 impl Engine {
-    /// Keeps a comment on the run.
+    /// Adds a comment to the run.
     ///
     /// # Errors
-    /// [`Refusal::Invalid`] for one that is empty or too long.
+    /// [`Refusal::Invalid`] if it is empty or too long.
     pub async fn comment(
         &self,
         who: &str,

@@ -1,7 +1,7 @@
-//! What people make, change and remove through the API: organizations, workspaces and the records that belong to them.
+//! Administration of organizations, workspaces and their records.
 //!
-//! The right to it is checked here again, in the call that acts, for organizations, projects and workspaces. What lies in
-//! them (`objects`) is checked by the scope of its operation.
+//! Operations on organizations, projects and workspaces check permissions again here. Their child records (`objects`)
+//! rely on the API operation's check.
 
 mod agent_pools;
 mod backing;
@@ -40,10 +40,10 @@ pub use workspaces::WorkspaceRequest;
 
 use crate::{Engine, Refusal};
 
-/// Whether a workspace, an organization or a project may have this name.
+/// Validates a workspace, organization or project name.
 ///
 /// # Errors
-/// [`Refusal::Invalid`] with the place.
+/// [`Refusal::Invalid`] if it is empty, too long, or has invalid characters.
 pub fn check_name(name: &str, most: usize) -> Result<(), Refusal> {
     let is_fit = |char: char| char.is_ascii_alphanumeric() || char == '-' || char == '_';
     let detail = if name.is_empty() {
@@ -69,7 +69,7 @@ fn taken(error: store::Error, what: &str) -> Refusal {
     }
 }
 
-/// What the store has, or that it is not there: any other failure stays one.
+/// Maps the store's not-found error to [`Refusal::NotFound`].
 fn found<T>(found: Result<T, store::Error>, what: impl FnOnce() -> String) -> Result<T, Refusal> {
     match found {
         Err(store::Error::NotFound(_)) => Err(Refusal::not_found(what())),
@@ -78,10 +78,10 @@ fn found<T>(found: Result<T, store::Error>, what: impl FnOnce() -> String) -> Re
 }
 
 impl Engine {
-    /// Refuses who may not do this in the organization.
+    /// Checks that the caller holds `needs` in the organization.
     ///
     /// # Errors
-    /// [`Refusal::NotFound`] if it is not there for them, [`Refusal::Forbidden`] if it is.
+    /// [`Refusal::NotFound`] if it is missing or hidden, or [`Refusal::Forbidden`] if a permission is missing.
     pub fn authorize_in_organization(
         &self,
         who: &str,
@@ -100,10 +100,10 @@ impl Engine {
         }
     }
 
-    /// The project, if they may do this in it.
+    /// Returns the project if the caller holds `needs` in it.
     ///
     /// # Errors
-    /// [`Refusal::NotFound`] if it is not there for them, [`Refusal::Forbidden`] if it is.
+    /// [`Refusal::NotFound`] if it is missing or hidden, or [`Refusal::Forbidden`] if a permission is missing.
     pub async fn project_for(
         &self,
         who: &str,
@@ -122,7 +122,7 @@ impl Engine {
         }
     }
 
-    /// The time by which records are dated.
+    /// Returns the current time of the engine's clock.
     pub fn now(&self) -> Timestamp {
         self.context.now()
     }

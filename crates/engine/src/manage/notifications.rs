@@ -1,4 +1,4 @@
-//! Notifications: who is told what happens to runs.
+//! Notification configurations.
 
 use lifecycle::id::{NotificationId, OrganizationId};
 use lifecycle::{integration, names};
@@ -8,29 +8,29 @@ use url::Url;
 use crate::follow_up::{send, verification};
 use crate::{Engine, Refusal};
 
-/// What a request makes of a notification. `None` is what it says nothing of.
+/// The attributes to set on a notification configuration. `None` leaves an attribute unchanged.
 #[derive(Debug, Clone, Default)]
 pub struct NotificationChange {
-    /// For people, and unique where it is.
+    /// The name, unique within the workspace or project.
     pub name: Option<String>,
-    /// What it is sent to; fixed once it is made.
+    /// The destination type, which cannot change after creation.
     pub destination: Option<Destination>,
-    /// Whether anything is sent.
+    /// Whether notifications are sent.
     pub enabled: Option<bool>,
-    /// Where to.
+    /// The webhook URL.
     pub url: Option<String>,
-    /// What messages are signed with; an empty one for none.
+    /// The HMAC key that signs payloads. Empty disables signing.
     pub token: Option<String>,
-    /// At which moments.
+    /// The events that trigger a notification.
     pub triggers: Option<Vec<String>>,
 }
 
-/// A notification, with where it goes.
+/// A notification configuration with its URL.
 #[derive(Debug, Clone, PartialEq)]
 pub struct ShownNotification {
-    /// Its record.
+    /// The stored configuration.
     pub notification: Object<Notification>,
-    /// Where to; only the scheme, host and port for one of the config file.
+    /// The webhook URL, reduced to its origin for config file notifications.
     pub url: String,
 }
 
@@ -39,26 +39,23 @@ fn invalid(pointer: &'static str, detail: impl Into<String>) -> Refusal {
 }
 
 impl Engine {
-    /// The notification with where it goes.
-    ///
-    /// # Errors
-    /// Of the store.
+    /// Loads a notification configuration's URL for display.
     pub async fn shown_notification(
         &self,
         notification: Object<Notification>,
     ) -> Result<ShownNotification, store::Error> {
         let mut url = self.context.reveal(notification.data.url).await?;
         if self.defined_at(notification.id).is_some() {
-            // the operator's secret, which a workspace's admins did not enter
+            // The path may be the operator's secret, which workspace admins must not see.
             url = url.parse::<Url>().map(|url| url.origin().ascii_serialization()).unwrap_or_default();
         }
         Ok(ShownNotification { notification, url })
     }
 
-    /// Makes a notification for the workspace or the project with this id. One that is on is tried first.
+    /// Creates a notification configuration in a workspace or project, verifying it first if it is enabled.
     ///
     /// # Errors
-    /// [`Refusal::Invalid`] with the place; [`Refusal::Undeliverable`] if the address does not take messages.
+    /// [`Refusal::Invalid`] for an invalid attribute, or [`Refusal::Undeliverable`] if verification fails.
     pub async fn create_notification(
         &self,
         organization: OrganizationId,
@@ -84,16 +81,16 @@ impl Engine {
         self.keep(new).await
     }
 
-    /// Changes a notification. One that is on afterwards is tried first.
+    /// Updates a notification configuration, verifying it first if it is enabled.
     ///
     /// # Errors
-    /// As [`create_notification`](Self::create_notification).
+    /// See [`create_notification`](Self::create_notification).
     pub async fn change_notification(
         &self,
         notification: &Object<Notification>,
         change: NotificationChange,
     ) -> Result<Object<Notification>, Refusal> {
-        // before the test message, which would go to the new URL
+        // Check before sending the verification message to the new URL.
         self.refuse_file_managed(notification.id)?;
         let mut data = notification.data.clone();
         if change.destination.is_some_and(|destination| destination != data.destination) {
@@ -130,10 +127,10 @@ impl Engine {
         }
     }
 
-    /// Sends a message that says nothing of any run, and keeps what came of it.
+    /// Sends a verification message, and records the response.
     ///
     /// # Errors
-    /// [`Refusal::Undeliverable`] unless the other side takes it.
+    /// [`Refusal::Undeliverable`] unless the endpoint accepts it.
     pub async fn try_address(&self, id: NotificationId, data: &Notification) -> Result<(), Refusal> {
         let body = verification().body(id, data.destination);
         let answer = send(&self.context, data, &body).await?;

@@ -6,7 +6,7 @@ use vcs::{ForgeKind, Secret, Site};
 
 use crate::{Engine, Refusal};
 
-/// What a request sets. `None` leaves a field as it is.
+/// The attributes to set on a connection. `None` leaves an attribute unchanged.
 #[derive(Default)]
 pub struct OAuthClientChange {
     /// A display name; empty removes it.
@@ -103,10 +103,7 @@ impl Engine {
         Ok(changed)
     }
 
-    /// Deletes a connection, and disconnects the workspaces that use it, as Terraform Enterprise does.
-    ///
-    /// # Errors
-    /// Of the store.
+    /// Deletes a connection and disconnects its workspaces, as Terraform Enterprise does.
     pub async fn delete_oauth_client(&self, client: &Object<OAuthClient>) -> Result<(), Refusal> {
         let (store, id) = (&self.context.store, client.id);
         let uses_it = move |settings: &store::Settings| {

@@ -7,10 +7,10 @@ use super::{found, taken};
 use crate::{Engine, Refusal};
 
 impl Engine {
-    /// Keeps a new object.
+    /// Stores a new object.
     ///
     /// # Errors
-    /// [`Refusal::Invalid`] for a name that is taken.
+    /// [`Refusal::Invalid`] if the name is taken.
     pub async fn keep<D: ObjectData>(&self, new: Object<D>) -> Result<Object<D>, Refusal> {
         let kind = D::Kind::NAME;
         let made = self.context.store.create(new).await.map_err(|error| taken(error, kind))?;
@@ -18,10 +18,10 @@ impl Engine {
         Ok(made)
     }
 
-    /// Changes an object.
+    /// Updates an object.
     ///
     /// # Errors
-    /// What `change` refuses; [`Refusal::Invalid`] for a name that is taken.
+    /// Any error from `change`, or [`Refusal::Invalid`] if the name is taken.
     pub async fn alter<D: ObjectData>(
         &self,
         id: Id<D::Kind>,
@@ -36,23 +36,20 @@ impl Engine {
         })?;
         self.granted::<D>(id).await?;
         if D::KIND == Project::KIND {
-            // its workspaces may inherit another execution mode, and local ones follow no repository
+            // Its workspaces may inherit another execution mode, and local ones follow no repository.
             self.context.watched.invalidate();
         }
         Ok(changed)
     }
 
-    /// Removes an object with all that lies in it.
-    ///
-    /// # Errors
-    /// Of the store.
+    /// Deletes an object and its children.
     pub async fn discard<D: ObjectData>(&self, id: Id<D::Kind>) -> Result<(), Refusal> {
         self.refuse_file_managed(id)?;
         self.context.store.remove(id).await?;
         self.granted::<D>(id).await
     }
 
-    /// Updates the directory after this object was written or deleted.
+    /// Refreshes the authorizer and other caches after an object was written or deleted.
     async fn granted<D: ObjectData>(&self, id: Id<D::Kind>) -> Result<(), Refusal> {
         if D::KIND == Token::KIND {
             self.reload_token(id.sibling()).await?;
@@ -64,10 +61,10 @@ impl Engine {
         Ok(())
     }
 
-    /// The project of a workspace, or the project itself, that a record of this organization is to be linked to.
+    /// Resolves a workspace or project ID to a project.
     ///
     /// # Errors
-    /// [`Refusal::NotFound`]: none of that id in the organization.
+    /// [`Refusal::NotFound`] if the ID is not in the organization.
     pub(super) async fn project_of(
         &self,
         organization: OrganizationId,
@@ -85,10 +82,7 @@ impl Engine {
         if within == organization { Ok(project) } else { Err(Refusal::not_found(what())) }
     }
 
-    /// Changes what something is linked to.
-    ///
-    /// # Errors
-    /// Of the store.
+    /// Adds, removes or replaces an object's relationships.
     pub async fn relink(
         &self,
         link: Link,

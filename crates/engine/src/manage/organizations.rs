@@ -9,14 +9,14 @@ use store::{Object, Organization, Project, Team};
 use super::{check_name, taken};
 use crate::{Engine, Refusal};
 
-/// The name of the project that takes the workspaces which name no other.
+/// The name of each organization's default project.
 const DEFAULT_PROJECT: &str = "Default Project";
 
 impl Engine {
-    /// Makes an organization, whose owner is who asked for it. The owners of the config file may do that.
+    /// Creates an organization owned by the caller, who must be an owner of the config file's organization.
     ///
     /// # Errors
-    /// [`Refusal`]: no right, or a name that is taken or none.
+    /// [`Refusal`] if permission is missing, or the name is invalid or taken.
     pub async fn create_organization(
         &self,
         who: &str,
@@ -41,10 +41,10 @@ impl Engine {
         Ok(id)
     }
 
-    /// Changes an organization that was made through the API.
+    /// Updates an API-managed organization.
     ///
     /// # Errors
-    /// [`Refusal`]: no right, a name that is taken, or the organization of the config file.
+    /// [`Refusal`] if permission is missing, the name is taken, or the config file defines the organization.
     pub async fn change_organization(
         &self,
         who: &str,
@@ -67,10 +67,10 @@ impl Engine {
         Ok(self.context.read_directory().await?)
     }
 
-    /// Deletes an organization that was made through the API, with its workspaces.
+    /// Deletes an API-managed organization and its workspaces.
     ///
     /// # Errors
-    /// [`Refusal`]: no right, a run that is being applied, or the organization of the config file.
+    /// [`Refusal`] if permission is missing, an apply is running, or the config file defines the organization.
     pub async fn delete_organization(&self, who: &str, id: OrganizationId) -> Result<(), Refusal> {
         self.authorize_in_organization(who, id, OrganizationRights::OWN)?;
         self.not_of_file(id)?;
@@ -94,10 +94,10 @@ impl Engine {
         Err(Refusal::Invalid { pointer: "", detail })
     }
 
-    /// Deletes a project without workspaces.
+    /// Deletes an empty project.
     ///
     /// # Errors
-    /// [`Refusal`]: no right, workspaces that are left, or the default project.
+    /// [`Refusal`] if permission is missing, or the project has workspaces or is the default.
     pub async fn delete_project(&self, who: &str, id: ProjectId) -> Result<(), Refusal> {
         let project = self.project_for(who, id, ProjectRights::DELETE).await?;
         self.refuse_file_managed(id)?;

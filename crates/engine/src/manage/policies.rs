@@ -1,4 +1,4 @@
-//! Policies and policy sets that are made through the API. Those of the config file are changed there.
+//! API-managed policies and policy sets.
 
 use lifecycle::OrganizationRights;
 use lifecycle::id::PolicySetId;
@@ -7,14 +7,14 @@ use store::{Blob, Link, Object, Policy, PolicyKind, PolicySet, PolicySetVersion,
 use super::found;
 use crate::{Engine, Refusal};
 
-/// The most bytes of a policy.
+/// The maximum size of a policy, in bytes.
 pub const MAX_POLICY: u64 = 10 << 20;
 
 impl Engine {
-    /// Keeps the text of a policy.
+    /// Stores a policy's source code.
     ///
     /// # Errors
-    /// Of the store.
+    /// [`Refusal::Invalid`] if it is not UTF-8.
     pub async fn set_policy_code(&self, policy: &Object<Policy>, code: Vec<u8>) -> Result<(), Refusal> {
         if std::str::from_utf8(&code).is_err() {
             return Err(Refusal::Invalid { pointer: "", detail: "a policy must be UTF-8 text".to_owned() });
@@ -27,10 +27,10 @@ impl Engine {
         self.alter(policy.id, change).await.map(drop)
     }
 
-    /// Says which policies are in a set.
+    /// Updates the policies in a set.
     ///
     /// # Errors
-    /// [`Refusal`]: none of that id in the organization, or one of another kind.
+    /// [`Refusal`] if a policy is not in the organization, or its kind differs from the set's.
     pub async fn link_policies(
         &self,
         set: &Object<PolicySet>,
@@ -58,10 +58,10 @@ impl Engine {
         self.relink(Link::Policy, set.id, policies, how).await
     }
 
-    /// Says which workspaces and projects a set applies to, or leaves out.
+    /// Updates the workspaces and projects that a set applies to or excludes.
     ///
     /// # Errors
-    /// [`Refusal`]: none of that id in the organization.
+    /// [`Refusal::NotFound`] if a target is not in the organization.
     pub async fn apply_policy_set(
         &self,
         set: &Object<PolicySet>,
@@ -77,10 +77,11 @@ impl Engine {
         self.relink(link, set.id, to, how).await
     }
 
-    /// Takes the content of a version, which counts from then on. Who announced it still has to have the right.
+    /// Stores a policy set version's archive, and makes the version current. Its creator must still have permission.
     ///
     /// # Errors
-    /// [`Refusal::Invalid`]: no archive, or one that leaves its folder. [`Refusal::Conflict`]: another content has come already.
+    /// [`Refusal::Invalid`] if the archive is malformed or escapes its root, or [`Refusal::Conflict`] if different
+    /// content was already uploaded.
     pub async fn finish_policy_set_version(
         &self,
         version: &Object<PolicySetVersion>,
@@ -115,10 +116,10 @@ impl Engine {
     }
 }
 
-/// The level of that word, for policies of this kind.
+/// Normalizes an enforcement level for policies of this kind.
 ///
 /// # Errors
-/// In words.
+/// Fails for an unknown level.
 pub fn enforcement_level(kind: PolicyKind, word: &str) -> Result<&'static str, String> {
     match (word, kind) {
         ("advisory", _) => Ok("advisory"),

@@ -1,4 +1,4 @@
-//! Run tasks: which other systems are asked about runs, and in which workspaces.
+//! Run tasks and their workspace attachments.
 
 use lifecycle::id::{OrganizationId, RunTaskId};
 use store::{Object, ObjectFilter, RunTask, TaskResult, TaskStatus, TaskTerms, Workspace, WorkspaceTask};
@@ -7,46 +7,46 @@ use super::notifications::check_url;
 use super::{check_name, found};
 use crate::{Engine, Refusal, run_tasks};
 
-/// What a request makes of a run task. `None` is what it says nothing of.
+/// The attributes to set on a run task. `None` leaves an attribute unchanged.
 #[derive(Debug, Clone, Default)]
 pub struct RunTaskChange {
-    /// Unique in its organization.
+    /// The name, unique within the organization.
     pub name: Option<String>,
-    /// What it is for.
+    /// The task's description.
     pub description: Option<String>,
-    /// Whether it is asked at all.
+    /// Whether the task is enabled.
     pub enabled: Option<bool>,
-    /// Where it is asked.
+    /// The endpoint's URL.
     pub url: Option<String>,
-    /// What requests are signed with; an empty one for none.
+    /// The HMAC key that signs requests. Empty disables signing.
     pub hmac_key: Option<String>,
-    /// The terms for every workspace, and whether they are enabled.
+    /// The global configuration, and whether it is enabled.
     pub everywhere: Option<Option<(TaskTerms, bool)>>,
 }
 
-/// A run task, with where it is asked.
+/// A run task with its URL and attachments.
 #[derive(Debug, Clone, PartialEq)]
 pub struct ShownRunTask {
-    /// Its record.
+    /// The stored task.
     pub task: Object<RunTask>,
-    /// Where.
+    /// The endpoint's URL.
     pub url: String,
-    /// The ids of what has it asked in workspaces.
+    /// The IDs of the task's workspace attachments.
     pub workspace_tasks: Vec<lifecycle::id::WorkspaceTaskId>,
 }
 
-/// What another system says of a run.
+/// The body of a run task's callback.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct TaskAnswer {
-    /// That it is working on it, that the run may go on, or that it objects.
+    /// Whether the task is running, has passed or has failed.
     pub status: TaskStatus,
-    /// In its words.
+    /// The message to show to users.
     pub message: Option<String>,
-    /// Where it says more.
+    /// A URL with further details.
     pub details: Option<String>,
 }
 
-/// The enabled and the disabled terms of a global configuration.
+/// Splits a global configuration into its enabled and disabled forms.
 fn by_state(global: Option<(TaskTerms, bool)>) -> (Option<TaskTerms>, Option<TaskTerms>) {
     match global {
         Some((terms, true)) => (Some(terms), None),
@@ -55,10 +55,7 @@ fn by_state(global: Option<(TaskTerms, bool)>) -> (Option<TaskTerms>, Option<Tas
 }
 
 impl Engine {
-    /// The task with where it is asked.
-    ///
-    /// # Errors
-    /// Of the store.
+    /// Loads a run task's URL and attachments for display.
     pub async fn shown_run_task(&self, task: Object<RunTask>) -> Result<ShownRunTask, store::Error> {
         let url = self.context.reveal(task.data.url).await?;
         let named = ObjectFilter { names: Some(vec![task.id.to_string()]), ..ObjectFilter::default() };
@@ -66,10 +63,10 @@ impl Engine {
         Ok(ShownRunTask { task, url, workspace_tasks: attached.into_iter().map(|one| one.id).collect() })
     }
 
-    /// Makes a run task. One that is on is tried first.
+    /// Creates a run task, verifying its endpoint first if it is enabled.
     ///
     /// # Errors
-    /// [`Refusal::Invalid`] with the place, also if nobody answers at the address.
+    /// [`Refusal::Invalid`] if an attribute is invalid or verification fails.
     pub async fn create_run_task(
         &self,
         organization: OrganizationId,
@@ -93,11 +90,11 @@ impl Engine {
         self.keep(Object::new(organization, organization, Some(name), data, self.now())).await
     }
 
-    /// Changes a run task. One that is on afterwards is tried first, if it is asked in another way. Runs that were asked about already
-    /// are not affected.
+    /// Updates a run task, without affecting existing runs. An enabled task is verified again if the request sets its
+    /// URL or key, or enables it.
     ///
     /// # Errors
-    /// As [`create_run_task`](Self::create_run_task).
+    /// See [`create_run_task`](Self::create_run_task).
     pub async fn change_run_task(
         &self,
         task: &Object<RunTask>,
@@ -150,10 +147,7 @@ impl Engine {
         Err(Refusal::Invalid { pointer: "/data/attributes/url", detail })
     }
 
-    /// Removes a run task, wherever it is asked. Runs that were asked about already are not affected.
-    ///
-    /// # Errors
-    /// Of the store.
+    /// Deletes a run task and its attachments, without affecting existing runs.
     pub async fn delete_run_task(&self, id: RunTaskId) -> Result<(), Refusal> {
         self.refuse_file_managed(id)?;
         let named = ObjectFilter { names: Some(vec![id.to_string()]), ..ObjectFilter::default() };
@@ -163,10 +157,10 @@ impl Engine {
         self.discard::<RunTask>(id).await
     }
 
-    /// Has a task asked in the workspace.
+    /// Attaches a run task to a workspace.
     ///
     /// # Errors
-    /// [`Refusal::NotFound`] for a task of another organization; [`Refusal::Invalid`] for one that is asked there already.
+    /// [`Refusal::NotFound`] for another organization's task, or [`Refusal::Invalid`] if it is already attached.
     pub async fn attach_run_task(
         &self,
         workspace: &Workspace,
@@ -183,18 +177,15 @@ impl Engine {
         self.keep(Object::new(workspace.organization, workspace.id, name, data, self.now())).await
     }
 
-    /// Where the other system was asked.
-    ///
-    /// # Errors
-    /// Of the store.
+    /// Returns the endpoint URL of a task result.
     pub async fn url_of_task(&self, result: &Object<TaskResult>) -> Result<String, store::Error> {
         self.context.reveal(result.data.url).await
     }
 
-    /// Takes the answer of another system. Its last word counts as long as it is waited for.
+    /// Records a run task's callback.
     ///
     /// # Errors
-    /// [`Refusal::Conflict`] if it has answered already, or its time is over.
+    /// [`Refusal::Conflict`] if the task has already finished or timed out.
     pub async fn answer_task(
         &self,
         result: &Object<TaskResult>,
@@ -211,7 +202,7 @@ impl Engine {
             result.message = answer.message.unwrap_or(std::mem::take(&mut result.message));
             result.details = answer.details.or(result.details.take());
             result.heard_at = Some(now);
-            // it has the question, whatever became of its answer to that
+            // A callback proves that the request arrived, even if its response was lost.
             result.asked_at.get_or_insert(now);
             Ok(())
         };

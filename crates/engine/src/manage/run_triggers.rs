@@ -9,16 +9,16 @@ use store::{Object, ObjectFilter, RunTrigger, Workspace};
 use super::taken;
 use crate::{Engine, Refusal};
 
-/// How many workspaces may trigger runs of one.
+/// The maximum number of source workspaces per workspace.
 const MOST: usize = 20;
 
 const SOURCEABLE: &str = "/data/relationships/sourceable";
 
 impl Engine {
-    /// Has each apply in `source` that changed something queue a run in the workspace.
+    /// Creates a trigger that queues a run in `workspace` after each apply in `source`.
     ///
     /// # Errors
-    /// [`Refusal`]: a workspace that they can't read, or one that would trigger itself in the end.
+    /// [`Refusal`] if the caller cannot read `source`, or the trigger would form a cycle.
     pub async fn create_run_trigger(
         &self,
         who: &str,
@@ -54,7 +54,7 @@ impl Engine {
         })
     }
 
-    /// Whether runs of `from` trigger runs of `to`, by themselves or through others.
+    /// Whether `from` triggers `to`, directly or transitively.
     async fn triggers(&self, from: WorkspaceId, to: WorkspaceId) -> Result<bool, store::Error> {
         let all = self.context.store.all_objects::<RunTrigger>().await?;
         let (mut reached, mut next) = (HashSet::new(), vec![from]);

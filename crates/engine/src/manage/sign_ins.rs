@@ -11,12 +11,12 @@ impl Engine {
     /// Replaces the groups of the user with this email address.
     ///
     /// # Errors
-    /// Of the store. The sign-in must then fail, because the earlier groups still apply.
+    /// If the store fails, the sign-in must fail too, because the previous groups still apply.
     pub async fn record_sign_in(&self, user: &str, email: &str, sign_in: SignIn) -> Result<(), Refusal> {
         store::audited(self.teams_event(user, &sign_in), self.replace_groups(email, sign_in)).await.0
     }
 
-    /// Its attributes are the teams that the user joins or leaves, and its resources are those that the groups now grant.
+    /// Builds the audit event, with the teams joined or left as attributes and the resulting teams as resources.
     fn teams_event(&self, user: &str, sign_in: &SignIn) -> AuditEvent {
         let directory = self.directory();
         let before: BTreeSet<&str> = directory.oidc_teams(user).collect();

@@ -1,4 +1,4 @@
-//! SSH keys, with which runs get code from repositories.
+//! SSH keys for cloning repositories.
 
 use lifecycle::id::OrganizationId;
 use store::{Object, SshKey};
@@ -19,8 +19,8 @@ fn checked_name(name: &str) -> Result<String, Refusal> {
     }
 }
 
-/// Why this was not meant as a private key. What is none of these is kept: clients try themselves out with words in place of a key,
-/// and ssh says of a run what it can't use.
+/// Detects common mistakes in a private key. Other values are accepted, because client test suites use placeholders,
+/// and ssh reports an unusable key during the run.
 fn mistaken(value: &str) -> Option<&'static str> {
     let value = value.trim();
     let is_public = ["ssh-", "ecdsa-sha2-", "sk-", "-----BEGIN PUBLIC", "---- BEGIN SSH2 PUBLIC"];
@@ -38,10 +38,10 @@ fn mistaken(value: &str) -> Option<&'static str> {
 }
 
 impl Engine {
-    /// Keeps a private key.
+    /// Stores a private key.
     ///
     /// # Errors
-    /// [`Refusal::Invalid`]: no name, one that is taken, or what is no private key.
+    /// [`Refusal::Invalid`] if the name is empty or taken, or the value is clearly not a private key.
     pub async fn create_ssh_key(
         &self,
         organization: OrganizationId,
@@ -56,10 +56,10 @@ impl Engine {
         self.keep(Object::new(organization, organization, Some(name), data, self.now())).await
     }
 
-    /// Gives a key another name.
+    /// Renames a key.
     ///
     /// # Errors
-    /// [`Refusal::Invalid`]: no name, or one that is taken.
+    /// [`Refusal::Invalid`] if the name is empty or taken.
     pub async fn rename_ssh_key(&self, key: &Object<SshKey>, name: &str) -> Result<Object<SshKey>, Refusal> {
         let name = checked_name(name)?;
         let change = move |object: &mut Object<SshKey>| {
@@ -88,7 +88,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_was_not_meant_as_a_private_key_is_refused() {
+    fn invalid_private_keys_are_rejected() {
         for (value, why) in [
             ("", "is required"),
             ("ssh-ed25519 AAAA me@home", "public key"),

@@ -60,19 +60,13 @@ impl Engine {
         self.check_tags(organization, project, &without_values(names)).await
     }
 
-    /// Takes tag names from every workspace of an organization.
-    ///
-    /// # Errors
-    /// Of the store.
+    /// Removes tag names from every workspace in an organization.
     pub async fn remove_tags(&self, organization: OrganizationId, keys: Vec<String>) -> Result<(), Refusal> {
         self.keep_file_tag_names(organization, &keys)?;
         Ok(self.context.store.remove_tags(organization, keys).await?)
     }
 
-    /// The keys whose value in a project holds for all of its workspaces.
-    ///
-    /// # Errors
-    /// Of the store.
+    /// Returns the reserved tag keys whose project value workspaces cannot override.
     pub async fn fixed_tag_keys(&self, organization: OrganizationId) -> Result<BTreeSet<String>, Refusal> {
         let reserved: Vec<Object<ReservedTagKey>> =
             self.context.store.all_matching(&ObjectFilter::within(organization)).await?;
@@ -80,7 +74,7 @@ impl Engine {
         Ok(fixed.filter_map(|key| key.name).collect())
     }
 
-    /// Refuses tags of a workspace that say otherwise than its project about a key that is fixed there.
+    /// Rejects workspace tags that override a fixed project tag.
     pub(super) async fn check_tags(
         &self,
         organization: OrganizationId,
@@ -97,10 +91,10 @@ impl Engine {
             .map_err(|detail| Refusal::Invalid { pointer: "/data", detail })
     }
 
-    /// Reserves a key of tags.
+    /// Reserves a tag key.
     ///
     /// # Errors
-    /// [`Refusal::Invalid`]: it is reserved already, or no key that a tag can have.
+    /// [`Refusal::Invalid`] if the key is invalid or already reserved.
     pub async fn reserve_tag_key(
         &self,
         organization: OrganizationId,
@@ -150,7 +144,7 @@ fn reservable(key: &str) -> Result<String, Refusal> {
     Err(Refusal::Invalid { pointer: KEY, detail })
 }
 
-/// What is said of the name of every other object is said of a key here.
+/// Maps a duplicate-name error to the `key` attribute.
 fn of_key(refusal: Refusal) -> Refusal {
     match refusal {
         Refusal::Invalid { pointer: "/data/attributes/name", .. } => {

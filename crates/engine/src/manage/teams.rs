@@ -1,7 +1,7 @@
-//! Teams, who is in them, and who belongs to an organization. Teams of the config file are changed there.
+//! Teams and organization memberships. Config file teams are read-only.
 //!
-//! Nobody gives what they don't have in the organization: who changes what a team may do there, or who is in it, has all of that. What a
-//! team has in workspaces is theirs to hand on, as with Terraform Enterprise: who manages teams decides who is in them.
+//! To change a team's organization permissions or members, the caller must hold all of those permissions. As in
+//! Terraform Enterprise, the caller need not hold the team's workspace access.
 
 use lifecycle::id::{MembershipId, OrganizationId, TeamId};
 use lifecycle::{OrganizationRights, WorkspaceRights};
@@ -11,16 +11,16 @@ use super::{check_name, taken};
 use crate::directory::organization_rights_of;
 use crate::{Engine, KnownTeam, Refusal};
 
-/// The name of a team may have blanks in it.
+/// Validates a team name, which may contain inner spaces.
 fn check_team_name(name: &str) -> Result<(), Refusal> {
     if name.trim() == name { check_name(&name.replace(' ', "-"), 90) } else { check_name(name, 90) }
 }
 
 impl Engine {
-    /// The team, if they may see it and do this in its organization.
+    /// Returns the team if the caller can see it and holds `needs` in its organization.
     ///
     /// # Errors
-    /// [`Refusal::NotFound`] if it is not there for them, [`Refusal::Forbidden`] if it is.
+    /// [`Refusal::NotFound`] if it is missing or hidden, or [`Refusal::Forbidden`] if a permission is missing.
     pub fn team_for(&self, who: &str, id: TeamId, needs: OrganizationRights) -> Result<KnownTeam, Refusal> {
         let directory = self.directory();
         let team = directory.team(id).filter(|team| directory.sees_team(who, team));
@@ -29,7 +29,7 @@ impl Engine {
         Ok(team)
     }
 
-    /// Refuses who has less in the organization than this.
+    /// Checks that the caller holds all the organization permissions in `given`.
     fn has_all(
         &self,
         who: &str,
@@ -58,10 +58,10 @@ impl Engine {
         Err(Refusal::Invalid { pointer: "", detail })
     }
 
-    /// Makes a team.
+    /// Creates a team.
     ///
     /// # Errors
-    /// [`Refusal`]: more rights than whoever asks has, or a name that is taken or none.
+    /// [`Refusal`] if its permissions exceed the caller's, or its name is invalid or taken.
     pub async fn create_team(
         &self,
         who: &str,
@@ -75,16 +75,16 @@ impl Engine {
         self.keep(Object::new(organization, organization, Some(name), data, self.now())).await
     }
 
-    /// Those of the config file have their names too.
+    /// Rejects the name of a config file team.
     fn team_name_is_free(&self, organization: OrganizationId, name: &str) -> Result<(), Refusal> {
         let of_file = organization == OrganizationId::OF_FILE && self.config().teams.contains_key(name);
         if of_file { Err(taken(store::Error::Exists(name.to_owned()), "team")) } else { Ok(()) }
     }
 
-    /// Changes a team.
+    /// Updates a team.
     ///
     /// # Errors
-    /// As [`create_team`](Self::create_team); a team of the config file.
+    /// Fails like [`create_team`](Self::create_team), and for a config file team.
     pub async fn change_team(
         &self,
         who: &str,
@@ -110,10 +110,10 @@ impl Engine {
         self.alter::<Team>(team.id, change).await.map(drop)
     }
 
-    /// Removes a team with what it may do and its tokens.
+    /// Deletes a team, with its access grants and tokens.
     ///
     /// # Errors
-    /// [`Refusal`]: the owners, or a team of the config file.
+    /// [`Refusal`] for the owners team or a config file team.
     pub async fn delete_team(&self, who: &str, team: &KnownTeam) -> Result<(), Refusal> {
         self.team_not_in_file(team)?;
         if team.name == config::OWNERS {
@@ -123,10 +123,10 @@ impl Engine {
         self.discard::<Team>(team.id).await
     }
 
-    /// Changes who is in a team, by handles: names of users, or addresses of people who were invited.
+    /// Updates a team's members. Each handle is a user name or an invited email address.
     ///
     /// # Errors
-    /// [`Refusal`]: nobody of that name, or a team of the config file.
+    /// [`Refusal`] for an unknown user or a config file team.
     pub async fn change_members(
         &self,
         who: &str,
@@ -154,18 +154,17 @@ impl Engine {
                 return Err(Refusal::Invalid { pointer: "/data", detail });
             }
         }
-        // whoever has a name and an address is taken out by both
+        // Remove a user under both their name and their email address.
         let both = |handle: String| directory.handles_of(&handle);
         let handles =
             if how == Relink::Remove { handles.into_iter().flat_map(both).collect() } else { handles };
         self.relink(Link::Member, team.id, handles, how).await
     }
 
-    /// Invites somebody, by their address or their name. They belong to the organization as soon as the config file has a user
-    /// with that address.
+    /// Invites a user by email address or name. The membership takes effect once the config file has a matching user.
     ///
     /// # Errors
-    /// [`Refusal`]: who is a member already, or no address.
+    /// [`Refusal`] for an existing member or an invalid address.
     pub async fn invite(&self, organization: OrganizationId, handle: &str) -> Result<(), Refusal> {
         let handle = handle.trim().to_lowercase();
         let directory = self.directory();
@@ -183,10 +182,10 @@ impl Engine {
         self.keep(new).await.map(drop)
     }
 
-    /// Takes somebody out of the organization and its teams.
+    /// Removes a member from the organization and its teams.
     ///
     /// # Errors
-    /// [`Refusal`]: the users of the config file belong to its organization; the last owner stays.
+    /// [`Refusal`] for the last owner, or for a config file user in the config file's organization.
     pub async fn remove_member(
         &self,
         who: &str,
@@ -210,10 +209,10 @@ impl Engine {
         Ok(self.context.read_directory().await?)
     }
 
-    /// Refuses who has less in a workspace than they want to give a team there.
+    /// Checks that the caller holds every workspace permission that they are granting.
     ///
     /// # Errors
-    /// [`Refusal::Forbidden`].
+    /// [`Refusal::Forbidden`] if `given` exceeds `own`.
     pub fn may_give(&self, own: WorkspaceRights, given: WorkspaceRights, place: &str) -> Result<(), Refusal> {
         if own.contains(given) {
             return Ok(());
@@ -225,7 +224,7 @@ impl Engine {
     }
 }
 
-/// The id of somebody's membership: the organization and the person make it.
+/// Derives a stable membership ID from the organization and the member.
 pub fn membership_id(organization: OrganizationId, member: &str) -> MembershipId {
     let digest = Digest::of(format!("membership/{organization}/{member}").as_bytes());
     MembershipId::from_entropy(std::array::from_fn(|index| digest.as_bytes()[index]))

@@ -1,4 +1,4 @@
-//! Tokens that are made through the API: of people, teams, organizations and agent pools.
+//! API-managed tokens of users, teams, organizations and agent pools.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -13,18 +13,17 @@ use super::found;
 use crate::new_token::new_token;
 use crate::{Engine, Refusal, Who};
 
-/// How long a token is good of which nothing else is said, as in HCP Terraform. Those of the config file are good until they are taken
-/// out of it.
+/// The default token lifetime, as in HCP Terraform. Config file tokens do not expire.
 const TOKEN_YEARS: i64 = 2;
 
-/// What a new token is to be like.
+/// The options for a new token.
 #[derive(Debug, Clone, Default)]
 pub struct TokenRequest {
-    /// For people.
+    /// The token's description.
     pub description: String,
-    /// When it stops to be good; `None` for after two years.
+    /// The expiry time. Defaults to two years from now.
     pub expires_at: Option<Timestamp>,
-    /// Whether it takes the place of all others of the same.
+    /// Whether to revoke the principal's other tokens.
     pub alone: bool,
 }
 
@@ -34,10 +33,10 @@ fn years_after(now: Timestamp) -> Timestamp {
 }
 
 impl Engine {
-    /// Makes a token that lets in whoever acts under this name, and gives it with its secret, which is kept nowhere.
+    /// Creates a token for a principal, and returns it with its secret, which is not stored.
     ///
     /// # Errors
-    /// [`Refusal`]: a moment that is over; a run or a system that it asks, whose tokens end with the run.
+    /// [`Refusal`] if the expiry is in the past, or the principal is a run or run task.
     pub async fn create_token(
         &self,
         by: &str,
@@ -83,7 +82,7 @@ impl Engine {
         Ok((made, secret))
     }
 
-    /// Updates one token in the directory, without reading any other grant.
+    /// Reloads one token into the authorizer, without rereading other grants.
     pub(super) async fn reload_token(&self, id: TokenId) -> Result<(), store::Error> {
         let _alone = self.context.reading_directory.lock().await;
         let token = match self.context.store.object(id).await {
@@ -96,11 +95,11 @@ impl Engine {
         Ok(())
     }
 
-    /// A token that they may see and take back: their own, that of a team whose members and tokens they manage, that of an
-    /// organization that they own, that of an agent pool that they manage.
+    /// Returns a token that the caller may read and revoke: their own, or that of a team, organization or agent pool
+    /// that they manage.
     ///
     /// # Errors
-    /// [`Refusal::NotFound`].
+    /// [`Refusal::NotFound`] for any other token.
     pub async fn token_for(&self, who: &str, id: TokenId) -> Result<Object<Token>, Refusal> {
         let token: Object<Token> = found(self.context.store.object(id).await, || id.described())?;
         let (directory, whose) = (self.directory(), Who::of(&token.data.who));

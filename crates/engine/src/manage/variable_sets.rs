@@ -1,4 +1,4 @@
-//! Variable sets: variables that several workspaces have.
+//! Variable sets and their attachments.
 
 use lifecycle::OrganizationRights;
 use lifecycle::access::ProjectRights;
@@ -9,10 +9,10 @@ use super::found;
 use crate::{Engine, Refusal};
 
 impl Engine {
-    /// The variable set, if they may do this with it.
+    /// Returns the variable set if the caller holds `needs` for it.
     ///
     /// # Errors
-    /// [`Refusal::NotFound`] if it is not there for them, [`Refusal::Forbidden`] if it is.
+    /// [`Refusal::NotFound`] if it is missing or hidden, or [`Refusal::Forbidden`] if a permission is missing.
     pub async fn variable_set_for(
         &self,
         who: &str,
@@ -24,7 +24,7 @@ impl Engine {
         if rights.contains(needs) {
             Ok(set)
         } else if rights.contains(OrganizationRights::SEE) {
-            // the name of a set is for whoever may read it
+            // Do not reveal the set's name to a caller who may not read it.
             let place = format!("organization {}", self.directory().organization_name(set.organization));
             Err(Refusal::Forbidden { place, takes: needs.words() })
         } else {
@@ -32,10 +32,7 @@ impl Engine {
         }
     }
 
-    /// Refuses who may not make variable sets there: in the project, or in the organization where none is given.
-    ///
-    /// # Errors
-    /// [`Refusal`].
+    /// Checks that the caller may create variable sets in `project`, or in the organization if that is `None`.
     pub async fn may_make_variable_set(
         &self,
         who: &str,
@@ -53,10 +50,10 @@ impl Engine {
         if found.organization == organization { Ok(()) } else { Err(Refusal::not_found(project.described())) }
     }
 
-    /// Changes which workspaces and projects have the variables of a set.
+    /// Attaches a variable set to workspaces and projects, or detaches it.
     ///
     /// # Errors
-    /// [`Refusal`]: none that the set can reach.
+    /// [`Refusal::NotFound`] for a target outside the set's organization or project.
     pub async fn apply_variable_set(
         &self,
         set: &Object<VariableSet>,

@@ -1,4 +1,4 @@
-//! Variables that are made through the API, in workspaces and in variable sets.
+//! API-managed variables of workspaces and variable sets.
 
 use std::collections::{BTreeMap, HashSet};
 
@@ -10,41 +10,41 @@ use crate::workspaces::layers::layers;
 use crate::{Engine, Refusal};
 use runner::variables::{is_name, literal};
 
-/// What a request makes of a variable. `None` is what it says nothing of.
+/// The attributes to set on a variable. `None` leaves an attribute unchanged.
 #[derive(Debug, Clone, Default)]
 pub struct VariableChange {
-    /// What terraform knows it by.
+    /// The variable's name.
     pub key: Option<String>,
-    /// What it is for; without one a variable of the configuration.
+    /// The category. Defaults to a Terraform variable.
     pub category: Option<VariableCategory>,
-    /// For people.
+    /// The variable's description.
     pub description: Option<String>,
     /// Whether the value is an HCL literal.
     pub hcl: Option<bool>,
-    /// Its value.
+    /// The new value.
     pub value: Option<String>,
     /// The value was `null`. That empties a plain variable, and keeps a sensitive one, which reads as `null`.
     pub clears_value: bool,
-    /// Whether nobody may see its value from now on. That can't be taken back.
+    /// Whether the value becomes write-only. This cannot be undone.
     pub sensitive: Option<bool>,
 }
 
-/// A variable as it is shown.
+/// A variable with its sensitive value withheld.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ShownVariable {
-    /// Its id.
+    /// The variable's ID.
     pub id: VariableId,
-    /// What terraform knows it by.
+    /// The variable's name.
     pub key: String,
-    /// What it is for.
+    /// Whether this is a Terraform or an environment variable.
     pub category: VariableCategory,
-    /// For people.
+    /// The variable's description.
     pub description: String,
     /// Whether the value is an HCL literal.
     pub hcl: bool,
-    /// `None` for one that nobody may see.
+    /// The value, or `None` if it is sensitive.
     pub value: Option<String>,
-    /// When it last changed; `None` for one of the config file.
+    /// The time of the last update, or `None` for a config file variable.
     pub updated_at: Option<jiff::Timestamp>,
 }
 
@@ -73,7 +73,7 @@ fn invalid(pointer: &'static str, detail: impl Into<String>) -> Refusal {
 
 const KEY: &str = "/data/attributes/key";
 
-/// Refuses what terraform would not take, or what would change what a plan means.
+/// Rejects variables that Terraform would not accept, or that would change the meaning of a plan.
 fn check(variable: &Variable, value: &str) -> Result<(), Refusal> {
     let key = variable.key.as_str();
     if key.is_empty() {
@@ -117,10 +117,7 @@ fn taken(error: Refusal) -> Refusal {
 }
 
 impl Engine {
-    /// The variables that the workspace itself has, by name: those that were made in it, or those of the config file.
-    ///
-    /// # Errors
-    /// Of the store.
+    /// Returns the workspace's own variables, from the API or the config file, sorted by name.
     pub async fn variables_of(&self, workspace: &Workspace) -> Result<Vec<ShownVariable>, store::Error> {
         if workspace.origin == Origin::Api {
             let own: Vec<Object<Variable>> =
@@ -158,10 +155,7 @@ impl Engine {
         Ok(all)
     }
 
-    /// The variables of sets that count in the workspace, with their sets: those that nothing stronger has.
-    ///
-    /// # Errors
-    /// Of the store.
+    /// Returns the inherited variables that are not overridden, each with its variable set.
     pub async fn inherited_variables(
         &self,
         workspace: &Workspace,
@@ -173,7 +167,7 @@ impl Engine {
         let is_new = |one: &&Object<Variable>| !own.contains(&(one.data.category, one.data.key.clone()));
         let below = layers.below.into_iter().filter(is_new);
         let above = layers.above.into_iter().filter(|one| workspace.origin == Origin::Api || is_new(one));
-        // what comes later wins
+        // Later variables take precedence.
         let mut counting = BTreeMap::new();
         for variable in below.chain(above) {
             counting.insert((variable.data.category, variable.data.key.clone()), variable);
@@ -182,10 +176,10 @@ impl Engine {
         Ok(counting.into_values().filter_map(with_set).collect())
     }
 
-    /// Makes a variable in a workspace or a variable set.
+    /// Creates a variable in a workspace or variable set.
     ///
     /// # Errors
-    /// [`Refusal::Invalid`] with the place: a name that is none or taken, a value that is no literal.
+    /// [`Refusal::Invalid`] if the key is invalid or taken, or an HCL value is not a literal.
     pub async fn create_variable(
         &self,
         organization: OrganizationId,
@@ -201,10 +195,10 @@ impl Engine {
         self.keep(Object::new(organization, parent, name, new, self.now())).await.map_err(taken)
     }
 
-    /// Changes a variable.
+    /// Updates a variable.
     ///
     /// # Errors
-    /// [`Refusal::Invalid`] with the place; [`Refusal::Conflict`] if somebody else changed it meanwhile.
+    /// [`Refusal::Invalid`] for an invalid attribute, or [`Refusal::Conflict`] after a concurrent update.
     pub async fn change_variable(
         &self,
         variable: &Object<Variable>,
@@ -222,7 +216,7 @@ impl Engine {
         self.alter(variable.id, change).await.map_err(taken)
     }
 
-    /// What a change makes of a variable. A value that nobody may see is in its blob then.
+    /// Applies and validates `change`, storing a sensitive value as a blob.
     async fn changed(&self, before: Option<&Variable>, change: VariableChange) -> Result<Variable, Refusal> {
         let known = match before {
             Some(before) => self.context.value_of(before).await?,
@@ -259,7 +253,7 @@ impl Engine {
     }
 }
 
-/// The id of a variable of the config file: its place and name make it, so that it is the same on every start.
+/// Derives a stable ID for a config file variable.
 fn of_file_id(workspace: &Workspace, category: VariableCategory, key: &str) -> VariableId {
     let digest = Digest::of(format!("variable/{}/{}/{key}", workspace.id, category.as_str()).as_bytes());
     VariableId::from_entropy(std::array::from_fn(|index| digest.as_bytes()[index]))

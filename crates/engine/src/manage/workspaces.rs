@@ -1,5 +1,5 @@
-//! Workspaces that are made through the API. Those of the config file are changed there, and can be moved between
-//! projects unless they name one.
+//! API-managed workspaces. Config file workspaces are read-only, but can move between projects unless their block names
+//! one.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -16,18 +16,18 @@ use crate::{Engine, Refusal};
 /// How long a request waits for the end of runs that it canceled.
 const PATIENCE: Duration = Duration::from_secs(20);
 
-/// A workspace to be made.
+/// The attributes of a new workspace.
 #[derive(Debug, Clone, Default)]
 pub struct WorkspaceRequest {
-    /// Its name.
+    /// The workspace's name.
     pub name: String,
-    /// `None` for the default project of the organization.
+    /// The project, or `None` for the organization's default project.
     pub project: Option<ProjectId>,
-    /// Its tag bindings.
+    /// The key-value tags.
     pub tags: BTreeMap<String, String>,
-    /// Its tag names.
+    /// The tags without values.
     pub tag_names: BTreeSet<String>,
-    /// What its runs are made with.
+    /// The workspace's settings.
     pub settings: Settings,
 }
 
@@ -49,10 +49,10 @@ fn name_refusal(error: store::Error) -> Refusal {
 }
 
 impl Engine {
-    /// Makes a workspace.
+    /// Creates a workspace.
     ///
     /// # Errors
-    /// [`Refusal`]: no such project, no right, or a name that is taken or none.
+    /// [`Refusal`] if the project or permission is missing, or the name is invalid or taken.
     pub async fn create_workspace(
         &self,
         who: &str,
@@ -86,11 +86,11 @@ impl Engine {
         Ok(made)
     }
 
-    /// Changes a workspace that was made through the API, puts it into that project if there is one, and gives it these tag bindings
-    /// instead of its own. All of it happens, or nothing.
+    /// Atomically updates an API-managed workspace, optionally moving it to `project` and replacing its tag bindings.
     ///
     /// # Errors
-    /// [`Refusal`]: no right here or in the project, a workspace of the config file, or what `change` refuses.
+    /// [`Refusal`] if workspace or project permission is missing, the config file defines the workspace, or `change`
+    /// fails.
     pub async fn change_workspace(
         &self,
         who: &str,
@@ -127,20 +127,17 @@ impl Engine {
         })?;
         self.context.watched.invalidate();
         Box::pin(sync::revisit(&self.context)).await;
-        // who may read its state may be another thing now
+        // Remote state sharing may have changed.
         self.context.read_directory().await?;
         Ok(changed)
     }
 
     /// Stores a secret backend argument, for [`Settings::backend_secrets`].
-    ///
-    /// # Errors
-    /// [`Refusal::Failed`].
     pub async fn store_backend_secret(&self, value: &serde_json::Value) -> Result<store::Digest, Refusal> {
         Ok(self.context.hide_json(value).await?)
     }
 
-    /// Refuses a name that the config file has: the daemon may not have made that workspace yet.
+    /// Rejects the name of a config file workspace, which may not be in the store yet.
     fn not_a_name_of_file(&self, organization: OrganizationId, name: &str) -> Result<(), Refusal> {
         if organization == OrganizationId::OF_FILE && self.context.config().workspaces.contains_key(name) {
             return Err(taken(store::Error::Exists(name.to_owned()), "workspace"));
@@ -148,10 +145,10 @@ impl Engine {
         Ok(())
     }
 
-    /// Refuses to change what the config file has, with its place.
+    /// Checks that the workspace is API-managed.
     ///
     /// # Errors
-    /// [`Refusal::Invalid`].
+    /// [`Refusal::Invalid`], naming its location in the config file.
     pub fn not_in_file(&self, workspace: &Workspace) -> Result<(), Refusal> {
         if workspace.origin == Origin::Api {
             return Ok(());
@@ -170,11 +167,12 @@ impl Engine {
         Err(Refusal::Invalid { pointer: "", detail })
     }
 
-    /// Deletes an API-managed or removed workspace. `safely`: not if terraform still manages something by its state; for
-    /// who may not force it (`Directory::may_force_delete`) it is always done so.
+    /// Deletes an API-managed or removed workspace. With `safely`, or if the caller may not force deletion
+    /// (`Directory::may_force_delete`), it must have no resources.
     ///
     /// # Errors
-    /// [`Refusal`]: no right, a workspace of the config file, a run that is being applied, or resources.
+    /// [`Refusal`] if permission is missing, the config file defines the workspace, an apply is running, or resources
+    /// remain.
     pub async fn delete_workspace(&self, who: &str, id: WorkspaceId, safely: bool) -> Result<(), Refusal> {
         let workspace = self.workspace_for(who, id, Action::Delete).await?;
         if !workspace.is_deletable() {
@@ -189,7 +187,7 @@ impl Engine {
         Ok(())
     }
 
-    /// The words are those that clients look for (docs/reference/api.md, "Workspaces").
+    /// Checks that deletion is safe. Clients match these messages (docs/reference/api.md, "Workspaces").
     async fn refuse_unless_empty(&self, workspace: &Workspace) -> Result<(), Refusal> {
         let store = &self.context.store;
         if workspace.lock.is_some() || !store.queue(workspace.id).await?.is_empty() {
@@ -218,8 +216,8 @@ impl Engine {
         )))
     }
 
-    /// Ends what waits or plans in the workspaces, and deletes them: none of them before all can go. What is being applied is never
-    /// taken away.
+    /// Cancels the workspaces' runs, and deletes the workspaces once all runs have finished. Refuses if any run is
+    /// applying.
     pub(super) async fn end_and_delete(&self, workspaces: &[Workspace]) -> Result<(), Refusal> {
         let store = &self.context.store;
         for workspace in workspaces {
@@ -243,7 +241,7 @@ impl Engine {
 
     async fn cancel_all(&self, workspace: &Workspace) -> Result<(), Refusal> {
         let store = &self.context.store;
-        // those first that wait: the end of another would be their turn
+        // Cancel from the back of the queue, so that no pending run starts.
         let mut left = store.queue(workspace.id).await?;
         while let Some(entry) = left.pop() {
             let run = store.run(entry.run).await?;
@@ -251,9 +249,9 @@ impl Engine {
             let why = Some("its workspace was deleted".to_owned());
             let (by, update) = (store::Actor::System, RunUpdate::default());
             match self.context.record_decision(&run, Event::Cancel, by, why, update).await {
-                // it may be applied by now
+                // The run has advanced, and may be applying by now.
                 Err(RecordError::GoneOn(_)) => left.push(entry),
-                // it ended by itself
+                // `Illegal` means that the run has already ended.
                 Ok(_) | Err(RecordError::Illegal(_)) => {}
                 Err(RecordError::Store(error)) => return Err(error.into()),
                 Err(other) => return Err(Refusal::Conflict(other.to_string())),
@@ -262,12 +260,12 @@ impl Engine {
         Ok(())
     }
 
-    /// Waits until the runs of the workspace are over, for as long as a request may wait.
+    /// Waits up to [`PATIENCE`] for the workspace's runs to finish.
     async fn all_over(&self, workspace: WorkspaceId) -> Result<(), Refusal> {
         let mut changes = self.context.store.changes();
         let over = async {
             while !self.context.store.queue(workspace).await?.is_empty() {
-                // who missed some reads again as well
+                // A lagged receiver also rereads the queue.
                 let _ = changes.recv().await;
             }
             Ok(())
@@ -277,10 +275,10 @@ impl Engine {
         tokio::time::timeout(PATIENCE, over).await.map_err(|_| late())?
     }
 
-    /// Puts workspaces into a project.
+    /// Moves workspaces to a project.
     ///
     /// # Errors
-    /// [`Refusal`]: no right in a workspace or the project.
+    /// [`Refusal`] if workspace or project permission is missing.
     pub async fn move_workspaces(
         &self,
         who: &str,
@@ -300,7 +298,7 @@ impl Engine {
         Ok(())
     }
 
-    /// The project, if they may make workspaces there and it is in the same organization.
+    /// Checks that `project` is in the workspace's organization, and that the caller may create workspaces in it.
     async fn project_to_move_to(
         &self,
         who: &str,

@@ -1,31 +1,32 @@
-//! What is to be done about the systems that were asked at a stage: pure.
+//! Pure decisions on run task retries, timeouts and outcomes.
 
 use jiff::{SignedDuration, Timestamp};
 use store::{TaskResult, TaskStatus};
 
-/// How long a system may say nothing, after it was asked or said that it is working.
+/// How long a task may be silent after the request or its last progress report.
 pub(super) const PATIENCE: SignedDuration = SignedDuration::from_mins(10);
 
-/// How long it may take all in all.
+/// The limit on a task's total duration.
 const MOST: SignedDuration = SignedDuration::from_hours(1);
 
-/// How often it is asked, if it does not take the question. The pauses between double.
+/// The maximum number of delivery attempts, with exponential backoff.
 pub(super) const TRIES: u32 = 5;
 
-/// What is to be done about one system.
+/// The next step for one task.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Due {
-    /// It is asked.
+    /// Send the request.
     Ask,
-    /// Its time is over.
+    /// The task has timed out.
     GiveUp,
-    /// It is waited for.
+    /// Wait for a callback or the next retry.
     Wait,
-    /// It has answered.
+    /// The task has finished.
     Nothing,
 }
 
-/// What counts of its time is what passed since this daemon `hears`: before that, its answer may have found nobody.
+/// Returns the task's next step. Time before the daemon started listening does not count, since callbacks may have been
+/// lost.
 pub(super) fn due(result: &TaskResult, hears: Timestamp, now: Timestamp) -> Due {
     let since = |at: Option<Timestamp>| at.map_or(SignedDuration::ZERO, |at| now.duration_since(at));
     let heard = |at: Option<Timestamp>| since(at.map(|at| at.max(hears)));
@@ -39,7 +40,7 @@ pub(super) fn due(result: &TaskResult, hears: Timestamp, now: Timestamp) -> Due 
     }
 }
 
-/// What they say together, once all have answered: why the run may not go on, if it may not.
+/// Returns the combined outcome once all tasks have finished. The error lists the failed mandatory tasks.
 pub(super) fn answer<'r>(
     results: impl Iterator<Item = &'r TaskResult> + Clone,
 ) -> Option<Result<(), String>> {
@@ -88,24 +89,24 @@ mod tests {
     }
 
     #[test]
-    fn a_system_is_asked_until_it_takes_the_question_and_then_has_its_time() {
+    fn task_is_retried_then_times_out() {
         let new = result(TaskStatus::Pending);
         assert_eq!(due(&new, at(0), at(0)), Due::Ask);
         let refused = TaskResult { attempts: 3, heard_at: Some(at(100)), ..new.clone() };
         assert_eq!([at(107), at(108)].map(|now| due(&refused, at(0), now)), [Due::Wait, Due::Ask]);
         let asked = TaskResult { asked_at: Some(at(0)), heard_at: Some(at(0)), ..new };
         assert_eq!([at(599), at(600)].map(|now| due(&asked, at(0), now)), [Due::Wait, Due::GiveUp]);
-        // it says that it is working
+        // Progress reports extend the timeout.
         let heard = |seconds| TaskResult { heard_at: Some(at(seconds)), ..asked.clone() };
         assert_eq!(due(&heard(599), at(0), at(1100)), Due::Wait);
         assert_eq!(due(&heard(3599), at(0), at(3600)), Due::GiveUp);
         assert_eq!(due(&result(TaskStatus::Errored), at(0), at(9999)), Due::Nothing);
-        // nobody was there to hear it
+        // Daemon downtime does not count.
         assert_eq!([at(5599), at(5600)].map(|now| due(&asked, at(5000), now)), [Due::Wait, Due::GiveUp]);
     }
 
     #[test]
-    fn only_who_has_to_agree_ends_a_run_and_all_are_waited_for() {
+    fn outcome_awaits_all_and_ignores_advisory_failures() {
         let advisory = |status| TaskResult { is_mandatory: false, ..result(status) };
         let together = |results: &[TaskResult]| answer(results.iter());
         assert_eq!(together(&[]), Some(Ok(())));

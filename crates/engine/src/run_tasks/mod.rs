@@ -1,15 +1,14 @@
-//! Run tasks: other systems are asked whether a run may go on, at the stages for which somebody wanted that.
+//! Run tasks: external services that decide whether a run may continue.
 //!
 //! ```text
-//!  Tasks(stage) ── the driver's turn ──> who is asked: a TaskResult for each ── POST ──> the system
-//!       ^                                        ^                                          │
-//!       └── TasksEnded, once all have answered ──┴──── PATCH task-results/…/callback ───────┘
+//!  Tasks(stage) ── the driver's turn ──> one TaskResult per task ── POST ──> the service
+//!       ^                                        ^                                │
+//!       └── TasksEnded, once all have finished ──┴─ PATCH task-results/…/callback ┘
 //! ```
 //!
-//! Whom a run asks, and at which stages, is fixed when it is queued. Nothing is kept in memory but the
-//! tokens, which are read again when the daemon starts: a turn looks at the records, asks whom it finds unasked, and gives up on who is
-//! silent for too long (`look.rs`). A question may be sent twice, if the daemon dies before it has written down that it was taken; it
-//! says the same then.
+//! A run's tasks and stages are fixed when it is queued. Only the tokens are held in memory, and they are reloaded at
+//! startup. Each turn reads the results, sends pending requests, and times out silent tasks. If the daemon dies before
+//! recording a delivery, it sends the same request again.
 
 mod look;
 mod question;
@@ -27,8 +26,8 @@ use lifecycle::StageError;
 use look::{Due, TRIES};
 pub(crate) use question::{refusal, send, trial};
 
-/// The tasks that are asked in the workspace, each on its terms. Those of the workspace come beside those on which it is asked
-/// everywhere, and take nothing from them.
+/// Returns the enabled tasks with their settings for the workspace. Workspace settings add to global ones, and never
+/// weaken them.
 async fn tasks_of(
     context: &Context,
     workspace: &Workspace,
@@ -47,13 +46,13 @@ async fn tasks_of(
     Ok(on_terms.collect())
 }
 
-/// The stages at which runs of the workspace ask other systems now.
+/// Returns the stages at which the workspace has run tasks.
 pub(crate) async fn stages(context: &Context, workspace: &Workspace) -> Result<TaskStages, store::Error> {
     let tasks = tasks_of(context, workspace).await?;
     Ok(tasks.into_iter().flat_map(|(_, terms, _)| terms).flat_map(|terms| terms.stages).collect())
 }
 
-/// Settles whom a new run asks at its stages, so that clients know from the start.
+/// Creates a new run's task stages and results, so that clients see them from the start.
 pub(crate) async fn settle(context: &Context, run: &Run, workspace: &Workspace) -> Result<(), DriverError> {
     for stage in TaskStage::ALL.into_iter().filter(|stage| run.facts.tasks.has(*stage)) {
         settle_stage(context, run, workspace, stage).await?;
@@ -61,7 +60,7 @@ pub(crate) async fn settle(context: &Context, run: &Run, workspace: &Workspace) 
     Ok(())
 }
 
-/// The record of the stage comes after those of all who are asked at it: where it is, they are.
+/// Creates the stage's record after its task results, so its presence implies that they all exist.
 async fn settle_stage(
     context: &Context,
     run: &Run,
@@ -73,7 +72,7 @@ async fn settle_stage(
     if !context.store.all_matching::<AskedStage>(&filter).await?.is_empty() {
         return Ok(());
     }
-    // a daemon that died may have made some
+    // Some may exist from before a crash.
     let known = results(context, run, stage).await?;
     for (task, mut terms, workspace_task) in tasks_of(context, workspace).await? {
         terms.retain(|terms| terms.stages.contains(&stage));
@@ -109,7 +108,7 @@ async fn settle_stage(
     Ok(())
 }
 
-/// What was made; nothing if it is there already: who queues a run and who drives it may both be at it.
+/// Maps a duplicate to `None`, because the request that queues a run races with its driver.
 fn made<T>(created: Result<T, store::Error>) -> Result<Option<T>, store::Error> {
     match created {
         Ok(made) => Ok(Some(made)),
@@ -118,7 +117,7 @@ fn made<T>(created: Result<T, store::Error>) -> Result<Option<T>, store::Error> 
     }
 }
 
-/// Who is asked at the stage.
+/// Returns the stage's task results.
 async fn results(
     context: &Context,
     run: &Run,
@@ -129,7 +128,7 @@ async fn results(
     Ok(all)
 }
 
-/// Does what is due at the stage: `None` as long as somebody is waited for, then why the run may not go on, if it may not.
+/// Advances the stage's tasks. Returns `None` while any is unfinished, and then the combined outcome.
 pub(crate) async fn turn(
     context: &Context,
     run: &Run,
@@ -148,7 +147,7 @@ pub(crate) async fn turn(
     Ok(look::answer(results.iter().map(|result| &result.data)))
 }
 
-/// A log for the plan or the apply that an objection keeps from running: with `backend "remote"` terraform shows nothing else.
+/// Stores a log for a plan or apply that a task blocked. With `backend "remote"`, Terraform shows nothing else.
 pub(crate) async fn log_of_objection(
     context: &Context,
     stage: TaskStage,
@@ -191,7 +190,7 @@ async fn ask(
             None => result.asked_at = Some(now),
             Some(why) => {
                 result.attempts += 1;
-                // it may have answered all the same
+                // The callback may have arrived despite the failed request.
                 if result.attempts >= TRIES && !result.status.is_final() {
                     (result.status, result.message) = (TaskStatus::Errored, why);
                 }

@@ -1,4 +1,4 @@
-//! What other systems are asked, as Terraform Enterprise asks it (version 1 of its payload).
+//! Run task requests, in version 1 of Terraform Enterprise's payload format.
 
 use hooks::Answer;
 use serde_json::{Value, json};
@@ -7,10 +7,10 @@ use url::Url;
 
 use crate::context::Context;
 
-/// The header with the signature of a question.
+/// The header that carries the request's HMAC signature.
 pub(crate) const SIGNATURE: &str = "X-TFC-Task-Signature";
 
-/// A question that is about no run: whether there is anybody.
+/// Builds the payload that verifies a run task's endpoint.
 pub(crate) fn trial() -> Value {
     json!({
         "payload_version": 1,
@@ -73,12 +73,12 @@ pub(super) fn question(
     })
 }
 
-/// Sends a question, signed if there is a key.
+/// Posts a payload, signed unless `key` is empty.
 pub(crate) async fn send(context: &Context, url: &str, key: &str, question: &Value) -> Answer {
     let now = context.now();
     match url.parse::<Url>() {
         Ok(url) => context.hooks.post(&url, question.to_string(), Some((SIGNATURE, key)), now).await,
-        // it was one when it was entered
+        // The URL was validated when it was stored.
         Err(error) => Answer {
             body: format!("this is not a URL: {error}"),
             code: None,
@@ -89,7 +89,7 @@ pub(crate) async fn send(context: &Context, url: &str, key: &str, question: &Val
     }
 }
 
-/// Why a question was not taken, in words.
+/// Describes why a request failed.
 pub(crate) fn refusal(answer: &Answer) -> String {
     match answer.code {
         Some(code) => format!("it responded with the status {code} instead of 200"),

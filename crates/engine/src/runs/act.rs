@@ -1,7 +1,7 @@
-//! What people do: queue runs, confirm, discard, cancel and override them, lock workspaces.
+//! User actions: queueing and deciding on runs, and locking workspaces.
 //!
-//! Each is recorded here, in the caller's task. The actors hear of it as of every change ([`store::Records::changes`]), and
-//! do the rest. So what was acknowledged is in the store, whatever happens to an actor.
+//! Each action is committed in the caller's task, so it survives any actor failure. Actors learn of it through
+//! [`store::Records::changes`].
 
 use jiff::SignedDuration;
 use lifecycle::access::Action;
@@ -14,14 +14,14 @@ use crate::runs::queue::Asked;
 use crate::runs::request::check_text;
 use crate::{Engine, Refusal, RunRequest};
 
-/// What a person does to a run.
+/// A user's action on a run.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum RunAction {
     /// Confirm the plan.
     Apply,
-    /// Decline the plan.
+    /// Discard the plan.
     Discard,
-    /// Stop the run: one interrupt, and the grace period.
+    /// Interrupt the run, and allow it a grace period to exit.
     Cancel,
     /// Kill the run's processes.
     ForceCancel,
@@ -35,7 +35,7 @@ impl RunAction {
             Self::Apply => Event::Confirm,
             Self::Discard => Event::Discard,
             Self::Cancel => Event::Cancel,
-            // whether it is too early is seen in the run's record when that is written
+            // The store checks the cool-off period inside the transaction.
             Self::ForceCancel => Event::ForceCancel { cool_off_over: false },
             Self::OverridePolicies => Event::Override,
         }
@@ -43,15 +43,15 @@ impl RunAction {
 }
 
 impl Engine {
-    /// What the user may do in the workspace.
+    /// Returns the user's permissions in the workspace.
     pub fn access(&self, user: &str, workspace: &Workspace) -> WorkspaceRights {
         self.context.access(user, workspace)
     }
 
-    /// The workspace, if the user may do this in it.
+    /// Returns the workspace if the user may perform `action` in it.
     ///
     /// # Errors
-    /// [`Refusal::NotFound`] if there is none that they may see, [`Refusal::NotAuthorized`] if they may not do this.
+    /// [`Refusal::NotFound`] if it is missing or hidden, or [`Refusal::NotAuthorized`] if a permission is missing.
     pub async fn workspace_for(
         &self,
         user: &str,
@@ -64,15 +64,15 @@ impl Engine {
         Ok(workspace)
     }
 
-    /// The run and its workspace, if the user may do this there.
+    /// Returns the run and its workspace if the user may perform `action` on it.
     ///
     /// # Errors
-    /// [`Refusal::NotFound`] if there is none that they may see, [`Refusal::NotAuthorized`] if they may not do this.
+    /// [`Refusal::NotFound`] if it is missing or hidden, or [`Refusal::NotAuthorized`] if a permission is missing.
     pub async fn run_for(&self, user: &str, id: RunId, action: Action) -> Result<(Run, Workspace), Refusal> {
         let not_found = || Refusal::not_found(id.described());
         let store = &self.context.store;
         let run = match store.run(id).await {
-            // the way out for a person whose run nobody can read any more
+            // Force-cancel is how a user clears a corrupt run.
             Err(store::Error::Damaged { .. }) if action == Action::ForceCancel => {
                 let workspace = store.workspace(store.workspace_of_run(id).await?).await?;
                 self.authorize(user, &workspace, action, not_found)?;
@@ -86,10 +86,10 @@ impl Engine {
         Ok((run, workspace))
     }
 
-    /// Whether the user may do this to a run that is at hand.
+    /// Checks that the user may perform `action` on an already loaded run.
     ///
     /// # Errors
-    /// As [`run_for`](Self::run_for).
+    /// See [`run_for`](Self::run_for).
     pub fn authorize_on(
         &self,
         user: &str,
@@ -111,10 +111,7 @@ impl Engine {
         allowed(self.access(user, workspace), workspace, action, not_found)
     }
 
-    /// The run as policies see it: what `tfrun` and `input.run` are made of.
-    ///
-    /// # Errors
-    /// [`Refusal`] if the store can't be read.
+    /// Returns the run data that policies see as `tfrun` and `input.run`.
     pub async fn run_document(&self, run: &Run, workspace: &Workspace) -> Result<serde_json::Value, Refusal> {
         Ok(crate::stage::run_document(&self.context, run, workspace).await?)
     }
@@ -122,7 +119,7 @@ impl Engine {
     /// Queues a run.
     ///
     /// # Errors
-    /// [`Refusal`]: no such workspace, no right, or a request that contradicts itself.
+    /// [`Refusal`] if the workspace or permission is missing, or the request is invalid.
     pub async fn queue_run(
         &self,
         user: &str,
@@ -146,10 +143,10 @@ impl Engine {
         queue_current(&self.context, &workspace, asked, request).await
     }
 
-    /// Does something to a run, and says how it is then. `comment` goes into the journal.
+    /// Performs `action`, and returns the updated run. `comment` is recorded in the journal.
     ///
     /// # Errors
-    /// [`Refusal`]: no such run, no right, or not legal now; nothing is changed then.
+    /// [`Refusal`] if the run or permission is missing, or the run's state does not allow the action.
     pub async fn act(
         &self,
         user: &str,
@@ -159,14 +156,14 @@ impl Engine {
     ) -> Result<Run, Refusal> {
         check_text("/comment", comment.as_deref().unwrap_or_default())?;
         loop {
-            // what they may do depends on where the run is: if it has gone on, that is looked at again
+            // Permissions depend on the run's state, so check again if it changed concurrently.
             if let Some(done) = self.try_act(user, run, action, comment.clone()).await? {
                 return Ok(done);
             }
         }
     }
 
-    /// `None`: the run has gone on since it was seen.
+    /// Attempts the action once. Returns `None` if the run changed concurrently.
     async fn try_act(
         &self,
         user: &str,
@@ -176,7 +173,7 @@ impl Engine {
     ) -> Result<Option<Run>, Refusal> {
         let of_damaged = (action == RunAction::ForceCancel).then_some(Action::ForceCancel);
         let (current, workspace) = self.run_for(user, run, of_damaged.unwrap_or(Action::Read)).await?;
-        // nobody has to wait for the end of what nobody can read: unless it is canceled already, that comes first
+        // A corrupt run has no cool-off period, but must still be canceled first.
         let at_once = Event::ForceCancel { cool_off_over: true };
         let is_first = current.damaged.is_some()
             && of_damaged.is_some()
@@ -202,7 +199,7 @@ impl Engine {
         match self.context.record_decision(&current, event, by, comment, update).await {
             Ok(run) => Ok(Some(run)),
             Err(RecordError::GoneOn(_)) => Ok(None),
-            // it could not be read before, and has come to its end by itself since it can
+            // The repaired run has already finished.
             Err(RecordError::Illegal(illegal)) if current.damaged.is_some() && illegal.state.is_final() => {
                 Ok(Some(self.context.store.run(run).await?))
             }
@@ -212,7 +209,7 @@ impl Engine {
         }
     }
 
-    /// From when on a run that is cancelled now may be force-cancelled.
+    /// Returns when a run that is canceled now may be force-canceled.
     pub(crate) fn force_cancel_from(&self) -> jiff::Timestamp {
         let cool_off = SignedDuration::try_from(self.context.config().server.force_cancel_after);
         cool_off
@@ -221,10 +218,10 @@ impl Engine {
             .unwrap_or(jiff::Timestamp::MAX)
     }
 
-    /// Locks the workspace for the user: its runs stay pending until it is unlocked.
+    /// Locks the workspace for the user. Its runs stay pending until it is unlocked.
     ///
     /// # Errors
-    /// [`Refusal`]: no such workspace, no right, locked already, or held by a run.
+    /// [`Refusal`] if the workspace or permission is missing, or a user or run already holds it.
     pub async fn lock_workspace(
         &self,
         user: &str,
@@ -243,10 +240,10 @@ impl Engine {
         })
     }
 
-    /// Releases the user's own lock, or that of the daemon: who may lock a workspace may say that it is in order again.
+    /// Releases the user's own lock or the daemon's.
     ///
     /// # Errors
-    /// [`Refusal`]: no such workspace, no right, not locked, or locked by another.
+    /// [`Refusal`] if the workspace or permission is missing, or it is unlocked or locked by another user.
     pub async fn unlock_workspace(&self, user: &str, workspace: WorkspaceId) -> Result<Workspace, Refusal> {
         let current = self.workspace_for(user, workspace, Action::Lock).await?;
         let of_daemon = current.lock.is_some_and(|lock| lock.by == Lock::DAEMON);
@@ -255,10 +252,10 @@ impl Engine {
         self.context.store.unlock_workspace(workspace, whose, now).await.map_err(lock_refusal)
     }
 
-    /// Releases anybody's lock.
+    /// Releases the workspace's lock, regardless of its holder.
     ///
     /// # Errors
-    /// [`Refusal`]: no such workspace, no right, or not locked.
+    /// [`Refusal`] if the workspace or permission is missing, or it is not locked.
     pub async fn force_unlock_workspace(
         &self,
         user: &str,
@@ -270,7 +267,7 @@ impl Engine {
     }
 }
 
-/// Whoever may see the workspace is told that it takes more; for everybody else there is nothing.
+/// Checks a permission. Callers who cannot read the workspace get "not found".
 fn allowed(
     access: WorkspaceRights,
     workspace: &Workspace,
@@ -286,7 +283,7 @@ fn allowed(
     }
 }
 
-/// What is absent is refused in our own words; everything else is a failure.
+/// Maps the store's not-found error to `not_found`, and others to [`Refusal::Failed`].
 fn unless_absent(not_found: impl Fn() -> Refusal) -> impl Fn(store::Error) -> Refusal {
     move |error| match error {
         store::Error::NotFound(_) => not_found(),

@@ -16,7 +16,7 @@ pub(crate) struct Decision {
 }
 
 impl Decision {
-    /// `plan` is the one that the run has, or is about to have.
+    /// Decides whether `run` may auto-apply `plan`, which may not be recorded yet.
     pub(crate) async fn of(
         context: &Context,
         run: &Run,

@@ -1,4 +1,4 @@
-//! Letting a run go first that waits behind others.
+//! Force-executes a pending run.
 
 use lifecycle::access::Action;
 use lifecycle::id::RunId;
@@ -10,11 +10,12 @@ use crate::runs::request::check_text;
 use crate::{Engine, Refusal};
 
 impl Engine {
-    /// Has a pending run go first: those ahead of it are declined, or canceled where they are at work. An apply is not stopped.
-    /// `comment` says why, in the journals of those that make way.
+    /// Moves a pending run to the front by discarding or canceling the runs ahead of it. Never stops an apply.
+    /// `comment` is recorded in their journals.
     ///
     /// # Errors
-    /// [`Refusal`]: no such run, no right, or nobody who could make way. Who has made way by then stays ended.
+    /// [`Refusal`] if the run or permission is missing, or the runs ahead cannot be preempted. Runs already ended stay
+    /// ended.
     pub async fn make_way(&self, user: &str, run: RunId, comment: Option<String>) -> Result<(), Refusal> {
         check_text("/comment", comment.as_deref().unwrap_or_default())?;
         let (run, workspace) = self.run_for(user, run, Action::Apply).await?;
@@ -38,7 +39,7 @@ impl Engine {
     async fn end(&self, user: &str, run: RunId, why: String) -> Result<(), Refusal> {
         loop {
             let (current, workspace) = self.run_for(user, run, Action::Read).await?;
-            // somebody confirmed it in between
+            // The run was confirmed concurrently.
             if is_applied(current.state) {
                 return Err(no_way(NoWay::Applying(run)));
             }
@@ -49,7 +50,7 @@ impl Engine {
                 RunUpdate { force_cancel_from: Some(self.force_cancel_from()), ..RunUpdate::default() };
             let (by, why) = (Actor::User(user.to_owned()), Some(why.clone()));
             match self.context.record_decision(&current, event, by, why, update).await {
-                // it has ended, or is about to
+                // It has ended, or is about to.
                 Ok(_) | Err(RecordError::Illegal(_)) => return Ok(()),
                 Err(RecordError::GoneOn(_)) => {}
                 Err(RecordError::Store(error)) => return Err(error.into()),

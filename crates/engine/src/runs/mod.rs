@@ -1,4 +1,4 @@
-//! What users and triggers ask of runs: queueing, decisions and consent.
+//! Run requests, user actions and auto-apply consent.
 
 pub(crate) mod act;
 pub(crate) mod consent;

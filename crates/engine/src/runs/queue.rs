@@ -1,4 +1,4 @@
-//! Queueing a run, for a person or for another run.
+//! Queues runs for users and automation.
 
 use futures::future::BoxFuture;
 use lifecycle::access::{Action, DAEMON};
@@ -18,9 +18,9 @@ use crate::runs::run_variables;
 use crate::workspaces::{settings, sync};
 use crate::{Refusal, RunRequest, run_tasks};
 
-/// Who asks for a run, and what they may do in its workspace.
+/// A new run's ID, creator, permissions and priority.
 pub(crate) struct Asked<'a> {
-    /// Of the new run. One that is there already is refused.
+    /// The new run's ID, which must not exist yet.
     pub(crate) id: RunId,
     pub(crate) by: &'a str,
     pub(crate) rights: WorkspaceRights,
@@ -47,10 +47,11 @@ impl<'a> Asked<'a> {
 }
 
 impl Context {
-    /// Queues a run with the settings that the workspace has now. That they may do it was checked.
+    /// Queues a run with the workspace's current settings. The caller has checked permissions.
     ///
     /// # Errors
-    /// [`Refusal`]: a request that contradicts itself or the workspace; [`store::Error::Exists`] for a run that is there.
+    /// [`Refusal`] if the request is invalid or conflicts with the workspace, or [`store::Error::Exists`] for a
+    /// duplicate run ID.
     pub(crate) async fn queue(
         &self,
         workspace: &Workspace,
@@ -61,10 +62,10 @@ impl Context {
     }
 
     pub(crate) async fn settings_to_queue(&self, workspace: &Workspace) -> Result<Settings, Refusal> {
-        // a run must not miss a run task or a variable set that the running configuration has
+        // A run must not miss a run task or a variable set that the running configuration has.
         sync::sync(self).await?;
         let settings = self.settings(workspace).await?;
-        // blocks are found by name, so after a swap these would be another workspace's settings
+        // Blocks are found by name, so after a swap these would be another workspace's settings.
         let current = self.store.workspace(workspace.id).await?;
         if (&current.name, current.origin) != (&workspace.name, workspace.origin) {
             let reason = "the workspace was just renamed or adopted; try again".to_owned();
@@ -166,7 +167,7 @@ impl Context {
         }
     }
 
-    /// Refuses what the workspace's settings exclude.
+    /// Rejects a request that the workspace's settings forbid.
     fn can_run(
         &self,
         workspace: &Workspace,
@@ -196,7 +197,8 @@ impl Context {
         Ok(())
     }
 
-    /// Refuses to make again what a workspace has made that is in the config file no more: the same under its old name, most likely.
+    /// Rejects a run in a new workspace that has the source of a removed one. That is probably an undeclared rename,
+    /// and would duplicate its resources.
     async fn is_no_other_name(
         &self,
         workspace: &Workspace,
@@ -219,12 +221,12 @@ impl Context {
         )))
     }
 
-    /// What a run gets that names no configuration, in a workspace without a source.
+    /// Returns the current configuration version, which is the default in a workspace without a source.
     async fn current_configuration(&self, workspace: &Workspace) -> Result<ConfigurationVersionId, Refusal> {
         let current = self.store.current_configuration_version(workspace.id).await?;
         current.map(|version| version.id).ok_or_else(|| Refusal::Invalid {
             pointer: "/data/relationships/configuration-version",
-            // the provider tfe looks for the first words
+            // The tfe provider matches the start of this message.
             detail: format!(
                 "Configuration version is missing: workspace {} has no source, and nothing was uploaded yet; run terraform \
                  with a cloud block that names it, or add a source block to it",
@@ -233,7 +235,7 @@ impl Context {
         })
     }
 
-    /// Records the run with what it is made with.
+    /// Stores the run and its settings snapshot.
     async fn create_run(
         &self,
         new: NewRun,
@@ -241,7 +243,7 @@ impl Context {
         progress: Vec<TrackedWrite>,
     ) -> Result<Run, store::Error> {
         let run_dir = RunDir::new(&self.data_dir, new.id);
-        // there before the run is, since its turn may come at once
+        // Write the snapshot first, because the run may start immediately.
         settings::write(self.store.blobs(), run_dir.clone(), settings).await?;
         let create = async {
             super::shared_files::share(self, &run_dir, vec![run_dir.settings()]).await?;
@@ -251,14 +253,14 @@ impl Context {
         if run.is_err() {
             settings::discard(run_dir).await;
         } else if let Err(error) = durable {
-            // a power cut in the next seconds could take them, and the run would say so
+            // If a power failure loses the snapshot, the run fails with an error.
             tracing::warn!(%error, "the settings of a new run can't be made durable");
         }
         run
     }
 }
 
-/// What is fixed about a run when it is queued.
+/// Computes the facts that are fixed when a run is queued.
 fn facts(
     request: &RunRequest,
     asked: &Asked<'_>,
@@ -285,7 +287,7 @@ fn facts(
         fetches: names_none
             && match settings.source {
                 Some(Source::Git { .. }) => true,
-                // pre-plan tasks review the very files that are planned, and an agent cannot read the directory
+                // Pre-plan tasks review the very files that are planned, and an agent cannot read the directory.
                 Some(Source::Directory { .. }) => on_agent || tasks.has(TaskStage::PrePlan),
                 None => false,
             },

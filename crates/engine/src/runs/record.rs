@@ -13,13 +13,13 @@ use crate::measure;
 use crate::upkeep::clean_up::clean_up;
 
 impl Context {
-    /// The run's facts as far as they hold now: whether its plan can be auto-applied depends on what whoever queued it
-    /// may do, then and at the time of the decision.
+    /// Returns the run's facts with auto-apply re-evaluated. Its creator needs apply permission both when queueing and
+    /// now.
     pub(crate) async fn facts_now(&self, run: &Run) -> Result<Facts, store::Error> {
         Ok(run.facts.held_by(Decision::of(self, run, run.plan.as_ref()).await?.rights()))
     }
 
-    /// Records what happened to a run: the one way in which the engine changes a run.
+    /// Records a run event, evaluating auto-apply consent first.
     pub(crate) async fn record(
         &self,
         run: &Run,
@@ -33,7 +33,7 @@ impl Context {
         self.record_with(run, event, by, why, update, decision.rights()).await
     }
 
-    /// The same for what somebody decided, who may do it in the state that the run was seen in.
+    /// Records a decision only if the run is still in the state for which it was authorized.
     pub(crate) async fn record_decision(
         &self,
         run: &Run,
@@ -59,7 +59,7 @@ impl Context {
         }
     }
 
-    /// The same for who knows what whoever queued the run may do, or that nothing depends on it.
+    /// Like [`Self::record`], with the creator's permissions supplied by the caller.
     pub(crate) async fn record_with(
         &self,
         run: &Run,
@@ -89,8 +89,8 @@ impl Context {
         Ok(run)
     }
 
-    /// Records it and, if the run is over with that, cleans up: one that has not started has no actor which could. Goes to
-    /// its end if nobody waits for it any more; what a death leaves behind, the next start removes.
+    /// Records a pending run's event, and cleans up if that ends the run, since it has no actor. Completes even if the
+    /// caller is dropped. After a crash, startup cleans up instead.
     async fn record_of_pending(
         &self,
         decided_in: Option<State>,

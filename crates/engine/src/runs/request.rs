@@ -1,4 +1,4 @@
-//! What a person asks for when they queue a run, and what of it can't be done.
+//! Run requests and their validation.
 
 use std::collections::HashSet;
 
@@ -9,39 +9,38 @@ use versions::Constraint;
 use crate::Refusal;
 use runner::variables;
 
-/// A run to be queued, as a person asks for it (docs/reference/api.md, "Creating a run").
+/// A request to queue a run (docs/reference/api.md, "Creating a run").
 #[derive(Debug, Clone, Default)]
 pub struct RunRequest {
-    /// Why, what `terraform plan` is told, and values for this run alone.
+    /// The message, plan options and run variables.
     pub options: RunOptions,
     /// Where the request came from: `tfe-api`, `terraform+cloud`, `signalbox-cli`, …
     pub source: String,
-    /// Make a plan and nothing else.
+    /// Create a speculative plan, which cannot be applied.
     pub plan_only: bool,
-    /// Save the plan, for somebody to apply it later.
+    /// Save the plan for a later apply.
     pub save_plan: bool,
     /// Plan to destroy everything.
     pub destroy: bool,
-    /// `None`: as the workspace says.
+    /// Overrides the workspace's auto-apply setting.
     pub auto_apply: Option<bool>,
-    /// Who asks will wait, and confirm nothing in a workspace with auto-apply: terraform with `backend "remote"`.
+    /// Whether the client skips confirmation in auto-apply workspaces, as Terraform does with `backend "remote"`.
     pub relies_on_auto_apply: bool,
     /// Allow a plan without changes to be applied.
     pub allow_empty_apply: bool,
-    /// A configuration that was uploaded; `None`: taken from the workspace's source when the plan starts.
+    /// An uploaded configuration, or `None` to use the workspace's source or current upload.
     pub configuration_version: Option<ConfigurationVersionId>,
-    /// The terraform of a plan-only run, to see what another version would plan; `None`: that of the workspace.
+    /// Overrides the workspace's Terraform version. Only for plan-only runs.
     pub terraform_version: Option<Constraint>,
 }
 
 pub(crate) const EXCLUDE: &str = "/data/attributes/exclude-addrs";
 const FORCE_UNLOCK: &str = "/data/attributes/force-unlock";
 
-/// The most that a text for people may measure: a message, a comment, the reason of a lock. Everybody who lists runs
-/// gets it, so it is room for an explanation and not for a log.
+/// The maximum length of a message, comment or lock reason, in bytes. These appear in every listing.
 const MAX_TEXT: usize = 4096;
 
-/// Refuses a text that is too long for a line that people read in lists.
+/// Rejects text longer than [`MAX_TEXT`].
 pub(crate) fn check_text(pointer: &'static str, text: &str) -> Result<(), Refusal> {
     match text.len() {
         0..=MAX_TEXT => Ok(()),
@@ -53,10 +52,10 @@ pub(crate) fn check_text(pointer: &'static str, text: &str) -> Result<(), Refusa
 }
 
 impl RunRequest {
-    /// Refuses what contradicts itself. Nothing is accepted and then ignored.
+    /// Rejects invalid and conflicting options, so that none is silently ignored.
     ///
     /// # Errors
-    /// [`Refusal::Invalid`] with the place.
+    /// [`Refusal::Invalid`] with the attribute's pointer.
     pub(crate) fn validate(&self) -> Result<(), Refusal> {
         let invalid = |pointer, detail: &str| Err(Refusal::Invalid { pointer, detail: detail.to_owned() });
         check_text("/data/attributes/message", &self.options.message)?;
@@ -138,7 +137,7 @@ mod tests {
     }
 
     #[test]
-    fn contradictions_are_refused_with_their_place() {
+    fn invalid_requests_report_attribute_pointer() {
         let plain = RunRequest::default;
         let with = |options| RunRequest { options, ..plain() };
         let message = |text: &str| RunOptions { message: text.into(), ..RunOptions::default() };

@@ -94,7 +94,7 @@ async fn plain_in_plan(context: &Context, run: &Run) -> Vec<RunVariable> {
         return Vec::new();
     };
     let PlanVariables { planned, declared } = context.plan_variables(json).await.unwrap_or_default();
-    // terraform converts between strings, numbers and booleans
+    // Terraform converts between strings, numbers and booleans.
     let loose = |value: &dyn ToString| value.to_string().replace('"', "");
     let is_plain = |RunVariable { key, value }: &&RunVariable| {
         declared.get(key).is_some_and(|declaration| !declaration.member("sensitive").is_true())

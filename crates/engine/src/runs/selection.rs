@@ -1,4 +1,4 @@
-//! Confirms a plan that a user selected among many, provided that it is still what they were shown.
+//! Bulk confirmation of plans that are unchanged since the user reviewed them.
 
 use std::collections::HashMap;
 
@@ -11,7 +11,7 @@ use store::{Run, Workspace};
 use super::act::RunAction;
 use crate::{Engine, Refusal};
 
-/// What an approver must know about a waiting plan, apart from its changes.
+/// A waiting plan's warnings, and a token that detects later changes.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Standing {
     /// Identifies the run's record and these warnings. Empty unless the run waits for a user.
@@ -23,19 +23,16 @@ pub struct Standing {
 /// A plan to confirm.
 #[derive(Debug, Clone, Copy)]
 pub struct Selected<'a> {
-    /// Its run.
+    /// The run to confirm.
     pub run: RunId,
     /// The [`Standing::token`] that the user was shown.
     pub token: &'a str,
-    /// Whether the user selected this very plan, as a destructive one or one with warnings requires.
+    /// Whether the user selected this plan individually, which destructive plans and warnings require.
     pub is_explicit: bool,
 }
 
 impl Engine {
-    /// The standing of each run.
-    ///
-    /// # Errors
-    /// Of the store.
+    /// Returns the warnings and review token of each run.
     pub async fn standings(&self, runs: &[(&Run, &Workspace)]) -> Result<Vec<Standing>, store::Error> {
         let waiting = runs.iter().filter(|(run, _)| run.state.waits_for_person());
         let owners: Vec<_> = waiting.map(|(run, _)| run.workspace.to_string()).collect();

@@ -11,11 +11,8 @@ use super::consent::Decision;
 use crate::Engine;
 
 impl Engine {
-    /// Whether every run has finished or needs a user, and no further one is about to be queued. `followed_up` is the position of run
-    /// triggers in the journal from before the runs were read.
-    ///
-    /// # Errors
-    /// Of the store.
+    /// Whether every run has finished or needs a user, and no further run is about to be queued. `followed_up` is the
+    /// run triggers' journal cursor, read before the runs.
     pub async fn are_settled(
         &self,
         runs: &[(&Run, &Workspace)],

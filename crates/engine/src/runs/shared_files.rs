@@ -22,7 +22,7 @@ use crate::context::Context;
 /// How many runs a new leader restores at once.
 const AT_ONCE: usize = 16;
 
-/// Copies those of the files that exist.
+/// Uploads the existing files among `paths` to the cluster's bucket.
 pub(crate) async fn share(
     context: &Context,
     run_dir: &RunDir,

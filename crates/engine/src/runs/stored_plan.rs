@@ -13,9 +13,9 @@ use crate::context::Context;
 /// The root module's variables in a plan, by name.
 #[derive(Default)]
 pub(crate) struct PlanVariables {
-    /// Objects with a `value`.
+    /// The planned values, each an object with a `value`.
     pub(crate) planned: BTreeMap<String, Json>,
-    /// Their declarations.
+    /// The variable declarations.
     pub(crate) declared: BTreeMap<String, Json>,
 }
 
@@ -32,7 +32,7 @@ impl Context {
         parsed.map_err(|reason| store::Error::Damaged { id: format!("plan {json}"), reason })
     }
 
-    /// What a run's plan would do, without the workspace's secrets.
+    /// Returns the run's planned changes, with secrets masked.
     pub(crate) async fn masked_review(&self, run: &Run) -> Result<Option<Review>, store::Error> {
         let Some(json) = run.plan.as_ref().and_then(store::PlanSummary::shown_json) else {
             return Ok(None);

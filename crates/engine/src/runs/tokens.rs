@@ -10,7 +10,7 @@ use store::{Run, Workspace};
 
 use crate::directory::{ActingRun, Who};
 
-/// The tokens of runs that go on, and who acts with each. In memory alone: what a run needs of its own lies in its directory.
+/// The tokens and principals of unfinished runs. Held in memory, and restored at startup.
 #[derive(Default)]
 pub(crate) struct RunTokens(RwLock<HashMap<TokenDigest, (RunId, String)>>);
 
@@ -19,7 +19,7 @@ impl RunTokens {
         self.give_to(token, Who::Run(acting(run, workspace)), run);
     }
 
-    /// Another system is asked about the run, and answers with this token.
+    /// Registers a run task's callback token.
     pub(crate) fn give_task(&self, token: &str, result: TaskResultId, run: &Run, workspace: &Workspace) {
         self.give_to(token, Who::Task(result, acting(run, workspace)), run);
     }
@@ -30,13 +30,13 @@ impl RunTokens {
         tokens.insert(TokenDigest::of(token), (run.id, name));
     }
 
-    /// The name of the run that has this token.
+    /// Returns the run or task principal that owns the token.
     pub(crate) fn who_has(&self, token: &TokenDigest) -> Option<String> {
         let tokens = self.0.read().unwrap_or_else(PoisonError::into_inner);
         tokens.get(token).map(|(_, name)| name.clone())
     }
 
-    /// The run is over.
+    /// Revokes all tokens of a finished run.
     pub(crate) fn take_back(&self, run: RunId) {
         self.0.write().unwrap_or_else(PoisonError::into_inner).retain(|_, (of, _)| *of != run);
     }

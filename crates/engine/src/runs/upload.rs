@@ -1,4 +1,4 @@
-//! Configurations that people bring: announced, sent, looked through, and kept.
+//! Configuration version uploads.
 
 use std::io::{self, BufReader};
 
@@ -16,12 +16,11 @@ use crate::{Engine, Refusal, RunRequest};
 pub(crate) const BY_UPLOAD: &str = "tfe-configuration-version";
 
 impl Engine {
-    /// Announces a configuration whose content comes in a request of its own
-    /// ([`finish_configuration`](Self::finish_configuration)).
+    /// Creates a pending configuration version, which [`finish_configuration`](Self::finish_configuration) completes.
     ///
     /// # Errors
-    /// [`Refusal`]: no such workspace, no right to queue runs there, or a configuration that could be applied in a workspace
-    /// with a source of its own.
+    /// [`Refusal`] if the workspace or permission is missing, or the workspace has a source and the version is not
+    /// speculative.
     pub async fn announce_configuration(
         &self,
         user: &str,
@@ -52,12 +51,12 @@ impl Engine {
         Ok(self.context.store.create_configuration_version(new).await?)
     }
 
-    /// Takes the content of a configuration that was announced, and queues a run of it if it was announced with one. Who
-    /// announced it still has to have the right.
+    /// Stores a pending configuration version's archive, and queues its run if requested. Its creator must still have
+    /// permission.
     ///
     /// # Errors
-    /// [`Refusal::Invalid`] for what no run could take, which ends the configuration as errored; [`Refusal::Conflict`] for one
-    /// that has ended so before; otherwise it is as it was.
+    /// [`Refusal::Invalid`] for an unusable archive, which marks the version as errored, or [`Refusal::Conflict`] if it
+    /// already is.
     pub async fn finish_configuration(
         &self,
         version: &ConfigurationVersion,
@@ -83,10 +82,7 @@ impl Engine {
         self.queue_run_of(version).await
     }
 
-    /// Ends a configuration that was announced as errored, for this reason.
-    ///
-    /// # Errors
-    /// Of the store.
+    /// Marks a pending configuration version as errored.
     pub async fn reject_configuration(
         &self,
         version: &ConfigurationVersion,
@@ -97,11 +93,11 @@ impl Engine {
         Ok(())
     }
 
-    /// Queues the run that comes of a configuration by itself, if it was announced with one. Its id follows from the configuration's:
-    /// however often this is done, there is one.
+    /// Queues the version's run if it has `auto-queue-runs`. Idempotent, because the run's ID derives from the
+    /// version's.
     ///
     /// # Errors
-    /// As [`queue_run`](Self::queue_run).
+    /// See [`queue_run`](Self::queue_run).
     pub async fn queue_run_of(&self, version: &ConfigurationVersion) -> Result<(), Refusal> {
         let (Some(user), true) = (version.created_by.as_deref(), version.purpose.auto_queue_runs) else {
             return Ok(());
@@ -114,13 +110,13 @@ impl Engine {
         let workspace = self.workspace_for(user, version.workspace, Action::QueueRun).await?;
         let rights = self.access(user, &workspace);
         match self.context.queue(&workspace, Asked::by_user(id, user, rights), &run_of(version)).await {
-            // somebody sent it at the same time
+            // A concurrent upload may have queued the run.
             Ok(_) | Err(Refusal::Failed(store::Error::Exists(_))) => Ok(()),
             Err(refusal) => Err(refusal),
         }
     }
 
-    /// The archive, if runs can take it.
+    /// Validates an archive, and returns it.
     async fn examined(&self, archive: Blob) -> Result<Result<Blob, source::Error>, Refusal> {
         let limits = self.context.configuration_limits();
         let examine = move || {
@@ -134,7 +130,7 @@ impl Engine {
     }
 }
 
-/// The run that comes of a configuration by itself.
+/// Builds the request for an upload's automatic run.
 fn run_of(version: &ConfigurationVersion) -> RunRequest {
     let message = "Queued by the upload of its configuration".to_owned();
     RunRequest {

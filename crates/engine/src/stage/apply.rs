@@ -1,4 +1,4 @@
-//! What the end of an apply means for its run and its workspace.
+//! Concludes applies: stores and verifies their state, and locks the workspace on failure.
 
 use lifecycle::baseline::ApplyEffect;
 
@@ -16,8 +16,8 @@ use crate::state::check::{After, End};
 use crate::state::keeper::{self, Keeper, Kept};
 use crate::state::outputs;
 
-/// What the executor says of its end decides, and what terraform left is looked for where the executor made it durable.
-/// Nothing that lies beside them in the run's directory can change that.
+/// Concludes an apply from the executor's result and the state files it salvaged. Other files in the run directory
+/// cannot change the outcome.
 pub(super) async fn conclude(context: &Context, run: &Run, ended: &Ended) -> Result<Conclusion, StageError> {
     if let Ended::Unknown(why) = ended {
         return Err(StageError::Impossible(why.clone()));
@@ -25,7 +25,7 @@ pub(super) async fn conclude(context: &Context, run: &Run, ended: &Ended) -> Res
     let run_dir = RunDir::new(&context.data_dir, run.id);
     let report = match read_json::<TakeReport>(&run_dir.take_report()) {
         Ok(report) => report,
-        // damaged
+        // The report is corrupt.
         Err(StageError::Impossible(_)) => None,
         Err(error) => return Err(error),
     };
@@ -94,8 +94,8 @@ let push = if matches!(keeper, Keeper::Backend(_)) { "terraform" } else { "signa
     Ok(conclusion(context, run, ended, notes, Some(effect)).await)
 }
 
-/// The conclusion when what the apply left can't be taken back: it stays where it is, and nothing is planned on a state
-/// that does not know of it.
+/// Concludes an apply whose state cannot be stored. Preserves its files, and locks the workspace so that no plan uses
+/// stale state.
 pub(super) async fn give_up(
     context: &Context,
     run: &Run,
@@ -186,7 +186,7 @@ async fn conclusion(
     Conclusion { event: Event::ApplyEnded(outcome), why, update }
 }
 
-/// The next run would plan on a state that does not know what this one made, and make it again.
+/// Locks the workspace and preserves the working directory. Otherwise the next run could create duplicate resources.
 async fn take_out_of_service(context: &Context, run: &Run, run_dir: &RunDir) -> Result<(), StageError> {
     run_dir.keep_work().map_err(|error| StageError::file("write to", run_dir.root(), &error))?;
     let reason = format!(

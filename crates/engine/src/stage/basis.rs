@@ -15,7 +15,7 @@ use crate::state::binding::Target;
 use crate::state::terraform_workspace::is_from_source;
 use crate::workspaces::fingerprints;
 
-/// `target` is the state that the plan read.
+/// Builds a plan's basis. `target` identifies the state that the plan read.
 pub(super) async fn of_plan(
     context: &Context,
     run: &Run,

@@ -8,7 +8,7 @@ use store::{Run, RunUpdate};
 use super::diagnostic;
 use crate::context::Context;
 
-/// What the end of a stage means for the run.
+/// The event and run update that result from a finished stage.
 #[derive(Debug)]
 pub(crate) struct Conclusion {
     pub(crate) event: Event,
@@ -29,7 +29,7 @@ pub(crate) fn failed(stage: Stage, why: String) -> Conclusion {
     Conclusion { event, why: Some(why), update }
 }
 
-/// What the log of a stage whose steps all succeeded does not explain.
+/// Returns an error or warning to append to the log of a stage whose steps all succeeded.
 pub(crate) fn closing_message(update: &RunUpdate, ended: &Ended) -> Option<String> {
     let error = update.error.as_ref().map(|why| format!("Error: {why}"));
     let hazard =
@@ -38,7 +38,7 @@ pub(crate) fn closing_message(update: &RunUpdate, ended: &Ended) -> Option<Strin
     error.or(warning).filter(|_| ended.failure().is_none())
 }
 
-/// What a person has to know about its end: why it failed, unless they wanted that.
+/// Returns the stage's failure message, or `None` after success or a graceful cancel.
 pub(super) fn reason(ended: &Ended, run: &Run) -> Option<String> {
     match ended {
         Ended::Finished(result)
@@ -50,7 +50,7 @@ pub(super) fn reason(ended: &Ended, run: &Run) -> Option<String> {
     }
 }
 
-/// The same in words for a person who does not read the log: with terraform's own, where a step of it failed.
+/// Like [`reason`], with Terraform's first error appended if a step failed.
 pub(super) async fn explained(ended: &Ended, context: &Context, run: &Run) -> Option<String> {
     let why = reason(ended, run)?;
     Some(match ended {

@@ -1,4 +1,4 @@
-//! Chooses a run's configuration, and records the one that was taken.
+//! Selects a run's configuration, and stores it once fetched.
 
 use executor::{ExecutionResult, Outcome};
 use lifecycle::StageError;
@@ -19,7 +19,7 @@ use crate::automation::sources::clone_url;
 use crate::context::Context;
 use crate::state::terraform_workspace;
 
-/// What to take. Notes the state that the plan is made on in [`RunDir::planned_on`].
+/// Builds the fetch request, and records the plan's prior state version in [`RunDir::planned_on`].
 pub(super) async fn take(
     context: &Context,
     run: &Run,
@@ -108,7 +108,7 @@ async fn source(context: &Context, run: &Run, settings: &Settings) -> Result<Tak
     }
 }
 
-/// Keeps what was taken, for the record. Its id follows from the run's, so that doing it again changes nothing.
+/// Stores the fetched configuration as a configuration version. Idempotent, because its ID derives from the run's.
 pub(super) async fn keep_configuration(
     context: &Context,
     run: &Run,

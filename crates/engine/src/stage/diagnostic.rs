@@ -1,6 +1,6 @@
-//! Why terraform failed, in terraform's own words: the first error in a log, with its place.
+//! Extracts Terraform's first error from a log.
 //!
-//! It explains and decides nothing, so a log that a program wrote to look like terraform's does no harm but to itself.
+//! The result is only displayed and decides nothing, so a forged log is harmless.
 
 use std::fmt::Write as _;
 
@@ -10,30 +10,30 @@ use store::Run;
 use crate::context::Context;
 use crate::logs::log;
 
-/// What is read of the end of a log. Terraform prints its errors last.
+/// The number of bytes read from the end of a log. Terraform prints its errors last.
 const TAIL: u64 = 256 * 1024;
 const ERROR: &str = "Error: ";
 const LOCKED: &str = "Error acquiring the state lock";
 const UNLOCK_HINT: &str = "If the lock is stale, release it with `signalbox state force-unlock WORKSPACE LOCK_ID`; the log shows the ID.";
-/// How the first of several errors of an init begins.
+/// The generic error that `terraform init` prints before the specific ones.
 const PREAMBLE: &str = "Terraform encountered problems during initialisation";
-/// The most characters that are taken of an error's explanation.
+/// The maximum length of an error's detail, in characters.
 const DETAIL_LIMIT: usize = 400;
 
 /// An error as terraform prints it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Diagnostic {
-    /// `No value for required variable`.
+    /// The summary, such as `No value for required variable`.
     pub(super) summary: String,
-    /// `on main.tf line 1, in variable "x"`; what terraform says of where it is, if it does.
+    /// The source location, such as `on main.tf line 1, in variable "x"`.
     place: Option<String>,
-    /// The first paragraph of its explanation.
+    /// The first paragraph of the detail.
     detail: Option<String>,
-    /// How many errors there are besides.
+    /// The number of further errors.
     others: usize,
 }
 
-/// The failure of a stage, with what terraform says of it where it says something.
+/// Appends Terraform's first error, if any, to a stage's failure message.
 pub(super) async fn explained(context: &Context, run: &Run, stage: Stage, why: String) -> String {
     match of_log(context, run, stage).await {
         Some(diagnostic) if diagnostic.summary == LOCKED => {
@@ -44,7 +44,7 @@ pub(super) async fn explained(context: &Context, run: &Run, stage: Stage, why: S
     }
 }
 
-/// Words are all that depends on it: a log that can't be read says nothing.
+/// Returns the log's first error, or `None` if the log is unreadable.
 async fn of_log(context: &Context, run: &Run, stage: Stage) -> Option<Diagnostic> {
     let log = log::open(context, run, stage).await.ok()??;
     let read = move || {
@@ -56,11 +56,11 @@ async fn of_log(context: &Context, run: &Run, stage: Stage) -> Option<Diagnostic
 }
 
 impl Diagnostic {
-    /// `terraform plan exited with 1: No value for required variable, on main.tf line 1`, and what explains it below.
+    /// Appends the summary and location to `why`, with the detail on the next line.
     fn after(&self, why: &str) -> String {
         let Self { summary, place, detail, others } = self;
         let mut text = format!("{why}: {summary}");
-        // writing into a string can't fail
+        // Writing into a string can't fail.
         if let Some(place) = place {
             let _ = write!(text, ", {place}");
         }
@@ -74,17 +74,17 @@ impl Diagnostic {
     }
 }
 
-/// The first error that terraform printed there.
+/// Parses the first Terraform error in `log`.
 fn first(log: &str) -> Option<Diagnostic> {
     let lines: Vec<String> = log.lines().map(plain).collect();
     let is_error = |line: &String| {
-        // what an init prints before the errors of a configuration says nothing
+        // Skip the generic preamble of `terraform init`.
         line.strip_prefix(ERROR).is_some_and(|summary| !summary.starts_with(PREAMBLE))
     };
     let others = lines.iter().filter(|line| is_error(line)).count().checked_sub(1)?;
     let mut lines = lines.iter().skip_while(|line| !is_error(line)).peekable();
     let mut summary = lines.next()?.strip_prefix(ERROR)?.to_owned();
-    // a long one is broken
+    // Join a wrapped summary.
     while let Some(more) = lines.next_if(|line| !line.trim().is_empty() && !line.starts_with('╵')) {
         let _ = write!(summary, " {}", more.trim());
     }
@@ -99,7 +99,7 @@ fn first(log: &str) -> Option<Diagnostic> {
             break;
         }
         if line.starts_with("  ") && detail.is_empty() {
-            // the lines of the file that are shown below it begin with their numbers
+            // Skip the source snippet, whose lines start with numbers.
             if ["with ", "on "].iter().any(|begin| words.starts_with(begin)) {
                 place.push(words.trim_end_matches([':', ',']).to_owned());
             }
@@ -142,7 +142,7 @@ mod tests {
         \u{1b}[31m╵\u{1b}[0m\u{1b}[0m\n";
 
     #[test]
-    fn the_first_error_is_told_with_its_place_and_its_explanation() {
+    fn reports_first_error_with_location_and_detail() {
         let found = first(MISSING).unwrap();
         assert_eq!(
             found.after("terraform plan exited with 1"),
@@ -153,7 +153,7 @@ mod tests {
     }
 
     #[test]
-    fn a_failed_provisioner_is_told_with_its_resource_and_how_many_others_there_are() {
+    fn provisioner_error_includes_resource_and_count() {
         let log = "terraform_data.second: Creating...\n╷\n│ Error: local-exec provisioner error\n│ \n\
             │   with terraform_data.second,\n│   on main.tf line 8, in resource \"terraform_data\" \"second\":\n\
             │    8:   provisioner \"local-exec\" {\n│ \n\
@@ -169,7 +169,7 @@ mod tests {
     }
 
     #[test]
-    fn what_an_init_prints_before_its_errors_is_passed_over_and_a_broken_summary_is_joined() {
+    fn skips_init_preamble_and_joins_wrapped_summary() {
         let log = "╷\n│ Error: Terraform encountered problems during initialisation, including problems\n\
             │ with the configuration, described below.\n│ \n│ The Terraform configuration must be valid.\n╵\n\
             ╷\n│ Error: Unsupported argument\n│ with a long name\n│ \n│   on main.tf line 2:\n╵\n";
@@ -178,7 +178,7 @@ mod tests {
     }
 
     #[test]
-    fn an_error_without_a_frame_or_a_place_is_found_and_a_log_without_one_says_nothing() {
+    fn handles_unframed_missing_and_truncated_errors() {
         let found = first("Error: Failed to get existing workspaces\n\nconnection refused\n").unwrap();
         assert_eq!((found.place, found.detail.as_deref()), (None, Some("connection refused")));
         for log in ["", "No changes.\n", "│ Warning: Deprecated\n", "an Error: inside of a line\n"] {
@@ -186,7 +186,7 @@ mod tests {
         }
         let long = format!("Error: x\n\n{}\n", "y".repeat(1000));
         assert_eq!(first(&long).unwrap().detail.unwrap().chars().count(), DETAIL_LIMIT + 1);
-        // one that ends in the middle of a colour
+        // The log ends inside an escape sequence.
         assert_eq!(first("\u{1b}[31mError: x\u{1b}[").unwrap().summary, "x");
     }
 }

@@ -27,7 +27,7 @@ use crate::workspaces::settings::access;
 #[derive(Clone, Copy)]
 pub(crate) enum Target<'a> {
     Daemon,
-    /// With its name.
+    /// On the agent with this name.
     Agent(&'a str),
 }
 
@@ -66,7 +66,7 @@ pub(crate) async fn plan(
         }
     } else {
         if run.source.starts_with("terraform") && context.address().starts_with("http://") {
-            // terraform prints the address of the run with https, whatever the daemon speaks
+            // Terraform always prints an HTTPS run URL, so add the correct one.
             let organization = context.directory().organization_name(workspace.organization).to_owned();
             let (address, name) = (context.address(), &workspace.name);
             notes = format!("This run: {address}/app/{organization}/workspaces/{name}/runs/{}\n", run.id);
@@ -95,7 +95,8 @@ pub(crate) async fn plan(
     Ok(spec(context, run, identity, Work::Plan(Box::new(plan))))
 }
 
-/// Also makes the state that the plan used the workspace's own. `agent`: its name, and the plan's working directory.
+/// Builds an apply's job, and binds the workspace to the state that the plan used. `agent` holds the agent's name and
+/// the plan's working directory.
 pub(crate) async fn apply(
     context: &Context,
     run: &Run,
@@ -113,7 +114,7 @@ pub(crate) async fn apply(
             let setup = setup(context, run, workspace, &settings_of(context, run)?).await?;
             Some(Box::new(Restore { setup, snapshot, notes: note(name) }))
         }
-        // the backend's record is read from the place
+        // The backend's metadata is read from the working directory, so that must exist.
         None => run_dir.place().map(|_| None)?,
     };
     if let Some(report) = read_json::<TakeReport>(&run_dir.take_report())? {
@@ -175,7 +176,7 @@ pub(crate) fn settings_of(context: &Context, run: &Run) -> Result<Settings, Stag
         .ok_or_else(|| StageError::Impossible("the run's settings are missing; queue it again".to_owned()))
 }
 
-/// Also creates the run's API token.
+/// Builds the job's setup, and creates the run's API token.
 async fn setup(
     context: &Context,
     run: &Run,
@@ -213,7 +214,7 @@ fn plan_arguments(run: &Run) -> Vec<String> {
         arguments.push("-destroy".to_owned());
     }
     if run.entry().beside {
-        // beside an apply of the same state, in whose way it must not stand
+        // The plan must not hold the state lock that a concurrent apply needs.
         arguments.push("-lock=false".to_owned());
     }
     arguments.extend(run.options.plan.arguments());

@@ -1,7 +1,7 @@
-//! The stages of a run as executions: what each is asked to do, and what its end means.
+//! Prepares the stages of a run, and interprets their results.
 //!
-//! `job` describes a stage to the runner, and each `conclude` turns the end of its execution into the event for
-//! [`lifecycle::step`](fn@lifecycle::step). Both may be repeated: a daemon can die anywhere in between.
+//! `job` describes a stage to the runner, and each `conclude` turns its result into an event for
+//! [`lifecycle::step`](fn@lifecycle::step). Both are idempotent, because the daemon can crash at any point.
 
 mod apply;
 mod basis;
@@ -34,17 +34,17 @@ use store::{Run, Workspace};
 
 use crate::context::Context;
 
-/// What is executed for a run: a stage, or a part of its plan that comes before.
+/// A unit of execution: a stage, or the fetch that precedes a plan.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Job {
     /// Fetching the configuration, which has slots of its own. Its log is the beginning of the plan's.
     Fetch,
-    /// The stage, or the rest of it.
+    /// A stage, excluding any separate fetch.
     Stage(Stage),
 }
 
 impl Job {
-    /// What comes next in this stage of the run.
+    /// Returns the next job in this stage of the run.
     pub(crate) fn of(run: &Run, stage: Stage) -> Self {
         match (stage, run.entry().fetch) {
             (Stage::Plan, Fetch::Due) => Self::Fetch,
@@ -52,7 +52,7 @@ impl Job {
         }
     }
 
-    /// In one word.
+    /// Returns the job's metric label.
     pub(crate) const fn name(self) -> &'static str {
         match self {
             Self::Fetch => "fetch",
@@ -60,7 +60,7 @@ impl Job {
         }
     }
 
-    /// Its execution directory.
+    /// Returns the job's execution directory.
     pub(crate) fn directory(self, run_dir: &RunDir) -> PathBuf {
         match self {
             Self::Fetch => run_dir.fetch(),
@@ -68,7 +68,7 @@ impl Job {
         }
     }
 
-    /// The slot without which it is not launched. Others have theirs before their state says that they execute.
+    /// Returns the slot pool that the job must wait for, or `None` if it got its slot when the stage launched.
     pub(crate) fn needs(self, run: &Run) -> Option<Pool> {
         match (self, run.entry().fetch) {
             (Self::Stage(Stage::PolicyCheck), _) => Some(Pool::PolicyCheck),
@@ -78,7 +78,7 @@ impl Job {
     }
 }
 
-/// Writes what the stage needs, and says what is to be executed.
+/// Writes the stage's inputs, and returns its execution spec.
 pub(crate) async fn prepare(
     context: &Context,
     run: &Run,
@@ -97,10 +97,10 @@ pub(crate) async fn prepare(
     context.runner.prepare(&spec, &context.local()).await
 }
 
-/// Takes what the stage left behind, and says what its end means.
+/// Stores the stage's outputs, and returns the event to record.
 ///
 /// # Errors
-/// When that can't be done now: it has to be tried again.
+/// The caller must retry after an error.
 pub(crate) async fn conclude(
     context: &Context,
     run: &Run,
@@ -111,7 +111,7 @@ pub(crate) async fn conclude(
         Job::Fetch => plan::conclude_fetch(context, run, ended).await,
         Job::Stage(Stage::Plan) => plan::conclude(context, run, ended).await,
         Job::Stage(Stage::PolicyCheck) => policy_check::conclude(context, run, ended).await,
-        // it is over only when what it left was looked for
+        // An apply cannot end until its state is accounted for.
         Job::Stage(Stage::Apply) => match apply::conclude(context, run, ended).await {
             Err(StageError::Impossible(why)) => return apply::give_up(context, run, ended, &why).await,
             other => other,

@@ -1,4 +1,4 @@
-//! What the end of a fetch or a plan means for its run.
+//! Concludes fetches and plans.
 
 use executor::{ExecutionResult, Outcome};
 use futures::future::try_join;
@@ -18,7 +18,7 @@ use crate::context::Context;
 use crate::logs::secrets;
 use crate::runs::shared_files;
 
-/// What was fetched is kept, and the plan may go on.
+/// Stores the fetched configuration, and either continues or fails the plan.
 pub(super) async fn conclude_fetch(
     context: &Context,
     run: &Run,
@@ -49,7 +49,7 @@ pub(super) async fn conclude(context: &Context, run: &Run, ended: &Ended) -> Res
         Ended::Finished(result) if result.outcome == Outcome::Succeeded => Some(result),
         _ => None,
     };
-    // side by side, since each waits for the disk, which takes as long for all of them as for one
+    // Run concurrently, so that the disk syncs overlap.
     let keep_plan = async {
         if made.is_none() {
             return Ok(None);
@@ -95,8 +95,8 @@ pub(super) async fn conclude(context: &Context, run: &Run, ended: &Ended) -> Res
     Ok(Conclusion { event: Event::PlanEnded { outcome, policies }, why, update })
 }
 
-/// Why the configuration was not taken or terraform not installed, in the words that stand at the end of the log. They explain and decide
-/// nothing: that it failed is known by the exit status.
+/// Reads a failed setup step's error message from the end of the log. It is only displayed: the exit status decides the
+/// outcome.
 fn refusal(ended: &Ended, run_dir: &RunDir) -> Option<String> {
     let steps = [TAKE, INSTALL, PREPARE_UNIT, INSPECT_UNIT];
     let prefixes = [source::REFUSAL, toolchain::REFUSAL, runner::terragrunt::REFUSAL];
@@ -114,7 +114,7 @@ fn refusal(ended: &Ended, run_dir: &RunDir) -> Option<String> {
     }
 }
 
-/// What a plan stage that came to its end means: the exit status decides, and the plan file may object.
+/// Derives a plan's outcome from its exit status, unless the plan file is marked as errored.
 fn outcome(result: &ExecutionResult, plan: &Summary) -> (PlanOutcome, Option<String>) {
     if plan.errored {
         let why = "the plan file says that planning failed, so it can't be applied".to_owned();

@@ -61,13 +61,13 @@ pub(super) async fn read_plan(context: &Context, run: &Run, run_dir: &RunDir) ->
     let schemas = run.facts.save_plan.then(|| run_dir.provider_schemas());
     open_needed(&run_dir.plan())?;
     let mut file = open_needed(&path)?;
-    // tens of megabytes for a large plan
+    // A large plan has tens of megabytes.
     let read = tasks::spawn_blocking(move || {
         let mut json = Vec::new();
         file.read_to_end(&mut json).map_err(|error| StageError::file("read", &path, &error))?;
         let plan = Summary::of(&json).map_err(|error| StageError::Impossible(error.to_string()))?;
         let schemas = schemas.map(|path| provider_schemas::of_plan(&json, &path)).transpose()?;
-        // now, since later nobody knows any more what was sensitive
+        // Mask now, because the run's secrets are unavailable once it finishes.
         let masked = mask.is_some_and(|mask| mask.apply_to_json(&mut json)).then_some(json);
         Ok::<_, StageError>((plan, masked, schemas))
     });
@@ -91,10 +91,10 @@ pub(super) async fn read_plan(context: &Context, run: &Run, run_dir: &RunDir) ->
     })
 }
 
-/// Has the disk keep what an apply needs beside the plan: a person may confirm it days later, and after a power cut.
+/// Syncs the apply's inputs to disk, because the run may be confirmed after a power failure.
 pub(super) async fn make_durable(context: &Context, run: &Run, run_dir: &RunDir) -> Result<(), StageError> {
     if run.facts.on_agent {
-        // its files became durable when they arrived
+        // An agent's files are synced when they arrive.
         return Ok(());
     }
     let run_dir = run_dir.clone();
@@ -102,14 +102,13 @@ pub(super) async fn make_durable(context: &Context, run: &Run, run_dir: &RunDir)
     let flush = move || {
         let runs = run_dir.root().parent().map(Path::to_owned);
         let cannot = |error: std::io::Error| StageError::file("make durable", run_dir.root(), &error);
-        // the claim of the apply will lie in it: its name is flushed with those of the run's other files, so that the
-        // launch has no name to flush
+        // Create the apply's directory now, so that its launch need not sync the run directory.
         let apply = run_dir.execution(Stage::Apply);
         std::fs::DirBuilder::new().recursive(true).mode(0o700).create(apply).map_err(cannot)?;
         let own = [run_dir.stage_settings(), run_dir.variables(), run_dir.take_report()];
         let mut files = own.iter().map(|path| open_needed(path)).collect::<Result<Vec<_>, _>>()?;
         files.extend(open_own(&run_dir.run_variables())?);
-        // of a plan that waits beside the queue, while others take places there
+        // A saved plan must retain its claim on the working directory while other runs proceed.
         for path in claim.iter().flat_map(|claim| claim.ancestors().take(3)) {
             files.push(File::open(path).map_err(cannot)?);
         }

@@ -1,4 +1,4 @@
-//! The policy stage: the policy sets of the workspace against the plan, in a process of their own.
+//! The policy check stage, which evaluates the workspace's policy sets in a separate process.
 
 use std::collections::BTreeMap;
 use std::num::NonZeroUsize;
@@ -20,14 +20,14 @@ use runner::RunDir;
 use runner::run_files::{open_needed, write_private};
 
 const STEP: &str = "policy-check";
-/// Of the whole check. Each policy has its own limit; this is the end of an engine that does not keep it.
+/// The limit for the whole check, in case a policy engine ignores its per-policy limit.
 const TIME_LIMIT: Duration = Duration::from_secs(600);
 /// Address space of the checking process.
 const MEMORY_LIMIT: u64 = 4 << 30;
-/// So many Sentinel policies fit into it side by side, if each holds all that it may.
+/// The number of Sentinel policies that fit in [`MEMORY_LIMIT`] at their maximum memory use.
 const MAX_THREADS: usize = 4;
 
-/// How many policies a check evaluates at once: its share of the processors, since the time of a policy is that of the clock.
+/// Returns a check's share of the CPUs. Policy time limits are wall-clock, so oversubscription would cause timeouts.
 fn threads(processors: usize, checks: usize) -> NonZeroUsize {
     NonZeroUsize::new((processors / checks.max(1)).min(MAX_THREADS)).unwrap_or(NonZeroUsize::MIN)
 }
@@ -86,7 +86,7 @@ pub(super) async fn prepare(context: &Context, run: &Run, workspace: &Workspace)
     Ok(spec)
 }
 
-/// The run as policies see it: with the settings that it is made with, or those of its workspace now if it is over.
+/// Builds the run data for policies, from the run's settings or, once it has finished, the workspace's.
 pub(crate) async fn run_document(
     context: &Context,
     run: &Run,
@@ -100,7 +100,7 @@ pub(crate) async fn run_document(
     let directory = context.directory();
     let (project, own) = (workspace.project.to_string(), workspace.id.to_string());
     let mut tags = context.store.tags([&project, &own]).await?;
-    // a workspace's own value of a tag wins over that of its project
+    // A workspace's own value of a tag wins over that of its project.
     let all = [(project, true), (own, false)]
         .into_iter()
         .flat_map(|(owner, inherited)| {
@@ -118,7 +118,7 @@ pub(crate) async fn run_document(
     Ok(run_input(&place, settings.as_ref(), run, workspace, commit.as_deref()))
 }
 
-/// Where a workspace is, and what it is tagged with.
+/// A workspace's organization, project and tags.
 struct Place<'a> {
     organization: &'a str,
     project: Object<Project>,
@@ -126,7 +126,7 @@ struct Place<'a> {
     tags: BTreeMap<String, (String, bool)>,
 }
 
-/// What a configuration says of a policy set beside its folder.
+/// Converts a config file policy set to evaluation settings.
 pub fn set_settings(set: &PolicySetConfig) -> SetSettings {
     let plain = set
         .parameters
@@ -145,10 +145,9 @@ pub fn set_settings(set: &PolicySetConfig) -> SetSettings {
     }
 }
 
-/// The run as policies see it (docs/reference/sentinel.md, "Run data"): `input.run` of Rego, and what Sentinel's `tfrun`
-/// is made of.
+/// Builds Rego's `input.run` and the data for Sentinel's `tfrun` (docs/reference/sentinel.md, "Run data").
 ///
-/// One key of `tfrun` is not here because nothing here has it: `cost_estimate`, which is undefined without estimates.
+/// Omits `cost_estimate`, because cost estimation is not supported.
 fn run_input(
     place: &Place<'_>,
     settings: Option<&Settings>,
@@ -156,7 +155,7 @@ fn run_input(
     workspace: &Workspace,
     commit: Option<&str>,
 ) -> Value {
-    // policies ask whether these are null, not whether they are empty
+    // Policies ask whether these are null, not whether they are empty.
     let some = |addresses: &[String]| (!addresses.is_empty()).then(|| addresses.to_vec());
     let plan = &run.options.plan;
     let bindings = place
@@ -215,14 +214,14 @@ fn variables_input(settings: Option<&Settings>, run: &Run) -> Map<String, Value>
     };
     let mut variables = Map::new();
     if let Some(settings) = settings {
-        // of two with one name terraform's is the one that the plan has
+        // A Terraform variable shadows an environment variable of the same name.
         variables.extend(settings.environment.keys().map(variable("env", false)));
         variables.extend(settings.sensitive_environment.keys().map(variable("env", true)));
         variables.extend(settings.variables.keys().map(variable("terraform", false)));
         variables.extend(settings.sensitive_variables.keys().map(variable("terraform", true)));
     }
     for own in &run.options.variable_names {
-        // a run's own value for a sensitive variable is no less sensitive
+        // A run's own value for a sensitive variable is no less sensitive.
         variables
             .entry(own)
             .and_modify(|known| known["category"] = "terraform".into())
@@ -269,7 +268,7 @@ pub(super) async fn conclude(context: &Context, run: &Run, ended: &Ended) -> Res
     Ok(Conclusion { event: Event::PolicyCheckEnded(outcome), why, update })
 }
 
-/// The failed policies, by name, for the journal; `None` if all passed.
+/// Lists the failed policies for the journal, or returns `None` if all passed.
 fn words(report: &PolicyReport) -> Option<String> {
     let mut failed = Vec::new();
     for set in &report.sets {
@@ -286,7 +285,7 @@ fn words(report: &PolicyReport) -> Option<String> {
 #[cfg(test)]
 mod tests {
     #[test]
-    fn checks_share_the_processors_and_each_has_one() {
+    fn checks_share_cpus_with_minimum_of_one() {
         for (processors, checks, threads) in
             [(2, 1, 2), (2, 2, 1), (2, 4, 1), (8, 3, 2), (64, 1, 4), (2, 0, 2)]
         {

@@ -1,4 +1,4 @@
-//! Lays the policy sets of the API and of git repositories out as folders, since that is what a check reads.
+//! Writes API-managed and Git policy sets to directories for the policy check.
 
 use std::fmt::Write as _;
 use std::fs::File;
@@ -17,11 +17,11 @@ use runner::RunDir;
 use runner::run_files::write_private_text;
 use runner::variables::literal;
 
-/// For each policy: the config file has a setting for it, and the API none.
+/// The per-policy time limit of API-managed sets, which is not configurable.
 const TIME_LIMIT: Duration = Duration::from_secs(10);
 
-/// The set as a check is asked for it. One that holds nothing yet is none: it is made first and filled after, and would
-/// fail every run in between.
+/// Writes an API-managed set to disk. Skips an empty set, which would otherwise fail every run between its creation and
+/// its upload.
 pub(super) async fn lay_out(
     context: &Context,
     run_dir: &RunDir,
@@ -66,7 +66,7 @@ async fn unpack(
     unpack_into(context, file, folder).await
 }
 
-/// Lays out a policy set of the config file that is in git. Returns its folder and its commit.
+/// Exports a policy set from Git, and returns its directory and commit.
 pub(super) async fn export(
     context: &Context,
     run_dir: &RunDir,
@@ -82,7 +82,7 @@ pub(super) async fn export(
 
 fn empty_folder(run_dir: &RunDir, name: &str) -> Result<PathBuf, StageError> {
     let folder = run_dir.policy_sets().join(name);
-    // a daemon that died, or a launch that failed, may have left some of it
+    // A crash or failed launch may have left files behind.
     files::remove_tree(&folder)
         .and_then(|()| std::fs::create_dir_all(&folder))
         .map_err(|error| StageError::file("make", &folder, &error))?;
@@ -104,7 +104,7 @@ async fn unpack_into(
     tasks::spawn_blocking(work).await.map_err(|error| StageError::broken_off(&error))?
 }
 
-/// The policies that the set links to, with a manifest that names them. Says whether there are any.
+/// Writes the set's policies and their manifest. Returns whether there were any.
 async fn write_policies(
     context: &Context,
     set: &Object<PolicySet>,
@@ -136,7 +136,7 @@ async fn write_policies(
             Some(query) if set.data.kind == PolicyKind::Opa => format!("query = {}", quoted(query)),
             _ => format!("source = {}", quoted(&format!("./{file}"))),
         };
-        // writing into a string can't fail
+        // Writing into a string can't fail.
         let _ = writeln!(
             manifest,
             "policy {} {{\n  {own}\n  enforcement_level = {}\n}}",
@@ -156,7 +156,7 @@ async fn parameters(
     let mut parameters = std::collections::BTreeMap::new();
     for parameter in all {
         let text = context.value_of(&parameter.data).await?;
-        // as a value where it is one: parameters have types
+        // Parameters are typed, so parse literals and fall back to a string.
         let value = literal(&text).unwrap_or(serde_json::Value::String(text));
         let sensitive = parameter.data.is_sensitive();
         parameters.insert(parameter.data.key, Parameter { value, sensitive });

@@ -1,4 +1,4 @@
-//! What the providers say of their resources, as far as a plan needs it. All that a large provider says is tens of megabytes.
+//! Trims provider schemas, which can be tens of megabytes, to the types that a plan uses.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::BufReader;
@@ -19,7 +19,7 @@ struct Plan {
     resource_drift: Vec<Resource>,
     #[serde(default)]
     deferred_changes: Vec<Deferred>,
-    /// What providers do beside the resources.
+    /// Invocations of provider actions.
     #[serde(default)]
     action_invocations: Vec<Resource>,
 }
@@ -36,7 +36,7 @@ struct Resource {
     provider_name: String,
 }
 
-/// What `terraform providers schema -json` prints.
+/// The output of `terraform providers schema -json`.
 #[derive(Deserialize)]
 struct Schemas {
     #[serde(default)]
@@ -55,7 +55,7 @@ struct Provider {
     action_schemas: OfEach,
 }
 
-/// The object `provider_schemas` with what the plan has resources of, from the file that terraform wrote.
+/// Reads the `provider_schemas` object from `schemas`, retaining only the types in `plan`.
 pub(super) fn of_plan(plan: &[u8], schemas: &Path) -> Result<Vec<u8>, StageError> {
     let unreadable =
         |error: serde_json::Error| StageError::Impossible(format!("{}: {error}", schemas.display()));
@@ -89,7 +89,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_what_the_plan_has_resources_of_is_kept() {
+    fn unused_schemas_are_dropped() {
         let plan = json!({
             "resource_changes": [{ "type": "a_one", "provider_name": "a", "change": {} }],
             "resource_drift": [{ "type": "a_two", "provider_name": "a" }],

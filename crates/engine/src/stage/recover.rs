@@ -8,7 +8,7 @@ use store::{Object, ObjectFilter, TaskResult};
 
 use crate::context::Context;
 
-/// The tokens of runs that a daemon before this one began.
+/// Reloads the run and run task tokens that a previous daemon issued.
 pub(crate) async fn recover_tokens(context: &Context) -> Result<(), store::Error> {
     for run in context.store.non_final_runs().await? {
         let stages = StageSettings::read(&context.cipher(), &RunDir::new(&context.data_dir, run.id));

@@ -24,7 +24,7 @@ use runner::run_files::{open_needed, open_own, read_json};
 /// How the engine was set up for the run's plan.
 pub(super) struct PlanContext {
     pub(super) environment: BTreeMap<String, String>,
-    /// Whether it is known to have seen its directory at the workspace's usual path.
+    /// Whether the working directory is known to have been mounted at the workspace's usual path.
     relocated: bool,
 }
 
@@ -56,9 +56,9 @@ pub(super) async fn plan(
         refuse_temporary_path(run, &run_dir).await?;
     }
     let target = target(context, run, &report, &stages.environment).await?;
-    // no apply follows a plan without changes
+    // No apply follows a plan without changes.
     let is_settled = outcome == PlanOutcome::NoChanges && !run.entry().beside;
-    // later uploads use the Terraform workspace that the source implies
+    // Later uploads use the Terraform workspace that the source implies.
     let is_implied = matches!(target, Target::Daemon(_))
         && terraform_workspace::is_from_source(run)
         && !stages.environment.contains_key(TERRAFORM_WORKSPACE)
@@ -189,7 +189,7 @@ pub(super) async fn apply(
             .flatten()
             .map(|log| apply_log::read(log, |address| planned.contains(address)));
         let log = log.unwrap_or_default();
-        // the key in an address can be a secret
+        // The key in an address can be a secret.
         let masked = |message: String| {
             let mut bytes = message.into_bytes();
             if let Some(mask) = &mask {

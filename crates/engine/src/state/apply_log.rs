@@ -1,4 +1,4 @@
-//! What the log of an apply reports about each resource. It can raise a doubt, but never decides the run's outcome.
+//! Parses per-resource progress from an apply's log. It can flag a discrepancy, but never decides the run's outcome.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{BufRead as _, BufReader, Read};
@@ -10,18 +10,18 @@ const MAX_LINE: u64 = 16 << 10;
 /// How far terraform got with a resource.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Progress {
-    /// It started to update, destroy or import the resource.
+    /// An update, destroy or import has started.
     Started,
-    /// It started to create the resource and did not report the end.
+    /// Creation has started, with no reported end.
     Creating,
-    /// It created the resource.
+    /// Creation is complete.
     Created {
         /// The new ID, if the log shows it verbatim.
         id: Option<String>,
     },
 }
 
-/// What the log reports, by address.
+/// The resource progress in an apply's log, by address.
 #[derive(Debug, Default)]
 pub(crate) struct ApplyLog {
     pub(crate) progress: BTreeMap<String, Progress>,
@@ -71,7 +71,7 @@ fn is_masked(address: &str) -> bool {
 fn parse(line: &str) -> Option<(&str, Progress)> {
     if let Some((address, rest)) = line.split_once(": Creation complete after") {
         let id = rest.split_once(" [id=").and_then(|(_, id)| id.strip_suffix(']'));
-        // anything else may have been masked, escaped or cut
+        // Anything else may have been masked, escaped or cut.
         let verbatim = |id: &&str| id.chars().all(|c| c.is_ascii_alphanumeric() || "-_:/".contains(c));
         return Some((address, Progress::Created { id: id.filter(verbatim).map(str::to_owned) }));
     }

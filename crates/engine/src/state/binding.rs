@@ -1,4 +1,4 @@
-//! Stops a run that would use another state than its workspace's.
+//! Prevents a run from using a state other than its workspace's.
 
 use std::collections::BTreeMap;
 
@@ -15,13 +15,13 @@ use runner::{Mask, Place};
 /// The state that a run was initialized with.
 #[derive(Clone)]
 pub(crate) enum Target {
-    /// The one that the daemon stores, in this Terraform workspace.
+    /// The daemon's stored state, under this Terraform workspace name.
     Daemon(String),
     Backend(BackendLocation),
 }
 
 impl Target {
-    /// Reads what `terraform init` did, and checks it against what the configuration was understood to say.
+    /// Reads the backend that `terraform init` selected, and checks it against the one detected in the configuration.
     pub(crate) fn read(
         owner: WorkspaceId,
         report: &TakeReport,

@@ -13,7 +13,7 @@ use store::StateResource;
 
 use super::apply_log::Progress;
 
-/// The most addresses that a message lists.
+/// The maximum number of addresses in a message.
 const MAX_LISTED: usize = 10;
 
 /// The managed resource instances of a plan, by the address that terraform prints.
@@ -73,11 +73,11 @@ impl Planned {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum End {
     Succeeded,
-    /// It failed or was interrupted, and had time to write the state.
+    /// Terraform failed or was interrupted, but had time to write the state.
     Stopped,
-    /// It was killed or crashed.
+    /// Terraform was killed or crashed.
     Killed,
-    /// Its machine reported no end.
+    /// The machine never reported a result.
     Unknown,
 }
 
@@ -113,7 +113,7 @@ pub(crate) fn discrepancy(
         }
         After::NeverWritten => findings.extend(compare(planned, log, end, &[])),
         After::Resources(resources) => findings.extend(compare(planned, log, end, resources)),
-        // backends are written at intervals, not after each resource
+        // Backends are written at intervals, not after each resource.
         After::Unreadable if end == End::Killed => findings.push((
             "terraform was killed, and may not have saved resources that it created",
             logged(|progress| matches!(progress, Progress::Created { .. })),
@@ -142,7 +142,7 @@ fn compare<'p>(
     end: End,
     resources: &[StateResource],
 ) -> [(&'static str, Vec<&'p str>); 2] {
-    // compared by parts, because a plan and a state escape keys differently
+    // Compared by parts, because a plan and a state escape keys differently.
     let current = resources.iter().filter(|one| one.mode == "managed" && !one.deposed);
     let ids: HashMap<_, _> =
         current.map(|one| ((&one.module, &one.kind, &one.name, one.index.clone()), &one.id)).collect();
@@ -191,7 +191,7 @@ mod tests {
     }
 
     #[test]
-    fn each_action_is_compared_with_the_state() {
+    fn planned_actions_are_checked_against_state() {
         const ADDRESS: &str = r#"t.a["$${k}"]"#;
         let has = |id: &str| state(json!([{ "index_key": "${k}", "attributes": { "id": id } }]));
         let empty = || state(json!([]));

@@ -1,12 +1,11 @@
-//! Keeping the state.
+//! Stores the state that an apply leaves.
 //!
-//! Of workspaces whose configuration names no backend of its own: before a plan the current state is put into the
-//! working directory (by the step that takes the configuration); after every apply, however it ended, what terraform
-//! wrote is taken back as a new version. Only then may the run be over. What can't be taken as a version is kept as a
-//! blob all the same, and the run says where.
+//! Without an external backend, the current state is copied into the working directory before the plan. After every
+//! apply, whatever its outcome, the resulting state is stored as a new version before the run becomes final. A file
+//! that cannot become a version is saved as a blob, which the run's error names.
 //!
-//! Of all others the backend keeps it. When that could not be written, terraform leaves the state in the working
-//! directory for somebody to push: it is kept as a blob, and the run says so.
+//! If Terraform fails to write to an external backend, the state file that it leaves is also saved as a blob, for a
+//! user to push.
 
 use std::path::Path;
 
@@ -21,37 +20,37 @@ use store::{AddStateError, NewStateVersion, ReadStateError, Run, StateKeeper, St
 use super::printed;
 use crate::context::Context;
 
-/// Who keeps the state of a run's workspace.
+/// Where a workspace's state is stored.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) enum Keeper {
-    /// We do.
+    /// In the daemon's store.
     Daemon,
     /// The configuration's own backend, of this kind.
     Backend(String),
-    /// Nobody knows any more.
+    /// Unknown, because the fetch report is missing or corrupt.
     Unknown,
 }
 
-/// What was taken back.
+/// The result of collecting an apply's state.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) enum Kept {
-    /// There was nothing.
+    /// The apply left no state file.
     Nothing,
-    /// A version that was there before this run.
+    /// The state equals a version from before this run.
     Unchanged,
-    /// A version that this run made, now or the last time.
+    /// The state version that this run created, possibly in an earlier attempt.
     Version(StateVersionId),
-    /// Something that is not where it belongs; in words, with the place where its bytes are.
+    /// The state needs manual recovery. The message gives the cause and the file's location.
     Trouble(String),
 }
 
 impl Kept {
-    /// Whether something is not where it belongs.
+    /// Whether the state needs manual recovery.
     pub(crate) fn is_trouble(&self) -> bool {
         matches!(self, Self::Trouble(_))
     }
 
-    /// What a person has to know about it.
+    /// Returns the recovery message, if any.
     pub(crate) fn trouble(self) -> Option<String> {
         match self {
             Self::Nothing | Self::Unchanged | Self::Version(_) => None,
@@ -60,7 +59,7 @@ impl Kept {
     }
 }
 
-/// Remembers who keeps the workspace's state, for the next run and for who brings a state.
+/// Records where the workspace's state is stored, for later runs and state pushes.
 pub(crate) async fn remember(
     context: &Context,
     workspace: &Workspace,
@@ -76,7 +75,7 @@ pub(crate) async fn remember(
     Ok(())
 }
 
-/// Takes the state that an apply left in one of these files. Doing it again changes nothing, and finds the same.
+/// Collects and stores the state that an apply left in `files`. Idempotent.
 pub(crate) async fn take_back(
     context: &Context,
     run: &Run,
@@ -101,7 +100,7 @@ pub(crate) async fn take_back(
     };
     let regular = match (named(REGULAR_STATE), keeper, &errored) {
         (None, ..) | (_, Keeper::Backend(_), _) => Kept::Nothing,
-        // it is what terraform could not replace
+        // Terraform failed to replace this file, so it is stale.
         (Some(_), _, Kept::Version(_)) => Kept::Nothing,
         (Some(path), Keeper::Daemon | Keeper::Unknown, _) => keep(context, run, path, Place::Here).await?,
     };
@@ -135,7 +134,7 @@ pub(crate) async fn store_checkpoint(context: &Context, run: &Run) -> Result<Opt
 enum Place<'a> {
     /// Among the workspace's state versions.
     Here,
-    /// Where we can't write it; in words that follow "terraform could not write the state".
+    /// A backend that the daemon cannot write. The text completes "terraform could not write the state …".
     Elsewhere(&'a str),
     /// Unknown: the run should not have written it.
     Unexpected,
@@ -143,7 +142,7 @@ enum Place<'a> {
 
 async fn keep(context: &Context, run: &Run, path: &Path, place: Place<'_>) -> Result<Kept, StageError> {
     let name = path.file_name().unwrap_or_default().to_string_lossy().into_owned();
-    // the run is over when anybody reads these words
+    // Users read these messages after cleanup, so report the file's final path.
     let stays = RunDir::new(&context.data_dir, run.id).after_the_run(path);
     let file = match open_file(path).await {
         Ok(Found::File(file)) => file,
@@ -159,7 +158,7 @@ async fn keep(context: &Context, run: &Run, path: &Path, place: Place<'_>) -> Re
     let blobs = context.store.blobs();
     let blob = blobs.put_opened(file, path).await?;
     if blob.size == 0 {
-        // terraform creates the file before it has anything to write, and may be killed in between
+        // Terraform creates the file before it has anything to write, and may be killed in between.
         return Ok(Kept::Nothing);
     }
     if matches!(place, Place::Unexpected) {

@@ -131,7 +131,7 @@ mod tests {
     }
 
     #[test]
-    fn only_the_address_of_the_state_identifies_it() {
+    fn fingerprint_ignores_credentials_and_tuning() {
         for (kind, one, other, same) in [
             (
                 "s3",

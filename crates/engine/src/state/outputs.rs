@@ -48,7 +48,7 @@ pub(crate) async fn record(
         store::state_outputs(reduced.as_bytes(), &path).is_ok().then_some(reduced)
     });
     let Some(reduced) = read.await.map_err(|error| StageError::broken_off(&error))? else {
-        // plans of terraform before 1.2 do not include the types of outputs
+        // Plans of terraform before 1.2 do not include the types of outputs.
         tracing::warn!(%workspace, "cannot read the outputs; the recorded ones may be outdated");
         return Ok(());
     };

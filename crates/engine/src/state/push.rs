@@ -1,4 +1,4 @@
-//! A state that a person brings: one that a run left and signalbox could not keep, or one from elsewhere.
+//! State uploads by users, for recovery or migration.
 
 use std::io::BufReader;
 use std::path::Path;
@@ -14,36 +14,35 @@ use store::{
 use crate::runs::act::lock_refusal;
 use crate::{Engine, Refusal};
 
-/// A state as it was brought.
+/// An uploaded state and its options.
 #[derive(Debug)]
 pub struct StatePush {
     /// The state file.
     pub state: Blob,
-    /// Its serial, if it is to be another than the one in the file.
+    /// Overrides the serial in the file.
     pub serial: Option<u64>,
-    /// What the user believes its lineage to be.
+    /// The expected lineage.
     pub lineage: Option<String>,
-    /// Take it also if it is of another lineage than the current one, another with the same serial, or an older one, which
-    /// gets the next serial.
+    /// Accepts a different lineage, or a serial that is not newer. An older state gets the next serial.
     pub force: bool,
 }
 
-/// A state that somebody says they will bring.
+/// The metadata of a state whose content is uploaded separately.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct StateAnnouncement {
-    /// Its serial, if it is to be another than the one in the file.
+    /// Overrides the serial in the file.
     pub serial: Option<u64>,
-    /// What its lineage will be.
+    /// The expected lineage.
     pub lineage: Option<String>,
-    /// The MD5 of its bytes, in hexadecimal digits.
+    /// The expected MD5 of the content, in hex.
     pub md5: Option<String>,
     /// See [`StatePush::force`].
     pub force: bool,
 }
 
 impl Engine {
-    /// Refuses a state of which no run would ever hear: the configuration's own backend keeps it. Before the first run that is
-    /// looked up in a configuration that lies on this machine.
+    /// Rejects a push if the workspace uses an external backend. Before the first run, the backend is detected from a
+    /// local directory source.
     async fn check_keeper(&self, workspace: &Workspace) -> Result<(), Refusal> {
         let keeper = match &workspace.state_keeper {
             Some(keeper) => Some(keeper.clone()),
@@ -71,16 +70,16 @@ impl Engine {
         let kept = tasks::spawn_blocking(move || source::kept_in(&directory, dialect)).await;
         Ok(match kept {
             Ok(Some(StateKept::ByBackend { kind })) => Some(StateKeeper::Backend(kind)),
-            // a run will say more about a configuration that can't be read
+            // An unreadable configuration is reported by the next run.
             _ => None,
         })
     }
 
-    /// Makes a state the workspace's current one. The workspace has to be locked by the user, or by signalbox itself for
-    /// a state that it could not keep; it stays locked.
+    /// Makes a state the workspace's current version. The workspace must be locked by the user, or by the daemon after
+    /// a failed state write, and stays locked.
     ///
     /// # Errors
-    /// [`Refusal`]: no such workspace, no right, no state, not locked by them, or a state that does not continue the
+    /// [`Refusal`] if the workspace, permission or lock is missing, or the state is invalid or conflicts with the
     /// current one.
     pub async fn push_state(
         &self,
@@ -97,10 +96,10 @@ impl Engine {
         self.context.store.push_state_version(new, push.force).await.map_err(refused)
     }
 
-    /// Announces a state whose bytes come in a request of their own ([`finish_state`](Self::finish_state)).
+    /// Creates a pending state version, which [`finish_state`](Self::finish_state) completes.
     ///
     /// # Errors
-    /// As [`push_state`](Self::push_state), as far as it is known now.
+    /// Fails like [`push_state`](Self::push_state), except for checks that need the content.
     pub async fn announce_state(
         &self,
         user: &str,
@@ -124,10 +123,10 @@ impl Engine {
         Ok(upload)
     }
 
-    /// Takes the bytes of a state that was announced. `md5` is theirs. Who announced it still has to have the right.
+    /// Stores a pending state version's content, whose checksum is `md5`. Its creator must still have permission.
     ///
     /// # Errors
-    /// As [`push_state`](Self::push_state); what was announced is so still.
+    /// Fails like [`push_state`](Self::push_state), and leaves the version pending.
     pub async fn finish_state(
         &self,
         upload: &StateUpload,
@@ -147,10 +146,10 @@ impl Engine {
         self.context.store.finish_state(new).await.map_err(refused)
     }
 
-    /// Takes the JSON of a state that was announced, or has come already.
+    /// Stores the JSON representation of a pending or finalized state version.
     ///
     /// # Errors
-    /// [`Refusal::Invalid`] for what is not JSON; [`Refusal::Failed`].
+    /// [`Refusal::Invalid`] if the content is not JSON.
     pub async fn keep_state_json(&self, id: StateVersionId, json: Blob) -> Result<(), Refusal> {
         let parsed = tasks::spawn_blocking(move || {
             let reader = BufReader::with_capacity(64 * 1024, json.reader());
@@ -201,7 +200,7 @@ impl Engine {
         Ok(Serial { asked, forced_over: forced_over.map(|current| current.meta.serial) })
     }
 
-    /// Keeps the bytes of a state, if terraform can load them and they are of that lineage, under that serial.
+    /// Validates a state and its lineage, sets its serial, and stores it as a blob.
     async fn take_state(
         &self,
         state: Blob,
@@ -238,7 +237,7 @@ impl Engine {
         Ok((meta, blob))
     }
 
-    /// The same state under another serial, so that terraform goes on from that one.
+    /// Copies the state with a different serial.
     async fn with_serial(&self, state: Blob, serial: u64) -> Result<Blob, Refusal> {
         let mut copy = self.context.store.blobs().scratch();
         let copied = tasks::spawn_blocking(move || {
@@ -249,23 +248,23 @@ impl Engine {
     }
 }
 
-/// What decides the serial of a state, beside its file.
+/// The inputs that can override a state file's serial.
 struct Serial {
-    /// That of the request.
+    /// The serial given in the request.
     asked: Option<u64>,
-    /// That of the current state, if it is to be replaced by force.
+    /// The current state's serial, for a forced push.
     forced_over: Option<u64>,
 }
 
 impl Serial {
-    /// Serials never fall: terraform tells by them that a plan is stale.
+    /// Returns the serial to store. Serials never decrease, because Terraform uses them to detect stale plans.
     fn of(&self, file: &StateMeta) -> u64 {
         let given = self.asked.unwrap_or(file.serial);
         self.forced_over.filter(|current| given < *current).map_or(given, |current| current.saturating_add(1))
     }
 }
 
-/// Where in a request it stands what a state is said to be; nothing where the request is the state itself.
+/// JSON pointers for validation errors. Empty if the request body is the state itself.
 struct At {
     state: &'static str,
     lineage: &'static str,

@@ -1,4 +1,4 @@
-//! Going back to an earlier state.
+//! State rollback.
 
 use lifecycle::Backing;
 use lifecycle::access::Action;
@@ -8,11 +8,11 @@ use store::StateVersion;
 use crate::{Engine, Refusal, StatePush};
 
 impl Engine {
-    /// Makes a copy of an earlier state the current one. Its serial is the next one, so that terraform takes it for what it is; the
-    /// states in between stay. Resources are not touched: the next plan says what differs.
+    /// Makes a copy of an earlier state current, with the next serial. Intermediate versions and resources are
+    /// unchanged.
     ///
     /// # Errors
-    /// [`Refusal`]: as [`push_state`](Self::push_state), and for a state of another workspace or the current one.
+    /// Fails like [`push_state`](Self::push_state), and if the version is current, deleted or in another workspace.
     pub async fn roll_back_state(
         &self,
         user: &str,
@@ -35,7 +35,7 @@ impl Engine {
         }
         let serial = current.map_or(earlier.meta.serial, |current| current.meta.serial) + 1;
         let state = store.blobs().open_verified(earlier.digest).await?;
-        // it may be of another lineage, where that was changed in between
+        // Force, because the lineage may have changed since.
         let push = StatePush { state, serial: Some(serial), lineage: None, force: true };
         self.push_state(user, workspace, push).await
     }

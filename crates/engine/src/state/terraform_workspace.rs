@@ -12,12 +12,12 @@ use lifecycle::StageError;
 
 /// Whether the run takes its configuration from the workspace's source, and not from an upload.
 pub(crate) fn is_from_source(run: &Run) -> bool {
-    // a run that an upload queued also shares its ID with its configuration
+    // A run that an upload queued also shares its ID with its configuration.
     run.source != crate::runs::upload::BY_UPLOAD
         && run.configuration_version.is_none_or(|id| id == run.id.sibling())
 }
 
-/// `scratch` is a path at which an earlier configuration may be unpacked.
+/// Chooses the run's Terraform workspace. An earlier configuration may be unpacked into `scratch`.
 pub(crate) async fn choose(
     store: &Store,
     run: &Run,

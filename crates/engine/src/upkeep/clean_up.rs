@@ -1,4 +1,4 @@
-//! Cleaning up after runs that are over, now and again for what could not be removed at once.
+//! Cleans up after finished runs, and tracks failures for retry.
 
 use std::collections::BTreeMap;
 use std::collections::BTreeSet;
@@ -8,25 +8,25 @@ use lifecycle::Stage;
 use lifecycle::id::RunId;
 use runner::RunDir;
 
-/// The runs after which something is left that could not be removed, with the stages whose logs are blobs. Memory only:
-/// the next start finds them again.
+/// Runs whose cleanup failed, each with the stages whose logs are stored. Held in memory, because startup finds them
+/// again.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Unclean(Arc<Mutex<BTreeMap<RunId, BTreeSet<Stage>>>>);
 
 impl Unclean {
-    /// A panic leaves nothing half done in it.
+    /// Ignores poisoning, because a panic cannot leave the map inconsistent.
     pub(super) fn runs(&self) -> MutexGuard<'_, BTreeMap<RunId, BTreeSet<Stage>>> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Whether there is something to try again.
+    /// Whether no cleanup is pending.
     pub(crate) fn is_empty(&self) -> bool {
         self.runs().is_empty()
     }
 }
 
-/// Removes what must not outlive the run. What can't be removed keeps nothing else from it, is told once, and is tried
-/// again now and then: a run that is over waits for nothing.
+/// Removes a finished run's temporary files. A failure is logged once and retried periodically, without blocking the
+/// run.
 pub(crate) async fn clean_up(unclean: &Unclean, run_dir: RunDir, run: RunId, logs: BTreeSet<Stage>) {
     match run_dir.clean_up_in_background(logs.clone()).await {
         Ok(()) => {

@@ -11,7 +11,7 @@ use runner::RunDir;
 
 use crate::context::Context;
 
-/// Tries again what could not be removed.
+/// Retries failed cleanups.
 pub(crate) async fn clean_up_again(context: Arc<Context>) {
     let unclean = context.unclean.runs().clone();
     for (run, logs) in unclean {
@@ -19,8 +19,7 @@ pub(crate) async fn clean_up_again(context: Arc<Context>) {
     }
 }
 
-/// A daemon that died between a run's end and the cleaning up after it, or before a run was recorded whose files were there
-/// already, left files with secrets behind.
+/// Removes the files, which may hold secrets, that a crash left for finished or never-recorded runs.
 pub(crate) async fn clean_up_after_final_runs(context: Arc<Context>) {
     let data_dir = context.data_dir.clone();
     let Ok(unclean) = tasks::spawn_blocking(move || unclean(&data_dir)).await else { return };
@@ -28,7 +27,7 @@ pub(crate) async fn clean_up_after_final_runs(context: Arc<Context>) {
         let id = run_dir.run();
         let logs = match context.store.run(id).await {
             Ok(run) if run.state.is_final() => run.logs.into_keys().collect(),
-            // one that is about to be recorded has its files already: it is never older than the daemon
+            // A newer directory may belong to a run that is about to be recorded.
             Err(store::Error::NotFound(_)) if run_dir.is_older_than(context.store.claimed_at()) => {
                 BTreeSet::new()
             }
@@ -38,11 +37,8 @@ pub(crate) async fn clean_up_after_final_runs(context: Arc<Context>) {
     }
 }
 
-/// Ends the fetches and policy checks that this daemon ran as an earlier leader, and deletes the files of its unfinished runs.
-/// Other leaders may have continued those runs. A state that is stored nowhere else stays.
-///
-/// # Errors
-/// If something cannot be ended or deleted.
+/// Stops the fetches and policy checks from this daemon's earlier term as leader, and deletes its run files, since
+/// other leaders may have continued those runs. Preserves any state that is not stored elsewhere.
 pub async fn discard_run_files(data_dir: &Path, executor: &dyn Executor) -> io::Result<()> {
     for run_dir in unclean(data_dir) {
         for execution in [run_dir.fetch(), run_dir.execution(Stage::PolicyCheck)] {

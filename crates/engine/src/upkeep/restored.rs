@@ -1,4 +1,4 @@
-//! What a backup that was brought back does not know: what became of the runs that were under way when it was taken.
+//! Handles runs whose outcome is unknown after a restore or database adoption.
 
 use jiff::Timestamp;
 use lifecycle::id::RunId;
@@ -6,20 +6,19 @@ use lifecycle::job::JobEvent;
 use lifecycle::{Event, Stage, WorkspaceRights};
 use store::{Actor, Error, JobUpdate, Lock, LostApply, RecordError, RunEvent, RunUpdate, Store};
 
-/// Why the records may lack what happened last.
+/// The reason why the database may lack recent changes.
 #[derive(Debug, Clone, Copy)]
 pub enum Recovery {
-    /// They are from a backup of this time.
+    /// The database was restored from a backup taken at this time.
     Restore(Timestamp),
-    /// Their database was taken from another data directory, or was rolled back.
+    /// The database was adopted from another data directory, or rolled back.
     Adoption,
 }
 
-/// Ends every run that was not over when the backup was taken, since none of them may be executed a second time, and takes the
-/// workspaces out of service in which an apply was going on. In all others the next plan waits for a person. Gives the runs.
+/// Cancels and returns all unfinished runs, so that none executes twice. Locks workspaces that were applying. In all
+/// others, the next plan needs confirmation.
 ///
-/// # Errors
-/// Of the store. Calling it again goes on.
+/// Safe to call again after an error.
 pub async fn end_what_was_under_way(
     store: &Store,
     recovery: Recovery,
@@ -63,7 +62,7 @@ pub async fn end_what_was_under_way(
             update: RunUpdate { error: Some(words), force_cancel_from: Some(now), ..RunUpdate::default() },
         };
         match store.record(event).await {
-            // one that is cancelled already ends by itself
+            // A run that is already canceling needs no further event.
             Ok(_) | Err(RecordError::Illegal(_)) => ended.push(run.id),
             Err(RecordError::Store(error)) => return Err(error),
             Err(error) => return Err(Error::Refused(error.to_string())),

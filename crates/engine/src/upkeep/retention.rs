@@ -1,5 +1,4 @@
-//! Removing what is not kept any more, now and then: runs and states by the retention of their workspaces, then what nothing
-//! refers to (docs/operations/retention.md).
+//! The retention sweep: deletes expired runs and states, then unreferenced data (docs/operations/retention.md).
 
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};
@@ -12,33 +11,34 @@ use store::{Error, Expired, Object, ObjectFilter, Origin, PolicySet, PolicySetVe
 use crate::context::Context;
 use runner::RunDir;
 
-/// What a directory of a run without a record has to be older than: a record may be about to come.
+/// The minimum age of an orphaned run directory. A newer one may be about to get its record.
 const ORPHAN_AGE: Duration = Duration::from_secs(24 * 60 * 60);
 
-/// A clock that was set further ahead than this is wrong.
+/// Retention pauses if the clock jumps forward by more than this.
 const MOST_AHEAD: SignedDuration = SignedDuration::from_hours(24);
 
 /// How long audit entries are retained: a year, and time to complete a yearly review.
 const AUDIT_LOG_AGE: SignedDuration = SignedDuration::from_hours(400 * 24);
 
-/// So many versions of a policy set are kept, beside the one that counts.
+/// The number of recent versions retained per policy set. The current version is never removed.
 const POLICY_SET_VERSIONS: usize = 20;
 
-/// What was removed.
+/// The amounts that a retention sweep removed.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Removed {
     /// Runs, with their logs, plans and configurations.
     pub runs: usize,
     /// State versions.
     pub states: usize,
-    /// Files with contents that nothing refers to any more.
+    /// Unreferenced blobs.
     pub blobs: Swept,
 }
 
-/// Removes it, a part at a time, so that others get their turn in between. One that goes on already is not joined: `None`.
+/// Deletes expired data in batches, so that other writers can proceed. Returns `None` if the sweep is skipped because
+/// of another sweep, a backup or a clock jump.
 ///
 /// # Errors
-/// Of the store. What was removed by then is.
+/// If the store fails, completed batches stay deleted.
 pub(crate) async fn sweep(context: Arc<Context>) -> Result<Option<Removed>, Error> {
     let Ok(_alone) = context.sweeping.try_lock() else { return Ok(None) };
     let ahead = context.set_ahead();
@@ -50,7 +50,7 @@ pub(crate) async fn sweep(context: Arc<Context>) -> Result<Option<Removed>, Erro
         );
         return Ok(None);
     }
-    // somebody copies what is there: it may be among what would go
+    // A running backup may need the data that would be deleted.
     let Some(_unwatched) = store::SweepLock::try_alone(&context.data_dir)? else { return Ok(None) };
     let mut removed = Removed::default();
     for workspace in context.store.workspaces().await? {
@@ -90,7 +90,7 @@ pub(crate) async fn sweep(context: Arc<Context>) -> Result<Option<Removed>, Erro
     Ok(Some(removed))
 }
 
-/// Removes agents that have been gone for a day, tokens that let nobody in any more, and versions of policy sets that others have replaced long ago.
+/// Removes agents not seen for a day, expired tokens, and old policy set versions.
 async fn remove_records(context: &Context) -> Result<(), Error> {
     let store = &context.store;
     let old = context.now() - SignedDuration::from_hours(24);
@@ -126,7 +126,7 @@ async fn remove_directories(context: &Context, runs: Vec<RunId>) {
             let run_dir = RunDir::new(&data_dir, run);
             match std::fs::remove_dir_all(run_dir.root()) {
                 Err(error) if error.kind() != std::io::ErrorKind::NotFound => {
-                    // one without a record is found again
+                    // A later sweep finds the directory as an orphan.
                     tracing::warn!(%run, %error, "can't remove the directory of an expired run");
                 }
                 _ => {}
@@ -138,7 +138,7 @@ async fn remove_directories(context: &Context, runs: Vec<RunId>) {
     }
 }
 
-/// A daemon that died in between left directories whose runs have no record any more.
+/// Removes run directories whose record was deleted before a crash.
 async fn remove_orphans(context: &Context) {
     let runs = context.data_dir.join("runs");
     let listed = move || -> Vec<RunId> {

@@ -13,10 +13,7 @@ use crate::context::Context;
 use crate::logs::secrets;
 
 impl Engine {
-    /// Updates the inventories for up to this long, and returns the workspaces whose inventories are still outdated.
-    ///
-    /// # Errors
-    /// Of the store.
+    /// Waits up to `time_limit` for an index update, and returns the workspaces that are still outdated.
     pub async fn update_search_index(
         &self,
         visible: &Visibility,
@@ -34,7 +31,7 @@ impl Engine {
     }
 }
 
-/// A workspace that fails stays outdated, which searches report.
+/// Reindexes outdated workspaces. Any that fail stay outdated, which searches report.
 pub(crate) async fn update(context: &Context) {
     let _alone = context.indexing.lock().await;
     let outdated = context.store.outdated_inventories(&Visibility::All).await;

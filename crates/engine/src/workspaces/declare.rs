@@ -15,7 +15,7 @@ use store::{
 
 const ORGANIZATION: OrganizationId = OrganizationId::OF_FILE;
 
-/// What the config file manages, by ID.
+/// The objects and labels that the config file manages, by ID.
 #[derive(Default)]
 pub(crate) struct FileManaged {
     /// Where each object is defined, as `file:line`.
@@ -54,7 +54,8 @@ pub(super) fn secrets(config: &Config) -> HashSet<String> {
     texts.chain(variables.map(|one| one.text)).collect()
 }
 
-/// `blobs` has all of [`secrets`]. A workspace without an ID gets nothing, because an API-managed one has its name.
+/// Builds the config file's records. `blobs` must cover all [`secrets`]. Skips workspaces without an ID, whose name an
+/// API-managed workspace holds.
 pub(super) fn declare(
     config: &Config,
     workspaces: &HashMap<&str, WorkspaceId>,
@@ -92,7 +93,7 @@ pub(super) fn declare(
     (all.declared, all.managed)
 }
 
-/// The same on every start and in every release, so changing this would replace every object.
+/// Derives a stable ID. Changing this function would replace every stored object.
 fn id_of<K: Kind>(parent: impl std::fmt::Display, name: &str) -> Id<K> {
     Id::from_entropy(Digest::of(format!("config-file/{}/{parent}/{name}", K::PREFIX).as_bytes()).first_half())
 }

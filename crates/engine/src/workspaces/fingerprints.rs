@@ -3,7 +3,7 @@
 use serde::Serialize;
 use store::{Digest, Settings, Source};
 
-/// Of the source and the working directory.
+/// Fingerprints the source and the working directory.
 pub(crate) fn of_source(settings: &Settings) -> String {
     let source = settings.source.clone().map(|source| match source {
         // A rotated token is no change.

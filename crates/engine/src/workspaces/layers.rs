@@ -1,21 +1,21 @@
-//! Which value of a variable counts, where several places have one: pure (docs/guides/variables.md).
+//! Variable precedence (docs/guides/variables.md).
 
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
 use store::{AppliedSet, Object, Reach, Variable, VariableCategory};
 
-/// The variables of sets that reach a workspace, in the order in which they are laid over each other: what comes later wins.
+/// The variables that a workspace inherits from variable sets, lowest precedence first.
 #[derive(Debug, PartialEq)]
 pub struct Layers<'a> {
-    /// Below what the workspace itself says.
+    /// Variables that the workspace's own override.
     pub(crate) below: Vec<&'a Object<Variable>>,
-    /// Above that, and above what a run brings.
+    /// Variables of priority sets, which override workspace and run variables.
     pub(crate) above: Vec<&'a Object<Variable>>,
 }
 
 impl<'a> Layers<'a> {
-    /// All stored variables with the workspace's `own`, weakest first.
+    /// Returns the inherited variables and the workspace's `own`, lowest precedence first.
     pub fn around(&self, own: &'a [Object<Variable>]) -> Vec<&'a Object<Variable>> {
         self.below.iter().copied().chain(own).chain(self.above.iter().copied()).collect()
     }
@@ -27,8 +27,8 @@ impl<'a> Layers<'a> {
     }
 }
 
-/// The nearer a set is to the workspace, the stronger it is; one with priority is the stronger the wider it is. Of two that are
-/// equally near, the one whose name sorts first wins.
+/// Orders variable sets by precedence. The narrowest scope wins, except among priority sets, where the widest does.
+/// Ties go to the name that sorts first.
 pub fn layers(sets: &[AppliedSet]) -> Layers<'_> {
     let (mut above, mut below): (Vec<_>, Vec<_>) = sets.iter().partition(|applied| applied.set.data.priority);
     below.sort_by_key(|applied| (Reverse(distance(applied)), Reverse(applied.set.name().to_owned())));
@@ -40,7 +40,7 @@ fn variables<'a>(sets: &[&'a AppliedSet]) -> Vec<&'a Object<Variable>> {
     sets.iter().flat_map(|applied| &applied.variables).collect()
 }
 
-/// How far a set is from the workspace.
+/// Ranks a set's scope, with 0 as the narrowest.
 fn distance(applied: &AppliedSet) -> u8 {
     match (applied.is_of_project(), applied.reach) {
         (true, Reach::Workspace) => 0,
@@ -86,7 +86,7 @@ mod tests {
     }
 
     #[test]
-    fn the_nearest_set_wins_and_of_those_with_priority_the_widest() {
+    fn narrowest_scope_wins_unless_priority() {
         let places = [
             ("global", false, Reach::Organization),
             ("project", false, Reach::Project),
@@ -104,7 +104,7 @@ mod tests {
     }
 
     #[test]
-    fn of_two_that_are_equally_near_the_first_name_wins() {
+    fn set_name_breaks_precedence_ties() {
         for priority in [true, false] {
             let all = ["b", "a", "c"].map(|name| applied(name, false, Reach::Project, priority));
             let layers = layers(&all);

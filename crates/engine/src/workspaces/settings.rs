@@ -1,8 +1,7 @@
-//! The settings of a workspace, wherever they live, and those that a run took from it when it was queued.
+//! Workspace settings, and the snapshot that each run takes when it is queued.
 //!
-//! What a run is made with is what its workspace was when somebody asked for the run, whatever changes until its turn
-//! comes. It lies in the run's directory and not in the database, since it holds secrets, which must not outlive the run:
-//! a file is gone when it is removed, and a database has its log.
+//! The snapshot holds secrets that must not outlive the run. It is therefore a file in the run directory, because a
+//! database retains deleted rows in its log.
 
 use std::collections::{BTreeMap, HashMap};
 use std::fs::File;
@@ -28,10 +27,10 @@ use crate::directory::pool_of_file;
 use crate::local::BlobKeys;
 use crate::workspaces::layers::layers;
 
-/// What of a workspace's settings everybody sees who may read the workspace.
+/// The workspace settings that any reader of the workspace may see.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PublicSettings {
-    /// A line for people.
+    /// The workspace's description.
     pub description: Option<String>,
     /// See [`Settings::source`]. The URL of a repository may have credentials in it.
     pub source: Option<Source>,
@@ -41,7 +40,7 @@ pub struct PublicSettings {
     pub auto_apply: bool,
     /// The version of the terraform that runs use, or why that is not known.
     pub terraform_version: Result<String, String>,
-    /// See [`Settings::execution_mode`]; that of the organization where the workspace has none of its own.
+    /// See [`Settings::execution_mode`]. Defaults to the project's or organization's mode.
     pub execution_mode: ExecutionMode,
     /// Whether the workspace has an execution mode of its own.
     pub own_execution_mode: bool,
@@ -72,7 +71,7 @@ pub struct PublicSettings {
 }
 
 impl Context {
-    /// What everybody sees of the settings of these workspaces as they are now; one that was removed has none.
+    /// Returns the current public settings of these workspaces, omitting removed ones.
     pub(crate) async fn public_settings(
         &self,
         workspaces: &[&Workspace],
@@ -87,7 +86,7 @@ impl Context {
             let workspace = workspaces.iter().find(|workspace| workspace.id == id);
             workspace.map(|workspace| self.execution_mode(workspace, settings)).unwrap_or_default()
         };
-        // most workspaces have the same, and finding out looks at files
+        // Cached, because most workspaces share a binary and the lookup reads files.
         let mut versions = HashMap::<EngineSettings, Result<String, String>>::new();
         let mut public = |id: WorkspaceId, settings: Settings| PublicSettings {
             execution_mode: mode(id, &settings),
@@ -154,13 +153,13 @@ impl Context {
         settings
     }
 
-    /// Where the runs of a workspace with these settings are carried out: as it says, or else its project or organization.
+    /// Returns the workspace's execution mode, falling back to its project's and then its organization's.
     pub(crate) fn execution_mode(&self, workspace: &Workspace, settings: &Settings) -> ExecutionMode {
         let inherited = || self.directory().default_execution_mode(workspace.organization, workspace.project);
         settings.execution_mode.unwrap_or_else(inherited)
     }
 
-    /// The settings of the workspace as they are now; `None` for one that was removed.
+    /// Returns the workspace's current settings, or `None` if it was removed.
     pub(crate) async fn settings(&self, workspace: &Workspace) -> Result<Option<Settings>, store::Error> {
         let own = match workspace.origin {
             Origin::ConfigFile => of_file(&self.config(), &workspace.name),
@@ -181,8 +180,7 @@ impl Context {
         Ok(Some(settings))
     }
 
-    /// Adds the stored variables: those of the workspace, and those of sets. What the config file says of
-    /// its workspace is above all of them.
+    /// Adds the stored workspace variables and variable sets. Values from the workspace's config block take precedence.
     pub(super) async fn add_variables(
         &self,
         workspace: &Workspace,
@@ -206,7 +204,7 @@ impl Context {
         Ok(())
     }
 
-    /// The text of a variable's value, wherever it is.
+    /// Returns a variable's value, reading its blob if it is sensitive.
     pub(crate) async fn value_of(&self, variable: &Variable) -> Result<String, store::Error> {
         match &variable.value {
             VariableValue::Clear(text) => Ok(text.clone()),
@@ -226,7 +224,7 @@ fn has(settings: &Settings, category: VariableCategory, key: &str) -> bool {
     }
 }
 
-/// Lays a variable over those that are there. `is_operators`: it belongs to a set of the config file.
+/// Sets a variable, replacing any previous value. `is_operators` is true for variable sets from the config file.
 fn put(
     settings: &mut Settings,
     variable: &Object<Variable>,
@@ -262,7 +260,7 @@ fn put(
     Ok(())
 }
 
-/// Writes down what a run is made with. [`make_durable`] has to follow.
+/// Writes a run's settings snapshot. Call [`make_durable`] afterwards.
 pub(crate) async fn write(blobs: &Blobs, run_dir: RunDir, settings: Settings) -> Result<(), store::Error> {
     let blobs = blobs.clone();
     blocking(move || {
@@ -272,7 +270,7 @@ pub(crate) async fn write(blobs: &Blobs, run_dir: RunDir, settings: Settings) ->
     .await
 }
 
-/// Has the disk keep what [`write`] wrote.
+/// Syncs the snapshot from [`write`] to disk.
 pub(crate) async fn make_durable(run_dir: RunDir) -> Result<(), store::Error> {
     blocking(move || {
         let path = run_dir.settings();
@@ -284,7 +282,7 @@ pub(crate) async fn make_durable(run_dir: RunDir) -> Result<(), store::Error> {
     .await
 }
 
-/// Takes back what [`write`] wrote for a run that is not recorded after all.
+/// Removes the snapshot of a run that could not be queued.
 pub(crate) async fn discard(run_dir: RunDir) {
     let removed = blocking(move || std::fs::remove_dir_all(run_dir.root())).await;
     if let Err(error) = removed {
@@ -297,21 +295,20 @@ async fn blocking<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) 
         Ok(done) => done,
         Err(broken) => match broken.try_into_panic() {
             Ok(panic) => std::panic::resume_unwind(panic),
-            // the runtime is shutting down, and nobody will poll this again
+            // The runtime is shutting down, so this is never polled again.
             Err(_) => std::future::pending().await,
         },
     }
 }
 
-/// What the run is made with; `None` when it is over, and if what ran there has removed it.
+/// Reads a run's settings snapshot. Returns `None` if cleanup, or the run's own code, removed it.
 pub(crate) fn of_run(blobs: &Blobs, run_dir: &RunDir) -> Result<Option<Settings>, StageError> {
     read_sealed(&BlobKeys(blobs), &run_dir.settings())
 }
 
 impl Context {
-    /// What the run is made with, or else the settings of its workspace now.
+    /// Returns the run's settings snapshot, falling back to its workspace's current settings.
     pub(crate) async fn settings_of_run(&self, run: &Run) -> Result<Option<Settings>, store::Error> {
-        // damaged or gone: the workspace's are the best that is left
         if let Ok(Some(settings)) = of_run(self.store.blobs(), &RunDir::new(&self.data_dir, run.id)) {
             return Ok(Some(settings));
         }
@@ -320,7 +317,7 @@ impl Context {
     }
 }
 
-/// What the config file says of its workspace.
+/// Builds the settings of a config file workspace.
 fn of_file(config: &Config, name: &str) -> Option<Settings> {
     let workspace = config.workspaces.get(name)?;
     let WorkspaceConfig {
@@ -374,7 +371,7 @@ fn of_file(config: &Config, name: &str) -> Option<Settings> {
     })
 }
 
-/// The same without variables and environment, which lists need not copy.
+/// Builds the settings without variables and environment, which listings do not need.
 fn without_values(config: &Config, workspace: &WorkspaceConfig) -> Settings {
     Settings {
         description: workspace.description.clone(),
@@ -406,7 +403,7 @@ fn without_values(config: &Config, workspace: &WorkspaceConfig) -> Settings {
     }
 }
 
-/// The environment and the SSH key, as a runner takes them.
+/// Converts the environment and SSH key to the runner's format.
 pub(crate) fn access(settings: &Settings) -> Access {
     let mut environment: BTreeMap<_, _> = settings.environment.clone();
     environment.extend(settings.sensitive_environment.clone());

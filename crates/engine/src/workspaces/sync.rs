@@ -17,10 +17,10 @@ use crate::upkeep::clean_up::clean_up;
 /// How many blobs are read or written at once.
 const BLOBS_AT_ONCE: usize = 16;
 
-/// Why a configuration is not in the store. Nothing was changed.
+/// An error while syncing a configuration to the store. Nothing was changed.
 #[derive(Debug, thiserror::Error)]
 pub enum SyncError {
-    /// It conflicts with what was created through the API. Each message names the file and line, if there is one.
+    /// The configuration conflicts with API-managed objects. Each message names the file and line, if known.
     #[error("the config file conflicts with what was created through the API: {}", .0.first().map_or("", String::as_str))]
     Conflicts(Vec<String>),
     /// The store failed.
@@ -32,7 +32,7 @@ impl From<SyncError> for Refusal {
     fn from(error: SyncError) -> Self {
         match error {
             SyncError::Store(error) => Self::Failed(error),
-            // transient, so that runs for pushes, schedules and triggers are retried
+            // Report a transient error, so that runs for pushes, schedules and triggers are retried.
             SyncError::Conflicts(_) => Self::Failed(store::Error::Database {
                 kind: store::DatabaseFailure::Busy,
                 reason: "the config file is not fully loaded; the daemon's log has the cause".to_owned(),
@@ -41,7 +41,7 @@ impl From<SyncError> for Refusal {
     }
 }
 
-/// Stores the running configuration, unless that was done.
+/// Syncs the running configuration to the store, unless it is already synced.
 pub(crate) async fn sync(context: &Context) -> Result<(), SyncError> {
     let mut synced = context.synced.lock().await;
     let config = context.config();
@@ -104,7 +104,7 @@ pub(crate) async fn reload(
     Ok(())
 }
 
-/// Updates what is derived from projects and workspaces.
+/// Refreshes the caches derived from projects and workspaces.
 async fn refresh(context: &Context) {
     context.watched.invalidate();
     if let Err(error) = context.read_directory().await {
@@ -140,7 +140,7 @@ fn transact<'a>(
         let now = context.now();
         let blocks =
             config.workspaces.iter().map(|(name, workspace)| (name.clone(), block(workspace))).collect();
-        // also needed after a conflict, to locate it
+        // Shared, because a failed transaction also needs it to locate conflicts.
         let managed = Arc::new(tokio::sync::watch::Sender::new(Arc::<FileManaged>::default()));
         let declare = {
             let (config, managed) = (config.clone(), managed.clone());

@@ -1,4 +1,4 @@
-//! What can happen in a history. Every action is legal at any time, so any part of a history can be removed to shrink it.
+//! The actions in a history. Each is legal at any time, so shrinking can remove any of them.
 
 use std::fs::{self, File};
 use std::time::Duration;

@@ -10,7 +10,7 @@ pub type SharedLedger = Arc<Mutex<Ledger>>;
 /// A piece of infrastructure.
 #[derive(Debug)]
 pub struct Object {
-    /// Its prefix names the source that declares it.
+    /// The resource's name, prefixed with the source that declares it.
     pub name: String,
     pub run: RunId,
     pub machine: usize,
@@ -20,7 +20,7 @@ pub struct Object {
     pub connected_ticks: u32,
 }
 
-/// What happened to a run. Times are values of [`Ledger::moment`].
+/// A run's observed history. Times are values of [`Ledger::moment`].
 #[derive(Debug, Default)]
 pub struct RunFacts {
     pub is_confirmed_in_advance: bool,
@@ -28,7 +28,7 @@ pub struct RunFacts {
     /// Auto-apply was turned off before its apply left the queue, and is still off.
     pub lost_auto_apply: bool,
     pub is_confirmed: bool,
-    /// A force-cancel or a restore has given up on it.
+    /// Whether a force-cancel or restore abandoned the run.
     pub is_abandoned: bool,
     pub planned_at: u64,
     /// The objects that its plan knew.
@@ -50,10 +50,10 @@ pub struct Ledger {
     pub moment: u64,
     /// How many resources each source declares.
     pub declared: usize,
-    /// By ID.
+    /// The existing objects, by ID.
     pub objects: BTreeMap<String, Object>,
     pub runs: BTreeMap<RunId, RunFacts>,
-    /// For the run that is being queued, which may execute before its ID is returned.
+    /// The facts of the run being queued, which may execute before its ID is returned.
     pub next_run: RunFacts,
     /// When users pushed a state.
     pub pushed_at: Vec<u64>,

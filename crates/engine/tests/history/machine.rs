@@ -17,7 +17,7 @@ use crate::ledger::{Ledger, SharedLedger};
 use crate::process::now;
 use crate::terraform::Terraform;
 
-/// Lasts until it is healed.
+/// A machine fault, which lasts until it is healed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Fault {
     Partition,
@@ -32,7 +32,7 @@ pub enum Fault {
     Suspended,
     /// The records of executions cannot be read.
     IoErrors,
-    /// The same, and no state can be marked as retained.
+    /// Like `IoErrors`, and the marker that retains a state cannot be written.
     BrokenDisk,
     DiskFull,
 }

@@ -98,7 +98,7 @@ fn sleeping_threads() -> Option<Vec<(OsString, u64)>> {
         .collect()
 }
 
-/// Keeps other tests asleep.
+/// Serializes tests, because idle detection inspects all threads.
 pub fn alone() -> MutexGuard<'static, ()> {
     static ALONE: Mutex<()> = Mutex::new(());
     ALONE.lock().unwrap_or_else(PoisonError::into_inner)

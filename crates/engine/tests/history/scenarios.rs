@@ -20,7 +20,7 @@ fn newest(world: &mut World) -> Run {
 }
 
 #[test]
-fn an_unresponsive_apply_is_awaited_on_the_daemon_and_on_agents() {
+fn unresponsive_apply_is_awaited() {
     for (agents, machine) in [(0, "daemon "), (1, "agent machine-2")] {
         for (fault, cause) in [(Fault::Suspended, "did not respond"), (Fault::IoErrors, "Input/output error")]
         {
@@ -36,7 +36,7 @@ fn an_unresponsive_apply_is_awaited_on_the_daemon_and_on_agents() {
 }
 
 #[test]
-fn a_force_cancel_ends_an_unresponsive_apply_on_the_daemon_and_on_agents() {
+fn force_cancel_ends_unresponsive_apply() {
     for agents in [0, 1] {
         for fault in [Fault::Suspended, Fault::IoErrors] {
             let mut world = with_agents(agents);
@@ -49,7 +49,7 @@ fn a_force_cancel_ends_an_unresponsive_apply_on_the_daemon_and_on_agents() {
 }
 
 #[test]
-fn a_late_result_outdates_waiting_and_queued_plans() {
+fn late_result_invalidates_waiting_plans() {
     for local_backend in [false, true] {
         for confirmed in [&[][..], &[Stop(Worker), Confirm]] {
             let mut world = World::new(Setup { agents: 1, local_backend });
@@ -71,7 +71,7 @@ fn a_late_result_outdates_waiting_and_queued_plans() {
 }
 
 #[test]
-fn a_late_state_does_not_replace_a_newer_one() {
+fn late_state_never_replaces_newer_state() {
     let mut world = with_agents(2);
     world.perform(&[
         Declare(1),
@@ -90,7 +90,7 @@ fn a_late_state_does_not_replace_a_newer_one() {
 }
 
 #[test]
-fn a_lost_agent_loses_only_the_last_seconds() {
+fn checkpoint_survives_agent_loss() {
     let mut world = with_agents(1);
     world
         .perform(&[Declare(5), RUN, Ticks(3), Inject(Worker, Fault::Partition), Ticks(1), LoseAgent])
@@ -99,7 +99,7 @@ fn a_lost_agent_loses_only_the_last_seconds() {
 }
 
 #[test]
-fn a_copied_agent_neither_repeats_nor_ends_an_apply() {
+fn cloned_agent_neither_repeats_nor_ends_apply() {
     with_agents(1).perform(&[RUN, CopyAgent, Ticks(1)]).recover_and_verify();
     let mut world = with_agents(1);
     world.perform(&[RUN, Inject(Worker, Fault::Partition), Stop(Daemon), CopyAgent]);
@@ -108,7 +108,7 @@ fn a_copied_agent_neither_repeats_nor_ends_an_apply() {
 }
 
 #[test]
-fn a_printed_state_becomes_current() {
+fn state_is_recovered_from_log() {
     for (agents, ticks) in [(0, 0), (0, 1), (1, 0), (1, 1)] {
         let mut world = with_agents(agents);
         world.perform(&[RUN, Ticks(ticks), Inject(Worker, Fault::DiskFull), Ticks(1), Heal, Ticks(5), RUN]);
@@ -122,7 +122,7 @@ fn a_printed_state_becomes_current() {
 }
 
 #[test]
-fn an_agent_with_a_full_disk_takes_no_job() {
+fn agent_with_full_disk_claims_no_job() {
     let mut world = with_agents(1);
     let run = newest(world.perform(&[Inject(Worker, Fault::DiskFull), RUN, Ticks(11)]));
     assert_eq!((run.state.execution(), run.stall.unwrap().machine.as_str()), (None, "agent machine-2"));
@@ -131,28 +131,28 @@ fn an_agent_with_a_full_disk_takes_no_job() {
 }
 
 #[test]
-fn another_machines_empty_state_is_not_auto_applied() {
+fn unexpected_empty_state_blocks_auto_apply() {
     World::new(Setup { agents: 1, local_backend: true })
         .perform(&[RUN, Ticks(3), LoseAgent, Queue(Kind::Destroy)])
         .recover_and_verify();
 }
 
 #[test]
-fn another_source_is_not_auto_applied() {
+fn changed_source_blocks_auto_apply() {
     for edit in [Edit::ReuseName, Edit::TerraformWorkspace] {
         with_agents(0).perform(&[RUN, Ticks(3), Config(edit)]).recover_and_verify();
     }
 }
 
 #[test]
-fn a_restore_loses_no_running_apply_and_repeats_none() {
+fn restore_neither_loses_nor_repeats_apply() {
     with_agents(1)
         .perform(&[Backup, RUN, Ticks(1), Restore, Ticks(3), Queue(Kind::Destroy)])
         .recover_and_verify();
 }
 
 #[test]
-fn turning_auto_apply_off_stops_a_queued_apply() {
+fn disabling_auto_apply_stops_queued_apply() {
     let mut world = with_agents(1);
     world.perform(&[Inject(Worker, Fault::LostReplies), RUN]);
     let is_queued =
@@ -162,7 +162,7 @@ fn turning_auto_apply_off_stops_a_queued_apply() {
 }
 
 #[test]
-fn undoing_a_half_applied_change_of_source_is_not_auto_applied() {
+fn source_revert_after_partial_apply_needs_confirmation() {
     let change = Config(Edit::Source);
     with_agents(0)
         .perform(&[RUN, Ticks(3), change, RUN, Confirm, Ticks(1), ProviderError, change])
@@ -170,14 +170,14 @@ fn undoing_a_half_applied_change_of_source_is_not_auto_applied() {
 }
 
 #[test]
-fn a_pushed_state_outdates_a_saved_plan() {
+fn state_push_invalidates_saved_plan() {
     with_agents(0)
         .perform(&[RUN, Ticks(3), Declare(4), Queue(Kind::Saved), PushState, Confirm])
         .recover_and_verify();
 }
 
 #[test]
-fn an_older_or_unrelated_backend_state_is_not_auto_applied() {
+fn stale_or_foreign_state_blocks_auto_apply() {
     let (setup, switch) = (Setup { agents: 1, local_backend: true }, Config(Edit::Pool));
     World::new(setup).perform(&[RUN, Ticks(3), RewindBackend]).recover_and_verify();
     World::new(setup)
@@ -186,7 +186,7 @@ fn an_older_or_unrelated_backend_state_is_not_auto_applied() {
 }
 
 #[test]
-fn a_state_is_delivered_after_an_inconclusive_report() {
+fn state_is_delivered_after_inconclusive_report() {
     let mut world = with_agents(1);
     let run =
         newest(world.perform(&[Declare(1), RUN, Stop(Worker), Inject(Worker, Fault::BrokenDisk), Ticks(1)]));
@@ -203,14 +203,14 @@ fn a_state_is_delivered_after_an_inconclusive_report() {
 }
 
 #[test]
-fn an_apply_that_was_never_observed_leaves_no_claim() {
+fn unobserved_apply_leaves_no_claim() {
     let unobserved =
         [Config(Edit::AutoApply), RUN, Inject(Worker, Fault::IoErrors), Confirm, ForceCancel, Ticks(8)];
     with_agents(1).perform(&unobserved).recover_and_verify();
 }
 
 #[test]
-fn an_agent_that_dies_just_before_the_launch_still_applies() {
+fn agent_restart_before_launch_still_applies() {
     let mut world = with_agents(1);
     let run = newest(world.perform(&[
         Config(Edit::AutoApply),
@@ -231,7 +231,7 @@ fn an_agent_that_dies_just_before_the_launch_still_applies() {
 }
 
 #[test]
-fn a_lost_launch_reply_applies_once() {
+fn lost_launch_reply_applies_once() {
     let mut world = with_agents(1);
     let run = newest(world.perform(&[Inject(Worker, Fault::LostReplies), RUN, AwaitLaunch]));
     assert_eq!(world.ledger().lost_launch_replies, 1);
@@ -241,7 +241,7 @@ fn a_lost_launch_reply_applies_once() {
 
 /// Every other lock is refused while a run holds the workspace, or also ends or outdates that run.
 #[test]
-fn a_lock_alone_stops_a_confirmed_apply() {
+fn lock_stops_confirmed_apply() {
     let mut world = with_agents(0);
     let run =
         newest(world.perform(&[Config(Edit::AutoApply), RUN, Inject(Daemon, Fault::IoErrors), Confirm]));

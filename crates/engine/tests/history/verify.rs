@@ -34,7 +34,7 @@ impl World {
         panic!("{violation}{}", String::from_iter(lines));
     }
 
-    /// Repairs all machines, gives each run what it says that it waits for, and checks what remains.
+    /// Heals all machines, unblocks every run, and verifies the final states and logs.
     pub fn recover_and_verify(&mut self) {
         self.crash_after = None;
         self.perform(&[Action::Heal]).finish_runs();

@@ -21,7 +21,7 @@ pub const DAEMON: usize = 0;
 /// An apply changes one resource per tick.
 pub const TICK: Duration = Duration::from_secs(5);
 
-/// What a history starts with.
+/// A history's initial setup.
 #[derive(Debug, Clone, Copy)]
 pub struct Setup {
     pub agents: usize,

@@ -1,5 +1,4 @@
-//! The daemon dies, at each moment between record, launch, attach and conclude of each stage. The next one takes the run
-//! to its right end, and starts nothing twice.
+//! Daemon crashes at each point of each stage. The next daemon finishes the run, and starts nothing twice.
 
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};
@@ -12,10 +11,10 @@ use policy::EnforcementLevel::HardMandatory;
 
 use crate::support::{Action, End, Life, Point, Script, World, auto, plain};
 
-/// The way of a run that goes through all stages by itself. Its commits are these, after the one that queues it.
+/// The transitions of an auto-applied run with policies. Each is one commit, after the one that queues it.
 pub const ALL: [Rule; 7] = [Rule::T1, Launched, Rule::T6, Rule::T15, Rule::T16, Launched, Rule::T18];
 
-/// The run comes to its good end, each stage of it having been started once.
+/// Asserts that the run is applied, and that each stage started once.
 pub fn assert_applied(world: &World, life: &Life, run: RunId) {
     life.ends_as(run, State::Applied, &ALL);
     assert_eq!(world.executor().started(run), Stage::EXECUTED);
@@ -32,7 +31,7 @@ pub fn executing(stage: Stage, execution: Execution) -> State {
     }
 }
 
-/// Has a daemon take a run to a call at which it dies.
+/// Queues a run, and crashes the daemon at `point` in `stage`.
 pub fn dies_at(stage: Stage, point: Point) -> (World, RunId) {
     let world = World::new();
     world.executor().at(stage, point, Action::Hold);
@@ -45,7 +44,7 @@ pub fn dies_at(stage: Stage, point: Point) -> (World, RunId) {
 }
 
 #[test]
-fn after_the_files_of_a_run_were_written_and_before_it_was_recorded() {
+fn unrecorded_run_files_are_removed() {
     let world = World::new();
     let run = RunId::generate();
     let life = world.live();
@@ -53,7 +52,7 @@ fn after_the_files_of_a_run_were_written_and_before_it_was_recorded() {
     std::fs::create_dir_all(run_dir.root()).unwrap();
     std::fs::write(run_dir.settings(), "secrets").unwrap();
     life.die();
-    // as if the next daemon came a little later
+    // Make the directory older than the next daemon.
     let before = SystemTime::now() - Duration::from_secs(1);
     std::fs::File::open(run_dir.root()).unwrap().set_modified(before).unwrap();
     let life = world.live();
@@ -61,7 +60,7 @@ fn after_the_files_of_a_run_were_written_and_before_it_was_recorded() {
 }
 
 #[test]
-fn after_a_stage_got_into_its_queue() {
+fn queued_stage_resumes_after_crash() {
     for (commits, found, started) in [
         (1, State::Pending, &[][..]),
         (2, State::Planning(Work::Queued), &[]),
@@ -80,7 +79,7 @@ fn after_a_stage_got_into_its_queue() {
 }
 
 #[test]
-fn after_the_launch_was_recorded_and_before_it_was_done() {
+fn recorded_launch_executes_after_crash() {
     for (commits, stage) in [(3, Stage::Plan), (4, Stage::PolicyCheck), (7, Stage::Apply)] {
         let world = World::new();
         let life = world.live();
@@ -95,7 +94,7 @@ fn after_the_launch_was_recorded_and_before_it_was_done() {
 }
 
 #[test]
-fn in_a_launch_that_has_claimed_nothing_and_never_does() {
+fn unclaimed_launch_is_repeated() {
     for stage in Stage::EXECUTED {
         let (world, run) = dies_at(stage, Point::Launch);
         assert!(!world.executor().started(run).contains(&stage));
@@ -104,7 +103,7 @@ fn in_a_launch_that_has_claimed_nothing_and_never_does() {
 }
 
 #[test]
-fn in_a_launch_that_claims_the_execution_before_the_next_daemon_looks() {
+fn launch_claimed_during_downtime_is_not_repeated() {
     for stage in Stage::EXECUTED {
         let (world, run) = dies_at(stage, Point::Launch);
         world.executor().late_claim(run, stage);
@@ -114,7 +113,7 @@ fn in_a_launch_that_claims_the_execution_before_the_next_daemon_looks() {
 }
 
 #[test]
-fn in_a_launch_that_claims_the_execution_while_the_next_daemon_launches_it_again() {
+fn racing_launches_execute_once() {
     for stage in Stage::EXECUTED {
         let (world, run) = dies_at(stage, Point::Launch);
         let late = Action::First(Arc::new(move |executor| executor.late_claim(run, stage)));
@@ -125,7 +124,7 @@ fn in_a_launch_that_claims_the_execution_while_the_next_daemon_launches_it_again
 }
 
 #[test]
-fn after_the_claim_and_before_the_reply_of_a_launch() {
+fn unacknowledged_launch_is_not_repeated() {
     for stage in Stage::EXECUTED {
         let (world, run) = dies_at(stage, Point::Claimed);
         assert!(world.executor().is_running(run, stage), "it goes on");
@@ -135,7 +134,7 @@ fn after_the_claim_and_before_the_reply_of_a_launch() {
 }
 
 #[test]
-fn while_an_execution_runs() {
+fn daemon_reattaches_to_running_execution() {
     for stage in Stage::EXECUTED {
         let (world, run) = dies_at(stage, Point::Wait);
         let life = world.live();
@@ -147,7 +146,7 @@ fn while_an_execution_runs() {
 }
 
 #[test]
-fn again_and_again_while_an_execution_runs() {
+fn apply_survives_repeated_crashes() {
     let world = World::new();
     world.executor().script(Stage::Apply, Script::gated());
     let life = world.live();
@@ -165,7 +164,7 @@ fn again_and_again_while_an_execution_runs() {
 }
 
 #[test]
-fn an_execution_that_ended_while_no_daemon_lived_is_concluded() {
+fn execution_finished_during_downtime_is_recorded() {
     for stage in Stage::EXECUTED {
         let (world, run) = dies_at(stage, Point::Wait);
         world.executor().end(run, stage);
@@ -174,7 +173,7 @@ fn an_execution_that_ended_while_no_daemon_lived_is_concluded() {
 }
 
 #[test]
-fn an_execution_that_was_lost_ends_its_run_errored_with_the_reason_and_keeps_its_state() {
+fn lost_execution_errors_run_and_stores_state() {
     for (stage, state, rule) in [
         (Stage::Plan, State::PlanErrored(Stage::Plan), Rule::T3),
         (Stage::PolicyCheck, State::PlanErrored(Stage::PolicyCheck), Rule::T11),
@@ -204,7 +203,7 @@ fn an_execution_that_was_lost_ends_its_run_errored_with_the_reason_and_keeps_its
 }
 
 #[test]
-fn in_the_conclusion_before_the_end_is_recorded() {
+fn crash_before_recording_stores_state_once() {
     for stage in Stage::EXECUTED {
         let (world, run) = dies_at(stage, Point::Settle);
         let life = world.live();
@@ -217,7 +216,7 @@ fn in_the_conclusion_before_the_end_is_recorded() {
 }
 
 #[test]
-fn after_the_end_was_recorded_and_before_it_was_cleaned_up_after() {
+fn cleanup_resumes_after_crash() {
     for (stage, end, commits, state) in [
         (Stage::Plan, End::NoChanges, 4, State::NoChanges),
         (Stage::PolicyCheck, End::Objection(HardMandatory), 5, State::PlanErrored(Stage::PolicyCheck)),
@@ -238,7 +237,7 @@ fn after_the_end_was_recorded_and_before_it_was_cleaned_up_after() {
 }
 
 #[test]
-fn after_a_person_acted() {
+fn user_action_survives_crash() {
     let applied = [Rule::T17, Launched, Rule::T18];
     let cases: [(RunAction, State, &[Rule]); 3] = [
         (RunAction::Apply, State::Applied, &applied),
@@ -259,7 +258,7 @@ fn after_a_person_acted() {
 }
 
 #[test]
-fn with_several_runs_in_one_workspace() {
+fn queue_order_survives_crash() {
     let world = World::new();
     world.executor().script(Stage::Apply, Script::gated());
     let life = world.live();

@@ -1,4 +1,4 @@
-//! The daemon dies while a run is being cancelled. The wish is in the record, so the next one carries it out.
+//! Daemon crashes during a cancel. The request is stored, so the next daemon completes it.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -11,7 +11,7 @@ use store::{Actor, RunEvent, RunUpdate};
 use crate::crashes::executing;
 use crate::support::{Action, End, Life, Point, Script, World, auto, plain};
 
-/// A run whose stage executes and is not impressed by an interrupt.
+/// Starts a run whose `stage` ignores interrupts.
 pub fn stubborn(world: &World, stage: Stage) -> (Life, RunId) {
     world.executor().script(stage, Script::stubborn());
     let life = world.live();
@@ -27,7 +27,7 @@ fn assert_canceled(world: &World, life: &Life, run: RunId, stage: Stage) {
 }
 
 #[test]
-fn a_cancel_that_was_recorded_and_not_delivered_is_delivered_once() {
+fn undelivered_cancel_is_delivered_once() {
     for stage in Stage::EXECUTED {
         let world = World::new();
         let (life, run) = stubborn(&world, stage);
@@ -45,7 +45,7 @@ fn a_cancel_that_was_recorded_and_not_delivered_is_delivered_once() {
 }
 
 #[test]
-fn a_cancel_that_was_delivered_before_the_daemon_could_hear_of_it_is_not_delivered_again() {
+fn delivered_cancel_is_not_repeated() {
     for stage in Stage::EXECUTED {
         let world = World::new();
         let (life, run) = stubborn(&world, stage);
@@ -63,7 +63,7 @@ fn a_cancel_that_was_delivered_before_the_daemon_could_hear_of_it_is_not_deliver
 }
 
 #[test]
-fn a_canceled_execution_that_ended_or_was_lost_while_no_daemon_lived_is_canceled() {
+fn execution_ending_during_downtime_is_canceled() {
     for stage in Stage::EXECUTED {
         for end in [None, Some(End::Fails("terraform apply")), Some(End::Lost)] {
             let world = World::new();
@@ -81,7 +81,7 @@ fn a_canceled_execution_that_ended_or_was_lost_while_no_daemon_lived_is_canceled
 }
 
 #[test]
-fn a_force_cancel_that_was_recorded_and_not_delivered_kills() {
+fn undelivered_force_cancel_kills_after_restart() {
     for stage in Stage::EXECUTED {
         let world = World::new();
         let (life, run) = stubborn(&world, stage);
@@ -99,7 +99,7 @@ fn a_force_cancel_that_was_recorded_and_not_delivered_kills() {
 }
 
 #[test]
-fn a_force_cancel_that_killed_before_the_daemon_could_hear_of_it_is_concluded() {
+fn delivered_force_cancel_completes_after_restart() {
     for stage in Stage::EXECUTED {
         let world = World::new();
         let (life, run) = stubborn(&world, stage);
@@ -114,13 +114,13 @@ fn a_force_cancel_that_killed_before_the_daemon_could_hear_of_it_is_concluded() 
 }
 
 #[test]
-fn a_run_that_is_canceled_between_its_start_and_its_launch_is_cleaned_up_after() {
+fn cancel_before_launch_cleans_up() {
     for dies in [false, true] {
         let world = World::new();
         let mut life = world.live();
         let run = life.queue("guarded", &plain());
         life.after_commits(2);
-        // before the launch is asked for, which would take its time to find out who may do this
+        // Write to the store directly, because permission checks would let the launch go first.
         let cancel = RunEvent {
             run,
             event: Event::Cancel,
@@ -141,7 +141,7 @@ fn a_run_that_is_canceled_between_its_start_and_its_launch_is_cleaned_up_after()
     }
 }
 
-/// A run whose launch has claimed nothing yet.
+/// Starts a run, and blocks its launch before the execution is claimed.
 fn in_its_launch(world: &World, stage: Stage) -> (Life, RunId) {
     world.executor().at(stage, Point::Launch, Action::Hold);
     let life = world.live();
@@ -151,7 +151,7 @@ fn in_its_launch(world: &World, stage: Stage) -> (Life, RunId) {
 }
 
 #[test]
-fn a_cancel_does_not_wait_for_a_launch_and_the_launch_can_start_nothing_afterwards() {
+fn cancel_revokes_pending_launch() {
     for stage in Stage::EXECUTED {
         for dies in [false, true] {
             let world = World::new();
@@ -169,7 +169,7 @@ fn a_cancel_does_not_wait_for_a_launch_and_the_launch_can_start_nothing_afterwar
 }
 
 #[test]
-fn a_launch_that_claims_its_execution_right_before_that_is_revoked_is_interrupted() {
+fn launch_racing_with_revoke_is_interrupted() {
     for stage in Stage::EXECUTED {
         for dies in [false, true] {
             let world = World::new();
@@ -191,7 +191,7 @@ fn a_launch_that_claims_its_execution_right_before_that_is_revoked_is_interrupte
 }
 
 #[test]
-fn a_daemon_that_dies_while_it_revokes_leaves_that_to_the_next() {
+fn revoke_completes_after_restart() {
     for stage in Stage::EXECUTED {
         let world = World::new();
         world.executor().at(stage, Point::Revoke, Action::Hold);

@@ -1,4 +1,4 @@
-//! The same run, and a daemon that dies at another moment each time, until no moment is left.
+//! Crashes the daemon at every commit and executor call of a run.
 
 use engine::RunAction;
 use lifecycle::{Stage, State};
@@ -8,8 +8,8 @@ use crate::crashes_of_a_cancel::stubborn;
 use crate::support::{Life, Scripted, World, auto};
 
 #[test]
-fn a_run_that_loses_its_daemon_after_any_commit_is_applied_once() {
-    // the one that queues it, and one for each rule
+fn crash_after_any_commit_applies_once() {
+    // One commit queues the run, and one follows for each transition.
     for commits in 1..=1 + ALL.len() {
         let world = World::new();
         let life = world.live();
@@ -21,14 +21,14 @@ fn a_run_that_loses_its_daemon_after_any_commit_is_applied_once() {
 }
 
 #[test]
-fn a_run_that_loses_its_daemon_in_any_call_to_the_executor_is_applied_once() {
+fn crash_in_any_executor_call_applies_once() {
     for call in 0.. {
         let world = World::new();
         world.executor().hold_call(call);
         let life = world.live();
         let run = life.queue("guarded", &auto());
         if !life.until_held_or_over(run) {
-            // of each stage: attach, launch, claimed, attach, wait, attach, settle, and who is woken looks once more
+            // Per stage: attach, launch, claimed, attach, wait, attach and settle, plus one call per wakeup.
             assert!((21..40).contains(&call), "{call}");
             return assert_applied(&world, &life, run);
         }
@@ -39,7 +39,7 @@ fn a_run_that_loses_its_daemon_in_any_call_to_the_executor_is_applied_once() {
 }
 
 #[test]
-fn a_run_whose_every_daemon_dies_after_one_commit_is_applied_once() {
+fn crash_after_every_commit_applies_once() {
     let world = World::new();
     let life = world.live();
     let run = life.queue("guarded", &auto());
@@ -58,7 +58,7 @@ fn lives_again(world: &World, life: Life) -> Life {
     world.live()
 }
 
-/// Cancels and force-cancels a run, and has the daemon die in this call to its executor. False: there are not so many.
+/// Cancels and force-cancels a run, crashing in the given executor call. Returns `false` if there were fewer calls.
 fn dies_while_it_cancels(stage: Stage, call: usize) -> bool {
     let world = World::new();
     let (mut life, run) = stubborn(&world, stage);
@@ -81,7 +81,7 @@ fn dies_while_it_cancels(stage: Stage, call: usize) -> bool {
 }
 
 #[test]
-fn a_run_that_loses_its_daemon_in_any_call_of_its_cancel_and_its_force_cancel_is_canceled() {
+fn cancel_survives_crash_in_any_call() {
     for stage in Stage::EXECUTED {
         let calls = (0..).take_while(|call| dies_while_it_cancels(stage, *call)).count();
         // attach, interrupt, interrupted, wait, attach, kill, killed, wait, attach, settle
@@ -89,9 +89,9 @@ fn a_run_that_loses_its_daemon_in_any_call_of_its_cancel_and_its_force_cancel_is
     }
 }
 
-/// The wish to cancel is two changes of the record, and its end is a third.
+/// The cancel, the force-cancel and the final state are three commits.
 #[test]
-fn a_run_that_loses_its_daemon_after_any_commit_of_its_cancel_and_its_force_cancel_is_canceled() {
+fn cancel_survives_crash_after_any_commit() {
     for stage in Stage::EXECUTED {
         for dies_after in [RunAction::Cancel, RunAction::ForceCancel] {
             let world = World::new();

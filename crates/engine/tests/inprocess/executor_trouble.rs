@@ -1,4 +1,4 @@
-//! An executor that can't be asked, for a moment or for long: a full disk, a process that hangs. It ends no run.
+//! Transient executor errors are retried without failing the run.
 
 use std::time::Duration;
 
@@ -9,7 +9,7 @@ use crate::crashes::{assert_applied, executing};
 use crate::support::{Action, Point, Script, World, auto};
 
 #[test]
-fn a_call_that_fails_is_tried_again_and_ends_no_run() {
+fn failed_call_is_retried() {
     let world = World::new();
     for stage in Stage::EXECUTED {
         for point in [Point::Attach, Point::Launch, Point::Claimed, Point::Wait, Point::Settle] {
@@ -24,7 +24,7 @@ fn a_call_that_fails_is_tried_again_and_ends_no_run() {
 }
 
 #[test]
-fn a_call_of_a_cancel_that_fails_is_tried_again() {
+fn failed_cancel_call_is_retried() {
     for (point, action) in [
         (Point::Interrupt, RunAction::Cancel),
         (Point::Interrupted, RunAction::Cancel),
@@ -53,7 +53,7 @@ fn a_call_of_a_cancel_that_fails_is_tried_again() {
 }
 
 #[test]
-fn a_call_that_always_fails_is_tried_again_with_pauses_until_it_works() {
+fn persistent_failure_is_retried_with_backoff() {
     for stage in Stage::EXECUTED {
         for point in [Point::Attach, Point::Launch, Point::Wait, Point::Settle] {
             let world = World::new();
@@ -76,7 +76,7 @@ fn a_call_that_always_fails_is_tried_again_with_pauses_until_it_works() {
 }
 
 #[test]
-fn a_run_that_can_not_be_launched_can_be_canceled() {
+fn run_with_failing_launch_can_be_canceled() {
     for stage in Stage::EXECUTED {
         let world = World::new();
         world.executor().at(stage, Point::Launch, Action::Fail(u32::MAX));
@@ -92,7 +92,7 @@ fn a_run_that_can_not_be_launched_can_be_canceled() {
 }
 
 #[test]
-fn a_run_whose_executor_is_in_trouble_keeps_no_other_waiting() {
+fn failing_executor_does_not_block_other_runs() {
     let world = World::new();
     world.executor().at(Stage::PolicyCheck, Point::Attach, Action::Fail(u32::MAX));
     world.executor().at(Stage::PolicyCheck, Point::Launch, Action::Hold);

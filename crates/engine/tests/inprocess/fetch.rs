@@ -1,5 +1,4 @@
-//! Fetching a configuration is the first part of a plan, and has slots of its own: whoever waits for a stranger keeps nobody
-//! waiting.
+//! Configuration fetches use their own slots, so a slow remote does not block other runs.
 
 use std::time::Duration;
 
@@ -16,7 +15,7 @@ fn many(slots: usize) -> World {
 }
 
 #[test]
-fn a_configuration_is_fetched_once_and_the_plan_goes_on_from_it() {
+fn plan_reuses_fetched_configuration() {
     let world = World::new();
     let life = world.live();
     let run = life.queue("fetched", &auto());
@@ -29,7 +28,7 @@ fn a_configuration_is_fetched_once_and_the_plan_goes_on_from_it() {
         steps(Stage::Plan),
         ["terraform get", "install-providers", "terraform init", "terraform plan", "terraform show"]
     );
-    // one log, which the plan goes on with
+    // The fetch and the plan share one log.
     let log = |stage| world.executor().spec(run, stage).log;
     assert_eq!(log(FETCH), Some(life.engine().run_dir(run).log(Stage::Plan)));
     assert_eq!(log(FETCH), log(Stage::Plan));
@@ -38,25 +37,25 @@ fn a_configuration_is_fetched_once_and_the_plan_goes_on_from_it() {
 }
 
 #[test]
-fn runs_that_fetch_keep_no_other_waiting() {
+fn fetches_do_not_block_other_runs() {
     let world = many(1);
     world.executor().script(FETCH, Script::gated());
     let life = world.live();
     let confirmed = life.queue("net", &plain());
     life.reaches(confirmed, State::NeedsConfirmation);
     let strangers = [1, 2, 3, 4, 5].map(|n| life.queue(&format!("fetched-{n}"), &auto()));
-    // whose workspace asks first gets a slot first
+    // Any four of the five may get the slots.
     let fetching =
         |executor: &Scripted| strangers.iter().filter(|run| executor.is_running(**run, FETCH)).count();
     life.until("four of them fetch", |executor| fetching(executor) == 4);
     let (first, last): (Vec<_>, Vec<_>) =
         strangers.into_iter().partition(|run| world.executor().is_running(*run, FETCH));
-    // an apply that somebody confirmed, and a plan with policies
+    // A confirmed apply and a plan with policies both proceed.
     life.act(confirmed, RunAction::Apply);
     life.reaches(confirmed, State::Applied);
     let other = life.queue("guarded", &auto());
     life.reaches(other, State::Applied);
-    // there are as many slots for them as are configured
+    // The fifth fetch waits for a slot.
     assert_eq!(life.run(last[0]).state, State::Pending);
     world.executor().end(first[0], FETCH);
     life.until("the next one fetches", |executor| executor.is_running(last[0], FETCH));
@@ -64,7 +63,7 @@ fn runs_that_fetch_keep_no_other_waiting() {
 }
 
 #[test]
-fn what_was_fetched_waits_for_a_slot_of_terraform() {
+fn fetched_run_waits_for_terraform_slot() {
     let world = many(1);
     world.executor().script(Stage::Plan, Script::gated());
     let life = world.live();
@@ -85,7 +84,7 @@ fn what_was_fetched_waits_for_a_slot_of_terraform() {
 }
 
 #[test]
-fn policy_checks_keep_no_other_waiting() {
+fn policy_checks_do_not_block_other_runs() {
     let world = many(1);
     world.executor().script(Stage::PolicyCheck, Script::gated());
     let life = world.live();
@@ -98,12 +97,12 @@ fn policy_checks_keep_no_other_waiting() {
 }
 
 #[test]
-fn a_fetch_that_fails_ends_the_plan_errored_and_one_that_is_canceled_ends_it_canceled() {
+fn failed_or_canceled_fetch_ends_run() {
     for (script, canceled, state) in [
         (Script::ends(End::Fails("take-configuration")), false, State::PlanErrored(Stage::Plan)),
         (Script::ends(End::Lost), false, State::PlanErrored(Stage::Plan)),
         (Script::gated(), true, State::Canceled(Stage::Plan)),
-        // it came to its good end all the same: nobody wants the plan any more
+        // The run is canceled even if the fetch succeeds.
         (Script::undeterred(), true, State::Canceled(Stage::Plan)),
     ] {
         let world = World::new();
@@ -125,7 +124,7 @@ fn a_fetch_that_fails_ends_the_plan_errored_and_one_that_is_canceled_ends_it_can
 }
 
 #[test]
-fn a_daemon_that_dies_while_a_configuration_is_fetched_is_missed_by_nobody() {
+fn fetch_survives_daemon_crash() {
     for point in [Point::Launch, Point::Claimed, Point::Attach, Point::Wait, Point::Settle] {
         for stage in [FETCH, Stage::Plan] {
             let world = World::new();
@@ -145,7 +144,7 @@ fn a_daemon_that_dies_while_a_configuration_is_fetched_is_missed_by_nobody() {
 }
 
 #[test]
-fn a_run_whose_fetch_can_not_be_had_ends_at_once_and_a_force_cancel_ends_it_always() {
+fn fetch_executor_errors_never_strand_run() {
     for point in [Point::Attach, Point::Launch, Point::Wait, Point::Settle] {
         for (action, state) in [
             (Action::FailForGood, State::PlanErrored(Stage::Plan)),
@@ -176,7 +175,7 @@ fn a_run_whose_fetch_can_not_be_had_ends_at_once_and_a_force_cancel_ends_it_alwa
 }
 
 #[test]
-fn a_plan_only_run_fetches_beside_the_run_that_holds_the_workspace_in_a_place_of_its_own() {
+fn plan_only_fetch_uses_separate_workdir() {
     let world = World::new();
     let life = world.live();
     let holder = life.queue("fetched", &plain());

@@ -1,5 +1,4 @@
-//! Messages are hints, and may come at any time: while an actor is about to end, while the daemon starts, or not at all.
-//! Whatever can go on does so at once, and not when the reconciler comes by.
+//! Runs progress without the periodic reconciler, even if messages are lost or race with startup or an actor's exit.
 
 use std::collections::BTreeMap;
 
@@ -13,12 +12,12 @@ use tokio::sync::broadcast::error::RecvError;
 use crate::support::{End, Life, Script, Shape, World, auto, plain};
 
 #[test]
-fn a_run_that_is_queued_while_the_actor_of_its_workspace_ends_starts_at_once() {
+fn run_queued_during_actor_exit_starts_immediately() {
     let world = World::new();
     let life = world.live();
     let options = life.run(life.queue("other", &plain())).options;
     world.executor().script(Stage::Plan, Script::ends(End::NoChanges));
-    // the actor reads a few times more when its last run is over, and then it ends
+    // Race with each of the reads that the actor makes before it exits.
     for reads in 0..8 {
         life.reaches(life.queue("net", &plain()), State::NoChanges);
         let new = NewRun {
@@ -36,13 +35,13 @@ fn a_run_that_is_queued_while_the_actor_of_its_workspace_ends_starts_at_once() {
         let queued = life.record_new(new);
         held.settle();
         drop(held);
-        // nobody has written down what it is made with
+        // The run starts, and fails because it has no settings snapshot.
         life.reaches(queued, State::PlanErrored(Stage::Plan));
     }
 }
 
 #[test]
-fn who_has_the_right_to_apply_again_is_applied_for_at_once() {
+fn restored_permission_resumes_auto_apply() {
     let world = World::new();
     let life = world.live();
     world.executor().script(Stage::PolicyCheck, Script::gated());
@@ -56,7 +55,7 @@ fn who_has_the_right_to_apply_again_is_applied_for_at_once() {
 }
 
 #[test]
-fn a_limit_that_changes_while_the_daemon_starts_is_taken_over() {
+fn limit_change_during_startup_takes_effect() {
     for turns in 0..12 {
         let world = World::of(Shape { slots: 1, ..Shape::default() });
         world.executor().script(Stage::Plan, Script::gated());
@@ -68,13 +67,13 @@ fn a_limit_that_changes_while_the_daemon_starts_is_taken_over() {
     }
 }
 
-/// More than the store keeps for a reader that is behind.
+/// More changes than the store's broadcast channel holds.
 const MANY: usize = 4096 + 64;
 
-/// What the writer does meanwhile.
+/// Enough changes to keep the writer busy.
 const SOME: usize = 512;
 
-/// The workspaces that are there, and as many more.
+/// Returns the existing workspaces plus `more` new ones.
 fn and_more(life: &Life, more: usize) -> BTreeMap<String, BTreeMap<String, AccessLevel>> {
     let there = life.wait("workspaces are read", life.store().workspaces()).unwrap();
     let there = there.into_iter().map(|workspace| (workspace.name, workspace.access));
@@ -82,7 +81,7 @@ fn and_more(life: &Life, more: usize) -> BTreeMap<String, BTreeMap<String, Acces
 }
 
 #[test]
-fn changes_that_were_missed_because_there_were_too_many_are_made_up_for_at_once() {
+fn lagged_change_feed_triggers_reconcile() {
     let world = World::new();
     let life = world.live();
     let [confirmed, declined] = ["net", "other"].map(|workspace| life.queue(workspace, &plain()));
@@ -110,6 +109,6 @@ fn changes_that_were_missed_because_there_were_too_many_are_made_up_for_at_once(
     let behind = life.wait("a reader that is behind", changes.recv());
     assert!(matches!(behind, Err(RecvError::Lagged(missed)) if missed > SOME as u64 + 2), "{behind:?}");
     life.reaches(confirmed, State::Applied);
-    // although its workspace has no run any more that is not over
+    // Cleanup happens although the workspace has no unfinished runs.
     world.assert_over(&life, declined);
 }

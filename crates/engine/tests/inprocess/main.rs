@@ -1,11 +1,9 @@
-//! The engine in this process: a real store, a scripted executor, and time that stands still.
+//! In-process engine tests with a real store, a scripted executor and a paused clock.
 //!
-//! The black-box tests prove the product with real processes, in seconds each. Here the same engine runs over an
-//! executor that does what its script says ([`support::Scripted`]), and the daemon dies wherever a test wants it to
-//! ([`support::Life`]): each row of the run lifecycle and each moment at which a daemon can die, in milliseconds.
+//! [`support::Scripted`] replaces real processes, and [`support::Life`] can crash the daemon at any point. This covers
+//! every lifecycle transition and crash point in milliseconds.
 //!
-//! Time moves only when a test moves it. What should happen at once and waits for the reconciler instead never happens
-//! here, and its test fails.
+//! Only tests advance the clock, so work that wrongly waits for the periodic reconciler fails its test.
 
 #![allow(unreachable_pub, reason = "one binary")]
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, reason = "helpers of tests are tests")]

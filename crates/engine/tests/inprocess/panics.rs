@@ -1,4 +1,4 @@
-//! Actors that fail: whoever drives a run panics in the middle of it.
+//! Recovery from actor panics.
 
 use std::time::Duration;
 
@@ -8,11 +8,11 @@ use lifecycle::{Execution, Stage, State};
 use crate::crashes::{ALL, assert_applied, executing};
 use crate::support::{Action, End, Life, Point, Script, Shape, World, auto};
 
-/// As often as the supervisor restarts an actor, and once more.
+/// One more than the supervisor's restart limit.
 const TOO_OFTEN: u32 = 6;
 
 #[test]
-fn a_run_actor_that_panics_in_any_call_is_restarted_and_goes_on_where_it_was() {
+fn run_actor_resumes_after_panic() {
     for stage in Stage::EXECUTED {
         let world = World::new();
         for point in [Point::Attach, Point::Launch, Point::Claimed, Point::Wait, Point::Settle] {
@@ -27,7 +27,7 @@ fn a_run_actor_that_panics_in_any_call_is_restarted_and_goes_on_where_it_was() {
 }
 
 #[test]
-fn a_plan_or_a_policy_check_whose_actor_always_panics_is_killed_and_its_run_ends_errored() {
+fn repeated_panics_kill_plan_or_policy_check() {
     for stage in [Stage::Plan, Stage::PolicyCheck] {
         let world = World::new();
         world.executor().script(stage, Script::gated());
@@ -47,7 +47,7 @@ fn a_plan_or_a_policy_check_whose_actor_always_panics_is_killed_and_its_run_ends
     }
 }
 
-/// A run that applies, and whose actor has panicked too often.
+/// Starts an apply whose actor then exceeds its restart limit.
 fn applying_and_given_up() -> (World, Life, RunId) {
     let world = World::new();
     world.executor().script(Stage::Apply, Script::gated());
@@ -61,7 +61,7 @@ fn applying_and_given_up() -> (World, Life, RunId) {
 }
 
 #[test]
-fn an_apply_whose_actor_always_panics_is_never_killed_and_its_own_end_decides() {
+fn repeated_panics_never_kill_apply() {
     let (world, life, run) = applying_and_given_up();
     assert_eq!(life.run(run).state, executing(Stage::Apply, Execution::Running));
     assert_eq!(world.executor().stops(run, Stage::Apply), (0, 0));
@@ -70,7 +70,7 @@ fn an_apply_whose_actor_always_panics_is_never_killed_and_its_own_end_decides() 
 }
 
 #[test]
-fn a_run_that_is_given_up_launches_nothing_more() {
+fn nothing_launches_after_restart_limit() {
     for (stage, state) in [
         (Stage::Plan, State::PlanErrored(Stage::Plan)),
         (Stage::PolicyCheck, State::PlanErrored(Stage::PolicyCheck)),
@@ -89,7 +89,7 @@ fn a_run_that_is_given_up_launches_nothing_more() {
 }
 
 #[test]
-fn an_end_whose_recorder_panics_after_its_files_were_kept_is_recorded_once_with_them() {
+fn panic_before_recording_stores_state_once() {
     let world = World::new();
     world.arm("run-actor-record", 3);
     let life = world.live();
@@ -102,7 +102,7 @@ fn an_end_whose_recorder_panics_after_its_files_were_kept_is_recorded_once_with_
 }
 
 #[test]
-fn a_workspace_actor_that_panics_too_often_is_restarted_all_the_same_and_loses_no_run() {
+fn workspace_actor_restarts_beyond_limit() {
     let world = World::new();
     world.executor().script(Stage::Apply, Script::gated());
     let life = world.live();
@@ -121,7 +121,7 @@ fn a_workspace_actor_that_panics_too_often_is_restarted_all_the_same_and_loses_n
 }
 
 #[test]
-fn a_run_that_ends_while_the_actor_of_its_workspace_panics_is_cleaned_up_after() {
+fn cleanup_survives_workspace_actor_panic() {
     let world = World::new();
     let life = world.live();
     let run = life.queue("guarded", &auto());
@@ -133,7 +133,7 @@ fn a_run_that_ends_while_the_actor_of_its_workspace_panics_is_cleaned_up_after()
 }
 
 #[test]
-fn a_run_that_was_given_up_by_a_daemon_is_taken_on_by_the_next_one() {
+fn next_daemon_resumes_after_restart_limit() {
     let (world, life, run) = applying_and_given_up();
     life.die();
     world.executor().end(run, Stage::Apply);
@@ -141,7 +141,7 @@ fn a_run_that_was_given_up_by_a_daemon_is_taken_on_by_the_next_one() {
 }
 
 #[test]
-fn a_supervisor_that_panics_is_restarted_and_every_run_goes_on_where_it_was() {
+fn runs_resume_after_supervisor_panic() {
     let world = World::of(Shape { slots: 2, ..Shape::default() });
     let executor = world.executor();
     executor.script(Stage::Apply, Script::gated());
@@ -167,7 +167,7 @@ fn a_supervisor_that_panics_is_restarted_and_every_run_goes_on_where_it_was() {
 }
 
 #[test]
-fn an_engine_whose_supervisor_always_panics_ends_and_leaves_what_runs_to_the_next() {
+fn repeated_supervisor_panics_stop_engine_not_apply() {
     let world = World::new();
     world.executor().script(Stage::Apply, Script::gated());
     let life = world.live();

@@ -1,5 +1,4 @@
-//! Whatever people do, however executions end, and whenever the daemon dies: every run comes to an end that the table
-//! allows.
+//! Property tests: every run finishes through legal transitions, under any user actions, outcomes and crashes.
 
 use std::time::Duration;
 
@@ -28,18 +27,18 @@ enum Op {
     Act(Index, RunAction),
     Lock(&'static str),
     Unlock(&'static str),
-    /// Something that executes ends.
+    /// A running execution ends.
     End(Index),
-    /// Its executor dies.
+    /// An executor dies.
     Lose(Index),
-    /// The grace period of its interrupt is over.
+    /// An interrupt's grace period expires.
     Kill(Index),
     Quiet,
     /// The configuration is changed.
     Reconfigure(Shape),
     /// Time passes.
     Pass,
-    /// Whoever comes by there panics.
+    /// Arms a panic at this fault point.
     Panic(&'static str),
     /// A call fails.
     Fail(Stage, Point),
@@ -93,7 +92,7 @@ fn op() -> impl Strategy<Value = Op> {
         RunAction::OverridePolicies,
     ]);
     let shape = (1..4_usize, any::<bool>(), 0..4_usize).prop_map(|(slots, operator_writes, left)| {
-        // with all workspaces half of the time
+        // Half of the configurations have all workspaces.
         let workspaces = WORKSPACES.iter().skip(left % WORKSPACES.len());
         let workspaces = workspaces.map(|name| (*name).to_owned()).collect();
         Shape { slots, operator_writes, workspaces, ..Shape::default() }
@@ -113,7 +112,7 @@ fn op() -> impl Strategy<Value = Op> {
     ]
 }
 
-/// Something goes wrong inside of the daemon.
+/// Generates a fault inside the daemon.
 fn fault() -> impl Strategy<Value = Op> {
     let point = select(vec![
         "run-actor",
@@ -143,14 +142,14 @@ fn carry_out(world: &World, life: &Life, runs: &mut Vec<RunId>, op: Op) {
     let running = executor.running();
     match op {
         Op::Queue { workspace, request, scripts } => {
-            // the workspace was removed, or the operator has no rights now
+            // The workspace may be removed, or the operator may have lost access.
             let Ok(run) = life.try_queue_as("operator", workspace, &request) else { return };
             for (stage, script) in Stage::EXECUTED.into_iter().zip(scripts) {
                 executor.script_of(run, stage, script);
             }
             runs.push(run);
         }
-        // what is not legal now is refused, and changes nothing
+        // Illegal actions are rejected without effect.
         Op::Act(index, action) if !runs.is_empty() => drop(life.try_act("owner", *index.get(runs), action)),
         Op::Lock(workspace) => {
             let workspace = life.workspace(workspace).id;
@@ -186,8 +185,7 @@ fn unlock(life: &Life, workspace: &str) {
     let _ = life.wait("no lock", life.engine().force_unlock_workspace("owner", workspace));
 }
 
-/// Ends what executes, and decides about what waits for a person, until no run is left. `time` passes meanwhile; without
-/// any, whatever has to happen has to happen at once.
+/// Ends executions and decides waiting runs until none remain, advancing the clock by `time` in each round.
 fn come_to_an_end(world: &World, life: &Life, runs: &[RunId], time: Duration) {
     for workspace in WORKSPACES {
         unlock(life, workspace);
@@ -202,7 +200,7 @@ fn come_to_an_end(world: &World, life: &Life, runs: &[RunId], time: Duration) {
         for (at, run) in left.iter().enumerate().filter(|(_, run)| run.state.waits_for_person()) {
             let action = if at % 2 == 0 { RunAction::Apply } else { RunAction::Discard };
             if life.try_act("owner", run.id, action).is_err() {
-                // an override comes first, or it has gone on by itself
+                // The run needs an override, or has already moved on.
                 let _ = life.try_act("owner", run.id, RunAction::Discard);
             }
         }
@@ -230,7 +228,7 @@ fn assert_right(world: &World, life: &Life, runs: &[RunId]) {
     assert_one_holder(&all, &journal);
 }
 
-/// Does all that, and whenever the daemon dies the next one goes on.
+/// Performs `ops`, restarting the daemon after each crash, and checks the invariants.
 fn live(ops: Vec<Op>, time: Duration) {
     let world = World::new();
     let mut shape = Shape::default();
@@ -259,7 +257,7 @@ fn live(ops: Vec<Op>, time: Duration) {
     assert_right(&world, &life, &runs);
 }
 
-/// The same cases each time, unless somebody looks for others: `PROPTEST_CASES=1000`, and `PROPTEST_RNG_SEED` as well.
+/// Uses a fixed seed unless `PROPTEST_CASES` is set, optionally with `PROPTEST_RNG_SEED`.
 fn config(seed: u64) -> ProptestConfig {
     let of_environment = ProptestConfig::default();
     let looks = std::env::var_os("PROPTEST_CASES").is_some();
@@ -277,7 +275,7 @@ proptest! {
     #![proptest_config(config(1))]
 
     #[test]
-    fn every_run_comes_to_an_end_that_the_table_allows_and_nothing_waits_for_the_clock(
+    fn runs_finish_legally_without_timers(
         ops in prop::collection::vec(op(), 1..40),
     ) {
         live(ops, Duration::ZERO);
@@ -288,7 +286,7 @@ proptest! {
     #![proptest_config(config(2))]
 
     #[test]
-    fn every_run_comes_to_an_end_that_the_table_allows_although_actors_panic_and_calls_fail(
+    fn runs_finish_legally_despite_faults(
         ops in prop::collection::vec(prop_oneof![3 => op().boxed(), 1 => fault().boxed()], 1..40),
     ) {
         live(ops, Duration::from_secs(5));

@@ -1,4 +1,4 @@
-//! Which runs may start: the queue of a workspace, its lock, the slots, and the configuration as it is then.
+//! Run scheduling: queue order, locks, slots and config reloads.
 
 use std::time::Duration;
 
@@ -10,7 +10,7 @@ use store::Actor;
 use crate::support::{Script, Shape, World, auto, plain, plan_only};
 
 #[test]
-fn runs_of_a_workspace_go_one_after_the_other_in_the_order_in_which_they_were_queued() {
+fn runs_execute_in_queue_order() {
     let world = World::new();
     world.executor().script(Stage::Apply, Script::gated());
     let life = world.live();
@@ -28,7 +28,7 @@ fn runs_of_a_workspace_go_one_after_the_other_in_the_order_in_which_they_were_qu
 }
 
 #[test]
-fn the_instant_a_run_is_over_the_next_one_starts_whoever_ended_it() {
+fn next_run_starts_immediately_after_discard() {
     let world = World::new();
     let life = world.live();
     let first = life.queue("net", &plain());
@@ -39,7 +39,7 @@ fn the_instant_a_run_is_over_the_next_one_starts_whoever_ended_it() {
 }
 
 #[test]
-fn a_locked_workspace_starts_nothing_but_plan_only_runs_until_it_is_unlocked() {
+fn locked_workspace_starts_only_plan_only_runs() {
     let world = World::new();
     let life = world.live();
     let workspace = life.workspace("net").id;
@@ -54,7 +54,7 @@ fn a_locked_workspace_starts_nothing_but_plan_only_runs_until_it_is_unlocked() {
 }
 
 #[test]
-fn plan_only_runs_go_beside_the_run_that_holds_the_workspace_and_are_never_applied() {
+fn plan_only_run_bypasses_queue() {
     let world = World::new();
     let life = world.live();
     let holder = life.queue("net", &plain());
@@ -71,7 +71,7 @@ fn plan_only_runs_go_beside_the_run_that_holds_the_workspace_and_are_never_appli
 }
 
 #[test]
-fn no_more_executions_than_slots_and_applies_go_first_then_plans_then_plan_only_runs() {
+fn slots_prioritize_apply_then_plan_then_plan_only() {
     let workspaces = ["net", "other", "third"].map(str::to_owned).to_vec();
     let world = World::of(Shape { slots: 1, workspaces, ..Shape::default() });
     let executor = world.executor();
@@ -101,7 +101,7 @@ fn no_more_executions_than_slots_and_applies_go_first_then_plans_then_plan_only_
 }
 
 #[test]
-fn a_higher_limit_lets_those_that_wait_for_a_slot_go_at_once() {
+fn raising_limit_starts_waiting_runs() {
     let world = World::of(Shape { slots: 1, ..Shape::default() });
     world.executor().script(Stage::Plan, Script::gated());
     let life = world.live();
@@ -114,7 +114,7 @@ fn a_higher_limit_lets_those_that_wait_for_a_slot_go_at_once() {
 }
 
 #[test]
-fn who_lost_the_right_to_apply_meanwhile_is_not_applied_for() {
+fn revoked_permission_prevents_auto_apply() {
     let world = World::new();
     world.executor().script(Stage::Plan, Script::gated());
     let life = world.live();
@@ -133,7 +133,7 @@ fn who_lost_the_right_to_apply_meanwhile_is_not_applied_for() {
 }
 
 #[test]
-fn what_has_not_started_in_a_workspace_that_was_removed_is_canceled_and_what_runs_goes_on() {
+fn workspace_removal_cancels_only_pending_runs() {
     let world = World::new();
     world.executor().script(Stage::Apply, Script::gated());
     let life = world.live();
@@ -155,7 +155,7 @@ fn what_has_not_started_in_a_workspace_that_was_removed_is_canceled_and_what_run
 }
 
 #[test]
-fn a_run_that_left_pending_and_finds_no_slot_after_a_restart_waits_for_one_or_is_canceled() {
+fn queued_plan_awaits_slot_after_restart() {
     for canceled in [false, true] {
         let world = World::new();
         world.executor().script(Stage::Plan, Script::gated());

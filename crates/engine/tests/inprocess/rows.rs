@@ -1,4 +1,4 @@
-//! Every row of the table has a test that is named after it, in which that row was recorded.
+//! Checks that every row of the transition table has a test that is named after it and exercises it.
 
 use std::collections::BTreeSet;
 
@@ -12,7 +12,7 @@ const TESTS: [&str; 5] = [
     include_str!("rows_tasks.rs"),
 ];
 
-/// What the names of a row's tests begin with. A test that is named so fails unless its daemons have recorded that row.
+/// Returns the name prefix of a transition's tests. Such a test fails unless it records that transition.
 const fn name(rule: Rule) -> &'static str {
     match rule {
         Rule::T1 => "t01_",
@@ -50,7 +50,7 @@ const fn name(rule: Rule) -> &'static str {
     }
 }
 
-/// The rows that the table has, found by trying everything.
+/// Enumerates all reachable transitions.
 fn table() -> BTreeSet<Rule> {
     let mut rows = BTreeSet::new();
     for facts in Facts::all() {
@@ -62,7 +62,7 @@ fn table() -> BTreeSet<Rule> {
     rows
 }
 
-/// The row that the test of this thread is named after. None if it has no name: with `--test-threads=1` tests run in the
+/// Returns the transition that the current test is named after. `None` with `--test-threads=1`, where tests run on the
 /// main thread.
 pub fn of_this_test() -> Option<Rule> {
     let thread = std::thread::current();
@@ -74,7 +74,7 @@ pub fn of_this_test() -> Option<Rule> {
 }
 
 #[test]
-fn every_row_of_the_table_has_a_test_that_is_named_after_it() {
+fn every_transition_has_test() {
     for rule in table() {
         let test = format!("#[test]\nfn {}", name(rule));
         assert!(TESTS.iter().any(|tests| tests.contains(&test)), "no test is named after {rule}");
@@ -82,7 +82,7 @@ fn every_row_of_the_table_has_a_test_that_is_named_after_it() {
 }
 
 #[test]
-fn every_test_of_rows_is_named_after_one() {
+fn every_transition_test_has_rule_prefix() {
     let names: Vec<_> = table().into_iter().map(name).collect();
     for test in TESTS.iter().flat_map(|tests| tests.split("#[test]\nfn ").skip(1)) {
         assert!(

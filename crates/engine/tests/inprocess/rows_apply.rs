@@ -1,4 +1,4 @@
-//! The rows of the table for applies: T18 to T20.
+//! Apply transitions: T18 to T20.
 
 use engine::RunAction;
 use lifecycle::Rule::{self, CancelRequested, CanceledAtRest, ForceCancelRequested, Launched};
@@ -7,12 +7,12 @@ use lifecycle::{Stage, State};
 
 use crate::support::{End, Life, Script, Shape, World, auto, plain};
 
-/// The rules until the apply runs, and more.
+/// Returns the transitions up to the apply's launch, followed by `more`.
 fn rules(more: &[Rule]) -> Vec<Rule> {
     [&[Rule::T1, Launched, Rule::T7, Launched], more].concat()
 }
 
-/// A run whose apply is under way.
+/// Queues a run, and waits until its apply is running.
 fn applying(world: &World, life: &Life, script: Script) -> RunId {
     let run = life.queue("net", &auto());
     world.executor().script_of(run, Stage::Apply, script);
@@ -28,7 +28,7 @@ fn state(life: &Life, run: RunId) -> (u64, bool) {
 }
 
 #[test]
-fn t18_an_apply_that_exits_with_0_is_applied_and_its_state_is_kept() {
+fn t18_successful_apply_stores_state() {
     let world = World::new();
     let life = world.live();
     for serial in [1, 2] {
@@ -44,7 +44,7 @@ fn t18_an_apply_that_exits_with_0_is_applied_and_its_state_is_kept() {
 }
 
 #[test]
-fn t19_an_apply_that_fails_is_errored_and_what_it_wrote_is_kept() {
+fn t19_failed_apply_stores_state() {
     let world = World::new();
     let life = world.live();
     let run = life.queue("net", &auto());
@@ -56,7 +56,7 @@ fn t19_an_apply_that_fails_is_errored_and_what_it_wrote_is_kept() {
 }
 
 #[test]
-fn t19_an_apply_whose_plan_file_was_exchanged_does_not_start() {
+fn t19_tampered_plan_is_not_applied() {
     let world = World::new();
     let life = world.live();
     let run = life.queue("net", &plain());
@@ -73,7 +73,7 @@ fn t19_an_apply_whose_plan_file_was_exchanged_does_not_start() {
 }
 
 #[test]
-fn t20_an_apply_that_is_canceled_gets_one_interrupt_and_what_it_wrote_is_kept() {
+fn t20_cancel_interrupts_once_and_stores_state() {
     let world = World::new();
     let life = world.live();
     let run = applying(&world, &life, Script::gated());
@@ -86,7 +86,7 @@ fn t20_an_apply_that_is_canceled_gets_one_interrupt_and_what_it_wrote_is_kept() 
 }
 
 #[test]
-fn t20_an_apply_that_ignores_its_interrupt_is_killed_when_its_grace_is_over_or_by_a_force_cancel() {
+fn t20_apply_ignoring_interrupt_is_killed() {
     for forced in [false, true] {
         let world = World::new();
         let life = world.live();
@@ -112,7 +112,7 @@ fn t20_an_apply_that_ignores_its_interrupt_is_killed_when_its_grace_is_over_or_b
 }
 
 #[test]
-fn t18_an_apply_that_came_to_its_own_good_end_is_applied_although_it_was_canceled() {
+fn t18_apply_succeeding_despite_cancel_is_applied() {
     let world = World::new();
     let life = world.live();
     let run = applying(&world, &life, Script::undeterred());
@@ -122,7 +122,7 @@ fn t18_an_apply_that_came_to_its_own_good_end_is_applied_although_it_was_cancele
 }
 
 #[test]
-fn t20_an_apply_that_is_canceled_in_its_queue_never_starts() {
+fn t20_canceled_queued_apply_never_starts() {
     let world = World::of(Shape { slots: 1, ..Shape::default() });
     let life = world.live();
     let run = life.queue("net", &plain());
@@ -139,7 +139,7 @@ fn t20_an_apply_that_is_canceled_in_its_queue_never_starts() {
 }
 
 #[test]
-fn canceled_at_rest_a_run_that_waits_for_a_person_is_canceled_at_once() {
+fn canceled_at_rest_while_awaiting_confirmation() {
     let world = World::new();
     let life = world.live();
     let run = life.queue("net", &plain());

@@ -1,4 +1,4 @@
-//! The rows that each stage has: its launch, and the wish to stop it. Each is in the record before anything is done.
+//! Transitions common to all stages. Launches and cancel requests are recorded before they take effect.
 
 use engine::RunAction;
 use lifecycle::{Execution, Stage};
@@ -7,7 +7,7 @@ use crate::crashes::executing;
 use crate::support::{Action, Point, Script, World, auto};
 
 #[test]
-fn launched_a_stage_is_recorded_as_started_before_anything_is_started() {
+fn launched_is_recorded_before_execution() {
     for stage in Stage::EXECUTED {
         let world = World::new();
         world.executor().at(stage, Point::Launch, Action::Hold);
@@ -20,8 +20,7 @@ fn launched_a_stage_is_recorded_as_started_before_anything_is_started() {
 }
 
 #[test]
-fn cancel_requested_the_wish_to_stop_is_recorded_before_the_interrupt_and_the_stage_runs_until_it_has_ended()
-{
+fn cancel_requested_is_recorded_before_interrupt() {
     for stage in Stage::EXECUTED {
         let world = World::new();
         world.executor().script(stage, Script::stubborn());
@@ -38,7 +37,7 @@ fn cancel_requested_the_wish_to_stop_is_recorded_before_the_interrupt_and_the_st
 }
 
 #[test]
-fn force_cancel_requested_the_wish_to_kill_is_recorded_before_the_kill() {
+fn force_cancel_requested_is_recorded_before_kill() {
     for stage in Stage::EXECUTED {
         let world = World::new();
         world.executor().script(stage, Script::stubborn());

@@ -1,4 +1,4 @@
-//! The rows of the table up to a plan without policies: T1 to T10.
+//! Queue and plan transitions: T1 to T10.
 
 use engine::{RunAction, RunRequest};
 use lifecycle::Rule::{self, CancelRequested, ForceCancelRequested, Launched};
@@ -10,7 +10,7 @@ use crate::support::{Action, End, Point, Script, Shape, World, auto, plain};
 const PLANNING: State = State::Planning(Work::Executing(Execution::Running));
 
 #[test]
-fn t01_the_first_run_of_a_queue_starts_by_itself() {
+fn t01_first_queued_run_starts_automatically() {
     let world = World::new();
     world.executor().script(Stage::Plan, Script::gated());
     let life = world.live();
@@ -22,7 +22,7 @@ fn t01_the_first_run_of_a_queue_starts_by_itself() {
 }
 
 #[test]
-fn t02_a_run_that_has_not_started_is_discarded_or_canceled_and_nothing_is_launched() {
+fn t02_pending_run_ends_without_launch() {
     let world = World::new();
     let life = world.live();
     let holder = life.queue("net", &plain());
@@ -42,7 +42,7 @@ fn t02_a_run_that_has_not_started_is_discarded_or_canceled_and_nothing_is_launch
 }
 
 #[test]
-fn t03_a_failed_step_or_a_plan_file_that_says_so_ends_the_run_errored_with_the_reason() {
+fn t03_plan_failure_errors_run_with_reason() {
     let world = World::new();
     let life = world.live();
     for (end, why) in [
@@ -62,7 +62,7 @@ fn t03_a_failed_step_or_a_plan_file_that_says_so_ends_the_run_errored_with_the_r
 }
 
 #[test]
-fn t04_a_plan_that_is_canceled_gets_one_interrupt() {
+fn t04_cancel_interrupts_plan_once() {
     let world = World::new();
     let life = world.live();
     let run = life.queue("net", &auto());
@@ -76,7 +76,7 @@ fn t04_a_plan_that_is_canceled_gets_one_interrupt() {
 }
 
 #[test]
-fn t04_a_plan_that_ends_after_its_cancel_is_canceled_however_it_ended() {
+fn t04_plan_succeeding_after_cancel_is_canceled() {
     let world = World::new();
     let life = world.live();
     let run = life.queue("net", &auto());
@@ -88,7 +88,7 @@ fn t04_a_plan_that_ends_after_its_cancel_is_canceled_however_it_ended() {
 }
 
 #[test]
-fn t04_a_plan_that_ignores_its_interrupt_is_killed_by_a_force_cancel() {
+fn t04_force_cancel_kills_plan() {
     let world = World::new();
     let life = world.live();
     let run = life.queue("net", &auto());
@@ -107,7 +107,7 @@ fn t04_a_plan_that_ignores_its_interrupt_is_killed_by_a_force_cancel() {
 }
 
 #[test]
-fn t05_a_plan_that_changes_nothing_ends_its_run_policies_or_not() {
+fn t05_plan_without_changes_finishes_run() {
     let world = World::new();
     world.executor().script(Stage::Plan, Script::ends(End::NoChanges));
     let life = world.live();
@@ -122,7 +122,7 @@ fn t05_a_plan_that_changes_nothing_ends_its_run_policies_or_not() {
 }
 
 #[test]
-fn t06_a_plan_with_changes_goes_on_to_the_policies_by_itself() {
+fn t06_plan_with_changes_starts_policy_check() {
     let world = World::new();
     world.executor().script(Stage::PolicyCheck, Script::gated());
     let life = world.live();
@@ -135,7 +135,7 @@ fn t06_a_plan_with_changes_goes_on_to_the_policies_by_itself() {
 }
 
 #[test]
-fn t07_a_plan_that_may_be_applied_by_itself_is() {
+fn t07_auto_apply_skips_confirmation() {
     let world = World::of(Shape { auto_apply: true, ..Shape::default() });
     let life = world.live();
     for request in [plain(), auto()] {
@@ -148,7 +148,7 @@ fn t07_a_plan_that_may_be_applied_by_itself_is() {
 }
 
 #[test]
-fn t08_a_plan_that_may_not_be_applied_by_itself_waits_for_a_person() {
+fn t08_plan_without_auto_apply_needs_confirmation() {
     let destroy = RunRequest { destroy: true, ..plain() };
     for (auto_apply, user, request) in [
         (false, "operator", plain()),
@@ -165,7 +165,7 @@ fn t08_a_plan_that_may_not_be_applied_by_itself_waits_for_a_person() {
 }
 
 #[test]
-fn t09_a_plan_that_a_person_confirms_is_applied_and_it_is_known_who_did() {
+fn t09_confirm_applies_and_records_user() {
     let world = World::new();
     let life = world.live();
     let run = life.queue("net", &plain());
@@ -180,7 +180,7 @@ fn t09_a_plan_that_a_person_confirms_is_applied_and_it_is_known_who_did() {
 }
 
 #[test]
-fn t10_a_plan_that_a_person_declines_is_never_applied() {
+fn t10_discarded_plan_is_never_applied() {
     let world = World::new();
     let life = world.live();
     let run = life.queue("net", &plain());
@@ -193,7 +193,7 @@ fn t10_a_plan_that_a_person_declines_is_never_applied() {
 }
 
 #[test]
-fn fetched_a_configuration_that_was_fetched_is_in_the_record_before_the_plan_starts() {
+fn fetched_configuration_is_recorded_before_plan() {
     let world = World::new();
     world.executor().at(Stage::Plan, Point::Launch, Action::Hold);
     let life = world.live();
@@ -207,7 +207,7 @@ fn fetched_a_configuration_that_was_fetched_is_in_the_record_before_the_plan_sta
 }
 
 #[test]
-fn plan_saved_a_saved_plan_waits_and_holds_nobody_up() {
+fn plan_saved_does_not_block_queue() {
     let world = World::new();
     let life = world.live();
     let request = RunRequest { save_plan: true, ..plain() };
@@ -223,7 +223,7 @@ fn plan_saved_a_saved_plan_waits_and_holds_nobody_up() {
 }
 
 #[test]
-fn saved_plan_confirmed_a_saved_plan_is_applied_if_its_state_is_still_the_current_one() {
+fn saved_plan_confirmed_only_on_current_state() {
     let world = World::new();
     let life = world.live();
     let request = RunRequest { save_plan: true, ..plain() };
@@ -242,7 +242,7 @@ fn saved_plan_confirmed_a_saved_plan_is_applied_if_its_state_is_still_the_curren
     let rules = [Rule::T1, Launched, Rule::PlanSaved, Rule::SavedPlanConfirmed, Launched, Rule::T18];
     life.ends_as(first, State::Applied, &rules);
     assert_eq!(life.run(first).confirmed_by.as_deref(), Some("owner"));
-    // the state that it was made on is no longer the current one
+    // The second plan is now stale.
     life.ends_as(second, State::Discarded(Stage::Plan), &[Rule::T1, Launched, Rule::PlanSaved, Rule::T10]);
     let why = life.journal(second).last().and_then(|entry| entry.why.clone());
     assert_eq!(why.as_deref(), Some("the state has changed since the plan was made"));

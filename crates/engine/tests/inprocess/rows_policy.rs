@@ -1,4 +1,4 @@
-//! The rows of the table for policies: T11 to T17.
+//! Policy check transitions: T11 to T17.
 
 use engine::RunAction;
 use lifecycle::Rule::{self, Launched, PlanOnlyEnded, PolicyCheckCanceled};
@@ -10,7 +10,7 @@ use crate::support::{End, Life, Script, World, auto, plain, plan_only};
 
 const CHECKED: [Stage; 2] = [Stage::Plan, Stage::PolicyCheck];
 
-/// The rules until the policies are checked, and more.
+/// Returns the transitions up to the policy check, followed by `more`.
 fn rules(more: &[Rule]) -> Vec<Rule> {
     [&[Rule::T1, Launched, Rule::T6], more].concat()
 }
@@ -24,7 +24,7 @@ fn soft_failed(world: &World, life: &Life, request: &engine::RunRequest) -> life
 }
 
 #[test]
-fn t11_a_hard_mandatory_failure_or_a_check_that_fails_itself_ends_the_run_errored() {
+fn t11_hard_failure_or_check_error_fails_run() {
     let world = World::new();
     let life = world.live();
     for (end, why) in [
@@ -41,7 +41,7 @@ fn t11_a_hard_mandatory_failure_or_a_check_that_fails_itself_ends_the_run_errore
 }
 
 #[test]
-fn t12_a_soft_mandatory_failure_waits_for_an_override_even_of_a_run_that_goes_on_by_itself() {
+fn t12_soft_failure_blocks_auto_apply() {
     let world = World::new();
     let life = world.live();
     let run = soft_failed(&world, &life, &auto());
@@ -52,7 +52,7 @@ fn t12_a_soft_mandatory_failure_waits_for_an_override_even_of_a_run_that_goes_on
 }
 
 #[test]
-fn t13_an_owner_overrides_and_who_and_why_is_recorded() {
+fn t13_override_records_user_and_reason() {
     let world = World::new();
     let life = world.live();
     let run = soft_failed(&world, &life, &plain());
@@ -66,7 +66,7 @@ fn t13_an_owner_overrides_and_who_and_why_is_recorded() {
 }
 
 #[test]
-fn t14_who_may_write_discards_a_run_whose_policies_failed() {
+fn t14_writer_discards_soft_failed_run() {
     let world = World::new();
     let life = world.live();
     for user in ["owner", "operator"] {
@@ -80,7 +80,7 @@ fn t14_who_may_write_discards_a_run_whose_policies_failed() {
 }
 
 #[test]
-fn t15_policies_pass_also_if_an_advisory_one_failed() {
+fn t15_advisory_failure_passes_check() {
     let world = World::new();
     let life = world.live();
     for (end, advisory_failed) in [(End::Well, 0), (End::Objection(Advisory), 1)] {
@@ -95,7 +95,7 @@ fn t15_policies_pass_also_if_an_advisory_one_failed() {
 }
 
 #[test]
-fn t16_a_plan_that_may_be_applied_by_itself_is_after_its_policies_passed_and_after_an_override() {
+fn t16_auto_applies_after_pass_or_override() {
     let world = World::new();
     let life = world.live();
     let run = life.queue("guarded", &auto());
@@ -111,7 +111,7 @@ fn t16_a_plan_that_may_be_applied_by_itself_is_after_its_policies_passed_and_aft
 }
 
 #[test]
-fn t17_a_plan_that_may_not_be_applied_by_itself_waits_until_a_person_confirms_or_declines() {
+fn t17_checked_plan_awaits_confirm_or_discard() {
     let world = World::new();
     let life = world.live();
     for (action, state, after) in [
@@ -128,7 +128,7 @@ fn t17_a_plan_that_may_not_be_applied_by_itself_waits_until_a_person_confirms_or
 }
 
 #[test]
-fn policy_check_canceled_a_policy_check_that_is_canceled_gets_one_interrupt() {
+fn policy_check_canceled_interrupts_once() {
     let world = World::new();
     world.executor().script(Stage::PolicyCheck, Script::gated());
     let life = world.live();
@@ -142,7 +142,7 @@ fn policy_check_canceled_a_policy_check_that_is_canceled_gets_one_interrupt() {
 }
 
 #[test]
-fn plan_only_ended_a_plan_only_run_ends_with_its_policy_check() {
+fn plan_only_ended_after_policy_check() {
     let world = World::new();
     let life = world.live();
     for (end, state) in

@@ -1,5 +1,4 @@
-//! The rows of the table for other systems that are asked: these are threads of the test, which take every question. What they
-//! answer comes as it does through the API.
+//! Run task transitions. A local thread accepts each request, and tests deliver callbacks through the engine.
 
 use std::io::{Read as _, Write as _};
 use std::net::TcpListener;
@@ -12,7 +11,7 @@ use store::{Object, ObjectFilter, TaskResult, TaskStatus, TaskTerms};
 
 use crate::support::{FETCH, Life, World, auto, plain};
 
-/// The address of somebody who takes every question.
+/// Starts an endpoint that accepts every request, and returns its URL.
 fn taker() -> String {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let url = format!("http://{}/", listener.local_addr().unwrap());
@@ -27,7 +26,7 @@ fn taker() -> String {
     url
 }
 
-/// Has another system asked about the runs of `net` at these stages.
+/// Attaches a new run task to `net` at these stages.
 fn ask(life: &Life, name: &str, stages: &[TaskStage], is_mandatory: bool) {
     let change =
         RunTaskChange { name: Some(name.to_owned()), url: Some(taker()), ..RunTaskChange::default() };
@@ -38,7 +37,7 @@ fn ask(life: &Life, name: &str, stages: &[TaskStage], is_mandatory: bool) {
     life.wait("it is attached", life.engine().attach_run_task(&workspace, task.id, terms)).unwrap();
 }
 
-/// The system that was asked at the stage, as soon as it has taken the question.
+/// Waits until the task's request has been delivered, and returns its result record.
 fn asked(life: &Life, run: RunId, stage: TaskStage, name: &str) -> Object<TaskResult> {
     life.wait("somebody is asked", async {
         loop {
@@ -59,7 +58,7 @@ fn answers(life: &Life, result: &Object<TaskResult>, status: TaskStatus, message
 }
 
 #[test]
-fn tasks_due_after_a_plan_with_changes_hold_it_until_all_have_answered() {
+fn tasks_due_run_waits_for_all_results() {
     let world = World::new();
     let life = world.live();
     ask(&life, "costs", &[TaskStage::PostPlan], true);
@@ -71,13 +70,13 @@ fn tasks_due_after_a_plan_with_changes_hold_it_until_all_have_answered() {
     life.advance(std::time::Duration::from_secs(60));
     assert_eq!(life.run(run).state, State::Tasks(TaskStage::PostPlan));
     answers(&life, &asked(&life, run, TaskStage::PostPlan, "costs"), TaskStatus::Passed, "cheap");
-    // who need not agree stops nobody
+    // An advisory failure does not block the run.
     life.reaches_in_time(run, State::NeedsConfirmation);
     assert_eq!(life.rules(run), [Rule::T1, Launched, TasksDue, Rule::T8]);
 }
 
 #[test]
-fn tasks_passed_at_every_stage_take_the_run_to_its_end_whenever_the_daemon_dies() {
+fn tasks_passed_every_stage_survives_restart() {
     let world = World::new();
     let mut life = world.live();
     ask(&life, "gate", &TaskStage::ALL, true);
@@ -100,7 +99,7 @@ fn tasks_passed_at_every_stage_take_the_run_to_its_end_whenever_the_daemon_dies(
 }
 
 #[test]
-fn tasks_failed_before_an_apply_end_the_run_and_nothing_is_applied() {
+fn tasks_failed_before_apply_errors_run() {
     let world = World::new();
     let life = world.live();
     ask(&life, "freeze", &[TaskStage::PreApply], true);
@@ -112,13 +111,13 @@ fn tasks_failed_before_an_apply_end_the_run_and_nothing_is_applied() {
     assert_eq!(ended.error.as_deref(), Some("the run task freeze objects: not on a Friday"));
     assert_eq!(life.rules(run).last(), Some(&TasksFailed));
     assert_eq!(world.executor().started(run), [Stage::Plan]);
-    // its workspace is free
+    // Its workspace is free.
     let next = life.queue("net", &plain());
     life.reaches(next, State::NeedsConfirmation);
 }
 
 #[test]
-fn tasks_failed_when_nobody_answers_within_ten_minutes_and_a_cancel_waits_for_nobody() {
+fn tasks_failed_on_timeout_unless_canceled() {
     let world = World::new();
     let life = world.live();
     ask(&life, "silent", &[TaskStage::PrePlan], true);
@@ -128,7 +127,7 @@ fn tasks_failed_when_nobody_answers_within_ten_minutes_and_a_cancel_waits_for_no
     life.reaches(run, State::Canceled(Stage::Pending));
     let run = life.queue("net", &plain());
     let result = asked(&life, run, TaskStage::PrePlan, "silent");
-    // as if the question had been taken ten minutes ago
+    // Backdate the request by ten minutes.
     let before = life.engine().now() - jiff::SignedDuration::from_mins(10);
     let long_ago = move |object: &mut Object<TaskResult>| {
         (object.data.asked_at, object.data.heard_at) = (Some(before), Some(before));

@@ -1,4 +1,4 @@
-//! Errors that pass by themselves, and errors that never do: every run comes to an end, and a person always has a way out.
+//! Transient and permanent errors: every run finishes, or can be force-canceled.
 
 use std::fs;
 use std::time::Duration;
@@ -13,7 +13,7 @@ use crate::support::{Action, End, Life, Point, Script, World, auto};
 
 const MINUTE: Duration = Duration::from_secs(60);
 
-/// Every call of the engine's to its executor that a run needs.
+/// The executor calls that every stage makes.
 const CALLS: [Point; 4] = [Point::Attach, Point::Launch, Point::Wait, Point::Settle];
 
 fn errored(stage: Stage) -> State {
@@ -23,12 +23,12 @@ fn errored(stage: Stage) -> State {
     }
 }
 
-/// How a run ends when this call fails for ever in this stage, and whether its workspace is out of service then.
+/// Returns the expected final state if this call always fails, and whether the workspace ends up locked.
 fn end(stage: Stage, point: Point) -> (State, bool) {
     match (stage, point) {
-        // terraform has ended well, and the exit status decides
+        // Terraform succeeded, and its exit status decides.
         (Stage::Apply, Point::Wait | Point::Settle) => (State::Applied, false),
-        // nothing is known of it, not even whether it has started
+        // It is unknown whether the apply even started.
         (Stage::Apply, Point::Attach) => (State::ApplyErrored, true),
         (stage, _) => (errored(stage), false),
     }
@@ -46,7 +46,7 @@ fn assert_ended(world: &World, life: &Life, run: RunId, (state, locked): (State,
 }
 
 #[test]
-fn an_error_of_the_executor_that_can_not_pass_ends_the_run_at_once_in_words() {
+fn permanent_executor_error_fails_run() {
     for stage in Stage::EXECUTED {
         for point in CALLS {
             let world = World::new();
@@ -60,7 +60,7 @@ fn an_error_of_the_executor_that_can_not_pass_ends_the_run_at_once_in_words() {
             }
             life.until("it has failed", |executor| executor.passed(stage, point) > 0);
             if (stage, point) == (Stage::Apply, Point::Wait) {
-                // nobody kills it for that
+                // The error does not kill the apply.
                 life.advance(Duration::from_secs(5));
                 world.executor().end(run, stage);
             }
@@ -71,7 +71,7 @@ fn an_error_of_the_executor_that_can_not_pass_ends_the_run_at_once_in_words() {
 }
 
 #[test]
-fn an_error_of_the_executor_that_does_not_pass_within_an_hour_ends_the_run() {
+fn transient_executor_error_times_out_after_hour() {
     for stage in Stage::EXECUTED {
         for point in CALLS {
             let world = World::new();
@@ -86,8 +86,7 @@ fn an_error_of_the_executor_that_does_not_pass_within_an_hour_ends_the_run() {
                 assert!(world.executor().is_running(run, stage), "nobody kills it for that");
                 world.executor().end(run, stage);
             }
-            // a clock that is moved by minutes may have run ahead of the work on files, so that the hour began later,
-            // at worst now
+            // Large clock steps can outrun file I/O, so the hour may have started as late as now.
             for _ in 0..1000 {
                 if life.run(run).state.is_final() {
                     break;
@@ -100,16 +99,16 @@ fn an_error_of_the_executor_that_does_not_pass_within_an_hour_ends_the_run() {
 }
 
 #[test]
-fn a_force_cancel_ends_a_run_whatever_its_executor_does() {
+fn force_cancel_ends_run_despite_executor_errors() {
     let calls = [CALLS.as_slice(), &[Point::Interrupt, Point::Kill, Point::Revoke]].concat();
     for stage in Stage::EXECUTED {
         for point in &calls {
             for action in [Action::Fail(u32::MAX), Action::FailForGood, Action::Hold] {
-                // who fails for good ends the run before anybody can
+                // A permanent error ends the run before it can be canceled.
                 if matches!(action, Action::FailForGood) && CALLS.contains(point) {
                     continue;
                 }
-                // a call that hangs for ever is one that the executor's own limits do not let happen
+                // The real executor's timeouts keep other calls from hanging.
                 if matches!(action, Action::Hold) && !matches!(point, Point::Wait | Point::Settle) {
                     continue;
                 }
@@ -118,7 +117,7 @@ fn a_force_cancel_ends_a_run_whatever_its_executor_does() {
                 world.executor().script(stage, Script::stubborn());
                 world.executor().at(stage, *point, action);
                 if *point == Point::Revoke {
-                    // what is taken back was never started
+                    // Only an execution that never started is revoked.
                     world.executor().at(stage, Point::Launch, Action::Fail(u32::MAX));
                 }
                 let life = world.live();
@@ -148,7 +147,7 @@ fn a_force_cancel_ends_a_run_whatever_its_executor_does() {
 }
 
 #[test]
-fn an_executor_that_does_not_end_although_it_was_killed_is_destroyed() {
+fn executor_surviving_kill_is_destroyed() {
     for stage in Stage::EXECUTED {
         let world = World::new();
         world.executor().script(stage, Script::immortal());
@@ -164,7 +163,7 @@ fn an_executor_that_does_not_end_although_it_was_killed_is_destroyed() {
     }
 }
 
-/// Puts a file where the store wants a directory, which no user can overcome: nothing can be kept any more.
+/// Replaces the blob directory with a file, so that blob writes fail even for root.
 struct NoBlobs<'w>(&'w World);
 
 impl<'w> NoBlobs<'w> {
@@ -187,7 +186,7 @@ fn blobs(world: &World) -> std::path::PathBuf {
 }
 
 #[test]
-fn what_can_not_be_kept_ends_the_run_in_words_and_a_state_stays_where_it_is() {
+fn blob_failure_ends_run_and_preserves_state() {
     for stage in Stage::EXECUTED {
         let world = World::new();
         world.executor().script(stage, Script::gated());
@@ -196,7 +195,7 @@ fn what_can_not_be_kept_ends_the_run_in_words_and_a_state_stays_where_it_is() {
         life.until("it executes", |executor| executor.is_running(run, stage));
         let no_blobs = NoBlobs::begin(&world);
         world.executor().end(run, stage);
-        // the exit status decides what became of an apply
+        // The exit status decides what became of an apply.
         let state = if stage == Stage::Apply { State::Applied } else { errored(stage) };
         let ended = life.reaches_in_time(run, state);
         let words = ended.error.unwrap_or_default();
@@ -207,7 +206,7 @@ fn what_can_not_be_kept_ends_the_run_in_words_and_a_state_stays_where_it_is() {
         assert_eq!(life.workspace("guarded").lock.is_some(), stage == Stage::Apply);
         if stage == Stage::Apply {
             assert!(words.contains(&*life.engine().run_dir(run).work().to_string_lossy()), "{words}");
-            // a run that comes next starts only when a person has brought the state and unlocked the workspace
+            // The next run waits until a user unlocks the workspace.
             let next = life.queue("guarded", &auto());
             life.advance(Duration::from_secs(5));
             assert_eq!(life.run(next).state, State::Pending);
@@ -216,7 +215,7 @@ fn what_can_not_be_kept_ends_the_run_in_words_and_a_state_stays_where_it_is() {
 }
 
 #[test]
-fn a_place_that_can_not_be_had_ends_the_run_in_words() {
+fn unusable_workdir_fails_run() {
     let world = World::new();
     fs::write(world.data_dir().join("work"), "in the way").unwrap();
     let life = world.live();
@@ -230,7 +229,7 @@ fn a_place_that_can_not_be_had_ends_the_run_in_words() {
     assert_applied(&world, &life, next);
 }
 
-/// Has the database refuse to record these states, and no others.
+/// Makes the database reject transitions to `states`. An empty string removes the fault.
 fn refuse(world: &World, life: &Life, states: &str) {
     let trigger = if states.is_empty() {
         "DROP TRIGGER refused".to_owned()
@@ -244,7 +243,7 @@ fn refuse(world: &World, life: &Life, states: &str) {
 }
 
 #[test]
-fn an_end_that_the_database_refuses_to_record_becomes_an_end_that_it_records() {
+fn rejected_transition_errors_plan_but_retries_apply() {
     for (stage, refused) in [
         (Stage::Plan, "'policy-check:running'"),
         (Stage::PolicyCheck, "'policy-checked'"),
@@ -258,7 +257,7 @@ fn an_end_that_the_database_refuses_to_record_becomes_an_end_that_it_records() {
         refuse(&world, &life, refused);
         world.executor().end(run, stage);
         if stage == Stage::Apply {
-            // an apply that is applied is not said to have failed: it waits until that can be recorded, with pauses
+            // A successful apply is never reported as failed, so recording is retried.
             life.advance_by(MINUTE, 10 * MINUTE);
             assert_eq!(life.run(run).state, executing(stage, Execution::Running));
             refuse(&world, &life, "");
@@ -273,7 +272,7 @@ fn an_end_that_the_database_refuses_to_record_becomes_an_end_that_it_records() {
 }
 
 #[test]
-fn a_database_that_records_nothing_makes_a_run_wait_and_nothing_spin() {
+fn database_failure_does_not_busy_loop() {
     let world = World::new();
     world.executor().script(Stage::Plan, Script::gated());
     let life = world.live();
@@ -290,13 +289,13 @@ fn a_database_that_records_nothing_makes_a_run_wait_and_nothing_spin() {
     world.assert_over(&life, run);
 }
 
-/// Spoils a column of a run's record.
+/// Corrupts a column of the run's row.
 fn damage(world: &World, life: &Life, run: RunId, column: &str) {
     let spoil = format!("UPDATE runs SET {column} = '{{spoiled' WHERE id = '{run}'");
     life.wait("a record is spoiled", sql(world, spoil));
 }
 
-/// What another program does to the database.
+/// Executes a statement on a separate database connection.
 pub async fn sql(world: &World, statement: String) {
     let options = sqlx::sqlite::SqliteConnectOptions::new().filename(world.data_dir().join("signalbox.db"));
     let mut connection = sqlx::SqliteConnection::connect_with(&options).await.unwrap();
@@ -318,7 +317,7 @@ const COLUMNS: [&str; 10] = [
 ];
 
 #[test]
-fn a_run_whose_record_can_not_be_read_holds_up_no_other_and_is_ended_by_a_force_cancel() {
+fn corrupt_run_is_isolated_and_force_cancelable() {
     for (number, column) in COLUMNS.into_iter().enumerate() {
         let one = [Stage::EXECUTED[number % Stage::EXECUTED.len()]];
         for stage in if column == "state" { &Stage::EXECUTED[..] } else { &one }.iter().copied() {
@@ -331,7 +330,7 @@ fn a_run_whose_record_can_not_be_read_holds_up_no_other_and_is_ended_by_a_force_
             damage(&world, &life, run, column);
             drop(life);
 
-            // a daemon starts with it, and what can be read is listed
+            // The daemon still starts, and lists the readable runs.
             let life = world.live();
             life.advance(Duration::from_secs(5));
             world.executor().script(stage, Script::ends(End::Well));
@@ -349,20 +348,20 @@ fn a_run_whose_record_can_not_be_read_holds_up_no_other_and_is_ended_by_a_force_
             life.advance(Duration::from_secs(5));
             assert_eq!(life.run(next).state, State::Pending, "{what}: it may be at work still");
 
-            // nobody who may not do that changes anything
+            // Only an authorized force-cancel is accepted.
             assert!(life.try_act("planner", run, RunAction::ForceCancel).is_err(), "{what}");
             assert!(life.try_act("owner", run, RunAction::Cancel).is_err(), "{what}");
             life.act(run, RunAction::ForceCancel);
             life.advance_by(Duration::from_secs(1), MINUTE);
             if world.executor().is_running(run, stage) {
-                // an apply is interrupted, and has the time to write its state
+                // An apply is interrupted, and has the time to write its state.
                 world.executor().end(run, stage);
             }
             let ended = life.ends(run);
             let words = ended.damaged.unwrap_or_default();
             assert!(words.contains(column), "{what}: {words}");
             life.reaches_in_time(next, State::Applied);
-            // a log that is not known to be kept stays where it is
+            // If the log's digest was lost, cleanup leaves its file.
             if column != "logs" {
                 world.assert_over(&life, run);
             }

@@ -1,4 +1,4 @@
-//! What is kept and what is not, and a disk that gets full.
+//! Retention and low disk space.
 
 use std::time::Duration;
 
@@ -12,7 +12,7 @@ use crate::trouble::sql;
 const ENDLESS: &str = "900 TiB";
 
 #[test]
-fn no_run_starts_while_too_little_space_is_free_and_what_goes_on_goes_on() {
+fn low_disk_space_blocks_only_new_runs() {
     let world = World::new();
     let life = world.live();
     let waiting = life.queue("net", &engine::RunRequest::default());
@@ -23,7 +23,7 @@ fn no_run_starts_while_too_little_space_is_free_and_what_goes_on_goes_on() {
     let Some(LowSpace { free, least }) = life.engine().low_space() else { panic!("it is seen") };
     assert!(free < least, "{free} {least}");
     let kept = life.queue("other", &auto());
-    // somebody has approved it
+    // A confirmed plan is still applied.
     life.act(waiting, engine::RunAction::Apply);
     life.reaches_in_time(waiting, State::Applied);
     life.advance(Duration::from_secs(10));
@@ -33,7 +33,7 @@ fn no_run_starts_while_too_little_space_is_free_and_what_goes_on_goes_on() {
 }
 
 #[test]
-fn what_is_not_kept_any_more_goes_with_its_files() {
+fn sweep_removes_expired_runs_and_files() {
     let world = World::new();
     let life = world.live();
     let runs: Vec<_> = (0..25)
@@ -44,7 +44,7 @@ fn what_is_not_kept_any_more_goes_with_its_files() {
         })
         .collect();
     let directory = |place: usize| world.data_dir().join("runs").join(runs[place].to_string());
-    // what came within a day stays, and the clock of records is the true one
+    // Backdate the runs: those under a day old are retained, and records use the real clock.
     life.wait("all of it is old", async {
         for statement in [
             "DROP TRIGGER final_run_never_changes",

@@ -12,7 +12,7 @@ use crate::workspaces::fingerprints;
 /// How many applies are searched for a complete one.
 const SEARCHED: u32 = 20;
 
-/// What a check can compare with.
+/// The baseline of a drift check.
 pub(crate) enum Applied {
     /// The run applied its whole plan, or found nothing to apply.
     Completely(Box<Run>),
@@ -20,7 +20,7 @@ pub(crate) enum Applied {
     Partly(String),
 }
 
-/// `None` if nothing was applied, or everything was destroyed.
+/// Finds the drift baseline. Returns `None` if nothing was applied, or everything was destroyed.
 pub(crate) async fn last_applied(
     context: &Context,
     workspace: WorkspaceId,

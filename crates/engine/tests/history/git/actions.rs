@@ -1,4 +1,4 @@
-//! What can happen in a history. An action that does not apply does nothing.
+//! The actions in a Git history. An inapplicable action is a no-op.
 
 use engine::{RunAction, RunRequest};
 use lifecycle::State;
@@ -24,10 +24,10 @@ pub enum Change {
     Rewind,
     /// Force-pushes a replacement for the last commit.
     Amend(Edits),
-    /// Creates or moves the tag of a major version, so many commits before `main`.
+    /// Creates or moves a major version's tag to the given number of commits before `main`.
     Tag(u8, u8),
     DeleteHighestTag,
-    /// Opens a pull request that is so many commits behind.
+    /// Opens a pull request the given number of commits behind `main`.
     Open(Author, u8, Edits),
     Update(usize, Edits),
     Merge(usize),
@@ -49,7 +49,7 @@ pub enum Operation {
     Override,
     /// Retries a finished full run, counted from the newest.
     Retry(usize),
-    /// The same for the plans of pull requests.
+    /// Retries a finished pull request plan, counted from the newest.
     RetryPlan(usize),
     /// Asks for a full run of a pull request's configuration version.
     ApplyPlan,
@@ -253,7 +253,7 @@ impl World {
 }
 
 impl Change {
-    /// Returns the name under which it is counted, if it was possible.
+    /// Applies the change, and returns its statistics label, or `None` if it is inapplicable.
     fn make(self, Outside { repository, forge, .. }: &mut Outside) -> Option<&'static str> {
         let pulls = &mut forge.pull_requests;
         Some(match self {

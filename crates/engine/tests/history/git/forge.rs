@@ -12,9 +12,9 @@ use super::repository::Commit;
 pub enum Author {
     Member,
     Fork,
-    /// Recognizable by its name.
+    /// A bot identified by its user name.
     Dependabot,
-    /// Recognizable by its branch.
+    /// A bot identified by its branch name.
     Renovate,
 }
 
@@ -22,7 +22,7 @@ pub enum Author {
 pub struct PullRequest {
     pub number: u64,
     pub author: Author,
-    /// Oldest first.
+    /// The head commits, oldest first.
     pub heads: Vec<Commit>,
     pub is_open: bool,
     pub merged: Option<(Commit, Timestamp)>,
@@ -52,7 +52,7 @@ pub struct Status {
     pub run: Option<RunId>,
 }
 
-/// Lasts until it is healed.
+/// A forge fault, which lasts until it is healed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Fault {
     /// Changes are noticed only by the next poll.
@@ -69,7 +69,7 @@ pub enum Fault {
 #[derive(Default)]
 pub struct Forge {
     pub pull_requests: Vec<PullRequest>,
-    /// By commit and context.
+    /// Statuses, keyed by commit and context.
     pub statuses: BTreeMap<(Commit, String), Status>,
     /// The texts that the oracle has not read yet.
     pub received: Vec<String>,

@@ -1,4 +1,4 @@
-//! What the forge must show once the faults have ended.
+//! Checks the forge's statuses and comments once all faults have ended.
 
 use std::collections::BTreeSet;
 

@@ -66,7 +66,7 @@ impl World {
         self.expect(self.oracle.runs.iter().filter(|run| !run.is_full).count(), count)
     }
 
-    /// Of the first pull request.
+    /// Asserts the first pull request's summary status.
     fn expect_summary(&mut self, state: StatusState) -> &mut Self {
         let head = self.outside.lock().forge.pull_requests[0].head();
         let found = self.outside.lock().forge.status(head, "signalbox").map(|status| status.state);
@@ -81,7 +81,7 @@ impl World {
 }
 
 #[test]
-fn a_push_runs_only_affected_workspaces() {
+fn push_runs_only_affected_workspaces() {
     world(&[(Net, Auto), (App, Auto)], Independent, &[])
         .after(&[PUSH])
         .expect_runs(Net, &[Applied])
@@ -89,14 +89,14 @@ fn a_push_runs_only_affected_workspaces() {
 }
 
 #[test]
-fn an_old_branch_destroys_nothing() {
+fn stale_branch_plans_no_destroys() {
     net(Auto, &[])
         .after(&[PUSH, Git(Open(Member, 1, &[(Net, B)]))])
         .expect_comment("1 to add, 0 to change, 0 to destroy");
 }
 
 #[test]
-fn a_base_move_or_an_apply_plans_again() {
+fn base_change_or_apply_triggers_replan() {
     net(Manual, &[])
         .after(&[OPEN, PUSH_PROD])
         .expect_plans(1)
@@ -107,7 +107,7 @@ fn a_base_move_or_an_apply_plans_again() {
 }
 
 #[test]
-fn a_conflict_is_not_green() {
+fn merge_conflict_fails_status() {
     net(Manual, &[])
         .after(&[OPEN, Git(Push(&[(Net, B)]))])
         .expect_summary(Failure)
@@ -116,7 +116,7 @@ fn a_conflict_is_not_green() {
 }
 
 #[test]
-fn each_commit_of_a_fork_needs_approval() {
+fn each_fork_commit_needs_approval() {
     net(Manual, &[])
         .after(&[Git(Open(Fork, 0, &[(Net, B)])), User(Net, Replan)])
         .expect_plans(0)
@@ -127,12 +127,12 @@ fn each_commit_of_a_fork_needs_approval() {
 }
 
 #[test]
-fn an_approval_outlasts_a_base_move() {
+fn approval_survives_base_change() {
     net(Manual, &[]).after(&[Git(Open(Fork, 0, &[(Net, B)])), User(Net, Approve), PUSH]).expect_plans(2);
 }
 
 #[test]
-fn a_retried_fork_keeps_weak_credentials() {
+fn fork_retry_uses_restricted_credentials() {
     net(Auto, &[])
         .after(&[
             Git(Open(Fork, 0, &[(Net, B)])),
@@ -154,14 +154,14 @@ fn bots_are_treated_like_forks() {
 }
 
 #[test]
-fn a_trigger_does_not_apply_a_discarded_push() {
+fn trigger_does_not_apply_discarded_push() {
     world(&[(Net, Auto), (App, AutoAndReviewed)], Triggers, &[])
         .after(&[Git(Push(&[(App, A)])), User(App, Discard), PUSH])
         .expect_runs(App, &[DISCARDED, NeedsConfirmation]);
 }
 
 #[test]
-fn a_rejection_lasts_until_the_next_revision() {
+fn rejection_lasts_until_next_revision() {
     net(Manual, &[])
         .after(&[
             PUSH,
@@ -176,7 +176,7 @@ fn a_rejection_lasts_until_the_next_revision() {
 }
 
 #[test]
-fn only_a_reviewed_merge_is_auto_applied() {
+fn only_reviewed_merge_is_auto_applied() {
     net(Reviewed, &[])
         .after(&[OPEN])
         .after(&[Git(Squash(0)), PUSH])
@@ -192,7 +192,7 @@ fn two_merges_between_polls_are_reviewed() {
 }
 
 #[test]
-fn a_rotated_secret_stays_masked() {
+fn rotated_secret_stays_masked() {
     net(Reviewed, &[])
         .after(&[Git(Open(Member, 0, &[(Net, Keyed)]))])
         .after(&[RotateSecret, Git(Merge(0))])
@@ -200,7 +200,7 @@ fn a_rotated_secret_stays_masked() {
 }
 
 #[test]
-fn a_push_applies_in_order() {
+fn push_applies_in_dependency_order() {
     for link in [Triggers, DependsOn] {
         world(&[(Net, Manual), (App, Auto)], link, &[])
             .after(&[PUSH_BOTH, Restart])
@@ -211,7 +211,7 @@ fn a_push_applies_in_order() {
 }
 
 #[test]
-fn a_diamond_runs_each_workspace_once() {
+fn diamond_dependency_runs_each_workspace_once() {
     world(&[(Net, Auto), (Db, Auto), (App, Auto), (Web, Auto)], Triggers, &[])
         .after(&[Git(Push(&[(Net, A), (Web, A)]))])
         .expect_runs(Db, &[Applied])
@@ -220,7 +220,7 @@ fn a_diamond_runs_each_workspace_once() {
 }
 
 #[test]
-fn a_failed_stage_holds_the_rollout() {
+fn upstream_failure_blocks_rollout() {
     for remedy in [User(Net, Retry(0)), User(App, Release)] {
         world(&[(Net, Auto), (App, Auto)], DependsOn, &[])
             .after(&[Fail(Net, Command::Apply), Git(Push(&[(Net, A), (App, A)]))])
@@ -232,7 +232,7 @@ fn a_failed_stage_holds_the_rollout() {
 }
 
 #[test]
-fn a_provisional_failure_does_not_block_the_merge() {
+fn provisional_failure_does_not_block_merge() {
     world(&[(Net, Auto), (App, Auto)], Triggers, &[])
         .after(&[Git(Open(Member, 0, &[(Net, A), (App, NeedsNet)]))])
         .expect_summary(Success)
@@ -240,14 +240,14 @@ fn a_provisional_failure_does_not_block_the_merge() {
 }
 
 #[test]
-fn a_reverted_plan_is_marked_as_outdated() {
+fn reverted_plan_is_marked_outdated() {
     net(Manual, &[])
         .after(&[PUSH, User(Net, Confirm), Git(Revert), Git(Revert)])
         .expect_runs(Net, &[Applied, NeedsConfirmation, Pending]);
 }
 
 #[test]
-fn supersede_discards_an_unconfirmed_plan() {
+fn supersede_discards_unconfirmed_plan() {
     net(Manual, &[Supersede])
         .after(&[PUSH, User(Net, Confirm), Git(Revert), Git(Revert)])
         .expect_runs(Net, &[Applied, DISCARDED, NoChanges]);
@@ -257,21 +257,21 @@ fn supersede_discards_an_unconfirmed_plan() {
 }
 
 #[test]
-fn a_forgotten_tag_starts_no_run() {
+fn late_lower_tag_starts_no_run() {
     prod(Auto)
         .after(&[PUSH_PROD, PUSH_PROD, Git(Tag(2, 0)), Git(Tag(1, 1)), User(Prod, Queue)])
         .expect_runs(Prod, &[Applied, NoChanges]);
 }
 
 #[test]
-fn a_deleted_tag_is_not_rolled_back_unattended() {
+fn rollback_after_tag_deletion_needs_confirmation() {
     prod(Auto)
         .after(&[Git(Tag(9, 0)), PUSH_PROD, Git(Tag(10, 0)), Git(DeleteHighestTag), User(Prod, Queue)])
         .expect_runs(Prod, &[Applied, Applied, NeedsConfirmation]);
 }
 
 #[test]
-fn an_older_commit_needs_confirmation() {
+fn older_commit_needs_confirmation() {
     for rollback in [Git(Rewind), User(Net, Retry(1))] {
         net(Auto, &[])
             .after(&[PUSH, PUSH, rollback])
@@ -280,7 +280,7 @@ fn an_older_commit_needs_confirmation() {
 }
 
 #[test]
-fn a_retry_turns_a_plan_green() {
+fn retry_updates_pull_request_status() {
     net(Auto, &[])
         .after(&[Fail(Net, Command::Plan), OPEN])
         .expect_summary(Failure)
@@ -289,14 +289,14 @@ fn a_retry_turns_a_plan_green() {
 }
 
 #[test]
-fn a_retry_turns_a_push_green() {
+fn retry_updates_push_status() {
     net(Auto, &[])
         .after(&[Fail(Net, Command::Plan), PUSH, User(Net, Retry(0))])
         .expect_runs(Net, &[PlanErrored(Stage::Plan), Applied]);
 }
 
 #[test]
-fn a_new_workspace_plans_open_pull_requests() {
+fn new_workspace_plans_open_pull_requests() {
     net(Manual, &[])
         .after(&[Git(Open(Member, 0, &[(App, A)]))])
         .after(&[Configure(App, Manual)])
@@ -304,7 +304,7 @@ fn a_new_workspace_plans_open_pull_requests() {
 }
 
 #[test]
-fn a_failed_policy_is_named_and_can_be_overridden() {
+fn failed_policy_is_reported_and_overridable() {
     net(Manual, &[Policies])
         .after(&[Git(Open(Member, 0, &[(Net, Forbidden), (Net, Keyed)]))])
         .expect_summary(Failure)
@@ -314,12 +314,12 @@ fn a_failed_policy_is_named_and_can_be_overridden() {
 }
 
 #[test]
-fn a_comment_says_where_a_plan_failed() {
+fn comment_includes_error_location() {
     net(Manual, &[]).after(&[Git(Open(Member, 0, &[(Net, Broken)]))]).expect_comment("broken.tf");
 }
 
 #[test]
-fn adding_a_connection_loses_no_push() {
+fn adding_connection_loses_no_push() {
     net(Auto, &[NoConnection]).after(&[Stop, PUSH, Connect]).expect_runs(Net, &[Applied]);
 }
 
@@ -329,7 +329,7 @@ fn lost_replies_leave_one_comment() {
 }
 
 #[test]
-fn an_outage_does_not_hide_a_rejection_or_a_rollback() {
+fn outage_does_not_hide_rejection_or_rollback() {
     let unpinned = [Inject(Fault::GitDown), User(Net, Queue), Heal];
     net(Manual, &[])
         .after(&[PUSH, PUSH_PROD, Configure(Net, Auto)])
@@ -345,7 +345,7 @@ fn an_outage_does_not_hide_a_rejection_or_a_rollback() {
 }
 
 #[test]
-fn a_lower_tag_of_the_same_commit_does_not_undo_a_retry() {
+fn lower_tag_after_retry_needs_confirmation() {
     prod(Auto)
         .after(&[Git(Tag(2, 0)), PUSH_PROD, Git(Tag(2, 0)), User(Prod, Retry(1)), User(Prod, Confirm)])
         .after(&[Stop, Git(Tag(1, 0)), Git(DeleteHighestTag), Heal])
@@ -353,7 +353,7 @@ fn a_lower_tag_of_the_same_commit_does_not_undo_a_retry() {
 }
 
 #[test]
-fn a_selection_excludes_plans_that_finish_later() {
+fn bulk_confirm_skips_later_plans() {
     world(&[(Net, Manual), (App, Manual)], DependsOn, &[])
         .after(&[PUSH_BOTH, Review, ConfirmReviewed, Restart, ConfirmReviewed])
         .expect_runs(App, &[NeedsConfirmation])
@@ -362,14 +362,14 @@ fn a_selection_excludes_plans_that_finish_later() {
 }
 
 #[test]
-fn a_selection_excludes_an_outdated_plan() {
+fn bulk_confirm_skips_outdated_plan() {
     net(Manual, &[])
         .after(&[PUSH, Review, PUSH, ConfirmReviewed, Review, ConfirmReviewed])
         .expect_runs(Net, &[NeedsConfirmation, Pending]);
 }
 
 #[test]
-fn a_command_waits_for_its_failed_upstream_run() {
+fn bulk_run_waits_for_failed_upstream() {
     world(&[(Net, Auto), (App, Auto)], DependsOn, &[])
         .after(&[Fail(Net, Command::Plan), StartChange])
         .expect_runs(App, &[Pending])
@@ -378,14 +378,14 @@ fn a_command_waits_for_its_failed_upstream_run() {
 }
 
 #[test]
-fn a_corrected_command_discards_the_held_runs_of_the_failed_one() {
+fn new_bulk_run_discards_blocked_runs() {
     world(&[(Net, Auto), (App, Auto)], DependsOn, &[])
         .after(&[Fail(Net, Command::Plan), StartChange, StartChange])
         .expect_runs(App, &[Discarded(Stage::Pending), Applied]);
 }
 
 #[test]
-fn a_retry_of_a_deleted_tag_needs_confirmation() {
+fn deleted_tag_retry_needs_confirmation() {
     prod(Auto)
         .after(&[Fail(Prod, Command::Plan), Git(Tag(9, 0)), Git(Tag(2, 0)), Git(DeleteHighestTag)])
         .after(&[User(Prod, Retry(0))])

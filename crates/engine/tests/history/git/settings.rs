@@ -11,7 +11,7 @@ pub const SECRET: &str = "s3cret";
 pub const FULL_CREDENTIALS: &str = "s3cret-full";
 pub const WEAK_CREDENTIALS: &str = "s3cret-weak";
 
-/// Each has a directory of its name. The first four form a diamond, and `Prod` follows tags.
+/// The test workspaces, each with its own directory. The first four form a dependency diamond, and `Prod` follows tags.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Workspace {
     Net,
@@ -58,7 +58,7 @@ pub enum Feature {
     NoConnection,
 }
 
-/// What a history starts with.
+/// A Git history's configuration.
 #[derive(Debug, Clone)]
 pub struct Settings {
     pub workspaces: BTreeMap<Workspace, Mode>,

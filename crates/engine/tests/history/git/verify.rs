@@ -39,7 +39,7 @@ impl World {
         panic!("{violation}\n{}{statuses}", self.oracle.trace.join("\n"));
     }
 
-    /// Ends all faults, and gives each run what it waits for. The reports must be true before and after that.
+    /// Heals all faults and unblocks every run, checking the forge's reports before and after.
     pub fn recover_and_verify(&mut self) {
         self.crash_after = None;
         self.perform(&[Action::Heal, Action::Resume]).converge();
@@ -57,7 +57,7 @@ impl World {
         self.fail("a run never ends");
     }
 
-    /// Waits until only users have something to do, and the forge shows the truth.
+    /// Waits until all remaining runs need a user, and the forge's reports are accurate.
     pub fn converge(&mut self) -> &mut Self {
         let mut pauses = [1, 1, 1, 2, 4, 8, 16, 32, 1, 1, 64, 1, 1].into_iter();
         while let Err(violation) = self.check_rest() {

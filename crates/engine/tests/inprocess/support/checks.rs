@@ -1,4 +1,4 @@
-//! What has to hold of every history.
+//! Invariants of run journals.
 
 use std::collections::HashMap;
 
@@ -6,7 +6,7 @@ use lifecycle::id::{RunId, WorkspaceId};
 use lifecycle::{Event, Facts, State, step};
 use store::{JournalEntry, Run};
 
-/// The journal of a run is a walk through the table, from the beginning to a state that is final.
+/// Asserts that the journal is a legal path from `Pending` to a final state.
 pub fn assert_legal(run: &Run, journal: &[JournalEntry]) {
     let [created, changes @ ..] = journal else { panic!("{} has no journal", run.id) };
     assert_eq!((created.from, created.to, created.rule), (None, State::Pending, None));
@@ -16,7 +16,7 @@ pub fn assert_legal(run: &Run, journal: &[JournalEntry]) {
         let allows = |facts: Facts, event| {
             step(state, facts, event).is_ok_and(|t| (t.to, Some(t.rule)) == (entry.to, entry.rule))
         };
-        // whoever queued it may have lost the right to apply by then
+        // The run's creator may have lost the apply permission by then.
         let facts = [run.facts, Facts { queued_with_apply_right: false, ..run.facts }];
         let legal = facts.into_iter().any(|facts| Event::all().into_iter().any(|event| allows(facts, event)));
         assert!(legal, "{entry:#?} of {journal:#?}");
@@ -26,7 +26,7 @@ pub fn assert_legal(run: &Run, journal: &[JournalEntry]) {
     assert!(state.is_final(), "{state:?}");
 }
 
-/// At no time did two runs hold a workspace.
+/// Asserts that no two runs ever held a workspace at once.
 pub fn assert_one_holder(runs: &[Run], journal: &[JournalEntry]) {
     let runs: HashMap<RunId, &Run> = runs.iter().map(|run| (run.id, run)).collect();
     let mut holders: HashMap<WorkspaceId, RunId> = HashMap::new();

@@ -1,4 +1,4 @@
-//! An executor in memory, whose executions do what their scripts say and outlive every daemon.
+//! An in-memory executor whose scripted executions survive daemon restarts.
 
 use std::collections::{BTreeMap, HashMap};
 use std::fs;
@@ -14,7 +14,7 @@ use tokio::sync::watch;
 use super::script::{self, End, Interrupted, Script};
 use super::trap::{Action, Point, Sprung, Trap, owner};
 
-/// What every life of the daemon works with: executions by directory, as the contract of [`Executor`] has them.
+/// A fake [`Executor`], shared by all daemons of a test.
 #[derive(Debug)]
 pub struct Scripted {
     inner: Mutex<Inner>,
@@ -27,20 +27,20 @@ struct Inner {
     scripts: HashMap<Stage, Script>,
     own_scripts: HashMap<(RunId, Stage), Script>,
     traps: Vec<Trap>,
-    /// This call from now on is held.
+    /// The number of calls to allow before blocking one.
     hold_in: Option<usize>,
     /// Every call, in order.
     calls: Vec<(Point, Stage)>,
-    /// How many are held by a trap.
+    /// The number of blocked calls.
     held: usize,
-    /// What really started, in order.
+    /// The executions that started, in order.
     started: Vec<(RunId, Stage)>,
     most_at_once: usize,
 }
 
 #[derive(Debug, Default)]
 struct Execution {
-    /// Of the last launch, claimed or not.
+    /// The spec of the last launch, claimed or not.
     spec: Option<Spec>,
     script: Option<Script>,
     starts: u32,
@@ -68,27 +68,27 @@ impl Scripted {
         Self { inner: Mutex::default(), changed: watch::Sender::new(()) }
     }
 
-    /// How the executions of a stage go that have no script of their own; without one all goes well.
+    /// Sets a stage's default script. Without one, executions succeed.
     pub fn script(&self, stage: Stage, script: Script) {
         self.inner().scripts.insert(stage, script);
     }
 
-    /// How this one goes.
+    /// Sets the script for one stage of one run.
     pub fn script_of(&self, run: RunId, stage: Stage, script: Script) {
         self.inner().own_scripts.insert((run, stage), script);
     }
 
-    /// Sets a trap.
+    /// Injects a fault at `point` in `stage`.
     pub fn at(&self, stage: Stage, point: Point, action: Action) {
         self.inner().traps.push(Trap { point, stage, action });
     }
 
-    /// Holds one call: as many as that pass before it.
+    /// Blocks one call, once `after` calls have passed.
     pub fn hold_call(&self, after: usize) {
         self.inner().hold_in = Some(after);
     }
 
-    /// Takes all traps away.
+    /// Removes all traps.
     pub fn disarm(&self) {
         let mut inner = self.inner();
         inner.traps.clear();
@@ -96,7 +96,7 @@ impl Scripted {
         inner.held = 0;
     }
 
-    /// A call that was held goes no further, and its caller is dead: what it was to start is claimed all the same.
+    /// Completes a blocked launch's claim, as an executor that outlived its daemon would.
     pub fn late_claim(&self, run: RunId, stage: Stage) {
         let mut inner = self.inner();
         let directory = inner.directory_of(run, stage);
@@ -106,12 +106,12 @@ impl Scripted {
         self.changed.send_replace(());
     }
 
-    /// Ends an execution as its script says.
+    /// Ends an execution with its scripted outcome.
     pub fn end(&self, run: RunId, stage: Stage) {
         self.finish(run, stage, &How::AsScripted);
     }
 
-    /// Ends an execution in another way than its script says.
+    /// Ends an execution with `end`, overriding its script.
     pub fn end_as(&self, run: RunId, stage: Stage, end: End) {
         let mut inner = self.inner();
         let directory = inner.directory_of(run, stage);
@@ -120,12 +120,12 @@ impl Scripted {
         self.end(run, stage);
     }
 
-    /// The grace period of an interrupt is over.
+    /// Kills an execution, as when its grace period expires.
     pub fn grace_is_over(&self, run: RunId, stage: Stage) {
         self.finish(run, stage, &How::Stopped { killed: true });
     }
 
-    /// Ends whatever runs, as its script says.
+    /// Ends all running executions with their scripted outcomes.
     pub fn end_all(&self) {
         for (run, stage) in self.running() {
             self.end(run, stage);
@@ -140,7 +140,7 @@ impl Scripted {
         self.changed.send_replace(());
     }
 
-    /// What runs now.
+    /// Returns the running executions.
     pub fn running(&self) -> Vec<(RunId, Stage)> {
         let inner = self.inner();
         let running = inner.executions.iter().filter(|(_, execution)| execution.is_running());
@@ -156,12 +156,12 @@ impl Scripted {
         self.inner().started.iter().filter(|(of, _)| *of == run).map(|(_, stage)| *stage).collect()
     }
 
-    /// Whatever started, in order.
+    /// Returns all started executions, in order.
     pub fn all_started(&self) -> Vec<(RunId, Stage)> {
         self.inner().started.clone()
     }
 
-    /// The most executions that ever ran at the same time.
+    /// Returns the peak number of concurrent executions.
     pub fn most_at_once(&self) -> usize {
         self.inner().most_at_once
     }
@@ -173,20 +173,20 @@ impl Scripted {
         execution.map_or((0, 0), |(_, execution)| (execution.interrupts, execution.kills))
     }
 
-    /// What the execution was asked to do.
+    /// Returns the execution's spec.
     pub fn spec(&self, run: RunId, stage: Stage) -> Spec {
         let inner = self.inner();
         inner.executions[&inner.directory_of(run, stage)].spec.clone().expect("it was launched")
     }
 
-    /// What is behind the execution; not started if nobody ever asked for it.
+    /// Returns the execution's status.
     pub fn observed(&self, run: RunId, stage: Stage) -> Observation {
         let inner = self.inner();
         let execution = inner.executions.iter().find(|(directory, _)| owner(directory) == (run, stage));
         execution.map_or(Observation::NotStarted, |(_, execution)| execution.observation())
     }
 
-    /// How many calls there were, of each kind.
+    /// Returns the total number of calls.
     pub fn calls(&self) -> usize {
         self.inner().calls.len()
     }
@@ -207,7 +207,7 @@ impl Scripted {
         !inner.traps.is_empty() || inner.hold_in.is_some()
     }
 
-    /// Is told of every call and every end.
+    /// Subscribes to calls and execution ends.
     pub fn changes(&self) -> watch::Receiver<()> {
         self.changed.subscribe()
     }
@@ -216,7 +216,7 @@ impl Scripted {
         self.inner.lock().unwrap_or_else(std::sync::PoisonError::into_inner)
     }
 
-    /// Where every call comes by.
+    /// Records a call, and applies any matching trap.
     async fn pass(&self, point: Point, directory: &Path) -> Result<(), Error> {
         let sprung = self.inner().pass(point, directory);
         self.changed.send_replace(());
@@ -229,7 +229,7 @@ impl Scripted {
             Some(Sprung::FailForGood) => {
                 Err(Error::Damaged { path: directory.join("claim.json"), why: "as scripted".to_owned() })
             }
-            // without the message and the backtrace, which nobody wants to see
+            // Bypass the panic hook to keep test output clean.
             Some(Sprung::Panic) => std::panic::resume_unwind(Box::new(format!("a fault at {point:?}"))),
             Some(Sprung::First(act)) => {
                 act(self);
@@ -291,7 +291,7 @@ impl Inner {
         Some(sprung)
     }
 
-    /// Starts it, unless it was ever claimed.
+    /// Starts the execution unless it was already claimed.
     fn claim(&mut self, directory: &Path, spec: &Spec) -> Launched {
         let (run, stage) = owner(directory);
         let own = self.own_scripts.get(&(run, stage)).or_else(|| self.scripts.get(&stage)).cloned();
@@ -470,7 +470,7 @@ impl Executor for Scripted {
                         return Ok(execution.observation());
                     }
                 }
-                // the sender lives as long as this executor
+                // The sender lives as long as this executor.
                 let _ = changes.changed().await;
             }
         })

@@ -1,17 +1,17 @@
-//! A database that answers one read at a time.
+//! Blocks database reads, and releases them one at a time.
 
 use std::pin::Pin;
 use std::task::{Context, Waker};
 
 use super::Life;
 
-/// As many as the database has connections for reading.
+/// The size of the store's read pool.
 const READERS: usize = 4;
 
-/// Keeps the daemon from reading anything. While this is there a test must not read either; it may write.
+/// A guard that blocks all database reads, including the test's. Writes still work.
 pub struct HeldReads<'l> {
     life: &'l Life,
-    /// Each has a connection, or is in line for one.
+    /// Reads that each hold or await a connection.
     held: Vec<Pin<Box<dyn Future<Output = ()>>>>,
 }
 
@@ -33,16 +33,16 @@ impl Drop for HeldReads<'_> {
 }
 
 impl HeldReads<'_> {
-    /// Lets one read happen that waits, if any does.
+    /// Releases one waiting read, if any.
     pub fn let_one_read(&mut self) {
         let first = self.held.remove(0);
         self.life.wait("a read is given up", async { drop(first) });
-        // behind whoever waits
+        // Queue up again behind the waiting read.
         self.hold();
         self.settle();
     }
 
-    /// Has everything done that can be done without reading.
+    /// Runs the daemon until only reads remain.
     pub fn settle(&self) {
         self.life.wait("all that can be done without reading", async {
             for _ in 0..3 {
@@ -58,7 +58,7 @@ impl HeldReads<'_> {
         let store = self.life.store().clone();
         let mut read = Box::pin(async move { drop(store.busy_workspaces().await) });
         self.life.wait("a read begins", async {
-            // it is in line from now on, and takes no further step
+            // Poll once to join the connection queue.
             let _ = read.as_mut().poll(&mut Context::from_waker(Waker::noop()));
         });
         self.held.push(read);

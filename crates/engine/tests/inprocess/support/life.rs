@@ -1,4 +1,4 @@
-//! A life of the daemon: an engine with a runtime of its own, in which nothing happens unless a test waits for it.
+//! A test daemon with its own runtime, which runs only while a test waits on it.
 
 use std::cell::RefCell;
 use std::collections::{BTreeSet, HashMap, HashSet};
@@ -19,38 +19,36 @@ use tokio::task::JoinHandle;
 use super::Scripted;
 use crate::rows;
 
-/// How long a life may take by the clock on the wall: a test that waits for something that never happens fails then.
-/// The longest lives take 20 seconds on a busy machine.
+/// The wall-clock timeout of a test daemon. The slowest take 20 seconds on a busy machine.
 const LIMIT: Duration = Duration::from_secs(180);
 
-/// A step of [`Life::advance`]: much shorter than the patience of anything that waits for the database.
+/// The step of [`Life::advance`], which is much shorter than any database timeout.
 const STEP: Duration = Duration::from_millis(500);
 
-/// How long something may take by the clock that stands still.
+/// The timeout of [`Life::reaches_in_time`], in simulated time.
 const PATIENCE: Duration = Duration::from_secs(60);
 
-/// The rows of the table that were recorded.
+/// The transitions that were recorded.
 pub type Rows = Arc<Mutex<BTreeSet<Rule>>>;
 
-/// A daemon that lives. Between two calls of its methods the whole of it stands still.
+/// A running daemon, suspended between calls to its methods.
 ///
-/// Its clock stands still for good, and moves in [`Life::advance`] alone. When this is dropped the daemon is dead as after
-/// `kill -9`: every task is gone at once, wherever it was.
+/// Its clock moves only in [`Life::advance`]. Dropping it is like `kill -9`: all tasks stop immediately.
 pub struct Life {
     runtime: Option<Runtime>,
     engine: Option<Engine>,
-    /// Resolves when the engine can't go on.
+    /// Resolves when the engine stops.
     ended: JoinHandle<()>,
     store: Option<Store>,
     executor: Arc<Scripted>,
     rows: Rows,
     data_dir: PathBuf,
     found: HashMap<RunId, State>,
-    /// The runs that may change: those that were found, and those that were queued.
+    /// The runs that were unfinished at startup or queued since.
     known: RefCell<HashSet<RunId>>,
     commits: RefCell<broadcast::Receiver<Change>>,
     alarm: watch::Receiver<bool>,
-    /// Ends what keeps the clock from moving.
+    /// Dropping this ends the blocking task that keeps the clock paused.
     parked: Option<Sender<()>>,
 }
 
@@ -61,16 +59,16 @@ impl Life {
         let runtime = tokio::runtime::Builder::new_current_thread()
             .enable_all()
             .start_paused(true)
-            // a test that waits for something is told before anything else happens
+            // Poll the test's future between any two tasks.
             .event_interval(1)
-            // one for what is parked, and one for all work on files, which is done in its order then
+            // One thread keeps the clock paused, and the other serializes file I/O.
             .max_blocking_threads(2)
             .build()
             .unwrap();
         let (parked, ended) = channel();
         let (ring, alarm) = watch::channel(false);
-        // tokio moves a paused clock by itself when it has nothing to do, but not while a blocking task runs: the database
-        // has a thread of its own, which tokio does not know of
+        // Tokio auto-advances a paused clock when idle, even while SQLite's own thread is working. A running blocking
+        // task prevents that.
         runtime.spawn_blocking(move || {
             if ended.recv_timeout(LIMIT) == Err(RecvTimeoutError::Timeout) {
                 ring.send_replace(true);
@@ -99,7 +97,7 @@ impl Life {
                 connector: Arc::new(engine::NetworkConnector),
                 hears_since: jiff::Timestamp::UNIX_EPOCH,
             };
-            // connections that are there wait for nothing but their work
+            // Open all connections up front.
             read_on_each_connection(&store).await;
             let (engine, ended) = Engine::start(parts).await.unwrap();
             (store, engine, ended, found, commits)
@@ -122,15 +120,15 @@ impl Life {
         }
     }
 
-    /// Dies, as after `kill -9`.
+    /// Stops the daemon like `kill -9`.
     pub fn die(self) {}
 
-    /// Where the run was when this life began; `None` if it was over, or not there.
+    /// Returns the run's state at startup, or `None` if it was finished or did not exist.
     pub fn found(&self, run: RunId) -> Option<State> {
         self.found.get(&run).copied()
     }
 
-    /// Whether the engine has ended by itself.
+    /// Whether the engine has stopped.
     pub fn has_ended(&self) -> bool {
         self.ended.is_finished()
     }
@@ -143,7 +141,7 @@ impl Life {
         self.store.as_ref().unwrap()
     }
 
-    /// Has the daemon live until the work is done.
+    /// Runs the daemon until `work` completes.
     pub fn wait<T>(&self, what: &str, work: impl Future<Output = T>) -> T {
         let mut alarm = self.alarm.clone();
         let done = self.runtime.as_ref().unwrap().block_on(async {
@@ -156,7 +154,7 @@ impl Life {
         done.unwrap_or_else(|| panic!("waited in vain: {what}\n{}", self.describe()))
     }
 
-    /// Waits until something holds of what executes.
+    /// Waits until the executor satisfies a condition.
     pub fn until(&self, what: &str, holds: impl Fn(&Scripted) -> bool) {
         let mut changes = self.executor.changes();
         self.wait(what, async {
@@ -166,12 +164,12 @@ impl Life {
         });
     }
 
-    /// Waits until a call is held.
+    /// Waits until a trap blocks an executor call.
     pub fn until_held(&self) {
         self.until("a call is held", Scripted::holds);
     }
 
-    /// Waits until a call is held, or else the run is over: false.
+    /// Waits until an executor call is blocked (`true`) or the run finishes (`false`).
     pub fn until_held_or_over(&self, run: RunId) -> bool {
         self.wait("a call is held, or the run is over", async {
             let (mut calls, mut changes) = (self.executor.changes(), self.store().changes());
@@ -190,8 +188,8 @@ impl Life {
         })
     }
 
-    /// Waits for as many changes of runs since the last one was queued, or else since this life began, or since the last
-    /// that was waited for. The daemon stands still right after the last: nobody has done anything because of it.
+    /// Waits for `number` run commits since startup, the last queued run or the last call. Suspends the daemon before
+    /// it reacts to the final commit.
     pub fn after_commits(&self, number: usize) {
         let mut commits = self.commits.borrow_mut();
         self.wait(&format!("{number} changes of runs"), async {
@@ -202,7 +200,7 @@ impl Life {
         });
     }
 
-    /// Waits until the run is in the state. A run that is over in another fails the test.
+    /// Waits until the run reaches `state`. Panics if it finishes in another.
     pub fn reaches(&self, run: RunId, state: State) -> Run {
         let found = self
             .until_run(run, &format!("{run} is {state:?}"), |run| run.state == state || run.state.is_final());
@@ -210,7 +208,7 @@ impl Life {
         found
     }
 
-    /// Waits until the run is over.
+    /// Waits until the run finishes.
     pub fn ends(&self, run: RunId) -> Run {
         self.until_run(run, &format!("{run} is over"), |run| run.state.is_final())
     }
@@ -223,13 +221,13 @@ impl Life {
                 if holds(&now) {
                     return now;
                 }
-                // one that has missed some reads again as well
+                // A lagged receiver also rereads the run.
                 let _ = changes.recv().await;
             }
         })
     }
 
-    /// Has the tasks that are ready do what they can, this many times.
+    /// Yields to ready tasks `number` times.
     pub fn turns(&self, number: usize) {
         self.wait("tasks run", async {
             for _ in 0..number {
@@ -238,8 +236,7 @@ impl Life {
         });
     }
 
-    /// Waits until nothing happens any more without the clock, as far as that can be told. For what has to happen there are
-    /// conditions; this is for what must not.
+    /// Waits until the daemon appears idle. Use this only to assert that something does not happen.
     pub fn quiet(&self) {
         self.wait("nothing happens any more", self.settled());
     }
@@ -268,8 +265,7 @@ impl Life {
         }
     }
 
-    /// Does each kind of work once that the engine waits for: on files, behind all that waits; a write that changes
-    /// nothing, behind all others; and a read on each connection.
+    /// Flushes each queue that the engine waits on: file I/O, the writer and every read connection.
     async fn round(&self) {
         tokio::task::spawn_blocking(|| ()).await.unwrap();
         let nobody = WorkspaceId::from_entropy([0; 16]);
@@ -280,7 +276,7 @@ impl Life {
         }
     }
 
-    /// Moves the clock, in steps, in each of which everything is done that can be.
+    /// Advances the clock in steps, running the daemon until idle after each.
     pub fn advance(&self, time: Duration) {
         self.advance_by(STEP, time);
     }
@@ -301,7 +297,7 @@ impl Life {
         });
     }
 
-    /// Moves the clock until the run is in the state. A run that is over in another fails the test.
+    /// Advances the clock until the run reaches `state`. Panics if it finishes in another.
     pub fn reaches_in_time(&self, run: RunId, state: State) -> Run {
         let begun = self.wait("the time", async { tokio::time::Instant::now() });
         loop {
@@ -315,7 +311,7 @@ impl Life {
         }
     }
 
-    /// Waits until something holds of the world that nobody is told of.
+    /// Polls a condition that has no change notification.
     pub fn until_seen(&self, what: &str, holds: impl Fn() -> bool) {
         self.wait(what, async {
             while !holds() {
@@ -343,7 +339,7 @@ impl Life {
         self.commits.replace(self.store().changes());
         let (engine, user, request) = (self.engine().clone(), user.to_owned(), request.clone());
         let run = self.wait("a run is queued", async {
-            // whoever asked is told a little later, when the daemon may have done more
+            // Return at the commit, because the daemon may have advanced by the time of the response.
             let mut asked = tokio::spawn(async move { engine.queue_run(&user, workspace, &request).await });
             loop {
                 let change = tokio::select! {
@@ -362,14 +358,14 @@ impl Life {
         Ok(run)
     }
 
-    /// Records a run as nobody but the engine does: without the files that it is made with.
+    /// Inserts a run directly into the store, without a settings snapshot.
     pub fn record_new(&self, new: NewRun) -> RunId {
         let run = self.wait("a run is queued", self.store().create_run(new)).unwrap().id;
         self.known.borrow_mut().insert(run);
         run
     }
 
-    /// Does it as `owner`, who may do everything.
+    /// Performs `action` as `owner`.
     pub fn act(&self, run: RunId, action: RunAction) -> Run {
         self.try_act("owner", run, action).unwrap()
     }
@@ -386,12 +382,12 @@ impl Life {
         self.wait("a journal is read", self.store().journal(run)).unwrap()
     }
 
-    /// The rows of the table that the run went through.
+    /// Returns the run's transitions.
     pub fn rules(&self, run: RunId) -> Vec<Rule> {
         self.journal(run).iter().filter_map(|entry| entry.rule).collect()
     }
 
-    /// The run ends in this state, after these rules and no others, and nothing more happens.
+    /// Asserts that the run settles in `state` after exactly these transitions.
     pub fn ends_as(&self, run: RunId, state: State, rules: &[Rule]) -> Run {
         let ended = self.reaches(run, state);
         if !state.is_final() {
@@ -401,13 +397,13 @@ impl Life {
         ended
     }
 
-    /// Takes a changed configuration over.
+    /// Applies a changed configuration.
     pub fn reconfigure(&self, config: Arc<Config>) {
         self.wait("the configuration is changed", async { self.engine().reconfigure(config) });
         self.quiet();
     }
 
-    /// Tells which rows of the table were recorded, if the test is one of a row.
+    /// Collects the recorded transitions, if the test is named after one.
     fn tell_rows(&self) {
         if let (Some(_), Some(runtime), false) =
             (rows::of_this_test(), &self.runtime, std::thread::panicking())
@@ -417,7 +413,7 @@ impl Life {
         }
     }
 
-    /// Everything that is known, for who has to find out why a test failed.
+    /// Dumps the journal and the executor for failure messages.
     fn describe(&self) -> String {
         let journal = self.runtime.as_ref().unwrap().block_on(self.store().journal_after(0, u32::MAX));
         let journal = journal.unwrap_or_default();
@@ -436,8 +432,7 @@ impl Drop for Life {
             self.engine.take();
             self.store.take();
         }
-        // the tasks are gone at once; what a thread is doing to a file at this moment it does to its end, and that is over
-        // when this returns
+        // Drops all tasks, and waits for blocking file operations to finish.
         runtime.shutdown_timeout(LIMIT);
         wait_for_the_dead(&self.data_dir);
     }
@@ -448,8 +443,8 @@ async fn read_on_each_connection(store: &Store) {
     tokio::join!(read(), read(), read(), read());
 }
 
-/// Waits until nothing of an earlier life is left in this process. The database has threads of its own, and what one of
-/// them is about to commit could come after the next life has begun to read, which no other process would ever see.
+/// Waits until the previous daemon has closed its files. Otherwise its database threads could commit after the next
+/// daemon starts, which a real crash rules out.
 fn wait_for_the_dead(data_dir: &Path) {
     let begun = Instant::now();
     let is_open = || {

@@ -1,4 +1,4 @@
-//! What the tests are made of.
+//! Test fixtures and helpers.
 
 mod checks;
 mod executor;
@@ -17,12 +17,12 @@ pub use world::{Shape, World};
 
 use engine::RunRequest;
 
-/// A run as the workspace says.
+/// A run request with the workspace's defaults.
 pub fn plain() -> RunRequest {
     RunRequest::default()
 }
 
-/// A run that needs nobody's confirmation.
+/// A run request with auto-apply.
 pub fn auto() -> RunRequest {
     RunRequest { auto_apply: Some(true), ..RunRequest::default() }
 }

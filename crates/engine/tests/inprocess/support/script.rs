@@ -1,4 +1,4 @@
-//! What the steps of an execution leave behind, as the real ones would.
+//! Scripted executions, which write the same files as real steps.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -13,42 +13,42 @@ use serde_json::{Value, json};
 use source::{StateKept, TakeReport, TakeRequest};
 use store::Digest;
 
-/// How an execution goes.
+/// The behaviour of a scripted execution.
 #[derive(Debug, Clone)]
 pub struct Script {
     pub end: End,
-    /// It ends when a test says so, and not by itself.
+    /// Whether the execution runs until the test ends it.
     pub gated: bool,
-    /// What it does about an interrupt.
+    /// The reaction to an interrupt.
     pub interrupted: Interrupted,
 }
 
-/// How it ends when nobody stops it.
+/// The outcome of an uninterrupted execution.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum End {
     /// A plan has changes, policies pass, an apply succeeds.
     Well,
     /// The plan changes nothing.
     NoChanges,
-    /// Planning failed half-way, and only the plan file says so.
+    /// Planning exits normally, but the plan is marked as errored.
     PlanErrored,
     /// This step exits with 1.
     Fails(&'static str),
     /// A policy of this level fails.
     Objection(EnforcementLevel),
-    /// Its executor dies.
+    /// The executor dies.
     Lost,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Interrupted {
-    /// It ends.
+    /// Stops early.
     Ends,
-    /// It comes to its own end all the same.
+    /// Finishes with its scripted outcome.
     Finishes,
-    /// It goes on, until it is killed.
+    /// Keeps running until killed.
     Ignores,
-    /// It goes on, also when it is killed.
+    /// Keeps running even when killed.
     Survives,
 }
 
@@ -57,28 +57,28 @@ impl Script {
         Self { end, gated: false, interrupted: Interrupted::Ends }
     }
 
-    /// It goes well when a test says so.
+    /// Succeeds when the test ends it.
     pub fn gated() -> Self {
         Self { gated: true, ..Self::ends(End::Well) }
     }
 
-    /// It goes well when a test says so, whatever anybody else says.
+    /// Like [`Self::gated`], but ignores interrupts.
     pub fn stubborn() -> Self {
         Self { interrupted: Interrupted::Ignores, ..Self::gated() }
     }
 
-    /// It does not even end when it is killed.
+    /// Like [`Self::gated`], but ignores interrupts and kills.
     pub fn immortal() -> Self {
         Self { interrupted: Interrupted::Survives, ..Self::gated() }
     }
 
-    /// It comes to its own good end although it is interrupted.
+    /// Like [`Self::gated`], but succeeds when interrupted.
     pub fn undeterred() -> Self {
         Self { interrupted: Interrupted::Finishes, ..Self::gated() }
     }
 }
 
-/// Does what the steps do, up to one that fails. Returns the result as if nobody had stopped it.
+/// Simulates the steps up to the first failure.
 pub fn carry_out(spec: &Spec, end: &End) -> ExecutionResult {
     let mut steps = Vec::new();
     let mut outcome = Outcome::Succeeded;
@@ -105,7 +105,7 @@ pub fn carry_out(spec: &Spec, end: &End) -> ExecutionResult {
     result(spec, outcome, steps)
 }
 
-/// Does what was done until somebody stopped it: everything before its main step, and a part of that.
+/// Simulates an execution that is stopped during its main step.
 pub fn break_off(spec: &Spec, killed: bool) -> ExecutionResult {
     let main = ["terraform plan", "policy-check", "terraform apply", "take-configuration"];
     let name = main.into_iter().find(|main| spec.steps.iter().any(|step| step.name == *main)).unwrap();
@@ -129,7 +129,7 @@ fn result(spec: &Spec, outcome: Outcome, steps: Vec<StepResult>) -> ExecutionRes
     }
 }
 
-/// The result of an execution that was taken back.
+/// Returns the result of a revoked execution.
 pub fn revoked() -> ExecutionResult {
     let spec = Spec::new("", "/");
     ExecutionResult { interrupted: true, ..result(&spec, Outcome::Interrupted, Vec::new()) }
@@ -162,7 +162,7 @@ fn result_of(name: &str, ended: StepEnd) -> StepResult {
     }
 }
 
-/// Why a step must not start: a file that it requires is another one.
+/// Returns an error if a required file is missing or has the wrong digest.
 fn missing(step: &Step) -> Option<String> {
     let other = step.require.iter().find(|required| {
         fs::read(&required.path).map(|bytes| Digest::of(&bytes).to_string()).ok().as_ref()
@@ -171,7 +171,7 @@ fn missing(step: &Step) -> Option<String> {
     Some(format!("{} is not the file that was expected", other.path.display()))
 }
 
-/// Does what the step does; its exit code.
+/// Simulates a step, and returns its exit code.
 fn run(spec: &Spec, step: &Step, end: &End, fails: bool) -> i32 {
     match step.name.as_str() {
         "take-configuration" if !fails => take(Path::new(&step.arguments[1])),
@@ -188,7 +188,7 @@ fn run(spec: &Spec, step: &Step, end: &End, fails: bool) -> i32 {
             fs::write(path, "{}").unwrap();
         }
         "policy-check" if !fails => report(end).write(&step.must_write[0]).unwrap(),
-        // also one that fails has made a part of what it was to make
+        // A failed apply also writes state.
         "terraform apply" => write_state(spec),
         _ => {}
     }
@@ -251,7 +251,7 @@ fn report(end: &End) -> PolicyReport {
     PolicyReport::new(vec![set], Duration::from_millis(1))
 }
 
-/// What terraform does to the state: the next serial of what is there, or a new one.
+/// Creates the state, or increments its serial.
 fn write_state(spec: &Spec) {
     let path = spec.salvage.iter().find(|path| path.ends_with("terraform.tfstate")).unwrap();
     let before: Option<Value> = fs::read(path).ok().map(|bytes| serde_json::from_slice(&bytes).unwrap());

@@ -1,4 +1,4 @@
-//! What a test does to a call of the engine's to its executor.
+//! Fault injection for executor calls.
 
 use std::fmt;
 use std::path::Path;
@@ -9,38 +9,38 @@ use lifecycle::id::RunId;
 
 use super::Scripted;
 
-/// A moment in a call.
+/// An injection point in an executor call.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub enum Point {
-    /// A launch that has claimed nothing yet.
+    /// Before a launch claims the execution.
     Launch,
-    /// A launch that has claimed the execution, and has not said so.
+    /// After the claim, before the launch returns.
     Claimed,
     Attach,
     Wait,
     Settle,
     Revoke,
     Interrupt,
-    /// The interrupt is delivered, and that is not said yet.
+    /// After the interrupt is delivered, before the call returns.
     Interrupted,
     Kill,
-    /// The kill is delivered, and that is not said yet.
+    /// After the kill is delivered, before the call returns.
     Killed,
     Destroy,
 }
 
-/// What happens there.
+/// The fault to inject.
 #[derive(Clone)]
 pub enum Action {
-    /// The call never goes on.
+    /// Block the call forever.
     Hold,
-    /// It fails, this many times, with an error that can pass.
+    /// Fail this many times with a transient error.
     Fail(u32),
-    /// It fails, every time, with an error that can't pass.
+    /// Always fail with a permanent error.
     FailForGood,
-    /// It panics in the caller, this many times.
+    /// Panic this many times.
     Panic(u32),
-    /// Something else happens first, once.
+    /// Run a callback once, then continue.
     First(Arc<dyn Fn(&Scripted) + Send + Sync>),
 }
 
@@ -56,7 +56,7 @@ impl fmt::Debug for Action {
     }
 }
 
-/// The next call that passes the point has the action happen to it.
+/// A fault armed for the next call that reaches `point` in `stage`.
 #[derive(Debug, Clone)]
 pub struct Trap {
     pub point: Point,
@@ -64,7 +64,7 @@ pub struct Trap {
     pub action: Action,
 }
 
-/// What a trap does to one call.
+/// A trap's effect on one call.
 pub enum Sprung {
     Hold,
     Fail,
@@ -74,7 +74,7 @@ pub enum Sprung {
 }
 
 impl Trap {
-    /// What it does to a call that passes; the trap is used up when the second value is true.
+    /// Triggers the trap, and returns its effect and whether it is exhausted.
     pub fn spring(&mut self) -> (Sprung, bool) {
         match &mut self.action {
             Action::Hold => (Sprung::Hold, true),
@@ -92,10 +92,10 @@ impl Trap {
     }
 }
 
-/// Fetching a configuration, which comes before the stages that are executed.
+/// The stage that stands for the configuration fetch.
 pub const FETCH: Stage = Stage::Pending;
 
-/// Whose execution a directory is.
+/// Returns the run and stage of an execution directory.
 pub fn owner(directory: &Path) -> (RunId, Stage) {
     let name = |path: &Path| path.file_name().unwrap().to_str().unwrap().to_owned();
     let stage = name(directory);

@@ -1,4 +1,4 @@
-//! What outlives a daemon: its data, its configuration, and what executes.
+//! The test fixture that outlives a daemon: data, configuration and executions.
 
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
@@ -14,16 +14,16 @@ use tempfile::TempDir;
 use super::{Life, Rows, Scripted};
 use crate::rows;
 
-/// The configuration, as far as tests differ in it.
+/// The settings that vary between tests.
 ///
-/// `owner` may do everything, `operator` has write access to all workspaces, `planner` may plan. The workspace `guarded`
-/// has policies, and that whose name begins with `fetched` takes its configuration from elsewhere.
+/// `owner` has all permissions, `operator` has write access, and `planner` may plan. The workspace `guarded` has
+/// policies, and those named `fetched*` have a Git source.
 #[derive(Debug, Clone)]
 pub struct Shape {
     /// `max_concurrent_runs`.
     pub slots: usize,
     pub workspaces: Vec<String>,
-    /// Of every workspace.
+    /// The auto-apply setting of all workspaces.
     pub auto_apply: bool,
     /// Whether `operator` is in the team that has write access.
     pub operator_writes: bool,
@@ -44,7 +44,7 @@ pub struct World {
     rows: Rows,
 }
 
-/// A test that is named after a row proves nothing if that row was never recorded.
+/// Fails a test that never recorded the transition it is named after.
 impl Drop for World {
     fn drop(&mut self) {
         if let (Some(row), false) = (rows::of_this_test(), std::thread::panicking()) {
@@ -64,20 +64,20 @@ impl World {
             std::fs::create_dir(dir.path().join(name)).unwrap();
         }
         let data = dir.path().join("data");
-        // nothing is set aside for full disks, which takes longer than all that these tests do
+        // Skip the disk space reserve, which is slow to allocate.
         std::fs::create_dir(data.join("reserve")).unwrap();
-        // and neither the tables of the database nor the length of its log are made each time
+        // Skip migrations and write-ahead log preallocation too.
         std::fs::write(data.join("signalbox.db"), empty_database()).unwrap();
         std::fs::File::create(data.join("signalbox.db-wal")).unwrap().set_len(5 << 20).unwrap();
         Self { dir, shape, executor: Arc::new(Scripted::new()), rows: Rows::default() }
     }
 
-    /// Has a daemon live.
+    /// Starts a daemon.
     pub fn live(&self) -> Life {
         self.live_as(&self.shape)
     }
 
-    /// Has a daemon live with another configuration.
+    /// Starts a daemon with a different configuration.
     pub fn live_as(&self, shape: &Shape) -> Life {
         Life::begin(self.executor.clone(), self.rows.clone(), self.config(shape))
     }
@@ -96,24 +96,24 @@ impl World {
         Arc::new(loaded.unwrap_or_else(|mistakes| panic!("{mistakes:?}\n{text}")).config)
     }
 
-    /// Has whoever passes this point of the engine's panic, this many times.
+    /// Makes a fault point panic `times` times.
     pub fn arm(&self, point: &str, times: u32) {
         let faults = self.data_dir().join("faults");
         std::fs::create_dir_all(&faults).unwrap();
         std::fs::write(faults.join(point), times.to_string()).unwrap();
     }
 
-    /// Nobody panics any more.
+    /// Disarms all fault points.
     pub fn disarm(&self) {
         let _ = std::fs::remove_dir_all(self.data_dir().join("faults"));
     }
 
-    /// Whether somebody will still panic there.
+    /// Whether the fault point is still armed.
     pub fn is_armed(&self, point: &str) -> bool {
         self.data_dir().join("faults").join(point).exists()
     }
 
-    /// Nothing of the run executes, each stage of it was started once at most, and nothing is left but what stays.
+    /// Asserts that the run has stopped executing, started no stage twice, and is cleaned up.
     pub fn assert_over(&self, life: &Life, run: RunId) {
         let started = self.executor.started(run);
         let once: BTreeSet<Stage> = started.iter().copied().collect();
@@ -122,7 +122,7 @@ impl World {
         life.until_seen("it is cleaned up after", || self.is_clean(run));
     }
 
-    /// Whether nothing is left of the run but what stays for good.
+    /// Whether the run's temporary files are gone.
     pub fn is_clean(&self, run: RunId) -> bool {
         let root = self.data_dir().join("runs").join(run.to_string());
         let Ok(entries) = std::fs::read_dir(&root) else { return true };
@@ -145,7 +145,7 @@ fn empty_database() -> &'static [u8] {
     })
 }
 
-/// What these tests write need not last.
+/// Returns a temporary directory root, in memory if possible.
 fn fast_disk() -> PathBuf {
     let memory = PathBuf::from("/dev/shm");
     if memory.is_dir() { memory } else { std::env::temp_dir() }
