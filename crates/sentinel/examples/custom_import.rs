@@ -1,4 +1,4 @@
-//! Gives policies an import of one's own: `cargo run -p sentinel --example custom_import`.
+//! Provides a custom import: `cargo run -p sentinel --example custom_import`.
 
 #![allow(clippy::print_stdout, reason = "an example shows what came of it")]
 
@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use sentinel::{Data, Evaluator, HostError, Import, compile};
 
-/// What is known of a release, with a function beside the data.
+/// An import with release data and an `is_frozen` function.
 struct Release {
     data: Data,
 }

@@ -1,4 +1,4 @@
-//! Loads a policy set that lies in no folder, evaluates it and runs its tests: `cargo run -p sentinel --example in_memory_set`.
+//! Loads, evaluates and tests an in-memory policy set: `cargo run -p sentinel --example in_memory_set`.
 
 #![allow(clippy::print_stdout, reason = "an example shows what came of it")]
 
@@ -9,7 +9,7 @@ use sentinel::set::{Files, Inputs, PolicySet};
 use sentinel::testing::{TestOptions, run_tests};
 use sentinel::{Limits, SystemHost};
 
-/// Files by their paths.
+/// File contents by path.
 struct Memory(BTreeMap<&'static str, &'static str>);
 
 impl Files for Memory {

@@ -1,4 +1,4 @@
-//! What can go wrong, and where.
+//! Errors and their source locations.
 
 use std::fmt;
 
@@ -8,17 +8,18 @@ pub(crate) use text::nearest;
 use crate::source::{Position, Source, Span};
 use crate::value::show;
 
-/// The length of a message. It is kept in several places; what a policy raises with a longer one is among
-/// its prints as a whole.
+/// The maximum message length, because messages are stored several times. A longer `error(…)` message appears in full
+/// in the print output.
 const MAX_MESSAGE: usize = 16 << 10;
 
-/// How a note begins that says who called.
+/// The prefix of call-site notes.
 const CALLED: &str = "called at ";
 
-/// How much of a line is kept: a file may be a single one, and a configuration has a place for each source.
+/// The maximum stored length of a source line. A file may be one long line, and a configuration stores a location for
+/// each source.
 const MAX_LINE: usize = 4 << 10;
 
-/// Which limit a policy met.
+/// The limit that a policy exceeded.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Limit {
@@ -26,9 +27,9 @@ pub enum Limit {
     Steps,
     /// Calls or values nested too deep.
     Depth,
-    /// Too many bytes held.
+    /// Too much memory in use.
     Memory,
-    /// Took too long.
+    /// The evaluation timed out.
     Time,
 }
 
@@ -36,36 +37,36 @@ pub enum Limit {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum ErrorKind {
-    /// The text is not of the language's grammar.
+    /// The source cannot be parsed.
     Syntax,
-    /// The text is grammatical but cannot be a policy: `break` outside a loop, an unknown import.
+    /// The source parses but is invalid, such as `break` outside a loop or an unknown import.
     Semantic,
-    /// A configuration file says something that is not possible.
+    /// A configuration file is invalid.
     Config,
-    /// The evaluation came to something that the language calls an error.
+    /// An operation failed during evaluation.
     Runtime,
     /// The policy called `error(…)`.
     Raised,
-    /// A limit was met.
+    /// A resource limit was exceeded.
     Limit(Limit),
-    /// A file that is needed cannot be had.
+    /// A required file is missing, unreadable or invalid.
     File,
     /// A remote source is refused, or cannot be fetched.
     Remote,
-    /// A source leads to where the host has no files: out of a policy set's folder.
+    /// A source path is outside the policy set's directory.
     Outside,
 }
 
-/// Where an error is: the position, and the line for showing it.
+/// An error's location, with the source line for display.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Place {
     /// The position.
     pub position: Position,
-    /// The line it is in.
+    /// The source line.
     pub line: String,
-    /// How many bytes of the line are meant, at least one.
+    /// The number of bytes to highlight, at least one.
     pub length: usize,
-    /// The column as people count, in characters.
+    /// The 1-based column in characters.
     pub(crate) column: usize,
 }
 
@@ -82,7 +83,7 @@ impl Place {
     }
 }
 
-/// An error with its place.
+/// An error with an optional source location.
 #[derive(Debug, Clone, thiserror::Error)]
 #[error("{0}")]
 pub struct Error(Box<Inner>);
@@ -106,7 +107,7 @@ impl fmt::Display for Inner {
 }
 
 impl Error {
-    /// An error without a place.
+    /// Creates an error without a location.
     pub fn new(kind: ErrorKind, message: impl Into<String>) -> Error {
         let mut message = message.into();
         if message.len() > MAX_MESSAGE {
@@ -127,7 +128,7 @@ impl Error {
         Error::new(ErrorKind::Limit(limit), message)
     }
 
-    /// The same error at a place, unless it has one already: the innermost place is the useful one.
+    /// Sets the location unless one is already set, because the innermost is the most useful.
     #[must_use]
     pub fn at(mut self, source: &Source, span: Span) -> Error {
         if self.0.place.is_none() {
@@ -136,21 +137,21 @@ impl Error {
         self
     }
 
-    /// The same error at a place that may be known, unless it has one already.
+    /// Like [`Error::at`], with an optional precomputed location.
     #[must_use]
     pub(crate) fn at_place(mut self, place: Option<&Place>) -> Error {
         self.0.place = self.0.place.or_else(|| place.cloned());
         self
     }
 
-    /// What was expected at the place, in a few words.
+    /// Sets the short label shown at the caret.
     #[must_use]
     pub(crate) fn label(mut self, label: impl Into<String>) -> Error {
         self.0.label = label.into();
         self
     }
 
-    /// The same error with the place that called the code of another file, where it is. The innermost ones are kept.
+    /// Adds a note for a cross-file call site. Only the innermost three are recorded.
     #[must_use]
     pub(crate) fn called_at(self, place: Place) -> Error {
         const MOST: usize = 3;
@@ -167,7 +168,7 @@ impl Error {
         ))
     }
 
-    /// A line that helps.
+    /// Adds a help note.
     #[must_use]
     pub fn note(mut self, note: impl Into<String>) -> Error {
         self.0.notes.push(note.into());
@@ -179,17 +180,17 @@ impl Error {
         self.0.kind
     }
 
-    /// The message without the place.
+    /// The message without the location.
     pub fn message(&self) -> &str {
         &self.0.message
     }
 
-    /// The place.
+    /// The source location, if known.
     pub fn place(&self) -> Option<&Place> {
         self.0.place.as_ref()
     }
 
-    /// Lines that help.
+    /// The help notes.
     pub fn notes(&self) -> &[String] {
         &self.0.notes
     }
@@ -204,10 +205,10 @@ impl Error {
         self
     }
 
-    /// The error as a compiler shows it: file, line and column, the line with a caret, the notes.
+    /// Renders a compiler-style diagnostic: the location, the source line with a caret, and notes.
     pub fn render(&self) -> String {
         let title = Level::ERROR.primary_title(&self.0.message);
-        // of a long line only the start is kept, and there is nothing to point at behind it
+        // Long lines are truncated, so omit the snippet if the column is past the end.
         let shown = |place: &&Place| place.position.column <= MAX_LINE;
         let Some(place) = self.0.place.as_ref().filter(shown) else {
             let mut text = format!("error: {}", self.0.message);

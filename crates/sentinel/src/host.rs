@@ -1,30 +1,29 @@
-//! What the application gives to policies: a clock, HTTP if it wants to, and imports of its own.
+//! Services that the host application provides to policies: a clock, optional HTTP and custom imports.
 
 use std::collections::BTreeMap;
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use crate::value::Data;
 
-/// Why the application could not do what was asked of it: an error of any type, or words (`"…".into()`). What it says
-/// becomes a part of the [`Error`](crate::Error) with which the policy ends.
+/// An error from the host application; strings convert with `.into()`. Its message is included in the
+/// [`Error`](crate::Error) that ends the policy.
 pub type HostError = Box<dyn std::error::Error + Send + Sync>;
 
-/// The outside world. The crate does no input or output of its own.
+/// Provides the clock and network. The evaluator performs no I/O itself.
 pub trait Host: Send + Sync {
-    /// The moment of the evaluation, in nanoseconds since 1970. Asked once for an evaluation.
+    /// Returns the current time in nanoseconds since the Unix epoch. Called at most once per evaluation.
     fn now(&self) -> i128;
 
-    /// Sends an HTTP request for the `http` import. The default refuses: a policy is tenants' code,
-    /// and reaches the network only when the application allows the host it names.
+    /// Sends a request for the `http` import. The default rejects all requests: policies are untrusted, so the
+    /// application must allow each host.
     ///
-    /// Redirects (at most ten), retries and the timeout are the application's to do; the request says
-    /// how many and how long.
+    /// Implementations follow up to ten redirects, and apply the request's retries and timeout.
     fn http(&self, request: &HttpRequest) -> Result<HttpResponse, HostError> {
         Err(format!("requests to {} are not allowed: http is off for this policy set", request.url).into())
     }
 }
 
-/// A request of the `http` import.
+/// A request sent by the `http` import.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct HttpRequest {
     /// `GET` or `POST`.
@@ -35,9 +34,9 @@ pub struct HttpRequest {
     pub headers: BTreeMap<String, String>,
     /// The body, if one is set.
     pub body: Option<String>,
-    /// Seconds for one attempt, at most 30.
+    /// The timeout per attempt in seconds, at most 30.
     pub timeout: u64,
-    /// Attempts after the first, at most 10; after a 5xx other than 501, or a timeout.
+    /// The number of retries after a timeout or a 5xx status other than 501, at most 10.
     pub retries: u64,
     /// Whether the certificate is verified.
     pub verify_certificate: bool,
@@ -45,29 +44,29 @@ pub struct HttpRequest {
     pub proxy: Option<String>,
 }
 
-/// An answer to a request of the `http` import.
+/// The response to an [`HttpRequest`].
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct HttpResponse {
-    /// The status of the last answer, after redirects.
+    /// The final status code, after redirects.
     pub status: u16,
-    /// Headers by name, in whichever case; the values of one that is repeated, with `, ` between them.
+    /// Headers by name, in any case. Repeated values are joined with `, `.
     pub headers: BTreeMap<String, String>,
     /// The body.
     pub body: Vec<u8>,
 }
 
-/// An import that the application gives: data, and functions over data.
+/// A custom import, with data and functions supplied by the application.
 pub trait Import: Send + Sync {
-    /// The members that are data: a map. It is asked for again and again, so it should be made once.
+    /// Returns the import's fields as a map. Called repeatedly, so implementations should cache it.
     fn data(&self) -> &Data;
 
-    /// Whether it has a function of this name. It is asked when a policy names a member that its data lacks.
+    /// Whether the import has this function. Called when a policy accesses a member that is not in the data.
     fn has_function(&self, name: &str) -> bool {
         let _ = name;
         false
     }
 
-    /// Calls one of its functions. An error ends the policy.
+    /// Calls a function of the import. An error aborts the policy.
     fn call(&self, function: &str, args: &[Data]) -> Result<Data, HostError> {
         let _ = args;
         Err(format!("there is no function `{function}`").into())
@@ -81,7 +80,7 @@ impl Import for Data {
     }
 }
 
-/// A host with a fixed time and without network: for tests.
+/// A test host with a fixed clock and no network access.
 #[derive(Debug, Clone, Copy)]
 pub struct FixedHost {
     /// Nanoseconds since 1970.
@@ -94,7 +93,7 @@ impl Host for FixedHost {
     }
 }
 
-/// A host with the system's time and without network.
+/// A host with the system clock and no network access.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct SystemHost;
 

@@ -1,14 +1,13 @@
 //! Sentinel, HashiCorp's policy language: an independent implementation from its public specification.
 //!
-//! Policies that were written for the reference implementation run as they are: the language, its
-//! standard imports, the Terraform imports, configuration files, tests, the formatter. The crate can be
-//! used on its own; it knows nothing of servers and runs.
+//! Policies written for HashiCorp's implementation run unchanged. The crate covers the language, the standard and
+//! Terraform imports, configuration files, tests and the formatter. It can be used without Signalbox.
 //!
 //! ```
 //! use sentinel::terraform::{Documents, imports};
 //! use sentinel::{Evaluator, compile};
 //!
-//! // compiled once, shared by threads and runs
+//! // Compile once, then share between threads and runs.
 //! let policy = compile("small.sentinel", r#"
 //!     import "tfplan/v2" as tfplan
 //!
@@ -18,7 +17,7 @@
 //!     main = rule { all servers as _, s { s.change.after.size is "small" } }
 //! "#).unwrap();
 //!
-//! // what `terraform show -json` printed
+//! // The output of `terraform show -json`.
 //! let plan = serde_json::from_str(r#"{"resource_changes": [{"address": "cloud_server.a",
 //!     "type": "cloud_server", "change": {"actions": ["create"], "after": {"size": "big"}}}]}"#).unwrap();
 //! let imports = imports(&Documents { plan, schemas: None, run: None });
@@ -37,7 +36,7 @@
 //! ");
 //! ```
 //!
-//! # The way of a policy
+//! # Overview
 //!
 //! ```text
 //!  text ── lexer ── parser ── lowering ──▶ Policy ───────────┐
@@ -45,57 +44,50 @@
 //!  plan JSON ── derivation, when asked ──▶ Import ─────────┘                  (outcome, trace)
 //! ```
 //!
-//! - [`compile`] and [`Evaluator`] are the core: one policy. [`format()`] formats.
-//! - [`terraform`]: the imports that policies of Terraform have, made of a plan, and their mocks.
-//! - [`set`]: a folder with a `sentinel.hcl`, loaded once, evaluated for every run, with the log and the JSON of a policy check.
+//! - [`compile`] and [`Evaluator`] run a single policy. [`format()`] formats source code.
+//! - [`terraform`] derives the Terraform imports and their mocks from a plan.
+//! - [`set`] loads a directory with a `sentinel.hcl` once, evaluates it for each run, and renders logs and JSON.
 //! - [`testing`] runs `test/<policy>/*.{hcl,json}`.
-//! - Everything from outside comes through traits: [`Files`](set::Files), [`Host`] (clock and HTTP), [`Import`].
-//!   [`DirFiles`](set::DirFiles) and [`SystemHost`] are for those who want the disk and the system's clock, and
-//!   [`LocalFiles`](set::LocalFiles) for a person's own files; nothing else in the crate touches any of these, except that a `timezone` that is configured for the `time` import
-//!   is looked up in the system's time zone database.
+//! - All I/O goes through [`Files`](set::Files), [`Host`] (clock and HTTP) and [`Import`]. [`DirFiles`](set::DirFiles),
+//!   [`LocalFiles`](set::LocalFiles) and [`SystemHost`] use the disk and system clock. The only exception is the `time`
+//!   import's `timezone` setting, which reads the system's time zone database.
 //!
 //! # Invariants
 //!
-//! - An evaluation ends: steps, depth, memory and time are limited ([`Limits`]). A policy that meets a
-//!   limit, fails with an error or ends undefined has not passed ([`Outcome::passed`]).
-//! - Work and memory count before they are made: whatever makes or looks at something whose size an argument
-//!   decides asks the meter first (`limits.rs` has what for), so that no single call, and no call that is
-//!   repeated, goes on beyond a limit. Strings are counted by their bytes, collections by their elements, the
-//!   handles of collections by how many there are at a time, the stack by its segments. What an application
-//!   gives (parameters, plans) is not counted, what a policy makes of it is. What the process takes is at most
-//!   a few times the limit of memory.
-//! - What an evaluation leaves behind has an end: errors repeat an excerpt of a value, the trace has each
-//!   rule once, values that are too large for a log are named as such.
-//! - The same input gives the same output: maps are walked in the order of their keys, `time.now` is
-//!   one moment.
-//! - [`Policy`], [`Data`], [`Environment`] and [`PolicySet`](set::PolicySet) never change and are shared without copying.
-//!   What a policy changes is its own: data is copied piece by piece when it is first written.
-//! - Files outside of the set's root are never read, unless the [`Files`](set::Files) say otherwise; remote sources are fetched over https only and
-//!   must have the sum that the configuration names, unless the [`Files`](set::Files) take others; programs (plugins) are not run.
-//! - No unsafe code, no recursion without a look at the stack (`stack.rs`): neither deep nesting in a text nor deep
-//!   values or endless recursion in a policy bring the process down.
+//! - Evaluation terminates: [`Limits`] bounds steps, depth, memory and time. A policy that exceeds a limit, raises an
+//!   error or is undefined does not pass ([`Outcome::passed`]).
+//! - Input-dependent work and allocations are metered in advance (`limits.rs`), so neither one call nor repeated calls
+//!   can overshoot a limit. The meter counts string bytes, collection elements, live handles and stack segments. Host
+//!   data, such as parameters and plans, is free; values derived from it are not. Process memory stays within a small
+//!   multiple of the limit.
+//! - Output is bounded: errors quote excerpts, the trace lists each rule once, and oversized values become
+//!   placeholders.
+//! - Evaluation is deterministic: maps iterate in key order, and `time.now` is constant.
+//! - [`Policy`], [`Data`], [`Environment`] and [`PolicySet`](set::PolicySet) are immutable during evaluation, and
+//!   shared without copying. A policy's writes are private and copy-on-write.
+//! - Unless the [`Files`](set::Files) implementation allows more, reads are confined to the set's root, and remote
+//!   sources need HTTPS and a matching checksum. Plugins are never executed.
+//! - There is no unsafe code, and all recursion checks the stack (`stack.rs`). Deeply nested source, deep values and
+//!   infinite recursion cannot crash the process.
 //!
 //! # Failure modes
 //!
-//! - A file that is not a regular file or too large, a configuration that has more members or blocks than
-//!   people write: an error, before it costs anything.
-//! - A text that cannot be compiled: [`Error`] of the kinds `Syntax` and `Semantic`, with file, line,
-//!   column and a rendering with a caret ([`Error::render`]).
-//! - A configuration that means nothing: kind `Config`, with its place.
-//! - A source that cannot be had: the policies that import it end with the error, others are not
-//!   disturbed.
-//! - A failure while evaluating: [`Outcome::Errored`], with the place of the innermost expression and,
-//!   when an undefined value was the cause, where that came into being.
+//! - Non-regular or oversized files, and configurations with too many members or blocks, are rejected early.
+//! - Invalid source gives a `Syntax` or `Semantic` [`Error`] with a file, line and column; see [`Error::render`].
+//! - An invalid configuration gives a `Config` error with its location.
+//! - A source that cannot be loaded fails only the policies that import it.
+//! - A runtime failure gives [`Outcome::Errored`], with the innermost expression's location and the origin of any
+//!   `undefined` that caused it.
 //!
 //! # Features
 //!
-//! Both are on unless they are switched off: `set` for [`set`] and [`testing`] (HCL, checksums), `time` for the import `time` (time zones).
+//! Both are enabled by default. `set` provides [`set`] and [`testing`] (HCL, checksums). `time` provides the `time`
+//! import (time zones).
 //!
-//! # Where the documents leave a question open
+//! # Unspecified behaviour
 //!
-//! The answers, with their reasons, stand beside the tests in `tests/integration/language`. The rule is: a question
-//! that makes no sense, and that they do not answer, is an error, because every other answer could let a
-//! policy pass by accident.
+//! The tests in `tests/integration/language` document each choice. A meaningless operation that the specification does
+//! not define is an error, because any other result could let a policy pass by accident.
 
 #![forbid(unsafe_code)]
 #![cfg_attr(not(feature = "set"), allow(dead_code, reason = "what only policy sets need"))]

@@ -1,5 +1,5 @@
-//! Limits: policies are tenants' code, so their steps, depth, memory and time are bounded. A policy
-//! that meets a limit ends as an error, never as passed.
+//! Bounds the steps, depth, memory and time of untrusted policies. A policy that exceeds a limit ends with an error,
+//! and never passes.
 
 use std::cell::Cell;
 use std::time::{Duration, Instant};
@@ -9,20 +9,19 @@ use crate::stack;
 use crate::value::cell::{self, Counted};
 use crate::value::{Key, STRING};
 
-/// How much one evaluation of one policy may use.
+/// Resource limits for one policy evaluation.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Limits {
-    /// Evaluation steps: about one for each operator, call or element looked at.
+    /// The maximum number of steps: about one per operator, call or visited element.
     pub steps: u64,
-    /// Nested calls of functions and rules.
+    /// The maximum call depth of functions and rules.
     pub depth: u32,
-    /// Bytes that the policy holds at one time: its values, what it printed, what calls and loops need for
-    /// themselves. What is gone again does not count.
+    /// The maximum live memory in bytes, including values, print output, and call and loop overhead.
     pub memory: u64,
-    /// Time from start to end.
+    /// The maximum wall-clock time.
     pub time: Duration,
-    /// The moment after which nothing goes on or begins: for several evaluations that have a time together.
+    /// An absolute deadline, which lets several evaluations share a time budget.
     pub until: Option<Instant>,
 }
 
@@ -39,55 +38,55 @@ impl Default for Limits {
 }
 
 impl Limits {
-    /// The same with so many steps.
+    /// Sets the step limit.
     #[must_use]
     pub const fn with_steps(self, steps: u64) -> Self {
         Self { steps, ..self }
     }
 
-    /// The same with so many nested calls.
+    /// Sets the call depth limit.
     #[must_use]
     pub const fn with_depth(self, depth: u32) -> Self {
         Self { depth, ..self }
     }
 
-    /// The same with so many bytes.
+    /// Sets the memory limit in bytes.
     #[must_use]
     pub const fn with_memory(self, memory: u64) -> Self {
         Self { memory, ..self }
     }
 
-    /// The same with so much time.
+    /// Sets the time limit.
     #[must_use]
     pub const fn with_time(self, time: Duration) -> Self {
         Self { time, ..self }
     }
 
-    /// The same with this last moment.
+    /// Sets the absolute deadline.
     #[must_use]
     pub const fn with_until(self, until: Option<Instant>) -> Self {
         Self { until, ..self }
     }
 }
 
-/// Bytes that are compared, searched or copied in a step, and those that are read in one.
+/// The number of bytes compared, searched or copied per step.
 const SCANNED: usize = 64;
 const READ: usize = 16;
 
-/// How many keys a key is compared with until it is found.
+/// The assumed number of key comparisons per map lookup.
 const COMPARED: usize = 16;
 
-/// Steps between two looks at the clock.
+/// The number of steps between deadline checks.
 const CHUNK: u64 = 4096;
 
-/// What one evaluation has used so far.
+/// Tracks one evaluation's resource usage.
 pub(crate) struct Meter {
-    /// Steps left until the clock is looked at.
+    /// Steps remaining until the next deadline check.
     chunk: Cell<u64>,
     steps_left: Cell<u64>,
     depth: Cell<u32>,
     deadline: Option<Instant>,
-    /// The bytes of values that were there before.
+    /// The baseline of live bytes, which is not charged to the policy.
     before: Cell<usize>,
     limits: Limits,
 }
@@ -96,7 +95,7 @@ impl Meter {
     pub(crate) fn new(limits: Limits) -> Meter {
         let now = Instant::now();
         let deadline = now.checked_add(limits.time).into_iter().chain(limits.until).min();
-        // whoever comes too late looks at the clock first
+        // If the deadline has already passed, fail on the first step.
         let chunk =
             if deadline.is_some_and(|deadline| deadline <= now) { 0 } else { CHUNK.min(limits.steps) };
         Meter {
@@ -121,7 +120,7 @@ impl Meter {
         }
     }
 
-    /// Counts the steps of work whose size is known.
+    /// Charges `count` steps.
     pub(crate) fn steps(&self, count: usize) -> Result<(), Error> {
         let count = count as u64;
         match self.chunk.get().checked_sub(count) {
@@ -157,7 +156,7 @@ impl Meter {
         self.room(0)
     }
 
-    /// Counts a look at bytes as fast as memory gives them: comparing, searching, copying.
+    /// Charges for comparing, searching or copying bytes.
     #[inline]
     pub(crate) fn scan(&self, bytes: usize) -> Result<(), Error> {
         match bytes / SCANNED {
@@ -166,12 +165,12 @@ impl Meter {
         }
     }
 
-    /// Counts a look at text character by character.
+    /// Charges for processing text character by character.
     pub(crate) fn read(&self, bytes: usize) -> Result<(), Error> {
         self.steps(bytes / READ)
     }
 
-    /// Counts a look for a key in a map: it is compared with the keys on the way to its place.
+    /// Charges for the key comparisons of a map lookup.
     #[inline]
     pub(crate) fn look_up(&self, key: &Key) -> Result<(), Error> {
         match key {
@@ -180,27 +179,28 @@ impl Meter {
         }
     }
 
-    /// Counts a string that is about to be made.
+    /// Charges for a string before it is allocated.
     pub(crate) fn text(&self, length: usize) -> Result<(), Error> {
         self.texts(1, length)
     }
 
-    /// Counts strings that are about to be made, with their length together.
+    /// Charges for `count` strings totalling `length` bytes before they are allocated.
     pub(crate) fn texts(&self, count: usize, length: usize) -> Result<(), Error> {
         self.scan(length)?;
         self.room(count.saturating_mul(STRING).saturating_add(length))
     }
 
-    /// Counts elements that are about to be made, each of so many bytes.
+    /// Charges for `count` elements of `size` bytes before they are allocated.
     pub(crate) fn items(&self, count: usize, size: usize) -> Result<(), Error> {
         self.steps(count)?;
         self.room(count.saturating_mul(size))
     }
 
-    /// Whether so many bytes more may be held. What is made of them counts by itself, as long as it is there.
+    /// Checks that `bytes` more fit within the memory limit. Reserves nothing: values account for themselves once
+    /// allocated.
     #[inline]
     pub(crate) fn room(&self, bytes: usize) -> Result<(), Error> {
-        // more may be gone than was made, since others may drop here what they made
+        // This can be negative if data from another thread is dropped here.
         let held = cell::live().wrapping_sub(self.before.get()) as isize;
         match (held.max(0) as u64).saturating_add(bytes as u64) <= self.limits.memory {
             true => Ok(()),
@@ -208,13 +208,13 @@ impl Meter {
         }
     }
 
-    /// Counts what is no value as held, as long as the result is there.
+    /// Reserves memory for a non-value allocation until the guard is dropped.
     pub(crate) fn hold(&self, bytes: usize) -> Result<Counted, Error> {
         self.room(bytes)?;
         Ok(Counted::new(bytes))
     }
 
-    /// Asks the application for what belongs to it: values that it makes meanwhile are not the policy's.
+    /// Calls into the host without charging its allocations to the policy.
     pub(crate) fn apart<T>(&self, ask: impl FnOnce() -> T) -> T {
         let before = cell::live();
         let given = ask();
@@ -222,7 +222,7 @@ impl Meter {
         given
     }
 
-    /// Goes a level deeper on the stack, which counts as memory while it has to be made larger.
+    /// Runs a closure, growing the stack if needed. A new segment counts against the memory limit.
     pub(crate) fn deeper<T>(&self, run: impl FnOnce() -> Result<T, Error>) -> Result<T, Error> {
         if !stack::is_short() {
             return run();
@@ -238,7 +238,7 @@ impl Meter {
             .note("keep only the values to report, and not the data that contains them")
     }
 
-    /// Goes one call deeper.
+    /// Increments the call depth, enforcing its limit.
     pub(crate) fn enter(&self) -> Result<(), Error> {
         let depth = self.depth.get() + 1;
         if depth > self.limits.depth {
@@ -251,7 +251,7 @@ impl Meter {
         Ok(())
     }
 
-    /// Comes back from a call.
+    /// Decrements the call depth.
     pub(crate) fn leave(&self) {
         self.depth.set(self.depth.get() - 1);
     }
@@ -262,7 +262,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn exactly_the_allowed_steps_may_be_taken() {
+    fn step_limit_is_exact() {
         let meter = Meter::new(Limits { steps: 10_000, ..Limits::default() });
         for _ in 0..10_000 {
             meter.step().unwrap();
@@ -271,13 +271,13 @@ mod tests {
     }
 
     #[test]
-    fn what_begins_when_the_time_of_all_is_over_takes_no_step() {
+    fn expired_deadline_fails_first_step() {
         let meter = Meter::new(Limits { until: Some(Instant::now()), ..Limits::default() });
         assert_eq!(meter.step().unwrap_err().message(), "there was no time left for the policy");
     }
 
     #[test]
-    fn work_of_known_size_counts_as_that_many_steps() {
+    fn bulk_steps_count_toward_limit() {
         let meter = Meter::new(Limits { steps: 10_000, ..Limits::default() });
         meter.steps(9_999).unwrap();
         meter.step().unwrap();

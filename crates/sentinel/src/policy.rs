@@ -12,17 +12,17 @@ use crate::limits::Limits;
 use crate::redact::Secrets;
 use crate::value::{Data, show};
 
-/// How a policy ended.
+/// The result of a policy.
 #[derive(Debug, Clone)]
 pub enum Outcome {
-    /// `main` is true, or a value that means that nothing is wrong: 0, an empty string, list or map.
+    /// `main` is true, zero, or an empty string, list or map.
     Passed(Data),
-    /// `main` is false, or a value that says what is wrong.
+    /// `main` is false, non-zero or non-empty.
     Failed(Data),
-    /// `main` is undefined: a failure. The error has the place where the undefined came into being, and why it did if
-    /// that is not to be seen there.
+    /// `main` is undefined, which counts as a failure. The error gives the value's origin and, if not obvious, its
+    /// cause.
     Undefined(Error),
-    /// The evaluation could not come to an end, or a limit was met: a failure.
+    /// An error or exceeded limit stopped the evaluation, which counts as a failure.
     Errored(Error),
 }
 
@@ -40,7 +40,7 @@ impl Outcome {
         }
     }
 
-    /// What to tell when the policy neither passed nor failed by its own decision.
+    /// Returns the error of an undefined or errored outcome.
     pub fn error(&self) -> Option<&Error> {
         match self {
             Outcome::Errored(error) | Outcome::Undefined(error) => Some(error),
@@ -49,19 +49,19 @@ impl Outcome {
     }
 }
 
-/// An evaluation of a policy: its outcome, and what it left behind.
+/// The outcome and trace of a policy evaluation.
 #[derive(Debug, Clone)]
 #[non_exhaustive]
 pub struct Evaluation {
-    /// How it ended.
+    /// The policy's result.
     pub outcome: Outcome,
-    /// Rules with their values, prints, the description.
+    /// The rule values, print output and description.
     pub trace: Trace,
-    /// How long it took.
+    /// The elapsed time.
     pub duration: Duration,
 }
 
-/// Evaluates policies: what they import and see, the values of their parameters, and what they may use.
+/// Evaluates policies with the configured imports, parameters and resource limits.
 ///
 /// ```
 /// use sentinel::{Evaluator, compile};
@@ -91,47 +91,47 @@ impl Default for Evaluator<'_> {
 }
 
 impl<'h> Evaluator<'h> {
-    /// With the standard imports, the usual limits and the system's clock, and without a network.
+    /// Creates an evaluator with the standard imports, default limits, the system clock and no network access.
     pub fn new() -> Self {
         Self::default()
     }
 
-    /// What policies can import and see, instead of all that was said before.
+    /// Replaces the environment, including any imports added earlier.
     pub fn environment(mut self, environment: Environment) -> Self {
         self.environment = environment;
         self
     }
 
-    /// An import.
+    /// Adds an import.
     pub fn import(mut self, name: impl Into<String>, import: Arc<dyn Import>) -> Self {
         self.environment.set_import(name, import);
         self
     }
 
-    /// Several imports, such as [`crate::terraform::imports`].
+    /// Adds several imports, such as [`crate::terraform::imports`].
     pub fn imports(self, imports: impl IntoIterator<Item = (String, Arc<dyn Import>)>) -> Self {
         imports.into_iter().fold(self, |evaluator, (name, import)| evaluator.import(name, import))
     }
 
-    /// The value of a parameter.
+    /// Sets a parameter.
     pub fn param(mut self, name: impl Into<String>, value: impl Into<Data>) -> Self {
         self.params.insert(name.into(), value.into());
         self
     }
 
-    /// The values of several parameters.
+    /// Sets several parameters.
     pub fn params(mut self, params: impl IntoIterator<Item = (String, Data)>) -> Self {
         self.params.extend(params);
         self
     }
 
-    /// How much one evaluation may use.
+    /// Sets the resource limits per evaluation.
     pub fn limits(mut self, limits: Limits) -> Self {
         self.limits = limits;
         self
     }
 
-    /// The clock, and the network.
+    /// Sets the host, which provides the clock and network.
     pub fn host(mut self, host: &'h dyn Host) -> Self {
         self.host = host;
         self
@@ -170,7 +170,7 @@ pub(crate) fn evaluate(
     evaluation.masked(&Secrets::new(evaluated.credentials))
 }
 
-/// A value of `main` as the log and the JSON carry it.
+/// Replaces a value that is too large to report with a placeholder.
 fn shown(value: Data) -> Data {
     match show::size(&value, show::SHOWABLE) {
         Some(_) => value,
@@ -178,7 +178,7 @@ fn shown(value: Data) -> Data {
     }
 }
 
-/// Whether a value of `main` lets a policy pass; `None` for one that is not a result.
+/// Whether this value of `main` passes, or `None` for null and undefined.
 fn passes(value: &Data) -> Option<bool> {
     Some(match value {
         Data::Bool(value) => *value,

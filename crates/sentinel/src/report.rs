@@ -1,4 +1,4 @@
-//! An evaluation as people and programs read it.
+//! Renders evaluations as text and JSON.
 
 use std::fmt::Write;
 
@@ -11,7 +11,7 @@ use crate::redact::Secrets;
 use crate::value::{Data, show};
 
 impl Evaluation {
-    /// The evaluation as JSON: its result, the error, and the trace in the form of the reference.
+    /// Renders the result, error and trace in the Sentinel CLI's JSON format.
     pub fn json(&self) -> Json {
         let error = self.outcome.error();
         json!({
@@ -22,12 +22,12 @@ impl Evaluation {
         })
     }
 
-    /// The evaluation as people read it: the result, the error, the prints, the trace of the rules.
+    /// Renders the result, error, print output and rule trace as text.
     pub fn text(&self) -> String {
         format!("Result: {}\n{}", self.outcome.passed(), self.trace_text())
     }
 
-    /// What [`text`](Self::text) has below the result, each part behind an empty line.
+    /// Renders [`text`](Self::text) without the result line. A blank line precedes each section.
     pub fn trace_text(&self) -> String {
         let mut out = String::new();
         if !self.trace.description.is_empty() {
@@ -46,7 +46,7 @@ impl Evaluation {
         out
     }
 
-    /// The same with sensitive values masked.
+    /// Masks sensitive values in the outcome and trace.
     #[must_use]
     pub fn masked(mut self, secrets: &Secrets) -> Evaluation {
         if secrets.is_empty() {
@@ -73,7 +73,7 @@ fn indented(text: &str, indent: usize) -> String {
     lines.collect::<Vec<_>>().join("\n")
 }
 
-/// The rules with their values as the log of a policy check shows them, `main` first.
+/// Renders rules and their values for a policy check log, with `main` first.
 pub fn rules_text(rules: &[RuleTrace]) -> String {
     let mut out = String::new();
     let (main, others): (Vec<_>, Vec<_>) = rules.iter().partition(|rule| rule.ident == "main");
@@ -90,7 +90,7 @@ pub fn rules_text(rules: &[RuleTrace]) -> String {
     out
 }
 
-/// Data over several lines, as far as it is nested.
+/// Pretty-prints data with one element per line.
 fn pretty(data: &Data, depth: usize) -> String {
     let pad = "  ".repeat(depth + 1);
     let end = "  ".repeat(depth);

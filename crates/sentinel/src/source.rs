@@ -1,4 +1,4 @@
-//! Source texts and places in them.
+//! Source files, spans and positions.
 
 use std::sync::OnceLock;
 
@@ -20,10 +20,10 @@ impl Span {
     }
 }
 
-/// A place as traces show it: line and column count from 1, the column in bytes.
+/// A source position, as shown in traces.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Position {
-    /// The file as the policy set names it.
+    /// The file name used by the policy set.
     pub filename: String,
     /// Byte offset from the start of the file.
     pub offset: usize,
@@ -48,7 +48,7 @@ pub struct Source {
 }
 
 impl Source {
-    /// A source with the name that errors and traces show.
+    /// Creates a source. `name` appears in errors and traces.
     pub fn new(name: impl Into<String>, text: impl Into<String>) -> Source {
         Source { name: name.into(), text: text.into(), lines: OnceLock::new() }
     }
@@ -70,7 +70,7 @@ impl Source {
         })
     }
 
-    /// The place of a byte offset.
+    /// Converts a byte offset to a position.
     pub fn position(&self, offset: u32) -> Position {
         let lines = self.lines();
         let line = lines.partition_point(|start| *start <= offset).max(1);

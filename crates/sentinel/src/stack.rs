@@ -1,35 +1,34 @@
-//! The stack of the thread: everything that recurses looks here first, so that neither a deep text nor a
-//! deep value overflows it, whatever thread the application uses.
+//! On-demand stack growth. All recursive code checks here first, so deeply nested source or values cannot overflow the
+//! stack on any thread.
 
-/// Stack that must be left before anything goes one level deeper. It has to be enough for all that is
-/// done between two looks: a builtin with its callback, a few frames of a build that is not optimised.
+/// The free stack required before recursing. Must cover all work between two checks, such as a builtin and its callback
+/// in a debug build.
 const RED_ZONE: usize = 512 << 10;
 
-/// What is added when there is less.
+/// The size of each additional stack segment.
 pub(crate) const SEGMENT: usize = 2 << 20;
 
-/// What the recursion of a parser that is not ours may need: its depth is bounded, but its frames are not
-/// under our control.
+/// The stack reserved for third-party parsers, which have bounded depth but unknown frame sizes.
 const FOREIGN: usize = 1 << 20;
 
-/// Whether a level deeper needs a new segment.
+/// Whether recursing requires a new stack segment.
 #[inline]
 pub(crate) fn is_short() -> bool {
     stacker::remaining_stack().is_none_or(|left| left < RED_ZONE)
 }
 
-/// Runs on a new segment.
+/// Runs a closure on a new stack segment.
 pub(crate) fn grow<T>(run: impl FnOnce() -> T) -> T {
     stacker::grow(SEGMENT, run)
 }
 
-/// Runs with enough stack for a level deeper.
+/// Runs a closure, growing the stack first if needed.
 #[inline]
 pub(crate) fn deeper<T>(run: impl FnOnce() -> T) -> T {
     if is_short() { grow(run) } else { run() }
 }
 
-/// Runs something of a library that recurses to a depth that it bounds itself.
+/// Runs third-party code that bounds its own recursion depth.
 pub(crate) fn foreign<T>(run: impl FnOnce() -> T) -> T {
     stacker::maybe_grow(FOREIGN, 2 * FOREIGN, run)
 }

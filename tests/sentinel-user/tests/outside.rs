@@ -1,4 +1,4 @@
-//! What somebody else's program has of the crate `sentinel`. All but policy sets works without any feature.
+//! Uses `sentinel` as a downstream crate would. Only policy sets and the `time` import need features.
 
 use std::sync::Arc;
 
@@ -28,7 +28,7 @@ impl Import for Teams {
 }
 
 #[test]
-fn a_plan_is_held_against_a_policy_with_an_import_of_the_program() {
+fn evaluates_plan_with_custom_import() {
     let policy = compile(
         "owned.sentinel",
         r#"
@@ -57,7 +57,7 @@ main = rule { all tfplan.resource_changes as address, _ { teams.owns(team, addre
 }
 
 #[test]
-fn an_evaluation_has_an_end() {
+fn step_limit_stops_evaluation() {
     let policy = compile("p.sentinel", "n = 0\nfor range(1000000) as i { n += i }\nmain = n > 0\n").unwrap();
     let limits = Limits::default().with_steps(1000);
     let Outcome::Errored(error) = Evaluator::new().limits(limits).evaluate(&policy).outcome else {
@@ -67,7 +67,7 @@ fn an_evaluation_has_an_end() {
 }
 
 #[test]
-fn what_needs_the_system_says_so_where_it_is_left_out() {
+fn time_import_requires_feature() {
     let policy = compile("p.sentinel", "import \"time\"\nmain = time.hour is 3600000000000\n").unwrap();
     let outcome = Evaluator::new().evaluate(&policy).outcome;
     if cfg!(feature = "time") {
@@ -78,7 +78,7 @@ fn what_needs_the_system_says_so_where_it_is_left_out() {
     assert_eq!(format("p.sentinel", "main=true").unwrap(), "main = true\n");
 }
 
-/// A function for each unit of a table that is read when the program runs: `feet.to_inches("2")`.
+/// An import whose functions come from a unit table loaded at run time, as in `feet.to_inches("2")`.
 struct Conversions {
     factors: Data,
     nothing: Data,
@@ -108,7 +108,7 @@ impl Import for Conversions {
 }
 
 #[test]
-fn an_import_has_functions_that_are_known_at_run_time_and_errors_of_its_own() {
+fn import_supports_dynamic_functions_and_errors() {
     let factors = serde_json::from_str(r#"{"inches": 12}"#).unwrap();
     let feet = Conversions { factors, nothing: Data::map::<&str>([]) };
     let evaluator = Evaluator::new().import("feet", Arc::new(feet));
@@ -124,7 +124,7 @@ fn an_import_has_functions_that_are_known_at_run_time_and_errors_of_its_own() {
 
 #[cfg(feature = "set")]
 #[test]
-fn a_set_is_evaluated_that_lies_in_no_folder() {
+fn evaluates_in_memory_set() {
     use sentinel::set::{Config, Files, Inputs, PolicySet};
 
     struct Refusals;

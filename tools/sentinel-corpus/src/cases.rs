@@ -1,4 +1,4 @@
-//! Every test case, by repository.
+//! Runs all test cases, grouped by repository.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -9,43 +9,43 @@ use sentinel::set::{DirFiles, Sources};
 use sentinel::testing::{CaseReport, Status, run_case};
 use sentinel::{ErrorKind, Host, HostError, HttpRequest, HttpResponse, Limits, SystemHost};
 
-/// How a case ended.
+/// The result of a test case.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Outcome {
-    /// All that it asserts is so.
+    /// All assertions passed.
     Passed,
-    /// Something is not, in words.
+    /// The case failed, with this message.
     Failed(String),
-    /// It can't be run here.
+    /// The case cannot run in this environment.
     Skipped(Skipped),
 }
 
-/// Why a case can't be run.
+/// The reason for skipping a case.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Skipped {
-    /// There is no such policy.
+    /// The policy file is missing.
     NoPolicy,
-    /// It asks somebody on the network.
+    /// The policy sends an HTTP request.
     Network,
-    /// It names a remote source, and none is fetched here.
+    /// The case uses a remote source, which this tool does not fetch.
     RefusedSource,
-    /// It names a file that the repository does not have.
+    /// The case references a file that is not in the repository.
     NoFile,
 }
 
 /// A repository with its cases.
 #[derive(Debug, Clone)]
 pub struct Repository {
-    /// The name of its folder.
+    /// The directory name.
     pub name: String,
-    /// Each case: its path in the repository, and how it ended.
+    /// Each case's relative path and outcome.
     pub cases: Vec<(String, Outcome)>,
-    /// How long all of them took.
+    /// The total elapsed time.
     pub time: Duration,
 }
 
 impl Repository {
-    /// How many passed, failed and were skipped.
+    /// Returns the passed, failed and skipped counts.
     pub fn counts(&self) -> [usize; 3] {
         let count = |is: fn(&Outcome) -> bool| self.cases.iter().filter(|(_, outcome)| is(outcome)).count();
         [
@@ -55,23 +55,20 @@ impl Repository {
         ]
     }
 
-    /// How many were skipped for this reason.
+    /// Counts the cases skipped for the given reason.
     pub fn skipped(&self, why: Skipped) -> usize {
         self.cases.iter().filter(|(_, outcome)| *outcome == Outcome::Skipped(why)).count()
     }
 }
 
-/// Runs every case below a folder of repositories, one after the other.
-///
-/// # Errors
-/// When a folder can't be read.
+/// Runs all cases sequentially. `root` contains one directory per repository.
 pub fn run(root: &Path) -> io::Result<Vec<Repository>> {
     let mut repositories = Vec::new();
     for path in entries(root)?.into_iter().filter(|path| path.is_dir()) {
         let name = path.file_name().map(|name| name.to_string_lossy().into_owned()).unwrap_or_default();
         let start = Instant::now();
         let files = DirFiles::new(&path)?;
-        // compiled and read once for the whole repository
+        // Share the source cache across the repository's cases.
         let sources = Sources::new(&files);
         let mut found = Vec::new();
         find(&path, &path, &mut found)?;
@@ -110,7 +107,7 @@ fn words(report: &CaseReport) -> String {
     lines.join("\n")
 }
 
-/// No network, and a note that somebody wanted it.
+/// A host that rejects HTTP requests and records the attempt.
 #[derive(Default)]
 struct Offline {
     was_asked: AtomicBool,
@@ -127,7 +124,7 @@ impl Host for Offline {
     }
 }
 
-/// What is in a folder, in order.
+/// Lists a directory in sorted order.
 pub(crate) fn entries(folder: &Path) -> io::Result<Vec<PathBuf>> {
     let mut entries =
         std::fs::read_dir(folder)?.map(|entry| Ok(entry?.path())).collect::<io::Result<Vec<_>>>()?;
@@ -162,7 +159,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn each_case_counts_once_and_what_can_not_be_run_says_why() {
+    fn counts_outcomes_and_skip_reasons() {
         let root = tempfile::tempdir().unwrap();
         for (path, text) in [
             ("a/p.sentinel", "import \"m\"\nmain = rule { m.x is 1 }"),

@@ -1,4 +1,4 @@
-//! Mocks that carry `raw`, the plan they were made of: what is derived from it must equal the mock.
+//! Checks that the imports derived from a mock's `raw` plan equal the mock.
 
 use std::collections::{BTreeMap, HashMap};
 use std::path::{Path, PathBuf};
@@ -10,14 +10,14 @@ use sentinel::{Data, Environment, Evaluation, Evaluator, Import, Outcome, compil
 
 use crate::cases::entries;
 
-/// How many values were compared and were equal, by import and member.
+/// Comparison counts by import and member.
 #[derive(Debug, Default)]
 pub struct Derivation {
     mocks: usize,
-    /// Mocks without a difference, themselves and what lies beside them.
+    /// The number of mock bundles with no differences.
     equal: usize,
     members: BTreeMap<String, (usize, usize)>,
-    /// What differs, and in which file.
+    /// A description of each difference, including its file.
     pub differences: Vec<String>,
 }
 
@@ -42,10 +42,7 @@ const STATE: [&str; 2] = ["resources", "outputs"];
 const OLD_PLAN: [&str; 4] = ["module_paths", "variables", "resources", "data"];
 const OLD_CONFIG: [&str; 6] = ["module_paths", "variables", "resources", "data", "outputs", "modules"];
 
-/// Compares every mock below a folder that carries its plan, and the mocks beside it, with what is derived.
-///
-/// # Errors
-/// When a folder can't be read.
+/// Compares derived imports with each mock under `root` that embeds its plan, and with its sibling mocks.
 pub fn derivation(root: &Path) -> io::Result<Derivation> {
     let mut report = Derivation::default();
     let mut files = Vec::new();
@@ -74,7 +71,7 @@ pub fn derivation(root: &Path) -> io::Result<Derivation> {
     Ok(report)
 }
 
-/// The other mocks of the bundle lie beside it under names that differ in the import only.
+/// Compares the bundle's other mocks, whose file names differ only in the import.
 fn compare_others(report: &mut Derivation, file: &Path, derived: &HashMap<String, Arc<dyn Import>>) {
     let name = file.file_name().map(|name| name.to_string_lossy().into_owned()).unwrap_or_default();
     if !name.contains("tfplan-v2") {
@@ -108,7 +105,7 @@ fn walk(folder: &Path, files: &mut Vec<PathBuf>) -> io::Result<()> {
     Ok(())
 }
 
-/// The values of members of a mock.
+/// Evaluates the named members of a mock.
 fn members(text: &str, names: &[&str]) -> Option<Vec<Data>> {
     let mut environment = Environment::default();
     environment.set_module("mock", compile("mock", text).ok()?);
@@ -147,7 +144,7 @@ fn compare(
     }
 }
 
-/// A member that is undefined and one that is not there are the same to a policy.
+/// Collects differences. Undefined and missing members are equivalent, as they are in policies.
 fn differ(expected: &Data, found: &Data, path: String, differences: &mut Vec<String>) {
     match (expected, found) {
         (Data::Map(a), Data::Map(b)) => {

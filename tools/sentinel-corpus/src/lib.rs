@@ -1,9 +1,8 @@
-//! Sentinel policies of others as a test of the language: runs every test case below a folder, and derives the
-//! Terraform imports of every mock that carries the plan it was made of.
+//! Tests the Sentinel implementation against third-party policies. Runs all their test cases, and compares derived
+//! Terraform imports with each mock that embeds its raw plan.
 //!
-//! The folder has a folder for each repository. Nothing of it is part of this project, and nothing in it is
-//! changed. A case that can't be run here counts as skipped, with the reason; every other one that does not pass
-//! counts as failed.
+//! The corpus has one directory per repository. It is not part of this project, and is never modified. Cases that
+//! cannot run here are skipped with a reason; all others must pass.
 
 mod cases;
 mod derivation;

@@ -1,5 +1,5 @@
-//! `just sentinel-corpus DIR`: what passes of the policies of others, per repository, and the time; then how many
-//! of the mocks that carry their plan equal what is derived from it.
+//! `just sentinel-corpus DIR` prints test results and timings per repository, then the number of mocks that match their
+//! derived imports.
 #![expect(clippy::print_stdout, clippy::print_stderr, reason = "printing the table is what this is for")]
 
 use std::path::PathBuf;

@@ -1,3 +1,5 @@
+//! Fuzzes the compiler, and checks that formatting is idempotent.
+
 #![no_main]
 
 use libfuzzer_sys::fuzz_target;

@@ -1,3 +1,5 @@
+//! Fuzzes the configuration parsers.
+
 #![no_main]
 
 use libfuzzer_sys::fuzz_target;

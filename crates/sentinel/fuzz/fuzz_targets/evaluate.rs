@@ -1,3 +1,5 @@
+//! Fuzzes the evaluator.
+
 #![no_main]
 
 use std::time::Duration;

@@ -1,3 +1,5 @@
+//! Fuzzes the `matches` operator.
+
 #![no_main]
 
 use libfuzzer_sys::fuzz_target;

@@ -23,7 +23,7 @@ pub(crate) enum Builtin {
 }
 
 impl Builtin {
-    /// All of them, in the order of their names.
+    /// All builtins, sorted by name.
     pub(crate) const ALL: [Builtin; 13] = [
         Builtin::Append,
         Builtin::Bool,
@@ -62,7 +62,7 @@ impl Builtin {
         }
     }
 
-    /// How many arguments it takes, from and to.
+    /// The minimum and maximum number of arguments.
     fn arity(self) -> (usize, usize) {
         match self {
             Builtin::Append | Builtin::Compare | Builtin::Delete => (2, 2),
@@ -139,7 +139,7 @@ impl Builtin {
             }
             Builtin::Bool => or_undefined(to_bool(&args[0]).map(Value::Bool), &args[0]),
             Builtin::String => {
-                // a string stays the one it is; every other scalar has a short text
+                // A string is returned as is; other scalars allocate a short string.
                 if !matches!(args[0], Value::Str(_)) {
                     eval.meter.text(SCALAR)?;
                 }
@@ -173,7 +173,7 @@ impl Builtin {
     }
 }
 
-/// What the text of a number or a bool is counted with.
+/// The accounted length of a formatted number or boolean.
 const SCALAR: usize = 24;
 
 fn wrong(name: &str, wanted: &str, got: &Value) -> Error {
@@ -187,7 +187,7 @@ fn shown(args: &[Value], eval: &mut Interpreter<'_>) -> Result<String, Error> {
             eval.meter.read(whole.len())?;
             eval.meter.room(whole.len())?;
         }
-        // the text of anything else is limited
+        // `show` bounds the output of non-string values.
         let part = show::show(arg);
         eval.meter.room(part.len() + 1)?;
         eval.meter.read(part.len())?;
@@ -199,7 +199,7 @@ fn shown(args: &[Value], eval: &mut Interpreter<'_>) -> Result<String, Error> {
     Ok(text)
 }
 
-/// `length`, which `is empty` is defined by.
+/// Implements `length`, which also defines `is empty`.
 pub(crate) fn length(value: &Value) -> Result<Value, Error> {
     Ok(match value {
         Value::Undefined(origin) => Value::Undefined(*origin),

@@ -1,10 +1,8 @@
-//! The formatter: tabs by nesting, one space where one belongs, values of maps below each other, line
-//! ends of Unix. Where lines break is the writer's decision and stays.
+//! The formatter. Indents with tabs, normalizes spacing and line endings, aligns map values, and preserves line breaks.
 //!
-//! How deep a line is indented was found from published policies that are checked with `sentinel fmt -check`. It is
-//! what Go's formatter does: brackets indent by one when one of their elements begins a line, and so does the right
-//! side of an operator, with all that is in it. One rule is Sentinel's own: the operators that a rule's body consists
-//! of indent nothing.
+//! The indentation rules are inferred from published policies that pass `sentinel fmt -check`. As in `gofmt`, brackets
+//! add a level if an element starts a line, and so does a right operand that starts a line. Unlike in `gofmt`, the
+//! top-level operators of a rule body add none.
 
 use std::collections::HashMap;
 
@@ -14,14 +12,14 @@ use crate::language::syntax::token::{Kw, Op, Tok};
 use crate::language::syntax::{Mark, Marks, marks};
 use crate::source::{Source, Span};
 
-/// Formats a source. The name is for errors: what cannot be parsed is not formatted.
+/// Formats Sentinel source. Fails on a syntax error, which is reported against `name`.
 ///
 /// ```
 /// let text = sentinel::format("p.sentinel", "main=rule{\nx==1 and\n y==2\n}").unwrap();
 /// assert_eq!(text, "main = rule {\n\tx == 1 and\n\ty == 2\n}\n");
 /// ```
 pub fn format(name: &str, text: &str) -> Result<String, Error> {
-    // of any number of carriage returns none is left, or the next pass would find one more end of Windows
+    // Strip all trailing carriage returns, so that formatting is idempotent.
     let lines_of_unix: Vec<&str> = text.split('\n').map(|line| line.trim_end_matches('\r')).collect();
     let source = Source::new(name, lines_of_unix.join("\n"));
     let marks = marks(&source)?;
@@ -34,9 +32,8 @@ struct Piece<'s> {
     text: &'s str,
     tok: Option<Tok>,
     mark: Option<Mark>,
-    /// Line breaks before it.
+    /// The number of preceding line breaks.
     breaks: usize,
-    /// Where it is in the source.
     span: Span,
 }
 
@@ -70,7 +67,7 @@ impl Piece<'_> {
         }
     }
 
-    /// Whether what ends a line with this, and is no operator, goes on in the next one.
+    /// Whether this token continues the statement on the next line. Binary operators are handled separately.
     fn goes_on(&self) -> bool {
         match &self.tok {
             Some(Tok::Op(
@@ -122,7 +119,7 @@ fn pieces<'s>(source: &'s Source, marks: &Marks) -> Result<Vec<Piece<'s>>, Error
         let semicolon = |piece: &Piece<'_>| matches!(piece.tok, Some(Tok::Semicolon { .. }));
         match pieces.last_mut() {
             _ if !semicolon(&piece) => pieces.push(piece),
-            // a semicolon at the end of a line is not needed, nor one before another
+            // Drop a semicolon at the end of a line or before another semicolon.
             None => {}
             Some(next) if next.breaks > 0 || next.is_line_comment() || semicolon(next) => {
                 next.breaks = next.breaks.max(piece.breaks);
@@ -138,15 +135,15 @@ struct Line {
     indent: usize,
     blank_before: bool,
     text: String,
-    /// Where the value of a map's entry starts, when the line is such an entry and nothing else.
+    /// The value's offset, if the line consists of a single map entry.
     value_at: Option<usize>,
 }
 
 /// An open bracket.
 struct Open {
-    /// Whether one of its elements began a line, so that what follows in it is indented.
+    /// Whether an element started a line, which indents the remaining contents.
     is_broken: bool,
-    /// Whether it holds the clauses of a `case`, which indent what is in them once more.
+    /// Whether the bracket contains `case` clauses, whose bodies get an extra indent.
     has_clauses: bool,
 }
 
@@ -159,12 +156,12 @@ impl Open {
 fn lines(pieces: &[Piece<'_>], operands: &HashMap<u32, u32>) -> Vec<Line> {
     let mut lines: Vec<Line> = Vec::new();
     let mut open: Vec<Open> = Vec::new();
-    // the right sides that began a line, from where to where
+    // The spans of right operands that started a line.
     let mut right_sides: Vec<(u32, u32)> = Vec::new();
     let code = code_of(pieces);
     let mut at = 0;
     let mut goes_on = false;
-    // the last piece of the lines before that is no comment
+    // The last non-comment token on an earlier line.
     let mut before = None;
     while at < pieces.len() {
         let mut end = at + 1;
@@ -172,13 +169,13 @@ fn lines(pieces: &[Piece<'_>], operands: &HashMap<u32, u32>) -> Vec<Line> {
             end += 1;
         }
         let line = &pieces[at..end];
-        // brackets that close together stand like what the first of them closes
+        // Consecutive closing brackets take the indentation of the first.
         let closes = line[0].closes();
         let inner = open.len().saturating_sub(usize::from(closes));
-        // a comment stands like the code below it
+        // A comment is indented like the code that follows it.
         let first = code[at].map(|at| &pieces[at]);
         let starts = first.map_or(u32::MAX, |first| first.span.start);
-        // comments in a list or map that holds nothing else stand like its brackets
+        // Comments in an otherwise empty list or map align with its brackets.
         let is_in_empty =
             pieces[at].tok.is_none() && before.is_some_and(|at| holds_only_comments(pieces, &code, at));
         right_sides.retain(|(_, end)| *end > line[0].span.start);
@@ -232,7 +229,7 @@ fn holds_only_comments(pieces: &[Piece<'_>], code: &[Option<usize>], at: usize) 
     opens && code.get(at + 1).copied().flatten().is_some_and(|next| next > at + 1 && pieces[next].closes())
 }
 
-/// For each piece the next one that is no comment, itself if it is none.
+/// Maps each piece to the index of the first non-comment piece at or after it.
 fn code_of(pieces: &[Piece<'_>]) -> Vec<Option<usize>> {
     let mut code = vec![None; pieces.len()];
     let mut next = None;
@@ -245,14 +242,14 @@ fn code_of(pieces: &[Piece<'_>]) -> Vec<Option<usize>> {
     code
 }
 
-/// The text of one line with the spaces that belong between its pieces.
+/// Joins a line's pieces with canonical spacing.
 fn spaced(line: &[Piece<'_>]) -> String {
     let mut out = String::new();
     for (at, piece) in line.iter().enumerate() {
         if at > 0 && space_between(line, at) {
             out.push(' ');
         }
-        // the place of what is compared stays, where nothing is
+        // A `case` without a subject has two spaces before the brace.
         if at > 0 && line[at - 1].is_kw(Kw::Case) && piece.is(Op::LBrace) {
             out.push(' ');
         }
@@ -280,7 +277,7 @@ fn space_between(line: &[Piece<'_>], at: usize) -> bool {
         return false;
     }
     if left.is(Op::Dot) || right.is(Op::Dot) {
-        // `0 .a` without its blank would be a number that runs into a word
+        // Without the space, `0 .a` would lex as an invalid number.
         return right.is(Op::Dot) && matches!(left.tok, Some(Tok::Int(_)));
     }
     if left.mark == Some(Mark::WideSliceColon) || right.mark == Some(Mark::WideSliceColon) {
@@ -296,8 +293,8 @@ fn space_between(line: &[Piece<'_>], at: usize) -> bool {
     !sign
 }
 
-/// Where the value starts in a line that is `key: value,` and nothing else. A value that is only opened there counts
-/// where it `is_whole` but for comments.
+/// Returns the value's offset if the line is a single `key: value,` entry. `is_whole` also allows a value that only
+/// opens on this line and contains nothing but comments.
 fn entry_value(line: &[Piece<'_>], is_whole: bool) -> Option<usize> {
     let mut depth = 0i32;
     let mut colon = None;
@@ -323,8 +320,8 @@ fn entry_value(line: &[Piece<'_>], is_whole: bool) -> Option<usize> {
 /// Keys up to this many characters are aligned with each other, however much they differ.
 const SHORT_KEY: usize = 20;
 
-/// Whether the value of an entry stands below that of the entry before it. Long keys do not push the
-/// values of much shorter ones away: a key four times as long starts a new column.
+/// Whether two consecutive entries align their values. Unless both keys are short, a fourfold difference in length
+/// starts a new column.
 fn aligned(first: &Line, second: &Line) -> bool {
     let (Some(_), Some(_)) = (first.value_at, second.value_at) else { return false };
     if first.indent != second.indent || second.blank_before {
@@ -343,7 +340,7 @@ fn render(lines: &[Line]) -> String {
     let mut out = String::new();
     let mut at = 0;
     while at < lines.len() {
-        // entries of a map that follow each other, each on one line
+        // Group consecutive single-line map entries.
         let run = match lines[at].value_at {
             None => 1,
             Some(_) => 1 + lines[at..].windows(2).take_while(|pair| aligned(&pair[0], &pair[1])).count(),

@@ -1,4 +1,4 @@
-//! The language: from the text of a policy to its value, with the functions and imports that every policy has.
+//! The Sentinel language: parser, compiler, evaluator, formatter, builtins and standard imports.
 
 pub(crate) mod builtins;
 pub(crate) mod compile;

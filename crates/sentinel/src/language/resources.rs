@@ -1,5 +1,5 @@
-//! That no member of the language makes more work or more memory than the limits allow, whatever it is
-//! given. Each group of them runs in a process of its own, whose peak of memory can be asked for.
+//! Tests that every builtin, operator and import function respects the limits on large inputs. Each group runs in its
+//! own process, so that its peak memory can be measured.
 
 #![allow(clippy::unwrap_used, reason = "this is a test")]
 
@@ -12,23 +12,23 @@ use crate::language::imports::Std;
 use crate::value::Receiver;
 use crate::{Data, ErrorKind, Evaluator, FixedHost, Limit, Limits, Outcome, compile};
 
-/// The size of a large argument. There is memory for a few of them.
+/// The size of a large argument. The memory limit fits a few of them.
 const LARGE: usize = 128 << 10;
 
-/// Names the group of members that a process is for.
+/// The environment variable that selects a subprocess's group.
 const GROUP: &str = "SENTINEL_GROUP";
 
-/// What a member may take over its arguments and its limit: the allocator's, the test's, and a
-/// few times the largest argument, which is not counted because the application gave it.
+/// The allowed growth in peak memory. Covers allocator and test overhead, and a few copies of the largest argument,
+/// which is unmetered host data.
 const PEAK: usize = 2 << 20;
 
-/// A call that ends within its limits takes far less; one that does work that is not counted, far more.
+/// The time limit per call. Metered calls finish well within it; unmetered work far exceeds it.
 const TIME: Duration = Duration::from_secs(10);
 
-/// What may be given three arguments; for all others a third is one too many.
+/// The functions that accept three arguments.
 const THREE: [&str; 6] = ["range", "print", "strings.replace", "collection.reduce", "maps.get", "maps.set"];
 
-/// Arguments that are large in every way that matters to somebody.
+/// Builds worst-case arguments of various shapes.
 fn arguments() -> Vec<(&'static str, Data)> {
     let text = |piece: &str| Data::from(piece.repeat(LARGE / piece.len()));
     let numbers = || Data::list((0..7_500).map(Data::Int));
@@ -52,7 +52,7 @@ fn arguments() -> Vec<(&'static str, Data)> {
     ]
 }
 
-/// Every member that can be called, as it is written before its arguments.
+/// Lists all builtins, import functions, methods and operators.
 fn members() -> Vec<String> {
     let mut members: Vec<String> = Builtin::ALL.map(|builtin| builtin.name().to_owned()).to_vec();
     for std in Std::ALL {
@@ -84,7 +84,7 @@ fn members() -> Vec<String> {
     members
 }
 
-/// Members of one import or object are a group, and so are all others.
+/// Returns the member's import or receiver, or an empty string for builtins and operators.
 fn group_of(member: &str) -> &str {
     member.rsplit_once('.').map_or("", |(group, _)| group)
 }
@@ -93,8 +93,7 @@ fn alias(path: &str) -> &str {
     path.rsplit('/').next().unwrap_or(path)
 }
 
-/// The expressions that give a member all combinations of up to three arguments, or as many as there are
-/// for an operator.
+/// Generates expressions that apply `member` to combinations of up to three arguments.
 fn expressions(member: &str, names: &[&str]) -> Vec<String> {
     let pairs = || names.iter().flat_map(|a| names.iter().map(move |b| (*a, *b)));
     match member {
@@ -137,26 +136,26 @@ fn policy(expression: &str, names: &[&str]) -> String {
     format!("{imports}{params}{functions}for range(3) as _ {{ {statement} }}\nmain = true")
 }
 
-/// A size in the status of this process, in bytes.
+/// Reads a size from `/proc/self/status`, in bytes.
 fn status(name: &str) -> usize {
     let status = std::fs::read_to_string("/proc/self/status").unwrap();
     let line = status.lines().find(|line| line.starts_with(name)).unwrap();
     line.split_whitespace().nth(1).unwrap().parse::<usize>().unwrap() * 1024
 }
 
-/// Runs, and tells how much more memory the process had at most meanwhile.
+/// Runs a closure and measures the growth in peak RSS.
 fn grown<T>(run: impl FnOnce() -> T) -> (T, usize) {
-    // sets the peak to what there is now
+    // Reset the peak to the current RSS.
     std::fs::write("/proc/self/clear_refs", "5").unwrap();
     let before = status("VmRSS:");
     let result = run();
     (result, status("VmHWM:").saturating_sub(before))
 }
 
-/// The process of one group.
+/// The subprocess entry point for one group.
 #[test]
 #[ignore = "is run by the test below, for one group at a time"]
-fn of_one_group() {
+fn group_respects_limits() {
     let group = std::env::var(GROUP).unwrap();
     let arguments = arguments();
     let names: Vec<&str> = arguments.iter().map(|(name, _)| *name).collect();
@@ -179,12 +178,12 @@ fn of_one_group() {
 }
 
 #[test]
-fn no_member_makes_more_than_its_limits_allow_of_large_arguments() {
+fn large_arguments_respect_limits() {
     let program = std::env::current_exe().unwrap();
     let groups: BTreeSet<String> = members().iter().map(|member| group_of(member).to_owned()).collect();
     let check = |group: &String| {
         let output = Command::new(&program)
-            .args(["language::resources::of_one_group", "--exact", "--ignored", "--nocapture"])
+            .args(["language::resources::group_respects_limits", "--exact", "--ignored", "--nocapture"])
             .env(GROUP, group)
             .output()
             .unwrap();

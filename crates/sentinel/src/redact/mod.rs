@@ -1,20 +1,17 @@
-//! Masking of sensitive values in what a policy says.
+//! Masks sensitive values in policy output.
 //!
-//! A policy may print whatever it is given, so what it prints is searched for the texts of sensitive
-//! values: those of the plan that `after_sensitive` and its like mark, and the values of sensitive
-//! parameters. A text is masked wherever it stands, and as often as it may be quoted: as a string of the
-//! language, as JSON, as JSON inside of JSON. Of a text of several lines each line is a secret of its own,
-//! because text is often taken apart by lines; short lines are not, because they would stand everywhere.
-//! A text that is shorter than four bytes is masked only where it is the whole of a value, for the same
-//! reason.
+//! A policy can print any input, so its output is searched for sensitive parameters and for plan values marked by
+//! `after_sensitive` and similar fields.
 //!
-//! A number is masked in the forms in which policies write it. Of the keys of a sensitive map those are secrets
-//! that are no words, as the names of attributes are: a message could say nothing without them.
+//! - Strings are masked at any level of quoting: Sentinel literals, JSON and nested JSON.
+//! - Each line of a multiline secret is also masked, because policies often split text. Short lines are not, because
+//!   they would match too often. For the same reason, a secret under four bytes is masked only as a whole value.
+//! - Numbers are masked in each format that policies use.
+//! - Keys of a sensitive map are masked unless they look like attribute names, which messages need.
+//! - If a message truncates a secret, the remaining prefix is masked.
 //!
-//! Messages repeat excerpts of values: of a secret that was cut, the beginning is masked where the cut is.
-//!
-//! What a policy makes of a secret is not known to be one: parts of a line, other cases of its letters,
-//! base64. Masking prevents accidents; it does not keep a secret from a policy that is written to tell it.
+//! Derived values, such as substrings, case conversions and base64, are not detected. Masking prevents accidental
+//! leaks; it does not stop a malicious policy.
 
 mod patterns;
 mod spelling;
@@ -26,38 +23,38 @@ use self::patterns::{Patterns, parts, replace};
 use self::spelling::{other_spellings, quoted, quoted_as_json, without_backslashes};
 use crate::value::{Data, Key, show};
 
-/// What a masked value is shown as.
+/// The replacement for a masked value.
 pub const MASK: &str = "(sensitive value)";
 
-/// Texts shorter than this are masked only where they are a whole value.
+/// Shorter secrets are masked only as a whole value.
 const SHORTEST: usize = 4;
 
-/// Beginnings of secrets that are shorter than this are not masked where a text was cut: words begin like them.
+/// Shorter prefixes of truncated secrets are not masked, because they would match ordinary words.
 const SHORTEST_CUT: usize = 8;
 
-/// Lines shorter than this are no secrets of their own.
+/// Shorter lines of a secret are not masked individually.
 const SHORTEST_LINE: usize = 8;
 
-/// Keys shorter than this are no secrets.
+/// Shorter keys of a sensitive map are not masked.
 const SHORTEST_KEY: usize = 8;
 
-/// Whether a key of a sensitive map is a text of its own, and not the name of an attribute.
+/// Whether a key of a sensitive map looks like data rather than an attribute name.
 pub(crate) fn is_secret_key(key: &str) -> bool {
     key.chars().count() >= SHORTEST_KEY && !key.chars().all(|c| c.is_ascii_alphabetic() || "_-".contains(c))
 }
 
-/// Sensitive texts. Clones share them.
+/// A set of strings to mask. Cheap to clone.
 #[derive(Debug, Clone, Default)]
 pub struct Secrets {
-    /// As they are given, the longest first.
+    /// The original secrets, longest first.
     texts: Arc<[String]>,
     as_they_are: Patterns,
-    /// To be found in text without its backslashes.
+    /// Patterns matched against text with its backslashes removed.
     bare: Patterns,
 }
 
 impl Secrets {
-    /// Secrets of these texts.
+    /// Creates a set of secrets, ignoring empty strings.
     pub fn new(texts: impl IntoIterator<Item = String>) -> Secrets {
         let mut texts: Vec<String> = texts.into_iter().filter(|text| !text.is_empty()).collect();
         texts.sort_by(|a, b| b.len().cmp(&a.len()).then_with(|| a.cmp(b)));
@@ -66,15 +63,14 @@ impl Secrets {
         let mut bare = Vec::new();
         for part in texts.iter().flat_map(|text| parts(text)) {
             as_they_are.push(part.to_owned());
-            // a quoted text that is quoted again differs in its backslashes alone, but for the one control
-            // character that JSON leaves as it is
+            // Quoting again only adds backslashes, except for DEL, which JSON does not escape.
             let json = quoted_as_json(part);
             for once in [quoted(part), quoted(&json), json] {
                 let left = without_backslashes(&once).text;
                 if left.len() >= SHORTEST {
                     bare.push(left);
                 } else {
-                    // what is left would be found everywhere: being quoted twice must do
+                    // The remainder would match too often, so support only two levels of quoting.
                     as_they_are.extend([quoted(&once), once]);
                 }
             }
@@ -84,7 +80,8 @@ impl Secrets {
         Secrets { texts: texts.into(), as_they_are, bare }
     }
 
-    /// The texts of data that is sensitive as a whole: those of its values, and keys that are no words.
+    /// Appends the secrets in fully sensitive `data` to `texts`: its values, and keys that do not look like attribute
+    /// names.
     pub fn collect(data: &Data, texts: &mut Vec<String>) {
         match data {
             Data::Str(text) => texts.push(text.to_text().into_owned()),
@@ -104,7 +101,7 @@ impl Secrets {
         }
     }
 
-    /// Whether there are none.
+    /// Whether the set is empty.
     pub fn is_empty(&self) -> bool {
         self.texts.is_empty()
     }
@@ -114,8 +111,7 @@ impl Secrets {
         self.mask_found(text, Patterns::find)
     }
 
-    /// Masks the secrets in a message, of which parts may have been cut off: what is left of a secret is
-    /// masked, too.
+    /// Masks complete and truncated secrets in a message.
     pub(crate) fn mask_message(&self, text: &str) -> String {
         self.mask_found(text, |patterns, text| {
             let mut found = patterns.find(text);
@@ -175,7 +171,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_a_cut_left_of_a_secret_is_masked() {
+    fn masks_truncated_secret() {
         let secrets = secrets(&[
             "correct horse battery staple",
             "corral\n-----BEGIN KEY-----\nMIIEvQIBADANBgkq",
@@ -195,7 +191,7 @@ mod tests {
     }
 
     #[test]
-    fn a_secret_that_has_the_mark_of_a_cut_is_masked() {
+    fn masks_secret_containing_truncation_marker() {
         let secrets = secrets(&["wait ... and see ... later"]);
         for text in
             ["wait ... and see ...", "wait ... and see ... late ...", "wait ... and see ... later ..."]
@@ -209,17 +205,17 @@ mod tests {
     }
 
     #[test]
-    fn a_secret_is_masked_inside_of_other_text() {
+    fn masks_secret_inside_text() {
         assert_eq!(secrets(&["hunter2"]).mask("password=hunter2!"), "password=(sensitive value)!");
     }
 
     #[test]
-    fn the_longer_of_two_secrets_with_one_start_is_masked_whole() {
+    fn longest_secret_wins() {
         assert_eq!(secrets(&["hunter", "hunter2"]).mask("hunter2"), "(sensitive value)");
     }
 
     #[test]
-    fn a_short_secret_is_masked_only_where_it_is_a_whole_value() {
+    fn short_secret_masked_only_as_whole_value() {
         let secrets = secrets(&["1"]);
         assert_eq!(secrets.mask("10 of 21"), "10 of 21");
         assert_eq!(secrets.mask("1"), MASK);
@@ -228,7 +224,7 @@ mod tests {
     }
 
     #[test]
-    fn secrets_without_a_pattern_are_masked_too() {
+    fn masks_without_automaton() {
         let mut secrets = secrets(&["hunter2", "hunter", "a\"bc"]);
         let texts: Vec<String> = ["hunter2", "hunter", "a\"bc"].map(str::to_owned).to_vec();
         secrets.as_they_are = Patterns { texts: texts.clone().into(), automaton: None };
@@ -237,7 +233,7 @@ mod tests {
     }
 
     #[test]
-    fn a_secret_that_repeats_itself_holds_nothing_up() {
+    fn repetitive_secret_is_masked_quickly() {
         let zeros = "A".repeat(100_000);
         let secrets = secrets(&[&zeros, &format!("{zeros}{}", "xyz".repeat(20_000))]);
         assert_eq!(secrets.mask(&format!("x{zeros}y")), format!("x{MASK}y"));
@@ -246,7 +242,7 @@ mod tests {
     }
 
     #[test]
-    fn words_are_no_secrets_where_they_are_keys() {
+    fn attribute_names_are_not_secrets() {
         let mut texts = Vec::new();
         let data: Data =
             serde_json::from_str(r#"{"adminPassword": 1, "storage-class": 2, "a.b@example.com": 3}"#)
@@ -257,14 +253,14 @@ mod tests {
     }
 
     #[test]
-    fn many_secrets_are_masked_in_time() {
+    fn masking_scales_to_many_secrets() {
         let secrets = Secrets::new((0..50_000).map(|at| format!("secret-number-{at:08}")));
         let text = "nothing to see ".repeat(1000) + "secret-number-00031337";
         assert!(secrets.mask(&text).ends_with(MASK));
     }
 
     #[test]
-    fn a_secret_with_quotes_is_masked_in_its_quoted_form_too() {
+    fn masks_escaped_secret() {
         assert_eq!(secrets(&["a\"b c"]).mask(r#"["a\"b c"]"#), r#"["(sensitive value)"]"#);
     }
 
@@ -277,7 +273,7 @@ mod tests {
     }
 
     #[test]
-    fn a_secret_is_masked_however_often_it_is_quoted() {
+    fn masks_repeatedly_quoted_secret() {
         for secret in [
             "hunter2\"x\nline two",
             "C:\\new\\table",
@@ -293,7 +289,7 @@ mod tests {
                     _ => json(&text),
                 });
                 let masked = secrets.mask(&format!("x{text}y"));
-                // two times are what is promised for a text that is hardly more than backslashes
+                // Only two levels of quoting are guaranteed for a secret that is mostly backslashes.
                 if quoting.len() <= 2 || without_backslashes(secret).text.len() >= SHORTEST {
                     let around = masked.split(MASK).collect::<Vec<_>>();
                     assert_eq!(around.len(), 2, "{quoting} {text} {masked}");
@@ -305,13 +301,13 @@ mod tests {
     }
 
     #[test]
-    fn a_secret_after_a_backslash_is_masked() {
+    fn masks_secret_after_backslash() {
         assert_eq!(secrets(&["nuclear"]).mask("C:\\nuclear"), format!("C:\\{MASK}"));
         assert_eq!(secrets(&["clear"]).mask("C:\\nclear, \\tclear"), format!("C:\\n{MASK}, \\t{MASK}"));
     }
 
     #[test]
-    fn text_around_a_secret_stays_as_it_is() {
+    fn preserves_surrounding_text() {
         let text = "\\\\a\\n\\x41 \\u12 \\";
         assert_eq!(secrets(&["hunter2"]).mask(text), text);
         assert_eq!(
@@ -325,7 +321,7 @@ mod tests {
     }
 
     #[test]
-    fn each_line_of_a_secret_is_masked() {
+    fn masks_each_line_of_secret() {
         let secrets =
             secrets(&["-----BEGIN KEY-----\nMIIEvQIBADANBgkq\r\n  hkiG9w0BAQEF\nAB==\n-----END KEY-----"]);
         let masked = secrets.mask("[\"MIIEvQIBADANBgkq\", \"hkiG9w0BAQEF\"] AB==");
@@ -339,7 +335,7 @@ mod tests {
     }
 
     #[test]
-    fn keys_of_a_sensitive_map_are_secrets_unless_they_are_words_or_short() {
+    fn masks_sensitive_keys_except_short_or_alphabetic() {
         let secrets = collected(
             r#"{"alice@example.com": 1, "AKIA1234": [{"hunter2-hunter2": null}], "client_certificate": 2, "a-b": 3}"#,
         );
@@ -347,9 +343,10 @@ mod tests {
         assert_eq!(secrets.mask(text), format!("{MASK} has {MASK} {MASK}, no client_certificate, no a-b"));
     }
 
-    /// Rego writes numbers without an exponent and holds all that have 64 bits; Sentinel's `string` has six decimals.
+    /// Rego prints numbers without an exponent and stores 64-bit integers exactly. Sentinel's `string` uses six
+    /// decimals.
     #[test]
-    fn a_number_is_masked_in_all_its_spellings() {
+    fn masks_all_number_formats() {
         for (number, spellings) in [
             ("1e-9", &["1e-9", "0.000000001"][..]),
             ("1234.5678", &["1234.5678", "1234.567800"]),
@@ -362,7 +359,7 @@ mod tests {
                 assert!(masked.starts_with(&format!("is {MASK}")), "{number}: {masked}");
             }
         }
-        // the last digits are those that other numbers have, too
+        // The trailing digits are lost to rounding, so they are not masked.
         assert_eq!(
             collected("18446744073709551615").mask("is 18446744073709551615!"),
             format!("is {MASK}1615!")
@@ -371,7 +368,7 @@ mod tests {
     }
 
     #[test]
-    fn a_key_that_is_a_secret_is_masked() {
+    fn masks_secret_used_as_key() {
         let data = Data::map([(Key::Int(77), Data::Int(1)), (Key::from("a77"), Data::Int(2))]);
         let masked = secrets(&["77"]).mask_data(&data);
         assert_eq!(masked, Data::map([(Key::from(MASK), Data::Int(1)), (Key::from("a77"), Data::Int(2))]));
@@ -379,12 +376,12 @@ mod tests {
 
     proptest::proptest! {
         #[test]
-        fn no_secret_of_some_length_is_shown(secret in "[a-n\\\\\"\n\té]{6,12}", before in "[a-n\\\\\"\n]{0,4}", after in "[a-n\\\\\"\n]{0,4}", quoting in proptest::collection::vec(proptest::bool::ANY, 0..4)) {
+        fn arbitrary_quoted_secrets_are_masked(secret in "[a-n\\\\\"\n\té]{6,12}", before in "[a-n\\\\\"\n]{0,4}", after in "[a-n\\\\\"\n]{0,4}", quoting in proptest::collection::vec(proptest::bool::ANY, 0..4)) {
             let text = quoting.iter().fold(format!("{before}{secret}{after}"), |text, as_json| if *as_json { json(&text) } else { literal(&text) });
             let mask = secrets(&[&secret]);
             proptest::prop_assume!(without_backslashes(&secret).text.len() >= SHORTEST);
             proptest::prop_assert!(mask.mask(&text).contains(MASK), "{secret:?} in {text:?}");
-            // nothing but backslashes and what was around it is left
+            // Only backslashes and the surrounding text remain.
             let left: String = mask.mask(&text).split(MASK).collect();
             let around = without_backslashes(&quoted(&format!("{before}{after}"))).text;
             let bare = without_backslashes(&left).text;

@@ -1,18 +1,18 @@
-//! The ways in which a value is written.
+//! Alternative textual representations of a secret.
 
 use std::ops::Range;
 
-/// Spellings of a number with fewer characters than this would be found in other numbers.
+/// Shorter representations of a number are not masked, because they would match inside other numbers.
 const SHORTEST_NUMBER: usize = 6;
 
-/// The other ways in which policies write a number of which the shortest is known: without an exponent, with
-/// one, with the six decimals of Sentinel's `string`.
+/// Formats a float as policies might: in decimal, in scientific notation, and with the six decimals of Sentinel's
+/// `string`.
 pub(super) fn other_spellings(float: f64) -> Vec<String> {
     if !float.is_finite() {
         return Vec::new();
     }
     let mut all = vec![format!("{float}"), format!("{float:e}"), format!("{float:.6}")];
-    // an integer that Rego holds exactly: the digits that all have which are this number here
+    // Rego stores these integers exactly. Mask the prefix common to all integers that round to this float.
     if (I64_END..=U64_END).contains(&float.abs()) {
         let near = float.abs() as u64;
         let (low, high) = (near.saturating_sub(1024).to_string(), near.saturating_add(1024).to_string());
@@ -28,27 +28,27 @@ pub(super) fn other_spellings(float: f64) -> Vec<String> {
     all
 }
 
-/// From where on integers are no 64-bit integers with a sign any more.
+/// The smallest positive integer that overflows `i64`.
 const I64_END: f64 = (1u64 << 63) as f64;
 const U64_END: f64 = u64::MAX as f64;
 
-/// A text as it stands inside of a string literal.
+/// Escapes text as in a Sentinel string literal, without the quotes.
 pub(super) fn quoted(text: &str) -> String {
     let mut quoted = String::new();
     crate::value::show::quote(&mut quoted, text);
     quoted[1..quoted.len() - 1].to_owned()
 }
 
-/// A text as it stands inside of a string in JSON, where control characters are written otherwise.
+/// Escapes text as in a JSON string, which encodes control characters differently.
 pub(super) fn quoted_as_json(text: &str) -> String {
     let quoted = serde_json::Value::from(text).to_string();
     quoted[1..quoted.len() - 1].to_owned()
 }
 
-/// A text without its backslashes, and where they were.
+/// Text with its backslashes removed, and a mapping to the original offsets.
 pub(super) struct Bare {
     pub(super) text: String,
-    /// Places in the bare text before which there were backslashes, and how many there were up to there.
+    /// Each offset where backslashes were removed, with the cumulative number removed.
     gaps: Vec<(usize, usize)>,
 }
 
@@ -65,7 +65,7 @@ pub(super) fn without_backslashes(text: &str) -> Bare {
 }
 
 impl Bare {
-    /// The range of the text that a range of the bare text was, without backslashes around it.
+    /// Maps a range back to the original text, excluding surrounding backslashes.
     pub(super) fn origin(&self, range: Range<usize>) -> Range<usize> {
         let skipped = |gaps: &[(usize, usize)]| gaps.last().map_or(0, |(_, count)| *count);
         let to_start = self.gaps.partition_point(|(at, _)| *at <= range.start);

@@ -1,4 +1,4 @@
-//! Where policies, modules and data come from.
+//! File access for policies, modules and data.
 
 use std::fs;
 use std::io::{self, Read};
@@ -7,34 +7,34 @@ use std::path::{Path, PathBuf};
 use crate::error::{Error, ErrorKind};
 use crate::host::HostError;
 
-/// The files of a policy set. Paths have `/` between their parts and are those that [`Files::resolve`] gives.
+/// The files of a policy set. Paths are `/`-separated, and come from [`Files::resolve`].
 pub trait Files: Send + Sync {
-    /// The path that `path` means where it stands in a file of `folder`; none when it may not be had. The
-    /// default keeps below the root of the set.
+    /// Resolves `path` relative to `folder`, or returns `None` if it is not allowed. The default confines paths to the
+    /// set's root.
     fn resolve(&self, folder: &str, path: &str) -> Option<String> {
         normalize(folder, path)
     }
 
-    /// The content of a file.
+    /// Reads a file.
     fn read(&self, path: &str) -> io::Result<Vec<u8>>;
 
-    /// The names in a folder; a name of a folder ends with `/`. The root is the empty path.
+    /// Lists a directory. Subdirectory names end with `/`. The root is the empty path.
     fn list(&self, folder: &str) -> io::Result<Vec<String>>;
 
-    /// Fetches a remote source. The crate asks only for `https` and checks the sum itself. The default
-    /// refuses.
+    /// Fetches a remote source. The caller passes only `https` URLs, and verifies the checksum. The default returns an
+    /// error.
     fn fetch(&self, url: &str) -> Result<Vec<u8>, HostError> {
         Err(format!("cannot fetch {url}: remote sources are not available here").into())
     }
 
-    /// Fetches a remote source that names no sum: an `https` URL, or a file in a repository (`git::URL//PATH?ref=REF`). The
-    /// default has none, since nobody would notice if it had changed.
+    /// Fetches a source without a checksum: an `https` URL or `git::URL//PATH?ref=REF`. The default returns `None`
+    /// (unsupported), because such a source could change unnoticed.
     fn fetch_unsummed(&self, _source: &str) -> Option<Result<Vec<u8>, HostError>> {
         None
     }
 }
 
-/// A path without `.` and `..`; none when it is absolute or leads out of the root.
+/// Joins `path` to `folder`, resolving `.` and `..`. Returns `None` if `path` is absolute or escapes the root.
 pub fn normalize(folder: &str, path: &str) -> Option<String> {
     if path.starts_with('/') {
         return None;
@@ -52,7 +52,7 @@ pub fn normalize(folder: &str, path: &str) -> Option<String> {
     Some(parts.join("/"))
 }
 
-/// The folder of a path.
+/// Returns a path's parent directory.
 pub(crate) fn folder(path: &str) -> &str {
     path.rsplit_once('/').map_or("", |(folder, _)| folder)
 }
@@ -64,15 +64,15 @@ pub(crate) fn read_text(files: &dyn Files, path: &str) -> Result<String, Error> 
     String::from_utf8(bytes).map_err(|_| refused("it is not UTF-8".into()))
 }
 
-/// A text without the mark that some editors put at its start.
+/// Strips a leading byte order mark.
 pub(crate) fn without_bom(text: &str) -> &str {
     text.strip_prefix('\u{feff}').unwrap_or(text)
 }
 
-/// The bytes of a file of a policy set: much more than any policy, module or mock has.
+/// The maximum file size, well above that of any real policy, module or mock.
 const MAX_FILE: u64 = 64 << 20;
 
-/// Reads what is no larger than a file of a policy set may be.
+/// Reads to the end, failing if there are more than `limit` bytes.
 fn read_within(file: impl Read, limit: u64) -> io::Result<Vec<u8>> {
     let mut bytes = Vec::new();
     file.take(limit + 1).read_to_end(&mut bytes)?;
@@ -82,19 +82,19 @@ fn read_within(file: impl Read, limit: u64) -> io::Result<Vec<u8>> {
     Ok(bytes)
 }
 
-/// A folder of the disk as the root of a policy set. Symbolic links that lead out of it are refused.
+/// A policy set rooted at a directory. Rejects symlinks that point outside it.
 #[derive(Debug, Clone)]
 pub struct DirFiles {
     root: PathBuf,
 }
 
 impl DirFiles {
-    /// The files below a folder.
+    /// Opens the directory `root`.
     pub fn new(root: impl AsRef<Path>) -> io::Result<DirFiles> {
         Ok(DirFiles { root: root.as_ref().canonicalize()? })
     }
 
-    /// The folder.
+    /// The canonical root directory.
     pub fn root(&self) -> &Path {
         &self.root
     }
@@ -111,7 +111,7 @@ impl DirFiles {
 
 impl Files for DirFiles {
     fn read(&self, path: &str) -> io::Result<Vec<u8>> {
-        // a file that others wrote: a pipe would be waited for, and a device has no end
+        // Open only regular files: an untrusted FIFO would block, and a device may never end.
         read_within(::files::open(&self.inside(path)?)?.file()?, MAX_FILE)
     }
 
@@ -120,8 +120,8 @@ impl Files for DirFiles {
     }
 }
 
-/// The disk as a person at a command line names it: paths are relative to the working directory, may begin
-/// with `..`, and may be absolute. For policies of one's own: nothing is kept inside of anything.
+/// Unconfined file system access, for trusted policies on the command line. Paths are absolute or relative to the
+/// working directory, and may start with `..`.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct LocalFiles;
 
@@ -156,7 +156,7 @@ fn names_in(folder: &Path) -> io::Result<Vec<String>> {
     for entry in fs::read_dir(folder)? {
         let entry = entry?;
         let name = entry.file_name().to_string_lossy().into_owned();
-        // what a link leads to is looked at when it is read; a folder behind one is not walked
+        // Symlinks are listed as files; their targets are checked on read.
         names.push(if entry.file_type()?.is_dir() { name + "/" } else { name });
     }
     names.sort();
@@ -168,7 +168,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn paths_stay_inside_the_root() {
+    fn normalize_confines_paths_to_root() {
         assert_eq!(normalize("test/p", "../../modules/a.sentinel").as_deref(), Some("modules/a.sentinel"));
         assert_eq!(normalize("", "./a//b/./c").as_deref(), Some("a/b/c"));
         assert_eq!(normalize("test", "/modules/a"), None);
@@ -176,7 +176,7 @@ mod tests {
     }
 
     #[test]
-    fn local_paths_are_those_of_a_shell() {
+    fn local_files_allow_parent_and_absolute_paths() {
         let resolve = |folder: &str, path: &str| LocalFiles.resolve(folder, path).unwrap();
         assert_eq!(resolve("test/p", "../../modules/a.sentinel"), "modules/a.sentinel");
         assert_eq!(resolve("test/p", "../../../modules/a.sentinel"), "../modules/a.sentinel");
@@ -188,7 +188,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_regular_file_is_not_opened() {
+    fn rejects_non_regular_files() {
         let root = tempfile::tempdir().unwrap();
         let made = std::process::Command::new("mkfifo").arg(root.path().join("pipe")).status().unwrap();
         assert!(made.success());
@@ -200,7 +200,7 @@ mod tests {
     }
 
     #[test]
-    fn a_file_is_read_as_far_as_it_may_be_large() {
+    fn rejects_oversized_file() {
         let root = tempfile::tempdir().unwrap();
         fs::File::create(root.path().join("sparse")).unwrap().set_len(3 << 30).unwrap();
         let error = DirFiles::new(root.path()).unwrap().read("sparse").unwrap_err();
@@ -210,7 +210,7 @@ mod tests {
     }
 
     #[test]
-    fn a_link_out_of_the_root_is_refused() {
+    fn rejects_symlink_outside_root() {
         let outside = tempfile::tempdir().unwrap();
         let inside = tempfile::tempdir().unwrap();
         fs::write(outside.path().join("secret"), "s").unwrap();

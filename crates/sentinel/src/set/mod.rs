@@ -31,7 +31,7 @@ pub struct PolicySet {
     policies: Vec<SetPolicy>,
     environment: Environment,
     params: Vec<(String, Data)>,
-    /// Where each of those is in the configuration.
+    /// The location of each `param` block.
     param_blocks_at: HashMap<String, Place>,
     warnings: Vec<String>,
 }
@@ -42,28 +42,27 @@ struct SetPolicy {
     description: Option<String>,
     unit: Result<Arc<Policy>, Error>,
     params: Vec<(String, Data)>,
-    /// Where those are in the configuration.
+    /// The location of `params` in the configuration.
     params_at: Option<Place>,
 }
 
-/// What one run gives to the policies of a set.
+/// The per-run inputs to a policy set.
 #[derive(Default)]
 pub struct Inputs {
-    /// Imports by name: `tfplan/v2`, `tfrun` and so on. A mock of the configuration does not hide them.
+    /// Imports by name, such as `tfplan/v2` and `tfrun`. They take precedence over configured mocks.
     pub imports: Vec<(String, Arc<dyn Import>)>,
-    /// Parameters; those of the policy set's settings win over those of its files.
+    /// Parameter values, which override those in the set's files.
     pub params: HashMap<String, Data>,
-    /// Sensitive texts, which are masked in everything the outcome shows.
+    /// Sensitive strings to mask in the outcome.
     pub secrets: Secrets,
 }
 
 impl PolicySet {
-    /// Loads the set in a folder of some files; the root is the empty path. Its configuration is its
-    /// `sentinel.hcl` (or `sentinel.json`); other files beside it are not looked at, and a `sentinel.json` that
-    /// is not read is among the [`PolicySet::warnings`].
+    /// Loads the set in `folder`; the root is the empty path. Only `sentinel.hcl`, or else `sentinel.json`, is read as
+    /// configuration. An ignored `sentinel.json` is reported in [`PolicySet::warnings`].
     ///
-    /// A policy that cannot be read or compiled does not hinder others: it is in [`PolicySet::problems`]
-    /// and fails when the set is evaluated.
+    /// A policy that cannot be read or compiled does not affect the others. It appears in [`PolicySet::problems`], and
+    /// fails on evaluation.
     pub fn load(files: &dyn Files, folder: &str) -> Result<PolicySet, Error> {
         let (folder, names) = list(files, folder)?;
         let name = ["sentinel.hcl", "sentinel.json"].into_iter().find(|name| names.iter().any(|n| n == name));
@@ -73,7 +72,7 @@ impl PolicySet {
         Ok(PolicySet::of(config, files, &folder))
     }
 
-    /// The set that a configuration defines, with sources relative to a folder.
+    /// Builds a set from a configuration, resolving sources relative to `folder`.
     pub fn of(config: Config, files: &dyn Files, folder: &str) -> PolicySet {
         let sources = Sources::new(files);
         let environment = sources.environment(&config, folder);
@@ -98,23 +97,21 @@ impl PolicySet {
         PolicySet { policies, environment, params, param_blocks_at, warnings }
     }
 
-    /// The policies: name and level.
+    /// Returns each policy's name and enforcement level.
     pub fn policies(&self) -> impl Iterator<Item = (&str, EnforcementLevel)> {
         self.policies.iter().map(|policy| (policy.name.as_str(), policy.level))
     }
 
-    /// What the policy of that number is for: what the configuration says, or else the comment at the top
-    /// of its file.
+    /// Returns the description of the policy at `index`, from the configuration or else the file's header comment.
     pub fn description(&self, index: usize) -> Option<&str> {
         let policy = self.policies.get(index)?;
         policy.description.as_deref().or_else(|| policy.unit.as_ref().ok()?.description())
     }
 
-    /// Everything that is known to be wrong before a run is there: policies and imports that cannot be had or
-    /// compiled, imports that nobody defines, parameters of policies without a value. `given`: the names of
-    /// the imports that runs give; `params`: the parameters that have values from elsewhere.
+    /// Returns all errors detectable without a run: sources that fail to load or compile, undefined imports and unset
+    /// parameters. `given` and `params` name the imports and parameters that runs will supply.
     ///
-    /// Evaluating such a set is safe; whoever would rather refuse it can.
+    /// A set with errors is still safe to evaluate; callers decide whether to reject it.
     pub fn mistakes(&self, given: &[&str], params: &[&str]) -> Vec<Error> {
         let policies = self.policies.iter().filter_map(|policy| policy.unit.as_ref().err());
         let mut mistakes: Vec<Error> = policies.chain(self.environment.missing(given)).cloned().collect();
@@ -129,15 +126,15 @@ impl PolicySet {
             };
             mistakes.extend(unit.unset_params(has));
         }
-        // one file may be a policy, a module, or more than one of either
+        // A file used by several policies or modules produces duplicate errors.
         mistakes.sort_by_cached_key(ToString::to_string);
         mistakes.dedup_by_key(|mistake| mistake.to_string());
         mistakes
     }
 
-    /// Values that the configuration gives to a policy for parameters that it does not have: a misspelt name,
-    /// and the policy goes by its default. They are not among the [`PolicySet::mistakes`], because sets that
-    /// have been in force with them must not be refused as a whole; whoever writes a set should be.
+    /// Returns an error for each configured parameter that its policy does not declare, usually a typo that leaves the
+    /// default in effect. These are separate from [`PolicySet::mistakes`] so that authoring tools can reject them
+    /// without breaking deployed sets.
     pub fn surplus_params(&self) -> impl Iterator<Item = Error> {
         self.policies.iter().flat_map(|policy| {
             let names = policy.params.iter().map(|(name, _)| name.as_str());
@@ -146,15 +143,15 @@ impl PolicySet {
         })
     }
 
-    /// `param` blocks of the configuration for parameters that no policy has, as far as all of them could be
-    /// compiled. They are no mistakes for the same reason.
+    /// Returns an error for each `param` block that no policy declares, provided all policies compiled. Like
+    /// [`PolicySet::surplus_params`], these do not invalidate the set.
     pub fn unused_params(&self) -> Vec<Error> {
         let units: Option<Vec<&Policy>> =
             self.policies.iter().map(|policy| policy.unit.as_deref().ok()).collect();
         units.map(|units| unused_params(&self.params, &self.param_blocks_at, &units)).unwrap_or_default()
     }
 
-    /// The parameters that need a value and have none in the configuration, each once.
+    /// Returns the unique names of required parameters that the configuration does not set.
     pub fn unset_params(&self) -> Vec<&str> {
         let mut unset = Vec::new();
         for policy in &self.policies {
@@ -167,7 +164,7 @@ impl PolicySet {
         unset
     }
 
-    /// Whether a policy of the set has such a parameter, as far as all of them could be compiled.
+    /// Whether any policy declares the parameter or failed to compile.
     pub fn may_have_param(&self, name: &str) -> bool {
         self.policies.iter().any(|policy| match &policy.unit {
             Ok(unit) => unit.params().any(|(param, _)| param == name),
@@ -190,7 +187,7 @@ impl PolicySet {
         self.policies.iter().filter_map(|policy| Some((policy.name.as_str(), policy.unit.as_ref().err()?)))
     }
 
-    /// What the configuration is warned about.
+    /// The configuration warnings.
     pub fn warnings(&self) -> &[String] {
         &self.warnings
     }
@@ -200,7 +197,7 @@ impl PolicySet {
         self.evaluate_on(1, inputs, limits, host)
     }
 
-    /// Evaluates all policies on so many threads. The outcome does not depend on how many there are.
+    /// Evaluates all policies on up to `threads` threads. The outcome is independent of the thread count.
     pub fn evaluate_on(
         &self,
         threads: usize,
@@ -213,7 +210,7 @@ impl PolicySet {
         SetOutcome { policies: on_threads(threads, self.policies.len(), evaluate) }
     }
 
-    /// Evaluates the policy of that number; `None` if there are not so many.
+    /// Evaluates the policy at `index`, or returns `None` if it is out of range.
     pub fn evaluate_policy(
         &self,
         index: usize,
@@ -263,7 +260,7 @@ impl PolicySet {
 }
 
 impl Config {
-    /// Values that a `policy` block gives for parameters that the compiled policy does not have; see
+    /// Returns an error for each parameter that the `policy` block sets but `unit` does not declare; see
     /// [`PolicySet::surplus_params`].
     pub fn surplus_params(&self, policy: &PolicyConfig, unit: &Policy) -> Vec<Error> {
         let names = policy.params.iter().map(|(name, _)| name.as_str());
@@ -271,13 +268,13 @@ impl Config {
         errors.map(|error| error.at_place(self.params_at.get(&policy.name))).collect()
     }
 
-    /// `param` blocks for parameters that none of some policies has; see [`PolicySet::unused_params`].
+    /// Returns an error for each `param` block that none of `units` declares; see [`PolicySet::unused_params`].
     pub fn unused_params(&self, units: &[&Policy]) -> Vec<Error> {
         unused_params(&self.params, &self.param_blocks_at, units)
     }
 }
 
-/// The errors of values for parameters that a policy does not have.
+/// Returns an error for each `given` parameter that the policy does not declare.
 pub(crate) fn unknown_params<'n>(unit: &Policy, given: impl IntoIterator<Item = &'n str>) -> Vec<Error> {
     let known: Vec<&str> = unit.params().map(|(name, _)| name).collect();
     let unknown = given.into_iter().filter(|name| !known.contains(name));
@@ -292,7 +289,7 @@ pub(crate) fn unknown_params<'n>(unit: &Policy, given: impl IntoIterator<Item = 
     unknown.map(error).collect()
 }
 
-/// The errors of values for parameters that none of some policies has.
+/// Returns an error for each parameter that none of `units` declares.
 fn unused_params(
     params: &[(String, Data)],
     blocks_at: &HashMap<String, Place>,
@@ -316,16 +313,16 @@ pub fn read_config(files: &dyn Files, path: &str) -> Result<Config, Error> {
     Config::parse(path, &read_text(files, path)?)
 }
 
-/// Reads the configuration of a folder as the reference's command line does: `sentinel.hcl` with all
-/// other `.hcl` files beside it, or `sentinel.json`; override files change it. Hidden files are no part of it.
+/// Loads a directory's configuration like the Sentinel CLI: all `.hcl` files, or else `sentinel.json`, followed by
+/// override files. Hidden files are ignored.
 pub fn load_config(files: &dyn Files, folder: &str) -> Result<Config, Error> {
     find_config(files, folder)?.ok_or_else(|| no_configuration(folder))
 }
 
-/// The same; none when there is no file of a configuration.
+/// Like [`load_config`], but returns `None` if there is no configuration file.
 pub fn find_config(files: &dyn Files, folder: &str) -> Result<Option<Config>, Error> {
     let (folder, mut names) = list(files, folder)?;
-    // `.terraform.lock.hcl` lies beside many a policy
+    // Policy directories often contain `.terraform.lock.hcl`.
     names.retain(|name| !name.starts_with('.'));
     let is_override = |name: &str| {
         ["_override.hcl", "_override.json"].iter().any(|end| name.ends_with(end))
@@ -351,14 +348,14 @@ pub fn find_config(files: &dyn Files, folder: &str) -> Result<Option<Config>, Er
     Ok(Some(config))
 }
 
-/// The warning of a `sentinel.json` that is not looked at: sets that are being moved to HCL have both, and the
-/// reference runs them.
+/// Returns a warning if `sentinel.json` is ignored. Sets migrating to HCL have both files, which the Sentinel CLI
+/// accepts.
 fn json_that_is_not_read(names: &[String], read: &str) -> Option<String> {
     let is_beside = read != "sentinel.json" && names.iter().any(|name| name == "sentinel.json");
     is_beside.then(|| format!("sentinel.json is ignored, because {read} exists"))
 }
 
-/// The path of a folder and the names in it, in order.
+/// Returns a directory's resolved path and sorted entries.
 fn list(files: &dyn Files, folder: &str) -> Result<(String, Vec<String>), Error> {
     let Some(folder) = files.resolve("", folder) else {
         return Err(Error::new(

@@ -1,4 +1,4 @@
-//! Results of a policy set: as text in the form of the policy check's log, and as JSON.
+//! Policy set results, rendered as a policy check log or JSON.
 
 use std::fmt::Write;
 use std::time::Duration;
@@ -8,25 +8,25 @@ use serde_json::{Value as Json, json};
 use crate::policy::Evaluation;
 use crate::set::config::EnforcementLevel;
 
-/// A policy of a set with its evaluation.
+/// The result of one policy in a set.
 #[derive(Debug, Clone)]
 pub struct PolicyOutcome {
     /// The name in the configuration.
     pub name: String,
-    /// What a failure means.
+    /// The enforcement level.
     pub level: EnforcementLevel,
     /// The evaluation.
     pub evaluation: Evaluation,
 }
 
-/// The outcome of a policy set. Sensitive values are masked in it already.
+/// The outcome of a policy set, with sensitive values masked.
 #[derive(Debug, Clone, Default)]
 pub struct SetOutcome {
     /// The policies, in the order of the configuration.
     pub policies: Vec<PolicyOutcome>,
 }
 
-/// How many policies ended how. Each counts once: as passed, or as failed at its level.
+/// Policy counts by result and enforcement level.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Counts {
     /// Passed.
@@ -39,12 +39,12 @@ pub struct Counts {
     pub soft_failed: usize,
     /// Failed, advisory.
     pub advisory_failed: usize,
-    /// Of the failed ones, those that came to no result: an error, a limit, an undefined `main`.
+    /// The subset of failures caused by an error, a limit or an undefined `main`.
     pub errored: usize,
 }
 
 impl SetOutcome {
-    /// How many policies ended how.
+    /// Counts the policies by result.
     pub fn counts(&self) -> Counts {
         let mut counts = Counts::default();
         for policy in &self.policies {
@@ -71,7 +71,7 @@ impl SetOutcome {
         counts.hard_failed == 0 && counts.soft_failed == 0
     }
 
-    /// Whether everything that failed and is mandatory may be overridden.
+    /// Whether a soft-mandatory policy failed and no hard-mandatory one did.
     pub fn can_override(&self) -> bool {
         let counts = self.counts();
         counts.soft_failed > 0 && counts.hard_failed == 0

@@ -1,4 +1,4 @@
-//! Sources of policies, modules and data: resolved, fetched, compiled and kept, each once.
+//! Resolves, fetches, compiles and caches policy, module and data sources.
 
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -15,20 +15,20 @@ use crate::set::files::{Files, read_text, without_bom};
 use crate::terraform::{DocumentError, IMPORTS, read_document};
 use crate::value::Data;
 
-/// Compiles the files of a policy set, each once, whoever needs it.
+/// Loads the files of a policy set, caching each result.
 pub struct Sources<'f> {
     files: &'f dyn Files,
     compiled: Mutex<HashMap<Located, Result<Arc<Policy>, Error>>>,
     data: Mutex<HashMap<Located, Result<Data, Error>>>,
 }
 
-/// Where a source is. A path is told from a URL by how the source is written, not by the folder that it is in,
-/// which may have any name.
+/// A resolved source. Only the source string determines whether it is remote, because a directory name could look like
+/// a URL.
 #[derive(Clone, PartialEq, Eq, Hash)]
 enum Located {
-    /// The URL as it is.
+    /// The URL as written.
     Remote(String),
-    /// A path among the files, with the sum that the file must have if the source says so.
+    /// A local path with an optional expected checksum.
     Local { path: String, sum: Option<String> },
 }
 
@@ -41,7 +41,7 @@ impl Located {
 }
 
 impl<'f> Sources<'f> {
-    /// Sources below the root of some files.
+    /// Creates an empty cache that reads from `files`.
     pub fn new(files: &'f dyn Files) -> Sources<'f> {
         Sources { files, compiled: Mutex::default(), data: Mutex::default() }
     }
@@ -51,12 +51,12 @@ impl<'f> Sources<'f> {
         self.files
     }
 
-    /// The compiled file that a source names, relative to a folder.
+    /// Compiles `source`, resolved relative to `folder`.
     pub fn compile(&self, folder: &str, source: &str) -> Result<Arc<Policy>, Error> {
         self.compiled(&self.locate(folder, source)?)
     }
 
-    /// The compiled file of a path that is no source: `::` and `?` are letters of it.
+    /// Compiles the file at a literal path, in which `::` and `?` have no special meaning.
     pub fn compile_path(&self, path: &str) -> Result<Arc<Policy>, Error> {
         self.compiled(&Located::Local { path: path.to_owned(), sum: None })
     }
@@ -65,7 +65,7 @@ impl<'f> Sources<'f> {
         kept(&self.compiled, at, || compile(at.name(), self.text(at)?))
     }
 
-    /// The JSON document that a source names, relative to a folder.
+    /// Loads `source` as JSON, resolved relative to `folder`.
     pub fn json(&self, folder: &str, source: &str) -> Result<Data, Error> {
         let at = self.locate(folder, source)?;
         kept(&self.data, &at, || {
@@ -125,8 +125,8 @@ impl<'f> Sources<'f> {
         String::from_utf8(bytes).map_err(|_| refused(format!("cannot read `{name}`: it is not UTF-8")))
     }
 
-    /// What a configuration lets policies import and see. A source that cannot be had is told to the
-    /// policies that import it, not to others.
+    /// Builds the imports and globals that `config` defines. A source that fails to load affects only the policies that
+    /// import it.
     pub fn environment(&self, config: &Config, folder: &str) -> Environment {
         let mut environment = Environment::default();
         let at = |source: &str| config.named_at.get(source);
@@ -166,8 +166,8 @@ impl<'f> Sources<'f> {
         environment
     }
 
-    /// `import "plugin" "tfplan/v2" { config = { plan_path = "plan.json" } }`: an import of Terraform
-    /// over a plan in a file. Whether the configuration is of this kind.
+    /// Binds a Terraform import to the plan file in its `plan_path` setting. Returns `false` for other imports, or if
+    /// the setting is absent.
     fn bind_plan<'c>(
         &self,
         environment: &mut Environment,
@@ -223,20 +223,19 @@ impl<'f> Sources<'f> {
     }
 }
 
-/// Why a document of terraform is not the one that is needed.
+/// A Terraform JSON document is not of the expected kind.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum WrongDocument {
-    /// It is a state, where a plan is needed.
+    /// Expected a plan, but found a state.
     #[error("it is a state, without `planned_values`")]
     State,
-    /// It lacks this member.
+    /// A required field is missing.
     #[error("it has no `{0}`")]
     Lacks(&'static str),
 }
 
-/// Whether a document is what `terraform show -json` prints of a plan; why not. Over anything else, such as a
-/// state, policies would find nothing to object to.
+/// Checks that a document is a JSON plan. Policies would pass vacuously on anything else, such as a state.
 pub fn require_plan(document: &Data) -> Result<(), WrongDocument> {
     match document.get("planned_values") {
         Some(Data::Map(_)) => Ok(()),
@@ -247,7 +246,8 @@ pub fn require_plan(document: &Data) -> Result<(), WrongDocument> {
     }
 }
 
-/// The same for what `terraform providers schema -json` prints; without providers that has its version only.
+/// Checks that a document is `terraform providers schema -json` output. With no providers, it has only
+/// `format_version`.
 fn require_schemas(document: &Data) -> Result<(), WrongDocument> {
     let is_empty = document.entries().len() == 1 && document.get("format_version").is_some();
     match document.get("provider_schemas") {
@@ -270,12 +270,12 @@ fn kept<T: Clone>(
     made
 }
 
-/// Whether a source is none of the files of a set.
+/// Whether a source is a URL or Git address rather than a local path.
 pub(crate) fn is_remote(source: &str) -> bool {
     source.contains("://") || source.contains("::") || source.starts_with("git@")
 }
 
-/// Whether a remote source names no sum, and is fetched from where it can't be exchanged on its way.
+/// Whether a source is an `https://` or `git::` address without a checksum.
 fn may_lack_sum(source: &str) -> bool {
     (source.starts_with("https://") || source.starts_with("git::")) && !source.contains("checksum=")
 }
@@ -292,14 +292,13 @@ fn require_sum(bytes: &[u8], sum: &str, name: &str) -> Result<(), Error> {
     }
 }
 
-/// The sum that the value of `checksum=` names; none if it is not a sha256 sum.
+/// Parses the value of `checksum=` as a SHA-256 digest.
 fn sha256_sum(text: &str) -> Option<String> {
     let sum = text.strip_prefix("sha256:").unwrap_or(text).to_ascii_lowercase();
     (sum.len() == 64 && sum.bytes().all(|b| b.is_ascii_hexdigit())).then_some(sum)
 }
 
-/// The sum that a local source must have. Nothing else can be asked of one: what was not understood could be
-/// what somebody relies on.
+/// Parses a local source's checksum. Other query options are rejected rather than ignored.
 fn local_checksum(source: &str, query: &str) -> Result<String, Error> {
     query.strip_prefix("checksum=").and_then(sha256_sum).ok_or_else(|| {
         Error::new(ErrorKind::File, format!("the source `{source}` has unsupported options"))
@@ -307,7 +306,7 @@ fn local_checksum(source: &str, query: &str) -> Result<String, Error> {
     })
 }
 
-/// The URL of a remote source without its sum, and the sum.
+/// Splits a remote source into the URL to fetch and its checksum.
 fn checksum(source: &str) -> Result<(&str, String), Error> {
     let refused = |why: &str| {
         Error::new(ErrorKind::Remote, format!("the remote source {source} {why}"))
@@ -320,7 +319,7 @@ fn checksum(source: &str) -> Result<(&str, String), Error> {
     let sum = query.split('&').find_map(|pair| pair.strip_prefix("checksum="));
     let sum = sum.ok_or_else(|| refused("has no checksum"))?;
     let sum = sha256_sum(sum).ok_or_else(|| refused("has a checksum that is not a sha256 sum"))?;
-    // what else the URL asks for is lost on purpose when only the sum is asked for
+    // Strip the query only if the checksum is its sole parameter.
     let others = query.split('&').any(|pair| !pair.starts_with("checksum="));
     Ok((if others { source } else { url }, sum))
 }

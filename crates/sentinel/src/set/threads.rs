@@ -1,8 +1,8 @@
-//! Work on several threads.
+//! A parallel map on scoped threads.
 
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-/// Does the pieces of some work, of which there are so many, on at most so many threads. The results are in the order of the pieces.
+/// Calls `work` for each index in `0..pieces` on up to `threads` threads, and returns the results in order.
 pub(crate) fn on_threads<T: Send>(threads: usize, pieces: usize, work: impl Fn(usize) -> T + Sync) -> Vec<T> {
     let next = AtomicUsize::new(0);
     let share = || {
@@ -15,7 +15,7 @@ pub(crate) fn on_threads<T: Send>(threads: usize, pieces: usize, work: impl Fn(u
         for other in others {
             match other.join() {
                 Ok(results) => done.extend(results),
-                // a panic of the work is one of the caller's too
+                // Propagate worker panics to the caller.
                 Err(panic) => std::panic::resume_unwind(panic),
             }
         }

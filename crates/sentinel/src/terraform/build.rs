@@ -1,10 +1,10 @@
-//! Small helpers for making data out of data.
+//! Helpers for deriving import data from plan JSON.
 
 use std::collections::BTreeMap;
 
 use crate::value::{Data, Key};
 
-/// A member, or something else when it is absent.
+/// Returns the field `name`, or `otherwise` if it is absent.
 pub(super) fn or(data: &Data, name: &str, otherwise: Data) -> Data {
     data.get(name).cloned().unwrap_or(otherwise)
 }
@@ -33,17 +33,17 @@ pub(super) fn str_of<'d>(data: &'d Data, name: &str) -> &'d str {
     data.get(name).and_then(Data::as_str).unwrap_or_default()
 }
 
-/// Entries whose keys are text.
+/// Iterates over the entries with string keys.
 pub(super) fn named(data: Option<&Data>) -> impl Iterator<Item = (&str, &Data)> {
     data.map(Data::entries).unwrap_or_default().iter().filter_map(|(key, value)| Some((key.as_str()?, value)))
 }
 
-/// `module.x` and a name, as the keys of tfconfig have it; at the root the name alone.
+/// Builds a `tfconfig` key: `module.x:name`, or just `name` in the root module.
 pub(super) fn scoped(module: &str, name: &str) -> String {
     if module.is_empty() { name.to_owned() } else { format!("{module}:{name}") }
 }
 
-/// The old imports' resources: type, name, index.
+/// Resources grouped by type, name and index, as in the legacy imports.
 #[derive(Default)]
 pub(super) struct ByType(BTreeMap<String, BTreeMap<String, Vec<(Key, Data)>>>);
 
@@ -59,7 +59,7 @@ impl ByType {
     }
 }
 
-/// The index of an instance of a resource; one that has none counts as the first.
+/// Returns a resource instance's index, defaulting to 0.
 pub(super) fn index_key(data: &Data) -> Key {
     match data.get("index") {
         Some(Data::Int(index)) => Key::Int(*index),
@@ -89,7 +89,7 @@ pub(super) fn module_path(address: &str) -> Vec<String> {
     parts.into_iter().skip(1).step_by(2).collect()
 }
 
-/// The address of a path that a policy has; none when it is not a path.
+/// Converts a policy's module path to an address. Returns `None` if an element is not a string.
 pub(crate) fn address_of(path: &[Data]) -> Option<String> {
     let names: Option<Vec<String>> = path.iter().map(|name| name.as_str().map(str::to_owned)).collect();
     names.map(|names| module_address(&names))
@@ -100,16 +100,16 @@ pub(super) fn module_address(path: &[String]) -> String {
     path.iter().map(|name| format!("module.{name}")).collect::<Vec<_>>().join(".")
 }
 
-/// Where the old imports keep the namespaces of their modules, by address.
+/// The hidden key under which legacy imports store module namespaces by address.
 pub(crate) const MODULES: &str = "\u{0}modules";
 
-/// `module(path)`: the namespace of a module; null when there is none.
+/// Implements `module(path)`: returns the module's namespace, or null.
 pub(super) fn module_of(data: &Data, path: &[Data]) -> Data {
     let found = address_of(path).and_then(|address| data.get(MODULES)?.get(&address).cloned());
     found.unwrap_or(Data::Null)
 }
 
-/// The members of an old import: the root module's namespace, the paths and namespaces of all modules.
+/// Builds a legacy import from the root namespace and every module's path and namespace.
 pub(super) fn with_modules(
     modules: Vec<(Vec<String>, Data)>,
     mut members: Vec<(&str, Data)>,
@@ -129,7 +129,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_path_of_a_module_has_its_indexes() {
+    fn module_path_preserves_indexes() {
         assert_eq!(module_path("module.a.module.b"), ["a", "b"]);
         assert_eq!(module_path("module.a[0].module.b[\"x.y\"]"), ["a[0]", "b[\"x.y\"]"]);
         assert_eq!(module_path(""), Vec::<String>::new());

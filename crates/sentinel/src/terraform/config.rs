@@ -95,8 +95,7 @@ fn walk(module: &Data, address: &str, all: &mut Collections) {
     }
 }
 
-/// The expressions of a block. One that is no constant and refers to nothing, as a call of `file`, counts as a constant
-/// that is null.
+/// Converts a block's expressions. One with no constant or references, such as a `file` call, becomes a null constant.
 fn expressions(block: &Data) -> Data {
     let one = |expression: &Data| match expression {
         Data::List(blocks) => Data::list(blocks.iter().map(expressions).collect::<Vec<_>>()),
@@ -112,14 +111,14 @@ fn expressions(block: &Data) -> Data {
     }
 }
 
-/// The provisioners of a resource in their order: the collection of all has the same data.
+/// Returns a resource's provisioners in order. The top-level `provisioners` collection shares this data.
 fn provisioners(resource: &Data, full: &str) -> Vec<Data> {
     let provisioners = resource.get("provisioners").map(Data::items).unwrap_or_default();
     let one = |(at, provisioner): (usize, &Data)| {
         Data::map([
             ("resource_address", full.into()),
             ("type", text(provisioner, "type")),
-            // the documents say that it is a string, the mocks that the service writes have a number
+            // Documented as a string, but HCP Terraform's mocks contain a number.
             ("index", Data::Int(at as i64)),
             ("config", expressions(&object(provisioner, "expressions"))),
         ])
@@ -128,7 +127,7 @@ fn provisioners(resource: &Data, full: &str) -> Vec<Data> {
 }
 
 fn resource(resource: &Data, address: &str, full: &str, provisioners: Vec<Data>) -> Data {
-    // in a child module the key names the module, even where the provider is inherited
+    // In a child module, the key includes the module address even if the provider is inherited.
     let key = str_of(resource, "provider_config_key");
     let key = match key.rsplit_once(':') {
         Some((_, provider)) if !address.is_empty() => scoped(address, provider),

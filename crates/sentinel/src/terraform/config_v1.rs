@@ -1,4 +1,4 @@
-//! The old `tfconfig`.
+//! The legacy `tfconfig` import.
 
 use std::collections::BTreeMap;
 
@@ -54,7 +54,7 @@ fn namespace(module: &Data, configuration: &Data, path: &[String]) -> Data {
             ("description", text(output, "description")),
             ("sensitive", or(output, "sensitive", Data::Bool(false))),
             ("references", expression.map_or_else(|| Data::list([]), |e| list(e, "references"))),
-            // a value that is not a constant is not there
+            // A non-constant value is undefined.
             ("value", expression.and_then(|e| e.get("constant_value")).cloned().unwrap_or(Data::Undefined)),
         ]);
         (name, data)
@@ -88,8 +88,7 @@ fn resource(resource: &Data) -> Data {
     Data::map([("config", config), ("references", references), ("provisioners", provisioners)])
 }
 
-/// The providers that a module configures: by type, with the aliased ones below. The one without an
-/// alias is there under the empty alias too.
+/// Groups a module's provider configurations by type, then alias. The default one also appears under the empty alias.
 fn providers(configuration: &Data, path: &[String]) -> Data {
     let address = super::build::module_address(path);
     let mut kinds: BTreeMap<String, BTreeMap<String, Data>> = BTreeMap::new();
@@ -116,8 +115,8 @@ fn providers(configuration: &Data, path: &[String]) -> Data {
     }))
 }
 
-/// Expressions as constant values and as references: an attribute that refers to something is only in the
-/// second, and one that is a constant has no references there. What is neither is null.
+/// Splits expressions into `config` and `references` maps. An attribute with references appears only in the second,
+/// where a constant has an empty list. An attribute with neither has the value null.
 fn split(expressions: Option<&Data>) -> (Data, Data) {
     let mut config = Vec::new();
     let mut references = Vec::new();
@@ -151,8 +150,8 @@ fn split_one(expression: &Data) -> (Option<Data>, Data) {
     }
 }
 
-/// An expression has a constant value, references, or neither; a block has attributes, which may have these
-/// names. What an attribute has is not a list of texts.
+/// Distinguishes an expression from a block, whose attributes may also be named `constant_value` or `references`. Only
+/// an expression's `references` is a list of strings.
 pub(super) fn is_expression(data: &Data) -> bool {
     named(Some(data)).all(|(name, value)| match name {
         "constant_value" => true,

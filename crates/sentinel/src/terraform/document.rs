@@ -1,31 +1,31 @@
-//! Reading a document of JSON: what terraform prints, and static imports.
+//! Parses JSON documents: Terraform output and static imports.
 
 use crate::value::Data;
 
-/// Why a document cannot be read.
+/// An error from parsing a JSON document.
 #[derive(Debug, thiserror::Error)]
 pub enum DocumentError {
-    /// It is not JSON.
+    /// The document is not valid JSON.
     #[error("{0}")]
     NotJson(#[source] serde_json::Error),
-    /// It is JSON with a number that no policy can look at. The number itself may be sensitive.
+    /// A number overflows `f64`. The error omits the number, which may be sensitive.
     #[error(
         "the number at line {line} column {column} is too large for policies, whose numbers end at 1.8e308; \
          a string can hold it"
     )]
     NumberTooLarge {
-        /// Its line, from 1.
+        /// The 1-based line.
         line: usize,
-        /// The byte in the line at which it starts, from 1.
+        /// The 1-based byte column where the number starts.
         column: usize,
     },
 }
 
-/// Reads what `terraform show -json` and its like print.
+/// Parses a JSON document, such as the output of `terraform show -json`.
 ///
 /// # Errors
 ///
-/// If it is not JSON, or has a number that is larger than numbers of policies may be.
+/// Fails if the JSON is invalid or a number overflows `f64`.
 pub fn read_document(json: &[u8]) -> Result<Data, DocumentError> {
     serde_json::from_slice(json).map_err(|error| match too_large(json, &error) {
         Some(column) => DocumentError::NumberTooLarge { line: error.line(), column },
@@ -33,11 +33,11 @@ pub fn read_document(json: &[u8]) -> Result<Data, DocumentError> {
     })
 }
 
-/// Where the number starts that an error is about, if it is about one that is too large.
+/// Returns the starting column of the overflowing number that caused `error`, if any.
 fn too_large(json: &[u8], error: &serde_json::Error) -> Option<usize> {
     let line = json.split(|byte| *byte == b'\n').nth(error.line().checked_sub(1)?)?;
     let of_number = |byte: &u8| byte.is_ascii_digit() || b"+-.eE".contains(byte);
-    // the place of an error is behind what was read, which may be the whole number or not
+    // The error position may be inside the number or at its end.
     let (read, rest) = line.split_at_checked(error.column())?;
     let start = read.iter().rposition(|byte| !of_number(byte)).map_or(0, |before| before + 1);
     let end = error.column() + rest.iter().take_while(|byte| of_number(byte)).count();
@@ -50,7 +50,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_number_that_is_too_large_is_named_by_its_place() {
+    fn number_overflow_reports_position() {
         let digits = "9".repeat(400);
         for number in ["1e400", "-1e400", "1.5E+999", "123456e99999999999", digits.as_str()] {
             for after in ["}", ", \"b\": 1e5}", "\n}", " }"] {
@@ -66,7 +66,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_json_is_told_as_that() {
+    fn rejects_invalid_json() {
         for json in ["", "{", "{\"a\": 1e5 nope}", "1e", "-"] {
             let error = read_document(json.as_bytes()).unwrap_err();
             assert!(matches!(error, DocumentError::NotJson(_)), "{error} of {json}");

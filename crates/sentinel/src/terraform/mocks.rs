@@ -1,4 +1,4 @@
-//! Mocks of a run: files with which a policy can be written against a plan of one's own.
+//! Generates Sentinel mock files from a run, for developing policies against a real plan.
 
 use std::fmt::Write;
 
@@ -10,19 +10,17 @@ use crate::value::{Data, Key, show};
 /// The mocks of a run.
 #[derive(Debug)]
 pub struct Mocks {
-    /// Name and content of each file. `sentinel.hcl` maps the imports to the others.
+    /// Each file's name and content. `sentinel.hcl` maps imports to the other files.
     pub files: Vec<(String, String)>,
-    /// How many texts of plan and run were masked although the plan does not mark them: they are or hold the
-    /// text of a value that it marks elsewhere.
+    /// The number of unmarked strings that were masked because they contain a value marked sensitive elsewhere.
     pub masked_elsewhere: usize,
 }
 
-/// Makes the mocks of a run.
+/// Generates mock files for a run.
 ///
-/// What the plan marks as sensitive is masked where it stands; such a masked value is a text, whatever it was.
-/// Keys of such a value that are no names of attributes have a number in their place. Texts of such values that
-/// are long enough to be no ordinary words are masked wherever else they stand. Names, numbers, addresses and
-/// other words of the plan's format are those of the plan.
+/// Values marked sensitive become a placeholder string, whatever their type. Their map keys become numbered
+/// placeholders unless they look like attribute names. Sensitive strings too long to be ordinary words are also masked
+/// in unmarked values. Names, numbers, addresses and other structural fields are preserved.
 pub fn mocks(documents: &Documents) -> Mocks {
     let mut masking = Masking::of(&documents.plan);
     let plan = masking.plan(&documents.plan);
@@ -81,7 +79,7 @@ module = func(path) {
 }
 ";
 
-/// The function of an import whose data is a member.
+/// The template for a nested import's `module` function.
 const MODULE_OF: &str = "
 NAME[\"module\"] = func(path) {
 	return _module(NAME[\"\\x00modules\"], path)
@@ -149,7 +147,7 @@ fn source(data: &Data, functions: Functions) -> String {
     out
 }
 
-/// Writes data as a literal of the language, formatted as `fmt` does.
+/// Writes data as a Sentinel literal in `fmt` style.
 fn literal(out: &mut String, data: &Data, depth: usize) {
     let indent = "\t".repeat(depth + 1);
     match data {
@@ -167,7 +165,7 @@ fn literal(out: &mut String, data: &Data, depth: usize) {
             out.push_str("{\n");
             let mut rest = map.entries();
             while let Some(first) = rest.first() {
-                // values that follow each other on lines of their own stand below each other
+                // Align consecutive single-line values.
                 let run = rest.iter().take_while(|(_, value)| is_short(value)).count().max(1);
                 let (group, after) = rest.split_at(run);
                 let aligned = is_short(&first.1);

@@ -45,11 +45,11 @@ fn changes(plan: &Data, member: &str) -> Data {
     }))
 }
 
-/// Of a change only these four: what is sensitive, and why something is replaced, is not shown.
+/// Selects the four exposed fields of a change. Sensitivity marks and replacement reasons are omitted.
 fn change(change: Option<&Data>) -> Data {
     let absent = empty();
     let change = change.unwrap_or(&absent);
-    // what is wholly unknown has no value; what will be gone is null
+    // A fully unknown value is undefined; a deleted one is null.
     let unknown = matches!(change.get("after_unknown"), Some(Data::Bool(true)));
     let after = or(change, "after", if unknown { Data::Undefined } else { Data::Null });
     Data::map([

@@ -1,11 +1,10 @@
-//! The old `tfplan`.
+//! The legacy `tfplan` import.
 //!
-//! Its `diff` is flat: `tags.%` is the number of keys of a map, `ingress.#` that of the elements of a
-//! list, `ingress.0.from_port` an attribute of one. All values in it are text. Plans do not have such
-//! diffs any more; it is made of the values before and after. What does not change at all is not there, what changes is
-//! there with all its attributes.
+//! Its `diff` uses the flatmap format, with string values: `tags.%` is a map's size, `ingress.#` a list's length, and
+//! `ingress.0.from_port` an element's attribute. Current plans have no such diff, so it is derived from `before` and
+//! `after`. Unchanged resources are omitted; changed ones include all their attributes.
 //!
-//! `config` and `state` are the old `tfconfig` and `tfstate`, with their `module` functions.
+//! `config` and `state` are the legacy `tfconfig` and `tfstate`, with their `module` functions.
 
 use std::collections::BTreeMap;
 
@@ -54,7 +53,7 @@ pub(super) fn derive(plan: &Data, schemas: Option<&Data>) -> Data {
     with_modules(modules, members, root)
 }
 
-/// Values of the root module's variables; those that are no collections are text.
+/// Returns the root module's variable values, with scalars converted to strings.
 fn variables(plan: &Data) -> Data {
     let entries = named(plan.get("variables")).map(|(name, variable)| {
         let value = match null(variable, "value") {
@@ -84,7 +83,7 @@ fn instance(resource: &Data, is_data: bool, types: Types<'_>) -> Data {
         object_diff("", before, after, unknown, types, &mut diff);
     }
     let mut members = vec![("diff", Data::map(diff))];
-    // what is destroyed and not made anew has nothing after it
+    // A resource that is destroyed without replacement has no applied value.
     if actions != ["delete"] {
         members.push(("applied", known(after, unknown)));
     }
@@ -95,7 +94,7 @@ fn instance(resource: &Data, is_data: bool, types: Types<'_>) -> Data {
     Data::map(members)
 }
 
-/// A value without what is not known yet: such attributes and elements are undefined.
+/// Strips unknown attributes and elements, so that they read as `undefined`.
 fn known(value: &Data, unknown: &Data) -> Data {
     match (value, unknown) {
         (Data::Map(map), Data::Map(_)) => Data::map(map.entries().iter().filter_map(|(key, value)| {
@@ -118,7 +117,7 @@ fn is_unknown(mark: &Data) -> bool {
     matches!(mark, Data::Bool(true))
 }
 
-/// Whether anything below is unknown.
+/// Whether any nested value is unknown.
 fn has_unknown(mark: &Data) -> bool {
     match mark {
         Data::Bool(mark) => *mark,
@@ -128,7 +127,7 @@ fn has_unknown(mark: &Data) -> bool {
     }
 }
 
-/// What a schema says of the attributes of a resource.
+/// A resource's provider schema, if available.
 #[derive(Clone, Copy)]
 struct Types<'s>(Option<&'s Data>);
 
@@ -137,7 +136,7 @@ enum Shape {
     Scalar,
     List,
     Map,
-    /// There is no schema to tell.
+    /// The schema is missing or the type is dynamic.
     Open,
 }
 
@@ -183,7 +182,7 @@ fn entry(diff: &mut Diff, key: String, old: &str, new: &str, computed: bool) {
     diff.insert(Key::from(key), data);
 }
 
-/// The attributes of an object, each with the difference between before and after.
+/// Adds diff entries for each attribute of an object.
 fn object_diff(prefix: &str, before: &Data, after: &Data, unknown: &Data, types: Types<'_>, diff: &mut Diff) {
     let mut names: Vec<&str> =
         [before, after, unknown].iter().flat_map(|data| named(Some(data)).map(|(name, _)| name)).collect();
@@ -213,7 +212,7 @@ fn value_diff(key: &str, old: &Data, new: &Data, mark: &Data, shape: Shape, diff
         if matches!(shape, Shape::Scalar | Shape::Open) {
             entry(diff, key.to_owned(), &scalar(old), "", true);
         }
-        // without a schema an unknown value may be anything, so policies find it however they ask
+        // Without a schema, an unknown value may have any type, so emit the scalar, list and map keys.
         if matches!(shape, Shape::List | Shape::Open) {
             entry(diff, format!("{key}.#"), &old_count, "", true);
         }
@@ -231,7 +230,7 @@ fn value_diff(key: &str, old: &Data, new: &Data, mark: &Data, shape: Shape, diff
                 value_diff(&format!("{key}.{at}"), &of(olds), &of(news), &of(marks), Shape::Scalar, diff);
             }
         }
-        // of an object that is known in parts only that is told
+        // A partially unknown object is reported only as computed.
         (Data::Map(_), _) | (_, Data::Map(_)) if has_unknown(mark) => {
             entry(diff, format!("{key}.%"), &count(old), "", true);
         }
@@ -243,7 +242,7 @@ fn value_diff(key: &str, old: &Data, new: &Data, mark: &Data, shape: Shape, diff
     }
 }
 
-/// The text of a scalar; nothing and what is not a scalar are empty.
+/// Formats a scalar. Null and collections become the empty string.
 fn scalar(data: &Data) -> String {
     match data {
         Data::Str(text) => text.to_text().into_owned(),

@@ -1,11 +1,10 @@
-//! `tfrun`: the run and what it belongs to.
+//! The `tfrun` import: run, workspace, project and organization metadata.
 
 use super::build::{empty, named, null, or};
 use super::secrets::sensitive_variables;
 use crate::value::Data;
 
-/// What a plan alone tells of its run: when it was made, and the variables of its root module. A plan is made
-/// with a refresh unless somebody says otherwise, and a workspace always has a name.
+/// Infers the creation time and root variables from a plan. Assumes a refresh, and uses a placeholder workspace name.
 pub(super) fn of_plan(plan: &Data) -> Data {
     let sensitive: Vec<&str> = sensitive_variables(plan).collect();
     let variables = named(plan.get("variables"))
@@ -18,7 +17,7 @@ pub(super) fn of_plan(plan: &Data) -> Data {
     ])
 }
 
-/// Members that are always there, and those that are null when the run has none.
+/// Builds the import, filling in defaults for missing fields.
 pub(super) fn derive(run: &Data) -> Data {
     let mut members: Vec<(&str, Data)> = ["id", "created_at", "created_by", "message", "commit_sha"]
         .into_iter()

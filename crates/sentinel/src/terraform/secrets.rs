@@ -5,7 +5,7 @@ use super::config_v1::is_expression;
 use crate::redact::Secrets;
 use crate::value::Data;
 
-/// The texts of all values that the plan marks as sensitive, for masking what policies say.
+/// Collects the plan's sensitive values as strings, for masking policy output.
 pub fn secrets(plan: &Data) -> Vec<String> {
     let mut texts = Vec::new();
     for marked in marked_values(plan) {
@@ -40,7 +40,7 @@ fn changed(change: &Data, texts: &mut Vec<String>) {
     }
 }
 
-/// Values of an instance of a resource or of an action, and what the plan marks of them.
+/// The values and sensitivity marks of a resource or action instance.
 pub(super) struct Marked<'d> {
     pub(super) address: &'d str,
     values: Option<&'d Data>,
@@ -53,7 +53,7 @@ impl<'d> Marked<'d> {
     }
 }
 
-/// All that a plan marks of resources and actions.
+/// Collects the sensitivity marks of all resources and actions.
 pub(super) fn marked_values(plan: &Data) -> Vec<Marked<'_>> {
     let items = |member| plan.get(member).map(Data::items).unwrap_or_default().iter();
     let mut found = Vec::new();
@@ -84,7 +84,7 @@ fn module<'d>(module: &'d Data, found: &mut Vec<Marked<'d>>) {
     }
 }
 
-/// The values of the states before and after.
+/// Returns the planned and prior state values.
 fn states(plan: &Data) -> impl Iterator<Item = &Data> {
     let prior = plan.get("prior_state").and_then(|state| state.get("values"));
     [plan.get("planned_values"), prior].into_iter().flatten()
@@ -100,8 +100,8 @@ fn variables(plan: &Data, texts: &mut Vec<String>) {
     }
 }
 
-/// What the configuration itself says of variables and outputs that a module declares as sensitive: defaults,
-/// constants that a call of the module gives, constants that are put out. Plans have no values of these.
+/// Collects the configuration's constants for sensitive variables and outputs: defaults, module arguments and output
+/// expressions. These do not appear among the plan's values.
 fn declared(module: &Data, call: Option<&Data>, texts: &mut Vec<String>) {
     for name in sensitive_names(module, "variables") {
         let declared = module.get("variables").and_then(|variables| variables.get(name));
@@ -143,7 +143,7 @@ fn root_configuration(plan: &Data) -> Option<&Data> {
     plan.get("configuration")?.get("root_module")
 }
 
-/// The names of what a module of the configuration declares as sensitive.
+/// Returns the names of a module's sensitive variables or outputs, depending on `member`.
 pub(super) fn sensitive_names<'d>(module: &'d Data, member: &str) -> impl Iterator<Item = &'d str> {
     named(module.get(member)).filter(|(_, declared)| is_sensitive(declared)).map(|(name, _)| name)
 }
@@ -152,7 +152,7 @@ pub(super) fn is_sensitive(data: &Data) -> bool {
     matches!(data.get("sensitive"), Some(Data::Bool(true)))
 }
 
-/// Walks a value beside its marks: `true` marks everything below.
+/// Collects the marked parts of `value`. A `true` mark covers the whole subtree.
 fn marked(value: &Data, mark: &Data, texts: &mut Vec<String>) {
     match (value, mark) {
         (value, Data::Bool(true)) => Secrets::collect(value, texts),

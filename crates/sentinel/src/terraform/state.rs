@@ -1,4 +1,4 @@
-//! `tfstate/v2`: the state before the plan; and the shape that planned values share with it.
+//! The `tfstate/v2` import, derived from the prior state. Planned values use the same structure.
 
 use std::collections::HashSet;
 
@@ -21,7 +21,7 @@ pub(super) fn outputs(values: &Data) -> Data {
         let data = Data::map([
             ("name", name.into()),
             ("sensitive", or(output, "sensitive", Data::Bool(false))),
-            // an output that is not known yet has no value
+            // An unknown output has no value.
             ("value", or(output, "value", Data::Undefined)),
         ]);
         (name, data)
@@ -29,7 +29,7 @@ pub(super) fn outputs(values: &Data) -> Data {
     Data::map(entries.collect::<Vec<_>>())
 }
 
-/// The resources of a module and of those below it, by address.
+/// Collects the resources of all modules, keyed by address.
 pub(super) fn resources(values: &Data) -> Data {
     let (mut managed, mut found) = (HashSet::new(), Vec::new());
     if let Some(root) = values.get("root_module") {
@@ -53,8 +53,8 @@ fn note_managed<'d>(module: &'d Data, managed: &mut HashSet<&'d str>) {
     items(module, "child_modules").iter().for_each(|child| note_managed(child, managed));
 }
 
-/// The address; that of a data source has no `data.` here, unlike in the changes of the plan. It keeps it
-/// where a managed resource has the address without: neither may hide the other.
+/// Returns a resource's address. Unlike in `resource_changes`, data sources lose their `data.` prefix, unless that
+/// would collide with a managed resource.
 fn address(resource: &Data, module: &str, managed: &HashSet<&str>) -> String {
     let address = str_of(resource, "address");
     let within = address.strip_prefix(module).map_or(address, |rest| rest.trim_start_matches('.'));

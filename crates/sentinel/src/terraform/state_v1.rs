@@ -1,4 +1,4 @@
-//! The old `tfstate`.
+//! The legacy `tfstate` import.
 
 use super::build::{
     ByType, empty, index_key, list, module_path, named, null, or, str_of, text, with_modules,
@@ -34,7 +34,7 @@ fn walk(module: &Data, values: &Data, modules: &mut Vec<(Vec<String>, Data)>) {
 fn namespace(module: &Data, values: &Data, path: &[String]) -> Data {
     let (mut resources, mut data) = (ByType::default(), ByType::default());
     for resource in module.get("resources").map(Data::items).unwrap_or_default() {
-        // what is left of a replaced object has the place of the one that is current
+        // A deposed object would overwrite the current instance.
         if !str_of(resource, "deposed_key").is_empty() {
             continue;
         }
@@ -57,7 +57,7 @@ fn namespace(module: &Data, values: &Data, path: &[String]) -> Data {
     ])
 }
 
-/// Outputs, with the three types that there were; a value that is not a collection is text.
+/// Converts outputs to the legacy types: list, map and string.
 fn outputs(values: &Data) -> Data {
     let entries = named(values.get("outputs")).map(|(name, output)| {
         let value = null(output, "value");

@@ -19,21 +19,21 @@ use crate::set::unknown_params;
 use crate::set::{Files, folder, read_text};
 use crate::value::Data;
 
-/// How a case or a policy's cases ended.
+/// The status of a test case, or of all of a policy's cases.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Status {
-    /// All that was asserted is so.
+    /// All assertions passed.
     Pass,
-    /// Something that was asserted is not so.
+    /// An assertion failed.
     Fail,
-    /// The case could not be run to its end.
+    /// An error prevented the case from completing.
     Error,
     /// A policy without cases.
     None,
 }
 
 impl Status {
-    /// The word in reports: `PASS`, `FAIL`, `ERROR` or `?`.
+    /// The label used in reports: `PASS`, `FAIL`, `ERROR` or `?`.
     pub fn word(self) -> &'static str {
         match self {
             Status::Pass => "PASS",
@@ -44,51 +44,51 @@ impl Status {
     }
 }
 
-/// An assertion that does not hold.
+/// A failed assertion.
 #[derive(Debug, Clone)]
 #[non_exhaustive]
 pub struct Mismatch {
     /// The rule.
     pub rule: String,
-    /// What it should be.
+    /// The expected value.
     pub expected: Data,
-    /// What it is; none when the rule was not evaluated.
+    /// The actual value, or `None` if the rule was not evaluated.
     pub actual: Option<Data>,
 }
 
-/// A test case.
+/// The result of a test case.
 #[derive(Debug, Clone)]
 #[non_exhaustive]
 pub struct CaseReport {
-    /// The file of the case.
+    /// The path of the test case file.
     pub path: String,
-    /// How it ended.
+    /// The case's status.
     pub status: Status,
-    /// What went wrong.
+    /// Errors from loading or evaluating the case.
     pub errors: Vec<Error>,
-    /// The assertions that do not hold.
+    /// The failed assertions.
     pub mismatches: Vec<Mismatch>,
     /// The trace, when the policy was run.
     pub trace: Option<Trace>,
-    /// Whether the policy passed; none when it did not come to a result.
+    /// Whether the policy passed, or `None` after an error.
     pub result: Option<bool>,
-    /// What the configuration of the case is warned about.
+    /// Warnings about the case's configuration.
     pub warnings: Vec<String>,
-    /// Whether the configuration is of the form of before 0.16.
+    /// Whether the configuration uses the pre-0.16 format.
     pub legacy: bool,
-    /// How long it took.
+    /// The elapsed time.
     pub duration: Duration,
 }
 
-/// A policy and its cases.
+/// The test results for one policy.
 #[derive(Debug, Clone)]
 #[non_exhaustive]
 pub struct PolicyReport {
-    /// The file of the policy.
+    /// The path of the policy file.
     pub path: String,
-    /// What is wrong with the policy as a whole.
+    /// Errors that are not specific to a case.
     pub errors: Vec<Error>,
-    /// Its cases, in the order of their names.
+    /// The cases, sorted by name.
     pub cases: Vec<CaseReport>,
 }
 
@@ -113,7 +113,7 @@ impl PolicyReport {
 pub struct TestReport {
     /// The policies, in the order in which they were found.
     pub policies: Vec<PolicyReport>,
-    /// How long it took.
+    /// The elapsed time.
     pub duration: Duration,
 }
 
@@ -124,18 +124,18 @@ impl TestReport {
     }
 }
 
-/// Which cases are run, and how.
+/// Options for [`run_tests`].
 #[derive(Default)]
 pub struct TestOptions {
-    /// `-run`: a pattern for policies; after a `/` one for cases.
+    /// The `-run` filter: a policy pattern, optionally followed by `/` and a case pattern.
     pub run: Option<String>,
-    /// What one case may use.
+    /// The resource limits per case.
     pub limits: Limits,
-    /// How many cases may run at once; 0 means one, too.
+    /// The maximum number of concurrent cases. 0 is treated as 1.
     pub threads: usize,
 }
 
-/// Runs the cases of the policies at some paths: files, or folders whose `.sentinel` files are taken.
+/// Runs the tests for `paths`, which are policy files or directories of `.sentinel` files.
 pub fn run_tests(
     files: &dyn Files,
     paths: &[String],
@@ -149,11 +149,11 @@ pub fn run_tests(
     let mut seen = HashSet::new();
     for path in paths {
         for policy in policies_at(files, path)? {
-            // a folder and a policy in it may both be named
+            // The paths may include both a directory and a policy inside it.
             if filter.policy(name_of(&policy)) && seen.insert(policy.clone()) {
                 let mut report = PolicyReport { path: policy, errors: Vec::new(), cases: Vec::new() };
                 match cases_of(files, &report.path, &filter) {
-                    // a policy of which no case was asked for is not one without cases
+                    // Skip a policy whose cases were all filtered out, instead of reporting "no test files".
                     Ok(found) if found.is_empty() && filter.case.is_some() => continue,
                     Ok(found) => cases.extend(found.into_iter().map(|case| (policies.len(), case))),
                     Err(error) => report.errors.push(error),
@@ -182,7 +182,7 @@ impl Filter {
         let regex = |text: &str| {
             let built = crate::language::regexp::translate(text)
                 .and_then(|text| Regex::new(&text).map_err(|error| error.to_string()))
-                // the last of its lines says what, those before draw where
+                // The last line holds the message; earlier lines show the position.
                 .map_err(|error| error.lines().last().unwrap_or_default().replacen("error: ", "", 1));
             built.map_err(|why| {
                 Error::new(ErrorKind::Config, format!("`{text}` is not a regular expression: {why}"))
@@ -214,7 +214,7 @@ fn name_of(path: &str) -> &str {
 
 fn policies_at(files: &dyn Files, path: &str) -> Result<Vec<String>, Error> {
     if path.ends_with(".sentinel") {
-        // without cases nobody else would look at it
+        // Check that the file is readable, because a policy without cases is never compiled.
         read_text(files, path)?;
         return Ok(vec![path.to_owned()]);
     }
@@ -225,7 +225,7 @@ fn policies_at(files: &dyn Files, path: &str) -> Result<Vec<String>, Error> {
     Ok(names.iter().filter(|name| name.ends_with(".sentinel")).map(join).collect())
 }
 
-/// The files of a policy's cases that were asked for.
+/// Lists the policy's test case files that match the filter.
 fn cases_of(files: &dyn Files, policy: &str, filter: &Filter) -> Result<Vec<String>, Error> {
     let parts = [folder(policy), "test", name_of(policy)];
     let cases_in = parts.into_iter().filter(|part| !part.is_empty()).collect::<Vec<_>>().join("/");
@@ -284,7 +284,7 @@ fn try_case(
     report.legacy = config.legacy;
     let unit = sources.compile_path(policy)?;
     let environment = sources.environment(&config, folder(case));
-    // published libraries have many such cases: what they assert is what decides
+    // Only warn about unknown parameters, because many published test cases set them.
     let given = config.params.iter().map(|(name, _)| name.as_str());
     report.warnings.extend(unknown_params(&unit, given).iter().map(|error| error.message().to_owned()));
     let params: HashMap<String, Data> = config.params.iter().cloned().collect();
@@ -303,7 +303,7 @@ fn try_case(
         Outcome::Errored(_) => None,
         outcome => Some(outcome.passed()),
     };
-    // a case that asserts nothing asserts that the policy passes, so that no case is without a meaning
+    // A case without assertions expects the policy to pass.
     let expected = config.test.unwrap_or_default();
     if expected.is_empty() && report.result == Some(false) {
         report.status = Status::Fail;

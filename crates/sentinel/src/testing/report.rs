@@ -9,7 +9,7 @@ use crate::report::{rules_text, trace_json};
 use crate::value::show::show_data;
 
 impl TestReport {
-    /// The report as people read it. The trace of a case that passed is shown when `verbose` is set.
+    /// Renders the report as text. `verbose` includes the traces of passing cases.
     pub fn text(&self, verbose: bool) -> String {
         let mut out = String::new();
         for policy in &self.policies {
@@ -21,7 +21,7 @@ impl TestReport {
         out
     }
 
-    /// The report as other programs read it: the form of `sentinel test -json`.
+    /// Renders the report in the format of `sentinel test -json`.
     pub fn json(&self) -> Json {
         let policies: Map<String, Json> =
             self.policies.iter().map(|policy| (policy.path.clone(), policy_json(policy))).collect();

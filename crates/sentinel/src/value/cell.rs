@@ -1,27 +1,26 @@
-//! The memory of values: how much there is, and dropping nested ones without recursion. A policy can nest a list as
-//! deep as its step limit allows, and a recursive drop of that would overflow the stack of the process that runs it.
+//! Memory accounting and non-recursive dropping of values. A policy can nest a list as deeply as its step limit allows,
+//! so a recursive drop could overflow the stack.
 
 use std::cell::{Cell, RefCell};
 
 use super::Value;
 
 thread_local! {
-    /// The bytes of all that is [`Counted`] on this thread. Data may be made on one thread and dropped on another, so
-    /// only the difference between two moments means something.
+    /// The total size of this thread's live [`Counted`] guards. Data may be created on one thread and dropped on
+    /// another, so only the difference between two readings is meaningful.
     static LIVE: Cell<usize> = const { Cell::new(0) };
 }
 
-/// The memory that a list or a map is counted with beside its elements: the cell, and its place among
-/// the handles of what it is a part of.
+/// The memory overhead of a list or map: its cell, plus its entry in the parent's handle cache.
 pub(crate) const HANDLE: usize = 128;
 
-/// The bytes that are counted on this thread now.
+/// Returns this thread's live byte count.
 #[inline]
 pub(crate) fn live() -> usize {
     LIVE.try_with(Cell::get).unwrap_or(0)
 }
 
-/// Part of whatever takes memory: counts its bytes as long as it is there.
+/// A guard that adds an allocation's size to the live byte count until it is dropped.
 #[derive(Default)]
 pub(crate) struct Counted(usize);
 
@@ -32,7 +31,7 @@ impl Counted {
         Counted(bytes)
     }
 
-    /// Counts more from now on.
+    /// Increases the accounted size by `bytes`.
     pub(crate) fn grow(&mut self, bytes: usize) {
         let whole = self.0 + bytes;
         *self = Counted::new(whole);
@@ -47,7 +46,7 @@ impl Drop for Counted {
 }
 
 thread_local! {
-    /// Values waiting to be dropped, while a drop is under way on this thread.
+    /// Values queued for dropping. `Some` while a drop is in progress on this thread.
     static PENDING: RefCell<Option<Vec<Value>>> = const { RefCell::new(None) };
 }
 

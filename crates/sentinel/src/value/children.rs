@@ -1,4 +1,4 @@
-//! The handles that a view has given out for its nested collections, by position.
+//! A view's cache of handles to its nested collections, indexed by position.
 
 use std::collections::BTreeMap;
 
@@ -7,7 +7,7 @@ use super::list::is_pristine;
 use crate::error::Error;
 use crate::limits::Meter;
 
-/// Up to so many handles are kept in a plain list: most views are asked for one or two members.
+/// The maximum number of handles stored in a `Vec`. Most views have only one or two members accessed.
 const FEW: usize = 16;
 
 pub(super) enum Children {
@@ -28,7 +28,7 @@ impl Children {
         }
     }
 
-    /// The handle at a position, made if there is none yet.
+    /// Returns the handle at a position, creating it if needed.
     pub(super) fn get_or_make(&mut self, at: u32, make: impl FnOnce() -> Value) -> Value {
         match self {
             Children::Many(children) => children.entry(at).or_insert_with(make).clone(),
@@ -60,7 +60,7 @@ impl Children {
         }
     }
 
-    /// Whether nothing was written through any of the handles.
+    /// Whether all nested collections are unmodified.
     pub(super) fn are_pristine(&self, meter: &Meter) -> Result<bool, Error> {
         match self {
             Children::Few(children) => all_pristine(children.iter().map(|(_, value)| value), meter),
@@ -68,7 +68,7 @@ impl Children {
         }
     }
 
-    /// All handles by position; none are left.
+    /// Removes and returns all handles, keyed by position.
     pub(super) fn take(&mut self) -> BTreeMap<u32, Value> {
         match std::mem::replace(self, Children::new()) {
             Children::Few(children) => children.into_iter().collect(),
@@ -76,7 +76,7 @@ impl Children {
         }
     }
 
-    /// All handles, to be dropped; none are left.
+    /// Removes and returns all handles.
     pub(super) fn drain(&mut self) -> Vec<Value> {
         match std::mem::replace(self, Children::new()) {
             Children::Few(children) => children.into_iter().map(|(_, value)| value).collect(),

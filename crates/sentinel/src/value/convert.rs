@@ -1,8 +1,8 @@
-//! The conversions `int`, `float`, `string` and `bool`; anything they do not name is undefined.
+//! The `int`, `float`, `string` and `bool` conversions. Unsupported inputs yield `undefined`.
 
 use super::{Str, Value};
 
-/// Reads text by the syntax of integer literals: decimal, `0` octal, `0x` hexadecimal, with a sign.
+/// Parses an optionally signed decimal, octal (`0`) or hexadecimal (`0x`) integer.
 pub(crate) fn parse_int(text: &str) -> Option<i64> {
     let (negative, digits) = match text.as_bytes().first()? {
         b'-' => (true, &text[1..]),
@@ -25,7 +25,7 @@ pub(crate) fn parse_int(text: &str) -> Option<i64> {
     }
 }
 
-/// Reads text by the syntax of float literals, where an integer literal without prefix is one too.
+/// Parses a float or decimal integer literal.
 pub(crate) fn parse_float(text: &str) -> Option<f64> {
     let unsigned = text.strip_prefix(['-', '+']).unwrap_or(text);
     let numeric =
@@ -41,7 +41,7 @@ pub(crate) fn to_int(value: &Value) -> Option<i64> {
         Value::Int(i) => Some(*i),
         Value::Float(f) => {
             let floor = f.floor();
-            // i64::MAX itself is not a float; the next float above it does not fit
+            // `i64::MAX` is not representable as a float, and the next float above it overflows.
             (-9_223_372_036_854_775_808.0..9_223_372_036_854_775_808.0)
                 .contains(&floor)
                 .then_some(floor as i64)
@@ -72,7 +72,7 @@ pub(crate) fn to_string(value: &Value) -> Option<Str> {
     }
 }
 
-/// `%f` of C: six digits after the point.
+/// Formats with six decimal places, like C's `%f`.
 fn fixed(f: f64) -> String {
     if f.is_nan() {
         "NaN".into()

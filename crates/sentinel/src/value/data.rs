@@ -1,8 +1,7 @@
-//! Data: values that never change and can be shared between policies and threads.
+//! Immutable values that can be shared between policies and threads.
 //!
-//! Plans, mocks, parameters and constant literals are data. A policy that reads data gets handles
-//! which copy on the first write, so that the cost of a read does not depend on the size of what is
-//! read.
+//! Plans, mocks, parameters and constant literals are data. Policies read data through copy-on-write handles, so the
+//! cost of a read does not depend on the value's size.
 
 use std::fmt;
 use std::ops::Deref;
@@ -32,7 +31,7 @@ pub enum Data {
     Str(Str),
     /// A list.
     List(DataList),
-    /// A map, its entries sorted by key, no key twice.
+    /// A map with unique, sorted keys.
     Map(DataMap),
 }
 
@@ -55,18 +54,18 @@ impl Deref for DataList {
     }
 }
 
-/// The entries of a [`Data::Map`]: sorted by key, no key twice.
+/// The entries of a [`Data::Map`], with unique, sorted keys.
 #[derive(Clone)]
 pub struct DataMap(ThinArc<Counted, (Key, Data)>);
 
-/// What a list or a map of data takes beside its elements.
+/// The memory overhead of an immutable list or map, in bytes.
 const SHARED: usize = 24;
 
 /// Up to this many entries, a scan is faster than a binary search, because it skips most keys by their length.
 const MAX_SCANNED: usize = 16;
 
 impl DataMap {
-    /// A map of these entries; of two entries with one key the later one counts.
+    /// Creates a map. For duplicate keys, the last entry wins.
     pub fn new(mut entries: Vec<(Key, Data)>) -> Self {
         if !entries.windows(2).all(|pair| pair[0].0 < pair[1].0) {
             entries.sort_by(|a, b| a.0.cmp(&b.0));
@@ -124,17 +123,17 @@ impl DataMap {
 }
 
 impl Data {
-    /// A list.
+    /// Creates a list.
     pub fn list(items: impl IntoIterator<Item = Data>) -> Data {
         Data::List(items.into_iter().collect::<Vec<_>>().into())
     }
 
-    /// A map; of two entries with one key the later one counts.
+    /// Creates a map. For duplicate keys, the last entry wins.
     pub fn map<K: Into<Key>>(entries: impl IntoIterator<Item = (K, Data)>) -> Data {
         Data::Map(DataMap::new(entries.into_iter().map(|(k, v)| (k.into(), v)).collect()))
     }
 
-    /// The value under a string key, when this is a map that has it.
+    /// Looks up a string key. Returns `None` if the key is missing or this is not a map.
     pub fn get(&self, name: &str) -> Option<&Data> {
         match self {
             Data::Map(map) => map.get(name),
@@ -150,7 +149,7 @@ impl Data {
         }
     }
 
-    /// The elements, when this is a list; none otherwise.
+    /// Returns the elements of a list, or an empty slice for other types.
     pub fn items(&self) -> &[Data] {
         match self {
             Data::List(items) => items,
@@ -158,7 +157,7 @@ impl Data {
         }
     }
 
-    /// The entries, when this is a map; none otherwise.
+    /// Returns the entries of a map, or an empty slice for other types.
     pub fn entries(&self) -> &[(Key, Data)] {
         match self {
             Data::Map(map) => map.entries(),
@@ -171,8 +170,7 @@ impl Data {
         matches!(self, Data::Null)
     }
 
-    /// Equality as `==` of the language has it, except that `undefined` equals itself: what tests
-    /// and assertions need.
+    /// Compares like Sentinel's `==`, except that `undefined` equals itself, as test assertions require.
     pub fn same(&self, other: &Data) -> bool {
         match (self, other) {
             (Data::Undefined, Data::Undefined) | (Data::Null, Data::Null) => true,
@@ -235,7 +233,7 @@ impl From<f64> for Data {
     }
 }
 
-/// JSON: a number without fraction and exponent that fits is an integer, every other one a float.
+/// Converts JSON. Numbers without a fraction or exponent become integers if they fit; others become floats.
 impl From<&serde_json::Value> for Data {
     fn from(json: &serde_json::Value) -> Self {
         use serde_json::Value as Json;
@@ -279,7 +277,7 @@ impl Serialize for Data {
     }
 }
 
-/// A key is text in JSON.
+/// Deserializes a key from a string.
 impl<'de> Deserialize<'de> for Key {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         struct KeyVisitor;

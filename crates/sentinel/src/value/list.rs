@@ -1,4 +1,4 @@
-//! Lists: shared, mutable, and views of immutable data until they are first written.
+//! Shared mutable lists, which can be copy-on-write views of immutable data.
 
 use std::cell::{Cell, RefCell};
 use std::rc::{Rc, Weak};
@@ -15,7 +15,7 @@ pub(crate) struct List(Rc<ListCell>);
 
 pub(crate) struct ListCell {
     repr: RefCell<Repr>,
-    /// Whether it is known to be possibly part of a cycle.
+    /// Whether the list is registered for cycle cleanup.
     noted: Cell<bool>,
     counted: Cell<Counted>,
 }
@@ -61,12 +61,12 @@ impl List {
         List::new(Repr::Owned(items), room)
     }
 
-    /// How many hold this list: variables, elements, and whoever asks.
+    /// The reference count, including this handle.
     pub(crate) fn holders(&self) -> usize {
         Rc::strong_count(&self.0)
     }
 
-    /// Whether both are one list in memory.
+    /// Whether both handles point to the same list.
     pub(crate) fn is_same(&self, other: &List) -> bool {
         Rc::ptr_eq(&self.0, &other.0)
     }
@@ -93,7 +93,7 @@ impl List {
         }
     }
 
-    /// All elements as they are now. What is to stay of them is the caller's to count.
+    /// Copies the current elements. The caller must account for any memory that it retains.
     pub(crate) fn snapshot(&self, meter: &Meter) -> Result<Vec<Value>, Error> {
         meter.steps(self.len())?;
         meter.room(self.len().saturating_mul(size_of::<Value>()))?;
@@ -103,7 +103,7 @@ impl List {
         Ok((0..self.len()).filter_map(|index| self.get(index)).collect())
     }
 
-    /// The first elements, for a look that makes no handles.
+    /// Returns up to `most` elements without creating handles.
     pub(crate) fn peek(&self, most: usize) -> Vec<Seen> {
         match &*self.0.repr.borrow() {
             Repr::Owned(items) => items.iter().take(most).cloned().map(Seen::Value).collect(),
@@ -114,7 +114,7 @@ impl List {
         }
     }
 
-    /// The data of this list when nothing of it was ever written.
+    /// Returns the underlying data if the list and its children are unmodified.
     pub(crate) fn pristine(&self, meter: &Meter) -> Result<Option<DataList>, Error> {
         Ok(match &*self.0.repr.borrow() {
             Repr::Frozen { base, children } if children.are_pristine(meter)? => Some(base.clone()),
@@ -122,7 +122,7 @@ impl List {
         })
     }
 
-    /// What is about to be written is the list's own from then on, so that a view is copied, once.
+    /// Charges the meter for the copy that a view's first write causes.
     fn thaw(&self, meter: &Meter) -> Result<(), Error> {
         match &*self.0.repr.borrow() {
             Repr::Frozen { base, .. } => meter.items(base.len(), size_of::<Value>()),
@@ -165,12 +165,12 @@ impl List {
         Ok(())
     }
 
-    /// Counts what it takes to write so many elements behind the others.
+    /// Charges the meter for appending `more` elements.
     fn reserve(&self, more: usize, meter: &Meter) -> Result<(), Error> {
         self.thaw(meter)?;
         match &*self.0.repr.borrow() {
             Repr::Owned(items) if items.len() + more > items.capacity() => {
-                // it grows by as much again
+                // The capacity doubles.
                 meter.room((items.capacity() + more).saturating_mul(size_of::<Value>()))
             }
             _ => meter.room(more.saturating_mul(size_of::<Value>())),
@@ -184,7 +184,7 @@ impl List {
         Ok(old.is_some())
     }
 
-    /// Whether this is the first note that it may be part of a cycle.
+    /// Marks the list as registered for cycle cleanup. Returns `true` the first time.
     pub(crate) fn first_noted(&self) -> bool {
         !self.0.noted.replace(true)
     }
@@ -206,7 +206,7 @@ impl ListCell {
     }
 }
 
-/// What a list with room for so many elements of its own is counted with.
+/// The accounted size in bytes of a list with capacity `room`.
 fn bytes(room: usize) -> usize {
     HANDLE + room * size_of::<Value>()
 }

@@ -1,5 +1,4 @@
-//! Maps: shared, mutable, walked in the order of their keys; views of immutable data until they are
-//! first written.
+//! Shared mutable maps, ordered by key, which can be copy-on-write views of immutable data.
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
@@ -11,8 +10,8 @@ use super::{Data, DataMap, Key, Seen, Value};
 use crate::error::Error;
 use crate::limits::Meter;
 
-/// Which standard import a map came from, when it has methods: `time.now.add(…)`. The map itself is
-/// the receiver's data, as the specification has it.
+/// Selects the methods of a map returned by a standard import, as in `time.now.add(…)`. Per the specification, the map
+/// itself holds the receiver's data.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Receiver {
     Timespace,
@@ -20,11 +19,11 @@ pub(crate) enum Receiver {
     Version,
     HttpClient,
     HttpRequest,
-    /// The data of another Terraform import, inside of the old `tfplan`.
+    /// Another Terraform import's data, nested in the legacy `tfplan` import.
     Namespaces,
 }
 
-/// The memory that an entry of a map is counted with: the nodes of a tree are filled to two thirds on average.
+/// The accounted size of a map entry. B-tree nodes are two thirds full on average.
 pub(crate) const ENTRY: usize = size_of::<(Key, Value)>() * 3 / 2;
 
 /// A handle to a map. Clones see each other's writes.
@@ -34,7 +33,7 @@ pub(crate) struct Map(Rc<MapCell>);
 pub(crate) struct MapCell {
     repr: RefCell<Repr>,
     receiver: Option<Receiver>,
-    /// Whether it is known to be possibly part of a cycle.
+    /// Whether the map is registered for cycle cleanup.
     noted: Cell<bool>,
     counted: Cell<Counted>,
 }
@@ -144,8 +143,7 @@ impl Map {
         })
     }
 
-    /// All entries as they are now, in the order of their keys. What is to stay of them is the caller's
-    /// to count.
+    /// Copies the current entries in key order. The caller must account for any memory that it retains.
     pub(crate) fn snapshot(&self, meter: &Meter) -> Result<Vec<(Key, Value)>, Error> {
         meter.steps(self.len())?;
         meter.room(self.len().saturating_mul(size_of::<(Key, Value)>()))?;
@@ -160,7 +158,7 @@ impl Map {
         })
     }
 
-    /// The first entries, for a look that makes no handles.
+    /// Returns up to `most` entries without creating handles.
     pub(crate) fn peek(&self, most: usize) -> Vec<(Key, Seen)> {
         match &*self.0.repr.borrow() {
             Repr::Owned(entries) => {
@@ -174,7 +172,7 @@ impl Map {
         }
     }
 
-    /// The data of this map when nothing of it was ever written.
+    /// Returns the underlying data if the map and its children are unmodified.
     pub(crate) fn pristine(&self, meter: &Meter) -> Result<Option<DataMap>, Error> {
         Ok(match &*self.0.repr.borrow() {
             Repr::Frozen { base, children } if children.are_pristine(meter)? => Some(base.clone()),
@@ -182,7 +180,7 @@ impl Map {
         })
     }
 
-    /// What is about to be written is the map's own from then on, so that a view is copied, once.
+    /// Charges the meter for the copy that a view's first write causes.
     fn thaw(&self, meter: &Meter) -> Result<(), Error> {
         match &*self.0.repr.borrow() {
             Repr::Frozen { base, .. } => meter.items(base.len(), ENTRY),
@@ -232,7 +230,7 @@ impl Map {
         Ok(())
     }
 
-    /// Whether this is the first note that it may be part of a cycle.
+    /// Marks the map as registered for cycle cleanup. Returns `true` the first time.
     pub(crate) fn first_noted(&self) -> bool {
         !self.0.noted.replace(true)
     }

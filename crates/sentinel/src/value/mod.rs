@@ -1,8 +1,8 @@
-//! Values: what expressions evaluate to.
+//! Runtime values.
 //!
-//! Scalars are held by value. Lists and maps are shared handles ([`List`], [`Map`]): the language
-//! passes them by reference, so `append` inside a function is seen by the caller. A handle over
-//! immutable [`Data`] stays a view until it is first written.
+//! Scalars are held by value. Lists and maps are shared handles ([`List`], [`Map`]): the language passes them by
+//! reference, so `append` inside a function is visible to the caller. A handle over immutable [`Data`] stays a view
+//! until it is first written.
 
 pub(crate) mod cell;
 mod children;
@@ -29,10 +29,10 @@ use crate::language::builtins::Builtin;
 use crate::language::eval::{Closure, RuleCell};
 use crate::language::imports::Native;
 
-/// Where an `undefined` came into being, so that a policy that ends undefined can say so.
+/// The source location that produced an `undefined`, reported when a policy's result is undefined.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Origin {
-    /// Which unit (source file) of the evaluation, or `u32::MAX` when it has no place.
+    /// The index of the unit (source file), or `u32::MAX` if unknown.
     pub(crate) unit: u32,
     /// Byte offset in that unit.
     pub(crate) offset: u32,
@@ -59,7 +59,7 @@ pub(crate) enum Value {
     Rule(Rc<RuleCell>),
 }
 
-/// An element of a collection as it is looked at: data that nobody has a handle of stays data.
+/// A peeked collection element: its handle if one exists, otherwise the underlying data.
 pub(crate) enum Seen {
     Value(Value),
     Data(Data),
@@ -75,7 +75,7 @@ impl Seen {
 }
 
 impl Value {
-    /// The value that immutable data stands for; collections become fresh handles.
+    /// Converts immutable data to a value. Collections get new handles.
     pub(crate) fn from_data(data: &Data) -> Value {
         match data {
             Data::Undefined => Value::Undefined(Origin::NOWHERE),
@@ -117,7 +117,7 @@ impl Value {
         }
     }
 
-    /// The key this value is, when maps may have it as one.
+    /// Converts the value to a map key, if it is valid as one.
     pub(crate) fn to_key(&self) -> Option<Key> {
         match self {
             Value::Bool(b) => Some(Key::Bool(*b)),
@@ -137,7 +137,7 @@ impl Value {
         }
     }
 
-    /// Whether the value shares state with others: what must be watched for cycles.
+    /// Whether the value is a reference type, and so can be part of a cycle.
     pub(crate) fn is_shared(&self) -> bool {
         matches!(self, Value::List(_) | Value::Map(_) | Value::Func(_) | Value::Rule(_) | Value::Native(_))
     }

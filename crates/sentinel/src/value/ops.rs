@@ -8,11 +8,10 @@ use super::{Data, Key, List, Map, Origin, Spare, Value};
 use crate::error::{Error, Limit};
 use crate::limits::Meter;
 
-/// How deep values may be nested for operators that look into them. It also ends the walk of a list
-/// that contains itself.
+/// The maximum nesting depth for recursive operators. Also stops the traversal of a list that contains itself.
 pub(crate) const MAX_NESTING: u32 = 500;
 
-/// Goes a level deeper into a value.
+/// Runs `look` one nesting level deeper, enforcing the depth limit.
 pub(crate) fn nested<T>(
     meter: &Meter,
     depth: u32,
@@ -60,8 +59,8 @@ impl From<bool> for Truth {
     }
 }
 
-/// `==`. Values of different types are not equal, except that numbers compare across int and float
-/// (release note of 0.11, against the text of the specification).
+/// Implements `==`. Values of different types are unequal, except that ints and floats compare numerically. This
+/// follows the 0.11 release notes, which contradict the specification.
 pub(crate) fn equal(a: &Value, b: &Value, meter: &Meter) -> Result<Truth, Error> {
     equal_at(a, b, meter, 0)
 }
@@ -86,7 +85,7 @@ fn equal_at(a: &Value, b: &Value, meter: &Meter, depth: u32) -> Result<Truth, Er
     })
 }
 
-/// Elementwise: one unequal pair makes the lists unequal even beside an undefined one.
+/// Compares element by element. An unequal pair takes precedence over an undefined one.
 fn equal_lists(a: &List, b: &List, meter: &Meter, depth: u32) -> Result<Truth, Error> {
     if a.len() != b.len() {
         return Ok(Truth::False);
@@ -214,8 +213,7 @@ impl Arithmetic {
     }
 }
 
-/// `+`: the sum of numbers; of strings and of lists both, one behind the other. What nobody else holds of the left
-/// side is written on in place.
+/// Implements `+`: adds numbers, and concatenates strings or lists. A uniquely owned left operand is extended in place.
 pub(crate) fn add(a: Value, b: &Value, spare: Spare, meter: &Meter) -> Result<Value, Error> {
     match (a, b) {
         (Value::Str(a), Value::Str(b)) => Ok(Value::Str(a.with(b.as_bytes(), spare, meter)?)),
@@ -233,7 +231,7 @@ pub(crate) fn add(a: Value, b: &Value, spare: Spare, meter: &Meter) -> Result<Va
     }
 }
 
-/// `+ - * / %` of numbers, where an int beside a float becomes one.
+/// Implements `+ - * / %` for numbers. Mixed operands are promoted to float.
 pub(crate) fn arithmetic(op: Arithmetic, a: &Value, b: &Value) -> Result<Value, Error> {
     match (a, b) {
         (Value::Undefined(origin), _) | (_, Value::Undefined(origin)) => Ok(Value::Undefined(*origin)),
@@ -274,8 +272,7 @@ fn floats(op: Arithmetic, a: f64, b: f64) -> Value {
     })
 }
 
-/// The immutable data of a value; `None` when it holds something that is not data (a function, a
-/// rule).
+/// Converts a value to immutable data, or returns `None` if it contains a function or rule.
 pub(crate) fn to_data(value: &Value, meter: &Meter) -> Result<Option<Data>, Error> {
     to_data_at(value, meter, 0)
 }
@@ -330,8 +327,7 @@ fn collection_data(value: &Value, meter: &Meter, depth: u32) -> Result<Option<Da
     }))
 }
 
-/// A copy that shares no mutable state with the original: what crosses the border of a module.
-/// Functions and rules inside stay what they are.
+/// Deep-copies a value that crosses a module boundary. Nested functions and rules stay shared.
 pub(crate) fn duplicate(value: &Value, meter: &Meter) -> Result<Value, Error> {
     duplicate_at(value, meter, 0)
 }

@@ -1,35 +1,35 @@
-//! Values as `print`, traces and error messages show them.
+//! Formats values for `print`, traces and error messages.
 
 use std::fmt::Write;
 
 use super::{Data, Key, Seen, Str, Value};
 use crate::stack;
 
-/// How much text one value is shown as. Lists that hold one list many times over can be small and yet
-/// have more text than there is memory.
+/// The maximum output size for one value. A small list that references another list many times can expand to more text
+/// than fits in memory.
 const MAX_LENGTH: usize = 4 << 20;
 
-/// How many elements of one collection are looked at: each has a character and a comma at least.
+/// The maximum number of elements formatted per collection. Each takes at least a character and a separator.
 const MAX_ITEMS: usize = MAX_LENGTH / 2;
 
-/// How much of a value an error message repeats.
+/// The maximum length of a value quoted in an error message.
 const EXCERPT: usize = 200;
 
-/// How deep nested values are shown; what is deeper (or a cycle) is shown as `...`.
+/// The maximum depth to format. Deeper values, including cycles, appear as `...`.
 const MAX_DEPTH: usize = 64;
 
-/// What stands between the elements of a list.
+/// The separator between list elements.
 #[derive(Clone, Copy)]
 struct Between(&'static str);
 
-/// As the language writes lists.
+/// The separator in list literals.
 const NOTATION: Between = Between(", ");
 
-/// As `print` shows them: `[1 2]`, by the page on loops and by published logs. Neither shows a map with more than one
-/// entry, which would be hard to read that way.
+/// The separator that `print` uses (`[1 2]`), per Sentinel's loop documentation and published logs. Neither shows a map
+/// with several entries, so maps use commas for readability.
 const PRINTED: Between = Between(" ");
 
-/// The text of a value for `print`: a string as it is, strings inside collections quoted.
+/// Formats a value for `print`. Strings are quoted only inside collections.
 pub(crate) fn show(value: &Value) -> String {
     shown(value, PRINTED)
 }
@@ -45,24 +45,24 @@ fn shown(value: &Value, between: Between) -> String {
     }
 }
 
-/// A value for an error message, which tells what was wrong and does not repeat all of it.
+/// Formats and truncates a value for an error message.
 pub(crate) fn excerpt(value: &Value) -> String {
     match value {
-        // the last character must be a whole one, and there must be one behind the cut
+        // Decode extra bytes, so that the last character is complete and truncation is detected.
         Value::Str(text) => excerpt_of(&text.to_text_within(EXCERPT + 4)),
         other => excerpt_of(&shown(other, NOTATION)),
     }
 }
 
-/// A text for an error message.
+/// Truncates text for an error message.
 pub(crate) fn excerpt_of(text: &str) -> String {
     cut(text, EXCERPT)
 }
 
-/// Stands where a text was cut. What is left of a secret is found by it.
+/// The truncation marker. Masking uses it to find truncated secrets.
 pub(crate) const CUT: &str = " ...";
 
-/// A text, with an end to it.
+/// Truncates text after about `most` bytes, appending [`CUT`] if anything was removed.
 pub(crate) fn cut(text: &str, most: usize) -> String {
     match text.char_indices().map(|(at, _)| at).find(|at| *at >= most) {
         Some(at) => format!("{}{CUT}", &text[..at]),
@@ -124,14 +124,14 @@ fn write_seen(out: &mut String, seen: &Seen, depth: usize, between: Between) {
     }
 }
 
-/// The text of data, strings quoted: the language's own notation.
+/// Formats data as a Sentinel literal.
 pub(crate) fn show_data(data: &Data) -> String {
     let mut out = String::new();
     write_data(&mut out, data, 0, NOTATION);
     out
 }
 
-/// Whether there is enough text; the first time that is shown.
+/// Whether the output limit is reached. Appends the truncation marker once.
 fn full(out: &mut String) -> bool {
     if out.len() < MAX_LENGTH {
         return false;
@@ -182,7 +182,7 @@ fn write_data(out: &mut String, data: &Data, depth: usize, between: Between) {
     }
 }
 
-/// A string, when there is room for it: a part of a secret would not be known as one.
+/// Writes a string only if it fits entirely, because masking would miss a partial secret.
 fn write_str(out: &mut String, text: &Str) {
     if text.len() > MAX_LENGTH.saturating_sub(out.len()) {
         out.push_str("...");
@@ -198,14 +198,13 @@ fn write_key(out: &mut String, key: &Key) {
     }
 }
 
-/// What is shown for data that is too large.
+/// The placeholder for data that is too large to display.
 pub(crate) const TOO_LARGE: &str = "(too large to be shown)";
 
-/// The [`size`] up to which people and programs want to look at one value.
+/// The maximum [`size`] of a displayed value.
 pub(crate) const SHOWABLE: usize = 250_000;
 
-/// How much there is to show of data: about one for each element and each sixteen bytes of text. None when
-/// it is more than `most`.
+/// Estimates the display size: one unit per element and per sixteen bytes of text. Returns `None` above `most`.
 pub(crate) fn size(data: &Data, most: usize) -> Option<usize> {
     fn take(data: &Data, left: &mut usize) -> bool {
         let text = |bytes: usize| 1 + bytes / 16;
@@ -254,7 +253,7 @@ pub(crate) fn show_float(f: f64) -> String {
 }
 
 fn write_fmt(out: &mut String, value: &impl std::fmt::Display) {
-    // writing to a String cannot fail
+    // Writing to a `String` cannot fail.
     let _ = write!(out, "{value}");
 }
 
@@ -282,7 +281,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_excerpt_that_is_not_all_of_a_text_says_so() {
+    fn truncated_excerpt_ends_with_marker() {
         for character in ["a", "é", "€", "🙂"] {
             for before in 0..8 {
                 let text = "x".repeat(before) + &character.repeat(EXCERPT);
@@ -294,7 +293,7 @@ mod tests {
     }
 
     #[test]
-    fn a_string_that_there_is_no_room_for_is_not_shown_in_parts() {
+    fn oversized_string_is_omitted_entirely() {
         let text: Value = Value::Str("a".repeat(MAX_LENGTH).as_str().into());
         assert_eq!(show(&Value::list(vec![Value::Str("b".into()), text, Value::Int(1)])), "[\"b\" ... 1]");
     }

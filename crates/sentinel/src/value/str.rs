@@ -1,4 +1,4 @@
-//! Strings of the language: immutable sequences of bytes, shared.
+//! Shared, immutable byte strings.
 
 use std::borrow::Borrow;
 use std::cell::RefCell;
@@ -17,34 +17,34 @@ use crate::limits::Meter;
 #[derive(Clone)]
 pub struct Str(ThinArc<Head, u8>);
 
-/// What stands before the bytes of a string. There may be room behind them, for a string that is being written.
+/// The header of a string allocation, which may have spare capacity beyond `length`.
 struct Head {
     length: usize,
     _counted: Counted,
 }
 
-/// How much room there is behind a string that is made of another one and more.
+/// The spare capacity to reserve when concatenating strings.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Spare {
     None,
-    /// For one that will be written on: many small pieces then take time by their length together.
+    /// Doubles the capacity, so that repeated appends take amortized linear time.
     AsMuchAgain,
 }
 
-/// What a string takes beside its bytes.
+/// The memory overhead of a string, in bytes.
 pub(crate) const STRING: usize = 32;
 
 thread_local! {
     static SHORT: RefCell<HashSet<Str>> = RefCell::default();
 }
 
-/// The length up to which strings are looked for among those made lately, and how many are kept.
+/// The maximum length of an interned string.
 const SHORT_LENGTH: usize = 32;
 const SHORT_COUNT: usize = 4096;
 
 impl Str {
-    /// A string that shares the memory of an equal one made lately on this thread. Documents repeat the
-    /// same few names thousands of times: shared, they fit into the cache, and comparing is quick.
+    /// Interns short strings per thread. Documents repeat a few names thousands of times, so sharing them improves
+    /// cache use and speeds up comparisons.
     pub(crate) fn shared(bytes: &[u8]) -> Str {
         if bytes.len() > SHORT_LENGTH {
             return Str::from(bytes);
@@ -68,7 +68,7 @@ impl Str {
         Str(ThinArc::from_header_and_slice(head, bytes))
     }
 
-    /// The string with more behind it. Where nobody else holds it and there is room, it is written on in place.
+    /// Appends `more`, in place if the string is uniquely owned and has enough capacity.
     pub(crate) fn with(mut self, more: &[u8], spare: Spare, meter: &Meter) -> Result<Str, Error> {
         let length = self.len();
         let whole = length + more.len();
@@ -97,7 +97,7 @@ impl Str {
         Ok(Str::new(&bytes, whole))
     }
 
-    /// Whether both are one string in memory.
+    /// Whether both strings share an allocation.
     pub(crate) fn is_same(&self, other: &Str) -> bool {
         std::ptr::eq(&*self.0, &*other.0)
     }
@@ -113,7 +113,7 @@ impl Str {
         String::from_utf8_lossy(self.as_bytes())
     }
 
-    /// The text of the first bytes.
+    /// Lossily decodes at most the first `bytes` bytes.
     pub(crate) fn to_text_within(&self, bytes: usize) -> std::borrow::Cow<'_, str> {
         String::from_utf8_lossy(&self.as_bytes()[..bytes.min(self.len())])
     }
@@ -205,7 +205,7 @@ mod tests {
     use crate::value::cell::live;
 
     #[test]
-    fn a_string_that_nobody_else_holds_is_written_on_in_place() {
+    fn unshared_string_is_appended_in_place() {
         let meter = Meter::new(Limits::default());
         let mut text = Str::from("a");
         let mut places = HashSet::new();
@@ -221,7 +221,7 @@ mod tests {
     }
 
     #[test]
-    fn a_string_counts_as_long_as_it_is_there() {
+    fn string_memory_is_counted_until_drop() {
         let before = live();
         let text = Str::from("0123456789");
         assert!(live() - before >= text.len());

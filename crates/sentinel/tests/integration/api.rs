@@ -1,14 +1,14 @@
-//! What the crate offers to others, as a list: a change of it is seen where changes are read.
+//! A snapshot of the public API, so that changes appear in code review.
 
 use std::path::Path;
 use std::process::Command;
 
-/// The crate has no release that it could be compared with, so this is what tells a change that breaks others.
-/// `INSTA_UPDATE=always just sentinel-api` writes the list anew.
+/// Detects breaking changes, since there is no published release to compare with. Update the snapshot with
+/// `INSTA_UPDATE=always just sentinel-api`.
 #[test]
 #[ignore = "reads the crate and all below it once more, which takes half a minute: `just sentinel-api`"]
-fn the_public_api_is_the_listed_one() {
-    // in a folder of its own, since cargo builds anew what may depend on this variable
+fn public_api_matches_snapshot() {
+    // Use a separate target directory, because `RUSTC_BOOTSTRAP` triggers rebuilds.
     let target = Path::new(env!("CARGO_TARGET_TMPDIR")).join("api");
     let documented = Command::new(env!("CARGO"))
         .current_dir(env!("CARGO_MANIFEST_DIR"))
@@ -16,7 +16,7 @@ fn the_public_api_is_the_listed_one() {
         .arg("--target-dir")
         .arg(&target)
         .args(["--", "-Z", "unstable-options", "--output-format", "json", "--cap-lints", "allow"])
-        // rustdoc's JSON is not stable yet; what reads it says which of its versions it knows
+        // rustdoc's JSON format is unstable, so `public-api` must support this toolchain's version.
         .env("RUSTC_BOOTSTRAP", "1")
         .status()
         .unwrap();

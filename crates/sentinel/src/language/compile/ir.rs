@@ -1,8 +1,8 @@
-//! What the evaluator runs: the tree with names resolved to slots of frames.
+//! The intermediate representation: the syntax tree with names resolved to frame slots.
 //!
-//! A scope is a function body, a loop body, a quantifier body or the file. Which scope a name means is
-//! decided at run time by the language (an assignment writes the nearest scope that has the name
-//! *now*), so a name resolves to the slots it may be in, innermost first; an unset slot is skipped.
+//! A scope is the file or the body of a function, loop or quantifier. An assignment writes to the nearest scope in
+//! which the name is set at run time. Each name therefore resolves to a list of candidate slots, innermost first, and
+//! unset slots are skipped.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -20,7 +20,7 @@ pub struct Policy {
     pub(crate) params: Vec<ParamDecl>,
     pub(crate) body: Vec<Stmt>,
     pub(crate) frame: usize,
-    /// Slots of the names of the file's scope.
+    /// The slot of each file-scope name.
     pub(crate) names: HashMap<Arc<str>, u16>,
     pub(crate) description: Option<String>,
 }
@@ -41,14 +41,14 @@ pub(crate) struct ParamDecl {
     pub(crate) span: Span,
 }
 
-/// Where a slot is: how many frames out from the innermost one, and which slot of that frame.
+/// A variable's address: slot `at` in the frame `out` levels up.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Slot {
     pub(crate) out: u16,
     pub(crate) at: u16,
 }
 
-/// A name that is read.
+/// A variable reference.
 #[derive(Debug)]
 pub(crate) struct Var {
     pub(crate) name: Arc<str>,
@@ -56,7 +56,7 @@ pub(crate) struct Var {
     pub(crate) otherwise: Otherwise,
 }
 
-/// What a name means when no scope has it.
+/// The fallback for a name that is not set in any scope.
 #[derive(Debug, Clone, Copy)]
 pub(crate) enum Otherwise {
     /// A global that the host injects, if there is one.
@@ -85,12 +85,12 @@ pub(crate) enum StmtKind {
     Add {
         name: Arc<str>,
         slots: Box<[Slot]>,
-        /// `x`, where it is read before the terms are evaluated.
+        /// The leading `x` of the second form, which is read before the terms.
         first: Option<Expr>,
         terms: Vec<Expr>,
     },
     AssignIndex {
-        /// What it goes into, when that has the name of an import, which a variable may hide by then.
+        /// The target's root variable, if it is named like an import that it may shadow at run time.
         root: Option<Var>,
         base: Expr,
         index: Expr,
@@ -134,7 +134,7 @@ pub(crate) struct Func {
 pub(crate) struct Rule {
     pub(crate) when: Option<Expr>,
     pub(crate) body: Expr,
-    /// The name it is assigned to, by which traces know it.
+    /// The rule's name in traces.
     pub(crate) name: Option<Arc<str>>,
     pub(crate) doc: Option<String>,
     pub(crate) span: Span,
@@ -159,7 +159,7 @@ pub(crate) enum Kind {
         first: Box<Expr>,
         links: Vec<Link>,
     },
-    /// A member of an import, or of the variable in these slots that hides it by then.
+    /// A member of an import, or of a variable in `slots` that shadows it at run time.
     ImportMember {
         import: u16,
         slots: Box<[Slot]>,

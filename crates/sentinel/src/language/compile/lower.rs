@@ -18,7 +18,7 @@ pub(crate) const PREDECLARED: [&str; 4] = ["true", "false", "null", "undefined"]
 /// Slots are 16 bits wide; a file that needs more names is refused.
 const MAX_NAMES: usize = u16::MAX as usize;
 
-/// Imports of one file.
+/// The maximum number of imports per file.
 const MAX_DECLARED: usize = 1000;
 
 pub(super) fn lower(source: Source, file: ast::File) -> Result<Policy, Error> {
@@ -87,7 +87,7 @@ impl Lowering<'_> {
                     .note("a path that is not an identifier cannot be the name of an import"));
             }
             if let Some(other) = self.import(&name).map(|at| &self.imports[at as usize]) {
-                // the same line twice changes nothing, and published policies have it
+                // Allow an identical duplicate import, which published policies contain.
                 if other.path == import.path && import.members.is_empty() && other.members.is_empty() {
                     continue;
                 }
@@ -96,7 +96,7 @@ impl Lowering<'_> {
                     format!("`{name}` is the name of the import `{}` already", other.path),
                 ));
             }
-            // of its members each is a value of its own
+            // Member imports may share a path, because each is a separate value.
             if import.members.is_empty() && !whole.insert(import.path.clone()) {
                 return Err(self.error(import.span, format!("`{}` is imported twice", import.path)));
             }
@@ -138,7 +138,7 @@ impl Lowering<'_> {
         Ok(declared)
     }
 
-    /// Runs `lower` in a new scope and returns what it made and the size of the scope's frame.
+    /// Runs `lower` in a new scope, and returns its result and the frame size.
     fn scoped<T>(
         &mut self,
         span: Span,
@@ -262,8 +262,7 @@ impl Lowering<'_> {
         self.scopes.last().is_some_and(|scope| scope.in_func)
     }
 
-    /// Refuses an assignment to the name of an import in the file's own scope. In a function and in a loop the
-    /// assignment makes a variable that hides the import.
+    /// Rejects assignment to an import's name at file scope. In a function or loop, it creates a shadowing variable.
     fn assignable(&self, name: &Name) -> Result<(), Error> {
         if self.scopes.len() == 1 && self.import(&name.text).is_some() {
             return Err(
@@ -273,13 +272,12 @@ impl Lowering<'_> {
         Ok(())
     }
 
-    /// Whether a name is hidden from the start of a scope on, by a parameter or a variable of a loop.
+    /// Whether a parameter or loop variable shadows `name`.
     fn is_declared(&self, name: &str) -> bool {
         self.scopes.iter().any(|scope| scope.declares(name))
     }
 
-    /// Refuses an assignment to something inside of an import. Where an assignment may have hidden the import, the
-    /// variable that does so is returned: whether it has a value is known only when the policy runs.
+    /// Rejects assignment to an import's data. If a variable may shadow the import, returns it for a run-time check.
     fn not_through_import(&self, target: &ast::Expr) -> Result<Option<Var>, Error> {
         let mut root = target;
         while let ExprKind::Select { base, .. } | ExprKind::Index { base, .. } = &root.kind {
@@ -418,7 +416,7 @@ impl Lowering<'_> {
     }
 }
 
-/// Of `x + a + b`, which is assigned to `x`: `x`, and what is added.
+/// Splits the right side of `x = x + a + b` into `x` and the added terms. Returns any other expression as `Err`.
 fn sum_with(name: &str, value: ast::Expr) -> Result<(Option<ast::Expr>, Vec<ast::Expr>), ast::Expr> {
     let is_sum = match &value.kind {
         ExprKind::Chain { first, links } => {
@@ -439,7 +437,7 @@ fn sum_with(name: &str, value: ast::Expr) -> Result<(Option<ast::Expr>, Vec<ast:
     }
 }
 
-/// Declares the names of a loop; whether there are two. The frame's first slots are theirs.
+/// Declares loop variables in the frame's first slots. Returns whether there are two.
 fn declare(scope: &mut Scope, names: &LoopNames) -> bool {
     scope.declare(&names.first.text);
     if let Some(second) = &names.second {

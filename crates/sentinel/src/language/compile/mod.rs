@@ -1,5 +1,4 @@
-//! From syntax tree to what the evaluator runs: names are resolved, and what can be known to be wrong
-//! without running is refused.
+//! Compiles the syntax tree to IR, resolving names and reporting static errors.
 
 pub(crate) mod ir;
 mod lower;
@@ -27,7 +26,7 @@ pub fn compile(name: impl Into<String>, text: impl Into<String>) -> Result<Arc<P
     lower::lower(source, file).map(Arc::new)
 }
 
-/// The error of an assignment to something inside of an import.
+/// Builds the error for an assignment to an import's data.
 pub(crate) fn through_import(kind: ErrorKind, name: &str) -> Error {
     Error::new(kind, format!("`{name}` is an import, its data cannot be assigned to"))
         .note("assign the data to a variable first")
@@ -49,12 +48,12 @@ impl Policy {
         self.description.as_deref()
     }
 
-    /// The imports, as the file names them.
+    /// Returns the import paths.
     pub fn imports(&self) -> impl Iterator<Item = &str> {
         self.imports.iter().map(|import| import.path.as_str())
     }
 
-    /// The errors of parameters that need a value and have none.
+    /// Returns an error for each required parameter without a value.
     pub(crate) fn unset_params(&self, has: impl Fn(&str) -> bool) -> impl Iterator<Item = Error> {
         let unset = self.params.iter().filter(move |param| param.default.is_none() && !has(&param.name));
         unset.map(|param| {
@@ -67,7 +66,7 @@ impl Policy {
         })
     }
 
-    /// The parameters: name, and whether it needs a value.
+    /// Returns each parameter's name and whether it is required.
     pub fn params(&self) -> impl Iterator<Item = (&str, bool)> {
         self.params.iter().map(|param| (&*param.name, param.default.is_none()))
     }

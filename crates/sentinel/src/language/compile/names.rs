@@ -1,4 +1,4 @@
-//! Scopes while compiling.
+//! Compile-time scopes.
 
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
@@ -13,9 +13,9 @@ pub(super) struct Scope {
     /// Names that exist from the start of the scope: parameters and loop variables.
     declared: HashSet<Arc<str>>,
     pub(super) size: usize,
-    /// Whether `break` and `continue` mean a loop here.
+    /// Whether `break` and `continue` are allowed.
     pub(super) in_loop: bool,
-    /// Whether `return` may stand here.
+    /// Whether `return` is allowed.
     pub(super) in_func: bool,
 }
 
@@ -28,7 +28,7 @@ impl Scope {
         Scope { in_func: true, ..Scope::default() }
     }
 
-    /// A name that exists from the start, in the next slot.
+    /// Declares a parameter or loop variable in the next slot.
     pub(super) fn declare(&mut self, name: &Arc<str>) {
         let slot = self.size as u16;
         self.size += 1;
@@ -36,8 +36,8 @@ impl Scope {
         self.declared.insert(name.clone());
     }
 
-    /// Names that statements of this scope assign to. `if` and `case` make no scope; loops and
-    /// functions do.
+    /// Allocates slots for the names assigned in this scope. Loops and functions have their own scopes; `if` and `case`
+    /// do not.
     pub(super) fn collect(&mut self, statements: &[Stmt]) {
         for statement in statements {
             match &statement.kind {

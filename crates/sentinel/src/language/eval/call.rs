@@ -1,4 +1,4 @@
-//! Calls of functions, rules, and members of imports.
+//! Evaluates function calls, rules and import members.
 
 use std::cell::RefCell;
 use std::rc::Rc;
@@ -16,7 +16,7 @@ use crate::terraform::MODULES;
 use crate::value::ops::{self, Truth};
 use crate::value::{Data, Map, Receiver, Str, Value, show};
 
-/// The memory that a function or a rule is counted with.
+/// The accounted size of a closure or rule.
 const CLOSURE: usize = 64;
 
 impl Interpreter<'_> {
@@ -44,7 +44,7 @@ impl Interpreter<'_> {
         })))
     }
 
-    /// The value of a rule, evaluated now if it was not before; any other value as it is.
+    /// Evaluates a rule, memoizing the result. Other values are returned unchanged.
     #[inline]
     pub(crate) fn force(&mut self, value: Value) -> Result<Value, Error> {
         match value {
@@ -79,9 +79,8 @@ impl Interpreter<'_> {
         self.hand(value, cell.unit, self.unit, span)
     }
 
-    /// A value that goes from the code of one unit to that of another. What a module hands out is a copy:
-    /// its state cannot be changed from outside. What it is given, or gives to a module that it imports,
-    /// is the collection itself, as with any function.
+    /// Passes a value between units. Values leaving a module are copied to protect its state. Values from the policy,
+    /// or passed to an imported module, are shared as in any call.
     fn hand(&self, value: Value, from: u32, to: u32, span: Span) -> Result<Value, Error> {
         let imports = |imported: &Imported| matches!(imported, Imported::Module(unit) if *unit == to);
         if from == to || from == 0 || self.units[from as usize].imports.iter().any(imports) {
@@ -95,7 +94,7 @@ impl Interpreter<'_> {
             match self.condition(when, frame)? {
                 Truth::True => {}
                 Truth::False => return Ok(Value::Bool(true)),
-                // whether the rule applies is not known, so neither is its value
+                // An undefined `when` makes the rule undefined.
                 Truth::Undefined(origin) => return Ok(Value::Undefined(origin)),
             }
         }
@@ -110,7 +109,7 @@ impl Interpreter<'_> {
         }
     }
 
-    /// Notes the value of a named rule of the policy for the trace.
+    /// Records a named rule's value in the trace.
     fn record(&mut self, rule: &Rule, value: &Value) -> Result<(), Error> {
         let Some(ident) = &rule.name else { return Ok(()) };
         let source = &self.units[0].unit.source;
@@ -147,7 +146,7 @@ impl Interpreter<'_> {
         self.call(&function, args, span)
     }
 
-    /// Arguments; a rule that is one is not evaluated yet.
+    /// Evaluates arguments without forcing rules.
     fn args(&mut self, args: &[Expr], frame: &Rc<Frame>) -> Result<Vec<Value>, Error> {
         let mut values = Vec::with_capacity(args.len());
         for arg in args {
@@ -156,7 +155,7 @@ impl Interpreter<'_> {
         Ok(values)
     }
 
-    /// Arguments of what is not written in the language and looks at all of them.
+    /// Forces all rule arguments for a native function.
     fn forced(&mut self, mut args: Vec<Value>) -> Result<Vec<Value>, Error> {
         for arg in args.iter_mut().filter(|arg| matches!(arg, Value::Rule(_))) {
             *arg = self.force(arg.clone())?;
@@ -170,7 +169,7 @@ impl Interpreter<'_> {
             Value::Func(closure) => self.call_closure(closure, args, span),
             Value::Builtin(builtin) => {
                 let args = match (builtin, &args[..]) {
-                    // what is put into a list stays what it is
+                    // Appending a rule does not force it.
                     (Builtin::Append, [list, value]) => vec![self.force(list.clone())?, value.clone()],
                     _ => self.forced(args)?,
                 };
@@ -218,7 +217,7 @@ impl Interpreter<'_> {
         self.hand(result, closure.unit, self.unit, span)
     }
 
-    /// An error in the code of another file says who called it: what a module was given is in the line that gave it.
+    /// Adds the call site to an error from another file, to show the arguments that the module received.
     fn called(&self, error: Error, caller: u32, span: Span) -> Error {
         match caller == self.unit {
             true => error,
@@ -226,13 +225,13 @@ impl Interpreter<'_> {
         }
     }
 
-    /// `import.name` where it is read.
+    /// Evaluates `import.name`.
     pub(super) fn member_of(&mut self, import: u16, name: &Str, span: Span) -> Result<Value, Error> {
         let imported = self.imported(import).clone();
         self.member(&imported, name, span)
     }
 
-    /// A member of an import; undefined when it has none of that name.
+    /// Looks up an import's member, or returns `undefined`.
     fn member(&mut self, imported: &Imported, name: &Str, span: Span) -> Result<Value, Error> {
         let missing = Value::Undefined(self.here(span));
         match imported {
@@ -257,7 +256,7 @@ impl Interpreter<'_> {
             Imported::Host(host) => {
                 let text = name.to_text();
                 match self.meter.apart(|| host.data()).get(&text) {
-                    // the data of another import, with its function
+                    // A nested legacy import needs its `module` method.
                     Some(Data::Map(map)) if map.get(MODULES).is_some() => {
                         return Ok(Value::Map(Map::object(map.clone(), Receiver::Namespaces)));
                     }

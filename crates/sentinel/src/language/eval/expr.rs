@@ -24,13 +24,13 @@ fn is_print(expr: &Expr) -> bool {
 }
 
 impl Interpreter<'_> {
-    /// The value of an expression; a rule is evaluated.
+    /// Evaluates an expression, forcing rules.
     pub(crate) fn eval(&mut self, expr: &Expr, frame: &Rc<Frame>) -> Result<Value, Error> {
         let value = self.eval_unforced(expr, frame)?;
         self.force(value)
     }
 
-    /// The value of an expression; a rule literal stays a rule.
+    /// Evaluates an expression without forcing a rule literal.
     pub(super) fn eval_unforced(&mut self, expr: &Expr, frame: &Rc<Frame>) -> Result<Value, Error> {
         match &expr.kind {
             Kind::Const(crate::value::Data::Undefined) => return Ok(Value::Undefined(self.here(expr.span))),
@@ -45,7 +45,7 @@ impl Interpreter<'_> {
         self.composite(expr, frame)
     }
 
-    /// The stack that deep calls need counts as memory as long as they need it.
+    /// Evaluates on a new stack segment, which counts against the memory limit while in use.
     #[cold]
     fn on_new_stack(&mut self, expr: &Expr, frame: &Rc<Frame>) -> Result<Value, Error> {
         let _held = self.meter.hold(stack::SEGMENT).map_err(|error| self.place(error, expr.span))?;
@@ -70,8 +70,7 @@ impl Interpreter<'_> {
         }
     }
 
-    /// A value of the global scope: one value for the whole evaluation, so that what a policy changes in it is
-    /// there when it looks again.
+    /// Looks up a global. The value is cached so that mutations persist for the evaluation.
     pub(super) fn global(&mut self, name: &Arc<str>) -> Option<Value> {
         if let Some(value) = self.globals.get(name) {
             return Some(value.clone());
@@ -150,7 +149,7 @@ impl Interpreter<'_> {
         }
     }
 
-    /// Whether there is room for what is about to be made.
+    /// Checks the memory limit before allocating `bytes`.
     pub(crate) fn charge(&self, bytes: usize, span: Span) -> Result<(), Error> {
         self.meter.room(bytes).map_err(|error| self.place(error, span))
     }
@@ -220,7 +219,7 @@ impl Interpreter<'_> {
                     span = span.to(right.span);
                     let prints = std::mem::replace(&mut only_prints, is_print(right));
                     match op {
-                        // the value of `print` decides nothing where there is something else to decide
+                        // `print(…) or x` ignores the result of `print`.
                         BinaryOp::Or if prints => {
                             self.logical(*op, Value::Bool(false), left_span, right, frame)?
                         }
@@ -244,7 +243,7 @@ impl Interpreter<'_> {
         Ok(left)
     }
 
-    /// `and`, `or`, `xor`: left to right, the right side only when it can change the result.
+    /// Evaluates `and`, `or` or `xor` from left to right, short-circuiting where possible.
     fn logical(
         &mut self,
         op: BinaryOp,
@@ -255,7 +254,7 @@ impl Interpreter<'_> {
     ) -> Result<Value, Error> {
         let left = self.truth(op, left, left_span)?;
         match (op, left) {
-            // undefined and anything is undefined; false and anything is false
+            // `and` short-circuits on both `false` and `undefined`.
             (BinaryOp::And, Truth::False | Truth::Undefined(_)) => return Ok(left.value()),
             (BinaryOp::Or, Truth::True) => return Ok(left.value()),
             _ => {}

@@ -1,4 +1,4 @@
-//! Frames, closures and rules: what the evaluator keeps while it runs.
+//! Runtime frames, closures and rules.
 
 use std::cell::{Cell, RefCell};
 use std::rc::Rc;
@@ -8,11 +8,11 @@ use crate::language::compile::ir::{Func, Rule, Slot};
 use crate::value::Value;
 use crate::value::cell::{Counted, drop_all};
 
-/// The variables of one entry into a scope.
+/// The variables of one activation of a scope.
 pub(crate) struct Frame {
     slots: RefCell<Vec<Option<Value>>>,
     parent: Option<Rc<Frame>>,
-    /// Whether a function or rule holds on to this frame: then it may be part of a cycle.
+    /// Whether a closure or rule captured this frame, which may create a cycle.
     pub(super) captured: Cell<bool>,
     _counted: Counted,
 }
@@ -27,7 +27,7 @@ impl Frame {
         }
     }
 
-    /// The memory that a frame with so many slots is counted with.
+    /// The accounted size in bytes of a frame with `size` slots.
     pub(super) fn bytes(size: usize) -> usize {
         64 + size * size_of::<Option<Value>>()
     }
@@ -55,8 +55,7 @@ impl Frame {
         })
     }
 
-    /// Writes the innermost slot that is set, or else the first: an assignment changes the nearest
-    /// variable of that name, and makes one in its own scope when there is none.
+    /// Assigns to the innermost set slot. If none is set, creates the variable in the current scope.
     pub(super) fn assign(&self, slots: &[Slot], value: Value) {
         let set = |slot: &&Slot| self.has(std::slice::from_ref(*slot));
         let found = match slots {
@@ -68,8 +67,8 @@ impl Frame {
         }
     }
 
-    /// Takes a string or a list out of the slot that an assignment would write, to be written on and put back with
-    /// [`Frame::set`]. Anything else stays there.
+    /// Moves a string or list out of the innermost set slot, to be modified and restored with [`Frame::set`]. Other
+    /// values are cloned.
     pub(super) fn take(&self, slots: &[Slot]) -> Option<(Slot, Value)> {
         slots.iter().find_map(|slot| {
             let frame = self.out(slot.out);
@@ -83,8 +82,7 @@ impl Frame {
         })
     }
 
-    /// Whether the slot that an assignment would write holds this very string or list, which another one that is equal
-    /// is not.
+    /// Whether the innermost set slot holds this string or list, compared by identity.
     pub(super) fn holds(&self, slots: &[Slot], value: &Value) -> bool {
         match (slots.iter().find_map(|slot| self.get(*slot)), value) {
             (Some(Value::Str(held)), Value::Str(value)) => held.is_same(value),
@@ -98,19 +96,19 @@ impl Frame {
     }
 
     pub(super) fn put(&self, at: u16, value: Value) {
-        // the old value is dropped after the borrow ends: dropping may run arbitrary drops
+        // Drop the old value after the borrow ends, because its destructor may drop other values.
         let old = self.slots.borrow_mut().get_mut(at as usize).map(|slot| slot.replace(value));
         drop(old);
     }
 
-    /// Forgets all variables, to use the frame anew or to break cycles.
+    /// Clears all variables to break reference cycles.
     pub(super) fn clear(&self) {
         let size = self.slots.borrow().len();
         let old = self.slots.replace(vec![None; size]);
         drop(old);
     }
 
-    /// Forgets all variables in place.
+    /// Clears all variables without reallocating.
     pub(super) fn reset(&self) {
         let size = self.slots.borrow().len();
         for at in 0..size {
@@ -122,7 +120,7 @@ impl Frame {
 
 impl Drop for Frame {
     fn drop(&mut self) {
-        // closures hold frames, which hold closures: a chain as long as the policy makes it
+        // Drop iteratively, because chains of frames and closures can be arbitrarily long.
         let slots = std::mem::take(self.slots.get_mut());
         if slots.iter().flatten().any(Value::is_shared) {
             drop_all(slots.into_iter().flatten());
@@ -139,13 +137,13 @@ pub(crate) struct Closure {
 }
 
 impl Closure {
-    /// How many parameters it has.
+    /// The number of parameters.
     pub(crate) fn arity(&self) -> usize {
         self.func.params
     }
 }
 
-/// A rule: evaluated when it is first needed, once.
+/// A lazily evaluated, memoized rule.
 pub(crate) struct RuleCell {
     pub(super) rule: Arc<Rule>,
     pub(super) frame: Rc<Frame>,

@@ -1,4 +1,4 @@
-//! Imports: what the names of `import` declarations stand for.
+//! Resolves `import` declarations.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -11,7 +11,7 @@ use crate::language::compile::ir::ImportDecl;
 use crate::language::imports::Std;
 use crate::value::Data;
 
-/// What policies can import and see: made once for a policy set, used by every evaluation.
+/// The imports and globals available to policies. Built once per policy set, and shared by all evaluations.
 ///
 /// ```
 /// use sentinel::{Data, Environment};
@@ -25,22 +25,22 @@ pub struct Environment {
     settings: HashMap<String, Data>,
 }
 
-/// What an import name stands for.
+/// The definition of an import.
 #[derive(Clone)]
 pub(crate) enum Binding {
     /// A Sentinel file: a module, or a mock written as one.
     Module(Arc<Policy>),
     /// Data: a static import, or a mock given as data.
     Data(Data),
-    /// What the application gives.
+    /// A host-provided import.
     Host(Arc<dyn Import>),
     /// A standard import, with its configuration.
     Std(&'static Std),
-    /// Something that cannot be had, with the reason, which is told when it is imported.
+    /// An unavailable import. The error is reported when a policy imports it.
     Missing(Error),
 }
 
-/// A binding in an evaluation.
+/// An import resolved for one evaluation.
 #[derive(Clone)]
 pub(crate) enum Imported {
     Std(&'static Std),
@@ -51,22 +51,22 @@ pub(crate) enum Imported {
 }
 
 impl Environment {
-    /// Makes a compiled file importable: a module, or a mock written as one.
+    /// Registers a compiled module or mock as an import.
     pub fn set_module(&mut self, name: impl Into<String>, unit: Arc<Policy>) {
         self.bind(name, Binding::Module(unit));
     }
 
-    /// Makes data importable: a static import, or a mock given as data.
+    /// Registers static or mock data as an import.
     pub fn set_data(&mut self, name: impl Into<String>, data: Data) {
         self.bind(name, Binding::Data(data));
     }
 
-    /// Makes an import of the application importable.
+    /// Registers a custom import.
     pub fn set_import(&mut self, name: impl Into<String>, import: Arc<dyn Import>) {
         self.bind(name, Binding::Host(import));
     }
 
-    /// Refuses an import with a reason; the policies that import it end with this error.
+    /// Marks an import as unavailable. Policies that import it fail with `error`.
     pub fn set_missing(&mut self, name: impl Into<String>, error: Error) {
         self.bind(name, Binding::Missing(error));
     }
@@ -75,7 +75,7 @@ impl Environment {
         self.imports.insert(name.into(), binding);
     }
 
-    /// Puts a value into the global scope of policies.
+    /// Defines a global variable.
     pub fn set_global(&mut self, name: impl Into<String>, data: Data) {
         self.globals.insert(name.into(), data);
     }
@@ -88,8 +88,7 @@ impl Environment {
         self.globals.keys().map(String::as_str)
     }
 
-    /// Gives a standard import its configuration: `timezone` and `fixed_time` of `time`,
-    /// `proxy_address` of `http`.
+    /// Configures a standard import: `timezone` and `fixed_time` for `time`, or `proxy_address` for `http`.
     pub fn configure(&mut self, import: impl Into<String>, settings: Data) {
         self.settings.insert(import.into(), settings);
     }
@@ -98,12 +97,12 @@ impl Environment {
         self.settings.get(import)?.get(name)
     }
 
-    /// Whether a name is bound (standard imports are importable without).
+    /// Whether an import is registered. Standard imports need no registration.
     pub fn has(&self, name: &str) -> bool {
         self.imports.contains_key(name)
     }
 
-    /// What a name stands for: what is bound, or else a standard import.
+    /// Looks up a registered import, falling back to the standard imports.
     pub(crate) fn get(&self, name: &str) -> Option<Binding> {
         self.imports.get(name).cloned().or_else(|| Std::lookup(name).map(Binding::Std))
     }
@@ -116,7 +115,7 @@ impl Environment {
         })
     }
 
-    /// Why imports cannot be had, but for those that will be `given`.
+    /// Returns the errors of unavailable imports, except those in `given`.
     pub(crate) fn missing(&self, given: &[&str]) -> impl Iterator<Item = &Error> {
         self.imports.iter().filter_map(|(name, binding)| match binding {
             Binding::Missing(error) if !given.contains(&name.as_str()) => Some(error),
@@ -124,7 +123,7 @@ impl Environment {
         })
     }
 
-    /// The errors of a file that imports what neither is defined nor will be `given`.
+    /// Returns an error for each import of `unit` that is neither defined nor in `given`.
     pub(crate) fn unlinked(&self, unit: &Policy, given: &[&str]) -> Vec<Error> {
         unit.imports
             .iter()
@@ -182,7 +181,7 @@ impl Interpreter<'_> {
         Ok(Imported::Data(data))
     }
 
-    /// A module is loaded once in an evaluation, whatever names it is imported by.
+    /// Loads a module once per evaluation, even if it is imported under several names.
     fn module(&mut self, unit: &Arc<Policy>, path: &str) -> Result<u32, Error> {
         if let Some(index) = self.modules.get(&Arc::as_ptr(unit)) {
             return Ok(*index);

@@ -1,8 +1,7 @@
-//! The evaluator: one instance runs one policy once.
+//! The evaluator. Each instance runs one policy once, on one thread.
 //!
-//! It is single-threaded; what is shared between policies and threads is immutable (compiled units,
-//! data). At its end it breaks the cycles that closures and collections may have made, so that a
-//! daemon that evaluates policies for months does not leak.
+//! Only immutable compiled units and data are shared between evaluations. On drop, the evaluator breaks reference
+//! cycles among closures and collections, so that a long-running process does not leak.
 
 mod call;
 mod expr;
@@ -44,13 +43,13 @@ pub(crate) struct Interpreter<'e> {
     printed: Counted,
     rules: Rules,
     cycles: Cycles,
-    /// The values of the global scope that were looked at.
+    /// The globals accessed so far.
     globals: HashMap<Arc<str>, Value>,
-    /// Why values that there are came to an undefined, by its place.
+    /// Explanations for `undefined` results of defined operands, by unit and offset.
     reasons: HashMap<(u32, u32), String>,
-    /// What requests of `http` are authorised with, to be masked in all that the evaluation shows.
+    /// HTTP credentials to mask in all output.
     pub(crate) credentials: BTreeSet<String>,
-    /// The moment `time.now` is, fixed when it is first asked for.
+    /// The value of `time.now`, cached on first use.
     pub(crate) now: Option<Value>,
     /// Imports being loaded, to find cycles.
     loading: Vec<String>,
@@ -64,7 +63,7 @@ struct Loaded {
     imports: Vec<Imported>,
 }
 
-/// What may be part of a reference cycle.
+/// Weak references to objects that may be part of a reference cycle.
 #[derive(Default)]
 struct Cycles {
     frames: Vec<Weak<Frame>>,
@@ -72,14 +71,14 @@ struct Cycles {
     maps: Vec<Weak<MapCell>>,
 }
 
-/// How a policy ended, and what it said.
+/// The raw result and trace of an evaluation.
 pub(crate) struct Evaluated {
-    /// The value of `main`, or what went wrong.
+    /// The value of `main`, or the error.
     pub(crate) main: Result<Data, Error>,
-    /// What there is to say of an undefined `main`.
+    /// The diagnostic for an undefined `main`.
     pub(crate) undefined: Option<Error>,
     pub(crate) trace: Trace,
-    /// What requests were authorised with, which is not to be shown.
+    /// HTTP credentials to mask.
     pub(crate) credentials: BTreeSet<String>,
 }
 
@@ -181,12 +180,12 @@ impl<'e> Interpreter<'e> {
         &self.units[self.unit as usize].unit.source
     }
 
-    /// A runtime error at a place of the running unit.
+    /// Creates a runtime error at `span` in the current unit.
     pub(crate) fn fault(&self, span: Span, message: impl Into<String>) -> Error {
         Error::new(ErrorKind::Runtime, message).at(self.source(), span)
     }
 
-    /// Gives an error the place, if it has none.
+    /// Sets the error's location if it has none.
     pub(crate) fn place(&self, error: Error, span: Span) -> Error {
         error.at(self.source(), span)
     }
@@ -200,14 +199,14 @@ impl<'e> Interpreter<'e> {
         Some(Place::of(&loaded.unit.source, Span { start: origin.offset, end: origin.offset }))
     }
 
-    /// An undefined that comes of values which there are, and says why.
+    /// Creates an `undefined` from defined operands, and records the reason.
     pub(crate) fn no_truth(&mut self, span: Span, why: impl FnOnce() -> String) -> Value {
         let origin = self.here(span);
         self.reasons.entry((origin.unit, origin.offset)).or_insert_with(why);
         Value::Undefined(origin)
     }
 
-    /// A note that says where an undefined came from.
+    /// If `value` is undefined, adds its origin to the error.
     pub(crate) fn explain(&self, error: Error, value: &Value) -> Error {
         match value {
             Value::Undefined(origin) => match self.origin(*origin) {
@@ -228,21 +227,21 @@ impl<'e> Interpreter<'e> {
         Ok(())
     }
 
-    /// Notes that a frame is held on to.
+    /// Registers a captured frame for cycle cleanup.
     fn capture(&mut self, frame: &Rc<Frame>) {
         if !frame.captured.replace(true) {
             self.cycles.frames.push(Rc::downgrade(frame));
         }
     }
 
-    /// Notes that a list is about to hold a value that may lead back to it.
+    /// Registers a list for cycle cleanup if storing `value` could create a cycle.
     pub(crate) fn wrote_list(&mut self, list: &List, value: &Value) {
         if value.is_shared() && list.first_noted() {
             self.cycles.lists.push(list.downgrade());
         }
     }
 
-    /// Notes that a map is about to hold a value that may lead back to it.
+    /// Registers a map for cycle cleanup if storing `value` could create a cycle.
     pub(crate) fn wrote_map(&mut self, map: &Map, value: &Value) {
         if value.is_shared() && map.first_noted() {
             self.cycles.maps.push(map.downgrade());

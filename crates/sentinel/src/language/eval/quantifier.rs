@@ -1,4 +1,4 @@
-//! `any`, `all`, `filter` and `map`, and the walk over collections that loops share with them.
+//! The `any`, `all`, `filter` and `map` quantifiers, and the iteration that they share with loops.
 
 use std::collections::BTreeMap;
 use std::rc::Rc;
@@ -12,21 +12,20 @@ use crate::value::cell::Counted;
 use crate::value::ops::Truth;
 use crate::value::{Key, Value};
 
-/// What is walked, as it was at the start. It counts as long as the walk goes on.
+/// A snapshot of a collection, which counts against the memory limit during iteration.
 pub(super) struct Entries {
     pub(super) entries: Vec<Entry>,
     pub(super) _held: Counted,
 }
 
-/// One element of what is walked.
+/// A list element or map entry.
 pub(super) enum Entry {
     Element(usize, Value),
     Pair(Key, Value),
 }
 
 impl Entry {
-    /// Sets the loop's names, which are the first slots of its frame. A single name is the value of a
-    /// list's element, but the key of a map's entry.
+    /// Binds the loop variables in the frame's first slots. A single variable gets a list's element or a map's key.
     pub(super) fn bind(self, frame: &Frame, two: bool) {
         match (self, two) {
             (Entry::Element(_, value), false) => frame.put(0, value),
@@ -44,7 +43,7 @@ impl Entry {
 }
 
 impl Interpreter<'_> {
-    /// The elements of a list or a map as they are now.
+    /// Snapshots a list or map for iteration.
     pub(super) fn entries(&self, collection: &Value, span: Span, what: &str) -> Result<Entries, Error> {
         let count = match collection {
             Value::List(list) => list.len(),
@@ -122,13 +121,13 @@ impl Interpreter<'_> {
                 }
                 Quantifier::Any => match self.condition(body, &inner)? {
                     Truth::True => return Ok(Value::Bool(true)),
-                    // an `or` goes on after an undefined: a later true decides
+                    // Like `or`, continue after `undefined`, because a later `true` wins.
                     Truth::Undefined(origin) if truth == Truth::False => truth = Truth::Undefined(origin),
                     _ => {}
                 },
                 Quantifier::All => match self.condition(body, &inner)? {
                     Truth::True => {}
-                    // an `and` stops at an undefined: nothing after it can change the result
+                    // Like `and`, stop at `undefined`, because the result cannot change.
                     other => return Ok(other.value()),
                 },
                 Quantifier::Filter => match (self.condition(body, &inner)?, keep) {

@@ -13,7 +13,7 @@ use crate::source::Span;
 use crate::value::ops::{self, Truth};
 use crate::value::{Spare, Value, ops::Arithmetic};
 
-/// What happens after a statement.
+/// The control flow after a statement.
 pub(super) enum Flow {
     Next,
     Break,
@@ -60,7 +60,7 @@ impl Interpreter<'_> {
                 let values =
                     terms.iter().map(|term| self.eval(term, frame)).collect::<Result<Vec<_>, _>>()?;
                 match before {
-                    // a term called what assigned the variable, or it is not one that is written on in place
+                    // A term reassigned the variable, or its type cannot be extended in place.
                     Some(before) if !frame.holds(slots, &before) => {
                         let sum = self.sum(before, &values, statement.span)?;
                         frame.assign(slots, sum);
@@ -77,7 +77,7 @@ impl Interpreter<'_> {
                 {
                     return Err(self.place(through_import(ErrorKind::Runtime, &import.name), base.span));
                 }
-                // a rule stays one, as in a literal of a map
+                // Rules are stored unforced, as in a map literal.
                 let value = self.eval_unforced(value, frame)?;
                 let base_value = self.eval(base, frame)?;
                 let index_value = self.eval(index, frame)?;
@@ -89,7 +89,7 @@ impl Interpreter<'_> {
             }
             StmtKind::If { branches, otherwise } => {
                 for (condition, body) in branches {
-                    // what is not true, undefined too, goes on to the next branch
+                    // Both `false` and `undefined` fall through to the next branch.
                     if self.condition(condition, frame)? == Truth::True {
                         return self.block(body, frame);
                     }
@@ -115,8 +115,7 @@ impl Interpreter<'_> {
         Ok(Flow::Next)
     }
 
-    /// The truth of a boolean expression; a value that is not a boolean counts as undefined, as the
-    /// specification has it.
+    /// Evaluates a condition. Per the specification, a non-boolean value counts as `undefined`.
     pub(super) fn condition(&mut self, expr: &Expr, frame: &Rc<Frame>) -> Result<Truth, Error> {
         Ok(match self.eval(expr, frame)? {
             Value::Bool(value) => value.into(),
@@ -131,8 +130,8 @@ impl Interpreter<'_> {
         })
     }
 
-    /// `x += a`, and `x = x + a + b`. What the variable alone holds is written on in place, so that a list or a text
-    /// of many pieces takes time by their length together.
+    /// Evaluates `x += a` or `x = x + a + b`. A uniquely owned string or list is extended in place, so repeated appends
+    /// take linear time.
     fn add_to(
         &mut self,
         name: &Arc<str>,
@@ -187,7 +186,7 @@ impl Interpreter<'_> {
                 let current = self.force(current)?;
                 let value = self.force(value)?;
                 if matches!(current, Value::Str(_) | Value::List(_)) {
-                    // so that nobody holds it but who writes on it
+                    // Release the container's reference, so that the value can be extended in place.
                     self.assign_index(base, index, None, Value::Null, span)?;
                 }
                 self.compound(op, current, &value, span)?
@@ -285,7 +284,7 @@ impl Interpreter<'_> {
         Ok(flow)
     }
 
-    /// A frame for the next iteration: the last one again, unless something holds on to it.
+    /// Returns a frame for the next iteration, reusing `last` unless it was captured.
     pub(super) fn fresh(
         &mut self,
         last: Rc<Frame>,
@@ -302,7 +301,7 @@ impl Interpreter<'_> {
     }
 }
 
-/// The place of an index that may count from the end.
+/// Resolves a possibly negative index, or returns `None` if it is out of range.
 pub(super) fn resolve_index(index: i64, length: usize) -> Option<usize> {
     let length = length as i64;
     let at = if index < 0 { index.checked_add(length)? } else { index };

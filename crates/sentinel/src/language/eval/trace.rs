@@ -1,4 +1,4 @@
-//! What an evaluation leaves behind for people: rules with their values, prints, the description.
+//! Evaluation traces: rule values, print output and the policy's description.
 
 use std::collections::HashMap;
 
@@ -8,17 +8,17 @@ use crate::language::compile::ir::Rule;
 use crate::source::{Position, Source};
 use crate::value::{Data, show};
 
-/// A rule that was evaluated. As JSON it has the names of the reference's traces.
+/// An evaluated rule. Serializes with the Sentinel CLI's field names.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct RuleTrace {
-    /// The name it is assigned to.
+    /// The rule's name.
     pub ident: String,
-    /// The comment directly above it; empty when there is none.
+    /// The comment directly above the rule, or an empty string.
     #[serde(rename = "desc")]
     pub description: String,
-    /// Where it is.
+    /// The rule's source position.
     pub position: Position,
-    /// Its value; in JSON it is left out when it is undefined.
+    /// The rule's value. Omitted from JSON if undefined.
     #[serde(default = "undefined", skip_serializing_if = "is_undefined")]
     pub value: Data,
 }
@@ -31,23 +31,22 @@ fn is_undefined(value: &Data) -> bool {
     matches!(value, Data::Undefined)
 }
 
-/// How much the values of all rules together have, as [`show::size`] counts it: the log and the JSON
-/// repeat a value wherever it stands, so that a small one can have more text than there is memory.
+/// The maximum total [`show::size`] of all rule values. Output expands shared values, so a small value could otherwise
+/// exhaust memory.
 const MAX_TRACE: usize = 1_000_000;
 
 /// The rules that were evaluated so far.
 #[derive(Default)]
 pub(super) struct Rules {
     traces: Vec<RuleTrace>,
-    /// By the offset of a rule, which tells it from others: its place in the trace, and the size of its
-    /// value there.
+    /// Maps a rule's source offset to its index in `traces` and its value's size.
     known: HashMap<u32, (usize, usize)>,
     size: usize,
 }
 
 impl Rules {
-    /// Notes the value of a rule. A rule that is evaluated again, in a function or a loop, is shown with
-    /// its last value: there is no end to the others.
+    /// Records a rule's value. A rule evaluated repeatedly in a function or loop retains only its last value, which
+    /// bounds the trace.
     pub(super) fn note(&mut self, rule: &Rule, ident: &str, source: &Source, value: Data) {
         let offset = rule.span.start;
         let known = self.known.get(&offset).copied();
@@ -82,10 +81,9 @@ impl Rules {
 pub struct Trace {
     /// The comment at the top of the policy; empty when there is none.
     pub description: String,
-    /// What the policy printed, each print a line.
+    /// The print output, one line per call.
     pub print: String,
-    /// The named rules of the policy file that were evaluated, in the order in which they ended first,
-    /// each with its last value.
+    /// The policy's evaluated named rules, in order of first completion, each with its last value.
     pub rules: Vec<RuleTrace>,
 }
 

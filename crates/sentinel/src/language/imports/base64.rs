@@ -28,7 +28,7 @@ fn decode(call: &Call<'_, '_>, value: &Value, alphabet: &GeneralPurpose) -> Resu
 fn counted(call: &Call<'_, '_>, value: &Value) -> Result<Str, Error> {
     let text = call.string(value)?;
     call.eval.meter.read(text.len())?;
-    // four characters for three bytes
+    // Base64 encodes three bytes as four.
     call.eval.meter.room(text.len().saturating_mul(4) / 3)?;
     Ok(text)
 }

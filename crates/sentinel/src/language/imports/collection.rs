@@ -13,10 +13,10 @@ pub(super) const FUNCTIONS: Functions = &[
     (&["reject"], |call| over(call, |call, entries, with| keep(call, entries, with, false))),
 ];
 
-/// Elements, each behind its index or key.
+/// `(index or key, value)` pairs.
 type Entries = Vec<(Value, Value)>;
 
-/// A function of a collection and one more argument. Of an undefined collection it is undefined.
+/// Calls `walk` with a collection's entries and the second argument. An undefined collection yields `undefined`.
 fn over(
     call: &mut Call<'_, '_>,
     walk: impl Fn(&mut Call<'_, '_>, Entries, &Value) -> Result<Value, Error>,
@@ -73,7 +73,7 @@ fn entries(call: &Call<'_, '_>, items: &Value) -> Result<Entries, Error> {
     }
 }
 
-/// Calls back with the value, and with the key or index too when the function takes two.
+/// Calls the predicate with the value, plus the key or index if it takes two parameters.
 fn predicate(call: &mut Call<'_, '_>, with: &Value, key: &Value, item: &Value) -> Result<Truth, Error> {
     let result = match with {
         Value::Func(closure) if closure.arity() == 2 => {
@@ -92,7 +92,7 @@ fn predicate(call: &mut Call<'_, '_>, with: &Value, key: &Value, item: &Value) -
 fn reduce(call: &mut Call<'_, '_>) -> Result<Value, Error> {
     let (items, with, initial) = match &call.args[..] {
         [items, with, initial] => (items.clone(), with.clone(), initial.clone()),
-        // the first call gets undefined then, which a function that needs a start cannot overlook
+        // Without an initial value, start with `undefined`, so that the omission is noticeable.
         [items, with] => (items.clone(), with.clone(), call.missing()),
         args => return Err(call.error(format!("takes 2 or 3 arguments, not {}", args.len()))),
     };

@@ -24,7 +24,7 @@ pub(super) const FUNCTIONS: Functions = &[
 
 pub(super) const METHODS: Methods = &[
     (&["is"], |call, this| compare(call, this, Ordering::is_eq)),
-    // what is not a number has no order, and equals nothing
+    // NaN is unordered, and unequal to everything.
     (&["is_not"], |call, this| of_two(call, this, |a, b| Value::Bool(a.compare(b) != Some(Ordering::Equal)))),
     (&["less_than", "lt"], |call, this| compare(call, this, Ordering::is_lt)),
     (&["less_than_or_equals", "lte"], |call, this| compare(call, this, Ordering::is_le)),
@@ -54,8 +54,7 @@ fn of_number(call: &Call<'_, '_>, result: fn(Number) -> Value) -> Result<Value, 
     call.with_one(|call, value| number(call, value).map(result))
 }
 
-/// The length of a number's text: beyond it, reading it takes more than any number is worth. A number has
-/// a hundred digits at most.
+/// The maximum length of a numeric string, which bounds parsing time. Only 100 digits are significant.
 const MAX_LENGTH: usize = 10_000;
 
 /// A number from an int, a float, text or a decimal.
@@ -76,9 +75,9 @@ fn number(call: &Call<'_, '_>, value: &Value) -> Result<Number, Error> {
     found.ok_or_else(|| call.error(format!("was given `{}`, which is not a decimal number", shown())))
 }
 
-/// The number whose method is called.
+/// Parses the method's receiver, and charges for the operation.
 fn receiver(call: &Call<'_, '_>, this: &Map) -> Result<Number, Error> {
-    // a decimal operation is some thousand times the work of a plain one
+    // Decimal operations cost far more than integer ones.
     call.eval.meter.steps(100)?;
     number(call, &Value::Map(this.clone()))
 }

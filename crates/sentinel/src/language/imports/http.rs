@@ -1,4 +1,4 @@
-//! `http`: requests, sent by the application if it allows them.
+//! The `http` import. The host decides whether to send each request.
 
 use std::collections::BTreeMap;
 
@@ -11,7 +11,7 @@ use crate::host::HttpRequest;
 use crate::value::show;
 use crate::value::{Data, DataMap, Key, Map, Receiver, Value};
 
-/// But for `request` they are the methods of the default client.
+/// All functions except `request` delegate to the default client.
 pub(super) const FUNCTIONS: Functions = &[
     (&["request"], |call| call.with_one(new_request)),
     (&["accept_status_codes"], |call| accept_status_codes(call, &client())),
@@ -40,7 +40,7 @@ pub(super) const REQUEST_METHODS: Methods = &[
     (&["with_method"], with_method),
 ];
 
-/// Headers whose values are shown nowhere.
+/// Headers whose values are masked in all output.
 const CREDENTIALS: [&str; 2] = ["Authorization", "Proxy-Authorization"];
 
 const MAX_RETRIES: i64 = 10;
@@ -68,7 +68,7 @@ pub(super) fn constant(name: &str) -> Option<Value> {
         "client" => Some(Value::Map(client())),
         "methodGet" => Some(Value::str("GET")),
         "methodPost" => Some(Value::str("POST")),
-        // the settings of the default client are readable at the top too
+        // The default client's settings are also top-level members.
         "accepted_status_codes" | "certificate_verification" | "retries" | "timeout" => {
             client().get_name(name.as_bytes())
         }
@@ -163,7 +163,7 @@ fn with_header(call: &mut Call<'_, '_>, map: &Map) -> Result<Value, Error> {
 fn set_header(call: &mut Call<'_, '_>, map: &Map, name: &str, value: Value) -> Result<Value, Error> {
     call.eval.meter.text(name.len())?;
     if CREDENTIALS.iter().any(|header| name.eq_ignore_ascii_case(header)) {
-        // a password, if only written with other letters
+        // Credentials are secret even when base64-encoded.
         let credentials = call.text(&value)?.into_owned();
         call.eval.meter.look_up(&Key::from(&*credentials))?;
         call.eval.meter.text(credentials.len())?;
@@ -189,7 +189,7 @@ fn send(call: &mut Call<'_, '_>, client: &Map) -> Result<Value, Error> {
     call.with(|call, [target]| exchange(call, client, target, None))
 }
 
-/// Sends a request, and gives the answer. With a method, which wins over that of the request, a URL is enough.
+/// Sends a request and returns the response. If `method` is set, it overrides the request's, and `target` may be a URL.
 fn exchange(call: &Call<'_, '_>, client: &Map, target: Value, method: Option<&str>) -> Result<Value, Error> {
     let target = match target {
         Value::Str(_) if method.is_some() => new_request(call, &target)?,
@@ -258,8 +258,7 @@ fn exchange(call: &Call<'_, '_>, client: &Map, target: Value, method: Option<&st
     ])))
 }
 
-/// The name of a header as it is usually written, `Content-Type`: in which case it is sent means nothing, and
-/// keys of maps are told apart by it.
+/// Canonicalizes a header name, as in `Content-Type`, because headers are case-insensitive but map keys are not.
 fn canonical(name: &str) -> String {
     let mut starts = true;
     let letter = |letter: char| {

@@ -1,4 +1,4 @@
-//! `json`: documents to values and back.
+//! The `json` import: encoding and decoding.
 
 use super::{Call, Functions};
 use crate::error::Error;
@@ -16,7 +16,7 @@ pub(super) const FUNCTIONS: Functions = &[
 fn unmarshal(call: &Call<'_, '_>, value: &Value) -> Result<Value, Error> {
     let text = call.string(value)?;
     call.eval.meter.steps(text.len() / 8)?;
-    // a value takes at most some thirty times its text: `[0,0,…`
+    // Parsed values can be many times larger than their JSON, as with `[0,0,…`.
     call.eval.meter.room(text.len().saturating_mul(16))?;
     let data: Data = stack::foreign(|| serde_json::from_slice(text.as_bytes())).map_err(|error| {
         match is_too_deep(text.as_bytes()) {
@@ -40,14 +40,14 @@ fn valid(call: &Call<'_, '_>, value: &Value) -> Result<Value, Error> {
 fn document(call: &Call<'_, '_>, value: &Value) -> Result<Value, Error> {
     let mut out = Out { text: String::new(), meter: &call.eval.meter };
     marshal(call, value, &mut out, 0)?;
-    // counted as it was written
+    // The meter was charged during serialization.
     Ok(Value::str(out.text))
 }
 
-/// How deep a document may be nested: what the parser, which recurses, goes along with.
+/// The recursion limit of `serde_json`.
 const MAX_DEPTH: usize = 127;
 
-/// Whether a text, if it is JSON, is nested deeper than it may be.
+/// Whether the JSON's nesting exceeds [`MAX_DEPTH`].
 fn is_too_deep(text: &[u8]) -> bool {
     let mut depth = 0usize;
     let mut bytes = text.iter();
@@ -73,7 +73,7 @@ fn is_too_deep(text: &[u8]) -> bool {
     false
 }
 
-/// JSON as it is written: each piece counts before it is made.
+/// A JSON output buffer that checks the meter before each write.
 struct Out<'m> {
     text: String,
     meter: &'m Meter,
@@ -88,7 +88,7 @@ impl Out<'_> {
 
     fn quote(&mut self, text: &str) -> Result<(), Error> {
         self.meter.read(text.len())?;
-        // a control character is written as up to six
+        // An escaped control character takes up to six bytes.
         let escapes: usize = text.bytes().map(|byte| usize::from(byte < b' ') * 5).sum();
         self.meter.room(text.len() + escapes)?;
         let quoted = serde_json::to_string(text).unwrap_or_default();
@@ -96,7 +96,7 @@ impl Out<'_> {
     }
 }
 
-/// Members and elements that are undefined are left out; functions cannot be written.
+/// Serializes a value, omitting undefined members and elements. Functions are an error.
 fn marshal(call: &Call<'_, '_>, value: &Value, out: &mut Out<'_>, depth: u32) -> Result<(), Error> {
     out.meter.step()?;
     match value {

@@ -16,7 +16,7 @@ pub(super) const FUNCTIONS: Functions = &[
 
 type Items = Vec<Value>;
 
-/// A list that is made of a first one and any number of others, in the order of first appearance.
+/// Applies `combine` to the first list argument and the remaining ones.
 fn of_lists(
     call: &mut Call<'_, '_>,
     combine: impl Fn(&Call<'_, '_>, Items, Vec<Items>) -> Result<Items, Error>,
@@ -36,7 +36,7 @@ fn concat(call: &Call<'_, '_>, mut first: Items, others: Vec<Items>) -> Result<I
     Ok(first)
 }
 
-/// Every element of all lists, once.
+/// Returns the unique elements of all lists, in order of first appearance.
 fn union(call: &Call<'_, '_>, first: Items, others: Vec<Items>) -> Result<Items, Error> {
     let mut kept = Vec::new();
     for item in first.into_iter().chain(others.into_iter().flatten()) {
@@ -47,13 +47,13 @@ fn union(call: &Call<'_, '_>, first: Items, others: Vec<Items>) -> Result<Items,
     Ok(kept)
 }
 
-/// Those that are in all lists, once.
+/// Returns the unique elements common to all lists.
 fn intersection(call: &Call<'_, '_>, first: Items, others: Vec<Items>) -> Result<Items, Error> {
     let common = others.iter().try_fold(first, |items, other| keep(call, items, other, true))?;
     union(call, common, Vec::new())
 }
 
-/// All of the first list that are in no other.
+/// Returns the elements of the first list that are in no other.
 fn difference(call: &Call<'_, '_>, first: Items, others: Vec<Items>) -> Result<Items, Error> {
     others.iter().try_fold(first, |items, other| keep(call, items, other, false))
 }
@@ -91,8 +91,8 @@ fn has(call: &Call<'_, '_>, items: &[Value], wanted: &Value) -> Result<bool, Err
     Ok(false)
 }
 
-/// A merge sort, because the order is decided by a function of the policy: it may fail, and it may
-/// contradict itself, which the standard library's sort answers with a panic.
+/// Implements a merge sort, because the policy's comparator may fail or be inconsistent, which makes the standard
+/// library's sort panic.
 fn sort(call: &mut Call<'_, '_>) -> Result<Value, Error> {
     let [items, compare] = call.exactly()?;
     if items.is_undefined() {

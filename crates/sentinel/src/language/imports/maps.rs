@@ -1,5 +1,5 @@
-//! `collection/maps`: helpers with paths. A path is a string of keys with dots between them; a number
-//! is an index where it comes to a list, and `*` means every element.
+//! The `collection/maps` import. Paths are dot-separated keys, where a number indexes a list and `*` matches every
+//! element.
 
 use std::collections::BTreeMap;
 
@@ -70,7 +70,7 @@ fn pick(call: &mut Call<'_, '_>) -> Result<Value, Error> {
     copied(call, picked.unwrap_or_else(|| Value::Map(Map::owned(BTreeMap::new()))))
 }
 
-/// What the functions make is a new map: changes of it, and of what is in it, are not seen in the old one.
+/// Deep-copies a result, so that modifying it does not affect the input.
 fn copied(call: &Call<'_, '_>, value: Value) -> Result<Value, Error> {
     ops::duplicate(&value, &call.eval.meter)
 }
@@ -91,7 +91,7 @@ fn map_of(call: &Call<'_, '_>, object: &Value) -> Result<Map, Error> {
     }
 }
 
-/// A key's value; a path is text, so a key that is a number is found by its text too.
+/// Looks up a path segment as a string key, then as an integer key.
 fn entry(call: &Call<'_, '_>, map: &Map, part: &str) -> Result<Option<(Key, Value)>, Error> {
     call.eval.meter.look_up(&Key::from(part))?;
     let keys = [Some(Key::from(part)), part.parse().ok().map(Key::Int)];
@@ -102,12 +102,12 @@ fn index(part: &str, length: usize) -> Option<usize> {
     part.parse().ok().filter(|at| *at < length)
 }
 
-/// What a splat over an empty collection comes to.
+/// The result of a splat over an empty collection.
 #[derive(Clone, Copy, PartialEq)]
 enum OfNothing {
-    /// An empty list: that is what there is.
+    /// An empty list.
     IsThere,
-    /// Nothing: no element has the rest of the path.
+    /// No match, because no element has the rest of the path.
     IsMissing,
 }
 
@@ -148,8 +148,8 @@ fn get_part(
     }
 }
 
-/// What the rest of a path finds in each element; elements where it finds nothing are left out. A path
-/// that no element has is not there.
+/// Resolves `rest` in each element, skipping misses. Returns `None` if no element matches, subject to `of_nothing` for
+/// an empty collection.
 fn get_each(
     call: &Call<'_, '_>,
     items: Vec<Value>,
@@ -218,7 +218,7 @@ fn set_part(
             }
             Ok(Value::Map(Map::owned(entries)))
         }
-        // what is not a collection is in the way of the path and is replaced
+        // Replace a non-collection value on the path with a map.
         _ => {
             let inner = set_at(call, None, rest, value)?;
             Ok(Value::Map(Map::owned(BTreeMap::from([(Key::from(part), inner)]))))
@@ -281,18 +281,18 @@ fn unset_part(call: &Call<'_, '_>, object: &Value, part: &str, rest: &[String]) 
     }
 }
 
-/// The parts of an object that the paths lead to, with the structure around them; `None` when there
-/// are none. Of a list only the elements on a path are kept.
+/// Selects the values at `paths` with their enclosing structure, dropping unmatched list elements. Returns `None` if
+/// nothing matches.
 fn pick_at(call: &Call<'_, '_>, object: &Value, paths: &[&[String]]) -> Result<Option<Value>, Error> {
     call.eval.meter.step()?;
     if paths.iter().any(|path| path.is_empty()) {
         return Ok(Some(object.clone()));
     }
-    // the rest of the paths, by the first part, of those that go on with a given key
+    // The tails of the paths whose first segment matches.
     let rests = |matches: &dyn Fn(&str) -> bool| -> Vec<&[String]> {
         paths.iter().filter(|path| matches(&path[0])).map(|path| &path[1..]).collect()
     };
-    // each element is compared with the first part of each path
+    // Each element is compared with the first segment of every path.
     let compared: usize = paths.iter().map(|path| 1 + path[0].len() / 16).sum();
     let pick = |value: &Value, rest: &[&[String]]| call.eval.meter.deeper(|| pick_at(call, value, rest));
     match object {

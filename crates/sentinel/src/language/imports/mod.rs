@@ -1,4 +1,4 @@
-//! The standard imports. Each is a row of [`Std::ALL`], and each of its functions a row of the table in its module.
+//! The standard imports. [`Std::ALL`] lists them, and each module has a table of its functions.
 
 mod base64;
 mod collection;
@@ -27,7 +27,7 @@ use crate::source::Span;
 use crate::value::cell::Counted;
 use crate::value::{Data, ENTRY, Key, Map, Receiver, Seen, Str, Value, ops, show};
 
-/// What can be called, each with all its names.
+/// A table of functions, each with its name and aliases.
 type Table<Body> = &'static [(&'static [&'static str], Body)];
 type Functions = Table<fn(&mut Call<'_, '_>) -> Result<Value, Error>>;
 type Methods = Table<Method>;
@@ -42,9 +42,9 @@ fn named<Body: Copy>(table: Table<Body>, name: &str) -> Option<Body> {
 pub(crate) struct Std {
     pub(crate) name: &'static str,
     pub(crate) functions: Functions,
-    /// Its member of a name that is read, not called.
+    /// Looks up a non-function member by name.
     constant: fn(&str, &mut Interpreter<'_>) -> Result<Option<Value>, Error>,
-    /// What a configuration may set.
+    /// The names of the supported settings.
     settings: &'static [&'static str],
 }
 
@@ -88,7 +88,7 @@ impl Std {
         Std::ALL.iter().find(|std| std.name == name)
     }
 
-    /// Refuses settings that the import does not have: they would have no effect.
+    /// Rejects unknown settings and values of the wrong type.
     pub(crate) fn check_settings(&self, settings: &Data) -> Result<(), Error> {
         for (key, value) in settings.entries() {
             let name = show::show_key(key);
@@ -113,7 +113,7 @@ impl Std {
         Ok(())
     }
 
-    /// A member that is read, not called; `None` when there is none of that name.
+    /// Looks up a constant or function as a value.
     pub(crate) fn member(
         &'static self,
         name: &Str,
@@ -157,17 +157,17 @@ impl Std {
     }
 }
 
-/// The version of Sentinel whose language this is, for `runtime.version`.
+/// The implemented Sentinel language version, exposed as `runtime.version`.
 pub const VERSION: &str = "0.40.0";
 
-/// A call of a function of an import.
+/// The context of a call to an import's function.
 pub(crate) struct Call<'c, 'e> {
     import: &'static str,
     function: &'c str,
     args: Vec<Value>,
     span: Span,
     eval: &'c mut Interpreter<'e>,
-    /// The copies of collections that it works on.
+    /// The memory reserved for temporary copies of arguments.
     held: Cell<Counted>,
 }
 
@@ -176,14 +176,14 @@ impl Call<'_, '_> {
         Error::runtime(format!("`{}.{}` {message}", self.import, self.function))
     }
 
-    /// The arguments, of which there must be exactly so many.
+    /// Returns the arguments, or an error unless there are exactly `N`.
     fn exactly<const N: usize>(&self) -> Result<[Value; N], Error> {
         self.args.clone().try_into().map_err(|args: Vec<Value>| {
             self.error(format!("takes {}, not {}", text::count(N, "argument"), args.len()))
         })
     }
 
-    /// The result of a function that is undefined if any of its arguments is.
+    /// Runs `body`, or returns `undefined` if any argument is undefined.
     fn if_defined(&mut self, body: impl FnOnce(&mut Self) -> Result<Value, Error>) -> Result<Value, Error> {
         match self.args.iter().find(|arg| arg.is_undefined()) {
             Some(undefined) => Ok(undefined.clone()),
@@ -191,7 +191,7 @@ impl Call<'_, '_> {
         }
     }
 
-    /// The same for one that takes so many arguments.
+    /// Like [`Self::if_defined`], and requires exactly `N` arguments.
     fn with<const N: usize>(
         &mut self,
         body: impl FnOnce(&mut Self, [Value; N]) -> Result<Value, Error>,
@@ -199,7 +199,7 @@ impl Call<'_, '_> {
         self.if_defined(|call| call.exactly().and_then(|args| body(call, args)))
     }
 
-    /// The result of a function of exactly one argument, which is undefined if that is.
+    /// Runs `body` on the only argument, propagating `undefined`.
     fn with_one(&self, body: impl FnOnce(&Self, &Value) -> Result<Value, Error>) -> Result<Value, Error> {
         let [value] = self.exactly()?;
         if value.is_undefined() { Ok(value) } else { body(self, &value) }
@@ -221,12 +221,12 @@ impl Call<'_, '_> {
         }
     }
 
-    /// Text of an argument that is going to be read character by character.
+    /// Decodes a string argument, and charges for processing each character.
     fn text<'v>(&self, value: &'v Value) -> Result<Cow<'v, str>, Error> {
         match value {
             Value::Str(text) => {
                 self.eval.meter.read(text.len())?;
-                // what is not UTF-8 is replaced in a copy
+                // Invalid UTF-8 requires a copy.
                 self.eval.meter.room(text.len())?;
                 Ok(text.to_text())
             }
@@ -234,14 +234,14 @@ impl Call<'_, '_> {
         }
     }
 
-    /// A string as the result, counted. One that may be longer than what it was made of needs a look for
-    /// the room before it is made.
+    /// Charges for a string result and returns it. If it can be longer than its input, the caller must check the memory
+    /// limit before building it.
     fn result<T: AsRef<[u8]> + Into<Str>>(&self, text: T) -> Result<Value, Error> {
         self.eval.meter.text(text.as_ref().len())?;
         Ok(Value::Str(text.into()))
     }
 
-    /// Counts bytes as held until the call is over.
+    /// Reserves memory until the call returns.
     fn hold(&self, bytes: usize) -> Result<(), Error> {
         self.eval.meter.room(bytes)?;
         let mut held = self.held.take();
@@ -250,7 +250,7 @@ impl Call<'_, '_> {
         Ok(())
     }
 
-    /// The elements of an argument that has to be a list.
+    /// Copies the elements of a list argument.
     fn list(&self, value: &Value) -> Result<Vec<Value>, Error> {
         match value {
             Value::List(list) => {
@@ -261,7 +261,7 @@ impl Call<'_, '_> {
         }
     }
 
-    /// The entries of a map, of which a copy is made.
+    /// Copies the entries of a map.
     fn entries(&self, map: &Map) -> Result<Vec<(Key, Value)>, Error> {
         self.hold(map.len() * ENTRY)?;
         map.snapshot(&self.eval.meter)
@@ -273,8 +273,7 @@ impl Call<'_, '_> {
     }
 }
 
-/// Counts the memory of an object that a function has made. What goes into one is limited, so that its size
-/// is known before.
+/// Charges for an object that a function returned. Charging afterwards is safe because the object's inputs are bounded.
 fn count_object(result: &Value, eval: &Interpreter<'_>) -> Result<(), Error> {
     let Value::Map(map) = result else { return Ok(()) };
     if map.receiver().is_none() {
@@ -289,10 +288,10 @@ fn count_object(result: &Value, eval: &Interpreter<'_>) -> Result<(), Error> {
     Ok(())
 }
 
-/// The memory that a function that is taken as a value is counted with.
+/// The accounted size of a native function value.
 pub(crate) const NATIVE: usize = 64;
 
-/// A function that is not written in the language, as a value.
+/// A native function as a first-class value.
 pub(crate) struct Native {
     pub(crate) function: NativeFn,
     _counted: Counted,
@@ -304,13 +303,13 @@ impl From<NativeFn> for Value {
     }
 }
 
-/// A function that is not written in the language.
+/// A function implemented in Rust.
 pub(crate) enum NativeFn {
-    /// A function of a standard import, taken as a value.
+    /// A function of a standard import.
     Std { std: &'static Std, name: Str },
     /// A method of an object of a standard import.
     Method { receiver: Receiver, map: Map, name: Str, method: Method },
-    /// A function of an import that the application gives.
+    /// A function of a host-provided import.
     Host { import: Arc<dyn Import>, name: String },
 }
 
@@ -326,7 +325,7 @@ impl NativeFn {
             NativeFn::Method { receiver, map, name, method } => {
                 let ((import, _), function, held) = (receiver.kind(), &name.to_text(), Cell::default());
                 let result = method(&mut Call { import, function, args, span, eval, held }, map)?;
-                // a namespace is data of the application, which is not counted
+                // Namespaces are host data, which is not metered.
                 if !matches!(receiver, Receiver::Namespaces) {
                     count_object(&result, eval)?;
                 }
@@ -352,7 +351,7 @@ impl NativeFn {
 }
 
 impl Receiver {
-    /// What errors call its objects, and their methods.
+    /// Returns the type name for errors, and the method table.
     pub(crate) fn kind(self) -> (&'static str, Methods) {
         match self {
             Receiver::Timespace => ("timespace", time::METHODS),
@@ -365,7 +364,7 @@ impl Receiver {
     }
 }
 
-/// A method of an object, when it has one of that name.
+/// Looks up a method and binds it to `map`.
 pub(crate) fn method(receiver: Receiver, map: &Map, name: &Str) -> Option<Value> {
     let (_, methods) = receiver.kind();
     let method = named(methods, &name.to_text())?;

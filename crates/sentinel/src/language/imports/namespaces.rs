@@ -1,4 +1,4 @@
-//! `tfplan.config` and `tfplan.state` of the old `tfplan`: the data of other imports, with their `module`.
+//! The `module` method of the legacy `tfplan.config` and `tfplan.state`.
 
 use super::{Call, Methods};
 use crate::error::Error;
@@ -7,7 +7,7 @@ use crate::value::{Map, Value, ops};
 
 pub(super) const METHODS: Methods = &[(&["module"], module)];
 
-/// `module(path)`: the namespace of a module; null when there is none, as with the import itself.
+/// Implements `module(path)`: returns the module's namespace or null, like the top-level import.
 fn module(call: &mut Call<'_, '_>, map: &Map) -> Result<Value, Error> {
     let [path] = call.exactly()?;
     if path.is_undefined() {

@@ -1,4 +1,4 @@
-//! `time` in a build without the feature of this name: every use of it is an error, so that no policy passes without it.
+//! A stub for builds without the `time` feature. Every use is an error, so policies fail closed.
 
 use super::{Functions, Methods};
 use crate::error::Error;

@@ -24,7 +24,7 @@ fn of_two(call: &mut Call<'_, '_>, holds: fn(IpNet, IpNet) -> bool) -> Result<Va
     call.with(|call, [a, b]| Ok(Value::Bool(holds(parse(call, &a)?, parse(call, &b)?))))
 }
 
-/// An address is the network of itself alone.
+/// Parses a CIDR block, or an IP address as a single-host network.
 fn parse(call: &Call<'_, '_>, value: &Value) -> Result<IpNet, Error> {
     let text = call.text(value)?;
     let address = text.parse::<IpAddr>().map(IpNet::from);

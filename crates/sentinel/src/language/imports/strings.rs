@@ -28,13 +28,13 @@ pub(super) const FUNCTIONS: Functions = &[
 fn rewrite(call: &mut Call<'_, '_>, rewritten: fn(&str) -> String) -> Result<Value, Error> {
     call.with(|call, [text]| {
         let text = call.text(&text)?;
-        // a change of case may make a text longer: three bytes of two at most
+        // Case conversion can make a string longer.
         call.eval.meter.room(text.len() * 2)?;
         call.result(rewritten(&text))
     })
 }
 
-/// A text, and what is looked for at one of its ends.
+/// Extracts the string argument and the prefix or suffix argument.
 fn text_and_affix(call: &Call<'_, '_>, [text, affix]: [Value; 2]) -> Result<(Str, Str), Error> {
     let (text, affix) = (call.string(&text)?, call.string(&affix)?);
     call.eval.meter.scan(affix.len().min(text.len()))?;
@@ -82,7 +82,7 @@ fn join(call: &mut Call<'_, '_>, [items, separator]: [Value; 2]) -> Result<Value
     call.result(bytes.join(separator.as_bytes()))
 }
 
-/// The parts of a list to join: lists inside of lists are flattened, scalars become text.
+/// Flattens nested lists for `join`, converting scalars to strings.
 fn flatten(call: &Call<'_, '_>, items: &Value, parts: &mut Vec<Str>, depth: u32) -> Result<(), Error> {
     for item in call.list(items)? {
         match item {
@@ -104,7 +104,7 @@ fn split(call: &mut Call<'_, '_>, [text, separator]: [Value; 2]) -> Result<Value
     }
     let (text, separator) = (call.string(&text)?, call.string(&separator)?);
     let meter = &call.eval.meter;
-    // each part is a value and a string of its own
+    // Each part allocates a value and a string.
     let count = |parts: usize| {
         meter.items(parts, size_of::<Value>())?;
         meter.texts(parts, text.len())
@@ -128,7 +128,7 @@ fn split(call: &mut Call<'_, '_>, [text, separator]: [Value; 2]) -> Result<Value
     Ok(Value::list(parts.collect()))
 }
 
-/// All occurrences, or as many as a fourth argument says.
+/// Replaces all occurrences, or up to the count in the fourth argument.
 fn replace(call: &mut Call<'_, '_>) -> Result<Value, Error> {
     let (text, old, new, count) = match &call.args[..] {
         [text, old, new] => (text, old, new, usize::MAX),

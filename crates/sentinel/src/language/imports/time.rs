@@ -1,4 +1,4 @@
-//! `time`: the moment of the evaluation, and moments given as text or seconds.
+//! The `time` import: the current time, and parsing and comparison of timestamps.
 
 use jiff::civil::DateTime;
 use jiff::tz::TimeZone;
@@ -36,7 +36,7 @@ const MONTHS: [&str; 12] = [
 ];
 const WEEKDAYS: [&str; 7] = ["Sunday", "Monday", "Tuesday", "Wednesday", "Thursday", "Friday", "Saturday"];
 
-/// Nanoseconds of the duration units.
+/// Looks up `now` or a duration unit in nanoseconds.
 pub(super) fn constant(name: &str, eval: &mut Interpreter<'_>) -> Result<Option<Value>, Error> {
     Ok(Some(Value::Int(match name {
         "now" => return now(eval).map(Some),
@@ -50,11 +50,10 @@ pub(super) fn constant(name: &str, eval: &mut Interpreter<'_>) -> Result<Option<
     })))
 }
 
-/// The moment of the evaluation: one moment, however long the evaluation takes. The configuration may
-/// fix it (`fixed_time`) and give it a zone (`timezone`).
+/// Returns `time.now`, which is constant within an evaluation. Honours the `fixed_time` and `timezone` settings.
 fn now(eval: &mut Interpreter<'_>) -> Result<Value, Error> {
     let moment = match &eval.now {
-        // a copy: what a policy changes in it does not change the moment
+        // Return a copy, so that the policy cannot modify the cached value.
         Some(now) => return ops::duplicate(now, &eval.meter),
         None => match eval.bindings.setting("time", "fixed_time") {
             Some(Data::Int(seconds)) => from_seconds(*seconds),
@@ -81,14 +80,13 @@ fn now(eval: &mut Interpreter<'_>) -> Result<Value, Error> {
     Ok(value)
 }
 
-/// A moment and the zone it is seen in. Its year there has at most four digits.
+/// An instant with a UTC offset, whose local year has at most four digits.
 ///
-/// jiff's own instants end some hours before the year 9999 does, so that every zone can show them; yet
-/// `9999-12-31T23:59:59Z` is what many a service says for "never".
+/// jiff's `Timestamp` cannot represent `9999-12-31T23:59:59Z`, which many services use to mean "never".
 struct Moment {
     /// Nanoseconds since the start of 1970 in UTC.
     nanoseconds: i128,
-    /// Seconds that the zone is ahead of UTC.
+    /// The UTC offset in seconds.
     offset: i32,
     civil: DateTime,
 }
@@ -130,11 +128,11 @@ impl Moment {
         Value::Map(Map::object(DataMap::new(entries), Receiver::Timespace))
     }
 
-    /// The moment of a timespace, which a policy may have changed.
+    /// Reads a timespace object, which the policy may have modified.
     fn of_object(map: &Map) -> Option<Moment> {
         let nanoseconds = match map.get_name(b"unix_nano") {
             Some(Value::Int(nanoseconds)) => i128::from(nanoseconds),
-            // beyond the integers: a float is exact to some microseconds only, the seconds are exact
+            // Beyond `i64`, `unix_nano` is a float with microsecond error, so prefer the exact `unix` seconds.
             Some(Value::Float(nanoseconds)) => match map.get_name(b"unix") {
                 Some(Value::Int(unix)) => {
                     let (exact, rounded) = (i128::from(unix) * NANOSECONDS, nanoseconds as i128);
@@ -154,7 +152,7 @@ impl Moment {
     }
 }
 
-/// Seconds that a zone is less away from UTC than.
+/// The exclusive upper bound of a UTC offset's magnitude, in seconds.
 const MAX_OFFSET: i32 = 26 * 3600;
 
 fn from_seconds(seconds: i64) -> Option<Moment> {
@@ -181,7 +179,7 @@ fn parse(text: &str) -> Option<Moment> {
     Moment::new(since.as_nanos() - i128::from(offset) * NANOSECONDS, offset)
 }
 
-/// The seconds of an offset like `-08:00`.
+/// Parses an offset such as `-08:00` into seconds.
 fn offset(zone: &[u8]) -> Option<i32> {
     let &[sign, h1, h2, b':', m1, m2] = zone else { return None };
     let number = |tens: u8, ones: u8| {
@@ -198,7 +196,7 @@ fn offset(zone: &[u8]) -> Option<i32> {
     }
 }
 
-/// Whether a text has a form, in which `0` stands for any digit and a letter for itself in either case.
+/// Matches `text` case-insensitively against a template in which `0` is any digit.
 fn has_form(text: &[u8], form: &[u8]) -> bool {
     text.len() == form.len()
         && text.iter().zip(form).all(|(byte, form)| match form {
@@ -207,7 +205,7 @@ fn has_form(text: &[u8], form: &[u8]) -> bool {
         })
 }
 
-/// A moment from seconds, text, or a timespace.
+/// Parses Unix seconds, an RFC 3339 string or a timespace.
 fn moment(call: &Call<'_, '_>, value: &Value) -> Result<Moment, Error> {
     if let Value::Str(text) = value {
         call.eval.meter.read(text.len())?;
@@ -230,7 +228,7 @@ fn add(call: &Call<'_, '_>, this: &Map, duration: &Value) -> Result<Value, Error
     let this = moment(call, &Value::Map(this.clone()))?;
     let nanoseconds = match duration {
         Value::Int(nanoseconds) => *nanoseconds,
-        // a float is cut off (release note of 0.14.4)
+        // Floats are truncated, per the 0.14.4 release notes.
         Value::Float(nanoseconds) => *nanoseconds as i64,
         other => return Err(call.wanted("a number of nanoseconds", other)),
     };
@@ -238,7 +236,7 @@ fn add(call: &Call<'_, '_>, this: &Map, duration: &Value) -> Result<Value, Error
     Ok(sum.ok_or_else(|| call.error("comes to a time that is out of range"))?.object())
 }
 
-/// The nanoseconds from the other moment to this one.
+/// Returns `this - other` in nanoseconds.
 fn difference(call: &Call<'_, '_>, this: &Map, other: &Value) -> Result<i128, Error> {
     Ok(moment(call, &Value::Map(this.clone()))?.nanoseconds - moment(call, other)?.nanoseconds)
 }

@@ -1,4 +1,4 @@
-//! `units`: sizes of bytes, base 2.
+//! The `units` import: binary byte sizes.
 
 use crate::value::Value;
 

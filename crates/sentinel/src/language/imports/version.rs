@@ -1,4 +1,4 @@
-//! `version`: versions and constraints, by the rules that Terraform's own versions follow.
+//! The `version` import, which follows Terraform's rules for versions and constraints.
 
 use std::cmp::Ordering;
 
@@ -24,18 +24,17 @@ pub(super) const METHODS: Methods = &[
     (&["satisfies", "sat"], |call, this| call.with_one(|call, all| satisfies_all(call, this, all))),
 ];
 
-/// The length of a version: a longer text is none.
+/// The maximum length of a version string.
 const MAX_LENGTH: usize = 4096;
 
 /// A version: numbers, a pre-release, metadata. Missing numbers count as zero.
 #[derive(Debug, Clone)]
 struct Version {
     numbers: Vec<u64>,
-    /// How many numbers were written: `~>` looks at it.
+    /// The number of explicit segments, which determines the meaning of `~>`.
     written: usize,
     prerelease: String,
-    /// The pre-release as it is ordered: without zeros in front of its numbers, which Terraform's own versions
-    /// may have and semantic versions may not.
+    /// The pre-release's sort key, without leading zeros, which Terraform allows but SemVer does not.
     order: Prerelease,
     metadata: String,
 }
@@ -93,7 +92,7 @@ impl Version {
         (0..length).all(|at| self.number(at) == other.number(at))
     }
 
-    /// The order; metadata does not count.
+    /// Compares versions, ignoring build metadata.
     fn compare(&self, other: &Version) -> Ordering {
         let length = self.numbers.len().max(other.numbers.len());
         (0..length)
@@ -160,7 +159,7 @@ fn compare(call: &Call<'_, '_>, this: &Map, holds: fn(Ordering) -> bool) -> Resu
 fn satisfies_all(call: &Call<'_, '_>, this: &Map, constraints: &Value) -> Result<Value, Error> {
     let this = version(call, &Value::Map(this.clone()))?;
     for constraint in call.text(constraints)?.split(',') {
-        // as many numbers are compared as the version has
+        // Charge one step per segment.
         call.eval.meter.steps(1 + this.numbers.len())?;
         if !satisfies(call, &this, constraint.trim())? {
             return Ok(Value::Bool(false));
@@ -176,7 +175,7 @@ fn satisfies(call: &Call<'_, '_>, version: &Version, constraint: &str) -> Result
         call.error(format!("was given `{}`, which is not a constraint", excerpt_of(constraint)))
     })?;
     let order = version.compare(&wanted);
-    // a pre-release meets only a constraint that names a pre-release of the same version
+    // A pre-release satisfies only a constraint that names a pre-release of the same version.
     let comparable = match (version.prerelease.is_empty(), wanted.prerelease.is_empty()) {
         (false, false) => version.same_numbers(&wanted),
         (false, true) => false,

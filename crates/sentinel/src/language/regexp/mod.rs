@@ -19,27 +19,27 @@ use crate::value::{Str, show};
 
 pub use translate::translate;
 
-/// Compiled patterns of one evaluation. Their memory is bounded: many small ones are kept, and a few
-/// large ones; a policy that makes more of them pays for compiling anew.
+/// A bounded per-evaluation cache of many small and a few large compiled patterns. Recompiling an evicted pattern is
+/// charged to the policy.
 #[derive(Default)]
 pub(crate) struct Regexps {
     small: HashMap<Str, Pattern>,
     large: HashMap<Str, Pattern>,
 }
 
-/// The bytes of a small pattern and of a large one, and how many of each are kept.
+/// The size limit in bytes and the cache capacity for small patterns.
 const SMALL: (usize, usize) = (256 << 10, 256);
 const LARGE: (usize, usize) = (4 << 20, 8);
 
-/// The bytes of a pattern's text: parsing takes some hundred times as much memory.
+/// The maximum pattern length. Parsing uses a few hundred times as much memory.
 const MAX_PATTERN: usize = 64 << 10;
 
-/// What compiling a pattern counts as: at least, and for each byte of its text.
+/// The base cost of compiling a pattern, in steps.
 const COMPILE: usize = 5_000;
 const COMPILE_BYTE: usize = 4;
 
 impl Regexps {
-    /// Whether a pattern is found in a text. The work counts as it is done.
+    /// Whether `pattern` matches anywhere in `text`. Charges the meter incrementally.
     pub(crate) fn is_match(&mut self, pattern: &Str, text: &[u8], meter: &Meter) -> Result<bool, Error> {
         meter.scan(pattern.len())?;
         let text = &characters(text, meter)?;
@@ -77,7 +77,7 @@ impl Regexps {
     }
 }
 
-/// A text as RE2 reads it: each byte that belongs to no character is the replacement character.
+/// Replaces each invalid UTF-8 byte with U+FFFD, as RE2 does.
 fn characters<'t>(text: &'t [u8], meter: &Meter) -> Result<Cow<'t, [u8]>, Error> {
     meter.scan(text.len())?;
     if std::str::from_utf8(text).is_ok() {
@@ -95,34 +95,33 @@ fn characters<'t>(text: &'t [u8], meter: &Meter) -> Result<Cow<'t, [u8]>, Error>
     Ok(Cow::Owned(read))
 }
 
-/// A compiled pattern: an automaton whose states are made when they are first needed, in a cache of a
-/// fixed size. A search never takes another way, so that its work is known: at worst each byte of the text
-/// is a new state, which takes time in proportion to the states of the pattern.
+/// A lazy DFA with a fixed-size cache. There is no fallback engine, so the cost is predictable: at worst, each input
+/// byte builds a state in time proportional to the NFA's size.
 struct Pattern {
     dfa: DFA,
     cache: Cache,
-    /// The states of the pattern before they are combined.
+    /// The number of NFA states.
     states: usize,
 }
 
-/// Why a pattern was not compiled.
+/// An error from compiling a pattern.
 enum Refused {
     TooLarge,
     Because(String),
 }
 
-/// A search counts a step for this many bytes times states.
+/// The search work (bytes times states) that counts as one step.
 const SEARCHED: usize = 1024;
 
-/// The part of the search that does not depend on the pattern, in states.
+/// The fixed cost per input byte, expressed in states.
 const BYTE: usize = 64;
 
-/// Steps between two looks at the meter in one search.
+/// The number of steps between limit checks during a search.
 const SLICE: usize = 4096;
 
 impl Pattern {
     fn build(pattern: &str, size: usize) -> Result<Pattern, Refused> {
-        // the text is bytes to it, though `characters` has seen to it that they are UTF-8
+        // Match on bytes; `characters` has already ensured valid UTF-8.
         let nfa = thompson::Compiler::new()
             .syntax(syntax::Config::new().utf8(false))
             .configure(
@@ -163,13 +162,13 @@ impl Pattern {
                 }
             }
         }
-        // a match is known one byte after its end
+        // The DFA reports a match one byte after its end.
         Ok(dfa.next_eoi_state(cache, state).map_err(failed)?.is_match())
     }
 }
 
-/// The last line of the parser's message says what is wrong; the others show a translated pattern that
-/// nobody wrote.
+/// Extracts the last line of the parser's message. Earlier lines quote the translated pattern, which the user did not
+/// write.
 fn reason(error: &thompson::BuildError) -> Refused {
     if error.size_limit().is_some() {
         return Refused::TooLarge;

@@ -1,13 +1,12 @@
-//! RE2's syntax as that of `regex-automata`.
+//! Translates RE2 syntax to `regex-automata` syntax, rejecting patterns that RE2 rejects.
 //!
-//! The two differ: RE2's `\d`, `\w`, `\s` and `\b` are ASCII, `{` that starts no repetition is itself,
-//! `\Q…\E` quotes, octal escapes exist, classes have neither set operators nor nested classes, and
-//! there is no `x` flag. So a pattern is rewritten, and what RE2 refuses is refused.
+//! In RE2, `\d`, `\w`, `\s` and `\b` are ASCII-only, a `{` that starts no repetition is literal, `\Q…\E` quotes, and
+//! octal escapes exist. There are no set operators, nested classes or `x` flag.
 
 use std::iter::Peekable;
 use std::str::Chars;
 
-/// Rewrites a pattern of RE2 as one of Rust's with the same meaning.
+/// Translates an RE2 pattern to an equivalent Rust regex.
 pub fn translate(pattern: &str) -> Result<String, String> {
     let mut translation = Translation {
         chars: pattern.chars().peekable(),
@@ -20,7 +19,7 @@ pub fn translate(pattern: &str) -> Result<String, String> {
 
 struct Translation<'p> {
     chars: Peekable<Chars<'p>>,
-    /// Whether the end of a class like `[:alpha:]` was looked for in vain: there is none further on either.
+    /// Set once a search for `:]` fails, to avoid rescanning the pattern.
     no_more_posix: bool,
     out: String,
 }
@@ -35,7 +34,7 @@ const POSIX: [&str; 14] = [
 
 impl Translation<'_> {
     fn pattern(&mut self) -> Result<(), String> {
-        // whether the last thing was a repetition: RE2 refuses another one right after it
+        // RE2 rejects consecutive repetition operators.
         let mut repeated = false;
         while let Some(c) = self.chars.next() {
             let mut repeats = false;
@@ -164,7 +163,7 @@ impl Translation<'_> {
         Ok(())
     }
 
-    /// `\Q…\E`: everything in between is itself.
+    /// Translates the literal text in `\Q…\E`.
     fn quoted(&mut self) {
         while let Some(c) = self.chars.next() {
             if c == '\\' && self.chars.next_if_eq(&'E').is_some() {
@@ -289,7 +288,7 @@ impl Translation<'_> {
         }
     }
 
-    /// `[:alpha:]` inside a class. What has the form of one but no known name is refused.
+    /// Translates a POSIX class such as `[:alpha:]`, rejecting unknown names.
     fn posix(&mut self) -> Result<bool, String> {
         let mut ahead = self.chars.clone();
         ahead.next();
@@ -318,7 +317,7 @@ impl Translation<'_> {
         Ok(())
     }
 
-    /// `\d` and its like inside a class.
+    /// Translates a class escape such as `\d` inside a character class.
     fn class_escape(&mut self) -> Result<bool, String> {
         let mut ahead = self.chars.clone();
         ahead.next();
@@ -356,7 +355,7 @@ fn push_class(out: &mut String, open: &str, class: &str) {
     out.push(']');
 }
 
-/// Writes a character that stands for itself, in a class too.
+/// Writes a literal character, escaped for use inside or outside a class.
 fn literal(out: &mut String, c: char) {
     if c.is_ascii_punctuation() && !matches!(c, '<' | '>') {
         out.push('\\');

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use crate::source::Span;
 use crate::value::{Data, Str};
 
-/// A name in the text.
+/// An identifier.
 #[derive(Debug, Clone)]
 pub(crate) struct Name {
     pub(crate) text: Arc<str>,
@@ -18,15 +18,15 @@ pub(crate) struct File {
     pub(crate) imports: Vec<Import>,
     pub(crate) params: Vec<Param>,
     pub(crate) body: Vec<Stmt>,
-    /// The comment at the top of the file that a blank line separates from what follows.
+    /// The file's header comment, if a blank line follows it.
     pub(crate) description: Option<String>,
 }
 
 #[derive(Debug)]
 pub(crate) struct Import {
-    /// `collection/maps`.
+    /// The import path, such as `collection/maps`.
     pub(crate) path: String,
-    /// Members of a static import that the import goes down to: `import "people".names`.
+    /// Selectors on a static import, as in `import "people".names`.
     pub(crate) members: Vec<Name>,
     pub(crate) alias: Option<Name>,
     pub(crate) span: Span,
@@ -83,8 +83,7 @@ pub(crate) enum Target {
     Index { base: Expr, index: Expr },
 }
 
-/// The names of a loop or a quantifier. With one name it is the value of a list's element, or the
-/// key of a map's entry.
+/// The variables of a loop or quantifier. A single variable binds a list's element or a map's key.
 #[derive(Debug)]
 pub(crate) struct LoopNames {
     pub(crate) first: Name,
@@ -106,7 +105,7 @@ pub(crate) struct Expr {
 
 #[derive(Debug)]
 pub(crate) enum ExprKind {
-    /// A literal all of whose parts are literals.
+    /// A constant literal, including a collection of constants.
     Const(Data),
     Name(Arc<str>),
     List(Vec<Expr>),
@@ -117,8 +116,7 @@ pub(crate) enum ExprKind {
         body: Box<Expr>,
     },
     Unary(UnaryOp, Box<Expr>),
-    /// Operators of one precedence, applied from left to right. A flat chain, because a tree of a
-    /// long one would be as deep as it is long.
+    /// Left-associative operators of equal precedence, stored flat so that long chains do not create deep trees.
     Chain {
         first: Box<Expr>,
         links: Vec<Link>,

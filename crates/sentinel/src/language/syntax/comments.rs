@@ -1,4 +1,4 @@
-//! Comments that say something about what follows them.
+//! Extracts rule and policy descriptions from comments.
 
 use super::parser::Parser;
 use crate::source::Span;
@@ -43,7 +43,7 @@ impl Parser<'_> {
     }
 }
 
-/// The text of comments without their marks.
+/// Joins comments, stripping their delimiters.
 fn comment_text<'t>(comments: impl Iterator<Item = &'t str>) -> Option<String> {
     let mut lines = Vec::new();
     for comment in comments {

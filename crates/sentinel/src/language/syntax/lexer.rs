@@ -1,4 +1,4 @@
-//! From text to tokens. Semicolons are put in at line ends by the specification's rule.
+//! The lexer, with the specification's automatic semicolon insertion.
 
 use super::letters::{continues_name, shown, starts_name};
 use super::token::{Kw, Op, Tok, Token};
@@ -12,7 +12,7 @@ pub(crate) struct Comment {
     pub(crate) span: Span,
 }
 
-/// Reads one token after another. Cloning is cheap: it is how the parser looks ahead.
+/// A streaming lexer. The parser clones it cheaply for lookahead.
 #[derive(Clone)]
 pub(crate) struct Lexer<'s> {
     source: &'s Source,
@@ -20,9 +20,9 @@ pub(crate) struct Lexer<'s> {
     at: usize,
     /// Whether the last token ends a statement when a line break follows.
     ends_line: bool,
-    /// Whether the last token was a `.`: then any word is a name.
+    /// Whether the last token was `.`, after which keywords lex as identifiers.
     after_dot: bool,
-    /// Whether the last token was a `-`: then the magnitude of the smallest integer is in range.
+    /// Whether the last token was `-`, after which the magnitude of `i64::MIN` is allowed.
     after_minus: bool,
 }
 
@@ -31,7 +31,7 @@ impl<'s> Lexer<'s> {
         if u32::try_from(source.text().len()).is_err() {
             return Err(Error::new(ErrorKind::Syntax, "the file is larger than 4 GiB"));
         }
-        // a byte order mark is not part of the text
+        // Skip a byte order mark.
         let at = if source.text().starts_with('\u{feff}') { 3 } else { 0 };
         Ok(Lexer {
             source,
@@ -43,7 +43,7 @@ impl<'s> Lexer<'s> {
         })
     }
 
-    /// Whether the next thing in the text, but for blanks and comments, is a selector: `.name`.
+    /// Whether a `.name` selector follows, ignoring whitespace and comments.
     pub(crate) fn before_selector(&self) -> bool {
         let mut ahead = Lexer { ends_line: false, ..self.clone() };
         ahead.skip(None).is_ok() && ahead.peek() == b'.' && !ahead.peek_at(1).is_ascii_digit()
@@ -89,7 +89,7 @@ impl<'s> Lexer<'s> {
                     if let Some(comments) = comments.as_deref_mut() {
                         comments.push(Comment { span: self.span(start) });
                     }
-                    // a comment over several lines counts as a line break
+                    // A multiline comment counts as a line break.
                     if self.ends_line && rest[..length].contains(&b'\n') {
                         return Ok(Some(self.line_end(start)));
                     }
@@ -238,7 +238,7 @@ impl<'s> Lexer<'s> {
         }
         match u64::from_str_radix(digits, radix) {
             Ok(value) if value <= i64::MAX as u64 => Ok(Tok::Int(value as i64)),
-            // negating wraps, which makes the smallest integer of it
+            // The parser's wrapping negation leaves `i64::MIN` unchanged.
             Ok(value) if value == 1 << 63 && self.after_minus => Ok(Tok::Int(i64::MIN)),
             _ => Err(self
                 .error(start, format!("`{text}` does not fit an integer"))
@@ -348,7 +348,7 @@ impl<'s> Lexer<'s> {
                 .label("the closing backquote is missing"));
         };
         self.at += length + 1;
-        // carriage returns are dropped, so that a file's line ends do not change its values
+        // Drop carriage returns, so that values do not depend on line endings.
         let bytes: Vec<u8> = rest[..length].iter().copied().filter(|b| *b != b'\r').collect();
         Ok(Tok::Str(bytes.into()))
     }

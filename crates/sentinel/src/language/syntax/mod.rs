@@ -1,4 +1,4 @@
-//! The text of policies: tokens, syntax tree, parser.
+//! The lexer, parser and syntax tree.
 
 pub(crate) mod ast;
 mod comments;

@@ -1,4 +1,4 @@
-//! The parser of expressions.
+//! Parses expressions.
 
 use super::ast::{BinaryOp, Expr, ExprKind, Link, Quantifier, Test, UnaryOp};
 use super::parser::{Mark, Parser};
@@ -6,10 +6,10 @@ use super::token::{Kw, Op, Tok};
 use crate::error::Error;
 use crate::value::{Data, Key, Str};
 
-/// Selectors, indexes and calls in a row.
+/// The maximum number of chained selectors, indexes and calls.
 const MAX_POSTFIX: usize = 1000;
 
-/// What stands after an operand.
+/// A binary or postfix operator.
 enum Operator {
     Binary(BinaryOp),
     Test(Test),
@@ -29,7 +29,7 @@ impl Parser<'_> {
         self.nested(|parser| parser.binary(1))
     }
 
-    /// Operators that bind at least as strongly as `precedence`.
+    /// Parses operators that bind at least as tightly as `precedence`.
     fn binary(&mut self, precedence: u8) -> Result<Expr, Error> {
         if precedence > 6 {
             return self.unary();
@@ -61,15 +61,15 @@ impl Parser<'_> {
         Ok(Expr { kind: ExprKind::Chain { first: Box::new(first), links }, span })
     }
 
-    /// The right side of an operator.
+    /// Parses the right operand of `op`.
     fn right_of(&mut self, op: BinaryOp) -> Result<Expr, Error> {
         let right = self.binary(op.precedence() + 1)?;
         self.mark_operand(right.span);
         Ok(right)
     }
 
-    /// A test is a unary operator, which binds before every other: an `else` after it is about its result. One
-    /// before it is about its operand, as anything else is that stands there.
+    /// Parses `else` after a postfix test such as `is empty`, where it applies to the test's result. An `else` before
+    /// the test applies to its operand.
     fn else_of_test(&mut self, links: &mut Vec<Link>) -> Result<(), Error> {
         let op = BinaryOp::Else;
         while self.take_kw(Kw::Else)? {
@@ -168,8 +168,8 @@ impl Parser<'_> {
         let start = expr.span;
         let mut length = 0;
         loop {
-            // no statement starts with a dot, so a line that does goes on with the one before: the
-            // rule for semicolons says otherwise, but the documents of the reference write it so
+            // A line that starts with a dot continues the previous one. This contradicts the semicolon rule, but
+            // Sentinel's documentation uses it, and no statement starts with a dot.
             if self.before_selector() {
                 self.advance()?;
             }
@@ -219,7 +219,7 @@ impl Parser<'_> {
         }
     }
 
-    /// Expressions with commas between them, up to a closing bracket.
+    /// Parses comma-separated expressions up to `close`.
     fn list_until(&mut self, close: Op) -> Result<Vec<Expr>, Error> {
         let mut items = Vec::new();
         while !self.is_op(close) {
@@ -313,8 +313,7 @@ impl Parser<'_> {
         Ok(ExprKind::Rule { when, body: Box::new(body) })
     }
 
-    /// What stands right of the operators that a rule's body consists of is no deeper than what stands left of the
-    /// first.
+    /// Suppresses the continuation indent for the top-level operands of a rule body.
     fn mark_rule_body(&mut self, body: &Expr) {
         if let ExprKind::Chain { links, .. } = &body.kind
             && is_operation(body)
@@ -335,7 +334,7 @@ impl Parser<'_> {
         Ok(ExprKind::Quantifier { kind, over, names, body })
     }
 
-    /// One expression in braces; its last line may end without an operator.
+    /// Parses an expression in braces, allowing a trailing newline.
     fn braced(&mut self) -> Result<Expr, Error> {
         self.expect_op(Op::LBrace, "`{`")?;
         let body = self.expr()?;
@@ -347,7 +346,7 @@ impl Parser<'_> {
     }
 }
 
-/// A literal in parentheses stays a constant, but a name in them is no target of an assignment.
+/// Wraps a parenthesized name or index so that it cannot be an assignment target. Constants are unchanged.
 fn parenthesized(inner: Expr) -> ExprKind {
     match inner.kind {
         ExprKind::Name(_) | ExprKind::Index { .. } => {
@@ -357,7 +356,7 @@ fn parenthesized(inner: Expr) -> ExprKind {
     }
 }
 
-/// Whether an expression is an operator with its sides, and not in parentheses.
+/// Whether `expr` is an unparenthesized operator chain.
 fn is_operation(expr: &Expr) -> bool {
     matches!(&expr.kind, ExprKind::Chain { first, links } if !links.is_empty() && first.span.start == expr.span.start)
 }

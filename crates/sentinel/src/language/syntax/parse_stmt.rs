@@ -1,4 +1,4 @@
-//! Statements, and what of functions is outside of expressions.
+//! Parses statements and function definitions.
 
 use super::ast::{BinaryOp, ExprKind, Func, LoopNames, Name, Stmt, StmtKind, Target};
 use super::parser::{Mark, Parser};
@@ -7,7 +7,7 @@ use crate::error::Error;
 use crate::source::Span;
 use crate::value::Data;
 
-/// Parameters of a function.
+/// The maximum number of parameters per function.
 const MAX_PARAMS: usize = 1000;
 
 impl Parser<'_> {
@@ -60,7 +60,7 @@ impl Parser<'_> {
         Ok(Stmt { kind, span: start.to(self.last) })
     }
 
-    /// Whether the current token is followed by an operator that assigns to it.
+    /// Whether an assignment operator follows the current token.
     pub(super) fn is_assigned(&self) -> Result<bool, Error> {
         Ok(assignment(&self.peek()?.tok).is_some())
     }
@@ -96,7 +96,7 @@ impl Parser<'_> {
             let condition = self.expr()?;
             let (body, _) = self.block()?;
             branches.push((condition, body));
-            // `else` may stand on the line after the brace; but `else:` belongs to a `case`
+            // `else` may start the line after the brace, but `else:` belongs to a `case`.
             if matches!(self.token.tok, Tok::Semicolon { written: false }) {
                 let (first, second) = self.peek_two()?;
                 let continues = matches!(second.tok, Tok::Op(Op::LBrace) | Tok::Keyword(Kw::If));
@@ -139,7 +139,7 @@ impl Parser<'_> {
 
     fn case_statement(&mut self) -> Result<StmtKind, Error> {
         self.advance()?;
-        // `case {` has no subject: a map cannot stand here without parentheses
+        // `case {` has no subject, so a map literal here needs parentheses.
         let subject = if self.is_op(Op::LBrace) { None } else { Some(self.expr()?) };
         self.expect_op(Op::LBrace, "`{`")?;
         let mut clauses = Vec::new();
@@ -177,14 +177,14 @@ impl Parser<'_> {
         Ok(StmtKind::Case { subject, clauses, otherwise })
     }
 
-    /// Parameters and body of a function, after `func` and its name.
+    /// Parses a function's parameters and body.
     pub(super) fn func_rest(&mut self) -> Result<Func, Error> {
         self.mark(Mark::Postfix);
         self.expect_op(Op::LParen, "`(`")?;
         let mut params: Vec<Name> = Vec::new();
         while !self.is_op(Op::RParen) {
             let name = self.name("the name of a parameter or `)`")?;
-            // `_` is for what is not used, so it may be repeated
+            // `_` marks an unused parameter, so it may repeat.
             if &*name.text != "_" && params.iter().any(|param| param.text == name.text) {
                 return Err(self.error(name.span, format!("the parameter `{}` is named twice", name.text)));
             }
@@ -202,7 +202,7 @@ impl Parser<'_> {
     }
 }
 
-/// What an operator that assigns does before: nothing for `=`. `None` for any other token.
+/// Returns `Some(None)` for `=`, `Some(Some(op))` for a compound assignment, and `None` for other tokens.
 fn assignment(tok: &Tok) -> Option<Option<BinaryOp>> {
     let Tok::Op(op) = tok else { return None };
     Some(match op {

@@ -1,5 +1,4 @@
-//! The parser: its walk over the tokens, and the declarations of a file. Statements are in `parse_stmt`, expressions in
-//! `parse_expr`, comments in `comments`.
+//! The parser's token cursor and top-level declarations. See also `parse_stmt`, `parse_expr` and `comments`.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -20,7 +19,7 @@ pub(crate) fn parse(source: &Source) -> Result<File, Error> {
     parser.file()
 }
 
-/// What tokens mean where their text does not say it: for the formatter.
+/// The syntactic role of an ambiguous token, for the formatter.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Mark {
     /// The `{` or `}` of a map.
@@ -31,7 +30,7 @@ pub(crate) enum Mark {
     Unary,
     /// The `:` of a slice.
     SliceColon,
-    /// The same between two bounds of which one is an operation.
+    /// The `:` of a slice with two bounds, at least one of which contains an operator.
     WideSliceColon,
     /// The `when` or `else` of a `case`.
     Clause,
@@ -39,12 +38,12 @@ pub(crate) enum Mark {
     ClauseColon,
 }
 
-/// What the formatter has to know beside the tokens.
+/// Parser annotations for the formatter.
 #[derive(Default)]
 pub(crate) struct Marks {
-    /// By the offsets of their tokens.
+    /// Token roles by byte offset.
     pub(crate) tokens: HashMap<u32, Mark>,
-    /// The right sides of operators that indent, where they begin a line: where each starts and ends.
+    /// The start and end offsets of right operands that are indented if they start a line.
     pub(crate) operands: HashMap<u32, u32>,
 }
 
@@ -56,7 +55,7 @@ pub(crate) fn marks(source: &Source) -> Result<Marks, Error> {
     Ok(parser.marks.unwrap_or_default())
 }
 
-/// Whether data can be the default of a parameter: there is no null in it, at any depth.
+/// Whether `data` is a valid parameter default, with no null or undefined at any depth.
 fn is_literal(data: &Data) -> bool {
     !matches!(data, Data::Null | Data::Undefined)
         && data.items().iter().all(is_literal)
@@ -67,7 +66,7 @@ pub(super) struct Parser<'s> {
     pub(super) source: &'s Source,
     lexer: Lexer<'s>,
     pub(super) token: Token,
-    /// End of the last token taken.
+    /// The span of the last consumed token.
     pub(super) last: Span,
     pub(super) comments: Vec<Comment>,
     names: HashMap<&'s str, Arc<str>>,
@@ -151,7 +150,7 @@ impl<'s> Parser<'s> {
         Err(self.unexpected(what))
     }
 
-    /// An error at the current token: what was found, what is expected.
+    /// Builds an "expected …, found …" error at the current token.
     pub(super) fn unexpected(&self, expected: &str) -> Error {
         let mut error = Error::new(
             ErrorKind::Syntax,
@@ -164,7 +163,7 @@ impl<'s> Parser<'s> {
         error.at(self.source, self.token.span)
     }
 
-    /// The error of a place where a name can stand, but none does.
+    /// Builds the error for a missing identifier, with a hint if the token is a keyword.
     pub(super) fn no_name(&self, expected: &str) -> Error {
         let error = self.unexpected(expected);
         match self.token.tok {
@@ -196,7 +195,7 @@ impl<'s> Parser<'s> {
         }
     }
 
-    /// Takes back what [`Parser::mark_operand`] said.
+    /// Undoes [`Parser::mark_operand`].
     pub(super) fn unmark_operand(&mut self, operand: Span) {
         if let Some(marks) = &mut self.marks {
             marks.operands.remove(&operand.start);
@@ -220,7 +219,7 @@ impl<'s> Parser<'s> {
         Ok(Name { text: self.intern(span), span })
     }
 
-    /// Runs a part of the parser one level deeper.
+    /// Runs `parse` one nesting level deeper, enforcing the depth limit.
     pub(super) fn nested<T>(
         &mut self,
         parse: impl FnOnce(&mut Self) -> Result<T, Error>,
@@ -271,7 +270,7 @@ impl<'s> Parser<'s> {
         Ok(self.token.span)
     }
 
-    /// The end of a statement: a semicolon, or the end of what it is in.
+    /// Expects a statement terminator: a semicolon, `}` or the end of the file.
     pub(super) fn end_statement(&mut self) -> Result<(), Error> {
         match self.token.tok {
             Tok::Semicolon { .. } => {

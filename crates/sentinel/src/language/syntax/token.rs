@@ -5,7 +5,7 @@ use std::fmt;
 use crate::source::Span;
 use crate::value::Str;
 
-/// What a token is.
+/// The kind of a token.
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) enum Tok {
     Ident,
@@ -14,14 +14,14 @@ pub(crate) enum Tok {
     Str(Str),
     Keyword(Kw),
     Op(Op),
-    /// A semicolon, written or put in at a line's end.
+    /// An explicit or automatically inserted semicolon.
     Semicolon {
         written: bool,
     },
     Eof,
 }
 
-/// A token and its place.
+/// A token and its span.
 #[derive(Debug, Clone)]
 pub(crate) struct Token {
     pub(crate) tok: Tok,
@@ -141,7 +141,7 @@ impl Kw {
 }
 
 impl Tok {
-    /// The token as an error message names it.
+    /// Describes the token for error messages.
     pub(crate) fn describe(&self) -> String {
         match self {
             Tok::Ident => "a name".into(),

@@ -1,4 +1,4 @@
-//! What the blocks of a configuration mean.
+//! Decodes and validates configuration blocks.
 
 use std::collections::HashSet;
 
@@ -10,14 +10,14 @@ use crate::language::imports::Std;
 use crate::source::{Source, Span};
 use crate::value::{Data, show};
 
-/// The blocks of a file: each is compared with those of its kind that came before.
+/// The maximum number of blocks per file, which bounds the quadratic duplicate checks.
 const MAX_BLOCKS: usize = 10_000;
 
 pub(super) fn parse(source: &Source) -> Result<Config, Error> {
     read(source, &parse_hcl(source)?)
 }
 
-/// The blocks of a file, each of which is there once.
+/// Returns a reader for each top-level block, rejecting duplicates.
 pub(super) fn readers<'b>(source: &'b Source, root: &'b Block) -> Result<Vec<Reader<'b>>, Error> {
     if let Some((name, _, span)) = root.attributes.first() {
         return Err(Error::config(format!("`{name}` is not allowed at the top of the file"))
@@ -109,7 +109,7 @@ impl Reader<'_> {
         Error::config(message).at(self.source, span)
     }
 
-    /// Notes where the block, the module in a mock or the settings of an import name a file.
+    /// Records the location of each file path in the block, its nested blocks and its import settings.
     pub(super) fn note_sources(&self, config: &mut Config) {
         let mut note = |path: &Data, span| {
             if let Some(path) = path.as_str() {
@@ -129,14 +129,14 @@ impl Reader<'_> {
         }
     }
 
-    /// Notes where the block has the values of parameters, if it has any.
+    /// Records the location of the block's `params`, if any.
     pub(super) fn note_params(&self, config: &mut Config, policy: &str) {
         if let Some(span) = self.span_of("params") {
             config.params_at.insert(policy.to_owned(), Place::of(self.source, span));
         }
     }
 
-    /// Where an attribute or an inner block is.
+    /// Returns the span of an attribute or nested block.
     pub(super) fn span_of(&self, name: &str) -> Option<Span> {
         let inner = || self.block.blocks.iter().find(|block| block.kind == name).map(|block| block.span);
         self.block.attribute(name).map(|(_, span)| span).or_else(inner)
@@ -160,8 +160,7 @@ impl Reader<'_> {
         }
     }
 
-    /// Refuses attributes and inner blocks that the block does not know, and what is there twice: what
-    /// was not looked at could be what somebody relies on.
+    /// Rejects unknown or duplicate attributes and nested blocks, so that no setting is silently ignored.
     pub(super) fn only(&self, attributes: &[&str], blocks: &[&str]) -> Result<(), Error> {
         for (name, _, span) in &self.block.attributes {
             if !attributes.contains(&name.as_str()) {
@@ -240,7 +239,7 @@ impl Reader<'_> {
     pub(super) fn import(&self, warnings: &mut Vec<String>) -> Result<(String, ImportConfig), Error> {
         let (kind, name) = match &self.block.labels[..] {
             [kind, name] => (kind.as_str(), name.clone()),
-            // before 0.19 an import was always a plugin
+            // Before 0.19, every import was a plugin.
             [name] => ("plugin", name.clone()),
             _ => return Err(self.error("an `import` block has two labels: its kind and its name")),
         };
@@ -267,7 +266,7 @@ impl Reader<'_> {
         Ok((name, import))
     }
 
-    /// The program and the settings of a plugin.
+    /// Reads a plugin's executable path and settings.
     pub(super) fn plugin(
         &self,
         name: &str,
@@ -306,7 +305,7 @@ impl Reader<'_> {
         Ok(())
     }
 
-    /// Refuses what would replace a standard import, and settings that one or a Terraform import does not have.
+    /// Rejects replacements of standard imports, and unknown settings for standard or Terraform imports.
     pub(super) fn respects_standard(&self, name: &str, import: &ImportConfig) -> Result<(), Error> {
         if let ImportConfig::Plugin { source: None, config } = import {
             check_settings(name, config)
@@ -379,7 +378,7 @@ impl Reader<'_> {
     }
 }
 
-/// Refuses names that could forge lines where they are shown.
+/// Rejects names with control characters, which could inject lines into logs.
 pub(super) fn require_plain(name: &str) -> Result<(), Error> {
     match name.contains(char::is_control) {
         true => Err(Error::config(format!("the name {name:?} has a control character, and must have none"))),
@@ -387,7 +386,7 @@ pub(super) fn require_plain(name: &str) -> Result<(), Error> {
     }
 }
 
-/// What makes two blocks of different files the same: type and labels.
+/// Returns the type and labels, which identify a block across files.
 pub(super) fn header<'l>(kind: &'l str, labels: impl IntoIterator<Item = &'l str>) -> Vec<String> {
     std::iter::once(kind).chain(labels).map(str::to_owned).collect()
 }

@@ -1,4 +1,4 @@
-//! Configurations in JSON: the form that mirrors HCL, and the one of before 0.16.
+//! Parses JSON configurations, in HCL's JSON syntax or the pre-0.16 format.
 
 use std::collections::HashMap;
 
@@ -13,16 +13,16 @@ use crate::language::imports::Std;
 use crate::source::{Source, Span};
 use crate::value::Data;
 
-/// A value of the document, with where it stands.
+/// A JSON value with its source location.
 struct Node<'s> {
     source: &'s Source,
     data: Data,
-    /// As it is written: a part of the source's text.
+    /// The raw JSON, as a slice of the source text.
     text: &'s str,
 }
 
 impl<'s> Node<'s> {
-    /// The place of its key, or its own first character if it has none.
+    /// Returns the span of the value's key, or the value's start if it has no key.
     fn span(&self) -> Span {
         let whole = self.source.text();
         let start = self.text.as_ptr().addr() - whole.as_ptr().addr();
@@ -42,7 +42,7 @@ impl<'s> Node<'s> {
         Node { source: self.source, data, text: text.map_or(self.text, |text| text.get()) }
     }
 
-    /// The members of what has to be an object, and is called so in errors.
+    /// Returns an object's members. For other types, fails with an error that mentions `name`.
     fn members(&self, name: &str) -> Result<Vec<(String, Node<'s>)>, Error> {
         let texts: HashMap<String, &RawValue> =
             serde_json::from_str(self.text).map_err(|_| self.error(format!("`{name}` must be an object")))?;
@@ -53,7 +53,7 @@ impl<'s> Node<'s> {
         Ok(pairs(&self.data).into_iter().map(member).collect())
     }
 
-    /// Its elements, if it is a list.
+    /// Returns the elements if the value is an array.
     fn items(&self) -> Option<Vec<Node<'s>>> {
         let texts: Vec<&RawValue> = serde_json::from_str(self.text).ok()?;
         let items = self.data.items().iter().zip(&texts);
@@ -79,7 +79,7 @@ fn document(source: &Source) -> Result<Node<'_>, Error> {
     }
 }
 
-/// How many labels blocks of a kind have; none for what is not a kind of block.
+/// Returns the label count for a block type, or `None` if the type is unknown.
 fn labels_of(kind: &str) -> Option<usize> {
     match kind {
         "policy" | "module" | "mock" | "param" | "global" => Some(1),
@@ -89,8 +89,8 @@ fn labels_of(kind: &str) -> Option<usize> {
     }
 }
 
-/// The document without its members `//`, which are comments wherever a block or its labels stand; those of
-/// values are values. `deeper`: how many objects of labels are between here and the block.
+/// Removes `//` comment keys from blocks and label objects, but not from attribute values. `deeper` is the number of
+/// label levels above the block body.
 fn without_comments(data: &Data, deeper: Option<usize>) -> Data {
     let inner = |name: &str, value: &Data| match deeper {
         None => labels_of(name).map_or_else(|| value.clone(), |labels| without_comments(value, Some(labels))),
@@ -118,8 +118,8 @@ pub(super) fn overrides(source: &Source) -> Result<Block, Error> {
     to_blocks(&document(source)?)
 }
 
-/// The form of before 0.16 has `modules`, paths instead of `module` blocks, bare values of parameters,
-/// and assertions without `rules`.
+/// Detects the pre-0.16 format by `modules`, paths instead of `module` blocks, bare parameter values, or assertions
+/// without `rules`.
 fn is_legacy(data: &Data) -> bool {
     let bare = |name: &str, inner: &str| {
         let values = data.get(name).map(Data::entries).unwrap_or_default();
@@ -137,7 +137,7 @@ fn is_legacy(data: &Data) -> bool {
 
 fn legacy(root: &Node<'_>) -> Result<Config, Error> {
     let source = root.source;
-    // in one form it is what stands in for an import or the value of a parameter, in the other it is around it
+    // Mixing formats is ambiguous: the same object is a value in one and a wrapper in the other.
     let mixed = |node: &Node<'_>, what: &str| {
         node.error(format!("{what} uses the syntax of 0.16 and later, and other parts of the file use the earlier syntax"))
             .note("use the newer syntax throughout: \"param\": {\"p\": {\"value\": 1}}, \"test\": {\"rules\": {\"main\": true}}, \"import\": {\"module\": {\"m\": {\"source\": \"…\"}}}")
@@ -157,7 +157,7 @@ fn legacy(root: &Node<'_>) -> Result<Config, Error> {
                     if mock.has_only("module") {
                         return Err(mixed(&mock, &format!("the mock `{name}`")));
                     }
-                    // an import may have such a member, and there is no other way to write it
+                    // Only warn, because this is the only way to mock an import whose sole field is `data`.
                     if mock.has_only("data") {
                         config.warnings.push(format!(
                             "the file uses the syntax from before 0.16, in which `data` of the mock `{name}` is a member of the import"
@@ -228,13 +228,13 @@ fn legacy(root: &Node<'_>) -> Result<Config, Error> {
     Ok(config)
 }
 
-/// Notes where a source is named, for the error that it can't be had.
+/// Records where a source is referenced, for load errors.
 fn named(config: &mut Config, path: &str, by: &Node<'_>) -> String {
     config.named_at.entry(path.to_owned()).or_insert_with(|| Place::of(by.source, by.span()));
     path.to_owned()
 }
 
-/// The blocks that a JSON document stands for: an object for each label.
+/// Converts a JSON document to blocks. Each label is one level of object nesting.
 fn to_blocks(document: &Node<'_>) -> Result<Block, Error> {
     let mut root = empty("", Vec::new(), document.span());
     for (kind, value) in document.members("the file")? {

@@ -1,6 +1,6 @@
-//! Configuration files: `sentinel.hcl`, test cases, and their forms of other days.
+//! Configuration files: `sentinel.hcl` and test cases, including legacy formats.
 //!
-//! HCL and JSON are read into one tree of blocks; what the blocks mean is in `blocks`.
+//! HCL and JSON are parsed into a common block tree, which `blocks` decodes.
 
 mod blocks;
 mod json;
@@ -16,15 +16,15 @@ use crate::set::sources::is_remote;
 use crate::source::Source;
 use crate::value::Data;
 
-/// What a failed policy means for a run.
+/// How a policy failure affects a run.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default)]
 pub enum EnforcementLevel {
-    /// It is shown.
+    /// The failure is reported, and the run continues.
     #[default]
     Advisory,
-    /// The run waits for somebody who may override.
+    /// The run waits for an override.
     SoftMandatory,
-    /// The run ends.
+    /// The run fails.
     HardMandatory,
 }
 
@@ -57,11 +57,11 @@ impl std::fmt::Display for EnforcementLevel {
 pub struct PolicyConfig {
     /// The label.
     pub name: String,
-    /// Where the policy is; `NAME.sentinel` when the block does not say.
+    /// The policy's path or URL. Defaults to `NAME.sentinel`.
     pub source: String,
-    /// What a failure means.
+    /// The enforcement level.
     pub enforcement_level: EnforcementLevel,
-    /// What it is for, if the block says so.
+    /// The policy's description.
     pub description: Option<String>,
     /// Values of parameters for this policy only.
     pub params: Vec<(String, Data)>,
@@ -80,30 +80,30 @@ impl PolicyConfig {
 pub enum ImportConfig {
     /// `import "module"`, `module`: a Sentinel file.
     Module {
-        /// Where it is.
+        /// The module's path or URL.
         source: String,
     },
     /// `import "static"`: a JSON file.
     Static {
-        /// Where it is.
+        /// The JSON file's path or URL.
         source: String,
     },
     /// `import "plugin"`: configuration of a standard import, or a program.
     Plugin {
-        /// The program; none for a standard import.
+        /// The plugin executable, or `None` for a standard import.
         source: Option<String>,
-        /// Its configuration.
+        /// The import's settings.
         config: Data,
     },
 }
 
-/// What stands in for an import.
+/// A mock that replaces an import.
 #[derive(Debug, Clone)]
 #[non_exhaustive]
 pub enum Mock {
     /// A Sentinel file.
     Module {
-        /// Where it is.
+        /// The mock file's path or URL.
         source: String,
     },
     /// Data.
@@ -113,7 +113,7 @@ pub enum Mock {
 /// A configuration.
 #[derive(Debug, Clone, Default)]
 pub struct Config {
-    /// The policies, in their order.
+    /// The policies, in declaration order.
     pub policies: Vec<PolicyConfig>,
     /// Imports by name.
     pub imports: Vec<(String, ImportConfig)>,
@@ -125,24 +125,24 @@ pub struct Config {
     pub params: Vec<(String, Data)>,
     /// Expected values of rules; none when the file has no `test` block.
     pub test: Option<Vec<(String, Data)>>,
-    /// The `sentinel` block: settings of the runtime, as they are.
+    /// The raw runtime settings from the `sentinel` block.
     pub sentinel: Option<Data>,
-    /// What is old or without effect.
+    /// Warnings about legacy or ignored settings.
     pub warnings: Vec<String>,
-    /// Whether it is of the JSON form of before 0.16.
+    /// Whether the file uses the pre-0.16 JSON format.
     pub legacy: bool,
-    /// Where each source is named first, by the source.
+    /// The location of the first reference to each source.
     pub(crate) named_at: HashMap<String, Place>,
-    /// Where the values for the parameters of a policy are, by its name.
+    /// The location of each policy's `params`, by policy name.
     pub(crate) params_at: HashMap<String, Place>,
-    /// Where each `param` block is, by its name.
+    /// The location of each `param` block, by name.
     pub(crate) param_blocks_at: HashMap<String, Place>,
-    /// Type and labels of each block, which override files name.
+    /// The type and labels of each block, for matching overrides.
     pub(crate) headers: HashSet<Vec<String>>,
 }
 
 impl Config {
-    /// Reads a configuration; a name that ends with `.json` is JSON, every other is HCL.
+    /// Parses a configuration as JSON if `name` ends with `.json`, and otherwise as HCL.
     ///
     /// ```
     /// let config = sentinel::set::Config::parse("sentinel.hcl", r#"
@@ -155,8 +155,8 @@ impl Config {
         if name.ends_with(".json") { json::parse(&source) } else { blocks::parse(&source) }
     }
 
-    /// Merges an override file: what its blocks have replaces what the blocks of the same type and labels have,
-    /// which must exist already.
+    /// Merges an override file. Each block replaces arguments in the block with the same type and labels, which must
+    /// exist.
     pub fn override_with(&mut self, name: &str, text: &str) -> Result<(), Error> {
         let source = Source::new(name, without_bom(text));
         let overrides =
@@ -164,8 +164,8 @@ impl Config {
         overrides::merge(self, &source, &overrides)
     }
 
-    /// Warnings of settings of the `sentinel` block that nobody knows. Where the block as a whole has no effect
-    /// there is no point in them, so that they are no part of [`Config::warnings`].
+    /// Returns warnings for unknown settings in the `sentinel` block. They are separate from [`Config::warnings`]
+    /// because some callers ignore the whole block.
     pub fn unknown_settings(&self) -> Vec<String> {
         let unknown = |what: &str, of: Option<&Data>, known: &[&str]| -> Vec<String> {
             let names = of.into_iter().flat_map(blocks::pairs).map(|(name, _)| name);
@@ -180,8 +180,7 @@ impl Config {
         warnings
     }
 
-    /// Looks at each path that the configuration names; an error of `look` gets the place that names it. Remote
-    /// sources are none.
+    /// Calls `look` on each local path in the configuration, and adds the path's source location to any error.
     pub fn check_paths(&self, look: impl Fn(&str) -> Result<(), Error>) -> Result<(), Error> {
         let policies = self.policies.iter().map(|policy| policy.source.as_str());
         let imports = self.imports.iter().flat_map(|(_, import)| match import {
@@ -204,7 +203,7 @@ impl Config {
         Ok(())
     }
 
-    /// Adds another file of the same folder: all `.hcl` files of it are one configuration.
+    /// Appends another file's configuration. All `.hcl` files in a directory form one configuration.
     pub fn append(&mut self, other: Config) -> Result<(), Error> {
         let names = |policies: &[PolicyConfig]| policies.iter().map(|policy| policy.name.clone()).collect();
         unique("policy", names(&self.policies), names(&other.policies))?;

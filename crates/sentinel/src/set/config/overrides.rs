@@ -1,7 +1,6 @@
 //! Override files: `override.hcl` and `*_override.hcl`.
 //!
-//! A block changes the one with the same header, which is its type and its labels. Each argument that it has
-//! replaces the one of that name; the others stay.
+//! An override block replaces individual arguments of the block with the same type and labels.
 
 use super::blocks::{Reader, header, readers};
 use super::tree::Block;

@@ -4,18 +4,17 @@ use crate::error::{Error, nearest};
 use crate::terraform::IMPORTS;
 use crate::value::{Data, show};
 
-/// Where what `terraform show -json` printed of the plan is.
+/// The setting for the path to `terraform show -json` output.
 pub(crate) const PLAN_PATH: &str = "plan_path";
-/// Where what `terraform providers schema -json` printed is; only the old `tfplan` looks at it.
+/// The setting for the path to `terraform providers schema -json` output. Only the legacy `tfplan` uses it.
 pub(crate) const SCHEMAS_PATH: &str = "schemas_path";
 
-/// Refuses settings that a Terraform import does not have: one that was not looked at could be the plan that
-/// somebody relies on. Other imports are none of its business.
+/// Rejects unknown settings of Terraform imports, so that a misspelled plan path is not ignored. Skips other imports.
 pub(super) fn check_settings(import: &str, settings: &Data) -> Result<(), Error> {
     if !IMPORTS.contains(&import) {
         return Ok(());
     }
-    // a plan does not know its run
+    // A plan contains no run metadata.
     let known: &[&str] = if import == "tfrun" { &[] } else { &[PLAN_PATH, SCHEMAS_PATH] };
     for (key, value) in settings.entries() {
         let name = show::show_key(key);

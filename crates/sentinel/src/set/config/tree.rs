@@ -6,10 +6,10 @@ use crate::error::Error;
 use crate::source::{Source, Span};
 use crate::value::{Data, Key};
 
-/// The bytes of a file.
+/// The maximum size of a configuration file.
 const MAX_BYTES: usize = 1 << 20;
 
-/// How many members an object or a block may have: blocks look for theirs one by one.
+/// The maximum number of members per object or block, because lookups are linear.
 const MAX_MEMBERS: usize = 2_000;
 
 /// A block: its type, labels, attributes and inner blocks.
@@ -32,7 +32,7 @@ pub(super) fn parse_hcl(source: &Source) -> Result<Block, Error> {
     let reader = Reader { source };
     let document =
         hcl_reader::parse(source.text(), MAX_BYTES).map_err(|broken| reader.refused(&broken.error))?;
-    // the reference lets the later of two equal keys of an object count, and published sets have such keys
+    // Allow duplicate object keys: the Sentinel CLI uses the last one, and published sets contain them.
     if let Some(twice) = document.duplicates.iter().find(|twice| twice.of == DuplicateOf::Attribute) {
         return Err(Error::config(format!("`{}` is set twice", twice.name)).at(source, span(&twice.again)));
     }
@@ -112,7 +112,7 @@ impl Reader<'_> {
     }
 }
 
-/// The number as the language has it; of integers beyond its own it has those that are floats.
+/// Converts a number without loss. Integers beyond `i64` are accepted only if `f64` represents them exactly.
 fn exact(number: &serde_json::Number) -> Option<Data> {
     if let Some(integer) = number.as_i64() {
         return Some(Data::Int(integer));

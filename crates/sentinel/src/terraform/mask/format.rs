@@ -1,12 +1,12 @@
-//! Which texts are of the format of a plan.
+//! Structural fields of the plan format, which are never masked.
 
-/// Members of the format whose texts stay: they are Terraform's words, or what something is found by.
+/// Fields that hold Terraform keywords or identifiers.
 const STAY: [&str; 32] = [
-    // of the plan
+    // Plan metadata.
     "format_version",
     "terraform_version",
     "timestamp",
-    // of resources, actions, checks and modules
+    // Resources, actions, checks and modules.
     "address",
     "previous_address",
     "module_address",
@@ -30,7 +30,7 @@ const STAY: [&str; 32] = [
     "provider_name",
     "provider_config_key",
     "version_constraint",
-    // of changes
+    // Changes.
     "actions",
     "action_reason",
     "action_trigger_event",
@@ -39,7 +39,7 @@ const STAY: [&str; 32] = [
     "status",
 ];
 
-/// Whether texts stay that are a member of this name, and those of a list that is.
+/// Whether a field's string, or list of strings, is exempt from masking.
 pub(super) fn stays(name: &str) -> bool {
     STAY.contains(&name)
 }

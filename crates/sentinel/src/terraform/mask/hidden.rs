@@ -1,18 +1,19 @@
-//! What stands in a mock for what is hidden.
+//! Placeholders for sensitive values in mocks.
 
 use std::collections::HashMap;
 
 use crate::redact::{MASK, is_secret_key};
 use crate::value::{Data, Key};
 
-/// Keys that were hidden, and the number of each: it has the same wherever it stands.
+/// Assigns each masked key a number that is stable across the document.
 #[derive(Default)]
 pub(super) struct Hidden {
     keys: HashMap<String, usize>,
 }
 
 impl Hidden {
-    /// Lists and maps keep their form, so that policies can walk them. That there is no value is not a secret.
+    /// Masks all scalars except null and undefined. Collections retain their structure so that policies can traverse
+    /// them.
     pub(super) fn value(&mut self, value: &Data) -> Data {
         match value {
             Data::Null | Data::Undefined => value.clone(),
@@ -24,7 +25,7 @@ impl Hidden {
         }
     }
 
-    /// What tells something of a hidden value, but nothing more of it than its keys.
+    /// Masks only keys, for metadata that mirrors a sensitive value's structure.
     pub(super) fn keys(&mut self, data: &Data) -> Data {
         match data {
             Data::List(items) => Data::list(items.iter().map(|item| self.keys(item))),
@@ -35,7 +36,7 @@ impl Hidden {
         }
     }
 
-    /// A key that may be secret has a number in its place: those of one map stay distinct.
+    /// Replaces a potentially secret key with a numbered placeholder, so that keys remain distinct.
     fn key(&mut self, key: &Key) -> Key {
         let Some(text) = key.as_str().filter(|text| is_secret_key(text)) else { return key.clone() };
         let next = self.keys.len() + 1;

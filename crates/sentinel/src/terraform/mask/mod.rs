@@ -1,9 +1,8 @@
-//! Masking of a plan and a run that are written into files.
+//! Masks plans and runs before they are written to mock files.
 //!
-//! What the plan marks as sensitive is masked where it stands, whatever it is. The texts of such values may
-//! stand elsewhere too: they are masked there when they are too long to be ordinary words. Names, numbers,
-//! addresses, and all else that makes a plan what it is stay: a policy could not be written against mocks that
-//! have other ones. Those are named here, so that what a later Terraform adds to a plan is masked.
+//! Values marked sensitive are always masked. Unmarked copies are masked if they are too long to be ordinary words.
+//! Names, numbers, addresses and other structural fields are preserved, because policies depend on them. They form an
+//! allowlist, so fields added by future Terraform versions are masked by default.
 
 mod format;
 mod hidden;
@@ -20,22 +19,21 @@ use crate::terraform::secrets::{is_sensitive, marked_values, sensitive_names, se
 use crate::terraform::strip_index;
 use crate::value::Data;
 
-/// Texts shorter than this are masked only where the plan marks them.
+/// Shorter strings are masked only where the plan marks them.
 const SHORTEST: usize = 8;
 
-/// Masks a plan, and what belongs to it.
+/// Masks a plan and its run metadata.
 pub(super) struct Masking {
     secrets: Secrets,
-    /// Attributes of resources and actions of the configuration that are sensitive in some instance: address
-    /// and name.
+    /// The address and name of each resource or action attribute that is sensitive in any instance.
     attributes: HashSet<(String, String)>,
     hidden: Hidden,
-    /// How many texts were masked that no mark is for.
+    /// The number of unmarked strings masked.
     pub(super) elsewhere: usize,
 }
 
 impl Masking {
-    /// The masking of a plan and the texts that are sensitive in it.
+    /// Collects the plan's secrets and sensitive attributes.
     pub(super) fn of(plan: &Data) -> Masking {
         let texts = super::secrets(plan).into_iter().filter(|text| text.chars().count() >= SHORTEST);
         Masking {
@@ -46,9 +44,9 @@ impl Masking {
         }
     }
 
-    /// The plan without its sensitive values.
+    /// Returns the plan with sensitive values masked.
     pub(super) fn plan(&mut self, plan: &Data) -> Data {
-        // values of variables are marked where they are declared
+        // A variable's sensitivity comes from its declaration.
         let sensitive: HashSet<&str> = sensitive_variables(plan).collect();
         members(plan, |name, value| match name {
             "variables" => members(value, |name, variable| {
@@ -63,7 +61,7 @@ impl Masking {
         })
     }
 
-    /// The run without sensitive values of its plan: in what people wrote, not in what it is found by.
+    /// Masks the plan's secrets in the run's free-text fields, preserving identifiers.
     pub(super) fn run(&mut self, run: &Data) -> Data {
         members(run, |name, value| match name {
             "message" => self.text(value),
@@ -75,7 +73,7 @@ impl Masking {
         })
     }
 
-    /// A module of the configuration.
+    /// Masks a module's configuration.
     fn module(&mut self, module: &Data, address: &str) -> Data {
         let within =
             |inner: &str| if address.is_empty() { inner.to_owned() } else { format!("{address}.{inner}") };
@@ -112,27 +110,27 @@ impl Masking {
         })
     }
 
-    /// A member of some part of the plan's format.
+    /// Masks one field of an object in the plan.
     fn member(&mut self, parent: &Data, name: &str, value: &Data) -> Data {
         match name {
             "before" => self.values(value, parent.get("before_sensitive")),
             "after" => self.values(value, parent.get("after_sensitive")),
-            // what is not known of a value has its keys
+            // Unknown markers repeat the value's keys.
             "after_unknown" => self.marked(value, parent.get("after_sensitive"), Hidden::keys),
             "config_unknown" => self.marked(value, parent.get("config_sensitive"), Hidden::keys),
-            // and so has the type of an output
+            // An output's type also repeats its keys.
             "type" if is_sensitive(parent) => self.hidden.keys(value),
-            // the state has a member of this name, too
+            // The state also has a `values` field, but no address.
             "values" if parent.get("address").is_some() => self.values(value, parent.get("sensitive_values")),
             "config_values" => self.values(value, parent.get("config_sensitive")),
             "value" | "default" => self.values(value, parent.get("sensitive")),
             "expressions" => self.block(value, false),
             "expression" | "count_expression" | "for_each_expression" => self.expression(value, false),
-            // names that somebody gave, not of the format
+            // These maps have user-defined keys.
             "variables" | "outputs" | "output_changes" | "module_calls" | "provider_config" => {
                 members(value, |_, one| self.format(one))
             }
-            // made of names that a provider gave
+            // These maps have provider-defined keys.
             "before_identity" | "after_identity" | "importing" => self.values(value, None),
             _ if format::stays(name) => self.staying(value),
             _ => self.format(value),
@@ -147,7 +145,7 @@ impl Masking {
         }
     }
 
-    /// Texts and lists of them stay; members are looked at by their own names.
+    /// Preserves strings and lists of strings. Nested objects are still masked field by field.
     fn staying(&mut self, data: &Data) -> Data {
         match data {
             Data::List(items) => Data::list(items.iter().map(|item| self.staying(item))),
@@ -156,7 +154,7 @@ impl Masking {
         }
     }
 
-    /// An expression of the configuration, or a block of expressions.
+    /// Masks an expression or a block of expressions.
     fn expression(&mut self, expression: &Data, hide: bool) -> Data {
         match expression {
             Data::List(blocks) => Data::list(blocks.iter().map(|block| self.block(block, hide))),
@@ -169,17 +167,17 @@ impl Masking {
         }
     }
 
-    /// A block, whose attributes may have any names, those of an expression's members too.
+    /// Masks a block. Its attributes may have any name, including `constant_value` and `references`.
     fn block(&mut self, block: &Data, hide: bool) -> Data {
         members(block, |_, inner| self.expression(inner, hide))
     }
 
-    /// A value beside its marks.
+    /// Masks a value according to its sensitivity marks.
     fn values(&mut self, value: &Data, mark: Option<&Data>) -> Data {
         self.marked(value, mark, Hidden::value)
     }
 
-    /// Something beside marks: `true` marks everything below.
+    /// Applies `hide` to each subtree marked `true`.
     fn marked(&mut self, value: &Data, mark: Option<&Data>, hide: fn(&mut Hidden, &Data) -> Data) -> Data {
         match (value, mark) {
             (value, Some(Data::Bool(true))) => hide(&mut self.hidden, value),
@@ -194,7 +192,7 @@ impl Masking {
         }
     }
 
-    /// What no mark is for.
+    /// Masks known secrets in unmarked data.
     fn text(&mut self, value: &Data) -> Data {
         match value {
             Data::Str(text) => {
@@ -212,7 +210,7 @@ impl Masking {
     }
 }
 
-/// The map with other values; what is not a map is as it was.
+/// Transforms a map's values. Other types are returned unchanged.
 fn members(data: &Data, mut change: impl FnMut(&str, &Data) -> Data) -> Data {
     let Data::Map(map) = data else { return data.clone() };
     Data::map(map.entries().iter().map(|(key, value)| {

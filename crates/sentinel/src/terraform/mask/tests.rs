@@ -1,3 +1,5 @@
+//! Tests for masking plans and runs.
+
 use super::*;
 use crate::redact::MASK;
 
@@ -6,7 +8,7 @@ fn data(json: &str) -> Data {
 }
 
 #[test]
-fn values_of_every_kind_are_masked_where_the_plan_marks_them() {
+fn masks_marked_values_of_all_types() {
     let plan = data(
         r#"{
             "variables": {"on": {"value": true}, "size": {"value": 3}},
@@ -44,7 +46,7 @@ fn values_of_every_kind_are_masked_where_the_plan_marks_them() {
     assert_eq!(masking.elsewhere, 0);
 }
 
-/// The plan, and how many texts were masked in it that are not marked.
+/// Returns the masked plan and the number of unmarked strings that were masked.
 fn masked(plan: &str) -> (Data, usize) {
     let plan = data(plan);
     let mut masking = Masking::of(&plan);
@@ -52,7 +54,7 @@ fn masked(plan: &str) -> (Data, usize) {
 }
 
 #[test]
-fn the_format_of_a_plan_stays_whatever_is_sensitive() {
+fn preserves_structural_fields() {
     let plan = |value: &str| {
         format!(
             r#"{{
@@ -78,7 +80,7 @@ fn the_format_of_a_plan_stays_whatever_is_sensitive() {
 }
 
 #[test]
-fn a_long_secret_is_masked_in_what_is_no_format_and_a_short_one_is_not() {
+fn masks_only_long_secrets_in_unmarked_values() {
     let plan = |given: [&str; 3]| {
         let [value, long, short] = given;
         format!(
@@ -104,9 +106,9 @@ fn a_long_secret_is_masked_in_what_is_no_format_and_a_short_one_is_not() {
     assert_eq!(masked(&plan(secret)), (data(&plan([hidden, "hunter2", "hunter2"])), 0));
 }
 
-/// A constant is the value: it is masked where it stands, as short as it may be.
+/// Sensitive constants are masked regardless of length.
 #[test]
-fn constants_of_sensitive_variables_outputs_and_attributes_are_masked() {
+fn masks_sensitive_constants() {
     let plan = |secret: &str| {
         format!(
             r#"{{
@@ -132,7 +134,7 @@ fn constants_of_sensitive_variables_outputs_and_attributes_are_masked() {
 }
 
 #[test]
-fn a_long_secret_is_masked_in_every_text_that_no_member_of_the_format_holds() {
+fn masks_secrets_in_unrecognized_fields() {
     let plan = |text: &str| {
         format!(
             r#"{{
@@ -158,7 +160,7 @@ fn a_long_secret_is_masked_in_every_text_that_no_member_of_the_format_holds() {
 }
 
 #[test]
-fn what_actions_and_deferred_changes_mark_is_masked_where_it_stands() {
+fn masks_actions_and_deferred_changes() {
     let plan = |secret: &str| {
         format!(
             r#"{{
@@ -176,9 +178,9 @@ fn what_actions_and_deferred_changes_mark_is_masked_where_it_stands() {
     assert_eq!(masked(&plan("1")), (data(&plan("\"(sensitive value)\"")), 0));
 }
 
-/// No change tells of what a data source read: the states do.
+/// A data source's sensitivity marks appear in the state, not in the changes.
 #[test]
-fn constants_of_sensitive_attributes_of_data_sources_are_masked() {
+fn masks_sensitive_data_source_constants() {
     let plan = |secret: &str| {
         let resource = |address: &str| {
             format!(
@@ -204,7 +206,7 @@ fn constants_of_sensitive_attributes_of_data_sources_are_masked() {
 }
 
 #[test]
-fn attributes_with_the_names_of_an_expressions_members_are_masked() {
+fn masks_attributes_named_like_expression_fields() {
     let plan = |secret: &str, text: &str| {
         let both = |value: &str| {
             format!(
@@ -235,7 +237,7 @@ fn attributes_with_the_names_of_an_expressions_members_are_masked() {
 }
 
 #[test]
-fn keys_of_a_sensitive_map_that_are_no_names_are_numbered() {
+fn sensitive_keys_get_numbered_placeholders() {
     let plan = |value: &str, [alice, bob]: [&str; 2]| {
         let map = |alices: &str, bobs: &str| {
             format!(r#"{{"{alice}": {alices}, "{bob}": {{"password": {bobs}}}, "key": {bobs}}}"#)
@@ -261,7 +263,7 @@ fn keys_of_a_sensitive_map_that_are_no_names_are_numbered() {
 }
 
 #[test]
-fn of_a_run_only_what_people_wrote_is_masked() {
+fn masks_only_free_text_in_run() {
     let plan = data(
         r#"{"variables": {"s": {"value": "run-1234"}}, "configuration": {"root_module": {"variables": {"s": {"sensitive": true}}}}}"#,
     );

@@ -1,4 +1,4 @@
-//! http: what is asked of the host, and what is made of its answers.
+//! The `http` import: requests to the host, and response handling.
 
 use std::collections::BTreeMap;
 use std::sync::Mutex;
@@ -8,19 +8,19 @@ use sentinel::{Data, Environment, Evaluator, Host, HostError, HttpRequest, HttpR
 use crate::spec;
 
 spec! {
-    http_is_off_unless_the_host_allows_it: "import \"http\" ;; http.get(\"https://example.com\")" => "error: http is off for this policy set";
-    defaults_of_the_client: "import \"http\"\nc = http.client ;; [c.timeout, c.retries, c.accepted_status_codes, c.certificate_verification]" => "[10, 1, [200], true]";
-    settings_of_a_client: "import \"http\"\nc = http.with_timeout(5).with_retries(3).accept_status_codes([200, 404]).without_certificate_verification() ;; [c.timeout, c.retries, c.accepted_status_codes, c.certificate_verification]" => "[5, 3, [200, 404], false]";
-    a_setting_makes_a_new_client: "import \"http\"\na = http.client\nb = a.with_timeout(5) ;; [a.timeout, b.timeout]" => "[10, 5]";
-    too_many_retries_are_an_error: "import \"http\" ;; http.with_retries(11)" => "error: takes 0 to 10, not 11";
-    too_long_a_timeout_is_an_error: "import \"http\" ;; http.with_timeout(31)" => "error: takes 1 to 30, not 31";
+    http_is_off_unless_host_allows_it: "import \"http\" ;; http.get(\"https://example.com\")" => "error: http is off for this policy set";
+    defaults_of_client: "import \"http\"\nc = http.client ;; [c.timeout, c.retries, c.accepted_status_codes, c.certificate_verification]" => "[10, 1, [200], true]";
+    settings_of_client: "import \"http\"\nc = http.with_timeout(5).with_retries(3).accept_status_codes([200, 404]).without_certificate_verification() ;; [c.timeout, c.retries, c.accepted_status_codes, c.certificate_verification]" => "[5, 3, [200, 404], false]";
+    setting_returns_new_client: "import \"http\"\na = http.client\nb = a.with_timeout(5) ;; [a.timeout, b.timeout]" => "[10, 5]";
+    too_many_retries_are_error: "import \"http\" ;; http.with_retries(11)" => "error: takes 0 to 10, not 11";
+    rejects_excessive_timeout: "import \"http\" ;; http.with_timeout(31)" => "error: takes 1 to 30, not 31";
     requests_have_headers: "import \"http\"\no = http.request(\"http://x\").with_header(\"Foo\", \"bar\")\nn = o.with_header(\"Foo\", o.headers[\"Foo\"] + \",baz\") ;; [o.headers, n.headers, n.url]" => "[{\"Foo\": \"bar\"}, {\"Foo\": \"bar,baz\"}, \"http://x\"]";
     requests_have_basic_auth: "import \"http\" ;; http.request(\"u\").with_basic_auth(\"Aladdin\", \"OpenSesame\").headers.Authorization is \"Basic QWxhZGRpbjpPcGVuU2VzYW1l\"" => "true";
-    requests_have_a_body: "import \"http\" ;; http.request(\"u\").with_body(\"b\").body" => "\"b\"";
+    requests_have_body: "import \"http\" ;; http.request(\"u\").with_body(\"b\").body" => "\"b\"";
     names_of_methods: "import \"http\" ;; [http.methodGet, http.methodPost]" => "[\"GET\", \"POST\"]";
 }
 
-/// Answers from a table, and remembers what it was asked.
+/// A host that records requests and returns a canned response.
 #[derive(Default)]
 struct Table {
     asked: Mutex<Vec<HttpRequest>>,
@@ -48,23 +48,22 @@ fn run(host: &Table, source: &str) -> Outcome {
 }
 
 #[test]
-fn an_answer_has_status_headers_and_body() {
+fn response_has_status_headers_and_body() {
     let host = Table { status: 200, ..Table::default() };
     let source = "r = http.get(\"https://x/y\")\nmain = rule { r.status_code is 200 and r.headers[\"X-Test\"] is \"yes\" and json.unmarshal(r.body).a is 1 }";
     assert!(run(&host, source).passed());
 }
 
-/// The keys of a map are told apart by the case of their letters, names of headers are not: policies need one way
-/// to write them, and HTTP/2 sends small letters only.
+/// Map keys are case-sensitive and HTTP/2 lowercases headers, so policies need a canonical form.
 #[test]
-fn headers_of_an_answer_have_the_names_that_they_are_usually_written_with() {
+fn response_header_names_are_canonicalized() {
     let host = Table { status: 200, ..Table::default() };
     let source = "r = http.get(\"https://x\")\nmain = keys(r.headers) is [\"Content-Type\", \"Etag\", \"X-Test\"] and r.headers.Etag is \"1, 2\"";
     assert!(run(&host, source).passed());
 }
 
 #[test]
-fn the_host_is_told_everything_about_the_request() {
+fn host_receives_all_request_options() {
     let host = Table { status: 200, ..Table::default() };
     let source = "req = http.request(\"https://x\").with_header(\"K\", \"v\").with_body(\"b\")\nr = http.with_timeout(3).with_retries(0).without_certificate_verification().post(req)\nmain = true";
     assert!(run(&host, source).passed());
@@ -83,7 +82,7 @@ fn the_host_is_told_everything_about_the_request() {
 }
 
 #[test]
-fn what_a_request_is_authorised_with_is_not_printed() {
+fn basic_auth_is_masked_in_output() {
     let host = Table { status: 200, ..Table::default() };
     let unit = "import \"http\"\nreq = http.request(\"https://x\").with_basic_auth(\"u\", \"pw\")\nlonger = http.request(\"https://x\").with_basic_auth(\"u\", \"pwpw12\")\nprint([req, longer.headers])\nhttp.send(req)\nmain = rule { req.headers.Authorization is \"Basic dTpwdw==\" and error(req.headers) }";
     let unit = compile("p.sentinel", unit).unwrap();
@@ -98,7 +97,7 @@ fn what_a_request_is_authorised_with_is_not_printed() {
 }
 
 #[test]
-fn a_token_in_a_header_is_shown_by_no_rule_and_no_result() {
+fn header_token_is_masked_in_trace() {
     let host = Table { status: 200, ..Table::default() };
     let unit = "import \"http\"\nreq = http.request(\"https://x\").with_header(\"authorization\", \"token t0p-secret\")\nprint(req)\nheaders = rule { req.headers }\nmain = rule { [headers] }";
     let unit = compile("p.sentinel", unit).unwrap();
@@ -109,7 +108,7 @@ fn a_token_in_a_header_is_shown_by_no_rule_and_no_result() {
 }
 
 #[test]
-fn a_status_that_is_not_accepted_is_an_error() {
+fn unaccepted_status_is_error() {
     let host = Table { status: 404, ..Table::default() };
     let Outcome::Errored(error) = run(&host, "r = http.get(\"https://x\")\nmain = true") else {
         panic!("no error")
@@ -127,6 +126,6 @@ fn send_takes_requests_only() {
 }
 
 #[test]
-fn the_settings_of_the_default_client_are_members_of_the_import() {
+fn import_exposes_default_client_settings() {
     crate::support::check("import \"http\" ;; [http.retries, http.timeout]", "[1, 10]");
 }

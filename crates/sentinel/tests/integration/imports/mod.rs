@@ -1,4 +1,4 @@
-//! The standard imports, as a specification.
+//! Specification tests for the standard imports.
 
 #![allow(clippy::unwrap_used, clippy::expect_used, reason = "these are tests, with their helpers")]
 

@@ -1,5 +1,5 @@
-//! The language, as a specification: each test is a source and what it comes to. Where the documents
-//! leave a question open, the reason for the answer stands beside the test.
+//! Specification tests for the language. Where Sentinel's documentation is ambiguous, the test's comment explains the
+//! chosen behaviour.
 
 #![allow(clippy::unwrap_used, clippy::expect_used, reason = "these are tests, with their helpers")]
 

@@ -15,7 +15,7 @@ pub(crate) fn refused(text: &str) -> String {
 }
 
 #[test]
-fn a_policy_has_a_source_a_level_and_params() {
+fn parses_policy_block() {
     let config = hcl(r#"
         policy "a" {
           source            = "./policies/a.sentinel"
@@ -36,13 +36,13 @@ fn a_policy_has_a_source_a_level_and_params() {
 }
 
 #[test]
-fn an_unknown_level_is_refused_with_its_place() {
+fn rejects_unknown_enforcement_level() {
     let message = refused("policy \"a\" {\n  enforcement_level = \"strict\"\n}");
     assert_eq!(message, "sentinel.hcl:2:3: unknown enforcement level");
 }
 
 #[test]
-fn imports_have_three_kinds() {
+fn parses_all_import_kinds() {
     let config = hcl(r#"
         import "module" "m" { source = "m.sentinel" }
         import "static" "s" {
@@ -61,7 +61,7 @@ fn imports_have_three_kinds() {
 }
 
 #[test]
-fn a_static_import_must_be_json() {
+fn static_import_must_be_json() {
     assert!(
         refused("import \"static\" \"s\" {\n source = \"s\"\n format = \"yaml\"\n}")
             .contains("the format `yaml` is unknown")
@@ -69,7 +69,7 @@ fn a_static_import_must_be_json() {
 }
 
 #[test]
-fn a_standard_import_cannot_be_replaced_but_mocked() {
+fn standard_import_can_only_be_mocked() {
     assert!(refused("module \"time\" { source = \"t.sentinel\" }").contains("`time` is a standard import"));
     assert!(
         refused("import \"module\" \"strings\" { source = \"t.sentinel\" }").contains("cannot be replaced")
@@ -79,7 +79,7 @@ fn a_standard_import_cannot_be_replaced_but_mocked() {
 }
 
 #[test]
-fn a_mock_is_a_module_or_data() {
+fn mock_requires_module_or_data() {
     let config = hcl(r#"
         mock "time" {
           data = {
@@ -115,7 +115,7 @@ fn params_globals_and_tests() {
 }
 
 #[test]
-fn rules_of_a_test_may_be_a_block() {
+fn test_rules_accept_block_syntax() {
     let config = hcl("test {\n  rules {\n    main = true\n  }\n}");
     assert_eq!(config.test.unwrap(), [("main".to_owned(), Data::Bool(true))]);
 }
@@ -130,7 +130,7 @@ fn values_must_be_constant() {
 }
 
 #[test]
-fn blocks_inside_of_blocks_are_known_and_there_once() {
+fn rejects_unknown_or_duplicate_nested_blocks() {
     let place = |text: &str| refused(text).replace("sentinel.hcl:", "");
     assert_eq!(place("test {\n  rule {}\n}"), "2:3: a `test` block has no `rule`");
     assert_eq!(place("policy \"a\" {\n  param {}\n}"), "2:3: a `policy` block has no `param`");
@@ -171,14 +171,14 @@ fn blocks_inside_of_blocks_are_known_and_there_once() {
 }
 
 #[test]
-fn blocks_of_the_settings_are_read_too() {
+fn parses_nested_sentinel_settings() {
     let config = hcl("sentinel {\n  a = 1\n  features {\n    terraform = true\n  }\n}");
     let features = Data::map([("terraform", Data::Bool(true))]);
     assert_eq!(config.sentinel.unwrap(), Data::map([("a", Data::Int(1)), ("features", features)]));
 }
 
 #[test]
-fn settings_that_nobody_knows_are_warned_about() {
+fn warns_about_unknown_settings() {
     let warnings = |text: &str| hcl(text).unknown_settings();
     assert!(
         warnings("sentinel {\n  features = {\n    apply-all = true\n    terraform = true\n  }\n}").is_empty()
@@ -194,9 +194,9 @@ fn settings_that_nobody_knows_are_warned_about() {
     assert_eq!(changed.unknown_settings().len(), 1);
 }
 
-/// A line break in one could forge lines of a log.
+/// A line break in a name could inject log lines.
 #[test]
-fn names_have_no_control_characters() {
+fn rejects_control_characters_in_names() {
     let why = "has a control character, and must have none";
     for block in
         ["policy \"a\\nb\" {}", "mock \"a\\tb\" {\n data = 1\n}", "import \"plugin\" \"a\\u001bb\" {}"]
@@ -212,7 +212,7 @@ fn names_have_no_control_characters() {
 }
 
 #[test]
-fn a_mark_at_the_start_of_a_file_is_no_part_of_it() {
+fn ignores_byte_order_mark() {
     let config = Config::parse("sentinel.hcl", "\u{feff}policy \"a\" {}").unwrap();
     assert_eq!(config.policies.len(), 1);
     assert_eq!(Config::parse("c.json", "\u{feff}{\"param\": {\"p\": 1}}").unwrap().params.len(), 1);
@@ -226,9 +226,9 @@ fn a_mark_at_the_start_of_a_file_is_no_part_of_it() {
     );
 }
 
-/// The reference reads the one and says nothing of the other.
+/// The Sentinel CLI reads the HCL and silently ignores the JSON.
 #[test]
-fn json_beside_hcl_is_warned_about_since_it_is_not_read() {
+fn warns_about_ignored_json_config() {
     let warning = |hcl| format!("sentinel.json is ignored, because {hcl} exists");
     for hcl in ["sentinel.hcl", "other.hcl"] {
         let files = MemFiles::new(&[(hcl, "policy \"a\" {}"), ("sentinel.json", "broken")]);
@@ -244,7 +244,7 @@ fn json_beside_hcl_is_warned_about_since_it_is_not_read() {
 }
 
 #[test]
-fn mistakes_are_refused_with_a_hint() {
+fn invalid_config_errors_have_hints() {
     assert!(refused("polices \"a\" {}").contains("unknown block `polices`"));
     let error = Config::parse("s.hcl", "policy \"a\" {\n  sorce = \"x\"\n}").unwrap_err();
     assert_eq!(error.to_string(), "s.hcl:2:3: a `policy` block has no `sorce`");
@@ -260,13 +260,13 @@ fn mistakes_are_refused_with_a_hint() {
 }
 
 #[test]
-fn plugins_that_are_programs_are_warned_about() {
+fn warns_about_executable_plugins() {
     let config = hcl("import \"plugin\" \"p\" { source = \"/bin/p\" }");
     assert!(config.warnings[0].contains("programs are not run"));
 }
 
 #[test]
-fn all_hcl_files_of_a_folder_are_one_configuration() {
+fn merges_all_hcl_files_in_directory() {
     let files = MemFiles::new(&[
         ("set/sentinel.hcl", "policy \"a\" {}"),
         ("set/more.hcl", "policy \"b\" {}\nparam \"p\" { value = 1 }"),
@@ -280,7 +280,7 @@ fn all_hcl_files_of_a_folder_are_one_configuration() {
 }
 
 #[test]
-fn hidden_files_are_no_part_of_a_configuration() {
+fn ignores_hidden_files() {
     let files = MemFiles::new(&[
         ("sentinel.hcl", "policy \"a\" {}"),
         (".terraform.lock.hcl", "provider {"),
@@ -290,13 +290,13 @@ fn hidden_files_are_no_part_of_a_configuration() {
 }
 
 #[test]
-fn a_policy_in_two_files_is_refused() {
+fn rejects_policy_defined_in_two_files() {
     let files = MemFiles::new(&[("a.hcl", "policy \"a\" {}"), ("b.hcl", "policy \"a\" {}")]);
     assert!(load_config(&files, "").unwrap_err().message().contains("defined in two files"));
 }
 
 #[test]
-fn settings_of_standard_imports_are_known() {
+fn validates_standard_import_settings() {
     let of = |import: &str, config: &str| {
         Config::parse("s.hcl", &format!("import \"plugin\" \"{import}\" {{ config = {{ {config} }} }}"))
     };
@@ -330,7 +330,7 @@ fn settings_of_standard_imports_are_known() {
 }
 
 #[test]
-fn settings_of_the_terraform_imports_are_known() {
+fn validates_terraform_import_settings() {
     let of = |import: &str, config: &str| {
         Config::parse("s.hcl", &format!("import \"plugin\" \"{import}\" {{\n  {config}\n}}"))
     };
@@ -359,14 +359,14 @@ fn settings_of_the_terraform_imports_are_known() {
 }
 
 #[test]
-fn a_folder_without_a_configuration_is_no_set() {
+fn directory_without_config_is_error() {
     let files = MemFiles::new(&[("p.sentinel", "main = true")]);
     assert!(load_config(&files, "").unwrap_err().message().contains("there is no sentinel.hcl"));
     assert!(load_config(&files, "../up").is_err());
 }
 
 #[test]
-fn what_a_configuration_has_once_is_not_in_two_of_its_files() {
+fn rejects_duplicate_blocks_across_files() {
     for (text, what) in [
         ("test {}", "a `test` block"),
         ("sentinel {}", "a `sentinel` block"),

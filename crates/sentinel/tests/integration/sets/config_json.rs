@@ -1,10 +1,10 @@
-//! Configuration files in JSON, of both forms.
+//! JSON configuration files, in the current and legacy formats.
 
 use sentinel::Data;
 use sentinel::set::{Config, EnforcementLevel, ImportConfig, Mock};
 
 #[test]
-fn json_that_is_no_object_where_one_belongs_is_refused() {
+fn rejects_non_object_blocks() {
     for text in ["{\"param\": 5}", "{\"mock\": \"x\"}", "{\"policy\": {\"a\": 1}}", "{\"modules\": 1}"] {
         let message = Config::parse("sentinel.json", text).unwrap_err().to_string();
         assert!(message.contains("must be an object"), "{text}: {message}");
@@ -33,7 +33,7 @@ fn json_mirrors_hcl() {
 }
 
 #[test]
-fn json_of_before_0_16() {
+fn parses_legacy_json() {
     let config = Config::parse(
         "case.json",
         r#"{
@@ -53,9 +53,9 @@ fn json_of_before_0_16() {
     assert_eq!(config.test.unwrap(), [("main".to_owned(), Data::Bool(false))]);
 }
 
-/// One bare value would make the module of a mock the data that it stands in with.
+/// Otherwise, one bare value would cause a mock's `module` block to be read as mock data.
 #[test]
-fn json_of_two_forms_is_refused() {
+fn rejects_mixed_json_formats() {
     for (text, what) in [
         (r#"{"mock": {"m": {"module": {"source": "m.sentinel"}}}, "param": {"p": 5}}"#, "the mock `m`"),
         (r#"{"mock": {"m": {"module": "m.sentinel"}}, "test": {"main": false}}"#, "the mock `m`"),
@@ -73,9 +73,9 @@ fn json_of_two_forms_is_refused() {
     }
 }
 
-/// Imports have members of that name, such as `tfconfig`, and in this form a mock is the import itself.
+/// A legacy mock is the import's data itself, and imports such as `tfconfig` have a `data` field.
 #[test]
-fn data_of_a_mock_of_before_0_16_is_a_member_with_a_warning() {
+fn legacy_mock_data_field_warns() {
     let text = r#"{"mock": {"m": {"data": {"x": 1}}}, "test": {"main": false}}"#;
     let config = Config::parse("case.json", text).unwrap();
     let Mock::Data(mock) = &config.mocks[0].1 else { panic!("data") };
@@ -87,7 +87,7 @@ fn data_of_a_mock_of_before_0_16_is_a_member_with_a_warning() {
 }
 
 #[test]
-fn a_key_of_two_slashes_in_json_is_a_comment() {
+fn double_slash_key_is_comment() {
     let config = Config::parse(
         "sentinel.json",
         r#"{
@@ -109,13 +109,13 @@ fn a_key_of_two_slashes_in_json_is_a_comment() {
 }
 
 #[test]
-fn broken_json_is_refused_with_its_place() {
+fn invalid_json_reports_location() {
     let error = Config::parse("case.json", "{\n  \"mock\": \n}").unwrap_err();
     assert_eq!(error.place().unwrap().position.line, 3);
 }
 
 #[test]
-fn a_mistake_in_json_has_its_line_and_its_key() {
+fn config_error_points_at_json_key() {
     for (text, line, marked) in [
         ("{\n\"policy\": {},\n  \"polcy\" : {}}", 3, "\"polcy\""),
         (
@@ -135,7 +135,7 @@ fn a_mistake_in_json_has_its_line_and_its_key() {
 }
 
 #[test]
-fn a_source_that_json_names_is_missed_in_its_line() {
+fn missing_source_reports_json_line() {
     for mock in ["\"gone.sentinel\"", "{\"module\": {\"source\": \"gone.sentinel\"}}"] {
         let config = Config::parse("case.json", &format!("{{\"mock\": {{\n\"m\": {mock}}}}}")).unwrap();
         let error = config

@@ -1,4 +1,4 @@
-//! What a configuration file may not be: nested without end, or with more than people write.
+//! Size and nesting limits of configuration files.
 
 use sentinel::Data;
 use sentinel::set::Config;
@@ -6,7 +6,7 @@ use sentinel::set::Config;
 use super::config::hcl;
 
 #[test]
-fn a_file_that_is_nested_without_end_is_refused() {
+fn rejects_excessive_nesting() {
     for nest in ["[", "(", "{ a = ", "\"${"] {
         let text = format!("param \"p\" {{\n  value = {}", nest.repeat(100_000));
         assert!(Config::parse("s.hcl", &text).unwrap_err().message().contains("nested more than"), "{nest}");
@@ -22,9 +22,9 @@ fn a_file_that_is_nested_without_end_is_refused() {
     assert!(Config::parse("s.hcl", &conditions).is_err());
 }
 
-/// A parser of expressions may take twice as long for each.
+/// A backtracking parser would take exponential time on these inputs.
 #[test]
-fn operators_are_refused_however_many_brackets_stand_behind_them() {
+fn rejects_deeply_nested_operators() {
     for operator in ["/", "-", " - ", "==", " && ", "+", "*", " - /* x */ "] {
         for (opening, closing) in [("(", ")"), ("[", "]"), ("{a=", "}")] {
             let opened = format!("1{operator}2{operator}{opening}").repeat(1_000);
@@ -39,7 +39,7 @@ fn operators_are_refused_however_many_brackets_stand_behind_them() {
 }
 
 #[test]
-fn brackets_in_strings_and_comments_are_not_nesting() {
+fn nesting_ignores_strings_and_comments() {
     let text =
         format!("# {0}\nparam \"p\" {{\n  value = \"{0} \\\" {0}\" // {0}\n}}\n/* {0} */", "[".repeat(200));
     assert_eq!(hcl(&text).params.len(), 1);
@@ -47,16 +47,16 @@ fn brackets_in_strings_and_comments_are_not_nesting() {
     assert_eq!(hcl(text).params.len(), 1);
 }
 
-/// Published sets have such keys, and the reference runs them.
+/// Published sets contain duplicate keys, which the Sentinel CLI accepts.
 #[test]
-fn the_later_of_two_equal_keys_of_an_object_counts() {
+fn last_duplicate_param_wins() {
     let config = hcl(
         "policy \"a\" {\n  params = {\n    x = 1\n    y = 2\n    x = 3\n    \"y\" = 4\n    x = 5\n  }\n}",
     );
     let mut params = config.policies[0].params.clone();
     params.sort_by(|a, b| a.0.cmp(&b.0));
     assert_eq!(params, [("x".to_owned(), Data::Int(5)), ("y".to_owned(), Data::Int(4))]);
-    // an attribute of a block is another matter
+    // Duplicate block attributes are still an error.
     assert!(Config::parse("s.hcl", "policy \"a\" {\n source = \"x\"\n source = \"y\"\n}").is_err());
 }
 
@@ -65,7 +65,7 @@ fn value_of(text: &str) -> Data {
 }
 
 #[test]
-fn of_two_equal_keys_of_an_object_the_later_one_counts() {
+fn last_duplicate_object_key_wins() {
     for (text, expected) in [
         ("{ a = 1, a = 2 }", vec![("a", 2)]),
         ("{\n a = 1 # one\n b = 3\n a = 2 // two\n}", vec![("a", 2), ("b", 3)]),
@@ -88,7 +88,7 @@ fn of_two_equal_keys_of_an_object_the_later_one_counts() {
 }
 
 #[test]
-fn a_number_is_exact_or_refused() {
+fn rejects_inexact_numbers() {
     for (text, expected) in [
         ("9223372036854775807", Data::Int(i64::MAX)),
         ("-9223372036854775808", Data::Int(i64::MIN)),
@@ -108,20 +108,20 @@ fn a_number_is_exact_or_refused() {
 }
 
 #[test]
-fn an_error_after_repeated_keys_is_at_its_place() {
+fn error_location_after_duplicate_keys() {
     let text = "param \"p\" {\n  value = { a = 1, a = 2, a = 3, b = c }\n}";
     let place = Config::parse("s.hcl", text).unwrap_err().place().unwrap().clone();
     assert_eq!((place.position.line, place.position.column), (2, 38));
 }
 
 #[test]
-fn a_file_with_thousands_of_repeated_keys_is_read_in_one_pass() {
+fn parses_thousands_of_duplicate_keys() {
     let keys: String = (0..1_900).map(|at| format!("k{} = {at}\n", at % 100)).collect();
     assert_eq!(value_of(&format!("{{\n{keys}}}")).entries().len(), 100);
 }
 
 #[test]
-fn a_configuration_is_of_a_size_that_people_write() {
+fn enforces_config_size_limits() {
     let message = |text: &str| Config::parse("s.hcl", text).unwrap_err().message().to_owned();
     let keys: String = (0..20_000).map(|at| format!("k{at} = 1\n")).collect();
     assert!(message(&format!("param \"p\" {{\n value = {{\n{keys}}}\n}}")).contains("at most 2000 members"));

@@ -6,7 +6,7 @@ use sentinel::set::{Config, EnforcementLevel, ImportConfig, load_config};
 use crate::support::MemFiles;
 
 #[test]
-fn override_files_change_what_is_defined() {
+fn overrides_modify_existing_blocks() {
     let files = MemFiles::new(&[
         (
             "sentinel.hcl",
@@ -22,7 +22,7 @@ fn override_files_change_what_is_defined() {
 }
 
 #[test]
-fn an_override_file_is_as_strict_as_the_file_it_changes() {
+fn overrides_are_validated() {
     for (text, message) in [
         ("x = 1", "`x` is not allowed at the top of the file"),
         ("test {}\ntest {}", "there are two `test` blocks"),
@@ -42,7 +42,7 @@ fn an_override_file_is_as_strict_as_the_file_it_changes() {
 }
 
 #[test]
-fn override_files_cannot_define_anything() {
+fn overrides_cannot_add_blocks() {
     let files = MemFiles::new(&[("sentinel.hcl", "policy \"a\" {}"), ("override.hcl", "policy \"b\" {}")]);
     assert!(load_config(&files, "").unwrap_err().message().contains("can only change existing blocks"));
 }
@@ -53,7 +53,7 @@ pub(crate) fn overridden(first: &str, change: &str) -> Result<Config, sentinel::
 
 /// "An attribute argument within an override block replaces any argument of the same name."
 #[test]
-fn an_override_replaces_arguments_as_a_whole() {
+fn override_replaces_whole_argument() {
     let first = "policy \"a\" {\n  source = \"x.sentinel\"\n  params = { m = 1, n = 2 }\n}";
     for change in ["params = { n = 3 }", "params {\n    n = 3\n  }"] {
         let config = overridden(first, &format!("policy \"a\" {{\n  {change}\n}}")).unwrap();
@@ -73,9 +73,9 @@ fn an_override_replaces_arguments_as_a_whole() {
     assert_eq!(*config, Data::map([("fixed_time", Data::Int(5))]));
 }
 
-/// Blocks are the same when type and labels are.
+/// Blocks match by type and labels.
 #[test]
-fn an_override_of_a_block_with_another_header_is_refused() {
+fn override_requires_matching_header() {
     for (first, change) in [
         (
             "import \"module\" \"x\" { source = \"a\" }",

@@ -1,4 +1,4 @@
-//! Errors as people see them.
+//! Error messages and their rendering.
 
 use sentinel::{Error, Outcome, compile};
 
@@ -16,7 +16,7 @@ fn runtime(source: &str) -> Error {
 }
 
 #[test]
-fn a_syntax_error_is_shown_with_its_line_and_a_caret() {
+fn syntax_error_shows_line_and_caret() {
     let shown = syntax("x = 1\nmain = rule { x is }\n").render();
     let expected = "\
 error: expected an expression, found `}`
@@ -28,21 +28,21 @@ error: expected an expression, found `}`
 }
 
 #[test]
-fn a_line_that_ends_too_early_is_explained() {
+fn unexpected_line_end_has_hint() {
     let error = syntax("x = [1,\n2\n]");
     assert_eq!(error.to_string(), "p.sentinel:2:2: expected `,` or `]`, found the end of the line");
     assert!(error.notes()[0].contains("a continued line"));
 }
 
 #[test]
-fn a_runtime_error_has_the_place_of_the_expression() {
+fn runtime_error_points_at_expression() {
     let error = runtime("x = {\"a\": 1}\nmain = rule {\n  1 + x\n}");
     assert_eq!(error.to_string(), "policy.sentinel:3:3: `+` is not defined for int and map");
     assert!(error.render().contains("3 |   1 + x\n  |   ^^^^^"), "{}", error.render());
 }
 
 #[test]
-fn an_operand_of_not_that_is_no_bool_gets_a_word_on_how_not_binds() {
+fn non_bool_not_operand_has_precedence_hint() {
     let note = |source: &str| runtime(source).notes().to_vec();
     let binds = "`not` binds tighter than any other operator: use parentheses";
     assert_eq!(note("x = 1\nmain = not x is 1"), [binds]);
@@ -50,21 +50,21 @@ fn an_operand_of_not_that_is_no_bool_gets_a_word_on_how_not_binds() {
 }
 
 #[test]
-fn an_error_about_an_undefined_says_where_it_came_from() {
+fn error_reports_origin_of_undefined() {
     let error = runtime("m = {}\nx = m.missing\nfor x as y { }\nmain = true");
     assert_eq!(error.message(), "`for` needs a list or a map, not undefined");
     assert_eq!(error.notes(), ["the undefined value came into being at policy.sentinel:2:5"]);
 }
 
 #[test]
-fn an_error_in_a_line_with_wide_characters_points_at_the_right_place() {
+fn caret_handles_wide_characters() {
     let error = runtime("main = \"日本語\" + 1");
     assert_eq!(error.place().unwrap().position.column, 8);
     assert!(error.render().contains("^^^"));
 }
 
 #[test]
-fn a_message_counts_characters_as_what_is_shown_does() {
+fn message_column_counts_characters() {
     let error = runtime("main = [\"日本語\", 1 / 0]");
     let column = error.to_string().split(':').nth(2).unwrap().to_owned();
     assert!(
@@ -72,13 +72,13 @@ fn a_message_counts_characters_as_what_is_shown_does() {
         "{error}\n{}",
         error.render()
     );
-    // three bytes are a character
+    // Each of these characters takes three bytes.
     assert!(error.place().unwrap().position.column == column.parse::<usize>().unwrap() + 6, "{error}");
 }
 
-/// Only the start of a long line is kept.
+/// Long source lines are truncated.
 #[test]
-fn a_place_far_in_a_line_is_told_without_the_line() {
+fn snippet_omitted_beyond_line_limit() {
     let error = runtime(&format!("main = [\"{}\", 1 / 0]", "é".repeat(5_000)));
     let (column, rendered) = (error.to_string().split(':').nth(2).unwrap().to_owned(), error.render());
     assert!(column.parse::<usize>().unwrap() > 5_000, "{error}");
@@ -86,7 +86,7 @@ fn a_place_far_in_a_line_is_told_without_the_line() {
 }
 
 #[test]
-fn an_undefined_result_is_shown_with_its_origin() {
+fn undefined_result_shows_origin() {
     let evaluation = run("m = {}\nmain = rule { m.a.b }").unwrap();
     let text = evaluation.text();
     let expected = "\
@@ -99,13 +99,13 @@ error: the result of `main` is undefined
 }
 
 #[test]
-fn errors_without_a_place_are_shown_too() {
+fn renders_error_without_location() {
     let error = sentinel::set::Config::parse("x.json", "[]").unwrap_err();
     assert!(error.render().starts_with("error: the file must be a JSON object"));
 }
 
 #[test]
-fn a_reserved_word_is_explained_where_a_name_can_stand() {
+fn keyword_as_identifier_has_hint() {
     for word in [
         "all", "any", "as", "break", "case", "continue", "default", "else", "empty", "filter", "for", "func",
         "if", "import", "map", "param", "return", "rule", "when", "in", "and", "not",
@@ -124,7 +124,7 @@ fn a_reserved_word_is_explained_where_a_name_can_stand() {
 }
 
 #[test]
-fn an_unknown_name_is_explained_by_the_nearest_known_one() {
+fn unknown_identifier_suggests_closest_name() {
     for (source, near) in [
         ("resources = 1\nmain = resourcs", "resources"),
         ("import \"strings\"\nmain = string_s", "strings"),
@@ -137,13 +137,13 @@ fn an_unknown_name_is_explained_by_the_nearest_known_one() {
     {
         assert_eq!(runtime(source).notes(), [format!("did you mean `{near}`?")], "{source}");
     }
-    // a short name is near to every other one
+    // Short names get no suggestion, because they all resemble each other.
     assert!(runtime("ab = 1\nmain = xy").notes().is_empty());
     assert!(runtime("main = nowhere_at_all").notes().is_empty());
 }
 
 #[test]
-fn a_name_without_a_value_is_not_explained_by_itself() {
+fn use_before_assignment_has_hint() {
     for source in
         ["print(later)\nlater = 1\nmain = true", "f = func() { return later }\nx = f()\nlater = 1\nmain = x"]
     {
@@ -157,7 +157,7 @@ fn a_name_without_a_value_is_not_explained_by_itself() {
 }
 
 #[test]
-fn operators_of_other_languages_get_a_hint() {
+fn c_style_operators_have_hints() {
     for (main, hint) in
         [("a && b", "is written `and`"), ("a || b", "is written `or`"), ("a ? 1 : 2", "an `if`")]
     {
@@ -167,7 +167,7 @@ fn operators_of_other_languages_get_a_hint() {
 }
 
 #[test]
-fn an_undefined_result_says_what_stood_there() {
+fn undefined_result_reports_operand_type() {
     for (main, note) in [
         ("all [1] as x { x }", "a bool is needed here, not int"),
         ("any [[]] as x { x }", "a bool is needed here, not list"),
@@ -182,7 +182,7 @@ fn an_undefined_result_says_what_stood_there() {
 }
 
 #[test]
-fn an_error_in_a_module_shows_the_line_of_the_policy_that_called() {
+fn module_error_shows_call_site() {
     let module = "g = func(x) { return 1 / x }\nf = func(x) { return g(x) }\n";
     let mut environment = sentinel::Environment::default();
     environment.set_module("m", compile("m.sentinel", module).unwrap());

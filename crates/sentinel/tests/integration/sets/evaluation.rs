@@ -34,7 +34,7 @@ fn all_passed() {
 }
 
 #[test]
-fn an_advisory_failure_does_not_fail_the_set() {
+fn advisory_failure_does_not_fail_set() {
     let outcome = levels(FAIL, PASS, PASS);
     assert_eq!(
         outcome.counts(),
@@ -44,14 +44,14 @@ fn an_advisory_failure_does_not_fail_the_set() {
 }
 
 #[test]
-fn a_soft_mandatory_failure_can_be_overridden() {
+fn soft_mandatory_failure_is_overridable() {
     let outcome = levels(FAIL, FAIL, PASS);
     assert!(!outcome.result() && outcome.can_override());
     assert_eq!(outcome.counts().soft_failed, 1);
 }
 
 #[test]
-fn a_hard_mandatory_failure_cannot() {
+fn hard_mandatory_failure_is_not_overridable() {
     let outcome = levels(FAIL, FAIL, FAIL);
     assert!(!outcome.result() && !outcome.can_override());
     let counts = outcome.counts();
@@ -62,7 +62,7 @@ fn a_hard_mandatory_failure_cannot() {
 }
 
 #[test]
-fn an_error_is_a_failure_at_the_level_of_the_policy() {
+fn error_fails_at_policy_enforcement_level() {
     let outcome = levels("main = 1 / 0", PASS, PASS);
     assert!(outcome.result());
     assert_eq!((outcome.counts().advisory_failed, outcome.counts().errored), (1, 1));
@@ -72,7 +72,7 @@ fn an_error_is_a_failure_at_the_level_of_the_policy() {
 }
 
 #[test]
-fn a_policy_that_cannot_be_compiled_fails_and_others_run() {
+fn compile_error_affects_only_its_policy() {
     let files = MemFiles::new(&[
         ("sentinel.hcl", LEVELS),
         ("a.sentinel", PASS),
@@ -91,7 +91,7 @@ fn a_policy_that_cannot_be_compiled_fails_and_others_run() {
 }
 
 #[test]
-fn a_policy_whose_file_is_missing_fails() {
+fn missing_policy_file_fails() {
     let outcome = evaluate(&[("sentinel.hcl", "policy \"gone\" { enforcement_level = \"hard-mandatory\" }")]);
     assert!(!outcome.result());
     assert!(
@@ -100,14 +100,14 @@ fn a_policy_whose_file_is_missing_fails() {
 }
 
 #[test]
-fn only_policies_that_are_listed_run() {
+fn runs_only_listed_policies() {
     let outcome =
         evaluate(&[("sentinel.hcl", "policy \"a\" {}"), ("a.sentinel", PASS), ("b.sentinel", FAIL)]);
     assert_eq!(outcome.policies.len(), 1);
 }
 
 #[test]
-fn other_files_beside_the_configuration_are_not_looked_at() {
+fn load_ignores_other_hcl_files() {
     let outcome = evaluate(&[
         ("sentinel.hcl", "policy \"a\" {}"),
         ("old.sentinel.hcl", "not = even = hcl"),
@@ -118,14 +118,14 @@ fn other_files_beside_the_configuration_are_not_looked_at() {
 }
 
 #[test]
-fn a_set_may_be_made_of_a_configuration() {
+fn builds_set_from_config() {
     let files = MemFiles::new(&[("a.sentinel", PASS), ("x.hcl", "policy \"a\" {}")]);
     let set = PolicySet::of(sentinel::set::load_config(&files, "").unwrap(), &files, "");
     assert!(set.evaluate(&Inputs::default(), Limits::default(), &host()).result());
 }
 
 #[test]
-fn a_set_may_lie_in_a_folder() {
+fn loads_set_from_subdirectory() {
     let files = MemFiles::new(&[
         (
             "sets/net/sentinel.hcl",
@@ -139,7 +139,7 @@ fn a_set_may_lie_in_a_folder() {
 }
 
 #[test]
-fn policies_do_not_see_each_others_changes() {
+fn policies_are_isolated() {
     let module = "list = []\nadd = func() { append(list, 1)\nreturn length(list) }";
     let policy = "import \"m\"\nmain = rule { m.add() is 1 }";
     let outcome = evaluate(&[
@@ -152,7 +152,7 @@ fn policies_do_not_see_each_others_changes() {
 }
 
 #[test]
-fn params_come_from_the_file_the_policy_and_the_settings() {
+fn param_precedence() {
     let files = [
         ("sentinel.hcl", "param \"x\" { value = 1 }\npolicy \"a\" {}\npolicy \"b\" { params = { x = 2 } }"),
         ("a.sentinel", "param x\nmain = rule { x is 1 }"),
@@ -164,7 +164,7 @@ fn params_come_from_the_file_the_policy_and_the_settings() {
 }
 
 #[test]
-fn imports_of_the_run_are_seen() {
+fn run_imports_are_available() {
     let inputs = Inputs {
         imports: vec![("tfrun".to_owned(), Arc::new(Data::map([("id", "run-1".into())])))],
         ..Inputs::default()
@@ -177,7 +177,7 @@ fn imports_of_the_run_are_seen() {
 }
 
 #[test]
-fn a_plan_in_a_file_can_be_configured() {
+fn loads_plan_from_plan_path() {
     let outcome = evaluate(&[
         (
             "sentinel.hcl",
@@ -189,9 +189,9 @@ fn a_plan_in_a_file_can_be_configured() {
     assert!(outcome.policies[0].evaluation.outcome.passed(), "{}", outcome.log());
 }
 
-/// Over such a document a policy finds nothing to object to, and would pass.
+/// Policies would pass vacuously on these documents.
 #[test]
-fn what_is_no_plan_is_not_taken_for_one() {
+fn rejects_non_plan_document() {
     for (document, why) in [
         ("{}", "it has no `planned_values`"),
         ("[]", "it has no `planned_values`"),
@@ -215,7 +215,7 @@ fn what_is_no_plan_is_not_taken_for_one() {
 }
 
 #[test]
-fn what_are_no_schemas_is_not_taken_for_them() {
+fn rejects_non_schema_document() {
     let config = "policy \"a\" {}\nimport \"plugin\" \"tfplan\" {\n  config = { plan_path = \"p.json\", schemas_path = \"s.json\" }\n}";
     let message = |schemas: &str| {
         let outcome = evaluate(&[
@@ -235,9 +235,9 @@ fn what_are_no_schemas_is_not_taken_for_them() {
 }
 
 #[test]
-fn remote_modules_are_https_with_a_sum() {
+fn remote_modules_require_https_and_checksum() {
     let url = "https://example.com/m.sentinel";
-    // the sha256 sum of "x = 1\n"
+    // A deliberately wrong checksum.
     let sum = "e2c1e4bb8b1f3e6f1b6f4c9a3d3d0c9b0f0f0f0f0f0f0f0f0f0f0f0f0f0f0f0f";
     let load = |source: &str| {
         let mut files = MemFiles::new(&[
@@ -268,14 +268,14 @@ fn remote_modules_are_https_with_a_sum() {
 }
 
 #[test]
-fn an_absolute_source_is_refused_as_such() {
+fn rejects_absolute_source() {
     let outcome = evaluate(&[("sentinel.hcl", "policy \"a\" {\n  source = \"/etc/passwd\"\n}")]);
     let error = outcome.policies[0].evaluation.outcome.error().unwrap();
     assert_eq!(error.to_string(), "sentinel.hcl:2:3: the source `/etc/passwd` is absolute");
 }
 
 #[test]
-fn static_data_may_begin_with_a_mark() {
+fn static_import_allows_bom() {
     let config = "policy \"a\" {}\nimport \"static\" \"s\" {\n  source = \"s.json\"\n  format = \"json\"\n}";
     let outcome = evaluate(&[
         ("sentinel.hcl", config),
@@ -286,7 +286,7 @@ fn static_data_may_begin_with_a_mark() {
 }
 
 #[test]
-fn a_local_source_has_the_sum_that_it_names() {
+fn verifies_local_source_checksum() {
     let message = |query: &str| {
         let outcome = evaluate(&[
             ("sentinel.hcl", &format!("policy \"a\" {{\n  source = \"a.sentinel{query}\"\n}}")),
@@ -310,7 +310,7 @@ fn a_local_source_has_the_sum_that_it_names() {
 }
 
 #[test]
-fn the_log_has_the_form_of_a_policy_check() {
+fn log_matches_policy_check_format() {
     let policy = "// Instances must be small.\n\nprint(\"looking\")\nsizes = rule { [1, {\"a\": \"b\"}] }\n// The decision.\nmain = rule { sizes is [] }\n";
     let outcome = evaluate(&[
         ("sentinel.hcl", "policy \"small\" { enforcement_level = \"soft-mandatory\" }"),
@@ -354,9 +354,9 @@ small.sentinel:4:1 - Rule \"sizes\"
     assert_eq!(outcome.log(), expected);
 }
 
-/// The members of the reference since 0.25, and no others.
+/// The fields match those of Sentinel 0.25 and later exactly.
 #[test]
-fn the_outcome_as_json() {
+fn outcome_json_format() {
     let json = levels(FAIL, PASS, "main = 1 / 0").json();
     let members =
         |json: &serde_json::Value| -> Vec<String> { json.as_object().unwrap().keys().cloned().collect() };
@@ -372,7 +372,7 @@ fn the_outcome_as_json() {
 }
 
 #[test]
-fn an_evaluation_as_json() {
+fn evaluation_json_format() {
     let json = crate::support::run("r = rule { [1, null] }\nmain = rule { r }").unwrap().json();
     assert_eq!(json["result"], false);
     assert_eq!(json["trace"]["rules"]["main"]["value"], serde_json::json!([1, null]));
@@ -381,7 +381,7 @@ fn an_evaluation_as_json() {
 }
 
 #[test]
-fn sensitive_values_are_masked_in_everything_that_is_shown() {
+fn masks_secrets_in_log_and_json() {
     let policy = "param token\nprint(\"token:\", token)\nfound = rule { [token, {\"t\": \"x-\" + token}] }\nmain = rule { found is [] }";
     let broken = "param token\nerror(\"bad token \" + token)\nmain = true";
     let inputs = Inputs {
@@ -404,7 +404,7 @@ fn sensitive_values_are_masked_in_everything_that_is_shown() {
 }
 
 #[test]
-fn a_secret_is_masked_in_json_and_line_by_line() {
+fn masks_json_encoded_and_split_secrets() {
     let secret = "hunter2\"x\nline two";
     let policy = "import \"json\"\nimport \"strings\"\nparam s\n\
         print([json.marshal({\"a\": s})])\nprint(json.marshal(json.marshal(s)))\nprint(strings.split(s, \"\\n\"))\n\
@@ -421,12 +421,12 @@ fn a_secret_is_masked_in_json_and_line_by_line() {
     }
 }
 
-/// Of a secret that is longer than what a message repeats of a value, the rest is not there to be compared with.
+/// Messages truncate long values, so masking must recognize a secret by its prefix.
 #[test]
-fn no_part_of_a_long_secret_is_in_a_message() {
+fn masks_truncated_secret_in_errors() {
     let secret: String = (0..100).map(|at| format!("{at:04}é-")).collect();
     let pem = format!("-----BEGIN KEY-----\n{secret}\n-----END KEY-----\n");
-    // nor of one that the cut of a whole message meets
+    // Also cover a secret that crosses the message length limit.
     let late = "error(strings.join(map range(2720) as _ { \"word, \" }, \"\") + s)";
     for call in [
         "time.load(s)",
@@ -458,14 +458,14 @@ fn no_part_of_a_long_secret_is_in_a_message() {
 }
 
 #[test]
-fn levels_have_names_and_an_order() {
+fn enforcement_level_order_and_display() {
     assert!(EnforcementLevel::Advisory < EnforcementLevel::SoftMandatory);
     assert!(EnforcementLevel::SoftMandatory < EnforcementLevel::HardMandatory);
     assert_eq!(EnforcementLevel::HardMandatory.to_string(), "hard-mandatory");
 }
 
 #[test]
-fn the_outcome_does_not_depend_on_the_number_of_threads() {
+fn outcome_is_independent_of_thread_count() {
     let config: String = (0..20).map(|at| format!("policy \"p{at}\" {{}}\n")).collect();
     let policies: Vec<(String, String)> = (0..20)
         .map(|at| (format!("p{at}.sentinel"), format!("print({at})\nmain = rule {{ {at} % 3 is 0 }}")))
@@ -481,7 +481,7 @@ fn the_outcome_does_not_depend_on_the_number_of_threads() {
 }
 
 #[test]
-fn a_set_is_shared_between_threads() {
+fn set_can_be_shared_between_threads() {
     let files = MemFiles::new(&[
         ("sentinel.hcl", "policy \"a\" {}"),
         ("a.sentinel", "l = [1, 2, 3]\nappend(l, 4)\nmain = rule { length(l) is 4 }"),
@@ -499,7 +499,7 @@ fn a_set_is_shared_between_threads() {
 }
 
 #[test]
-fn a_value_in_a_trace_has_a_line_for_each_element() {
+fn trace_prints_one_element_per_line() {
     let text = crate::support::run("main = rule { [[], {}, {\"a\": 1}] }").unwrap().text();
     assert!(
         text.ends_with("    [\n      [],\n      {},\n      {\n        \"a\": 1,\n      },\n    ]\n"),

@@ -43,19 +43,19 @@ fn lines_are_indented_by_nesting() {
 }
 
 #[test]
-fn brackets_that_close_together_stand_like_what_the_first_closes() {
+fn closing_brackets_use_first_brackets_indent() {
     check("x = f({\n\"a\": [{\n\"b\": 1,\n}],\n})", "x = f({\n\t\"a\": [{\n\t\t\"b\": 1,\n\t}],\n})\n");
     check("x = [{\n\"a\": 1,\n},\n{\n\"a\": 2,\n}]", "x = [{\n\t\"a\": 1,\n},\n\t{\n\t\t\"a\": 2,\n\t}]\n");
 }
 
 #[test]
-fn an_else_after_a_test_stays_where_it_is() {
+fn preserves_else_after_postfix_test() {
     check("x = a.b is  empty else true", "x = a.b is empty else true\n");
     check("x = a.b is not defined else\ntrue", "x = a.b is not defined else\n\ttrue\n");
 }
 
 #[test]
-fn a_line_that_goes_on_is_indented_once() {
+fn continuation_line_is_indented_once() {
     check("x = any l as v {\na.x and\nb.x and\nc\n}", "x = any l as v {\n\ta.x and\n\t\tb.x and\n\t\tc\n}\n");
     check("x = \"a\" +\nb +\n\"c\"", "x = \"a\" +\n\tb +\n\t\"c\"\n");
     check("x = (a or\nb.c)", "x = (a or\n\tb.c)\n");
@@ -63,7 +63,7 @@ fn a_line_that_goes_on_is_indented_once() {
 }
 
 #[test]
-fn the_operators_of_a_rules_body_indent_nothing() {
+fn rule_body_operators_add_no_indent() {
     check("main = rule {\na and\nb and\nc\n}", "main = rule {\n\ta and\n\tb and\n\tc\n}\n");
     check(
         "r = rule when x {\nf(a) is 0 and\n(b or c)\n}",
@@ -77,7 +77,7 @@ fn the_operators_of_a_rules_body_indent_nothing() {
 }
 
 #[test]
-fn a_slice_with_an_operation_between_two_bounds_has_blanks_around_its_colon() {
+fn complex_slice_bounds_get_spaced_colon() {
     check("x = l[0:n-1]", "x = l[0 : n - 1]\n");
     check("x = l[a+b:c]", "x = l[a + b : c]\n");
     check("x = l[1 : length(l)]", "x = l[1:length(l)]\n");
@@ -86,11 +86,11 @@ fn a_slice_with_an_operation_between_two_bounds_has_blanks_around_its_colon() {
 }
 
 #[test]
-fn comments_in_an_empty_collection_stand_like_its_brackets() {
+fn empty_collection_comments_align_with_brackets() {
     check("m = {\n\"a\": {\n# none\n},\n}", "m = {\n\t\"a\": {\n\t# none\n\t},\n}\n");
     check("l = [\n# none\n# yet\n]", "l = [\n# none\n# yet\n]\n");
     check("f = func() {\n# none\n}", "f = func() {\n\t# none\n}\n");
-    // so it is an entry of one line to those above it
+    // It aligns with the preceding single-line entries.
     check(
         "m = {\n\"a\": 1,\n\"long\": {\n# none\n},\n\"b\": 2,\n}",
         "m = {\n\t\"a\":    1,\n\t\"long\": {\n\t# none\n\t},\n\t\"b\": 2,\n}\n",
@@ -98,7 +98,7 @@ fn comments_in_an_empty_collection_stand_like_its_brackets() {
 }
 
 #[test]
-fn a_line_that_starts_with_a_dot_is_indented() {
+fn indents_leading_dot() {
     check("x = f(1)\n.g(2).\nh(3)", "x = f(1)\n\t.g(2).\n\th(3)\n");
     check(
         "x = f(1)\n# why\n// so\n.g(2)\n# end\ny = 1",
@@ -107,7 +107,7 @@ fn a_line_that_starts_with_a_dot_is_indented() {
 }
 
 #[test]
-fn clauses_of_a_case_are_indented_and_so_is_what_is_in_them() {
+fn indents_case_clauses_and_bodies() {
     check(
         "case x {\n  when 1,2:\n a = 1\n  else :\n a = 2\n}",
         "case x {\n\twhen 1, 2:\n\t\ta = 1\n\telse:\n\t\ta = 2\n}\n",
@@ -119,7 +119,7 @@ fn clauses_of_a_case_are_indented_and_so_is_what_is_in_them() {
 }
 
 #[test]
-fn values_of_maps_stand_below_each_other() {
+fn aligns_map_values() {
     check(
         "m = {\n\"a\": 1,\n\"long\": 2,\n\"n\": [\n1,\n],\n\"bb\": 3,\n\"c\": 4,\n}",
         "m = {\n\t\"a\":    1,\n\t\"long\": 2,\n\t\"n\": [\n\t\t1,\n\t],\n\t\"bb\": 3,\n\t\"c\":  4,\n}\n",
@@ -127,12 +127,12 @@ fn values_of_maps_stand_below_each_other() {
 }
 
 #[test]
-fn a_value_of_several_lines_stands_below_none() {
+fn multiline_value_is_not_aligned() {
     check("m = {\n\"long\": 1,\n\"a\": 2 +\n3,\n}", "m = {\n\t\"long\": 1,\n\t\"a\": 2 +\n\t\t3,\n}\n");
 }
 
 #[test]
-fn a_much_longer_key_starts_a_new_column() {
+fn much_longer_key_breaks_alignment() {
     check(
         "m = {\n\"id\": 1,\n\"a_key_that_is_very_long\": 2,\n}",
         "m = {\n\t\"id\": 1,\n\t\"a_key_that_is_very_long\": 2,\n}\n",
@@ -140,40 +140,40 @@ fn a_much_longer_key_starts_a_new_column() {
 }
 
 #[test]
-fn comments_stay() {
+fn preserves_comments() {
     check("# one\n\n\n\n// two\nx = 1 # three\n/* four */\n", "# one\n\n// two\nx = 1 # three\n/* four */\n");
     check("m = {\n  # about a\n  \"a\": 1, // one\n}", "m = {\n\t# about a\n\t\"a\": 1, // one\n}\n");
     check("#", "#\n");
 }
 
 #[test]
-fn blank_lines_are_at_most_one() {
+fn collapses_blank_lines() {
     check("\n\n\na = 1\n\n\n\nb = 2\n\n\n", "a = 1\n\nb = 2\n");
 }
 
 #[test]
-fn line_ends_are_those_of_unix() {
+fn normalizes_line_endings() {
     check("a = 1\r\nb = 2\r\n", "a = 1\nb = 2\n");
     check("a = `1\r\r\n2`\r\r\n", "a = `1\n2`\n");
 }
 
 #[test]
-fn semicolons_at_line_ends_go() {
+fn removes_trailing_semicolons() {
     check("a = 1;\nb = 2; c = 3;", "a = 1\nb = 2; c = 3\n");
     check("a = 1;;;\nb = 2;; c = 3;; # three\n;;\nd = 4", "a = 1\nb = 2; c = 3 # three\nd = 4\n");
 }
 
 #[test]
-fn strings_stay_as_they_are() {
+fn preserves_string_literals() {
     check("a = \"\\u00e9\\x41\"\nb = `raw\n  text`", "a = \"\\u00e9\\x41\"\nb = `raw\n  text`\n");
 }
 
 #[test]
-fn what_cannot_be_parsed_is_not_formatted() {
+fn rejects_invalid_syntax() {
     assert!(format("p.sentinel", "x = = 1").is_err());
 }
 
-/// Programs from a grammar of their own, with layout at random.
+/// Generates programs with random layout.
 fn program() -> impl Strategy<Value = String> {
     let atom = prop_oneof![
         Just("x".to_owned()),
@@ -204,7 +204,7 @@ fn program() -> impl Strategy<Value = String> {
 
 proptest! {
     #[test]
-    fn formatting_is_stable_and_keeps_what_is_written(source in program()) {
+    fn formatting_is_idempotent_and_preserves_tokens(source in program()) {
         prop_assume!(compile("p", source.clone()).is_ok());
         let once = format("p", &source).unwrap();
         prop_assert_eq!(&format("p", &once).unwrap(), &once);
@@ -214,13 +214,13 @@ proptest! {
     }
 
     #[test]
-    fn no_text_makes_the_parser_or_the_formatter_panic(text in "[-a-z0-9 \n\"'`(){}\\[\\].,:;=<>!#/*\\\\é]{0,80}") {
+    fn arbitrary_input_does_not_panic(text in "[-a-z0-9 \n\"'`(){}\\[\\].,:;=<>!#/*\\\\é]{0,80}") {
         let _ = compile("p", text.clone()).map_err(|error| error.render());
         let _ = format("p", &text);
     }
 }
 
 #[test]
-fn the_condition_of_a_rule_goes_on_in_the_next_line() {
+fn indents_continued_rule_condition() {
     check("main = rule when\na { b }", "main = rule when\n\ta { b }\n");
 }

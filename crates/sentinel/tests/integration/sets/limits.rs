@@ -1,4 +1,4 @@
-//! Limits: a policy that never ends, or wants too much, ends as an error.
+//! A policy that exceeds a resource limit ends with an error.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -34,9 +34,9 @@ fn time_is_limited() {
     assert!(start.elapsed() < Duration::from_secs(10));
 }
 
-/// Who wrote a slow policy has to hear it, and who came after it that the others took the time.
+/// Authors need to know whether their policy was slow or others used up the shared budget.
 #[test]
-fn an_error_about_time_says_whose_it_was() {
+fn timeout_error_distinguishes_shared_deadline() {
     let unit = compile("p.sentinel", ENDLESS).unwrap();
     let message = |limits: Limits| match Evaluator::new().limits(limits).host(&host()).evaluate(&unit).outcome
     {
@@ -51,7 +51,7 @@ fn an_error_about_time_says_whose_it_was() {
 }
 
 #[test]
-fn calls_are_limited_in_depth() {
+fn call_depth_is_limited() {
     for source in [
         "f = func(n) { return f(n + 1) }\nmain = f(0)",
         "f = func(n) { return [f(n + 1)] }\nmain = f(0)",
@@ -64,14 +64,14 @@ fn calls_are_limited_in_depth() {
 }
 
 #[test]
-fn the_depth_of_calls_is_counted_exactly() {
+fn call_depth_limit_is_exact() {
     let source = "f = func(n) { if n is 0 { return 0 }\nreturn f(n - 1) }\nmain = f(9) is 0";
     let ends = |depth| {
         let unit = compile("p.sentinel", source).unwrap();
         let limits = Limits::default().with_depth(depth);
         Evaluator::new().limits(limits).host(&host()).evaluate(&unit).outcome
     };
-    // ten calls: f(9) to f(0)
+    // f(9) to f(0) is ten calls.
     assert!(matches!(ends(10), Outcome::Passed(_)));
     assert!(matches!(ends(9), Outcome::Errored(error) if error.kind() == ErrorKind::Limit(Limit::Depth)));
 }
@@ -117,7 +117,7 @@ fn memory_is_limited() {
 }
 
 #[test]
-fn literals_count_by_their_elements_and_walks_by_what_they_walk() {
+fn literals_iteration_and_slices_are_metered() {
     let ends = |source: &str, memory| {
         let unit = compile("p.sentinel", source).unwrap();
         let limits = Limits::default().with_memory(memory);
@@ -126,12 +126,12 @@ fn literals_count_by_their_elements_and_walks_by_what_they_walk() {
     let list = format!("x = 0\nl = [{}]\nmain = true", "x,".repeat(5_000));
     let map =
         format!("x = 0\nm = {{{}}}\nmain = true", (0..5_000).map(|n| format!("{n}:x,")).collect::<String>());
-    // many times the number of elements, and less than their size
+    // The limit is well above the element count, but below the size in bytes.
     for source in [list.as_str(), map.as_str()] {
         assert!(matches!(ends(source, 1 << 20), Outcome::Passed(_)));
         assert_eq!(limit_of(source, Limits::default().with_memory(50_000)), ErrorKind::Limit(Limit::Memory));
     }
-    // what is walked is held for as long as the walk, beside the collection
+    // Iteration holds a snapshot in addition to the collection.
     let walk = "l = range(10000)\nmain = all l as i { true }";
     let alone = "l = range(10000)\nmain = true";
     let enough = (1..).map(|n| n * 10_000).find(|memory| matches!(ends(alone, *memory), Outcome::Passed(_)));
@@ -141,7 +141,7 @@ fn literals_count_by_their_elements_and_walks_by_what_they_walk() {
         ErrorKind::Limit(Limit::Memory)
     );
     assert!(matches!(ends(walk, enough + 1_000_000), Outcome::Passed(_)));
-    // a slice counts by its own length, wherever it is
+    // A slice's cost depends on its length, not its offset.
     let least = |slice: &str| {
         let text = "s = strings.join(map range(1000) as i { \"0123456789\" }, \"\")";
         let source = format!("import \"strings\"\n{text}\nl = range(10000)\nx = {slice}\nmain = true");
@@ -155,7 +155,7 @@ fn literals_count_by_their_elements_and_walks_by_what_they_walk() {
 }
 
 #[test]
-fn functions_and_rules_count_more_than_their_places_in_a_list() {
+fn closures_and_rules_count_toward_memory() {
     let limits = Limits::default().with_memory(1 << 18);
     let source =
         |item: &str| format!("for range(300) as i {{ l = [{}] }}\nmain = true", [item; 20].join(", "));
@@ -167,7 +167,7 @@ fn functions_and_rules_count_more_than_their_places_in_a_list() {
 }
 
 #[test]
-fn what_holds_no_memory_counts_as_none() {
+fn scalars_use_no_memory() {
     let limits = Limits::default().with_memory(1 << 18);
     for body in ["n = i", "n = i * 2 + 1", "n = i in [] or i is 7", "n = f(i)"] {
         let unit = compile("p.sentinel", filled(body)).unwrap();
@@ -176,7 +176,7 @@ fn what_holds_no_memory_counts_as_none() {
     }
 }
 
-/// A policy that does something ninety thousand times; the list it goes over is small.
+/// Generates a policy that runs `body` 90,000 times, using nested loops over a small list.
 fn filled(body: &str) -> String {
     format!(
         "import \"strings\"\nimport \"json\"\nimport \"collection\"\n\
@@ -188,7 +188,7 @@ fn filled(body: &str) -> String {
 }
 
 #[test]
-fn values_are_limited_in_depth() {
+fn value_depth_is_limited() {
     let nest = "l = []\nfor range(100000) as i { l = [l] }\n";
     let maps = "m = {}\nfor range(100000) as i { m = {1: m} }\n";
     for (nest, main) in [(nest, "l == [l]"), (maps, "m == {1: m}")] {
@@ -200,23 +200,23 @@ fn values_are_limited_in_depth() {
 }
 
 #[test]
-fn a_value_nested_without_end_is_dropped_without_trouble() {
+fn deeply_nested_value_drops_without_overflow() {
     let unit = compile("p.sentinel", "l = []\nfor range(100000) as i { l = [l] }\nm = {}\nfor range(100000) as i { m = {\"m\": m} }\nmain = true").unwrap();
     let result = Evaluator::new().host(&host()).evaluate(&unit);
     assert!(result.outcome.passed(), "{:?}", result.outcome);
 }
 
 #[test]
-fn a_chain_of_closures_is_dropped_without_trouble() {
+fn closure_chain_drops_without_overflow() {
     let source = "wrap = func(inner) { return func() { return inner } }\nf = undefined\nfor range(100000) as i { f = wrap(f) }\nmain = true";
     let unit = compile("p.sentinel", source).unwrap();
     let result = Evaluator::new().host(&host()).evaluate(&unit);
     assert!(result.outcome.passed(), "{:?}", result.outcome);
 }
 
-/// Forty lists can have more text than there is memory, when each holds the one before it twice.
+/// Forty lists that each contain the previous one twice expand to more text than fits in memory.
 #[test]
-fn a_small_value_with_endless_text_is_shown_in_part() {
+fn exponential_output_is_truncated() {
     let source = "l = [1]\nfor range(40) as i { l = [l, l] }\nprint(l)\nmain = true";
     let unit = compile("p.sentinel", source).unwrap();
     let result = Evaluator::new().host(&host()).evaluate(&unit);
@@ -228,14 +228,14 @@ fn a_small_value_with_endless_text_is_shown_in_part() {
 }
 
 #[test]
-fn patterns_that_are_made_anew_again_and_again_cost_steps() {
+fn regex_compilation_costs_steps() {
     let source = "for range(100000) as i { x = \"a\" matches (string(i) + \"(a{20}){20}\") }\nmain = true";
     let limits = Limits::default().with_steps(2_000_000);
     assert_eq!(limit_of(source, limits), ErrorKind::Limit(Limit::Steps));
 }
 
 #[test]
-fn a_rule_with_a_huge_value_is_not_carried_in_the_trace() {
+fn trace_omits_huge_rule_value() {
     let unit = Arc::new(
         compile("p.sentinel", "big = rule { range(300000) }\nmain = rule { big is not empty }").unwrap(),
     );
@@ -245,9 +245,8 @@ fn a_rule_with_a_huge_value_is_not_carried_in_the_trace() {
 }
 
 #[test]
-fn cycles_are_let_go() {
-    // the test is that the memory of the process does not grow; what can be checked here is that
-    // cycles of every kind end without trouble
+fn reference_cycles_drop_cleanly() {
+    // This checks only that each kind of cycle is dropped without crashing. It does not measure leaks.
     let source = "l = []\nappend(l, l)\nm = {}\nm[\"m\"] = m\nm[\"l\"] = l\nappend(l, m)\nf = func() { g = func() { return g }\nreturn g }\nm[\"f\"] = f()\nr = rule { m }\nm[\"r\"] = func() { return r }\nmain = true";
     for _ in 0..1000 {
         let unit = compile("p.sentinel", source).unwrap();
@@ -257,14 +256,14 @@ fn cycles_are_let_go() {
 }
 
 #[test]
-fn a_pattern_costs_steps_by_its_text() {
+fn regex_cost_scales_with_input() {
     let source = "s = \"aaaaaaaaaaaaaaaa\"\nfor range(13) as i { s += s }\nfor range(1000000) as i { x = s matches \"(a|b)*c\" }\nmain = true";
     let limits = Limits::default().with_steps(1_000_000);
     assert_eq!(limit_of(source, limits), ErrorKind::Limit(Limit::Steps));
 }
 
 #[test]
-fn a_policy_within_its_limits_is_not_disturbed() {
+fn policy_within_limits_passes() {
     let unit = Arc::new(
         compile(
             "p.sentinel",
@@ -276,10 +275,10 @@ fn a_policy_within_its_limits_is_not_disturbed() {
     assert!(result.outcome.passed(), "{:?}", result.outcome);
 }
 
-/// A report over twenty thousand violations: what was made on the way and is gone does not count, and what nobody else has grows
-/// where it is.
+/// Builds a report of 20,000 violations. Freed temporaries must not count, and uniquely owned values must grow in
+/// place.
 #[test]
-fn a_list_and_a_text_grow_by_what_is_added() {
+fn repeated_append_is_linear() {
     for (list, text) in [("+=", "+="), ("= violations +", "= text +")] {
         let source = format!(
             r#"

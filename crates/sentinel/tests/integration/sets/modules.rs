@@ -19,28 +19,28 @@ fn check(modules: &[(&str, &str)], source: &str, expected: &str) {
 }
 
 #[test]
-fn a_module_has_values_functions_and_rules() {
+fn module_exports_values_functions_and_rules() {
     let module = "x = 5\ndouble = func(n) { return n * 2 }\nbig = rule { x > 3 }";
     check(&[("m", module)], "import \"m\" ;; [m.x, m.double(4), m.big]", "[5, 8, true]");
 }
 
 #[test]
-fn a_module_needs_no_main() {
+fn module_does_not_require_main() {
     check(&[("m", "x = 1")], "import \"m\" ;; m.x", "1");
 }
 
 #[test]
-fn what_a_module_lacks_is_undefined() {
+fn missing_module_member_is_undefined() {
     check(&[("m", "x = 1")], "import \"m\" ;; [m.y, m.f(1), m.y else 2]", "[undefined, undefined, 2]");
 }
 
 #[test]
-fn a_module_cannot_have_parameters() {
+fn module_cannot_declare_params() {
     check(&[("m", "param p default 1")], "import \"m\" ;; 1", "error: a module cannot have parameters");
 }
 
 #[test]
-fn data_of_a_module_is_handed_out_as_a_copy() {
+fn module_data_is_copied_on_read() {
     let module = "list = [1]\nget = func() { return list }";
     check(
         &[("m", module)],
@@ -61,7 +61,7 @@ fn data_of_a_module_is_handed_out_as_a_copy() {
 }
 
 #[test]
-fn data_that_leaves_a_module_by_any_way_is_a_copy() {
+fn module_state_never_escapes_by_reference() {
     let module = "state = {\"n\": 0}\nget = func() { return state }\n\
         obj = {\"get\": get, \"rule\": rule { state }}\nr = rule { state }\n\
         each = func(f) { return f(state) }";
@@ -91,7 +91,7 @@ fn data_that_leaves_a_module_by_any_way_is_a_copy() {
 }
 
 #[test]
-fn modules_hand_out_copies_to_modules_too() {
+fn data_is_copied_between_modules() {
     let modules = [
         ("inner", "state = {\"n\": 0}\nobj = {\"get\": func() { return state }}"),
         (
@@ -103,8 +103,8 @@ fn modules_hand_out_copies_to_modules_too() {
 }
 
 #[test]
-fn what_a_module_is_given_is_the_collection_itself() {
-    // so that a module's function can fill it, as any other function can
+fn module_arguments_are_passed_by_reference() {
+    // A module's function can modify its arguments, like any other function.
     let modules = [
         ("inner", "add = func(l) { append(l, 1)\nreturn true }"),
         (
@@ -117,7 +117,7 @@ fn what_a_module_is_given_is_the_collection_itself() {
 }
 
 #[test]
-fn a_module_cannot_be_assigned_through() {
+fn module_data_cannot_be_assigned() {
     check(
         &[("m", "x = {}")],
         "import \"m\"\nm.x[\"a\"] = 1 ;; 1",
@@ -126,7 +126,7 @@ fn a_module_cannot_be_assigned_through() {
 }
 
 #[test]
-fn functions_of_a_module_change_its_state() {
+fn module_functions_mutate_module_state() {
     let module = "count = 0\nseen = []\nadd = func(x) { count += 1\nappend(seen, x)\nreturn count }";
     check(
         &[("m", module)],
@@ -136,13 +136,13 @@ fn functions_of_a_module_change_its_state() {
 }
 
 #[test]
-fn a_function_of_a_module_changes_a_collection_it_is_given() {
+fn module_function_mutates_argument() {
     let module = "add = func(l) { append(l, 1)\nreturn undefined }";
     check(&[("m", module)], "import \"m\"\nl = []\nm.add(l) ;; l", "[1]");
 }
 
 #[test]
-fn a_module_is_one_in_all_that_import_it() {
+fn importers_share_one_module_instance() {
     let modules = [
         ("state", "n = 0\nadd = func() { n += 1\nreturn n }"),
         ("a", "import \"state\"\nadd = func() { return state.add() }"),
@@ -156,13 +156,13 @@ fn a_module_is_one_in_all_that_import_it() {
 }
 
 #[test]
-fn modules_that_import_each_other_are_an_error() {
+fn circular_import_is_error() {
     let modules = [("a", "import \"b\""), ("b", "import \"a\"")];
     check(&modules, "import \"a\" ;; 1", "error: the import `a` imports itself");
 }
 
 #[test]
-fn modules_do_not_see_the_variables_of_policies() {
+fn modules_cannot_access_policy_variables() {
     check(
         &[("m", "f = func() { return secret }")],
         "import \"m\"\nsecret = 1 ;; m.f()",
@@ -187,12 +187,12 @@ fn modules_may_use_standard_imports_and_mocks() {
 }
 
 #[test]
-fn a_mock_stands_in_for_a_standard_import() {
+fn mock_replaces_standard_import() {
     check(&[("time", "now = {\"hour\": 9}")], "import \"time\" ;; time.now.hour", "9");
 }
 
 #[test]
-fn an_error_in_a_module_has_its_place() {
+fn module_error_has_location() {
     let environment = with(&[("m", "x = 1\nf = func(a) {\n  return a / 0\n}")]);
     let outcome = run_in("import \"m\"\nmain = m.f(1)", &environment, &[]).unwrap().outcome;
     let Outcome::Errored(error) = outcome else { panic!("no error") };
@@ -200,14 +200,14 @@ fn an_error_in_a_module_has_its_place() {
 }
 
 #[test]
-fn rules_of_modules_are_not_in_the_trace() {
+fn module_rules_are_not_traced() {
     let environment = with(&[("m", "r = rule { true }")]);
     let trace = run_in("import \"m\"\nmain = rule { m.r }", &environment, &[]).unwrap().trace;
     assert!(trace.rule("main").is_some() && trace.rule("r").is_none());
 }
 
 #[test]
-fn a_static_import_is_a_value() {
+fn static_import_is_usable_as_value() {
     let mut environment = Environment::default();
     environment.set_data("people", Data::list([Data::map([("role", "Admin".into())])]));
     check_in(
@@ -224,7 +224,7 @@ fn a_static_import_is_a_value() {
 }
 
 #[test]
-fn a_static_import_can_be_gone_into_at_its_import() {
+fn static_import_supports_selectors() {
     let mut environment = Environment::default();
     let dogs = Data::map([("big", Data::list(["Labrador".into()]))]);
     environment.set_data("animals", Data::map([("dogs", dogs)]));
@@ -245,19 +245,19 @@ fn a_static_import_can_be_gone_into_at_its_import() {
 }
 
 #[test]
-fn only_static_imports_can_be_gone_into() {
+fn import_selectors_require_static_import() {
     check(&[("m", "x = {}")], "import \"m\".x ;; 1", "error: only a static import can be gone into");
 }
 
 #[test]
-fn data_of_a_static_import_is_copied_when_it_is_changed() {
+fn static_import_is_copy_on_write() {
     let mut environment = Environment::default();
     environment.set_data("s", Data::map([("a", Data::list([Data::Int(1)]))]));
     check_in("import \"s\"\nx = s.a\nappend(x, 2) ;; [x, s.a]", "[[1, 2], [1]]", &environment);
 }
 
 #[test]
-fn globals_are_seen_without_an_import() {
+fn globals_need_no_import() {
     let mut environment = Environment::default();
     environment.set_global("day", "monday".into());
     check_in("day", "\"monday\"", &environment);
@@ -265,7 +265,7 @@ fn globals_are_seen_without_an_import() {
 }
 
 #[test]
-fn a_change_of_a_global_is_there_when_it_is_looked_at_again() {
+fn global_mutations_persist_within_evaluation() {
     let mut environment = Environment::default();
     environment.set_global("list", Data::list([Data::Int(1)]));
     environment.set_global("nested", Data::map([("a", Data::map([("b", Data::Int(1))]))]));
@@ -273,12 +273,12 @@ fn a_change_of_a_global_is_there_when_it_is_looked_at_again() {
     check_in("append(list, 2)\nnested[\"a\"][\"b\"] = 5 ;; [list, nested.a.b]", "[[1, 2], 5]", &environment);
     check_in("count += 1\nlist += [3] ;; [count, list]", "[2, [1, 3]]", &environment);
     check_in("f = func() { count += 1\nreturn count }\nx = f() ;; [x, count]", "[2, 1]", &environment);
-    // the next evaluation starts anew
+    // The next evaluation gets the original values.
     check_in("[list, nested.a.b, count]", "[[1], 1, 1]", &environment);
 }
 
 #[test]
-fn a_null_of_a_static_import_is_null() {
+fn static_import_preserves_null() {
     let mut environment = Environment::default();
     environment.set_data("s", Data::map([("n", Data::Null), ("e", Data::map::<&str>([]))]));
     check_in(
@@ -289,7 +289,7 @@ fn a_null_of_a_static_import_is_null() {
 }
 
 #[test]
-fn an_unknown_import_gets_a_hint() {
+fn unknown_import_suggests_name() {
     let environment = with(&[("tfplan-functions", "x = 1")]);
     let Outcome::Errored(error) =
         run_in("import \"tfplan-function\" as p\nmain = true", &environment, &[]).unwrap().outcome
@@ -300,7 +300,7 @@ fn an_unknown_import_gets_a_hint() {
 }
 
 #[test]
-fn a_namespace_of_the_host_has_data_and_functions() {
+fn host_import_has_data_and_functions() {
     struct Host(Data);
     impl sentinel::Import for Host {
         fn data(&self) -> &Data {
@@ -328,7 +328,7 @@ fn a_namespace_of_the_host_has_data_and_functions() {
 }
 
 #[test]
-fn an_import_that_is_data_has_no_functions() {
+fn data_import_has_no_functions() {
     let mut environment = Environment::default();
     environment.set_import("plain", Arc::new(Data::map([("x", Data::Int(1))])));
     check_in("import \"plain\" ;; [plain.x, plain.y]", "[1, undefined]", &environment);

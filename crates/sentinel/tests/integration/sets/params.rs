@@ -11,18 +11,18 @@ fn outcome(source: &str, params: &[(&str, Data)]) -> Outcome {
 }
 
 #[test]
-fn a_parameter_has_the_value_it_is_given() {
+fn param_uses_supplied_value() {
     assert!(outcome("param p\nmain = p is 5", &[("p", Data::Int(5))]).passed());
 }
 
 #[test]
-fn a_parameter_without_a_value_has_its_default() {
+fn param_falls_back_to_default() {
     assert!(outcome("param p default 42\nmain = p is 42", &[]).passed());
     assert!(outcome("param p default 42\nmain = p is 1", &[("p", Data::Int(1))]).passed());
 }
 
 #[test]
-fn a_parameter_without_value_and_default_is_an_error() {
+fn missing_required_param_is_error() {
     let Outcome::Errored(error) = outcome("param p\nmain = true", &[]) else { panic!("no error") };
     assert_eq!(error.to_string(), "policy.sentinel:1:7: the parameter `p` has no value");
 }
@@ -50,12 +50,12 @@ fn defaults_are_literals() {
 }
 
 #[test]
-fn a_parameter_can_be_assigned() {
+fn param_can_be_reassigned() {
     assert!(outcome("param p default 1\np = 2\nmain = p is 2", &[]).passed());
 }
 
 #[test]
-fn a_parameter_cannot_have_a_name_that_is_taken() {
+fn rejects_conflicting_param_names() {
     for (source, message) in [
         ("import \"time\"\nparam time default 1", "has the name of an import"),
         ("param undefined", "has a predeclared name"),
@@ -70,16 +70,16 @@ fn a_parameter_cannot_have_a_name_that_is_taken() {
 }
 
 #[test]
-fn a_list_that_is_given_can_be_changed_by_the_policy_only() {
+fn param_mutation_does_not_affect_caller() {
     let list = Data::list([Data::Int(1)]);
     let source = "param p\nappend(p, 2)\nmain = p is [1, 2]";
     assert!(outcome(source, &[("p", list.clone())]).passed());
     assert_eq!(list, Data::list([Data::Int(1)]));
 }
 
-/// With a misspelt name the policy would go by its default, and nobody would be told.
+/// A misspelled name would silently leave the default in effect.
 #[test]
-fn a_policy_is_given_only_parameters_that_it_has() {
+fn reports_undeclared_policy_params() {
     let files = |params: &str| {
         let config = format!(
             "policy \"a\" {{\n  params {params}\n}}\npolicy \"b\" {{}}\nparam \"other\" {{ value = 1 }}"
@@ -110,9 +110,9 @@ fn a_policy_is_given_only_parameters_that_it_has() {
     assert!(set.may_have_param("other") && !set.may_have_param("others"));
 }
 
-/// A misspelt name again; the reference says nothing.
+/// This is usually a typo, which the Sentinel CLI ignores.
 #[test]
-fn a_param_block_that_no_policy_has_is_told_with_its_place() {
+fn reports_unused_param_blocks() {
     let unused = |config: &str, b: &str| -> Vec<String> {
         let files = MemFiles::new(&[
             ("sentinel.hcl", config),
@@ -134,12 +134,12 @@ fn a_param_block_that_no_policy_has_is_told_with_its_place() {
         ]
     );
     assert!(unused(&with("global \"limits\" { value = 2 }"), b).is_empty());
-    // it could be the one of the policy that is broken
+    // The parameter might belong to the policy that failed to compile.
     assert!(unused(&with("param \"limits\" { value = 2 }"), "main = ").is_empty());
 }
 
 #[test]
-fn a_case_is_warned_about_parameters_that_its_policy_does_not_have() {
+fn case_warns_about_undeclared_params() {
     let files = MemFiles::new(&[
         ("p.sentinel", "param limit default 1\nmain = true"),
         ("test/p/a.hcl", "param \"limits\" { value = 2 }"),
@@ -152,7 +152,7 @@ fn a_case_is_warned_about_parameters_that_its_policy_does_not_have() {
 }
 
 #[test]
-fn a_set_says_which_parameters_have_no_value() {
+fn set_lists_unset_params() {
     let files = MemFiles::new(&[
         ("sentinel.hcl", "policy \"a\" {\n  params = { own = 1 }\n}\nparam \"common\" { value = 1 }"),
         ("a.sentinel", "param own\nparam common\nparam open\nparam usual default 1\nmain = true"),

@@ -1,9 +1,9 @@
-//! Remote sources without a sum.
+//! Remote sources without a checksum.
 
 use sentinel::set::{Files, LocalFiles, Sources};
 use sentinel::{ErrorKind, HostError};
 
-/// Fetches whatever it is asked for without a sum, and nothing with one.
+/// Fetches any source that lacks a checksum, and none that has one.
 struct Trusting;
 
 impl Files for Trusting {
@@ -21,7 +21,7 @@ impl Files for Trusting {
 }
 
 #[test]
-fn a_sum_may_be_left_out_where_the_files_allow_it_and_is_never_passed_over() {
+fn missing_checksum_requires_opt_in() {
     let refusal = |files: &dyn Files, source: &str| {
         Sources::new(files).compile("", source).err().map(|error| error.kind())
     };

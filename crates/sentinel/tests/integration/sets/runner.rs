@@ -21,7 +21,7 @@ fn run(files: &[(&str, &str)]) -> TestReport {
 }
 
 #[test]
-fn a_case_without_a_test_block_expects_the_policy_to_pass() {
+fn missing_test_block_expects_pass() {
     let good = params("monday", 14, "");
     let bad = params("monday", 7, "");
     let report =
@@ -33,7 +33,7 @@ fn a_case_without_a_test_block_expects_the_policy_to_pass() {
 }
 
 #[test]
-fn a_case_that_asserts_nothing_expects_the_policy_to_pass() {
+fn empty_assertions_expect_pass() {
     for (name, case) in [
         ("a.hcl", ""),
         ("a.hcl", "test {}"),
@@ -50,7 +50,7 @@ fn a_case_that_asserts_nothing_expects_the_policy_to_pass() {
         };
         assert_eq!(status("main = rule { false }"), Status::Fail, "{case}");
         assert_eq!(status("main = rule { true }"), Status::Pass, "{case}");
-        // an empty list passes a policy too
+        // An empty list is also a passing result.
         assert_eq!(status("main = rule { [] }"), Status::Pass, "{case}");
         assert_eq!(status("main = rule { [1] }"), Status::Fail, "{case}");
         assert_eq!(status("main = rule { undefined }"), Status::Fail, "{case}");
@@ -58,7 +58,7 @@ fn a_case_that_asserts_nothing_expects_the_policy_to_pass() {
 }
 
 #[test]
-fn a_case_with_assertions_that_are_not_understood_is_an_error() {
+fn malformed_assertions_are_errors() {
     for (name, case) in [
         ("a.hcl", "test {\n rule {\n main = true\n }\n}"),
         ("a.hcl", "test { rules = { main = false } }\ntest {}"),
@@ -78,7 +78,7 @@ fn a_case_with_assertions_that_are_not_understood_is_an_error() {
 }
 
 #[test]
-fn a_failing_case_is_shown_with_its_trace() {
+fn failing_case_shows_trace() {
     let bad = params("monday", 7, "");
     let report = run(&[("policy.sentinel", POLICY), ("test/policy/7-am.hcl", &bad)]);
     let expected = "\
@@ -103,7 +103,7 @@ FAIL - policy.sentinel
 }
 
 #[test]
-fn a_passing_case_is_shown_in_one_line_unless_asked() {
+fn passing_case_shows_trace_only_when_verbose() {
     let good = params("monday", 14, "");
     let report = run(&[("policy.sentinel", POLICY), ("test/policy/good.hcl", &good)]);
     assert_eq!(report.text(false), "PASS - policy.sentinel\n  PASS - test/policy/good.hcl\n");
@@ -111,13 +111,13 @@ fn a_passing_case_is_shown_in_one_line_unless_asked() {
 }
 
 #[test]
-fn only_the_rules_that_are_named_are_asserted() {
+fn asserts_only_listed_rules() {
     let case = params("monday", 7, "test { rules = { is_open_hours = false } }");
     assert!(run(&[("policy.sentinel", POLICY), ("test/policy/a.hcl", &case)]).passed());
 }
 
 #[test]
-fn a_rule_that_was_not_evaluated_fails_its_assertion() {
+fn unevaluated_rule_fails_assertion() {
     let case = params("monday", 7, "test { rules = { main = false, is_weekday = true } }");
     let report = run(&[("policy.sentinel", POLICY), ("test/policy/a.hcl", &case)]);
     assert!(!report.passed());
@@ -127,7 +127,7 @@ fn a_rule_that_was_not_evaluated_fails_its_assertion() {
 }
 
 #[test]
-fn values_of_rules_can_be_asserted() {
+fn asserts_non_boolean_rule_values() {
     let policy = "param l\nbig = rule { filter l as x { x > 1 } }\nmain = rule { big }";
     let good = "param \"l\" { value = [1, 2, 3] }\ntest { rules = { main = [2, 3], big = [2, 3] } }";
     let bad = "param \"l\" { value = [1, 2, 3] }\ntest { rules = { main = [3] } }";
@@ -136,7 +136,7 @@ fn values_of_rules_can_be_asserted() {
 }
 
 #[test]
-fn a_main_that_is_no_rule_can_be_asserted() {
+fn asserts_non_rule_main() {
     assert!(
         run(&[("p.sentinel", "main = 1 > 2"), ("test/p/a.hcl", "test { rules = { main = false } }")])
             .passed()
@@ -144,7 +144,7 @@ fn a_main_that_is_no_rule_can_be_asserted() {
 }
 
 #[test]
-fn an_undefined_main_is_not_false() {
+fn undefined_main_is_not_false() {
     let report = run(&[
         ("p.sentinel", "m = {}\nmain = rule { m.x }"),
         ("test/p/a.hcl", "test { rules = { main = false } }"),
@@ -155,7 +155,7 @@ fn an_undefined_main_is_not_false() {
 }
 
 #[test]
-fn a_runtime_error_fails_the_case_whatever_it_asserts() {
+fn runtime_error_overrides_assertions() {
     let report = run(&[
         ("p.sentinel", "main = rule { 1 / 0 is 1 }"),
         ("test/p/a.hcl", "test { rules = { main = false } }"),
@@ -165,20 +165,20 @@ fn a_runtime_error_fails_the_case_whatever_it_asserts() {
 }
 
 #[test]
-fn a_policy_that_cannot_be_parsed_is_an_error() {
+fn policy_syntax_error_is_reported() {
     let report = run(&[("p.sentinel", "main = "), ("test/p/a.hcl", "")]);
     assert_eq!(report.policies[0].status(), Status::Error);
     assert!(report.text(false).contains("--> p.sentinel:1:8"), "{}", report.text(false));
 }
 
 #[test]
-fn a_case_that_cannot_be_read_is_an_error() {
+fn invalid_case_file_is_error() {
     let report = run(&[("p.sentinel", "main = true"), ("test/p/a.hcl", "param {")]);
     assert_eq!(report.policies[0].cases[0].status, Status::Error);
 }
 
 #[test]
-fn a_policy_without_cases_is_unknown_and_does_not_fail() {
+fn policy_without_cases_does_not_fail() {
     let report = run(&[("p.sentinel", "main = true")]);
     assert_eq!(report.policies[0].status(), Status::None);
     assert!(report.passed());
@@ -186,7 +186,7 @@ fn a_policy_without_cases_is_unknown_and_does_not_fail() {
 }
 
 #[test]
-fn paths_are_relative_to_the_case() {
+fn paths_are_relative_to_case_file() {
     let files = [
         (
             "policies/p.sentinel",
@@ -206,7 +206,7 @@ fn paths_are_relative_to_the_case() {
 }
 
 #[test]
-fn a_path_out_of_the_root_is_refused() {
+fn rejects_path_outside_root() {
     let files = [
         ("p.sentinel", "import \"m\"\nmain = true"),
         ("test/p/a.hcl", "module \"m\" { source = \"../../../m.sentinel\" }"),
@@ -215,14 +215,14 @@ fn a_path_out_of_the_root_is_refused() {
 }
 
 #[test]
-fn a_module_that_is_missing_fails_the_cases_that_need_it_only() {
+fn missing_module_fails_only_importers() {
     let case = "module \"m\" { source = \"gone.sentinel\" }";
     assert!(!run(&[("p.sentinel", "import \"m\"\nmain = true"), ("test/p/a.hcl", case)]).passed());
     assert!(run(&[("p.sentinel", "main = true"), ("test/p/a.hcl", case)]).passed());
 }
 
 #[test]
-fn what_is_missing_is_told_with_the_place_that_names_it() {
+fn missing_source_reports_config_location() {
     let policy = ("p.sentinel", "import \"m\"\nmain = true");
     for case in [
         "module \"m\" {\n  source = \"gone.sentinel\"\n}",
@@ -235,7 +235,7 @@ fn what_is_missing_is_told_with_the_place_that_names_it() {
 }
 
 #[test]
-fn old_json_cases_run() {
+fn legacy_json_cases_run() {
     let case = "{\"mock\": {\"m\": {\"x\": 1}}, \"test\": {\"main\": true}}";
     let report = run(&[("p.sentinel", "import \"m\"\nmain = rule { m.x is 1 }"), ("test/p/a.json", case)]);
     assert!(report.passed(), "{}", report.text(false));
@@ -243,7 +243,7 @@ fn old_json_cases_run() {
 }
 
 #[test]
-fn a_pattern_chooses_policies_and_cases() {
+fn run_pattern_filters_policies_and_cases() {
     let files = [
         ("ab.sentinel", "main = true"),
         ("test/ab/one.hcl", ""),
@@ -270,7 +270,7 @@ fn a_pattern_chooses_policies_and_cases() {
 }
 
 #[test]
-fn a_single_policy_can_be_tested() {
+fn tests_single_policy() {
     let files = [
         ("a.sentinel", "main = true"),
         ("test/a/x.hcl", ""),
@@ -284,7 +284,7 @@ fn a_single_policy_can_be_tested() {
 }
 
 #[test]
-fn the_report_as_json_has_the_reference_form() {
+fn json_report_matches_sentinel_cli() {
     let bad = params("monday", 7, "");
     let report = run(&[("policy.sentinel", POLICY), ("test/policy/bad.hcl", &bad)]);
     let json = report.json();
@@ -305,13 +305,13 @@ fn the_report_as_json_has_the_reference_form() {
 }
 
 #[test]
-fn prints_are_shown_with_a_failing_case() {
+fn failing_case_shows_print_output() {
     let report = run(&[("p.sentinel", "print(\"hello\")\nmain = rule { false }"), ("test/p/a.hcl", "")]);
     assert!(report.text(false).contains("logs:\n      hello\n"), "{}", report.text(false));
 }
 
 #[test]
-fn a_policy_that_is_named_twice_is_tested_once() {
+fn duplicate_policy_path_runs_once() {
     let files = MemFiles::new(&[("p.sentinel", "main = true"), ("test/p/a.hcl", "")]);
     let paths = [String::new(), "p.sentinel".to_owned()];
     let report = run_tests(&files, &paths, &TestOptions::default(), &host()).unwrap();
@@ -319,15 +319,15 @@ fn a_policy_that_is_named_twice_is_tested_once() {
 }
 
 #[test]
-fn a_pattern_that_is_none_is_refused_in_one_line() {
+fn invalid_pattern_has_one_line_error() {
     let options = TestOptions { run: Some("(".into()), ..TestOptions::default() };
     let error = run_tests(&MemFiles::new(&[]), &[String::new()], &options, &host()).unwrap_err();
     assert_eq!(error.message(), "`(` is not a regular expression: unclosed group");
 }
 
-/// In a source `::` makes a URL of it, and behind `?` is a sum.
+/// In a source, `::` marks a URL and `?` starts a checksum. Directory names must not be parsed that way.
 #[test]
-fn a_folder_may_have_any_name() {
+fn directory_names_allow_url_characters() {
     for folder in ["a::b", "q?x", "u:/x"] {
         let at = |name: &str| format!("{folder}/{name}");
         let files = MemFiles::new(&[

@@ -1,4 +1,4 @@
-//! The stack: no policy overflows it, on a thread as small as threads usually are.
+//! Policies cannot overflow a default-sized thread stack.
 
 use sentinel::{ErrorKind, Evaluation, Evaluator, Limit, Limits, Outcome, Secrets, compile};
 
@@ -9,7 +9,7 @@ fn on_small_stack(source: String, limits: Limits) -> Evaluation {
     let run = move || {
         let unit = compile("p.sentinel", source).unwrap();
         let result = Evaluator::new().limits(limits).host(&host()).evaluate(&unit);
-        // what is made of a result looks into its values too
+        // Masking and rendering also recurse into values.
         let result = result.masked(&Secrets::new(["hidden text".to_owned()]));
         assert!(!result.text().is_empty());
         assert!(!result.json().is_null());
@@ -18,8 +18,8 @@ fn on_small_stack(source: String, limits: Limits) -> Evaluation {
     std::thread::Builder::new().stack_size(2 << 20).spawn(run).unwrap().join().unwrap()
 }
 
-/// A recursion that, at its end, does something with values that are nested as deep as they may be. The
-/// depths are so close to each other that one of them leaves hardly any stack.
+/// Generates a policy that processes deeply nested values at many call depths, so that one of them runs with almost no
+/// stack left.
 fn at_all_depths(setup: &str, last: &str) -> String {
     format!(
         "import \"json\"\nimport \"strings\"\nimport \"collection\"\nimport \"collection/maps\" as maps\n\
@@ -31,7 +31,7 @@ fn at_all_depths(setup: &str, last: &str) -> String {
 }
 
 #[test]
-fn values_are_looked_into_with_enough_stack_at_any_depth_of_calls() {
+fn deep_values_never_overflow_stack() {
     let brackets = "json.unmarshal(text) is not empty";
     for (setup, last) in [
         ("", "a is b"),
@@ -55,14 +55,14 @@ fn values_are_looked_into_with_enough_stack_at_any_depth_of_calls() {
 }
 
 #[test]
-fn a_result_that_is_nested_as_deep_as_it_may_be_is_shown() {
+fn renders_deeply_nested_result() {
     let source = "a = [\"hidden text\"]\nfor range(480) as _ { a = [a] }\nr = rule { a }\nmain = rule { r }";
     assert!(matches!(on_small_stack(source.to_owned(), Limits::default()).outcome, Outcome::Failed(_)));
 }
 
-/// Expressions that are nested in each call of a deep recursion need stack, which is memory.
+/// Nested expressions in a deep recursion need extra stack segments.
 #[test]
-fn the_stack_of_deep_calls_counts_as_memory() {
+fn stack_growth_counts_toward_memory_limit() {
     let nested = "not ".repeat(200);
     let source =
         format!("func at(n) {{ if n is 0 {{ return true }}\n\treturn {nested} at(n - 1) }}\nmain = at(1900)");

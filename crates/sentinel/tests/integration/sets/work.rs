@@ -1,4 +1,4 @@
-//! What a policy has the evaluator do counts by its size, before it is done.
+//! Operations are charged in proportion to their size, before they run.
 
 use std::time::Duration;
 
@@ -19,10 +19,9 @@ fn kind_of(source: &str, limits: Limits, params: &[(&str, Data)]) -> Option<Erro
     }
 }
 
-/// Each of these looks at all of a large argument, and is done so often that the policy could not come to
-/// its end in time if that took one step.
+/// Each expression scans a large argument repeatedly, so the policy would time out if a scan cost only one step.
 #[test]
-fn a_look_at_something_large_takes_steps_by_its_size() {
+fn step_cost_scales_with_input_size() {
     let text = "a".repeat(1 << 18);
     let list: Vec<Data> = (0..20_000).map(Data::Int).collect();
     let entries = |value: i64| {
@@ -103,7 +102,7 @@ fn a_look_at_something_large_takes_steps_by_its_size() {
         "1\nappend(view(), 1)",
         "1\ndelete(entries(), \"00001\")",
     ] {
-        // what is made is let go again, and the memory is not what this is about
+        // Results are dropped, and memory is not under test.
         let source = format!(
             "import \"strings\"\nimport \"json\"\nimport \"base64\"\nimport \"http\"\nimport \"collection\"\n\
              import \"collection/maps\" as maps\nimport \"collection/lists\" as lists\nparam t\nparam u\nparam bad\n\
@@ -120,13 +119,13 @@ fn a_look_at_something_large_takes_steps_by_its_size() {
     }
 }
 
-/// `s` doubled so many times.
+/// Generates code that sets `name` to `seed` and doubles it `times` times.
 fn doubled(name: &str, seed: &str, times: u32) -> String {
     format!("{name} = {seed}\nfor range({times}) as _ {{ {name} += {name} }}\n")
 }
 
 #[test]
-fn a_search_in_bytes_that_are_no_text_is_linear() {
+fn non_utf8_search_is_linear() {
     let source = doubled("a", "\"a\"", 18)
         + "main = (\"\\xff\" + a + a) contains (\"\\xfe\" + a + \"b\") or (a + \"\\xff\") contains (a + \"\\xfe\")";
     let limits = Limits::default().with_time(Duration::from_secs(10));
@@ -134,7 +133,7 @@ fn a_search_in_bytes_that_are_no_text_is_linear() {
 }
 
 #[test]
-fn a_text_of_many_parts_is_split_in_one_pass() {
+fn split_is_linear() {
     let source = format!(
         "import \"strings\"\n{}main = length(strings.split(s, \",\")) is 262145",
         doubled("s", "\"a,\"", 18)
@@ -144,7 +143,7 @@ fn a_text_of_many_parts_is_split_in_one_pass() {
 }
 
 #[test]
-fn a_large_set_of_characters_to_trim_is_looked_at_once() {
+fn trim_with_large_cutset_is_linear() {
     let source = format!(
         "import \"strings\"\n{}main = strings.trim_left(s, s + \"b\") is empty",
         doubled("s", "\"a\"", 18)
@@ -153,10 +152,10 @@ fn a_large_set_of_characters_to_trim_is_looked_at_once() {
     assert!(run(&source, limits, &[]).outcome.passed());
 }
 
-/// A pattern whose states cannot be known in advance: a search for it can take as much for each byte as
-/// the pattern has states. It ends in time, wherever it is then.
+/// This pattern has too many DFA states to cache, so each byte can cost as much as the NFA's size. Limits must
+/// interrupt the search.
 #[test]
-fn a_search_for_a_large_pattern_ends_in_time() {
+fn expensive_regex_search_hits_limit() {
     let mut random = 1_u32;
     let text: String = (0..1 << 20)
         .map(|_| {
@@ -173,15 +172,15 @@ fn a_search_for_a_large_pattern_ends_in_time() {
 }
 
 #[test]
-fn a_pattern_is_of_a_size_that_can_be_read() {
+fn rejects_oversized_pattern() {
     let source = doubled("p", "\"a.\"", 18) + "main = \"a\" matches p";
     let Outcome::Errored(error) = run(&source, Limits::default(), &[]).outcome else { panic!("it passed") };
     assert_eq!(error.message(), "a pattern has at most 65536 bytes, and this one has 524288");
 }
 
-/// What these keep is of many small pieces, or is a copy that a write made.
+/// These cases retain many small allocations, or copy-on-write copies.
 #[test]
-fn what_is_kept_counts_as_memory_however_it_is_made() {
+fn retained_values_count_toward_memory_limit() {
     let limits = Limits::default().with_memory(4 << 20);
     let list = "1, ".repeat(1_000);
     let map: String = (0..1_000).map(|at| format!("{at}: 1, ")).collect();
@@ -205,7 +204,7 @@ fn what_is_kept_counts_as_memory_however_it_is_made() {
 }
 
 #[test]
-fn a_rule_that_is_evaluated_again_and_again_is_in_the_trace_once() {
+fn repeated_rule_is_traced_once() {
     let source = "f = func(x) {\n// what it is for\nr = rule { x }\nreturn r }\nfor range(1000) as i { f(i) }\nmain = true";
     let trace = run(source, Limits::default(), &[]).trace;
     assert_eq!(trace.rules.len(), 1);
@@ -214,7 +213,7 @@ fn a_rule_that_is_evaluated_again_and_again_is_in_the_trace_once() {
 }
 
 #[test]
-fn the_log_of_a_policy_has_an_end() {
+fn log_size_is_bounded() {
     let rules: String = (0..200).map(|at| format!("r{at} = rule {{ s }}\n")).collect();
     let used: String = (0..200).map(|at| format!("r{at} is s and ")).collect();
     for main in [format!("{used}true"), "map range(200) as _ { s }".into()] {
@@ -226,7 +225,7 @@ fn the_log_of_a_policy_has_an_end() {
 }
 
 #[test]
-fn an_error_does_not_repeat_all_of_what_was_given() {
+fn errors_truncate_large_arguments() {
     let text = Data::from("x".repeat(1 << 20));
     for expression in [
         "decimal.new(t)",
@@ -252,9 +251,9 @@ fn an_error_does_not_repeat_all_of_what_was_given() {
     }
 }
 
-/// The distance of two names takes the product of their lengths.
+/// Edit distance takes quadratic time.
 #[test]
-fn a_long_name_is_not_compared_with_others() {
+fn long_names_skip_suggestions() {
     let long = "x".repeat(1 << 20);
     for source in [format!("{long} = 1\nmain = {long}y"), format!("{long} = 1\nmain = xy")] {
         let Outcome::Errored(error) = run(&source, Limits::default(), &[]).outcome else {

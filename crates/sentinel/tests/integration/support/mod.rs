@@ -1,4 +1,4 @@
-//! What the specification tests share: a source and what it comes to.
+//! Helpers for evaluating Sentinel snippets in tests.
 
 use std::collections::HashMap;
 
@@ -26,8 +26,7 @@ pub(crate) fn run_in(
     Ok(Evaluator::new().environment(environment.clone()).params(params).host(&host()).evaluate(&unit))
 }
 
-/// The text of what a source comes to. A source is an expression, or a program, ` ;; `, and an
-/// expression. Errors are `error: …`.
+/// Evaluates `expression` or `program ;; expression`, and formats the result. Errors become `error: …`.
 pub(crate) fn result(source: &str) -> String {
     result_in(source, &Environment::default())
 }
@@ -48,7 +47,7 @@ pub(crate) fn result_in(source: &str, environment: &Environment) -> String {
     }
 }
 
-/// Checks a source. An expectation that starts with `error:` is a part of the error's message.
+/// Asserts a snippet's result. An expectation of the form `error: …` matches a substring of the error message.
 pub(crate) fn check(source: &str, expected: &str) {
     check_in(source, expected, &Environment::default());
 }
@@ -64,7 +63,7 @@ pub(crate) fn check_in(source: &str, expected: &str, environment: &Environment) 
     }
 }
 
-/// Specification tests: a name, a source, what it comes to.
+/// Defines tests of the form `name: source => expected;`.
 #[macro_export]
 macro_rules! spec {
     ($($(#[$meta:meta])* $name:ident: $source:expr => $expected:expr;)+) => {

@@ -39,7 +39,7 @@ fn state(expr: &str, expected: &str) {
 }
 
 #[test]
-fn the_plan_has_its_version_and_variables() {
+fn tfplan_exposes_version_and_variables() {
     plan("tfplan.terraform_version", "\"1.11.4\"");
     plan("tfplan.variables.name", "{\"name\": \"name\", \"value\": \"web\"}");
 }
@@ -54,7 +54,7 @@ fn changes_are_keyed_by_address_and_deposed_key() {
 }
 
 #[test]
-fn a_change_has_exactly_these_members() {
+fn resource_change_fields() {
     plan(
         "keys(tfplan.resource_changes[\"t_server.web[0]\"])",
         "[\"address\", \"change\", \"deposed\", \"index\", \"mode\", \"module_address\", \"name\", \"provider_name\", \"type\"]",
@@ -66,7 +66,7 @@ fn a_change_has_exactly_these_members() {
 }
 
 #[test]
-fn absent_members_of_a_change_have_defaults() {
+fn missing_change_fields_have_defaults() {
     plan("r = tfplan.resource_changes[\"t_server.gone\"]", "error: expected");
     check_in(
         "import \"tfplan/v2\" as tfplan\nr = tfplan.resource_changes[\"t_server.gone\"] ;; [r.module_address, r.index, r.deposed, r.change.after]",
@@ -76,12 +76,12 @@ fn absent_members_of_a_change_have_defaults() {
 }
 
 #[test]
-fn actions_keep_their_order() {
+fn actions_preserve_order() {
     plan("tfplan.resource_changes[\"t_server.web[0]\"].change.actions", "[\"delete\", \"create\"]");
 }
 
 #[test]
-fn what_is_unknown_is_undefined_after_the_change() {
+fn unknown_values_are_undefined() {
     plan("tfplan.resource_changes[\"t_server.web[0]\"].change.after.id", "undefined");
     plan("tfplan.output_changes.later.change.after", "undefined");
     plan("tfplan.output_changes.known.change.after", "\"x\"");
@@ -92,7 +92,7 @@ fn what_is_unknown_is_undefined_after_the_change() {
 }
 
 #[test]
-fn planned_resources_have_the_shape_of_the_state() {
+fn planned_resources_match_state_structure() {
     plan(
         "keys(tfplan.planned_values.resources)",
         "[\"module.net[\\\"eu.west\\\"].t_net.main\", \"t_image.base\", \"t_server.web[0]\"]",
@@ -109,7 +109,7 @@ fn planned_resources_have_the_shape_of_the_state() {
 }
 
 #[test]
-fn a_data_source_has_no_prefix_in_the_state_but_in_the_configuration() {
+fn data_prefix_appears_only_in_tfconfig() {
     plan("tfplan.planned_values.resources[\"t_image.base\"].mode", "\"data\"");
     state("tfstate.resources[\"t_image.base\"].address", "\"t_image.base\"");
     config("tfconfig.resources[\"data.t_image.base\"].mode", "\"data\"");
@@ -125,12 +125,12 @@ fn indexes_are_ints_and_strings() {
 }
 
 #[test]
-fn drift_is_empty_when_there_is_none() {
+fn drift_defaults_to_empty() {
     plan("tfplan.resource_drift", "{}");
 }
 
 #[test]
-fn the_whole_plan_is_there() {
+fn raw_exposes_full_plan() {
     plan("tfplan.raw.format_version", "\"1.2\"");
 }
 
@@ -143,9 +143,9 @@ pub(crate) fn environment_of(plan: &str) -> Environment {
     environment
 }
 
-/// The reference has one key for both. A policy that counts resources must see each of them.
+/// HashiCorp's implementation uses one key for both, but a policy that counts resources must see each.
 #[test]
-fn a_data_source_does_not_hide_the_resource_of_its_type_and_name() {
+fn data_source_does_not_shadow_managed_resource() {
     let managed = |address: &str| format!(r#"{{"address": "{address}", "mode": "managed"}}"#);
     let read = |address: &str| format!(r#"{{"address": "{address}", "mode": "data"}}"#);
     let inner = [read("module.m.data.t.x"), managed("module.m.t.x"), read("module.m.data.t.y")].join(",");
@@ -172,7 +172,7 @@ fn a_data_source_does_not_hide_the_resource_of_its_type_and_name() {
 }
 
 #[test]
-fn the_state_is_that_before_the_plan() {
+fn tfstate_uses_prior_state() {
     state("tfstate.terraform_version", "\"1.10.0\"");
     state("tfstate.resources[\"t_server.web[0]\"].values.size", "\"small\"");
     state(
@@ -182,7 +182,7 @@ fn the_state_is_that_before_the_plan() {
 }
 
 #[test]
-fn resources_of_the_configuration() {
+fn tfconfig_resources() {
     config(
         "keys(tfconfig.resources)",
         "[\"data.t_image.base\", \"module.net.module.deep.t_net.inner\", \"module.net.t_net.main\", \"t_server.web\"]",
@@ -197,7 +197,7 @@ fn resources_of_the_configuration() {
 }
 
 #[test]
-fn an_expression_that_is_no_constant_and_refers_to_nothing_is_null() {
+fn expression_without_constant_or_references_is_null() {
     config("tfconfig.resources[\"t_server.web\"].config.call", "{\"constant_value\": null}");
     let environment = environment_of(
         r#"{"configuration": {"root_module": {"resources": [{"address": "t.a", "expressions": {
@@ -211,7 +211,7 @@ fn an_expression_that_is_no_constant_and_refers_to_nothing_is_null() {
 }
 
 #[test]
-fn providers_of_resources_in_modules_name_the_module() {
+fn provider_key_includes_module_address() {
     config("tfconfig.resources[\"t_server.web\"].provider_config_key", "\"t\"");
     config("tfconfig.resources[\"module.net.t_net.main\"].provider_config_key", "\"module.net:t\"");
     config(
@@ -221,7 +221,7 @@ fn providers_of_resources_in_modules_name_the_module() {
 }
 
 #[test]
-fn providers_of_the_configuration() {
+fn tfconfig_providers() {
     config("keys(tfconfig.providers)", "[\"module.net:t\", \"t\", \"t.west\"]");
     config(
         "tfconfig.providers[\"t.west\"]",
@@ -239,7 +239,7 @@ fn provisioners_are_keyed_by_resource_and_index() {
 }
 
 #[test]
-fn provisioners_of_a_resource_have_the_data_of_the_collection() {
+fn resource_provisioners_match_top_level_collection() {
     config(
         "[tfconfig.provisioners[\"t_server.web:0\"], tfconfig.provisioners[\"t_server.web:1\"]] is tfconfig.resources[\"t_server.web\"].provisioners",
         "true",
@@ -266,7 +266,7 @@ fn variables_outputs_and_module_calls() {
 }
 
 #[test]
-fn strip_index_leads_from_a_change_to_its_configuration() {
+fn strip_index_returns_config_address() {
     config(
         "tfconfig.strip_index(\"module.net[\\\"eu.west\\\"].t_net.main[0]\")",
         "\"module.net.t_net.main\"",
@@ -276,7 +276,7 @@ fn strip_index_leads_from_a_change_to_its_configuration() {
 }
 
 #[test]
-fn a_plan_without_anything_makes_empty_imports() {
+fn empty_plan_yields_empty_imports() {
     let mut environment = Environment::default();
     for (name, import) in imports(&Documents { plan: Data::map::<&str>([]), schemas: None, run: None }) {
         environment.set_import(name, import);
@@ -299,7 +299,7 @@ fn a_plan_without_anything_makes_empty_imports() {
 }
 
 #[test]
-fn a_run_has_its_members_and_no_others() {
+fn tfrun_exposes_only_known_fields() {
     let run = tfrun(&documents().run.unwrap());
     assert!(run.get("extra").is_none());
     assert_eq!(run.get("target_addrs"), Some(&Data::Null));
@@ -319,7 +319,7 @@ fn a_run_has_its_members_and_no_others() {
 }
 
 #[test]
-fn costs_are_there_when_there_is_an_estimate() {
+fn tfrun_includes_cost_estimate() {
     let run: Data = serde_json::from_str("{\"cost_estimate\": {\"prior_monthly_cost\": \"1.0\", \"proposed_monthly_cost\": \"2.0\", \"delta_monthly_cost\": \"1.0\"}}").unwrap();
     assert_eq!(
         tfrun(&run).get("cost_estimate").unwrap().get("delta_monthly_cost").unwrap().as_str(),
@@ -328,7 +328,7 @@ fn costs_are_there_when_there_is_an_estimate() {
 }
 
 #[test]
-fn the_sensitive_values_of_a_plan_are_found() {
+fn collects_sensitive_plan_values() {
     let mut found = secrets(&documents().plan);
     found.sort();
     found.dedup();
@@ -336,7 +336,7 @@ fn the_sensitive_values_of_a_plan_are_found() {
 }
 
 #[test]
-fn sensitive_values_of_actions_and_deferred_changes_are_found() {
+fn collects_secrets_from_actions_and_deferred_changes() {
     let plan = serde_json::from_str(
         r#"{
             "action_invocations": [
@@ -357,9 +357,9 @@ fn sensitive_values_of_actions_and_deferred_changes_are_found() {
     assert_eq!(found, ["of-a-later-action", "of-after", "of-an-action", "of-before"]);
 }
 
-/// Plans have no values of these: the configuration is where they are.
+/// These values appear only in the plan's `configuration`.
 #[test]
-fn sensitive_constants_of_every_module_are_found() {
+fn collects_sensitive_constants_from_all_modules() {
     let plan = serde_json::from_str(
         r#"{"configuration": {"root_module": {
             "variables": {"a": {"sensitive": true, "default": "of-the-root"}, "b": {"default": "shown"}},
@@ -379,7 +379,7 @@ fn sensitive_constants_of_every_module_are_found() {
 }
 
 #[test]
-fn numbers_are_those_that_the_plan_has() {
+fn floats_parse_without_precision_loss() {
     for number in [
         "0.30000000000000004",
         "100.78399658203125",

@@ -25,9 +25,9 @@ fn mocked(documents: &Documents) -> Environment {
     mocked
 }
 
-/// What the imports give and what the written mocks give must be the same to every policy.
+/// Policies must not be able to distinguish generated mocks from the real imports.
 #[test]
-fn mocks_say_what_the_imports_say() {
+fn mocks_match_imports() {
     let plain = Documents { plan: without_secrets(&documents().plan), ..documents() };
     let mut real = Environment::default();
     for (name, import) in imports(&plain) {
@@ -54,9 +54,9 @@ fn mocks_say_what_the_imports_say() {
     }
 }
 
-/// A key in an address may hold whatever a string may, quotes and brackets included.
+/// An instance key can be any string, including quotes and brackets.
 #[test]
-fn mocks_strip_indexes_as_the_import_does() {
+fn mock_strip_index_matches_import() {
     let mocked = mocked(&documents());
     for (address, expected) in [
         (r#"module.a[0].t.b["k"]"#, "module.a.t.b"),
@@ -73,9 +73,9 @@ fn mocks_strip_indexes_as_the_import_does() {
     }
 }
 
-/// Who has a plan alone may yet have policies that look at the name of the workspace.
+/// Policies may read the workspace name even when only a plan is available.
 #[test]
-fn a_plan_tells_of_a_run_with_a_refresh_in_some_workspace() {
+fn inferred_run_has_defaults() {
     let plan = documents().plan;
     let run = Some(sentinel::terraform::run_of_plan(&plan));
     check_in(
@@ -90,7 +90,7 @@ fn without_secrets(plan: &Data) -> Data {
 }
 
 #[test]
-fn mocks_have_a_configuration_and_no_secrets() {
+fn mocks_include_config_and_omit_secrets() {
     let files = mocks(&documents()).files;
     let config = &files.iter().find(|(name, _)| name == "sentinel.hcl").unwrap().1;
     assert!(

@@ -1,4 +1,4 @@
-//! The old imports `tfplan`, `tfconfig`, `tfstate`.
+//! The legacy `tfplan`, `tfconfig` and `tfstate` imports.
 
 use sentinel::Environment;
 use sentinel::terraform::{Documents, imports};
@@ -11,7 +11,7 @@ fn check(import: &str, expr: &str, expected: &str) {
 }
 
 #[test]
-fn resources_are_found_by_type_name_and_number() {
+fn resources_keyed_by_type_name_and_index() {
     check("tfplan", "keys(t.resources)", "[\"t_server\"]");
     check("tfplan", "keys(t.resources.t_server)", "[\"gone\", \"web\"]");
     check("tfplan", "[keys(t.resources.t_server.web), keys(t.resources.t_server.gone)]", "[[0], [0]]");
@@ -19,7 +19,7 @@ fn resources_are_found_by_type_name_and_number() {
 }
 
 #[test]
-fn what_changes_is_there_with_all_its_attributes_and_what_stays_is_not() {
+fn includes_only_changed_resources() {
     let change = |address: &str, index: &str, module: &str, action: &str| {
         format!(
             r#"{{"address": "{address}", "module_address": "{module}", "mode": "managed", "type": "t", "name": "{address}",
@@ -48,7 +48,7 @@ fn what_changes_is_there_with_all_its_attributes_and_what_stays_is_not() {
 }
 
 #[test]
-fn modules_have_their_own_resources() {
+fn resources_are_scoped_by_module() {
     check("tfplan", "t.module_paths", "[[], [\"net[\\\"eu.west\\\"]\"]]");
     check("tfplan", "keys(t.module([\"net[\\\"eu.west\\\"]\"]).resources)", "[\"t_net\"]");
     check("tfplan", "t.module([\"nowhere\"])", "null");
@@ -57,7 +57,7 @@ fn modules_have_their_own_resources() {
 }
 
 #[test]
-fn applied_is_what_will_be() {
+fn applied_holds_planned_values() {
     check(
         "tfplan",
         "t.resources.t_server.web[0].applied",
@@ -77,7 +77,7 @@ fn destroy_and_requires_new() {
 }
 
 #[test]
-fn a_diff_is_flat_and_all_text() {
+fn diff_is_flatmap_of_strings() {
     check(
         "tfplan",
         "t.resources.t_server.web[0].diff.size",
@@ -90,7 +90,7 @@ fn a_diff_is_flat_and_all_text() {
     );
     check("tfplan", "t.resources.t_server.web[0].diff[\"tags.env\"].new", "\"dev\"");
     check("tfplan", "t.resources.t_server.web[0].diff[\"disks.#\"].new", "\"1\"");
-    // an element that is known in parts only is told as a whole
+    // A partially unknown element is reported as computed.
     check("tfplan", "t.resources.t_server.web[0].diff[\"disks.0.%\"].computed", "true");
     check(
         "tfplan",
@@ -109,9 +109,9 @@ fn a_diff_is_flat_and_all_text() {
     );
 }
 
-/// Without a schema it cannot be told whether an unknown attribute is a scalar, a list or a map.
+/// Without a schema, an unknown attribute could be a scalar, list or map.
 #[test]
-fn an_unknown_attribute_is_computed_however_it_is_asked_for() {
+fn unknown_attribute_is_computed_for_all_shapes() {
     check(
         "tfplan",
         "[t.resources.t_server.web[0].diff.id.computed, t.resources.t_server.web[0].diff[\"id.#\"].computed, t.resources.t_server.web[0].diff[\"id.%\"].computed]",
@@ -120,7 +120,7 @@ fn an_unknown_attribute_is_computed_however_it_is_asked_for() {
 }
 
 #[test]
-fn a_schema_tells_what_an_unknown_attribute_is() {
+fn schema_determines_unknown_attribute_shape() {
     let schemas = serde_json::from_str(
         r#"{"provider_schemas": {"registry.terraform.io/acme/t": {"resource_schemas": {
             "t_server": {"block": {"attributes": {"id": {"type": "string"}}}},
@@ -144,7 +144,7 @@ fn a_schema_tells_what_an_unknown_attribute_is() {
 }
 
 #[test]
-fn variables_that_are_no_collections_are_text() {
+fn scalar_variables_are_strings() {
     check(
         "tfplan",
         "[t.variables.name, t.variables.count, t.variables.tags]",
@@ -153,7 +153,7 @@ fn variables_that_are_no_collections_are_text() {
 }
 
 #[test]
-fn a_plan_leads_to_its_configuration_and_state() {
+fn tfplan_exposes_config_and_state() {
     check("tfplan", "t.config.resources.t_server.web.config.size", "\"big\"");
     check("tfplan", "t.state.resources.t_server.web[0].id", "\"i-1\"");
 }
@@ -179,7 +179,7 @@ fn configuration_has_constants_and_references() {
 }
 
 #[test]
-fn configuration_of_modules_providers_outputs_and_variables() {
+fn tfconfig_modules_providers_outputs_and_variables() {
     check("tfconfig", "t.module_paths", "[[], [\"net\"], [\"net\", \"deep\"]]");
     check(
         "tfconfig",
@@ -201,7 +201,7 @@ fn configuration_of_modules_providers_outputs_and_variables() {
 }
 
 #[test]
-fn the_state_has_attributes_and_outputs() {
+fn tfstate_attributes_and_outputs() {
     check(
         "tfstate",
         "t.resources.t_server.web[0]",
@@ -217,7 +217,7 @@ fn the_state_has_attributes_and_outputs() {
 }
 
 #[test]
-fn configuration_and_state_of_a_plan_have_their_modules() {
+fn nested_imports_support_module_function() {
     for member in ["config", "state"] {
         for path in
             ["[]", "[\"net\", \"deep\"]", "[\"net[\\\"eu.west\\\"]\"]", "[\"nowhere\"]", "[1]", "undefined"]
@@ -239,9 +239,9 @@ fn check_plan(plan: &str, expr: &str, expected: &str) {
     check_in(expr, expected, &super::derived::environment_of(plan));
 }
 
-/// The import has no place for what is left of an object that was replaced.
+/// The legacy import cannot represent deposed objects.
 #[test]
-fn a_deposed_object_does_not_hide_the_current_one() {
+fn deposed_object_does_not_shadow_current() {
     let current =
         r#"{"address": "t.a", "mode": "managed", "type": "t", "name": "a", "values": {"id": "current"}}"#;
     let deposed = r#"{"address": "t.a", "mode": "managed", "type": "t", "name": "a", "deposed_key": "ab12", "values": {"id": "old"}}"#;
@@ -262,7 +262,7 @@ fn a_deposed_object_does_not_hide_the_current_one() {
 }
 
 #[test]
-fn what_is_not_known_yet_is_undefined_in_applied() {
+fn unknown_applied_values_are_undefined() {
     let plan = r#"{"resource_changes": [{"address": "t.a", "mode": "managed", "type": "t", "name": "a", "change": {
         "actions": ["create"], "before": null,
         "after": {"list": ["x", null, null], "blocks": [{"a": null}, {}]},
@@ -275,9 +275,9 @@ fn what_is_not_known_yet_is_undefined_in_applied() {
     );
 }
 
-/// What an attribute has is not a list of names: that tells a block from an expression.
+/// Only an expression's `references` is a list of strings, which distinguishes it from a block.
 #[test]
-fn a_block_may_have_an_attribute_called_references() {
+fn block_attribute_named_references() {
     let plan = r#"{"configuration": {"root_module": {"resources": [{"mode": "managed", "type": "t", "name": "a", "expressions": {
         "block": {"references": {"constant_value": "x"}}, "given": {"references": ["var.x"]}
     }}]}}}"#;

@@ -1,4 +1,4 @@
-//! A plan of the real terraform.
+//! Tests against a plan from the real Terraform binary.
 
 use std::process::Command;
 
@@ -57,7 +57,7 @@ fn plan() -> Data {
 }
 
 #[test]
-fn policies_see_a_plan_of_the_real_terraform() {
+fn evaluates_real_terraform_plan() {
     let plan = plan();
     let mut environment = Environment::default();
     for (name, import) in imports(&Documents { plan: plan.clone(), schemas: None, run: None }) {

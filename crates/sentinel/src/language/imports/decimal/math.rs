@@ -6,7 +6,7 @@ use num_traits::{One, Signed, ToPrimitive, Zero};
 
 use super::number::{Number, PRECISION, adjusted, finite, is_integer, is_odd, round};
 
-/// Digits that intermediate results have.
+/// The precision of intermediate results.
 const WORKING: u64 = PRECISION + 20;
 
 /// ln 10.
@@ -36,13 +36,13 @@ impl Number {
             (Number::Finite(a), Number::Finite(b)) => {
                 if a.is_zero() || b.is_zero() {
                     let (zero, sum) = if a.is_zero() { (a, b) } else { (b, a) };
-                    // a sum has the decimals of both, as far as there are digits for them
+                    // The sum takes the larger scale, up to the precision limit.
                     let own = sum.fractional_digit_count();
                     let most = own + PRECISION as i64 - sum.digits() as i64;
                     let scale = zero.fractional_digit_count().min(most);
                     return finite(if scale > own { sum.with_scale(scale) } else { sum.clone() });
                 }
-                // a number that is too small to change any digit is not brought to the other's scale
+                // Skip rescaling if one operand is too small to affect the result.
                 let gap = adjusted(a) - adjusted(b);
                 if gap.abs() > 2 * PRECISION as i64 + 10 {
                     return finite(if gap > 0 { a.clone() } else { b.clone() });
@@ -83,8 +83,7 @@ impl Number {
             }
             (Number::Finite(a), Number::Finite(b)) => {
                 let quotient = divide(a, b, PRECISION);
-                // an exact quotient has no more digits than it needs; that it may lack digits is bounded by
-                // the digits of the dividend
+                // Strip trailing zeros from an exact quotient, but not below the operands' difference in scale.
                 let scale = a.fractional_digit_count() - b.fractional_digit_count();
                 let short = quotient.normalized();
                 finite(if short.fractional_digit_count() < scale { short.with_scale(scale) } else { short })
@@ -100,11 +99,11 @@ impl Number {
                 if a.is_zero() {
                     return self.clone();
                 }
-                // a quotient of more digits than a number can have has no meaningful remainder
+                // The remainder is undefined if the quotient exceeds the precision.
                 if adjusted(a) - adjusted(b) > PRECISION as i64 {
                     return Number::Nan;
                 }
-                // a dividend far below the divisor is its own remainder
+                // A dividend much smaller than the divisor is the remainder.
                 if adjusted(b) - adjusted(a) > 1 {
                     return self.clone();
                 }
@@ -126,7 +125,7 @@ impl Number {
         match self {
             Number::Finite(value) if value.fractional_digit_count() <= 0 => self.clone(),
             Number::Finite(value) if value.is_zero() => Number::from(0),
-            // below one tenth only the sign decides, whatever the exponent is
+            // Below 0.1, only the sign matters.
             Number::Finite(value) if adjusted(value) < -1 => {
                 let up = mode == RoundingMode::Ceiling && !value.is_negative();
                 let down = mode == RoundingMode::Floor && value.is_negative();
@@ -174,7 +173,7 @@ impl Number {
     pub(super) fn log10(&self) -> Number {
         match self {
             Number::Finite(value) if value.is_positive() => {
-                // a power of ten has an exact logarithm
+                // A power of ten has an exact logarithm.
                 let short = value.normalized();
                 let (digits, scale) = short.as_bigint_and_exponent();
                 if digits.is_one() {
@@ -229,7 +228,7 @@ impl Number {
                 let one = Number::from(1);
                 match base.abs().compare(&one) {
                     Some(std::cmp::Ordering::Equal) => one,
-                    // one side of one grows without bound, the other shrinks to nothing
+                    // The result is infinity or zero, depending on whether |base| > 1 and on the exponent's sign.
                     order if order.is_some_and(|order| order.is_gt()) != power.is_negative() => {
                         Number::Infinite { negative: false }
                     }
@@ -240,7 +239,7 @@ impl Number {
     }
 }
 
-/// A power with a whole exponent, by squaring.
+/// Computes an integer power by repeated squaring.
 fn integer_power(base: &BigDecimal, exponent: i64) -> Number {
     let mut result = Number::from(1);
     let mut square = Number::Finite(base.clone());
@@ -257,7 +256,7 @@ fn integer_power(base: &BigDecimal, exponent: i64) -> Number {
     if exponent < 0 { Number::from(1).divide(&result) } else { result }
 }
 
-/// A quotient with so many digits.
+/// Divides, rounding to `digits` significant digits.
 fn divide(a: &BigDecimal, b: &BigDecimal, digits: u64) -> BigDecimal {
     let (numerator, a_scale) = a.as_bigint_and_exponent();
     let (denominator, b_scale) = b.as_bigint_and_exponent();
@@ -265,7 +264,7 @@ fn divide(a: &BigDecimal, b: &BigDecimal, digits: u64) -> BigDecimal {
     let shifted = numerator * BigInt::from(10).pow(shift as u32);
     let quotient = &shifted / &denominator;
     let exact = (&shifted % &denominator).is_zero();
-    // a digit that stands for all that was cut off, so that rounding sees it
+    // Append a sticky digit so that rounding accounts for the remainder.
     let (quotient, extra) = match exact {
         true => (quotient, 0),
         false => (quotient * 10 + if a.is_negative() == b.is_negative() { 1 } else { -1 }, 1),
@@ -274,7 +273,7 @@ fn divide(a: &BigDecimal, b: &BigDecimal, digits: u64) -> BigDecimal {
 }
 
 fn sqrt(value: &BigDecimal) -> Option<BigDecimal> {
-    // an even exponent can be halved; the root is taken of the coefficient
+    // Make the exponent even so that it can be halved, then take the coefficient's root.
     let (coefficient, scale) = value.as_bigint_and_exponent();
     let digits = value.digits() as i64;
     let mut shift = (2 * WORKING as i64 - digits).max(0);
@@ -290,7 +289,7 @@ fn ln_10() -> BigDecimal {
     LN_10.parse().unwrap_or_default()
 }
 
-/// e to the power of a number; none when it is out of range.
+/// Computes e^`value`, or returns `None` if it is out of range.
 fn exp(value: &BigDecimal) -> Option<BigDecimal> {
     if value.is_zero() {
         return Some(BigDecimal::one());
@@ -326,7 +325,7 @@ fn ln(value: &BigDecimal) -> BigDecimal {
     let mantissa = BigDecimal::new(coefficient, scale + shift);
     let seed = mantissa.to_f64().unwrap_or(1.0).ln();
     let mut result: BigDecimal = format!("{seed:.17}").parse().unwrap_or_default();
-    // Halley's method: each round has three times the digits of the one before
+    // Halley's method triples the correct digits on each iteration.
     for _ in 0..4 {
         let power = exp(&result).unwrap_or_else(BigDecimal::one);
         let step = divide(&(&mantissa - &power), &(&mantissa + &power), WORKING);

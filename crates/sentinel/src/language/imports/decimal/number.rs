@@ -8,7 +8,7 @@ use num_traits::{Signed, ToPrimitive, Zero};
 
 use crate::value::{Data, DataMap, Key, Map, Receiver, Value};
 
-/// The digits a number has at most.
+/// The maximum number of significant digits.
 pub(super) const PRECISION: u64 = 100;
 
 /// The exponents are limited to 32 bits.
@@ -27,7 +27,7 @@ impl From<i64> for Number {
     }
 }
 
-/// Rounds to the precision and minds the range of exponents.
+/// Rounds to [`PRECISION`], and handles exponent overflow and underflow.
 pub(super) fn finite(value: BigDecimal) -> Number {
     if value.is_zero() {
         let scale = value.fractional_digit_count().clamp(-MAX_EXPONENT, MAX_EXPONENT);
@@ -53,8 +53,7 @@ pub(super) fn round(value: BigDecimal, digits: u64) -> BigDecimal {
     value.with_scale_round(scale - excess, RoundingMode::HalfEven)
 }
 
-/// The exponent when there is one digit before the point: the size of a number that is not zero. A zero
-/// has a scale too, which says nothing about its size, so whoever asks has zeros out of the way.
+/// Returns the exponent in scientific notation. It is meaningless for zero, which callers must handle first.
 pub(super) fn adjusted(value: &BigDecimal) -> i64 {
     value.digits() as i64 - 1 - value.fractional_digit_count()
 }
@@ -66,7 +65,7 @@ impl Number {
         } else if value.is_infinite() {
             Number::Infinite { negative: value < 0.0 }
         } else {
-            // the shortest text of a float is the number that was meant: 2.2, not 2.2000000000000002
+            // Use the shortest representation: 2.2, not 2.2000000000000002.
             Number::parse(&format!("{value:e}")).unwrap_or(Number::Nan)
         }
     }
@@ -89,7 +88,7 @@ impl Number {
         let (whole, fraction) = mantissa.split_once('.').unwrap_or((mantissa, ""));
         let digits = [whole, fraction].concat();
         let proper = !digits.is_empty() && digits.bytes().all(|b| b.is_ascii_digit());
-        // twice the precision is all that can matter, and keeps the work of a long text bounded
+        // Bound the digits and exponent to limit parsing work.
         if !proper || digits.len() > 10_000 || exponent.abs() > 2 * MAX_EXPONENT {
             return None;
         }
@@ -115,7 +114,7 @@ impl Number {
         }
     }
 
-    /// The scientific notation of the General Decimal Arithmetic: plain where it is short.
+    /// Formats like `to-scientific-string` in the General Decimal Arithmetic specification.
     pub(super) fn text(&self) -> String {
         let value = match self {
             Number::Nan => return "NaN".into(),
@@ -162,7 +161,7 @@ impl Number {
         ];
         if let Number::Finite(value) = self {
             let (coefficient, scale) = value.as_bigint_and_exponent();
-            // what does not fit an integer has no such member
+            // Omit fields that overflow `i64`.
             if let Some(coefficient) = coefficient.abs().to_i64() {
                 entries.push((Key::from("coefficient"), Data::Int(coefficient)));
             }
@@ -174,12 +173,12 @@ impl Number {
         Value::Map(Map::object(DataMap::new(entries), Receiver::Decimal))
     }
 
-    /// The order; none with a NaN.
+    /// Compares two numbers, or returns `None` if either is NaN.
     pub(super) fn compare(&self, other: &Number) -> Option<Ordering> {
         if *self == Number::Nan || *other == Number::Nan {
             return None;
         }
-        // all zeros are equal, whatever decimals they have
+        // All zeros are equal, regardless of scale.
         if self.sign() != other.sign() || self.sign() == 0 {
             return Some(self.sign().cmp(&other.sign()));
         }
@@ -188,7 +187,7 @@ impl Number {
             (Number::Infinite { .. }, _) => Ordering::Greater,
             (_, Number::Infinite { .. }) => Ordering::Less,
             (Number::Finite(a), Number::Finite(b)) => {
-                // numbers far apart are not brought to one scale, which could take any amount of memory
+                // Compare exponents first, because rescaling could use unbounded memory.
                 let by_size = adjusted(a).cmp(&adjusted(b));
                 if by_size.is_ne() { by_size } else { a.abs().cmp(&b.abs()) }
             }
@@ -198,20 +197,20 @@ impl Number {
     }
 }
 
-/// Whether a number has no fraction. The exponent may be any: the number is not written out.
+/// Whether `value` is an integer. Never expands the number, so any exponent is safe.
 pub(super) fn is_integer(value: &BigDecimal) -> bool {
     value.is_zero() || (adjusted(value) >= 0 && value.is_integer())
 }
 
 /// Whether a number is an odd integer.
 pub(super) fn is_odd(value: &BigDecimal) -> bool {
-    // a positive exponent stands for zeros at the end
+    // A positive exponent implies trailing zeros.
     is_integer(value)
         && value.fractional_digit_count() >= 0
         && value.with_scale(0).as_bigint_and_exponent().0.bit(0)
 }
 
-/// The integer part; nothing is rounded (release note of 0.13.1).
+/// Truncates toward zero, per the 0.13.1 release notes.
 fn truncated(value: &BigDecimal) -> Option<i64> {
     if value.is_zero() {
         return Some(0);
@@ -228,7 +227,7 @@ mod tests {
 
     use super::*;
 
-    /// A small decimal, and the integer it is when it is multiplied by ten to the 12th.
+    /// Generates a small decimal, paired with its value times 10^12.
     fn decimals() -> impl Strategy<Value = (Number, i128)> {
         let coefficients = prop_oneof![Just(0i64), -20i64..20, -1_000_000i64..1_000_000];
         (coefficients, -6i32..6).prop_filter_map("is a number", |(coefficient, exponent)| {
@@ -247,7 +246,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn decimals_calculate_as_integers_do((a, x) in decimals(), (b, y) in decimals()) {
+        fn arithmetic_matches_scaled_integers((a, x) in decimals(), (b, y) in decimals()) {
             prop_assert_eq!(a.compare(&b), Some(x.cmp(&y)));
             prop_assert!(same(&a.add(&b), &of_scaled(x + y)));
             prop_assert!(same(&a.add(&b.neg()), &of_scaled(x - y)));
@@ -257,13 +256,13 @@ mod tests {
             prop_assert!(same(&a.ceil(), &of_scaled(-(-x).div_euclid(one) * one)));
             if y != 0 {
                 prop_assert!(same(&a.remainder(&b), &of_scaled(x % y)));
-                // a product divided by a factor is the other factor
+                // Division inverts multiplication.
                 prop_assert!(same(&a.multiply(&b).divide(&b), &a));
             }
         }
 
         #[test]
-        fn the_text_of_a_decimal_is_the_decimal((a, _) in decimals(), (b, _) in decimals()) {
+        fn string_round_trip((a, _) in decimals(), (b, _) in decimals()) {
             for number in [a.add(&b), a.multiply(&b), a.divide(&b), a.neg()] {
                 let again = Number::parse(&number.text()).unwrap();
                 prop_assert_eq!(again.text(), number.text());
