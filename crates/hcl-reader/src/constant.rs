@@ -1,4 +1,4 @@
-//! Literals: values that stand in a text as they are.
+//! Converts literal expressions to values.
 
 use std::borrow::Cow;
 
@@ -7,14 +7,14 @@ use serde_json::Value;
 use crate::error::{Error, ErrorKind, What};
 use crate::tree::{Entry, Expression, Kind};
 
-/// A literal, one level of it.
+/// The outermost level of a literal.
 #[derive(Debug, Clone, PartialEq)]
 pub enum Constant<'e, 't> {
     /// `null`
     Null,
     /// `true` or `false`
     Bool(bool),
-    /// A number, with the value that was written.
+    /// An exactly represented number.
     Number(serde_json::Number),
     /// A string or a heredoc.
     String(&'e str),
@@ -25,12 +25,12 @@ pub enum Constant<'e, 't> {
 }
 
 impl<'t> Expression<'t> {
-    /// The value, if it is a literal: null, a boolean, a number that 64 bits hold, a string or a heredoc without
-    /// `${…}` and `%{…}`, a list, a map.
+    /// Returns the value of a literal: null, a boolean, an exact 64-bit number, a string or heredoc without `${…}` or
+    /// `%{…}`, a list or a map.
     ///
     /// # Errors
     ///
-    /// What it is instead, and where.
+    /// Reports the kind and span of any other expression.
     pub fn constant(&self) -> Result<Constant<'_, 't>, Error> {
         Ok(match &self.kind {
             Kind::Null => Constant::Null,
@@ -49,11 +49,11 @@ impl<'t> Expression<'t> {
         })
     }
 
-    /// The text of a key: a string, or what terraform makes of a number or a boolean.
+    /// Converts a string, number or boolean to a map key, as Terraform does.
     ///
     /// # Errors
     ///
-    /// If it is anything else.
+    /// Fails for any other expression.
     pub fn key(&self) -> Result<Cow<'_, str>, Error> {
         match (self.constant()?, &self.kind) {
             (Constant::String(text), _) => Ok(Cow::Borrowed(text)),
@@ -65,11 +65,11 @@ impl<'t> Expression<'t> {
         }
     }
 
-    /// The whole literal as JSON.
+    /// Converts a literal to JSON recursively.
     ///
     /// # Errors
     ///
-    /// If a part of it is not a literal, or a key stands there twice.
+    /// Fails on a non-literal element or a duplicate key.
     pub fn to_json(&self) -> Result<Value, Error> {
         Ok(match self.constant()? {
             Constant::Null => Value::Null,

@@ -1,24 +1,23 @@
-//! Blocks by their brackets alone.
+//! Extracts blocks by matching brackets, without parsing them.
 
 use crate::lexer::{Kind, Lexer};
 
 /// A block, from its type to its closing bracket, or to the end of the text if that is missing.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Fragment<'t> {
-    /// The block.
+    /// The block's source text.
     pub text: &'t str,
-    /// Where it begins in the whole text.
+    /// The block's byte offset in the input.
     pub start: usize,
 }
 
-/// All blocks of a type that have no label and stand at the top of a text, whatever else is in it: nothing that
-/// [`parse`](crate::parse) would refuse, somewhere in a large file, keeps them from being found. Where they end is told
-/// by what HCL's own scanner knows: comments, strings, heredocs, and the code that `${…}` has in them.
+/// Extracts all unlabelled top-level blocks of type `kind`, even if [`parse`](crate::parse) would reject other parts of
+/// the file. Bracket matching accounts for comments, strings, heredocs and interpolations.
 pub fn cut_blocks<'t>(text: &'t str, kind: &str) -> Vec<Fragment<'t>> {
     cut(text, kind, false)
 }
 
-/// The same for a type of block that has labels, such as `variable` or `module`.
+/// Like [`cut_blocks`], for labelled blocks such as `variable` or `module`.
 pub fn cut_labelled_blocks<'t>(text: &'t str, kind: &str) -> Vec<Fragment<'t>> {
     cut(text, kind, true)
 }
@@ -53,7 +52,7 @@ fn cut<'t>(text: &'t str, kind: &str, has_labels: bool) -> Vec<Fragment<'t>> {
         let is_label =
             has_labels && matches!(token.kind, Kind::Name | Kind::Quote | Kind::Text | Kind::QuoteEnd);
         named = (outside && fresh && is_name).then_some(token.span.start).or(named.filter(|_| is_label));
-        // behind a string that its line leaves open a line begins as well
+        // A newline after an unterminated string also starts a new line.
         fresh = lexer.depth() == 0 && token.kind == Kind::Newline;
     }
 }

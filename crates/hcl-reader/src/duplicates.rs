@@ -1,4 +1,4 @@
-//! Names that stand in one body or map twice.
+//! Detects duplicate attribute names and map keys.
 
 use std::borrow::Cow;
 use std::collections::HashMap;
@@ -6,7 +6,7 @@ use std::collections::HashMap;
 use crate::place::Span;
 use crate::tree::{Attribute, Body, Duplicate, DuplicateOf, Entry, Kind};
 
-/// Up to so many names each is compared with all before, which takes less time than hashing them.
+/// Up to this many names, pairwise comparison is faster than hashing.
 const FEW: usize = 8;
 
 pub(crate) fn in_body<'t>(body: &mut Body<'t>, found: &mut Vec<Duplicate<'t>>) {
@@ -17,7 +17,7 @@ pub(crate) fn in_body<'t>(body: &mut Body<'t>, found: &mut Vec<Duplicate<'t>>) {
     }
 }
 
-/// Of keys that have to be worked out nobody knows here what they are.
+/// Finds duplicate literal keys. Computed keys are ignored.
 pub(crate) fn in_map<'t>(entries: &mut [Entry<'t>], found: &mut Vec<Duplicate<'t>>) {
     let key = |entry: &Entry<'t>| {
         let key = match &entry.key.kind {
@@ -34,7 +34,7 @@ pub(crate) fn in_map<'t>(entries: &mut [Entry<'t>], found: &mut Vec<Duplicate<'t
     }
 }
 
-/// Which of the items have a name that one before them has.
+/// Finds the items that repeat an earlier item's name.
 fn repeated<'t, T>(
     items: &[T],
     of: DuplicateOf,

@@ -1,16 +1,16 @@
-//! What is wrong with a text.
+//! Parse and conversion errors.
 
 use std::fmt;
 
 use crate::place::{Position, Span, position};
 
-/// Why a text, or a value in it, can't be read. Nothing of the text is quoted but single characters: it may be secret.
+/// A parse or conversion error. Quotes at most one character of the input, which may be secret.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{kind}; {}", kind.help())]
 pub struct Error {
-    /// What is wrong.
+    /// The kind of error.
     pub kind: ErrorKind,
-    /// Where.
+    /// The error's source span.
     pub span: Span,
 }
 
@@ -19,25 +19,25 @@ impl Error {
         Self { kind, span }
     }
 
-    /// Line and column of its beginning, in the text that was read.
+    /// Returns the error's line and column in the parsed `text`.
     pub fn position(&self, text: &str) -> Position {
         position(text, self.span.start)
     }
 }
 
-/// What is wrong. `Display` says it, [`help`](Self::help) says what would be right.
+/// The kind of an [`Error`]. `Display` describes the problem, and [`help`](Self::help) suggests a fix.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum ErrorKind {
-    /// The text is larger than its reader allows.
+    /// The input exceeds the size limit.
     #[error("the text has more than {limit} bytes")]
     TooLarge {
-        /// The most that it may have.
+        /// The limit in bytes.
         limit: usize,
     },
-    /// Brackets, strings and blocks within each other.
+    /// Brackets, strings or blocks are nested too deeply.
     #[error("nested more than {} deep", crate::MAX_DEPTH)]
     TooDeep,
-    /// A character that no token has.
+    /// An unexpected character.
     #[error("unexpected `{}`", shown(*.0))]
     Character(char),
     /// A string that doesn't end on its line.
@@ -49,45 +49,45 @@ pub enum ErrorKind {
     /// A `/*` without its `*/`.
     #[error("this comment is not closed")]
     OpenComment,
-    /// A bracket without its partner.
+    /// An unclosed bracket.
     #[error("this `{0}` is not closed")]
     OpenBracket(char),
-    /// A backslash and what can't follow it.
+    /// An invalid escape sequence.
     #[error("there is no such escape in a string")]
     Escape,
-    /// A template directive without its partner.
+    /// An unmatched template directive.
     #[error("this directive has no matching directive")]
     Directive,
     /// A block on one line has more than one attribute, or a block.
     #[error("a block on one line holds one attribute at most")]
     OneLine,
-    /// Something else than what has to stand here.
+    /// An unexpected token.
     #[error("expected {expected}, found {found}")]
     Expected {
-        /// What may stand here.
+        /// The expected syntax.
         expected: Expected,
-        /// What does.
+        /// A description of the actual token.
         found: &'static str,
     },
     /// An expression that isn't a literal.
     #[error("{0} cannot be used here: the value must be a constant")]
     NotConstant(What),
-    /// A number that 64 bits would round.
+    /// A number that cannot be stored in 64 bits without rounding.
     #[error("this number has too many digits")]
     Precision,
     /// The key of a map is null, a list or a map.
     #[error("expected a string as the key, found {found}")]
     Key {
-        /// What it is.
+        /// The key's actual type.
         found: &'static str,
     },
-    /// The key of a map for the second time.
+    /// A duplicate map key.
     #[error("this key is set twice")]
     Repeated,
 }
 
 impl ErrorKind {
-    /// What to do about it.
+    /// Suggests a fix.
     pub const fn help(self) -> &'static str {
         const STRUCTURE: &str =
             "an attribute is `name = value`, a block `name \"label\" { … }`, each on lines of its own";
@@ -139,7 +139,7 @@ impl ErrorKind {
     }
 }
 
-/// A character as a message may have it: no line break, and nothing that a terminal takes for a command.
+/// Escapes line breaks and terminal control characters for an error message.
 fn shown(char: char) -> String {
     match char {
         '\'' | '"' | '\\' => char.to_string(),
@@ -147,12 +147,12 @@ fn shown(char: char) -> String {
     }
 }
 
-/// What has to stand at a place.
+/// The syntax that the parser expected.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Expected {
     /// An attribute or a block.
     Item,
-    /// What follows the name of an attribute or a block.
+    /// `=`, a label or `{` after a name.
     EqualsOrBlock,
     /// The end of a line.
     LineEnd,
@@ -164,11 +164,11 @@ pub enum Expected {
     Label,
     /// An entry of a map.
     Key,
-    /// What follows the key of a map.
+    /// `=` or `:` after a map key.
     KeyValue,
-    /// What follows an entry of a map.
+    /// A separator or `}` after a map entry.
     MapEnd,
-    /// What follows an item of a list, or an argument.
+    /// A comma or closing bracket after a list item or argument.
     ListEnd,
     /// `)`
     Parenthesis,
@@ -180,7 +180,7 @@ pub enum Expected {
     Colon,
     /// The next part of a `for`.
     Loop,
-    /// What follows a `.`.
+    /// An attribute name after `.`.
     Attribute,
     /// The keyword in `%{…}`.
     Directive,
@@ -210,7 +210,7 @@ impl fmt::Display for Expected {
     }
 }
 
-/// What makes an expression more than a literal.
+/// The construct that makes an expression non-constant.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum What {
     /// `name`, `name.attribute`

@@ -15,12 +15,12 @@ pub enum Node {
     String(String),
     /// An array.
     Array(Vec<Node>),
-    /// The properties, in their order.
+    /// An object's properties, in source order.
     Object(Vec<(String, Node)>),
 }
 
 impl Node {
-    /// The properties of an object, or of all objects in an array: terraform takes one for the other.
+    /// Iterates over the properties of an object or an array of objects, which Terraform treats alike.
     pub fn properties(&self) -> Box<dyn Iterator<Item = &(String, Node)> + '_> {
         match self {
             Self::Object(properties) => Box::new(properties.iter()),
@@ -29,7 +29,7 @@ impl Node {
         }
     }
 
-    /// The bodies of blocks, of which null has none.
+    /// Iterates over block bodies: an object or an array of objects. Null yields none.
     pub fn bodies(&self) -> Box<dyn Iterator<Item = &Node> + '_> {
         match self {
             Self::Object(_) => Box::new(std::iter::once(self)),

@@ -1,38 +1,36 @@
-//! Reads HCL: the text of files and of single values that people write, whoever they are.
+//! A bounded parser for untrusted HCL files and values.
 //!
 //! ```text
-//!            ┌─ parse ───────> Document (blocks, attributes, expressions, each with its place)
+//!            ┌─ parse ───────> Document (blocks, attributes, expressions, with spans)
 //!  text ─────┼─ literal ─────> a value, exact or refused
 //!            ├─ expression ──> one expression for terraform to evaluate
 //!            └─ cut_blocks ──> the blocks of one type, by their brackets alone
-//!  a value ─── literal_of ──> text that stands for it
+//!  a value ─── literal_of ──> HCL source
 //! ```
 //!
 //! # The language
 //!
-//! The structure of HCL (attributes, blocks with labels), and of its expressions the literals: `null`, `true`, `false`,
-//! numbers, strings in quotes with all of their escapes, heredocs, lists and maps, with parentheses around them or not.
-//! [`Expression::constant`] says what is a literal, for every reader there is.
+//! The parser handles attributes, labelled blocks and literals: `null`, booleans, numbers, quoted strings, heredocs,
+//! lists and maps, optionally in parentheses. [`Expression::constant`] defines a literal for all callers.
 //!
-//! Strings with `${…}` and calls `name(…)` are taken apart as well; what they mean is for the reader to say. [`parse`] skips
-//! all other expressions by their brackets, as [`Kind::Computed`], so it accepts whatever a newer Terraform adds to them.
-//! [`parse_with_operations`] takes them apart too: operators, conditionals, `for`, indexing, `%{…}` and `~`. Neither
-//! backtracks. Parsers that do take twice as long for each added bracket.
+//! Interpolations and function calls are parsed but not evaluated. [`parse`] skips all other expressions by matching
+//! brackets ([`Kind::Computed`]), so it accepts syntax added by newer Terraform versions. [`parse_with_operations`]
+//! also parses operators, conditionals, `for`, indexing, `%{…}` and `~`. Neither backtracks, which would take
+//! exponential time on nested brackets.
 //!
 //! # Invariants
 //!
-//! - Time and memory grow with the length of the text, not faster. Each byte is looked at a fixed number of times at
-//!   most, and names are compared by their hashes. A text may be as large as its reader says, and [`MAX_DEPTH`] deep.
-//! - A number has the value that is written, or is refused: see [`Number::exact`].
-//! - Every span is within the text and on the borders of characters.
-//! - Names of attributes and keys of maps that stand there twice are found and kept; which counts, or whether that is
-//!   an error, is for the reader to say.
-//! - No error quotes the text, but for a single character that means nothing.
+//! - Time and memory are linear in the input: each byte is read a bounded number of times, and names are hashed. The
+//!   caller limits the size, and [`MAX_DEPTH`] the nesting.
+//! - Numbers are exact or rejected; see [`Number::exact`].
+//! - Spans are in bounds and on character boundaries.
+//! - Duplicate attributes and map keys are reported and retained. The caller decides how to handle them.
+//! - Errors never quote the input, except for a single unexpected character.
 //!
 //! # Failure modes
 //!
-//! [`parse`] ends at the first thing that is not HCL, with its place, and with the duplicates up to there. Nothing panics,
-//! whatever the text.
+//! [`parse`] stops at the first syntax error, and returns its span and the duplicates found so far. No input causes a
+//! panic.
 
 mod constant;
 mod cut;
@@ -61,20 +59,20 @@ pub use tree::{
 };
 pub use write::{literal_of, quoted};
 
-/// How deep blocks, brackets and strings may be within each other.
+/// The maximum nesting depth of blocks, brackets and strings.
 pub const MAX_DEPTH: usize = 100;
 
-/// A text that is not HCL.
+/// An error from parsing an HCL file.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{error}")]
 pub struct Broken<'t> {
-    /// What is wrong with it.
+    /// The error that stopped the parser.
     pub error: Error,
-    /// The duplicates before that.
+    /// The duplicates found before the error.
     pub duplicates: Vec<Duplicate<'t>>,
 }
 
-/// Reads the text of a file of at most `max_bytes`. A byte order mark in front is skipped.
+/// Parses a file, skipping a leading byte order mark.
 ///
 /// ```
 /// let document = hcl_reader::parse("policy \"tags\" {\n  level = 3\n}\n", 1 << 20).unwrap();
@@ -85,7 +83,7 @@ pub struct Broken<'t> {
 ///
 /// # Errors
 ///
-/// If it is larger, deeper than [`MAX_DEPTH`], or not HCL.
+/// Fails if the input exceeds `max_bytes` or [`MAX_DEPTH`], or is not valid HCL.
 pub fn parse(text: &str, max_bytes: usize) -> Result<Document<'_>, Broken<'_>> {
     document(text, 0, max_bytes, false)
 }
@@ -134,7 +132,7 @@ fn document(
     }
 }
 
-/// Reads a text of at most `max_bytes` that is one literal.
+/// Parses a single literal into a JSON value.
 ///
 /// ```
 /// assert_eq!(hcl_reader::literal("[\"a\", 2]", 1 << 20).unwrap(), serde_json::json!(["a", 2]));
@@ -144,13 +142,13 @@ fn document(
 ///
 /// # Errors
 ///
-/// If it is larger, deeper than [`MAX_DEPTH`], not HCL, more than a literal, has a number that 64 bits would round, or a
-/// key twice.
+/// Fails if the input exceeds `max_bytes` or [`MAX_DEPTH`], is not a valid literal, or has an inexact number or a
+/// duplicate key.
 pub fn literal(text: &str, max_bytes: usize) -> Result<serde_json::Value, Error> {
     too_large(text, max_bytes).map_or_else(|| parser::Parser::new(text).value(), Err)?.to_json()
 }
 
-/// Reads a text of at most `max_bytes` that is one expression, such as a value in a `.tfvars` file. It is not evaluated.
+/// Parses a single expression, such as a `.tfvars` value, without evaluating it.
 ///
 /// ```
 /// assert!(hcl_reader::expression("[60 * 60, 12345678901234567890123]", 1 << 20).is_ok());
@@ -159,7 +157,8 @@ pub fn literal(text: &str, max_bytes: usize) -> Result<serde_json::Value, Error>
 ///
 /// # Errors
 ///
-/// If it is larger, deeper than [`MAX_DEPTH`], not one expression, or fails [`Expression::check_standalone`].
+/// Fails if the input exceeds `max_bytes` or [`MAX_DEPTH`], is not a single expression, or fails
+/// [`Expression::check_standalone`].
 pub fn expression(text: &str, max_bytes: usize) -> Result<Expression<'_>, Error> {
     too_large(text, max_bytes).map_or_else(|| standalone::check_depth(text), Err)?;
     let expression = parser::Parser::new(text).value()?;

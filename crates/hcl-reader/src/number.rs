@@ -1,14 +1,13 @@
-//! Numbers: exact or refused.
+//! Lossless number parsing.
 //!
-//! Terraform computes with 512 bits. What goes to it goes as JSON, where a number is its digits; on the way it is kept
-//! in 64 bits. So a number is taken if its 64 bits are written with the digits that it was given with, and refused
-//! otherwise: `0.1` is, although no float is a tenth, since it reaches terraform as `0.1`.
+//! Terraform uses 512-bit numbers, but we store them in 64 bits and pass them on as JSON. A number is accepted only if
+//! its decimal value survives that round trip. `0.1` does, although no float equals it exactly.
 
-/// A number as it is written: `-1.50e3`.
+/// A number literal, such as `-1.50e3`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Number<'t> {
     negative: bool,
-    /// Without the sign.
+    /// The source text, without the sign.
     written: &'t str,
 }
 
@@ -17,8 +16,8 @@ impl<'t> Number<'t> {
         Self { negative, written }
     }
 
-    /// The number, if it has the value that was written; as JSON it is written with the same digits. An integer is one
-    /// however it is written: `1e3` is 1000.
+    /// Converts to a JSON number, or returns `None` if that would lose precision. Integral values become integers:
+    /// `1e3` is 1000.
     pub fn exact(&self) -> Option<serde_json::Number> {
         let decimal = Decimal::of(self.written)?;
         if decimal.digits.is_empty() {
@@ -34,13 +33,13 @@ impl<'t> Number<'t> {
             }
         }
         let float = self.written.parse::<f64>().ok()?;
-        // the shortest digits that lead to this float: those that JSON has
+        // JSON uses the float's shortest round-trip representation.
         let is_exact = Decimal::of(&format!("{float:e}"))? == decimal;
         let float = if self.negative { -float } else { float };
         is_exact.then(|| serde_json::Number::from_f64(float)).flatten()
     }
 
-    /// The text that terraform makes of the number: without an exponent. `None` if it isn't exact.
+    /// Formats without an exponent, as Terraform does. Returns `None` if the number is not exact.
     pub fn to_text(&self) -> Option<String> {
         self.exact()?;
         let Decimal { digits, exponent } = Decimal::of(self.written)?;
@@ -59,7 +58,7 @@ impl<'t> Number<'t> {
     }
 }
 
-/// Digits without zeros at either end, and the power of ten of the last one: the same for the same value.
+/// A normalized decimal, `digits * 10^exponent`, without leading or trailing zeros.
 #[derive(Debug, PartialEq, Eq)]
 struct Decimal {
     digits: String,
@@ -67,7 +66,7 @@ struct Decimal {
 }
 
 impl Decimal {
-    /// The longest integer that 64 bits may hold.
+    /// The maximum number of digits in a 64-bit integer.
     const INTEGER_DIGITS: usize = 20;
 
     fn of(text: &str) -> Option<Self> {
@@ -119,7 +118,7 @@ mod tests {
     }
 
     #[test]
-    fn what_64_bits_hold_is_taken() {
+    fn accepts_exact_64_bit_numbers() {
         for (text, expected) in [
             ("0", "0"),
             ("-0", "0"),
@@ -152,7 +151,7 @@ mod tests {
     }
 
     #[test]
-    fn what_64_bits_would_round_is_refused() {
+    fn rejects_numbers_that_would_round() {
         for text in [
             "18446744073709551616",
             "-9223372036854775809",
@@ -173,7 +172,7 @@ mod tests {
     }
 
     #[test]
-    fn as_text_a_number_has_no_exponent() {
+    fn to_text_has_no_exponent() {
         for (text, expected) in [
             ("0", "0"),
             ("-0", "0"),
@@ -191,7 +190,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn a_number_that_is_taken_has_the_value_that_was_written(
+        fn accepted_numbers_preserve_value(
             text in "-?[0-9]{1,25}(\\.[0-9]{1,25})?([eE][+-]?[0-9]{1,3})?",
         ) {
             let written = BigDecimal::from_str(&text).unwrap();
@@ -206,7 +205,7 @@ mod tests {
         }
 
         #[test]
-        fn every_float_and_every_integer_is_taken_as_it_is_written(bits: u64, integer: u64, signed: i64) {
+        fn accepts_all_finite_64_bit_values(bits: u64, integer: u64, signed: i64) {
             let float = f64::from_bits(bits);
             if float.is_finite() {
                 prop_assert!(json(&format!("{float}")).is_some(), "{}", float);

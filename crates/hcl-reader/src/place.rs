@@ -1,12 +1,12 @@
-//! Places in a text.
+//! Source spans and positions.
 
 use std::fmt;
 use std::ops::Range;
 
-/// Bytes from the start of the text.
+/// A byte range in the source.
 pub type Span = Range<usize>;
 
-/// A place as people count: from 1, the column in characters.
+/// A 1-based line and character column.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Position {
     /// Line, from 1.
@@ -21,7 +21,7 @@ impl fmt::Display for Position {
     }
 }
 
-/// The place of a byte. Reads the text up to there: for the place of one error, not for each token.
+/// Converts a byte offset to a position. Takes linear time, so use it for errors rather than for every token.
 pub fn position(text: &str, offset: usize) -> Position {
     let before = &text[..text.floor_char_boundary(offset)];
     let line_start = memchr::memrchr(b'\n', before.as_bytes()).map_or(0, |newline| newline + 1);
@@ -36,7 +36,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn lines_and_columns_count_from_one_and_columns_count_characters() {
+    fn position_is_one_based_in_characters() {
         let text = "a\nüü = 1\n";
         let at = |offset| {
             let Position { line, column } = position(text, offset);

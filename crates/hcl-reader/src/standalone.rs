@@ -6,11 +6,12 @@ use crate::lexer::{Kind as Sign, Lexer};
 use crate::tree::{Expression, Kind, Part};
 
 impl Expression<'_> {
-    /// Checks that it needs no variable or function. Operators, conditionals and `for` are left for terraform to check.
+    /// Checks that the expression uses no variables or functions. Operators, conditionals and `for` are left to
+    /// Terraform.
     ///
     /// # Errors
     ///
-    /// The first variable or function call.
+    /// Reports the first variable or function call.
     pub fn check_standalone(&self) -> Result<(), Error> {
         match &self.kind {
             Kind::Null | Kind::Bool(_) | Kind::Number(_) | Kind::String(_) => Ok(()),

@@ -1,4 +1,4 @@
-//! Whatever the text, reading it takes a number of steps that its length bounds.
+//! Tests that parsing takes linear time on any input.
 
 use proptest::prelude::*;
 
@@ -6,11 +6,10 @@ use crate::lexer::{Kind, Lexer};
 use crate::parser::Parser;
 use crate::{cut_blocks, literal, parse};
 
-/// How often a byte may be looked at, at most, and the cost of each token, which has one byte at least.
+/// The maximum number of reads per byte, including the per-token cost.
 const STEPS_PER_BYTE: usize = 8;
 
-/// What a text is made of to keep a reader busy: openings of all kinds, operators that could go on, ends that do not
-/// come, names that are the same.
+/// Fragments for pathological inputs: unclosed delimiters, dangling operators and duplicate names.
 const PIECES: &[&str] = &[
     "(",
     ")",
@@ -81,7 +80,7 @@ const PIECES: &[&str] = &[
     "null",
 ];
 
-/// Some pieces, again and again: what makes each of them dearer than the last shows.
+/// Repeats random fragments many times, to expose superlinear behaviour.
 fn adversarial() -> impl Strategy<Value = String> {
     let pieces =
         |most| prop::collection::vec(prop::sample::select(PIECES), 0..most).prop_map(|some| some.concat());
@@ -108,7 +107,7 @@ fn is_linear(text: &str) -> Result<(), TestCaseError> {
     while lexer.next().kind != Kind::End {
         tokens += 1;
     }
-    // an open string is a quote, and a token without bytes where its line ends
+    // An unterminated string yields two tokens for its opening quote.
     prop_assert!(tokens <= 2 * text.len(), "{tokens} tokens: {text:.200}");
     prop_assert!(lexer.steps() <= bound(text), "{} steps: {text:.200}", lexer.steps());
     cut_blocks(text, "a");
@@ -119,18 +118,18 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(400))]
 
     #[test]
-    fn texts_that_are_made_to_keep_the_reader_busy_do_not(text in adversarial()) {
+    fn pathological_input_parses_in_linear_time(text in adversarial()) {
         is_linear(&text)?;
     }
 
     #[test]
-    fn any_text_is_read_within_its_bounds(text in "\\PC{0,80}", any in prop::collection::vec(any::<char>(), 0..60)) {
+    fn arbitrary_input_parses_in_linear_time(text in "\\PC{0,80}", any in prop::collection::vec(any::<char>(), 0..60)) {
         is_linear(&text)?;
         is_linear(&any.into_iter().collect::<String>())?;
     }
 
     #[test]
-    fn every_span_is_in_the_text(text in adversarial()) {
+    fn spans_are_in_bounds(text in adversarial()) {
         let spans = match parse(&text, usize::MAX) {
             Ok(document) => document.duplicates,
             Err(broken) => {
@@ -150,7 +149,7 @@ proptest! {
 }
 
 #[test]
-fn each_piece_alone_again_and_again_is_read_within_its_bounds() {
+fn repeated_fragments_parse_in_linear_time() {
     for before in ["", "a = ", "a = 1 + ", "a = \"${", "a = <<E\n", "{", "a {\n"] {
         for piece in PIECES {
             let text = before.to_owned() + &piece.repeat((1 << 14) / piece.len());

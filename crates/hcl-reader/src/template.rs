@@ -1,17 +1,17 @@
-//! Text of strings and heredocs.
+//! Unescapes and assembles strings and heredocs.
 
 use std::borrow::Cow;
 
 use crate::place::Span;
 use crate::tree::{Expression, Kind, Part};
 
-/// What stands between the quotes, or between the lines of a heredoc.
+/// A raw segment of a string or heredoc.
 pub(crate) enum Piece<'t> {
     Text(&'t str),
     Value(Expression<'t>),
 }
 
-/// The string or the template that the pieces make.
+/// Joins parts into a string, or a template if any part is an expression.
 pub(crate) fn assemble<'t>(parts: Vec<Part<'t>>) -> Kind<'t> {
     if parts.iter().any(|part| matches!(part, Part::Value(_))) {
         return Kind::Template(parts);
@@ -25,7 +25,7 @@ pub(crate) fn assemble<'t>(parts: Vec<Part<'t>>) -> Kind<'t> {
     Kind::String(whole)
 }
 
-/// What a text between quotes stands for, or where a backslash stands that nothing can be made of, and how much of it.
+/// Unescapes the contents of a quoted string, or returns the span of an invalid escape.
 pub(crate) fn unescape(text: &str) -> Result<Cow<'_, str>, Span> {
     if !text.contains(['\\', '$', '%']) {
         return Ok(Cow::Borrowed(text));
@@ -53,7 +53,7 @@ pub(crate) fn unescape(text: &str) -> Result<Cow<'_, str>, Span> {
     Ok(Cow::Owned(plain))
 }
 
-/// What follows a backslash: the character, and the length of what was written for it.
+/// Decodes the escape after a backslash into its character and source length.
 fn escaped(escape: &str) -> Option<(char, usize)> {
     let code = |length: usize| {
         let digits =
@@ -72,7 +72,7 @@ fn escaped(escape: &str) -> Option<(char, usize)> {
     }
 }
 
-/// At a `$` or `%`: `$${` stands for `${`. What is left behind it.
+/// Consumes a leading `$` or `%`, unescaping `$${` and `%%{`. Returns the remaining text.
 fn template_sign<'t>(text: &'t str, plain: &mut String) -> &'t str {
     let sign = &text[..1];
     plain.push_str(sign);
@@ -85,7 +85,7 @@ fn template_sign<'t>(text: &'t str, plain: &mut String) -> &'t str {
     &text[3..]
 }
 
-/// A heredoc's text, in which a backslash is a character like any other.
+/// Unescapes heredoc text, in which backslashes are literal.
 fn without_template_escapes(text: &str) -> Cow<'_, str> {
     if !text.contains("$${") && !text.contains("%%{") {
         return Cow::Borrowed(text);
@@ -100,7 +100,7 @@ fn without_template_escapes(text: &str) -> Cow<'_, str> {
     Cow::Owned(plain)
 }
 
-/// The parts of a heredoc; with `<<-`, what all of its lines are indented by is dropped.
+/// Builds a heredoc's parts, removing the common indentation for `<<-`.
 pub(crate) fn heredoc(pieces: Vec<Piece<'_>>, indented: bool) -> Vec<Part<'_>> {
     let indent = if indented { common_indent(&pieces) } else { 0 };
     let mut fresh = true;
@@ -124,7 +124,7 @@ pub(crate) fn heredoc(pieces: Vec<Piece<'_>>, indented: bool) -> Vec<Part<'_>> {
     parts.collect()
 }
 
-/// How many characters of white space every line begins with. Blank lines have no say, and stay as they are.
+/// Returns the minimum indentation of the non-blank lines, in characters.
 fn common_indent(pieces: &[Piece<'_>]) -> usize {
     let mut least = usize::MAX;
     let mut fresh = true;

@@ -1,4 +1,4 @@
-//! What a text says: blocks, attributes, expressions, each with its place.
+//! The syntax tree: blocks, attributes and expressions, with their spans.
 
 use std::borrow::Cow;
 
@@ -6,30 +6,29 @@ use crate::error::What;
 use crate::number::Number;
 use crate::place::Span;
 
-/// A text that was read.
+/// A parsed file.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Document<'t> {
-    /// Its attributes and blocks.
+    /// The top-level attributes and blocks.
     pub body: Body<'t>,
-    /// Names of attributes and keys of maps that stand there again, in the order of the text. The tree has them too,
-    /// marked with `repeated`.
+    /// Duplicate attributes and map keys, in source order. They remain in the tree, marked as `repeated`.
     pub duplicates: Vec<Duplicate<'t>>,
 }
 
-/// The name of an attribute, or the key of a map, for the second time.
+/// A duplicate attribute name or map key.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Duplicate<'t> {
     /// The name or the key.
     pub name: Cow<'t, str>,
-    /// Where it stands first.
+    /// The span of the first occurrence.
     pub first: Span,
-    /// Where it stands again.
+    /// The span of the duplicate.
     pub again: Span,
-    /// The first one's kind, which is that of the other too.
+    /// Whether the duplicate is an attribute or a key.
     pub of: DuplicateOf,
 }
 
-/// What has names that stand in one body or map once.
+/// The kind of a [`Duplicate`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum DuplicateOf {
     /// `name = value`
@@ -38,12 +37,12 @@ pub enum DuplicateOf {
     Key,
 }
 
-/// What stands in a file, or between the brackets of a block.
+/// The contents of a file or block.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct Body<'t> {
-    /// `name = value`, in the order of the text.
+    /// The attributes, in source order.
     pub attributes: Vec<Attribute<'t>>,
-    /// `name "label" { … }`, in the order of the text.
+    /// The blocks, in source order.
     pub blocks: Vec<Block<'t>>,
 }
 
@@ -54,12 +53,12 @@ impl<'t> Body<'t> {
     }
 }
 
-/// A name or a label, and its place.
+/// An identifier or label, with its span.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Word<'t> {
-    /// As it reads: without quotes and escapes.
+    /// The unquoted, unescaped text.
     pub text: Cow<'t, str>,
-    /// As it is written, with its quotes.
+    /// The source span, including quotes.
     pub span: Span,
 }
 
@@ -82,7 +81,7 @@ pub struct Attribute<'t> {
 }
 
 impl Attribute<'_> {
-    /// From its name to the end of its value.
+    /// The span from the name to the end of the value.
     pub fn span(&self) -> Span {
         self.name.span.start..self.value.span.end
     }
@@ -91,27 +90,27 @@ impl Attribute<'_> {
 /// `kind "label" { … }`
 #[derive(Debug, Clone, PartialEq)]
 pub struct Block<'t> {
-    /// Its type.
+    /// The block type.
     pub kind: Word<'t>,
-    /// Its labels, in quotes or not.
+    /// The labels, quoted or bare.
     pub labels: Vec<Word<'t>>,
-    /// What is in it.
+    /// The block's contents.
     pub body: Body<'t>,
 }
 
 impl Block<'_> {
-    /// From its type to the last of its labels.
+    /// The span of the type and labels.
     pub fn header(&self) -> Span {
         self.kind.span.start..self.labels.last().unwrap_or(&self.kind).span.end
     }
 }
 
-/// What stands where a value belongs.
+/// An expression and its span.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Expression<'t> {
-    /// What it is.
+    /// The kind of expression.
     pub kind: Kind<'t>,
-    /// Where. Only the place of a key has the parentheses around it.
+    /// The source span. It includes enclosing parentheses only for map keys.
     pub span: Span,
 }
 
@@ -122,7 +121,7 @@ pub enum Kind<'t> {
     Null,
     /// `true` or `false`
     Bool(bool),
-    /// A number, as it is written.
+    /// A number literal.
     Number(Number<'t>),
     /// A string in quotes or a heredoc, without `${…}` and `%{…}`.
     String(Cow<'t, str>),
@@ -134,9 +133,9 @@ pub enum Kind<'t> {
     Template(Vec<Part<'t>>),
     /// `name(…)`
     Call(Box<Call<'t>>),
-    /// `name`, also with `.attribute` or `[index]` behind it.
+    /// `name`, optionally followed by `.attribute` or `[index]`.
     Variable(&'t str),
-    /// Anything else that would have to be worked out. Only that its brackets and quotes end is known of it.
+    /// Any other expression. It is only checked for balanced brackets and quotes.
     Computed(Computed<'t>),
     /// Replaces `Computed` in the result of [`parse_with_operations`](crate::parse_with_operations).
     Operation(Box<Operation<'t>>),
@@ -145,7 +144,7 @@ pub enum Kind<'t> {
 /// `key = value` or `key: value` in a map.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Entry<'t> {
-    /// The key. One without quotes is a string too.
+    /// The key. A bare identifier becomes a string.
     pub key: Expression<'t>,
     /// The value.
     pub value: Expression<'t>,
@@ -158,7 +157,7 @@ pub struct Entry<'t> {
 pub enum Part<'t> {
     /// Text.
     Text(Cow<'t, str>),
-    /// `${…}`, or something else that would have to be worked out.
+    /// An interpolation or directive.
     Value(Expression<'t>),
 }
 
@@ -173,17 +172,17 @@ pub struct Call<'t> {
     pub expands: bool,
 }
 
-/// An expression that isn't taken apart.
+/// An expression that was skipped rather than parsed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Computed<'t> {
-    /// What it is.
+    /// The kind of construct.
     pub what: What,
-    /// The sign that says so: an operator, `for`, `?`, …
+    /// The token that identifies the construct, such as an operator, `for` or `?`.
     pub sign: &'t str,
 }
 
 impl Kind<'_> {
-    /// What it is, in the words of a message.
+    /// Describes the kind for error messages.
     pub fn name(&self) -> &'static str {
         match self {
             Self::Null => "null",
@@ -217,9 +216,9 @@ pub enum Operation<'t> {
     Conditional {
         /// Selects the result.
         condition: Expression<'t>,
-        /// The result if it is true.
+        /// The result if the condition is true.
         then: Expression<'t>,
-        /// The result if it is false.
+        /// The result if the condition is false.
         otherwise: Expression<'t>,
     },
     /// `value.name[index][*]`
@@ -312,7 +311,7 @@ pub struct Loop<'t> {
     pub filter: Option<Expression<'t>>,
 }
 
-/// What a loop builds.
+/// The result of a `for` expression.
 #[derive(Debug, Clone, PartialEq)]
 pub enum Output<'t> {
     /// A list of these values.

@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-/// A value as a literal that [`literal`](crate::literal) reads back.
+/// Formats a value as an HCL literal; the inverse of [`literal`](crate::literal).
 ///
 /// ```
 /// assert_eq!(hcl_reader::literal_of(&serde_json::json!({ "a b": ["${x}", 2] })), r#"{ "a b" = ["$${x}", 2] }"#);
@@ -21,7 +21,7 @@ pub fn literal_of(value: &Value) -> String {
     }
 }
 
-/// The text as a string that stands for exactly it.
+/// Quotes and escapes text as an HCL string literal.
 pub fn quoted(text: &str) -> String {
     let mut literal = String::with_capacity(text.len() + 2);
     literal.push('"');
@@ -33,7 +33,7 @@ pub fn quoted(text: &str) -> String {
             '\n' => literal.push_str("\\n"),
             '\r' => literal.push_str("\\r"),
             '\t' => literal.push_str("\\t"),
-            // `${` and `%{` would begin a template; doubling escapes them
+            // Escape `${` and `%{` by doubling the first character.
             '$' | '%' if characters.peek() == Some(&'{') => literal.extend([character, character]),
             _ => literal.push(character),
         }
@@ -50,7 +50,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn a_value_is_read_back_as_it_was(text in "[a-z$%{}\"\\\\\n\r\t ä✓~#/*]{0,16}", number in any::<i64>()) {
+        fn literal_round_trip(text in "[a-z$%{}\"\\\\\n\r\t ä✓~#/*]{0,16}", number in any::<i64>()) {
             let value = serde_json::json!({ text.clone(): [text, number, null, true, {}, []] });
             prop_assert_eq!(crate::literal(&literal_of(&value), 1 << 20), Ok(value));
         }

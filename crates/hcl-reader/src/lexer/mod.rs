@@ -1,7 +1,7 @@
-//! Tokens. One pass without a way back, and without recursion: what is open is on a stack of its own.
+//! A single-pass, non-recursive lexer that tracks open delimiters on an explicit stack.
 //!
-//! The scanner never fails. What is no token is [`Kind::Broken`], and it goes on behind it: a reader of the language
-//! refuses that, and one that looks for blocks by their brackets need not.
+//! The lexer never fails: it emits [`Kind::Broken`] for invalid input and continues. The parser rejects such tokens,
+//! while block extraction ignores them.
 
 mod text;
 mod token;
@@ -13,7 +13,7 @@ use crate::error::ErrorKind;
 pub(crate) use token::{Kind, Token};
 
 enum Open<'t> {
-    /// What closes it.
+    /// Holds the matching closing bracket.
     Bracket(u8),
     Interpolation,
     Quote {
@@ -22,7 +22,7 @@ enum Open<'t> {
     Heredoc {
         marker: &'t str,
         start: usize,
-        /// Whether a line begins.
+        /// Whether the lexer is at the start of a line.
         fresh: bool,
     },
 }
@@ -32,7 +32,7 @@ pub(crate) struct Lexer<'t> {
     bytes: &'t [u8],
     at: usize,
     open: Vec<Open<'t>>,
-    /// How many bytes were looked at, each time that one was.
+    /// The number of byte reads, which tests use to verify linear time.
     steps: usize,
 }
 
@@ -72,7 +72,7 @@ impl<'t> Lexer<'t> {
         self.bytes.get(self.at + ahead).copied()
     }
 
-    /// The end of the bytes that are such, from `from` on.
+    /// Returns the end of the run of matching bytes that starts at `from`.
     fn scan(&mut self, from: usize, is_such: impl Fn(u8) -> bool) -> usize {
         let rest = self.bytes.get(from..).unwrap_or_default();
         let length = rest.iter().position(|byte| !is_such(*byte)).unwrap_or(rest.len());
@@ -80,7 +80,7 @@ impl<'t> Lexer<'t> {
         from + length
     }
 
-    /// The token from `start` to `end`, behind which it goes on.
+    /// Creates a token for `start..end`, and advances past it.
     fn token(&mut self, kind: Kind, start: usize, end: usize) -> Token {
         self.at = end;
         Token { kind, span: start..end }
@@ -114,7 +114,7 @@ impl<'t> Lexer<'t> {
         }
     }
 
-    /// White space and comments on a line.
+    /// Skips whitespace and comments, but not newlines.
     fn skip_blanks(&mut self) -> Option<Token> {
         loop {
             let start = self.scan(self.at, |byte| matches!(byte, b' ' | b'\t'));
@@ -143,7 +143,7 @@ impl<'t> Lexer<'t> {
 
     fn close(&mut self, byte: u8) -> Token {
         let start = self.at;
-        // a `}` ends what a `{` began, whatever else was left open within
+        // A `}` closes the nearest `{`, along with any unclosed brackets inside it.
         let innermost = match byte {
             b'}' => self.open.iter().rposition(|open| !matches!(open, Open::Bracket(b')' | b']'))),
             _ => self.open.len().checked_sub(1),
@@ -196,7 +196,7 @@ impl<'t> Lexer<'t> {
         self.token(Kind::Heredoc { indented }, start, end + line_break)
     }
 
-    /// The end of the name that begins there, or `from`.
+    /// Returns the end of the identifier at `from`, or `from` if there is none.
     fn name_end(&mut self, from: usize) -> usize {
         let rest = self.text.get(from..).unwrap_or_default();
         let mut chars = rest.char_indices();

@@ -1,4 +1,4 @@
-//! Strings and heredocs, up to the code that is in them.
+//! Lexes the literal parts of strings and heredocs.
 
 use super::token::{Kind, Token};
 use super::{Lexer, Open};
@@ -75,7 +75,8 @@ impl Lexer<'_> {
         }
     }
 
-    /// At a `$` or `%`: the text before it if it begins something, or what it begins, or nothing.
+    /// Handles a `$` or `%`. If it opens a template, returns the pending text, or else the opening token. Otherwise
+    /// skips it.
     fn template(&mut self, start: usize, sign: u8) -> Option<Token> {
         let at = self.at;
         if self.peek(1) == Some(sign) && self.peek(2) == Some(b'{') {

@@ -1,9 +1,9 @@
-//! The pieces of a text.
+//! Tokens.
 
 use crate::error::ErrorKind;
 use crate::place::Span;
 
-/// A piece of the text.
+/// A token and its span.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Token {
     pub(crate) kind: Kind,
@@ -14,12 +14,12 @@ pub(crate) struct Token {
 pub(crate) enum Kind {
     Newline,
     Name,
-    /// Without a sign.
+    /// An unsigned number.
     Number,
-    /// `"`, the first of two.
+    /// An opening `"`.
     Quote,
     QuoteEnd,
-    /// `<<END` or `<<-END` with the line break behind it.
+    /// `<<END` or `<<-END`, including the line break.
     Heredoc {
         indented: bool,
     },
@@ -32,7 +32,7 @@ pub(crate) enum Kind {
     },
     /// `%{`, or `%{~`
     Directive,
-    /// `}` or `~}` of either.
+    /// The `}` or `~}` that closes an interpolation or directive.
     TemplateEnd {
         trims: bool,
     },
@@ -46,14 +46,14 @@ pub(crate) enum Kind {
     Minus,
     /// `.`
     Dot,
-    /// Anything else that an expression may have.
+    /// Any other operator.
     Operator,
     Broken(ErrorKind),
     End,
 }
 
 impl Token {
-    /// The same token, shown as if it ended there.
+    /// Shortens the span for error reporting.
     pub(super) fn ending(mut self, end: usize) -> Self {
         self.span.end = end;
         self

@@ -1,4 +1,4 @@
-//! Values and calls, and where an expression is more than that.
+//! Parses literals and calls, and detects compound expressions.
 
 use super::skip::closes;
 use super::{Lines, Parser, Result, Until, unclosed};
@@ -19,7 +19,7 @@ impl<'t> Parser<'t> {
         self.rest(start, term, Until { lines, is_key: false })
     }
 
-    /// What follows a term may make more of it: an expression that isn't taken apart.
+    /// Parses or skips any operators and traversals after `term`.
     fn rest(&mut self, start: usize, term: Expression<'t>, until: Until) -> Result<Expression<'t>> {
         if self.operations {
             return self.operations_after(start, term, until.lines);
@@ -36,14 +36,14 @@ impl<'t> Parser<'t> {
         };
         self.skip(until)?;
         let kind = match term.kind {
-            // the name is what is wrong; what it has there is no matter
+            // Report the variable itself, not its traversal.
             Kind::Variable(name) if what == What::Access => Kind::Variable(name),
             _ => Kind::Computed(Computed { what, sign }),
         };
         Ok(Expression { kind, span: start..self.end })
     }
 
-    /// A literal, a call or a name; an operator in front makes all of it one.
+    /// Parses a literal, call, variable or unary operation.
     pub(super) fn term(&mut self, until: Until) -> Result<Expression<'t>> {
         let start = self.token.span.start;
         let kind = match self.token.kind {
@@ -143,7 +143,7 @@ impl<'t> Parser<'t> {
         Ok((arguments, expands))
     }
 
-    /// Expressions with commas between them.
+    /// Parses comma-separated expressions up to `bracket`.
     fn items_until(&mut self, bracket: u8, opening: &Token) -> Result<Vec<Expression<'t>>> {
         let mut items = Vec::new();
         loop {

@@ -1,4 +1,4 @@
-//! From tokens to the tree: one token at a time, none of them twice.
+//! A recursive-descent parser with one token of lookahead and no backtracking.
 
 mod directives;
 mod expression;
@@ -17,29 +17,29 @@ use crate::tree::{Body, Duplicate, Expression, Word};
 
 type Result<T> = std::result::Result<T, Error>;
 
-/// Whether the end of a line ends an expression, as it does unless it stands in brackets.
+/// Whether a newline ends an expression. Inside brackets, it does not.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Lines {
     Matter,
     AreBlanks,
 }
 
-/// What ends an expression, besides the bracket around it and a comma.
+/// An expression's terminators, in addition to a comma or closing bracket.
 #[derive(Debug, Clone, Copy)]
 struct Until {
     lines: Lines,
-    /// Whether it is the key of a map, which ends at its `=` or `:`.
+    /// Whether the expression is a map key, which ends at `=` or `:`.
     is_key: bool,
 }
 
 pub(crate) struct Parser<'t> {
     text: &'t str,
     lexer: Lexer<'t>,
-    /// The token that comes next.
+    /// The lookahead token.
     token: Token,
-    /// The end of the one before, line breaks aside.
+    /// The end offset of the last consumed token, excluding newlines.
     end: usize,
-    /// How many expressions and blocks are within each other.
+    /// The current nesting depth.
     depth: usize,
     /// Whether operations are parsed. Otherwise they are skipped.
     pub(crate) operations: bool,
@@ -57,12 +57,12 @@ impl<'t> Parser<'t> {
         Self { text, lexer, token, end: start, depth: 0, operations: false, duplicates: Vec::new() }
     }
 
-    /// The whole text as the content of a file.
+    /// Parses the input as a file.
     pub(crate) fn file(&mut self) -> Result<Body<'t>> {
         self.body(None)
     }
 
-    /// The whole text as one expression.
+    /// Parses the input as a single expression.
     pub(crate) fn value(&mut self) -> Result<Expression<'t>> {
         let value = self.expression(Lines::AreBlanks)?;
         self.expect(Sign::End, Expected::End)?;
@@ -74,7 +74,7 @@ impl<'t> Parser<'t> {
         self.lexer.steps()
     }
 
-    /// Takes the next token.
+    /// Consumes the next token.
     fn take(&mut self) -> Result<Token> {
         if let Sign::Broken(kind) = self.token.kind {
             return Err(Error::new(kind, self.token.span.clone()));
@@ -110,7 +110,7 @@ impl<'t> Parser<'t> {
         Error::new(kind, self.token.span.clone())
     }
 
-    /// What a token is, without what it says: that may be secret.
+    /// Describes a token's kind without quoting its text, which may be secret.
     fn name_of(sign: Sign) -> &'static str {
         match sign {
             Sign::Newline => "the end of the line",
@@ -146,7 +146,7 @@ impl<'t> Parser<'t> {
         Ok(Word { text: Cow::Borrowed(self.text_of(&span)), span })
     }
 
-    /// Goes one level down, if that isn't too deep.
+    /// Runs `read` one nesting level deeper, enforcing [`MAX_DEPTH`].
     fn within<T>(&mut self, opening: &Token, read: impl FnOnce(&mut Self, &Token) -> Result<T>) -> Result<T> {
         if self.depth >= MAX_DEPTH {
             return Err(Error::new(ErrorKind::TooDeep, opening.span.clone()));
@@ -157,7 +157,7 @@ impl<'t> Parser<'t> {
         read
     }
 
-    /// Takes a closing bracket.
+    /// Consumes the expected closing bracket.
     fn closing(&mut self, bracket: u8, expected: Expected, opening: &Token) -> Result<()> {
         match self.token.kind {
             Sign::Close(closing) if closing == bracket => self.take().map(drop),
@@ -167,7 +167,7 @@ impl<'t> Parser<'t> {
     }
 }
 
-/// The text ends within what was opened there.
+/// Builds the error for a delimiter that is still open at the end of input.
 fn unclosed(opening: &Token) -> Error {
     let kind = match opening.kind {
         Sign::Open(bracket) => ErrorKind::OpenBracket(char::from(bracket)),

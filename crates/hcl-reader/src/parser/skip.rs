@@ -1,4 +1,4 @@
-//! Expressions that aren't taken apart: they end where their brackets and quotes do.
+//! Skips unparsed expressions by matching brackets and quotes.
 
 use super::{Lines, Parser, Result, Until, unclosed};
 use crate::error::What;
@@ -6,7 +6,7 @@ use crate::lexer::{Kind as Sign, Token};
 use crate::tree::{Computed, Kind};
 
 impl<'t> Parser<'t> {
-    /// Skips to the end of an expression, by the brackets and quotes that are open in it.
+    /// Skips to the end of the current expression.
     pub(super) fn skip(&mut self, until: Until) -> Result<()> {
         loop {
             match self.token.kind {
@@ -23,13 +23,13 @@ impl<'t> Parser<'t> {
         }
     }
 
-    /// Skips what the next token opens.
+    /// Skips the delimited group that starts at the next token.
     pub(super) fn skip_to_closing(&mut self) -> Result<()> {
         let opening = self.take()?;
         self.skip_open(&opening)
     }
 
-    /// Skips to the end of what was opened.
+    /// Skips past the delimiter that closes `opening`.
     fn skip_open(&mut self, opening: &Token) -> Result<()> {
         let mut open: usize = 1;
         while open > 0 {
@@ -44,7 +44,7 @@ impl<'t> Parser<'t> {
         Ok(())
     }
 
-    /// If a `for` comes next, the rest of the bracket.
+    /// Parses or skips a `for` expression, if one starts here.
     pub(super) fn loop_in(&mut self, opening: &Token) -> Result<Option<Kind<'t>>> {
         let sign = self.text_of(&self.token.span);
         if self.token.kind != Sign::Name || sign != "for" {

@@ -21,7 +21,7 @@ impl<'t> Parser<'t> {
                     let text = unescape(self.text_of(&span)).map_err(|escape| {
                         Error::new(ErrorKind::Escape, span.start + escape.start..span.start + escape.end)
                     })?;
-                    // nearly all strings are one text
+                    // Fast path: most strings have no interpolation.
                     if parts.is_empty() && self.take_if(Sign::QuoteEnd)? {
                         return Ok(Kind::String(text));
                     }
@@ -49,7 +49,7 @@ impl<'t> Parser<'t> {
         }
     }
 
-    /// What stands between `${` and `}`.
+    /// Parses an interpolation or directive.
     fn template_value(
         &mut self,
         opening: &Token,

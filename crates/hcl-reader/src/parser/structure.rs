@@ -7,13 +7,13 @@ use crate::lexer::{Kind as Sign, Token};
 use crate::tree::{Attribute, Block, Body, Kind, Word};
 
 impl<'t> Parser<'t> {
-    /// What stands behind an opening bracket, or in the whole text.
+    /// Parses a block's body, or the whole file if `opening` is `None`.
     pub(super) fn body(&mut self, opening: Option<&Token>) -> Result<Body<'t>> {
         let mut body = Body::default();
         let read = self.items(opening, &mut body);
-        // also if it was broken off: what was found must not be lost
+        // Report duplicates even if parsing failed.
         duplicates::in_body(&mut body, &mut self.duplicates);
-        // a file of ten thousand blocks would hold room for four times as many
+        // Spare capacity could quadruple the memory of a file with thousands of blocks.
         body.attributes.shrink_to_fit();
         body.blocks.shrink_to_fit();
         read.map(|()| body)

@@ -1,4 +1,4 @@
-//! What is a literal, what it stands for, and what is said of anything else.
+//! Literal values, and the errors for non-literals.
 
 use hcl_reader::{MAX_DEPTH, literal};
 use serde_json::{Value, json};
@@ -9,7 +9,7 @@ fn value(text: &str) -> Value {
     literal(text, LIMIT).unwrap_or_else(|error| panic!("{text}: {error}"))
 }
 
-/// Line, column and words of the refusal.
+/// Returns the parse error's line, column and message.
 fn refusal(text: &str) -> String {
     match literal(text, LIMIT) {
         Ok(value) => panic!("{text} is taken as {value}"),
@@ -21,7 +21,7 @@ fn refusal(text: &str) -> String {
 }
 
 #[test]
-fn every_form_of_a_literal_is_read() {
+fn parses_all_literal_forms() {
     for (text, expected) in [
         ("null", json!(null)),
         ("true", json!(true)),
@@ -51,7 +51,7 @@ fn every_form_of_a_literal_is_read() {
 }
 
 #[test]
-fn a_key_is_the_text_that_terraform_makes_of_it() {
+fn keys_convert_to_strings_like_terraform() {
     assert_eq!(
         value("{ 1 = 1, (2) = 2, -3 = 3, 1.50 = 4, 1e3 = 5, true = 6, null = 7, (\"x\") = 8 }"),
         json!({"1": 1, "2": 2, "-3": 3, "1.5": 4, "1000": 5, "true": 6, "null": 7, "x": 8})
@@ -71,7 +71,7 @@ fn a_key_is_the_text_that_terraform_makes_of_it() {
 }
 
 #[test]
-fn a_key_that_stands_there_twice_is_refused_at_its_second_place() {
+fn duplicate_key_reports_second_occurrence() {
     let words = "this key is set twice; remove one of them";
     assert_eq!(refusal("{ a = 1, \"a\" = 2 }"), format!("1:10 {words}"));
     assert_eq!(refusal("{\n  1 = 1\n  \"1\" = 2\n}"), format!("3:3 {words}"));
@@ -80,7 +80,7 @@ fn a_key_that_stands_there_twice_is_refused_at_its_second_place() {
 }
 
 #[test]
-fn strings_have_the_escapes_of_the_language() {
+fn decodes_string_escapes() {
     for (text, expected) in [
         (r#""\n\r\t\"\\""#, "\n\r\t\"\\"),
         (r#""\u00e9 \u00E9 \U0001F642""#, "é é 🙂"),
@@ -104,7 +104,7 @@ fn strings_have_the_escapes_of_the_language() {
 }
 
 #[test]
-fn heredocs_are_text_without_escapes() {
+fn heredocs_ignore_backslash_escapes() {
     for (text, expected) in [
         ("<<EOT\na\nEOT\n", "a\n"),
         ("<<EOT\na\nEOT", "a\n"),
@@ -124,7 +124,7 @@ fn heredocs_are_text_without_escapes() {
 }
 
 #[test]
-fn a_number_that_64_bits_would_round_is_refused_with_its_place() {
+fn inexact_number_reports_location() {
     let words = "this number has too many digits; put it in quotes: terraform turns the string into a number";
     assert_eq!(refusal("12345678901234567890123"), format!("1:1 {words}"));
     assert_eq!(refusal("[1,\n  0.1234567890123456789012345]"), format!("2:3 {words}"));
@@ -133,7 +133,7 @@ fn a_number_that_64_bits_would_round_is_refused_with_its_place() {
 }
 
 #[test]
-fn what_would_have_to_be_worked_out_is_refused_with_its_kind_and_its_place() {
+fn non_constant_reports_kind_and_location() {
     for (text, place, what) in [
         ("abc", "1:1", "a variable"),
         ("var.x", "1:1", "a variable"),
@@ -169,7 +169,7 @@ fn what_would_have_to_be_worked_out_is_refused_with_its_kind_and_its_place() {
 }
 
 #[test]
-fn what_is_not_hcl_is_refused_with_what_would_be_right() {
+fn syntax_errors_suggest_fixes() {
     for (text, expected) in [
         (
             "",
@@ -245,7 +245,7 @@ fn what_is_not_hcl_is_refused_with_what_would_be_right() {
 }
 
 #[test]
-fn a_text_is_as_large_and_as_deep_as_its_limits() {
+fn enforces_size_and_depth_limits() {
     let long = format!("\"{}\"", "x".repeat(98));
     assert!(literal(&long, 100).is_ok());
     let error = literal(&format!("{long} "), 100).unwrap_err();

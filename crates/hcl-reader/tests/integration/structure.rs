@@ -1,4 +1,4 @@
-//! Blocks and attributes, their places, and what has no place among them.
+//! Blocks, attributes, spans and structural errors.
 
 use hcl_reader::{Body, DuplicateOf, Kind, MAX_DEPTH, Part, cut_blocks, parse};
 
@@ -8,7 +8,7 @@ fn body(text: &str) -> Body<'_> {
     parse(text, LIMIT).unwrap_or_else(|broken| panic!("{text}: {broken}")).body
 }
 
-/// Line, column and words of the refusal.
+/// Returns the parse error's line, column and message.
 fn refusal(text: &str) -> String {
     match parse(text, LIMIT) {
         Ok(document) => panic!("{text} is taken as {document:?}"),
@@ -39,7 +39,7 @@ fn blocks_have_labels_attributes_and_blocks() {
 }
 
 #[test]
-fn the_end_of_a_line_ends_an_attribute_unless_it_is_in_brackets() {
+fn newline_ends_attribute_outside_brackets() {
     let file = body(
         "a = [1,\n  2\n]\nb = (\n 3\n)\nc = <<E\nx\nE\nd = \"${\n4\n}\" /*\n*/\ne = f(\n5,\n)\r\ng = x -\ni = 1\n",
     );
@@ -48,7 +48,7 @@ fn the_end_of_a_line_ends_an_attribute_unless_it_is_in_brackets() {
 }
 
 #[test]
-fn a_template_has_its_texts_and_its_expressions() {
+fn parses_template_parts() {
     let text = "a = \"x$${y}${env(\"A\")}-${ \"b\" }\"\nb = <<-E\n    x ${f()}\n      y\n    E\nc = \"${~ 1 }%{ if true }}%{ endif }\"\n";
     let file = body(text);
     let parts = |name| match &file.attribute(name).unwrap().value.kind {
@@ -71,7 +71,7 @@ fn a_template_has_its_texts_and_its_expressions() {
 }
 
 #[test]
-fn what_stands_there_twice_is_kept_and_told() {
+fn duplicates_are_retained_and_reported() {
     let text = "a = 1\nb = { c = 1, \"c\" = 2, c = 3 }\na = { 1 = 1, \"1\" = 2 }\nd {\n  a = 1\n}\n";
     let document = parse(text, LIMIT).unwrap();
     let found: Vec<_> = document
@@ -94,7 +94,7 @@ fn what_stands_there_twice_is_kept_and_told() {
 }
 
 #[test]
-fn what_is_not_hcl_ends_the_reading_and_keeps_what_stood_there_twice_before() {
+fn syntax_error_retains_earlier_duplicates() {
     let broken = parse("a = 1\na = 2\nb {\n  c = { d = 1, d = 2\n", LIMIT).unwrap_err();
     assert_eq!(broken.error.span, 22..23);
     let names: Vec<_> = broken.duplicates.iter().map(|twice| &*twice.name).collect();
@@ -102,7 +102,7 @@ fn what_is_not_hcl_ends_the_reading_and_keeps_what_stood_there_twice_before() {
 }
 
 #[test]
-fn what_is_not_hcl_is_refused_with_what_would_be_right() {
+fn syntax_errors_suggest_fixes() {
     const STRUCTURE: &str =
         "an attribute is `name = value`, a block `name \"label\" { … }`, each on lines of its own";
     const BRACKETS: &str = "is every `{`, `[` and `(` closed?";
@@ -130,7 +130,7 @@ fn what_is_not_hcl_is_refused_with_what_would_be_right() {
 }
 
 #[test]
-fn blocks_are_as_deep_as_the_limit() {
+fn enforces_block_depth_limit() {
     let nested = |depth| ["a {\n".repeat(depth), "}\n".repeat(depth)].concat();
     assert_eq!(body(&nested(MAX_DEPTH)).blocks.len(), 1);
     assert_eq!(
@@ -141,7 +141,7 @@ fn blocks_are_as_deep_as_the_limit() {
 }
 
 #[test]
-fn blocks_are_cut_out_of_whatever_is_around_them() {
+fn extracts_blocks_despite_surrounding_errors() {
     let cut = |text: &str| -> Vec<(String, usize)> {
         cut_blocks(text, "t").into_iter().map(|block| (block.text.to_owned(), block.start)).collect()
     };

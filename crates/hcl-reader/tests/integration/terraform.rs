@@ -1,4 +1,4 @@
-//! Terraform itself takes each literal for the value that is read here.
+//! Checks that literals have the same values here as in Terraform.
 
 #![allow(clippy::unwrap_used, clippy::expect_used, reason = "helpers of tests are tests")]
 
@@ -14,7 +14,7 @@ use serde_json::{Value, json};
 
 const LIMIT: usize = 1 << 20;
 
-/// Forms that chance may not hit.
+/// Edge cases that random generation may miss.
 const FIXED: &[&str] = &[
     "null",
     "-0",
@@ -100,7 +100,7 @@ fn any_literal() -> impl Strategy<Value = String> {
     })
 }
 
-/// For each text whether terraform has the value for it.
+/// Returns whether Terraform evaluates each text to the corresponding value.
 fn compared(texts: &[String], values: &[Value]) -> Vec<bool> {
     let folder = tempfile::tempdir().unwrap();
     let mut written = String::new();
@@ -131,14 +131,14 @@ fn compared(texts: &[String], values: &[Value]) -> Vec<bool> {
 }
 
 #[test]
-fn what_is_read_equals_what_terraform_reads() {
+fn literals_match_terraform() {
     let mut texts: Vec<String> = FIXED.iter().map(|&text| text.to_owned()).collect();
     let mut runner = TestRunner::deterministic();
     let any = any_literal();
     for _ in 0..400 {
         texts.push(any.new_tree(&mut runner).unwrap().current());
     }
-    // what is refused has no value; of the fixed ones none is
+    // Skip rejected literals. All fixed cases must be accepted.
     let (read, values): (Vec<String>, Vec<Value>) =
         texts.iter().filter_map(|text| Some((text.clone(), literal(text, LIMIT).ok()?))).unzip();
     assert!(FIXED.iter().all(|text| read.iter().any(|taken| taken == text)), "a fixed literal is refused");
@@ -151,6 +151,6 @@ fn what_is_read_equals_what_terraform_reads() {
 }
 
 #[test]
-fn the_comparison_tells_a_difference() {
+fn comparison_detects_mismatch() {
     assert_eq!(compared(&["1e3".to_owned(), "\"a\"".to_owned()], &[json!(1001), json!("a")]), [false, true]);
 }

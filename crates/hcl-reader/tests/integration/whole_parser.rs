@@ -1,4 +1,4 @@
-//! A parser of the whole language finds the same in a text, as far as both read it.
+//! Differential tests against `hcl-edit`, a full HCL parser.
 
 use hcl_edit::expr::{Expression as Whole, ObjectKey};
 use hcl_edit::parser::parse_body;
@@ -8,7 +8,7 @@ use proptest::prelude::*;
 
 const LIMIT: usize = 1 << 20;
 
-/// Expressions that nest in each other in every way that has brackets or quotes.
+/// Generates expressions nested with every kind of bracket and quote.
 fn expression() -> impl Strategy<Value = String> {
     let leaf = prop_oneof![
         Just("1".to_owned()),
@@ -45,7 +45,7 @@ fn structure() -> impl Strategy<Value = String> {
         expression()
             .prop_map(|expression| format!("a \"b${{}}\" {{ y = {expression} }}\n").replace("${}", "")),
         "[a-z{}\" ]{0,8}".prop_map(|text| format!("x = <<EOT\n {text}\nEOT\n")),
-        // blank lines are another matter: the other parser cuts them, and terraform does not
+        // Avoid blank lines: `hcl-edit` dedents them, but Terraform does not.
         "[a-z{}\" ]{0,8}".prop_map(|text| format!("x = <<-EOT\n    x{text}\n  $${{y\n  EOT\n")),
         "[a-z{}\" ]{0,8}".prop_map(|text| format!("# {text}\n")),
         Just("a b \"c\" {}\n".to_owned()),
@@ -53,7 +53,7 @@ fn structure() -> impl Strategy<Value = String> {
     ]
 }
 
-/// Some structures, of which no two have attributes of one name.
+/// Generates a file without duplicate attributes.
 fn file() -> impl Strategy<Value = String> {
     prop::collection::vec(structure(), 0..6).prop_map(|structures| {
         let numbered = structures.iter().enumerate().map(|(number, text)| match text.strip_prefix("x = ") {
@@ -103,7 +103,7 @@ fn same(ours: &Expression<'_>, whole: &Whole) -> bool {
                     .map(|text| text.as_str())
                     .collect::<String>()
         }
-        // a template without an interpolation is a string to one and none to the other
+        // The parsers classify a template without interpolations differently.
         (Kind::String(_), Whole::StringTemplate(_)) => true,
         (Kind::Template(_), Whole::StringTemplate(_)) => true,
         (Kind::List(ours), Whole::Array(whole)) => {
@@ -138,7 +138,7 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(1_000))]
 
     #[test]
-    fn the_tree_is_that_of_a_parser_of_the_whole_language(text in file()) {
+    fn syntax_tree_matches_hcl_edit(text in file()) {
         let whole = parse_body(&text);
         prop_assert!(whole.is_ok(), "the text is HCL: {text}");
         let ours = parse(&text, LIMIT);
@@ -147,7 +147,7 @@ proptest! {
     }
 
     #[test]
-    fn the_blocks_that_are_cut_out_are_those_of_a_parser_of_the_whole_file(text in file()) {
+    fn extracted_blocks_match_hcl_edit(text in file()) {
         let whole = parse_body(&text).unwrap();
         let expected: Vec<String> =
             whole.get_blocks("terraform").map(|block| block.body.to_string()).collect();
