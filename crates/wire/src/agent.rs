@@ -15,38 +15,38 @@ impl Attributes for AgentAttributes {
     type Relationships = NoRelationships;
 }
 
-/// What an agent is like.
+/// The attributes of an agent.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub struct AgentAttributes {
-    /// Chosen by the agent; not unique.
+    /// The name that the agent reports, which need not be unique.
     pub name: String,
-    /// What it is doing.
+    /// The agent's status.
     pub status: AgentStatus,
-    /// Its last recorded contact, which can be a minute behind.
+    /// When the agent last contacted the daemon. May lag by up to a minute.
     pub last_ping_at: Timestamp,
-    /// Its Signalbox version.
+    /// The agent's Signalbox version.
     pub version: String,
-    /// Its operating system and architecture.
+    /// The operating system and architecture.
     pub platform: String,
-    /// How many jobs it has.
+    /// The number of jobs assigned to the agent.
     pub jobs: usize,
-    /// How many jobs it executes at once.
+    /// The maximum number of concurrent jobs.
     pub slots: u32,
 }
 
-/// A pool of the config file or of the API, with its agents.
+/// An agent pool with its agents, whether defined in the config file or through the API.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub struct AgentPoolStatus {
     /// The pool's ID.
     pub id: String,
-    /// Its name.
+    /// The name.
     pub name: String,
-    /// Whether the config file defines it.
+    /// Whether the config file defines the pool.
     pub in_config_file: bool,
-    /// The plans and applies that wait for an agent.
+    /// The number of plans and applies waiting for an agent.
     pub queued_jobs: usize,
-    /// By name.
+    /// The pool's agents, sorted by name.
     pub agents: Vec<AgentAttributes>,
 }

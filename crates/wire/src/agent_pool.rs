@@ -14,48 +14,48 @@ impl Attributes for AgentPoolAttributes {
     type Relationships = AgentPoolRelationships;
 }
 
-/// What an agent pool is like.
+/// The attributes of an agent pool.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub struct AgentPoolAttributes {
-    /// Unique in its organization.
+    /// The name, unique within the organization.
     pub name: String,
-    /// Whether every workspace of the organization may use it.
+    /// Whether every workspace in the organization may use the pool.
     pub organization_scoped: bool,
-    /// How many of its agents are connected.
+    /// The number of connected agents.
     pub agent_count: usize,
-    /// When it was made.
+    /// The creation time.
     pub created_at: Timestamp,
 }
 
-/// What an agent pool is linked to.
+/// The relationships of an agent pool.
 #[derive(Debug, Clone, PartialEq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case", default)]
 pub struct AgentPoolRelationships {
-    /// Its organization.
+    /// The organization.
     pub organization: Relationship,
-    /// The workspaces that use it.
+    /// The workspaces that use the pool.
     pub workspaces: Relationship,
-    /// The workspaces that may use it.
+    /// The workspaces allowed to use the pool.
     pub allowed_workspaces: Relationship,
-    /// The projects whose workspaces may use it.
+    /// The projects whose workspaces are allowed to use the pool.
     pub allowed_projects: Relationship,
-    /// The workspaces that may not.
+    /// The workspaces excluded from the pool.
     pub excluded_workspaces: Relationship,
-    /// Its tokens.
+    /// The pool's agent tokens.
     pub authentication_tokens: Relationship,
 }
 
 impl Relationships for AgentPoolRelationships {}
 
-/// What makes or changes an agent pool.
+/// The attributes for creating or updating an agent pool.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case", default)]
 pub struct AgentPoolSettings {
-    /// Its name.
+    /// The name.
     #[serde(skip_serializing_if = "Patch::is_kept")]
     pub name: Patch<String>,
-    /// Whether every workspace of the organization may use it; true unless given.
+    /// Whether every workspace in the organization may use the pool. Defaults to true.
     #[serde(skip_serializing_if = "Patch::is_kept")]
     pub organization_scoped: Patch<bool>,
 }

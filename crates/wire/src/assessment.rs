@@ -15,49 +15,49 @@ impl Attributes for AssessmentAttributes {
     type Relationships = AssessmentRelationships;
 }
 
-/// What a drift check found. If it failed, everything is `null`, which means unknown.
+/// The result of a drift check. If the check failed, its findings are `null`, meaning unknown.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub struct AssessmentAttributes {
-    /// Whether the check could plan.
+    /// Whether the check's plan succeeded.
     pub succeeded: bool,
-    /// Why it could not.
+    /// The error message, if the plan failed.
     pub error_msg: Option<String>,
     /// Whether an apply of the last applied configuration would change resources.
     pub drifted: Option<bool>,
-    /// How many.
+    /// The number of drifted resources.
     pub resources_drifted: Option<usize>,
-    /// Whether all checks and conditions hold.
+    /// Whether all checks and conditions passed.
     pub all_checks_succeeded: Option<bool>,
-    /// How many fail.
+    /// The number of failed checks and conditions.
     pub checks_failed: Option<usize>,
     /// When the check ended.
     pub created_at: Timestamp,
-    /// Signalbox's own: the addresses and actions.
+    /// The affected addresses and their actions. A Signalbox extension.
     pub findings: Option<Findings>,
 }
 
-/// What an assessment result belongs to.
+/// The relationships of an assessment result.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case", default)]
 pub struct AssessmentRelationships {
-    /// Its workspace.
+    /// The workspace.
     pub workspace: Relationship,
-    /// The run that checked.
+    /// The run that performed the check.
     pub source: Relationship,
 }
 
 impl Relationships for AssessmentRelationships {}
 
-/// A workspace's drift, in short.
+/// A summary of a workspace's drift.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub struct Drift {
     /// The result of the last check.
     pub status: DriftStatus,
-    /// When it ended.
+    /// When the last check finished.
     pub checked_at: Option<Timestamp>,
-    /// Its run.
+    /// The ID of the check's run.
     pub run: Option<String>,
 }
 
@@ -65,7 +65,7 @@ pub struct Drift {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum DriftStatus {
-    /// Nothing has drifted, and all checks hold.
+    /// Nothing has drifted, and all checks passed.
     Clean,
     /// An apply would change resources.
     Drifted,
@@ -90,7 +90,7 @@ impl DriftStatus {
         }
     }
 
-    /// For display.
+    /// Returns the display label.
     pub const fn as_str(self) -> &'static str {
         match self {
             Self::Clean => "clean",

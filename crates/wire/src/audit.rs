@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[schemars(rename = "AuditEntry")]
 pub struct AuditLine {
-    /// Who did what.
+    /// The actor, action and target.
     #[serde(flatten)]
     pub entry: AuditEntry,
     /// The flags, levels and modes that were set.
@@ -18,10 +18,10 @@ pub struct AuditLine {
     pub facts: BTreeMap<String, serde_json::Value>,
 }
 
-/// An entry of the audit log, without its facts.
+/// An audit log entry, without the `facts` field.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct AuditEntry {
-    /// Pass it as `after` to read the entries that follow.
+    /// The cursor to pass as `after` to read later entries.
     pub cursor: String,
     /// When the entry was written.
     pub time: Timestamp,
@@ -42,8 +42,8 @@ pub struct AuditEntry {
 /// A record that an entry of the audit log involves.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct AuditResource {
-    /// Its ID.
+    /// The ID.
     pub id: String,
-    /// Its name before the change, if it has one.
+    /// The record's name before the change, if it has one.
     pub name: Option<String>,
 }

@@ -1,4 +1,4 @@
-//! What requests carry.
+//! Request bodies.
 
 use std::collections::BTreeMap;
 
@@ -10,7 +10,7 @@ use serde_path_to_error::{Path, Segment};
 
 use crate::Text;
 
-/// A JSON:API document that makes or changes a resource. Attributes that `A` doesn't know are ignored.
+/// A JSON:API request that creates or updates a resource. Unknown attributes are ignored.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(bound(deserialize = "A: Deserialize<'de> + Default"))]
 #[schemars(bound = "A: JsonSchema + Default + Serialize")]
@@ -20,30 +20,30 @@ pub struct Body<A> {
     pub data: Data<A>,
 }
 
-/// The resource in a [`Body`].
+/// The primary data of a request.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(bound(deserialize = "A: Deserialize<'de> + Default"))]
 #[schemars(bound = "A: JsonSchema + Default + Serialize")]
 #[schemars(inline)]
 pub struct Data<A> {
-    /// The JSON:API type. The address says it too, so nothing depends on it.
+    /// The JSON:API type. Ignored, because the URL determines the type.
     #[serde(rename = "type", default)]
     pub kind: Text,
-    /// What it is to be like.
+    /// The attributes to set.
     #[serde(default)]
     pub attributes: A,
-    /// What it is to be linked to.
+    /// The relationships to set.
     #[serde(default, skip_serializing_if = "Related::is_empty")]
     pub relationships: Related,
 }
 
-/// What a body links a resource to, by relationship. What is absent stays as it is.
+/// The relationships to set, by name. Omitted relationships are unchanged.
 #[derive(Debug, Clone, PartialEq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(transparent)]
 #[schemars(inline)]
 pub struct Related(BTreeMap<String, RelatedTo>);
 
-/// A relationship of a body, or the whole of a body that changes one.
+/// A relationship in a request, or the body of a request to a relationship endpoint.
 #[derive(Debug, Clone, PartialEq, Default, Serialize, Deserialize, JsonSchema)]
 #[schemars(inline)]
 pub struct RelatedTo {
@@ -60,7 +60,7 @@ enum OneOrMany {
     One(Linked),
 }
 
-/// A resource that a body names, or describes where it needs no id.
+/// A related resource, given by ID or by inline attributes.
 #[derive(Debug, Clone, PartialEq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 #[schemars(inline)]
@@ -68,21 +68,21 @@ pub struct Linked {
     /// The JSON:API type.
     #[serde(rename = "type")]
     pub kind: String,
-    /// Its id.
+    /// The resource's ID.
     pub id: Option<String>,
-    /// What it is like: the name of a tag, the key and the value of a binding.
+    /// Inline attributes, such as a tag's name or a tag binding's key and value.
     pub attributes: BTreeMap<String, Value>,
 }
 
 impl Linked {
-    /// An attribute that is a text.
+    /// Returns an attribute if it is a string.
     pub fn text(&self, attribute: &str) -> Option<&str> {
         self.attributes.get(attribute).and_then(Value::as_str)
     }
 }
 
 impl RelatedTo {
-    /// All that it names.
+    /// Returns all related resources.
     pub fn all(&self) -> &[Linked] {
         match &self.data {
             Some(OneOrMany::Many(many)) => many,
@@ -91,7 +91,7 @@ impl RelatedTo {
         }
     }
 
-    /// The ids of all that it names.
+    /// Returns the IDs of all related resources.
     pub fn ids(&self) -> Vec<String> {
         self.all().iter().filter_map(|linked| linked.id.clone()).collect()
     }
@@ -102,44 +102,45 @@ impl Related {
         self.0.is_empty()
     }
 
-    /// The relationship of that name, if it is there.
+    /// Looks up a relationship by name.
     pub fn get(&self, name: &str) -> Option<&RelatedTo> {
         self.0.get(name)
     }
 
-    /// The id of the one resource that the relationship leads to.
+    /// Returns the target ID of a to-one relationship.
     pub fn id(&self, name: &str) -> Option<&str> {
         self.get(name)?.all().first()?.id.as_deref()
     }
 }
 
 impl<A> Body<A> {
-    /// A resource of this type.
+    /// Creates a body for a resource of type `kind`.
     pub fn new(kind: &'static str, attributes: A) -> Self {
         Self { data: Data { kind: kind.into(), attributes, relationships: Related::default() } }
     }
 }
 
-/// A member of a body that changes something. As a field it needs `#[serde(default, skip_serializing_if =
-/// "Patch::is_kept")]`.
+/// A field of an update request, which distinguishes absent from `null`.
+///
+/// Fields of this type need `#[serde(default, skip_serializing_if = "Patch::is_kept")]`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub enum Patch<T> {
-    /// It was absent: the value stays as it is.
+    /// The field was absent: leave the value unchanged.
     #[default]
     Keep,
-    /// It was `null`: the value is taken away.
+    /// The field was `null`: clear the value.
     Clear,
-    /// The value becomes this.
+    /// Set a new value.
     Set(T),
 }
 
 impl<T> Patch<T> {
-    /// Whether the value stays as it is.
+    /// Whether the patch leaves the value unchanged.
     pub const fn is_kept(&self) -> bool {
         matches!(self, Self::Keep)
     }
 
-    /// The same of something made of the value.
+    /// Maps the new value, if there is one.
     pub fn map<U>(self, of: impl FnOnce(T) -> U) -> Patch<U> {
         match self {
             Self::Keep => Patch::Keep,
@@ -148,7 +149,7 @@ impl<T> Patch<T> {
         }
     }
 
-    /// What becomes of a value.
+    /// Applies the patch to `value`.
     pub fn apply(self, value: Option<T>) -> Option<T> {
         match self {
             Self::Keep => value,
@@ -190,60 +191,61 @@ impl<T: JsonSchema> JsonSchema for Patch<T> {
 /// The body of an action: `{"comment": "…"}`.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 pub struct Comment {
-    /// Kept in the run's journal.
+    /// A comment to record in the run's history.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub comment: Option<String>,
 }
 
-/// The body of a lock: `{"reason": "…"}`, or a document with that attribute, as the terraform CLI sends it.
+/// The body of a lock request: `{"reason": "…"}`, or a JSON:API document with that attribute, as the Terraform CLI
+/// sends.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 pub struct LockReason {
-    /// Shown to whoever finds the workspace locked.
+    /// The reason for locking, shown to other users.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reason: Option<String>,
-    /// The same as a document.
+    /// The reason in JSON:API form.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub data: Option<LockReasonData>,
 }
 
-/// A [`LockReason`] as a document.
+/// The primary data of a lock request in JSON:API form.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 pub struct LockReasonData {
-    /// With the reason.
+    /// The attributes that hold the reason.
     pub attributes: Option<LockReasonAttributes>,
 }
 
-/// The attributes of a [`LockReasonData`].
+/// The attributes of a lock request.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 pub struct LockReasonAttributes {
-    /// Shown to whoever finds the workspace locked.
+    /// The reason for locking, shown to other users.
     pub reason: Option<String>,
 }
 
 impl LockReason {
-    /// The reason, wherever it stands; empty if none was given.
+    /// Returns the reason from either form, or an empty string.
     pub fn text(self) -> String {
         let of_document = || self.data?.attributes?.reason;
         self.reason.or_else(of_document).unwrap_or_default()
     }
 }
 
-/// A body that doesn't fit.
+/// A request body that does not match its schema.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{detail} (at {pointer})")]
 pub struct Misfit {
-    /// Where, as a JSON pointer (RFC 6901).
+    /// The location of the error, as a JSON pointer (RFC 6901).
     pub pointer: String,
-    /// What is wrong there.
+    /// The error message.
     pub detail: String,
 }
 
-/// Reads a body that has to be a JSON object.
+/// Deserializes a request body.
 ///
 /// # Errors
-/// [`Misfit`].
+/// [`Misfit`] if the body is not a JSON object or does not match `T`.
 pub fn read<T: DeserializeOwned>(document: &Value) -> Result<T, Misfit> {
-    // a struct could be read from an array too, field by field, which nobody means
+    // Serde would also accept an array as a struct's fields in order, which no client intends.
     if !document.is_object() {
         return Err(Misfit { pointer: String::new(), detail: "expected a JSON object".to_owned() });
     }
@@ -289,7 +291,7 @@ mod tests {
     }
 
     #[test]
-    fn absent_is_not_null_in_a_body_that_changes_something() {
+    fn patch_distinguishes_absent_from_null() {
         let table = [
             (json!({}), Patch::Keep),
             (json!({ "description": null }), Patch::Clear),
@@ -306,7 +308,7 @@ mod tests {
     }
 
     #[test]
-    fn a_body_that_does_not_fit_is_refused_with_its_place() {
+    fn invalid_body_reports_json_pointer() {
         let at = |attributes: Value| settings(&attributes).unwrap_err().pointer;
         assert_eq!(at(json!({ "trigger-prefixes": "a" })), "/data/attributes/trigger-prefixes");
         assert_eq!(at(json!({ "trigger-prefixes": ["a", 1] })), "/data/attributes/trigger-prefixes/1");
@@ -319,7 +321,7 @@ mod tests {
     }
 
     #[test]
-    fn a_reason_is_found_in_either_form() {
+    fn lock_reason_accepts_both_forms() {
         let document = json!({ "data": { "type": "", "attributes": { "reason": "Locked by Terraform" } } });
         let table = [
             (json!({ "reason": "why" }), "why"),

@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::{PullRequest, RunState};
 
-/// What started a change.
+/// The trigger of a change.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum ChangeCause {
@@ -20,35 +20,35 @@ pub enum ChangeCause {
     PullRequest,
     /// A user's command.
     Command,
-    /// An apply in a workspace that the reader cannot see.
+    /// An apply in a workspace that the caller cannot see.
     #[serde(other)]
     Other,
 }
 
-/// A change. It covers only the workspaces that the reader may see.
+/// The runs of one push, pull request or command, limited to the workspaces that the caller can see.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub struct ChangeSummary {
-    /// Such as `chg-CZcmD7eagjhyX1vN`.
+    /// The change's ID, such as `chg-CZcmD7eagjhyX1vN`.
     pub id: String,
-    /// What started it.
+    /// The trigger of the change.
     pub cause: ChangeCause,
-    /// The first line of its first run's message.
+    /// The first line of the first run's message.
     pub title: String,
-    /// Who queued that run.
+    /// The user who queued the first run.
     pub created_by: String,
-    /// When that run was queued.
+    /// When the first run was queued.
     pub created_at: Timestamp,
     /// The commit of a push or a pull request.
     pub commit: Option<String>,
     /// The pull request.
     pub pull_request: Option<PullRequest>,
-    /// Its current runs by state.
+    /// The number of current runs in each state.
     pub states: Vec<StateCount>,
 }
 
 impl ChangeSummary {
-    /// Such as `push 1a2b3c4d5e`.
+    /// Describes the trigger, such as `push 1a2b3c4d5e`.
     pub fn origin(&self) -> String {
         let commit = self.commit.as_deref().unwrap_or_default();
         match (self.cause, &self.pull_request) {
@@ -66,7 +66,7 @@ impl ChangeSummary {
 pub struct StateCount {
     /// The state.
     pub state: RunState,
-    /// Its display name.
+    /// The display name.
     pub name: String,
     /// The number of runs.
     pub runs: u64,
@@ -76,9 +76,9 @@ pub struct StateCount {
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub struct ChangeList {
-    /// The change that started last comes first.
+    /// The changes, newest first.
     pub changes: Vec<ChangeSummary>,
-    /// Whether there is a further page.
+    /// Whether there is another page.
     pub has_more: bool,
 }
 
@@ -89,11 +89,11 @@ pub struct ChangeReview {
     /// The change.
     #[serde(flatten)]
     pub summary: ChangeSummary,
-    /// Its current runs, by dependency level and workspace name.
+    /// The current runs, by dependency level and workspace name.
     pub runs: Vec<ChangeRun>,
-    /// Destructive groups first, and then the smallest. They refer to `runs` by index.
+    /// Plan groups, destructive first and then smallest first. They refer to `runs` by index.
     pub groups: Vec<Group>,
-    /// Whether every run has finished, waits for a user, or is behind a run or a lock that does.
+    /// Whether every run has finished or needs user action, possibly on an earlier run or a lock.
     pub is_settled: bool,
 }
 
@@ -106,7 +106,7 @@ impl ChangeReview {
             .join(", ")
     }
 
-    /// Where a value applies, unless it is the same in the whole group.
+    /// Describes which workspaces have this value. Returns `None` if it is known to be the same across the group.
     pub fn scope(&self, group: &Group, value: &Variant) -> Option<String> {
         let is_shared = value.plans.as_ref().unwrap_or(&group.plans).len() > 1;
         let hidden = (is_shared && value.change.has_sensitive_part())
@@ -127,14 +127,14 @@ impl ChangeReview {
     }
 }
 
-/// How many resources a plan changes. The most destructive plan is the greatest.
+/// Resource counts of a plan, ordered by destructiveness.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
 pub struct PlanCounts {
-    /// To destroy, including replacements.
+    /// Resources to destroy, including replacements.
     pub destroy: u64,
-    /// To update in place.
+    /// Resources to update in place.
     pub change: u64,
-    /// To create, including replacements.
+    /// Resources to create, including replacements.
     pub add: u64,
 }
 
@@ -150,48 +150,48 @@ impl std::fmt::Display for PlanCounts {
 pub struct ChangeRun {
     /// The run's ID.
     pub id: String,
-    /// The name of its workspace.
+    /// The workspace's name.
     pub workspace: String,
-    /// Its state.
+    /// The state.
     pub state: RunState,
     /// The state's display name.
     pub state_name: String,
-    /// When it reached that state.
+    /// When the run entered its current state.
     pub since: Timestamp,
-    /// The resources that its plan changes.
+    /// The plan's resource counts.
     pub counts: Option<PlanCounts>,
     /// How many policies failed at each level, if any did.
     pub policies: Option<String>,
-    /// The first line of its error.
+    /// The first line of the run's error message.
     pub error: Option<String>,
-    /// The nearest workspaces of the change that it depends on.
+    /// The nearest upstream workspaces within the change.
     pub depends_on: Vec<String>,
-    /// The length of its longest chain of those dependencies.
+    /// The length of the run's longest dependency chain.
     pub level: usize,
-    /// Whether its plan destroys or forgets a resource.
+    /// Whether the plan destroys or forgets a resource.
     pub destructive: bool,
     /// Further reasons why the plan must be selected explicitly.
     pub warnings: Vec<String>,
     /// Identifies the waiting plan and its warnings. A confirmation must send it back.
     pub token: String,
-    /// Whether the reader can confirm it now.
+    /// Whether the caller can confirm the run now.
     pub can_confirm: bool,
-    /// Whether the reader can discard it now.
+    /// Whether the caller can discard the run now.
     pub can_discard: bool,
 }
 
 impl ChangeRun {
-    /// Whether a selection includes it only if the user names it.
+    /// Whether the user must select this run explicitly.
     pub fn needs_explicit_selection(&self) -> bool {
         self.destructive || !self.warnings.is_empty()
     }
 
-    /// Its warnings, failed policies and error.
+    /// The warnings, failed policies and error.
     pub fn remarks(&self) -> Vec<&str> {
         self.warnings.iter().chain(&self.policies).chain(&self.error).map(String::as_str).collect()
     }
 
-    /// Selects it as it is shown here.
+    /// Builds a selection with this run's current token.
     pub fn select(&self) -> SelectedRun {
         SelectedRun {
             id: self.id.clone(),
@@ -205,14 +205,14 @@ impl ChangeRun {
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct ChangeDecision {
-    /// At most 100 runs.
+    /// The selected runs, at most 100.
     pub runs: Vec<SelectedRun>,
     /// A comment for each run's history.
     pub comment: Option<String>,
 }
 
 impl ChangeDecision {
-    /// The most runs in one request.
+    /// The maximum number of runs per request.
     pub const MAX_RUNS: usize = 100;
 }
 
@@ -222,7 +222,7 @@ impl ChangeDecision {
 pub struct SelectedRun {
     /// The run's ID.
     pub id: String,
-    /// To confirm it: the token that it was shown with.
+    /// The run's `token` from the change review. Required to confirm.
     #[serde(default)]
     pub token: String,
     /// Must be true to confirm a plan that is destructive or has warnings.
@@ -230,13 +230,13 @@ pub struct SelectedRun {
     pub explicit: bool,
 }
 
-/// What became of one selected run.
+/// The result of confirming or discarding one run.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub struct DecisionResult {
     /// The run's ID.
     pub id: String,
-    /// Why it was refused; `null` on success.
+    /// The error message; `null` on success.
     pub error: Option<String>,
 }
 
@@ -244,8 +244,8 @@ pub struct DecisionResult {
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub struct Dependency {
-    /// Its name.
+    /// The workspace's name.
     pub workspace: String,
-    /// The nearest visible workspaces that it depends on.
+    /// The nearest upstream workspaces that the caller can see.
     pub depends_on: Vec<String>,
 }

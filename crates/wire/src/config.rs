@@ -1,4 +1,4 @@
-//! The state of the daemon's config file, for owners.
+//! Config file status and reload previews, visible to owners.
 
 use std::collections::BTreeMap;
 
@@ -16,19 +16,19 @@ pub struct ConfigStatus {
     pub rejected_reload: Option<RejectedReload>,
 }
 
-/// A reload that changed nothing.
+/// A rejected reload, which left the running configuration unchanged.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub struct RejectedReload {
-    /// When it was rejected.
+    /// When the reload was rejected.
     pub at: Timestamp,
     /// The first errors, one line each, without secret values.
     pub errors: Vec<String>,
-    /// How many errors there are in total.
+    /// The total number of errors.
     pub error_count: usize,
 }
 
-/// What to compare with the running configuration.
+/// A candidate configuration to compare with the running one.
 #[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case", deny_unknown_fields)]
 pub struct ConfigDiffRequest {
@@ -37,7 +37,7 @@ pub struct ConfigDiffRequest {
     pub candidate: Option<BTreeMap<String, BTreeMap<String, String>>>,
 }
 
-/// What a reload would change.
+/// The changes that a reload would make.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub struct ConfigDiff {
@@ -47,11 +47,11 @@ pub struct ConfigDiff {
     pub changes: Vec<ConfigBlockChange>,
 }
 
-/// What a reload would change, with its effects on stored workspaces.
+/// The changes that a reload would make, with their effects on stored workspaces.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[non_exhaustive]
 pub struct ConfigPreview {
-    /// The changes of settings.
+    /// The changed settings.
     #[serde(flatten)]
     pub diff: ConfigDiff,
     /// The renames, adoptions, removals and conflicts.
@@ -66,20 +66,20 @@ impl ConfigPreview {
     }
 }
 
-/// What a reload would do to a stored workspace.
+/// The effect of a reload on a stored workspace.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 #[non_exhaustive]
 pub struct WorkspaceEffect {
-    /// Its name after the reload.
+    /// The workspace's name after the reload.
     pub name: String,
-    /// What happens to it.
+    /// The kind of effect.
     pub action: WorkspaceEffectKind,
-    /// The same as a sentence.
+    /// A human-readable description of the effect.
     pub message: String,
-    /// Its previous name, for a rename.
+    /// The previous name, for a rename.
     pub renamed_from: Option<String>,
-    /// The resources that it leaves behind or returns with; null for other actions, or if the number is unknown.
+    /// The number of resources in a removed or restored workspace; `null` for other actions, or if unknown.
     pub resource_count: Option<usize>,
 }
 
@@ -90,22 +90,22 @@ impl WorkspaceEffect {
     }
 }
 
-/// What happens to a stored workspace.
+/// The kind of effect that a reload has on a stored workspace.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 #[non_exhaustive]
 pub enum WorkspaceEffectKind {
-    /// It gets another name.
+    /// The workspace is renamed.
     Rename,
-    /// Its `renamed_from` has nothing to move.
+    /// `renamed_from` matches no workspace to rename.
     SkipRename,
-    /// The config file takes it over from the API.
+    /// The config file adopts an API-managed workspace.
     Adopt,
-    /// Its block is removed.
+    /// The workspace's block is removed.
     Remove,
-    /// Its block returns, and inherits its resources.
+    /// A removed workspace is restored with its resources.
     Restore,
-    /// A conflict holds its runs.
+    /// A conflict puts the workspace's runs on hold.
     Hold,
     /// An action that this release does not know.
     #[serde(other)]
@@ -120,9 +120,9 @@ pub enum WorkspaceEffectKind {
 pub struct WorkspaceNotice {
     /// The workspace's ID.
     pub id: String,
-    /// Its name.
+    /// The name.
     pub name: String,
-    /// Whether its runs are held. Otherwise it was removed.
+    /// True if the workspace's runs are on hold; false if it was removed.
     pub held: bool,
     /// The number of resources of a removed workspace, if it is known.
     pub resource_count: Option<usize>,
@@ -137,15 +137,15 @@ impl WorkspaceNotice {
     }
 }
 
-/// What happens to a block or a setting.
+/// The kind of change to a block or setting.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum ConfigAction {
-    /// It is new.
+    /// The block or setting is added.
     Add,
-    /// It gets another value.
+    /// The block or setting is modified.
     Change,
-    /// It disappears.
+    /// The block or setting is removed.
     Remove,
 }
 
@@ -153,9 +153,9 @@ pub enum ConfigAction {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub struct ConfigBlockChange {
-    /// Its type and name, such as `workspace.network`.
+    /// The type and name, such as `workspace.network`.
     pub address: String,
-    /// What happens to it.
+    /// The kind of change.
     pub action: ConfigAction,
     /// The settings that differ. Empty if the block is removed.
     pub settings: Vec<ConfigSettingChange>,
@@ -165,9 +165,9 @@ pub struct ConfigBlockChange {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub struct ConfigSettingChange {
-    /// Its name, such as `auto_apply` or `variables.region`.
+    /// The name, such as `auto_apply` or `variables.region`.
     pub name: String,
-    /// What happens to it.
+    /// The kind of change.
     pub action: ConfigAction,
     /// The old value as JSON text; null if there is none or it is hidden.
     pub before: Option<String>,
@@ -181,6 +181,6 @@ pub struct ConfigSettingChange {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub struct FileDefinition {
-    /// Where it is defined, such as `signalbox.hcl:12`.
+    /// The location in the config file, such as `signalbox.hcl:12`.
     pub defined_at: String,
 }

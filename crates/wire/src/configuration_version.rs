@@ -1,4 +1,4 @@
-//! Configurations that runs are made of.
+//! Configuration versions.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -20,92 +20,92 @@ impl Attributes for IngressAttributesAttributes {
     type Relationships = NoRelationships;
 }
 
-/// What a configuration version is like.
+/// The attributes of a configuration version.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub struct ConfigurationVersionAttributes {
-    /// Whether a run is queued as soon as its content is there.
+    /// Whether a run is queued as soon as the upload completes.
     pub auto_queue_runs: bool,
-    /// `errored` if its content could not be taken.
+    /// `errored` if the content could not be processed.
     pub error: Option<Text>,
-    /// Why its content could not be taken.
+    /// Why the content could not be processed.
     pub error_message: Option<String>,
-    /// Where it came from, in the same words as for a run.
+    /// The origin, with the same values as a run's `source`.
     pub source: String,
-    /// Whether its runs are plan-only.
+    /// Whether runs of this version are plan-only.
     pub speculative: bool,
-    /// Whether it is for a saved plan.
+    /// Whether this version is for a saved plan.
     pub provisional: bool,
-    /// Whether its content is there: `pending`, `uploaded`, `errored`.
+    /// The upload status: `pending`, `uploaded` or `errored`.
     pub status: Text,
-    /// When it was uploaded, or errored.
+    /// When the upload completed or failed.
     pub status_timestamps: Timestamps,
-    /// Where its content is sent, with PUT and without a token: in the answer to who announced it, and `null` ever after.
+    /// The URL to PUT the archive to, without a token. Returned only on creation, and `null` afterwards.
     pub upload_url: Option<String>,
     /// Always empty.
     pub changed_files: Vec<String>,
 }
 
-/// A configuration whose content is to be uploaded.
+/// The attributes for creating a configuration version.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case", default)]
 pub struct NewConfigurationVersion {
-    /// Queue a run as soon as the content is there; so unless it is false.
+    /// Whether to queue a run as soon as the upload completes. Defaults to true.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub auto_queue_runs: Option<bool>,
-    /// Its runs are plan-only.
+    /// Whether runs of this version are plan-only.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub speculative: Option<bool>,
-    /// It is for a saved plan.
+    /// Whether this version is for a saved plan.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub provisional: Option<bool>,
 }
 
-/// What a configuration version is linked to.
+/// The relationships of a configuration version.
 #[derive(Debug, Clone, PartialEq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case", default)]
 pub struct ConfigurationVersionRelationships {
-    /// The commit that it was taken from, if it was.
+    /// The source commit, if any.
     pub ingress_attributes: Relationship,
 }
 
 impl Relationships for ConfigurationVersionRelationships {}
 
-/// What is known of a commit.
+/// Details of a configuration version's source commit.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub struct IngressAttributesAttributes {
-    /// The branch or tag that it was found by.
+    /// The branch or tag that resolved to the commit.
     pub branch: String,
-    /// The repository, without credentials.
+    /// The repository URL, without credentials.
     pub clone_url: String,
     /// The full hash.
     pub commit_sha: String,
-    /// What its author said, or the beginning of it.
+    /// The commit message, possibly truncated.
     pub commit_message: Option<String>,
-    /// The commit's page, if the repository has a connection.
+    /// The commit's web URL, if the repository has a VCS connection.
     pub commit_url: Option<String>,
     /// The repository's `owner/name`, or else its URL without credentials.
     pub identifier: String,
     /// Whether the commit is the head of a pull request.
     pub is_pull_request: bool,
-    /// Whether its branch is the default branch, if that is known.
+    /// Whether the branch is the default branch; `null` if unknown.
     pub on_default_branch: Option<bool>,
-    /// The name of its author.
+    /// The commit author's name.
     pub sender_username: Option<String>,
     /// The tag that started the run.
     #[serde(default)]
     pub tag: Option<String>,
-    /// The page with the changes that the run covers.
+    /// The web URL of the diff that the run covers.
     #[serde(default)]
     pub compare_url: Option<String>,
     /// The pull request's number.
     #[serde(default)]
     pub pull_request_number: Option<u64>,
-    /// Its page.
+    /// The pull request's web URL.
     #[serde(default)]
     pub pull_request_url: Option<String>,
-    /// The beginning of its title.
+    /// The pull request's title, possibly truncated.
     #[serde(default)]
     pub pull_request_title: Option<String>,
 }

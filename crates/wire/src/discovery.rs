@@ -1,4 +1,4 @@
-//! Where terraform finds the services of a host (docs/internals/client-quirks.md, "Discovery").
+//! Terraform's remote service discovery (docs/internals/client-quirks.md, "Discovery").
 
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -7,28 +7,28 @@ use serde::Serialize;
 #[derive(Debug, Clone, Copy, Serialize, JsonSchema)]
 #[serde(untagged)]
 pub enum Service {
-    /// Where it is.
+    /// The service's base path.
     Path(&'static str),
     /// `login.v1`.
     Login(LoginService),
 }
 
-/// How `terraform login` gets a token.
+/// The OAuth settings for `terraform login`.
 #[derive(Debug, Clone, Copy, Serialize, JsonSchema)]
 pub struct LoginService {
-    /// What terraform calls itself.
+    /// The OAuth client ID.
     pub client: &'static str,
     /// Only `authz_code`.
     pub grant_types: [&'static str; 1],
-    /// The page that asks the person.
+    /// The authorization endpoint.
     pub authz: &'static str,
-    /// Where a code is exchanged for a token.
+    /// The token endpoint.
     pub token: &'static str,
-    /// The first and the last port on which terraform may wait for the code.
+    /// The inclusive port range for Terraform's local redirect listener.
     pub ports: [u16; 2],
 }
 
-/// What the API announces, and the page does.
+/// The login service that the API advertises and the web UI implements.
 pub const LOGIN: LoginService = LoginService {
     client: "terraform-cli",
     grant_types: ["authz_code"],

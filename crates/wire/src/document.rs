@@ -1,4 +1,4 @@
-//! Answers.
+//! JSON:API response documents.
 
 use std::collections::HashSet;
 
@@ -8,32 +8,32 @@ use serde_json::value::RawValue;
 
 use crate::{Attributes, Identifier, Meta, PageLinks, Resource};
 
-/// An answer.
+/// A JSON:API response document.
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 #[schemars(inline)]
 pub struct Document<D> {
-    /// What was asked for.
+    /// The primary data.
     pub data: D,
-    /// What came along with it.
+    /// Related resources requested with `include`.
     #[serde(default, skip_serializing_if = "Included::is_empty")]
     pub included: Included,
-    /// The addresses of the other pages.
+    /// Pagination links.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub links: Option<PageLinks>,
-    /// Where the page stands in the whole list.
+    /// Pagination metadata.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub meta: Option<Meta>,
 }
 
-/// An answer with one resource.
+/// A response with one resource.
 pub type One<A> = Document<Resource<A>>;
 
-/// An answer with a list of resources.
+/// A response with a list of resources.
 pub type Many<A> = Document<Vec<Resource<A>>>;
 
-/// What an answer can be about.
+/// The primary data of a response.
 pub trait Primary {
-    /// The resources that were asked for.
+    /// Returns the identifiers of the primary resources.
     fn identifiers(&self) -> Vec<Identifier>;
 }
 
@@ -56,7 +56,7 @@ impl<D> From<D> for Document<D> {
 }
 
 impl<D: Primary> Document<D> {
-    /// The same with what comes along, without what was asked for itself.
+    /// Sets the included resources, omitting any that are already primary data.
     #[must_use]
     pub fn including(mut self, mut included: Included) -> Self {
         let primary: HashSet<_> = self.data.identifiers().into_iter().collect();
@@ -66,16 +66,16 @@ impl<D: Primary> Document<D> {
     }
 }
 
-/// Resources of any type that come along, each once.
+/// Included resources of any type, without duplicates.
 ///
-/// What is included never leads back to a resource that leads to it: the decoder of the Go clients follows
-/// relationships through `included` and would not come to an end.
+/// Their relationships never form a cycle, because Go clients follow relationships through `included` and would recurse
+/// forever.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(transparent)]
 #[schemars(inline)]
 pub struct Included(Vec<Any>);
 
-/// A resource of whatever type, as JSON.
+/// An included resource of any type.
 #[derive(Debug, Clone, JsonSchema)]
 #[schemars(with = "Identifier", rename = "IncludedResource")]
 struct Any {
@@ -104,12 +104,12 @@ impl<'de> Deserialize<'de> for Any {
 }
 
 impl Included {
-    /// Whether nothing comes along.
+    /// Whether no resources are included.
     pub const fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
 
-    /// Adds a resource, unless it is there.
+    /// Adds a resource unless it is already included.
     pub fn add<A: Attributes>(&mut self, resource: &Resource<A>) {
         let identifier = resource.identifier();
         if self.0.iter().all(|any| any.identifier != identifier) {
@@ -119,10 +119,10 @@ impl Included {
         }
     }
 
-    /// The resource of that type and id.
+    /// Looks up an included resource by type and ID.
     ///
     /// # Errors
-    /// In words, if it is not what its type says.
+    /// A message if the resource cannot be deserialized as `A`.
     pub fn get<A: Attributes>(&self, id: &str) -> Result<Option<Resource<A>>, String> {
         let named = |any: &&Any| any.identifier.kind == A::TYPE && any.identifier.id == id;
         let found = self.0.iter().find(named).map(|any| serde_json::from_str(any.json.get()));
@@ -142,7 +142,7 @@ mod tests {
     }
 
     #[test]
-    fn nothing_is_included_twice_and_never_what_is_the_answer_itself() {
+    fn included_omits_duplicates_and_primary_data() {
         let mut included = Included::default();
         for id in ["a", "b", "a", "c"] {
             included.add(&user(id));
@@ -154,7 +154,7 @@ mod tests {
     }
 
     #[test]
-    fn what_came_along_is_found_by_type_and_id() {
+    fn included_lookup_uses_type_and_id() {
         let mut included = Included::default();
         included.add(&user("a"));
         let shown = serde_json::to_string(&Document::from(user("b")).including(included)).unwrap();
@@ -166,7 +166,7 @@ mod tests {
     }
 
     #[test]
-    fn an_answer_with_nothing_beside_it_is_its_data_alone() {
+    fn empty_document_members_are_omitted() {
         let shown = serde_json::to_value(Document::from(Vec::<Resource<UserAttributes>>::new())).unwrap();
         assert_eq!(shown, json!({ "data": [] }));
     }

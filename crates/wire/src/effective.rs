@@ -1,4 +1,4 @@
-//! The variables and settings that a workspace's next run gets.
+//! The effective variables and settings of a workspace's next run.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -17,21 +17,21 @@ pub struct EffectiveVariables {
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub struct EffectiveVariable {
-    /// Its name.
+    /// The name.
     pub key: String,
     /// `terraform` or `env`.
     pub category: String,
-    /// `null` if it is sensitive.
+    /// The value; `null` if the variable is sensitive.
     pub value: Option<String>,
-    /// Where it is defined.
+    /// Where the variable is defined.
     pub source: String,
-    /// The sources of the definitions that it overrides, strongest first.
+    /// The sources of the overridden definitions, highest precedence first.
     pub overrides: Vec<String>,
-    /// Whether a priority set keeps run variables from overriding it.
+    /// Whether a priority variable set prevents run variables from overriding this value.
     pub fixed: bool,
 }
 
-/// What only the config file can set. All lists are empty for an API-managed workspace.
+/// Settings available only in the config file. All lists are empty for an API-managed workspace.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub struct FileSettings {
@@ -65,8 +65,8 @@ impl FileSettings {
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub struct FileSetting {
-    /// Its name.
+    /// The name.
     pub name: String,
-    /// Its value.
+    /// The value.
     pub value: String,
 }

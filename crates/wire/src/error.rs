@@ -1,36 +1,38 @@
+//! JSON:API error responses.
+
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-/// Why a request was not done: every mistake that was found in it.
+/// An error response, listing every problem found in the request.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 pub struct Errors {
-    /// At least one.
+    /// One or more errors.
     pub errors: Vec<ErrorEntry>,
 }
 
-/// One mistake.
+/// A JSON:API error object.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct ErrorEntry {
-    /// The HTTP status as a text: clients show nothing of an error whose status is a number.
+    /// The HTTP status code as a string, because clients do not display errors with a numeric status.
     #[serde(default)]
     pub status: String,
-    /// The kind of mistake in a word or two.
+    /// A short name for the kind of error.
     #[serde(default)]
     pub title: String,
-    /// What is wrong, and what would be right.
+    /// A description of the problem and how to fix it.
     #[serde(default)]
     pub detail: String,
-    /// Where.
+    /// The part of the request that caused the error.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub source: Option<ErrorSource>,
 }
 
-/// A place in a request.
+/// The location of an error in a request.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum ErrorSource {
-    /// In the body, as a JSON pointer.
+    /// A JSON pointer into the body.
     Pointer(String),
-    /// In the query, as the name of a parameter.
+    /// The name of a query parameter.
     Parameter(String),
 }

@@ -1,26 +1,26 @@
-//! The documents of the API, in both directions: the daemon fills these structs, its client reads them, and the
-//! OpenAPI document describes them. There is no other definition of a run, a workspace or an error on the wire.
+//! The API's request and response types. The daemon, the client and the OpenAPI document all use these definitions.
 //!
 //! ```text
-//! Document<D>                 an answer: data, what comes along, pages
+//! Document<D>                 a response: data, included resources, pagination
 //!   Resource<A>               type, id, attributes, relationships, links
-//!     RunAttributes, …        one struct for each type of resource, with its relationships beside it
-//! Body<A, R>                  what a request carries; CreateRun where that is not enough
-//! Errors                      a refusal
+//!     RunAttributes, …        one attributes struct and one relationships struct per resource type
+//! Body<A>                     a request; runs use CreateRun instead
+//! Errors                      an error response
 //! ```
 //!
 //! Invariants:
-//! * Attributes are structs of plain data, so that writing one can't fail and both directions agree.
-//! * What a reader doesn't know is ignored, and a state that it doesn't know is kept as it came ([`RunState`]): an older
-//!   client works with a newer daemon. The other way round, an attribute that is added later has `#[serde(default)]`.
-//! * In a body that changes something, what is absent stays as it is and `null` takes it away ([`Patch`]); in a body
-//!   that makes something, both mean the default.
-//! * The documentation of a field is its description in the OpenAPI document.
+//! * Attributes are plain data, so serialization cannot fail and values round-trip.
+//! * Unknown fields are ignored and unknown states are preserved ([`RunState`]), so an older client works with a newer
+//!   daemon. New attributes need `#[serde(default)]`, so that a newer client works with an older daemon.
+//! * In an update request, an absent field is unchanged and `null` clears it ([`Patch`]). In a create request, both
+//!   select the default.
+//! * A field's doc comment is its description in the OpenAPI document.
 //!
-//! Failure modes: a document that is not of the type that was asked for is refused in words that name the resource
-//! ([`Resource`]); a body that doesn't fit is refused with its place as a JSON pointer ([`Misfit`]).
+//! Failure modes: a resource of the wrong type fails to deserialize, with an error that names it ([`Resource`]). An
+//! invalid request body is rejected with a JSON pointer to the error ([`Misfit`]).
 //!
-//! To add a resource: a struct of attributes, one of relationships, and `impl Attributes` with the JSON:API type.
+//! To add a resource, define its attributes and relationships structs, and implement `Attributes` with the JSON:API
+//! type.
 
 mod agent;
 mod agent_pool;
@@ -67,13 +67,13 @@ mod variable;
 mod vcs;
 mod workspace;
 
-/// A text that is often a constant.
+/// A string that is often a constant.
 pub type Text = std::borrow::Cow<'static, str>;
 
-/// When something reached what, by key: `planning-at`.
+/// The time of each status change, under keys such as `planning-at`.
 pub type Timestamps = std::collections::BTreeMap<String, jiff::Timestamp>;
 
-/// What the reader of a document may do, by key: `can-update`.
+/// The caller's permissions, under keys such as `can-update`.
 pub type Permissions = std::collections::BTreeMap<Text, bool>;
 
 pub use agent::{Agent, AgentAttributes, AgentPoolStatus, AgentStatus};

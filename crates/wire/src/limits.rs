@@ -7,6 +7,6 @@ use serde::{Deserialize, Serialize};
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub struct WorkspaceLimits {
-    /// The size of the largest state that can be pushed, in bytes.
+    /// The maximum size of an uploaded state, in bytes.
     pub max_state_size: u64,
 }

@@ -10,17 +10,17 @@ use serde::{Deserialize, Serialize};
 pub struct RegistryModule {
     /// `NAME/PROVIDER`.
     pub name: String,
-    /// Its repository's `owner/name` or URL.
+    /// The repository's `owner/name` or URL.
     pub repository: String,
-    /// Its directory there; empty for the root.
+    /// The module's directory in the repository; empty for the root.
     pub path: String,
-    /// The text before the version in its tags.
+    /// The prefix before the version number in Git tags.
     pub tag_prefix: String,
     /// Why new versions may be missing.
     pub error: Option<String>,
     /// The highest published version that is not a prerelease.
     pub latest: Option<String>,
-    /// Highest first.
+    /// The versions, highest first.
     pub versions: Vec<ModuleVersion>,
 }
 
@@ -28,19 +28,19 @@ pub struct RegistryModule {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub struct ModuleVersion {
-    /// Its number.
+    /// The version number.
     pub version: String,
     /// `published`, `pending`, `refused` or `withdrawn`.
     pub status: String,
-    /// Its tag.
+    /// The Git tag.
     pub tag: String,
-    /// The commit of its content.
+    /// The commit that the version was built from.
     pub commit: String,
-    /// When its content was stored.
+    /// When the archive was stored.
     pub published_at: Option<Timestamp>,
-    /// The checksum of its archive.
+    /// The archive's SHA-256 checksum.
     pub sha256: Option<String>,
-    /// Why it is refused, or how its source has changed since it was published.
+    /// Why the version was refused, or how its source has changed since publication.
     pub problem: Option<String>,
 }
 

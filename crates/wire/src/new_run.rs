@@ -1,4 +1,4 @@
-//! What asks for a run.
+//! Requests to create a run.
 
 use lifecycle::{PlanOptions, RunVariable};
 use schemars::JsonSchema;
@@ -7,44 +7,44 @@ use serde_json::{Map, Value};
 
 use crate::{Attributes as _, Misfit, RunAttributes, Text, WorkspaceAttributes, read};
 
-/// A run to be queued. What is left out, or `null`, is left to the daemon and the workspace.
+/// The attributes for creating a run. Omitted or `null` attributes use the daemon's or workspace's defaults.
 #[derive(Debug, Clone, PartialEq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case", default)]
 pub struct NewRun {
-    /// What `terraform plan` is told. Read by [`CreateRun::read`], since places in flattened attributes get lost.
+    /// The options for `terraform plan`. Parsed by [`CreateRun::read`], because flattening loses error locations.
     #[serde(flatten, skip_deserializing)]
     pub options: PlanOptions,
-    /// Why, in a line for people.
+    /// A short message describing the run.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub message: Option<String>,
-    /// Plan to destroy everything.
+    /// Whether to plan the destruction of all resources.
     pub is_destroy: bool,
-    /// Make a plan and nothing else; by default as the configuration version says.
+    /// Whether to create a speculative plan. Defaults to the configuration version's `speculative`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub plan_only: Option<bool>,
-    /// Apply without a person where that is possible; by default as the workspace says.
+    /// Whether to apply without confirmation, if eligible. Defaults to the workspace's setting.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub auto_apply: Option<bool>,
-    /// Let a plan without changes be applied.
+    /// Whether a plan without changes may be applied.
     pub allow_empty_apply: bool,
-    /// Begin with a new state, although another one was found that the workspace does not have.
+    /// Whether to start from an empty state even if existing state is detected outside the workspace.
     pub allow_new_state: bool,
-    /// Values for this run alone; they win over the workspace's.
+    /// Run-specific variables, which override workspace variables.
     pub variables: Vec<RunVariable>,
-    /// Save the plan, for somebody to apply it later; it is made beside the queue.
+    /// Whether to save the plan for a later apply. Planning bypasses the queue.
     pub save_plan: bool,
-    /// Write configuration for what is imported and has none.
+    /// Whether to generate configuration for imported resources that have none.
     pub allow_config_generation: bool,
-    /// Refused unless false.
+    /// Must be false: debugging mode is not supported.
     #[serde(skip_serializing)]
     pub debugging_mode: bool,
-    /// The terraform of a plan-only run, where that is not the workspace's: `1.12.2`, or a constraint.
+    /// Overrides the workspace's Terraform version for a plan-only run: a version such as `1.12.2`, or a constraint.
     #[serde(skip_serializing_if = "String::is_empty")]
     pub terraform_version: String,
-    /// Refused unless empty.
+    /// Must be empty.
     #[serde(skip_serializing)]
     pub invoke_action_addrs: Vec<String>,
-    /// Refused unless empty: policies come from the config file.
+    /// Must be empty: policies come from policy sets.
     #[serde(skip_serializing)]
     pub policy_paths: Vec<String>,
 }
@@ -60,8 +60,9 @@ pub struct RunExtras {
     /// The ID of a backend lock to release before planning. Needs a plan-only run and the permission to force-unlock.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub force_unlock: Option<String>,
-    /// Names in `variables` whose text is a string if the variable has a primitive type, and an expression if it has another.
-    /// The text is the content of the value if that is a string, and otherwise the value as written.
+    /// Names in `variables` to interpret like `-var` arguments: as a string if the variable has a primitive type, and
+    /// otherwise as an expression. The argument is the value's content if the value is a string, and otherwise the
+    /// value as written.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub command_line_variables: Vec<String>,
     /// The runs that one user queues with the same key form a change, and wait for their upstream workspaces.
@@ -69,27 +70,27 @@ pub struct RunExtras {
     pub change_key: Option<String>,
 }
 
-/// The body that asks for a run.
+/// A request to create a run.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct CreateRun {
     /// The run.
     pub data: Option<CreateRunData>,
 }
 
-/// The run in a [`CreateRun`].
+/// The primary data of a request to create a run.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct CreateRunData {
     /// `runs`.
     #[serde(rename = "type", default)]
     pub kind: Text,
-    /// How it is to be.
+    /// The run's attributes.
     #[serde(default)]
     #[schemars(with = "NewRunAttributes")]
     pub attributes: NewRun,
     /// The other members of `attributes`, read by [`CreateRun::read`].
     #[serde(skip)]
     pub extras: RunExtras,
-    /// What it is for.
+    /// The run's workspace and configuration version.
     #[serde(default)]
     pub relationships: NewRunRelationships,
 }
@@ -104,32 +105,32 @@ struct NewRunAttributes {
     extras: RunExtras,
 }
 
-/// What a run is for.
+/// The relationships of a new run.
 #[derive(Debug, Clone, PartialEq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case", default)]
 pub struct NewRunRelationships {
-    /// Where it runs.
+    /// The workspace to run in.
     pub workspace: ToOne,
-    /// What it runs on; by default the source of the workspace.
+    /// The configuration version to use. Defaults to the workspace's source.
     #[serde(skip_serializing_if = "ToOne::is_none")]
     pub configuration_version: ToOne,
 }
 
-/// A relationship in a body.
+/// A to-one relationship in a request.
 #[derive(Debug, Clone, PartialEq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct ToOne {
-    /// What it leads to.
+    /// The related resource.
     pub data: Option<Named>,
 }
 
-/// What a [`ToOne`] leads to.
+/// The identifier of a related resource.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Named {
-    /// The relationship says it too, so nothing depends on it.
+    /// The JSON:API type. Ignored, because the relationship determines the type.
     #[serde(rename = "type", default)]
     pub kind: Text,
-    /// Which.
+    /// The resource's ID.
     pub id: String,
 }
 
@@ -138,14 +139,14 @@ impl ToOne {
         self.data.is_none()
     }
 
-    /// The id of what it leads to.
+    /// Returns the related resource's ID.
     pub fn id(&self) -> Option<&str> {
         self.data.as_ref().map(|named| named.id.as_str())
     }
 }
 
 impl CreateRun {
-    /// Asks for a run in that workspace.
+    /// Builds a request for a run in the given workspace.
     pub fn new(workspace_id: &str, attributes: NewRun) -> Self {
         let named = Named { kind: WorkspaceAttributes::TYPE.into(), id: workspace_id.to_owned() };
         let workspace = ToOne { data: Some(named) };
@@ -160,17 +161,17 @@ impl CreateRun {
         }
     }
 
-    /// The body that asks for a run with Signalbox's own attributes.
+    /// Builds a request body that includes Signalbox's extension attributes.
     pub fn with_extras(workspace_id: &str, run: NewRun, extras: RunExtras) -> Value {
         let mut body = serde_json::json!(Self::new(workspace_id, NewRun::default()));
         body["data"]["attributes"] = serde_json::json!(NewRunAttributes { run, extras });
         body
     }
 
-    /// Reads it.
+    /// Deserializes the request.
     ///
     /// # Errors
-    /// [`Misfit`].
+    /// [`Misfit`] if the body does not match the schema.
     pub fn read(document: &Value) -> Result<Self, Misfit> {
         #[derive(Deserialize)]
         struct Options<T> {
@@ -192,7 +193,7 @@ impl CreateRun {
     }
 }
 
-/// Nothing is the default, however it is said.
+/// Removes `null` members, so that they get the same defaults as absent ones.
 fn without_nulls(document: &Value) -> Result<Value, Misfit> {
     let mut document = document.clone();
     let Some(data) = document.get_mut("data").and_then(Value::as_object_mut) else { return Ok(document) };
@@ -227,7 +228,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_written_is_read_back() {
+    fn request_round_trips() {
         let run = NewRun {
             options: PlanOptions {
                 refresh: false,
@@ -245,7 +246,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_left_to_the_workspace_is_not_written() {
+    fn unset_attributes_are_omitted() {
         let written = serde_json::to_value(CreateRun::new("ws-1", NewRun::default())).unwrap();
         let expected = json!({ "data": {
             "type": "runs",
@@ -260,7 +261,7 @@ mod tests {
     }
 
     #[test]
-    fn nothing_and_null_are_the_default() {
+    fn absent_and_null_use_defaults() {
         let nulls = json!({
             "message": null, "refresh": null, "target-addrs": null, "variables": null, "plan-only": null, "more": 1,
         });
@@ -275,7 +276,7 @@ mod tests {
     }
 
     #[test]
-    fn what_does_not_fit_is_refused_with_its_place_in_options_too() {
+    fn invalid_attributes_report_json_pointer() {
         let table = [
             (json!({ "is-destroy": "yes" }), "/data/attributes/is-destroy"),
             (json!({ "refresh": 1 }), "/data/attributes/refresh"),

@@ -16,85 +16,86 @@ impl Attributes for NotificationAttributes {
     type Relationships = NotificationRelationships;
 }
 
-/// What a notification is like.
+/// The attributes of a notification.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub struct NotificationAttributes {
-    /// Unique where it is.
+    /// The name, unique within the workspace or project.
     pub name: String,
     /// `generic` for JSON, or `slack`.
     pub destination_type: Text,
-    /// Whether anything is sent.
+    /// Whether notifications are sent.
     pub enabled: bool,
-    /// Where to; only the scheme, host and port if the config file manages it.
+    /// The destination URL. Only the scheme, host and port are shown for a notification from the config file.
     pub url: String,
-    /// Always `null`: it is written and never read.
+    /// Always `null`: the token is write-only.
     pub token: Option<String>,
-    /// At which moments.
+    /// The events that trigger a notification.
     pub triggers: Vec<String>,
-    /// Always empty.
+    /// Always empty: email notifications are not supported.
     pub email_addresses: Vec<String>,
-    /// What came of the last messages, the newest first.
+    /// The most recent delivery results, newest first.
     pub delivery_responses: Vec<DeliveryResponse>,
-    /// When it was made.
+    /// The creation time.
     pub created_at: Timestamp,
-    /// When it last changed.
+    /// The time of the last update.
     pub updated_at: Timestamp,
-    /// Present if the config file manages it.
+    /// The location in the config file; absent for API-managed resources.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub signalbox: Option<crate::FileDefinition>,
 }
 
-/// What came of a message.
+/// The result of delivering a notification.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub struct DeliveryResponse {
-    /// Where it was sent.
+    /// The destination URL.
     pub url: String,
-    /// The beginning of the answer, or why there was none.
+    /// The start of the response body, or the error if there was no response.
     pub body: String,
-    /// The status, as a text; empty if there was no answer.
+    /// The HTTP status code as a string; empty if there was no response.
     pub code: String,
-    /// The headers of the answer.
+    /// The response headers.
     pub headers: BTreeMap<String, Vec<String>>,
-    /// When it was sent.
+    /// When the notification was sent.
     pub sent_at: Timestamp,
-    /// `true` or `false`, as a text.
+    /// Whether delivery succeeded, as the string `true` or `false`.
     pub successful: String,
 }
 
-/// What a notification is linked to.
+/// The relationships of a notification.
 #[derive(Debug, Clone, PartialEq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case", default)]
 pub struct NotificationRelationships {
-    /// The workspace or the project whose runs it tells of.
+    /// The workspace or project whose runs trigger notifications.
     pub subscribable: Relationship,
-    /// Always nobody: nothing is sent by mail.
+    /// Always empty: email notifications are not supported.
     pub users: Relationship,
 }
 
 impl Relationships for NotificationRelationships {}
 
-/// What makes or changes a notification.
+/// The attributes for creating or updating a notification.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case", default)]
 pub struct NotificationSettings {
-    /// Unique where it is.
+    /// The name, unique within the workspace or project.
     #[serde(skip_serializing_if = "Patch::is_kept")]
     pub name: Patch<String>,
     /// `generic` or `slack`.
     #[serde(skip_serializing_if = "Patch::is_kept")]
     pub destination_type: Patch<String>,
-    /// Whether anything is sent.
+    /// Whether notifications are sent.
     #[serde(skip_serializing_if = "Patch::is_kept")]
     pub enabled: Patch<bool>,
-    /// Where to.
+    /// The destination URL.
     #[serde(skip_serializing_if = "Patch::is_kept")]
     pub url: Patch<String>,
-    /// What messages are signed with.
+    /// The HMAC key for signing notifications.
     #[serde(skip_serializing_if = "Patch::is_kept")]
     pub token: Patch<String>,
-    /// At which moments: `run:created`, `run:planning`, `run:needs_attention`, `run:applying`, `run:completed`, `run:errored`.
+    /// The events that trigger a notification: `run:created`, `run:planning`, `run:needs_attention`, `run:applying`,
+    /// `run:completed`, `run:errored`, `assessment:drifted`, `assessment:check_failure` or `assessment:failed`.
     #[serde(skip_serializing_if = "Patch::is_kept")]
     pub triggers: Patch<Vec<String>>,
 }

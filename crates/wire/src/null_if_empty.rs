@@ -1,3 +1,5 @@
+//! Serializes empty lists as `null`.
+
 use std::borrow::Cow;
 
 use schemars::{JsonSchema, Schema, SchemaGenerator};
@@ -5,7 +7,7 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use serde_json::{Map, Value, json};
 
-/// Attributes whose empty lists are `null` in documents, as clients expect it where an option was not given.
+/// Serializes empty list attributes as `null`, which clients expect for unset options.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct NullIfEmpty<T>(pub T);
 
@@ -65,7 +67,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_option_that_was_not_given_is_null_and_is_read_back() {
+    fn empty_lists_round_trip_as_null() {
         let plain = NullIfEmpty(PlanOptions::default());
         let shown =
             json!({ "refresh": true, "refresh-only": false, "target-addrs": null, "replace-addrs": null });

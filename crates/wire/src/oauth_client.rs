@@ -29,27 +29,27 @@ pub struct OAuthClientAttributes {
     pub name: Option<String>,
     /// The kind of forge, such as `github`.
     pub service_provider: String,
-    /// The same for display.
+    /// The display name of the service provider.
     pub service_provider_display_name: String,
-    /// The forge's web address.
+    /// The forge's web URL.
     pub http_url: String,
-    /// The forge's API address.
+    /// The forge's API URL.
     pub api_url: String,
-    /// Where the forge can send webhooks, if the connection has a webhook secret.
+    /// The URL that receives the forge's webhooks, if the connection has a webhook secret.
     pub webhook_url: Option<String>,
     /// Always true.
     pub organization_scoped: bool,
-    /// When it was created.
+    /// The creation time.
     pub created_at: Timestamp,
 }
 
-/// What a VCS connection belongs to, and its token.
+/// The relationships of a VCS connection.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case", default)]
 pub struct OAuthClientRelationships {
-    /// Its organization.
+    /// The organization.
     pub organization: Relationship,
-    /// Its one token.
+    /// The connection's only token.
     pub oauth_tokens: Relationship,
 }
 
@@ -64,22 +64,22 @@ pub struct OAuthClientSettings {
     pub name: Patch<String>,
     /// `github`, `github_enterprise`, `gitlab_hosted`, `gitlab_community_edition`, `gitlab_enterprise_edition`, `gitea` or `forgejo`.
     pub service_provider: Option<String>,
-    /// The forge's web address. It cannot be changed.
+    /// The forge's web URL. It cannot be changed.
     pub http_url: Option<String>,
-    /// The forge's API address. It cannot be changed.
+    /// The forge's API URL. It cannot be changed.
     pub api_url: Option<String>,
     /// An access token.
     pub oauth_token_string: Option<String>,
     /// The secret that webhooks are signed with. Without one, repositories are only polled.
     #[serde(skip_serializing_if = "Patch::is_kept")]
     pub webhook_secret: Patch<String>,
-    /// Refused if false.
+    /// Must be true if set.
     pub organization_scoped: Option<bool>,
-    /// Refused unless empty.
+    /// Must be empty.
     pub key: Option<String>,
-    /// Refused unless empty.
+    /// Must be empty.
     pub secret: Option<String>,
-    /// Refused unless empty.
+    /// Must be empty.
     pub private_key: Option<String>,
 }
 
@@ -89,15 +89,15 @@ pub struct OAuthClientSettings {
 pub struct OAuthTokenAttributes {
     /// Always false: repositories are fetched over HTTP.
     pub has_ssh_key: bool,
-    /// When its connection was created.
+    /// When the connection was created.
     pub created_at: Timestamp,
 }
 
-/// What a token belongs to.
+/// The relationships of an OAuth token.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case", default)]
 pub struct OAuthTokenRelationships {
-    /// Its connection.
+    /// The connection.
     pub oauth_client: Relationship,
 }
 

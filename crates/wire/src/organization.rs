@@ -7,11 +7,11 @@ use serde::{Deserialize, Serialize};
 
 use crate::{Attributes, NoRelationships, Permissions, Relationship, Relationships, Resource, Text};
 
-/// An organization. Its id is its name.
+/// An organization. Its ID is its name.
 pub type Organization = Resource<OrganizationAttributes>;
-/// What the organization can do.
+/// The features available to an organization.
 pub type EntitlementSet = Resource<EntitlementSetAttributes>;
-/// How busy the organization is. Its id is the organization's name.
+/// An organization's pending and running run counts. The ID is the organization's name.
 pub type Capacity = Resource<CapacityAttributes>;
 
 impl Attributes for OrganizationAttributes {
@@ -29,17 +29,17 @@ impl Attributes for CapacityAttributes {
     type Relationships = NoRelationships;
 }
 
-/// What the organization is like.
+/// The attributes of the organization.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub struct OrganizationAttributes {
-    /// Its name, which is its id as well.
+    /// The name, which is also the organization's ID.
     pub name: String,
-    /// The same whatever its name is.
+    /// A stable ID that does not change when the organization is renamed.
     pub external_id: String,
-    /// Whom to write to; `null` for that of the config file.
+    /// The contact email address; `null` for the config file's organization.
     pub email: Option<String>,
-    /// When it was made; `null` for that of the config file.
+    /// The creation time; `null` for the config file's organization.
     #[serde(default)]
     pub created_at: Option<jiff::Timestamp>,
     /// Always `null`.
@@ -53,21 +53,21 @@ pub struct OrganizationAttributes {
     pub user_tokens_enabled: bool,
     /// Always `password`.
     pub collaborator_auth_policy: Text,
-    /// Stored without effect.
+    /// Stored for compatibility, but has no effect.
     pub cost_estimation_enabled: bool,
-    /// Stored without effect.
+    /// Stored for compatibility, but has no effect.
     #[serde(default)]
     pub speculative_plan_management_enabled: bool,
-    /// Stored without effect.
+    /// Stored for compatibility, but has no effect.
     #[serde(default)]
     pub aggregated_commit_status_enabled: bool,
-    /// Stored without effect.
+    /// Stored for compatibility, but has no effect.
     #[serde(default)]
     pub send_passing_statuses_for_untriggered_speculative_plans: bool,
-    /// Stored without effect.
+    /// Stored for compatibility, but has no effect.
     #[serde(default)]
     pub stacks_enabled: bool,
-    /// Stored without effect.
+    /// Stored for compatibility, but has no effect.
     #[serde(default)]
     pub owners_team_saml_role_id: Option<String>,
     /// Always false.
@@ -76,39 +76,39 @@ pub struct OrganizationAttributes {
     /// Always false.
     #[serde(default)]
     pub max_ttl_enabled: bool,
-    /// How runs of its new workspaces are carried out.
+    /// The default execution mode for workspaces.
     pub default_execution_mode: Text,
-    /// Always false.
+    /// Always false: drift detection is enabled per workspace.
     pub assessments_enforced: bool,
-    /// Whether admins of a workspace may delete it although it has resources.
+    /// Whether workspace admins may delete a workspace that still manages resources.
     pub allow_force_delete_workspaces: bool,
-    /// What the reader may do with it.
+    /// The caller's permissions.
     pub permissions: Permissions,
 }
 
-/// What the daemon does, by name. Limits are `null`.
+/// Whether each feature is supported, by name. Limits are `null`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(transparent)]
 pub struct EntitlementSetAttributes(pub BTreeMap<Text, Option<bool>>);
 
-/// How busy the organization is.
+/// An organization's pending and running run counts.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct CapacityAttributes {
-    /// Runs that wait for their turn.
+    /// The number of queued runs.
     pub pending: usize,
-    /// Runs that work.
+    /// The number of runs in progress.
     pub running: usize,
 }
 
-/// What the organization is linked to.
+/// The relationships of the organization.
 #[derive(Debug, Clone, PartialEq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case", default)]
 pub struct OrganizationRelationships {
-    /// What it can do.
+    /// The features available to the organization.
     pub entitlement_set: Relationship,
-    /// The project of workspaces that name no other.
+    /// The project for workspaces that do not specify one.
     pub default_project: Relationship,
-    /// Always nothing: there are no agents.
+    /// Always `null`: agent pools are assigned per workspace.
     pub default_agent_pool: Relationship,
 }
 

@@ -1,35 +1,37 @@
+//! Pagination metadata and links.
+
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-/// What is said about a list.
+/// The metadata of a list response.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Meta {
-    /// Left out of lists that come as a whole.
+    /// Omitted if the list is not paginated.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub pagination: Option<Pagination>,
 }
 
-/// Where a page stands in the whole list. `null` at the ends.
+/// Pagination metadata.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub struct Pagination {
-    /// From 1 on.
+    /// The page number, starting at 1.
     pub current_page: u32,
-    /// The most that a page holds.
+    /// The maximum number of items per page.
     pub page_size: u32,
-    /// The page before this one.
+    /// The previous page number; `null` on the first page.
     pub prev_page: Option<u32>,
-    /// The page after this one.
+    /// The next page number; `null` on the last page.
     pub next_page: Option<u32>,
-    /// How many pages there are. Left out of lists that are not counted.
+    /// The total number of pages. Omitted if the endpoint does not compute totals.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub total_pages: Option<u32>,
-    /// How many resources there are on all pages. Left out of lists that are not counted.
+    /// The total number of resources. Omitted if the endpoint does not compute totals.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub total_count: Option<u64>,
 }
 
-/// The addresses of the other pages. `null` at the ends.
+/// Pagination links.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct PageLinks {
     /// This page.
@@ -37,11 +39,11 @@ pub struct PageLinks {
     pub this: String,
     /// The first page.
     pub first: String,
-    /// The page before this one.
+    /// The previous page; `null` on the first page.
     pub prev: Option<String>,
-    /// The page after this one.
+    /// The next page; `null` on the last page.
     pub next: Option<String>,
-    /// The last page. Left out of lists that are not counted.
+    /// The last page. Omitted if the endpoint does not compute totals.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub last: Option<String>,
 }

@@ -28,202 +28,203 @@ impl Attributes for PolicySetVersionAttributes {
     type Relationships = PolicySetVersionRelationships;
 }
 
-/// What a policy is like.
+/// The attributes of a policy.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub struct PolicyAttributes {
-    /// Unique in its organization.
+    /// The name, unique within the organization.
     pub name: String,
-    /// For people.
+    /// A free-form description.
     pub description: String,
     /// `sentinel` or `opa`.
     pub kind: Text,
-    /// The rule that lists what is wrong, of one of `opa`.
+    /// For an OPA policy, the rule that lists violations.
     pub query: Option<String>,
     /// `advisory`, `soft-mandatory` or `hard-mandatory`.
     pub enforcement_level: String,
-    /// The same, as older clients read it.
+    /// The legacy form of `enforcement-level`.
     pub enforce: Vec<Enforcement>,
-    /// How many policy sets it is in.
+    /// The number of policy sets that contain the policy.
     pub policy_set_count: usize,
-    /// When it last changed.
+    /// The time of the last update.
     pub updated_at: Timestamp,
 }
 
-/// How strictly a policy is enforced.
+/// A policy's enforcement level, in the legacy format.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case", default)]
 pub struct Enforcement {
-    /// The file of the policy.
+    /// The policy's file name.
     pub path: String,
-    /// The level.
+    /// The enforcement level.
     pub mode: String,
 }
 
-/// What a policy is linked to.
+/// The relationships of a policy.
 #[derive(Debug, Clone, PartialEq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case", default)]
 pub struct PolicyRelationships {
-    /// Its organization.
+    /// The organization.
     pub organization: Relationship,
-    /// The sets that it is in.
+    /// The policy sets that contain the policy.
     pub policy_sets: Relationship,
 }
 
 impl Relationships for PolicyRelationships {}
 
-/// What makes or changes a policy.
+/// The attributes for creating or updating a policy.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case", default)]
 pub struct PolicySettings {
-    /// Its name.
+    /// The name.
     #[serde(skip_serializing_if = "Patch::is_kept")]
     pub name: Patch<String>,
-    /// For people.
+    /// A free-form description.
     #[serde(skip_serializing_if = "Patch::is_kept")]
     pub description: Patch<String>,
-    /// `sentinel` or `opa`; fixed once it is made.
+    /// `sentinel` or `opa`. Cannot be changed after creation.
     #[serde(skip_serializing_if = "Patch::is_kept")]
     pub kind: Patch<String>,
-    /// The rule that lists what is wrong, of one of `opa`: `data.terraform.deny`.
+    /// For an OPA policy, the rule that lists violations, such as `data.terraform.deny`.
     #[serde(skip_serializing_if = "Patch::is_kept")]
     pub query: Patch<String>,
     /// `advisory`, `soft-mandatory` or `hard-mandatory`.
     #[serde(skip_serializing_if = "Patch::is_kept")]
     pub enforcement_level: Patch<String>,
-    /// The same, as older clients send it.
+    /// The legacy form of `enforcement-level`.
     #[serde(skip_serializing_if = "Patch::is_kept")]
     pub enforce: Patch<Vec<Enforcement>>,
 }
 
-/// What a policy set is like.
+/// The attributes of a policy set.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub struct PolicySetAttributes {
-    /// Unique in its organization.
+    /// The name, unique within the organization.
     pub name: String,
-    /// For people.
+    /// A free-form description.
     pub description: String,
     /// `sentinel` or `opa`.
     pub kind: Text,
-    /// Whether it applies to every workspace of the organization.
+    /// Whether the set applies to every workspace in the organization.
     pub global: bool,
-    /// Of an OPA set: whether its mandatory policies can be overridden. `null` for Sentinel, where their levels say so.
+    /// Whether an OPA set's mandatory policies can be overridden. `null` for Sentinel, where the enforcement level
+    /// decides.
     pub overridable: Option<bool>,
-    /// Stored without effect.
+    /// Stored for compatibility, but has no effect.
     pub agent_enabled: bool,
-    /// Stored without effect.
+    /// Stored for compatibility, but has no effect.
     #[serde(default)]
     pub policy_tool_version: Option<String>,
-    /// Stored without effect.
+    /// Stored for compatibility, but has no effect.
     #[serde(default)]
     pub policy_update_patterns: Vec<String>,
-    /// The folder of a version in which the set is.
+    /// The directory that contains the policies within an uploaded version.
     pub policies_path: String,
-    /// Whether it is made of versions, and not of single policies.
+    /// Whether the set uses uploaded versions instead of individual policies.
     pub versioned: bool,
-    /// How many policies are linked to it.
+    /// The number of individual policies in the set.
     pub policy_count: usize,
-    /// How many workspaces it is given to.
+    /// The number of attached workspaces.
     pub workspace_count: usize,
-    /// How many projects it is given to.
+    /// The number of attached projects.
     pub project_count: usize,
-    /// When it was made.
+    /// The creation time.
     pub created_at: Timestamp,
-    /// When it last changed.
+    /// The time of the last update.
     pub updated_at: Timestamp,
 }
 
-/// A policy set of the config file.
+/// A policy set defined in the config file.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct ConfiguredPolicySet {
-    /// Unique in the file.
+    /// The name, unique within the config file.
     pub name: String,
-    /// The names of the workspaces that it applies to, with `*` for any text.
+    /// The names of the workspaces that the set applies to, with `*` as a wildcard.
     pub workspaces: Vec<String>,
 }
 
-/// What a policy set is linked to.
+/// The relationships of a policy set.
 #[derive(Debug, Clone, PartialEq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case", default)]
 pub struct PolicySetRelationships {
-    /// Its organization.
+    /// The organization.
     pub organization: Relationship,
-    /// The policies in it.
+    /// The policies in the set.
     pub policies: Relationship,
-    /// The workspaces that it applies to.
+    /// The workspaces that the set applies to.
     pub workspaces: Relationship,
-    /// The projects that it applies to.
+    /// The projects that the set applies to.
     pub projects: Relationship,
-    /// The workspaces that it leaves out.
+    /// The excluded workspaces.
     pub workspace_exclusions: Relationship,
-    /// The projects that it leaves out.
+    /// The excluded projects.
     pub project_exclusions: Relationship,
-    /// The version that counts.
+    /// The active version.
     pub current_version: Relationship,
-    /// The same.
+    /// Identical to `current-version`.
     pub newest_version: Relationship,
 }
 
 impl Relationships for PolicySetRelationships {}
 
-/// What makes or changes a policy set.
+/// The attributes for creating or updating a policy set.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case", default)]
 pub struct PolicySetSettings {
-    /// Its name.
+    /// The name.
     #[serde(skip_serializing_if = "Patch::is_kept")]
     pub name: Patch<String>,
-    /// For people.
+    /// A free-form description.
     #[serde(skip_serializing_if = "Patch::is_kept")]
     pub description: Patch<String>,
-    /// `sentinel` or `opa`; fixed once it is made.
+    /// `sentinel` or `opa`. Cannot be changed after creation.
     #[serde(skip_serializing_if = "Patch::is_kept")]
     pub kind: Patch<String>,
-    /// Whether it applies to every workspace of the organization.
+    /// Whether the set applies to every workspace in the organization.
     #[serde(skip_serializing_if = "Patch::is_kept")]
     pub global: Patch<bool>,
-    /// Of an OPA set: whether its mandatory policies can be overridden; false unless given.
+    /// Whether an OPA set's mandatory policies can be overridden. Defaults to false.
     #[serde(skip_serializing_if = "Patch::is_kept")]
     pub overridable: Patch<bool>,
-    /// The folder of a version in which the set is.
+    /// The directory that contains the policies within an uploaded version.
     #[serde(skip_serializing_if = "Patch::is_kept")]
     pub policies_path: Patch<String>,
-    /// Stored without effect.
+    /// Stored for compatibility, but has no effect.
     #[serde(skip_serializing_if = "Patch::is_kept")]
     pub agent_enabled: Patch<bool>,
-    /// Stored without effect.
+    /// Stored for compatibility, but has no effect.
     #[serde(skip_serializing_if = "Patch::is_kept")]
     pub policy_tool_version: Patch<String>,
-    /// Stored without effect.
+    /// Stored for compatibility, but has no effect.
     #[serde(skip_serializing_if = "Patch::is_kept")]
     pub policy_update_patterns: Patch<Vec<String>>,
-    /// Refused unless `null`: there is no connection to a host of repositories.
+    /// Must be `null`: API-managed policy sets cannot track a repository.
     #[serde(skip_serializing_if = "Patch::is_kept")]
     pub vcs_repo: Patch<serde_json::Value>,
 }
 
-/// What a version of a policy set is like.
+/// The attributes of a policy set version.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub struct PolicySetVersionAttributes {
     /// Always `tfe-api`.
     pub source: Text,
-    /// `pending` until its content came, then `ready`.
+    /// `pending` until the content is uploaded, then `ready`.
     pub status: Text,
-    /// Always `null`: what is wrong with a content is told to who sends it.
+    /// Always `null`: errors are reported in the response to the upload.
     pub error: Option<String>,
-    /// When it was announced.
+    /// The creation time.
     pub created_at: Timestamp,
-    /// When it last changed.
+    /// The time of the last update.
     pub updated_at: Timestamp,
 }
 
-/// What a version of a policy set is linked to.
+/// The relationships of a policy set version.
 #[derive(Debug, Clone, PartialEq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case", default)]
 pub struct PolicySetVersionRelationships {
-    /// Its policy set.
+    /// The policy set.
     pub policy_set: Relationship,
 }
 

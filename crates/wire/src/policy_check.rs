@@ -14,112 +14,111 @@ impl Attributes for PolicyCheckAttributes {
     type Relationships = PolicyCheckRelationships;
 }
 
-/// What a policy check is like.
+/// The attributes of a policy check.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub struct PolicyCheckAttributes {
-    /// How far it is, or how it ended: `pending`, `passed`, `soft_failed`, `hard_failed`, `overridden`, `errored`,
-    /// `canceled`, `unreachable`.
+    /// `pending`, `passed`, `soft_failed`, `hard_failed`, `overridden`, `errored`, `canceled` or `unreachable`.
     pub status: Text,
-    /// When it reached what, by key: `passed-at`.
+    /// The time of each status change, under keys such as `passed-at`.
     pub status_timestamps: Timestamps,
     /// Always `organization`.
     pub scope: Text,
-    /// What could be done with it now, by who has the right.
+    /// The actions currently available, regardless of the caller's permissions.
     pub actions: PolicyCheckActions,
-    /// What the reader may do with it, if it can be done.
+    /// The caller's permissions, regardless of the check's status.
     pub permissions: PolicyCheckPermissions,
-    /// `null` until it has ended.
+    /// The result; `null` until the check has finished.
     pub result: Option<PolicyResult>,
 }
 
-/// What could be done with a policy check now.
+/// The actions currently available for a policy check.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub struct PolicyCheckActions {
-    /// It waits for an override.
+    /// Whether the check is waiting for an override.
     pub is_overridable: bool,
 }
 
-/// What the reader may do with a policy check, if it can be done.
+/// The caller's permissions on a policy check, regardless of its status.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub struct PolicyCheckPermissions {
-    /// Override it.
+    /// Permission to override failed policies.
     pub can_override: bool,
 }
 
-/// How many policies ended how. `total-failed` is the sum of the three; each policy is counted once.
+/// Policy counts by result. Each policy is counted once.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub struct PolicyResult {
     /// Whether no mandatory policy failed.
     pub result: bool,
-    /// Passed.
+    /// The number of policies that passed.
     pub passed: u64,
-    /// Failed, at whatever level.
+    /// The sum of `hard-failed`, `soft-failed` and `advisory-failed`.
     pub total_failed: u64,
-    /// Failed, and can't be overridden.
+    /// The number of failed policies that cannot be overridden.
     pub hard_failed: u64,
-    /// Failed, and can be overridden.
+    /// The number of failed policies that can be overridden.
     pub soft_failed: u64,
-    /// Failed, which stops nothing.
+    /// The number of failed advisory policies, which do not block the run.
     pub advisory_failed: u64,
-    /// Milliseconds, as older clients read them.
+    /// A copy of `duration-ms` for older clients.
     pub duration: Option<u64>,
-    /// Milliseconds.
+    /// The duration of the check, in milliseconds.
     pub duration_ms: Option<u64>,
-    /// The whole report.
+    /// The full policy report.
     pub sentinel: Option<Value>,
 }
 
 impl PolicyResult {
-    /// What became of each policy set. A report of another kind of server is none of ours, and tells nothing.
+    /// Returns the result of each policy set, or an empty list if the report is not in Signalbox's format.
     pub fn sets(&self) -> Vec<CheckedSet> {
         let sets = self.sentinel.as_ref().and_then(|report| report.get("sets"));
         sets.and_then(|sets| Vec::deserialize(sets).ok()).unwrap_or_default()
     }
 }
 
-/// What became of a policy set, as a report tells it.
+/// A policy set's result in a policy report.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct CheckedSet {
-    /// Its name.
+    /// The name.
     pub name: String,
-    /// Why it could not be loaded, if it could not.
+    /// The error, if the set failed to load.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub error: Option<Value>,
-    /// Its policies in their order; none if it could not be loaded.
+    /// The policy results in order; empty if the set failed to load.
     pub policies: Vec<CheckedPolicy>,
-    /// Whatever else the report tells of it.
+    /// The remaining report fields.
     #[serde(flatten)]
     pub more: Map<String, Value>,
 }
 
-/// What became of a policy, as a report tells it.
+/// A policy's result in a policy report.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct CheckedPolicy {
-    /// Its name.
+    /// The name.
     pub name: String,
-    /// Its enforcement level: `advisory`, `soft-mandatory` or `hard-mandatory`.
+    /// The enforcement level: `advisory`, `soft-mandatory` or `hard-mandatory`.
     pub level: String,
     /// `passed`, `failed` or `errored`.
     pub result: String,
-    /// What it is for.
+    /// The policy's description.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub description: Option<String>,
-    /// Whatever else the report tells of it: messages or the error, prints, the rules with their values.
+    /// The remaining report fields: messages or the error, printed output, and rule values.
     #[serde(flatten)]
     pub more: Map<String, Value>,
 }
 
-/// What a policy check is linked to.
+/// The relationships of a policy check.
 #[derive(Debug, Clone, PartialEq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct PolicyCheckRelationships {
-    /// The run that it is a part of.
+    /// The run that was checked.
     pub run: Relationship,
 }
 

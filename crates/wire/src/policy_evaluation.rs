@@ -1,4 +1,4 @@
-//! Policy evaluations: a policy check, engine by engine and set by set (docs/reference/api.md, "Policy evaluations").
+//! Policy evaluations: a policy check's results by engine and policy set (docs/reference/api.md, "Policy evaluations").
 
 use jiff::Timestamp;
 use schemars::JsonSchema;
@@ -6,9 +6,9 @@ use serde::{Deserialize, Serialize};
 
 use crate::{Attributes, Relationship, Relationships, Resource, Text, Timestamps};
 
-/// What the policy sets of one engine said of a run.
+/// The results of one policy engine's sets for a run.
 pub type PolicyEvaluation = Resource<PolicyEvaluationAttributes>;
-/// What one of them said.
+/// The results of one policy set for a run.
 pub type PolicySetOutcome = Resource<PolicySetOutcomeAttributes>;
 
 impl Attributes for PolicyEvaluationAttributes {
@@ -21,7 +21,7 @@ impl Attributes for PolicySetOutcomeAttributes {
     type Relationships = PolicySetOutcomeRelationships;
 }
 
-/// What the policy sets of one engine said of a run.
+/// The results of one policy engine's sets for a run.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub struct PolicyEvaluationAttributes {
@@ -29,91 +29,91 @@ pub struct PolicyEvaluationAttributes {
     pub status: Text,
     /// `opa` or `sentinel`.
     pub policy_kind: Text,
-    /// Of all its sets; zeros until it has ended.
+    /// The totals across all policy sets; zero until the evaluation has finished.
     pub result_count: ResultCount,
-    /// When it began, and when it ended.
+    /// When the evaluation started and finished.
     pub status_timestamps: Timestamps,
     /// When the run was queued.
     pub created_at: Timestamp,
-    /// When its status changed.
+    /// When the status last changed.
     pub updated_at: Timestamp,
 }
 
-/// What a policy evaluation is linked to.
+/// The relationships of a policy evaluation.
 #[derive(Debug, Clone, PartialEq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case", default)]
 pub struct PolicyEvaluationRelationships {
-    /// The task stage after the plan.
+    /// The post-plan task stage.
     pub policy_attachable: Relationship,
-    /// What each set said.
+    /// The outcome of each policy set.
     pub policy_set_outcomes: Relationship,
 }
 
 impl Relationships for PolicyEvaluationRelationships {}
 
-/// How many policies ended how. Each counts once.
+/// Policy counts by result. Each policy is counted once.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub struct ResultCount {
-    /// Those that passed.
+    /// The number of policies that passed.
     pub passed: u64,
-    /// Those that objected, and stop nothing.
+    /// The number of failed advisory policies, which do not block the run.
     pub advisory_failed: u64,
-    /// Those that objected, and stop the run.
+    /// The number of failed mandatory policies, which block the run.
     pub mandatory_failed: u64,
-    /// Those that gave no answer, and sets that could not be loaded.
+    /// The number of policies that errored, plus sets that failed to load.
     pub errored: u64,
 }
 
-/// What a policy set said of a run.
+/// The results of one policy set for a run.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub struct PolicySetOutcomeAttributes {
-    /// Its name then.
+    /// The set's name at the time of evaluation.
     pub policy_set_name: String,
-    /// Its policies, as far as a filter lets them through.
+    /// The policy results that match the request's filter.
     pub outcomes: Vec<EvaluatedPolicy>,
-    /// Why it could not be loaded.
+    /// The error message, if the set failed to load.
     pub error: Option<String>,
-    /// Whether all that may fail in it can be overridden.
+    /// Whether every possible failure in the set can be overridden.
     pub overridable: bool,
-    /// Of all its policies.
+    /// The totals across all policies in the set.
     pub result_count: ResultCount,
-    /// The same, as go-tfe spells it.
+    /// A copy of `result-count`, under the name that go-tfe expects.
     #[serde(rename = "result_count")]
     pub result_count_for_go: ResultCount,
 }
 
-/// What an outcome is linked to.
+/// The relationships of an outcome.
 #[derive(Debug, Clone, PartialEq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case", default)]
 pub struct PolicySetOutcomeRelationships {
-    /// The evaluation that it is a part of.
+    /// The parent evaluation.
     pub policy_evaluation: Relationship,
 }
 
 impl Relationships for PolicySetOutcomeRelationships {}
 
-/// What a policy said. Its members have underscores, as in the reference.
+/// The result of one policy. Field names use underscores, as in HCP Terraform.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct EvaluatedPolicy {
-    /// Unique in its set.
+    /// The policy's name, unique within its set.
     pub policy_name: String,
-    /// What it is for.
+    /// The policy's description.
     pub description: Option<String>,
-    /// `advisory`; of OPA `mandatory`, of Sentinel `soft-mandatory` or `hard-mandatory`.
+    /// `advisory`, `mandatory` (OPA), or `soft-mandatory` or `hard-mandatory` (Sentinel).
     pub enforcement_level: Text,
-    /// What a Rego policy was asked.
+    /// The query, for a Rego policy.
     pub query: Option<String>,
     /// `passed`, `failed` or `errored`.
     pub status: Text,
-    /// What it objects to or why it gave no answer, then what it printed.
+    /// The policy's violations or error, followed by its printed output.
     pub output: Vec<PolicyOutput>,
 }
 
-/// Something that a policy said.
+/// A message from a policy.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct PolicyOutput {
-    /// Its words.
+    /// The message text.
     pub print: String,
 }

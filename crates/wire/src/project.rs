@@ -8,11 +8,11 @@ use crate::{Attributes, NoRelationships, Patch, Permissions, Relationship, Relat
 
 /// A project.
 pub type Project = Resource<ProjectAttributes>;
-/// A tag that workspaces of an organization have.
+/// A workspace tag in an organization.
 pub type Tag = Resource<TagAttributes>;
 /// A tag of one workspace or project, with its value.
 pub type TagBinding = Resource<TagBindingAttributes>;
-/// A tag of one workspace, its own or its project's.
+/// A workspace's tag, set directly or inherited from its project.
 pub type EffectiveTagBinding = Resource<EffectiveTagBindingAttributes>;
 
 impl Attributes for ProjectAttributes {
@@ -35,108 +35,108 @@ impl Attributes for EffectiveTagBindingAttributes {
     type Relationships = EffectiveTagBindingRelationships;
 }
 
-/// What a project is like.
+/// The attributes of a project.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub struct ProjectAttributes {
-    /// Unique in its organization.
+    /// The name, unique within the organization.
     pub name: String,
-    /// For people.
+    /// A free-form description.
     pub description: String,
-    /// Whether it takes the workspaces that name no other.
+    /// Whether this is the organization's default project.
     pub is_unified: bool,
-    /// The execution mode of its workspaces that have none of their own.
+    /// The default execution mode for the project's workspaces.
     pub default_execution_mode: Text,
-    /// Always `null`: nothing is destroyed by itself.
+    /// Always `null`: auto-destroy is not supported.
     pub auto_destroy_activity_duration: Option<String>,
-    /// Which settings are its own.
+    /// The settings that override the organization's defaults.
     pub setting_overwrites: ProjectSettingOverwrites,
-    /// How many workspaces it has.
+    /// The number of workspaces in the project.
     pub workspace_count: u64,
-    /// How many teams have access to it.
+    /// The number of teams with access to the project.
     pub team_count: u64,
-    /// When it was made.
+    /// The creation time.
     pub created_at: Timestamp,
-    /// What the reader may do with it.
+    /// The caller's permissions.
     pub permissions: Permissions,
-    /// Present if the config file manages it.
+    /// The location in the config file; absent for API-managed resources.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub signalbox: Option<crate::FileDefinition>,
 }
 
-/// Which settings are of the project itself, and not those of its organization.
+/// The project settings that override the organization's defaults.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub struct ProjectSettingOverwrites {
-    /// Whether it has an execution mode of its own.
+    /// Whether the project overrides the default execution mode.
     pub default_execution_mode: bool,
-    /// The same, as clients expect it.
+    /// Mirrors `default-execution-mode`, for client compatibility.
     pub default_agent_pool: bool,
 }
 
-/// What a project is linked to.
+/// The relationships of a project.
 #[derive(Debug, Clone, PartialEq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case", default)]
 pub struct ProjectRelationships {
-    /// Its organization.
+    /// The organization.
     pub organization: Relationship,
-    /// Always nothing: there are no agents.
+    /// Always `null`: agent pools are assigned per workspace.
     pub default_agent_pool: Relationship,
-    /// Its own tags.
+    /// The project's tag bindings.
     pub tag_bindings: Relationship,
-    /// The same.
+    /// Identical to `tag-bindings`, because projects inherit no tags.
     pub effective_tag_bindings: Relationship,
 }
 
 impl Relationships for ProjectRelationships {}
 
-/// What makes or changes a project.
+/// The attributes for creating or updating a project.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case", default)]
 pub struct ProjectSettings {
-    /// Its name.
+    /// The name.
     #[serde(skip_serializing_if = "Patch::is_kept")]
     pub name: Patch<String>,
-    /// For people.
+    /// A free-form description.
     #[serde(skip_serializing_if = "Patch::is_kept")]
     pub description: Patch<String>,
     /// `remote` or `local`.
     #[serde(skip_serializing_if = "Patch::is_kept")]
     pub default_execution_mode: Patch<String>,
-    /// Refused unless empty or `null`.
+    /// Must be empty or `null`: agent pools are assigned per workspace.
     #[serde(skip_serializing_if = "Patch::is_kept")]
     pub default_agent_pool_id: Patch<String>,
-    /// Which settings are its own, instead of the organization's.
+    /// The settings that override the organization's defaults.
     #[serde(skip_serializing_if = "Patch::is_kept")]
     pub setting_overwrites: Patch<ProjectOverwritePatch>,
-    /// Refused unless `null`.
+    /// Must be `null`: auto-destroy is not supported.
     #[serde(skip_serializing_if = "Patch::is_kept")]
     pub auto_destroy_activity_duration: Patch<String>,
 }
 
-/// Which settings are the project's own.
+/// Selects the project settings that override the organization's defaults.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case", default)]
 pub struct ProjectOverwritePatch {
-    /// Whether it has its own default execution mode.
+    /// Whether the project overrides the default execution mode.
     pub default_execution_mode: Option<bool>,
 }
 
-/// What a tag is like.
+/// The attributes of a tag.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub struct TagAttributes {
-    /// Its key.
+    /// The tag's name.
     pub name: String,
-    /// How many workspaces have it.
+    /// The number of workspaces with this tag.
     pub instance_count: i64,
 }
 
-/// What a tag is linked to.
+/// The relationships of a tag.
 #[derive(Debug, Clone, PartialEq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case", default)]
 pub struct TagRelationships {
-    /// Its organization.
+    /// The organization.
     pub organization: Relationship,
 }
 
@@ -145,22 +145,22 @@ impl Relationships for TagRelationships {}
 /// A tag with its value.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct TagBindingAttributes {
-    /// Unique for what it belongs to.
+    /// The key, unique within the workspace or project.
     pub key: String,
-    /// Empty for a tag without one.
+    /// The value; empty for a key-only tag.
     pub value: String,
 }
 
-/// A tag with its value, wherever it comes from.
+/// A key-value tag, set directly or inherited.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct EffectiveTagBindingAttributes {
-    /// Unique.
+    /// The key, unique among the effective tags.
     pub key: String,
-    /// Empty for a tag without one.
+    /// The value; empty for a key-only tag.
     pub value: String,
 }
 
-/// Where an effective tag binding comes from.
+/// The origin of an effective tag binding.
 #[derive(Debug, Clone, PartialEq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case", default)]
 pub struct EffectiveTagBindingRelationships {

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::{Attributes, Patch, Resource};
 
-/// A key of tags that an organization reserves.
+/// A tag key reserved by an organization.
 pub type ReservedTagKey = Resource<ReservedTagKeyAttributes>;
 
 impl Attributes for ReservedTagKeyAttributes {
@@ -14,28 +14,28 @@ impl Attributes for ReservedTagKeyAttributes {
     type Relationships = crate::NoRelationships;
 }
 
-/// What a reserved key of tags is like.
+/// The attributes of a reserved tag key.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub struct ReservedTagKeyAttributes {
     /// The key.
     pub key: String,
-    /// Whether the value that a project gives it holds for all of its workspaces.
+    /// Whether workspaces are prevented from overriding their project's value.
     pub disable_overrides: bool,
-    /// When it was reserved.
+    /// When the key was reserved.
     pub created_at: Timestamp,
-    /// When that was last changed.
+    /// The time of the last update.
     pub updated_at: Timestamp,
 }
 
-/// What reserves a key of tags, or changes one that is reserved.
+/// The attributes for creating or updating a reserved tag key.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case", default)]
 pub struct ReservedTagKeySettings {
     /// The key.
     #[serde(skip_serializing_if = "Patch::is_kept")]
     pub key: Patch<String>,
-    /// Whether the value that a project gives it holds for all of its workspaces; false unless given.
+    /// Whether workspaces are prevented from overriding their project's value. Defaults to false.
     #[serde(skip_serializing_if = "Patch::is_kept")]
     pub disable_overrides: Patch<bool>,
 }

@@ -1,4 +1,4 @@
-//! Resources, and how they are linked.
+//! JSON:API resources and relationships.
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -13,24 +13,24 @@ use serde_json::value::RawValue;
 
 use crate::Text;
 
-/// Addresses, by what they lead to: `self`, `related`, `download`.
+/// URLs by link name, such as `self`, `related` or `download`.
 pub type Links = BTreeMap<Text, String>;
 
-/// The attributes of one type of resource. They stand for the type: a run is a `Resource<RunAttributes>`.
+/// The attributes of a resource type. They also identify the type: a run is a `Resource<RunAttributes>`.
 pub trait Attributes: Serialize + DeserializeOwned + JsonSchema + Send + 'static {
-    /// The JSON:API type. Decoders of clients fail where it is another than they expect.
+    /// The JSON:API type. Clients fail to decode a resource with an unexpected type.
     const TYPE: &'static str;
-    /// What a resource of the type is linked to.
+    /// The resource type's relationships.
     type Relationships: Relationships;
 }
 
 /// The relationships of one type of resource: a struct with a [`Relationship`] for each.
 pub trait Relationships: Serialize + DeserializeOwned + JsonSchema + Default + Send + 'static {
-    /// Whether there is none, so that the member is left out.
+    /// Whether the type has no relationships, in which case the member is omitted.
     const NONE: bool = false;
 }
 
-/// A resource that is linked to nothing.
+/// The relationships of a resource type that has none.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 pub struct NoRelationships {}
 
@@ -38,10 +38,10 @@ impl Relationships for NoRelationships {
     const NONE: bool = true;
 }
 
-/// What names a resource.
+/// A JSON:API resource identifier.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, JsonSchema)]
 pub struct Identifier {
-    /// Unique among those of its type.
+    /// The ID, unique within the type.
     pub id: String,
     /// The JSON:API type.
     #[serde(rename = "type")]
@@ -49,16 +49,16 @@ pub struct Identifier {
 }
 
 impl Identifier {
-    /// Of a resource with these attributes.
+    /// Creates an identifier for a resource of type `A`.
     pub fn of<A: Attributes>(id: impl Display) -> Self {
         Self { id: id.to_string(), kind: A::TYPE.into() }
     }
 }
 
-/// How a resource is linked to others. The default says nothing, and is left out where a document may leave it out.
+/// A JSON:API relationship. The default has neither data nor links, and is omitted where optional.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 pub struct Relationship {
-    /// Left out where finding it would cost too much; then there is a link.
+    /// The related resources. Omitted in favor of a link if they are expensive to look up.
     #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "some")]
     data: Option<Linkage>,
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
@@ -72,45 +72,45 @@ enum Linkage {
     Many(Vec<Identifier>),
 }
 
-/// `null` says that there is nothing, which is more than saying nothing.
+/// Distinguishes `null` (an empty relationship) from an absent member.
 fn some<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<Linkage>, D::Error> {
     Linkage::deserialize(deserializer).map(Some)
 }
 
 impl Relationship {
-    /// To one resource.
+    /// Creates a to-one relationship.
     pub fn one<A: Attributes>(id: impl Display) -> Self {
         Self::optional(Some(Identifier::of::<A>(id)))
     }
 
-    /// To one resource or none.
+    /// Creates a to-one relationship that may be empty.
     pub fn optional(to: Option<Identifier>) -> Self {
         Self { data: Some(Linkage::One(to)), links: Links::new() }
     }
 
-    /// To nothing, as clients expect it where a feature is off.
+    /// Creates an empty to-one relationship, which clients expect for disabled features.
     pub fn none() -> Self {
         Self::optional(None)
     }
 
-    /// To these, in this order.
+    /// Creates an ordered to-many relationship.
     pub fn many(to: Vec<Identifier>) -> Self {
         Self { data: Some(Linkage::Many(to)), links: Links::new() }
     }
 
-    /// To what is found there.
+    /// Creates a relationship with only a `related` link.
     pub fn related(path: impl Into<String>) -> Self {
         Self::default().and_related(path)
     }
 
-    /// The same with the address of what it leads to.
+    /// Adds a `related` link.
     #[must_use]
     pub fn and_related(mut self, path: impl Into<String>) -> Self {
         self.links.insert("related".into(), path.into());
         self
     }
 
-    /// The resource that it leads to, if it is one.
+    /// Returns the target of a to-one relationship.
     pub fn to_one(&self) -> Option<&Identifier> {
         match &self.data {
             Some(Linkage::One(to)) => to.as_ref(),
@@ -118,7 +118,7 @@ impl Relationship {
         }
     }
 
-    /// The resources that it leads to, if they are many.
+    /// Returns the targets of a to-many relationship.
     pub fn to_many(&self) -> &[Identifier] {
         match &self.data {
             Some(Linkage::Many(to)) => to,
@@ -126,52 +126,52 @@ impl Relationship {
         }
     }
 
-    /// Whether it says nothing.
+    /// Whether the relationship has neither data nor links.
     pub fn is_left_out(&self) -> bool {
         *self == Self::default()
     }
 }
 
-/// A resource. Reading one of another type fails in words.
+/// A JSON:API resource. Deserialization fails if its type is not `A::TYPE`.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Resource<A: Attributes> {
-    /// Unique among those of its type.
+    /// The ID, unique within the type.
     pub id: String,
-    /// What it is like.
+    /// The resource's attributes.
     pub attributes: A,
-    /// What it is linked to.
+    /// The resource's relationships.
     pub relationships: A::Relationships,
-    /// Where it and its parts are found.
+    /// Links to the resource and its content.
     pub links: Links,
 }
 
 impl<A: Attributes> Resource<A> {
-    /// A resource that is linked to nothing yet.
+    /// Creates a resource without relationships or links.
     pub fn new(id: impl Display, attributes: A) -> Self {
         let relationships = A::Relationships::default();
         Self { id: id.to_string(), attributes, relationships, links: Links::new() }
     }
 
-    /// The same, linked.
+    /// Sets the relationships.
     #[must_use]
     pub fn related(self, relationships: A::Relationships) -> Self {
         Self { relationships, ..self }
     }
 
-    /// The same with an address.
+    /// Adds a link.
     #[must_use]
     pub fn link(mut self, name: &'static str, to: impl Into<String>) -> Self {
         self.links.insert(name.into(), to.into());
         self
     }
 
-    /// What names it.
+    /// Returns the resource's type and ID.
     pub fn identifier(&self) -> Identifier {
         Identifier::of::<A>(&self.id)
     }
 }
 
-/// A resource is read like its attributes: `run.message`.
+/// Gives direct access to attributes, as in `run.message`.
 impl<A: Attributes> Deref for Resource<A> {
     type Target = A;
 
@@ -204,7 +204,7 @@ impl<'de, A: Attributes> Deserialize<'de> for Resource<A> {
             id: String,
             #[serde(rename = "type")]
             kind: String,
-            /// Read when the type is known to be right, and digit by digit.
+            /// Raw JSON, so that parsing follows the type check and numbers keep their precision.
             attributes: Box<RawValue>,
             #[serde(default)]
             relationships: R,
@@ -277,7 +277,7 @@ mod tests {
     }
 
     #[test]
-    fn a_resource_has_type_id_attributes_and_what_it_is_linked_to_and_is_read_back() {
+    fn resource_round_trips() {
         let expected = json!({
             "type": "run-events",
             "id": "re-1",
@@ -299,14 +299,14 @@ mod tests {
     }
 
     #[test]
-    fn what_is_linked_to_nothing_has_neither_relationships_nor_links() {
+    fn empty_relationships_and_links_are_omitted() {
         let attributes = UserAttributes::named("operator");
         let shown = serde_json::to_value(Resource::new("user-1", attributes)).unwrap();
         assert!(shown.get("relationships").is_none() && shown.get("links").is_none(), "{shown}");
     }
 
     #[test]
-    fn to_nothing_and_to_no_resource_known_are_told_apart() {
+    fn relationship_distinguishes_null_from_absent() {
         let read = |value: Value| serde_json::from_value::<Relationship>(value).unwrap();
         assert!(read(json!({})).is_left_out());
         assert_eq!(read(json!({ "data": null })), Relationship::none());
@@ -320,7 +320,7 @@ mod tests {
     }
 
     #[test]
-    fn a_resource_of_another_type_is_refused_by_name() {
+    fn decode_errors_name_resource_type() {
         let workspace = json!({ "type": "workspaces", "id": "ws-1", "attributes": {} });
         let refused = serde_json::from_value::<RunEvent>(workspace).unwrap_err();
         assert!(
@@ -332,7 +332,7 @@ mod tests {
     }
 
     #[test]
-    fn numbers_keep_their_digits_in_both_directions() {
+    fn numbers_round_trip_at_full_precision() {
         let text = concat!(
             r#"{"id":"wsout-1","type":"state-version-outputs","attributes":{"name":"n","sensitive":false,"#,
             r#""type":"number","detailed-type":"number","value":12345678901234567890123.10}}"#
@@ -342,7 +342,7 @@ mod tests {
     }
 
     #[test]
-    fn a_type_is_called_as_its_resource_in_the_schema() {
+    fn schema_name_drops_attributes_suffix() {
         assert_eq!(Resource::<RunAttributes>::schema_name(), "Run");
         assert_eq!(IngressAttributes::schema_name(), "IngressAttributes");
     }

@@ -17,99 +17,99 @@ impl Attributes for RunAttributes {
     type Relationships = RunRelationships;
 }
 
-/// What a run is like.
+/// The attributes of a run.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub struct RunAttributes {
-    /// In the words of the Terraform Enterprise API. People see `signalbox.state-name`, which tells more states apart.
+    /// The status in the Terraform Enterprise API. For display, `signalbox.state-name` distinguishes more states.
     #[schemars(schema_with = "run_status")]
     pub status: Text,
-    /// When it reached what, by key: `planning-at`.
+    /// The time of each status change, under keys such as `planning-at`.
     pub status_timestamps: Timestamps,
-    /// What could be done with it now, by who has the right.
+    /// The actions currently available, regardless of the caller's permissions.
     pub actions: RunActions,
-    /// What the reader may do with it, if it can be done.
+    /// The caller's permissions, regardless of the run's status.
     pub permissions: RunPermissions,
-    /// Whether terraform writes configuration for what is imported and has none.
+    /// Whether Terraform generates configuration for imported resources that have none.
     pub allow_config_generation: bool,
     /// Whether a plan without changes may be applied.
     pub allow_empty_apply: bool,
-    /// Whether it begins with a new state although another was found.
+    /// Whether the run may start from an empty state even though existing state was detected.
     pub allow_new_state: bool,
-    /// Whether it is applied without a person, where that is possible at all.
+    /// Whether the run is applied without confirmation, if eligible.
     pub auto_apply: bool,
-    /// When somebody cancelled it. It may go on for a while after that.
+    /// When cancellation was requested. The run may take some time to stop.
     pub canceled_at: Option<Timestamp>,
-    /// When it was queued.
+    /// When the run was queued.
     pub created_at: Timestamp,
-    /// When something about it last changed.
+    /// The time of the last update.
     pub updated_at: Timestamp,
-    /// Always false.
+    /// Always false: debugging mode is not supported.
     pub debugging_mode: bool,
-    /// From when on it can be force-cancelled; `null` before it was cancelled.
+    /// When force-cancel becomes available; `null` until the run is canceled.
     pub force_cancel_available_at: Option<Timestamp>,
     /// Whether the plan changes anything; false until it has finished.
     pub has_changes: bool,
-    /// Whether the plan destroys everything.
+    /// Whether this is a destroy run.
     pub is_destroy: bool,
-    /// Why it was queued, in a person's words.
+    /// The message given when the run was queued.
     pub message: String,
-    /// Whether it is never applied.
+    /// Whether this is a speculative run, which cannot be applied.
     pub plan_only: bool,
-    /// Always empty: policies come from the config file.
+    /// Always empty: policies come from policy sets.
     pub policy_paths: Vec<String>,
-    /// Always empty.
+    /// Always empty: invoking actions is not supported.
     pub invoke_action_addrs: Vec<String>,
-    /// How many runs are ahead of it in the organization's queue, those that run included.
+    /// The number of runs ahead in the organization's queue, including those in progress.
     pub position_in_queue: usize,
-    /// What `terraform plan` is told.
+    /// The options for `terraform plan`.
     #[serde(flatten)]
     pub options: NullIfEmpty<PlanOptions>,
-    /// Whether the plan is saved, and waits beside the queue until somebody applies it.
+    /// Whether this is a saved plan, which waits outside the queue until a user applies it.
     pub save_plan: bool,
-    /// Where it came from: `tfe-api`, `terraform+cloud`, `tfe-run-trigger`.
+    /// The run's origin, such as `tfe-api`, `terraform+cloud` or `tfe-run-trigger`.
     pub source: String,
-    /// The terraform that made the plan.
+    /// The Terraform version that created the plan.
     pub terraform_version: Option<String>,
-    /// `manual`, or `run_trigger`.
+    /// Why the run was queued, such as `manual` or `run_trigger`.
     pub trigger_reason: Text,
-    /// Values for this run alone.
+    /// Run-specific variables.
     pub variables: Vec<ShownVariable>,
-    /// What this daemon says beyond the Terraform Enterprise API.
+    /// Signalbox extensions to the Terraform Enterprise API.
     pub signalbox: RunExtension,
 }
 
-/// What could be done with a run now.
+/// The actions currently available for a run.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub struct RunActions {
-    /// Something can be stopped.
+    /// Whether the run can be canceled.
     pub is_cancelable: bool,
-    /// A plan waits to be confirmed.
+    /// Whether the plan is waiting for confirmation.
     pub is_confirmable: bool,
-    /// It can be declined.
+    /// Whether the run can be discarded.
     pub is_discardable: bool,
-    /// It was cancelled, and the cool-off is over.
+    /// Whether the run was canceled and the cool-off period has elapsed.
     pub is_force_cancelable: bool,
 }
 
-/// What the reader may do with a run, if it can be done.
+/// The caller's permissions on a run, regardless of its status.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub struct RunPermissions {
-    /// Confirm it.
+    /// Permission to confirm the run.
     pub can_apply: bool,
-    /// Stop it.
+    /// Permission to cancel the run.
     pub can_cancel: bool,
-    /// Say something of it.
+    /// Permission to comment on the run.
     pub can_comment: bool,
-    /// Decline it.
+    /// Permission to discard the run.
     pub can_discard: bool,
-    /// Always false.
+    /// Permission to force-execute the run, which requires both apply and cancel permissions.
     pub can_force_execute: bool,
-    /// Kill it.
+    /// Permission to force-cancel the run.
     pub can_force_cancel: bool,
-    /// Override its failed policies.
+    /// Permission to override failed policies.
     pub can_override_policy_check: bool,
 }
 
@@ -118,43 +118,43 @@ pub struct RunPermissions {
 pub struct ShownVariable {
     /// The variable's name.
     pub key: String,
-    /// An HCL literal; `null` for who may not see it.
+    /// The value as an HCL literal; `null` if it is hidden from the caller.
     pub value: Option<String>,
 }
 
-/// What this daemon says of a run beyond the Terraform Enterprise API.
+/// Run attributes that Signalbox adds to the Terraform Enterprise API.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub struct RunExtension {
-    /// Where it came from, also where clients have no word for that: `signalbox-cli`.
+    /// The run's origin, including values that Terraform Enterprise clients do not know, such as `signalbox-cli`.
     #[serde(default)]
     pub source: String,
     /// The state.
     pub state: RunState,
-    /// The state as people see it: `Needs Confirmation`.
+    /// The state's display name, such as `Needs Confirmation`.
     pub state_name: Text,
-    /// Whether the run is over.
+    /// Whether the run has finished.
     pub is_final: bool,
-    /// Completes "it waits for …"; `null` for one that is not queued, or goes on at once.
+    /// The run's blocker, phrased to follow "waiting for"; `null` if the run is not queued or can start now.
     pub waits_for: Option<String>,
-    /// Why it errored.
+    /// The error message, if the run errored.
     pub error: Option<String>,
-    /// The addresses that the plan leaves out.
+    /// The resource addresses excluded from the plan.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub exclude_addrs: Vec<String>,
-    /// Its commit, in a workspace that watches its repository.
+    /// The run's commit, if the workspace tracks a repository.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub commit: Option<Box<crate::RunCommit>>,
-    /// The commit that has changed the workspace's code since the commit of this unfinished run.
+    /// A newer commit that affects the workspace. Set only for unfinished runs.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub newer_commit: Option<String>,
-    /// Whether it waits for an upstream workspace, and can be released.
+    /// Whether the run is waiting for an upstream workspace and can be released.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_releasable: bool,
-    /// Whether it is a pull request's current plan, with failed policies that can be overridden.
+    /// Whether this is a pull request's current plan, with failed policies that can be overridden.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_overridable: bool,
-    /// The ID of the change that it belongs to.
+    /// The ID of the change that the run belongs to.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub change: Option<String>,
 }
@@ -162,9 +162,9 @@ pub struct RunExtension {
 /// The state of a run.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum RunState {
-    /// One of those that this release knows.
+    /// A state known to this release.
     Known(State),
-    /// One of a newer daemon, as it came.
+    /// An unknown state from a newer daemon, preserved verbatim.
     Other(String),
 }
 
@@ -208,7 +208,7 @@ fn run_status(_: &mut SchemaGenerator) -> Schema {
     words(status::run_status, "The status in the Terraform Enterprise API.")
 }
 
-/// A text that is one of those that states have.
+/// Builds a string enum schema from the distinct values that `of` returns across all states.
 pub(crate) fn words(of: impl Fn(State) -> &'static str, description: &str) -> Schema {
     let mut words: Vec<_> = State::all().into_iter().map(of).collect();
     words.dedup();
@@ -222,39 +222,39 @@ pub(crate) fn words(of: impl Fn(State) -> &'static str, description: &str) -> Sc
     json_schema!({ "type": "string", "enum": words, "description": description })
 }
 
-/// What a run is linked to.
+/// The relationships of a run.
 #[derive(Debug, Clone, PartialEq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case", default)]
 pub struct RunRelationships {
-    /// Where it runs.
+    /// The run's workspace.
     pub workspace: Relationship,
-    /// Its plan.
+    /// The plan.
     pub plan: Relationship,
-    /// Its apply.
+    /// The apply.
     pub apply: Relationship,
-    /// What it runs on, once that is known.
+    /// The configuration version, once it is known.
     pub configuration_version: Relationship,
-    /// Its policy check; none where no policies apply.
+    /// The policy check; empty if no policies apply.
     pub policy_checks: Relationship,
-    /// The state that its plan was made on.
+    /// The state version that the plan was based on.
     pub input_state_version: Relationship,
-    /// The run whose apply triggered it.
+    /// The run whose apply triggered this run.
     pub triggering_run: Relationship,
-    /// The workspace of that run.
+    /// The workspace of the triggering run.
     pub triggering_source: Relationship,
-    /// What happened to it.
+    /// The run's event history.
     pub run_events: Relationship,
-    /// Who queued it.
+    /// The user who queued the run.
     pub created_by: Relationship,
-    /// Who confirmed its plan.
+    /// The user who confirmed the plan.
     pub confirmed_by: Relationship,
-    /// Who cancelled it.
+    /// The user who canceled the run.
     pub canceled_by: Relationship,
-    /// Always nothing: there are no cost estimates.
+    /// Always `null`: cost estimation is not supported.
     pub cost_estimate: Relationship,
-    /// The stages at which it asks other systems. Empty in lists.
+    /// The run's task stages. Empty in list responses.
     pub task_stages: Relationship,
-    /// What was said of it. Empty in lists.
+    /// The comments on the run. Empty in list responses.
     pub comments: Relationship,
 }
 
@@ -265,7 +265,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_state_of_a_newer_daemon_is_kept_as_it_came() {
+    fn unknown_state_round_trips() {
         let read = |text: &str| serde_json::from_str::<RunState>(text).unwrap();
         let shown = |state: &RunState| serde_json::to_string(state).unwrap();
         for state in State::all() {

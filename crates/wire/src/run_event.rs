@@ -1,4 +1,4 @@
-//! What happened to runs.
+//! Run events and comments.
 
 use jiff::Timestamp;
 use schemars::JsonSchema;
@@ -6,9 +6,9 @@ use serde::{Deserialize, Serialize};
 
 use crate::{Attributes, NoRelationships, Relationship, Relationships, Resource, Text};
 
-/// Something that happened to a run.
+/// An event in a run's history.
 pub type RunEvent = Resource<RunEventAttributes>;
-/// A comment that came with an action.
+/// A comment on a run.
 pub type CommentResource = Resource<CommentAttributes>;
 
 impl Attributes for RunEventAttributes {
@@ -21,47 +21,47 @@ impl Attributes for CommentAttributes {
     type Relationships = NoRelationships;
 }
 
-/// What happened.
+/// The attributes of a run event.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub struct RunEventAttributes {
-    /// A status that was reached, or what was asked for.
+    /// The status that the run entered, or the action that was requested.
     pub action: Text,
-    /// In words.
+    /// A human-readable description of the event.
     pub description: String,
-    /// When.
+    /// When the event occurred.
     pub created_at: Timestamp,
 }
 
 impl RunEventAttributes {
-    /// The action of who only said something.
+    /// The `action` of a comment-only event.
     pub const COMMENTED: &str = "commented";
 }
 
-/// What an event is linked to.
+/// The relationships of an event.
 #[derive(Debug, Clone, PartialEq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct RunEventRelationships {
     /// The run.
     pub run: Relationship,
-    /// Who did it; nobody for what happened by itself.
+    /// The user who caused the event; `null` for automatic events.
     pub actor: Relationship,
-    /// What they wrote.
+    /// The comment attached to the event.
     pub comment: Relationship,
 }
 
 impl Relationships for RunEventRelationships {}
 
-/// What a person wrote.
+/// The attributes of a comment.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub struct CommentAttributes {
-    /// Their words.
+    /// The comment text.
     pub body: String,
-    /// Who wrote it. Not part of the Terraform Enterprise API.
+    /// The comment's author. A Signalbox extension.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub created_by: Option<String>,
-    /// When. Not part of it either.
+    /// The creation time. A Signalbox extension.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub created_at: Option<Timestamp>,
 }

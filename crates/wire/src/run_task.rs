@@ -1,4 +1,4 @@
-//! Run tasks: other systems that are asked whether a run may go on, and their answers.
+//! Run tasks, which let external services approve or block a run, and their results.
 
 use std::collections::BTreeMap;
 
@@ -12,9 +12,9 @@ use crate::{Attributes, Patch, Relationship, Relationships, Resource, Text};
 pub type RunTask = Resource<RunTaskAttributes>;
 /// A run task in a workspace.
 pub type WorkspaceTask = Resource<WorkspaceTaskAttributes>;
-/// A stage of a run at which other systems are asked.
+/// A stage of a run at which run tasks are called.
 pub type TaskStage = Resource<TaskStageAttributes>;
-/// What another system answered.
+/// The result of a run task.
 pub type TaskResult = Resource<TaskResultAttributes>;
 
 impl Attributes for RunTaskAttributes {
@@ -37,93 +37,93 @@ impl Attributes for TaskResultAttributes {
     type Relationships = TaskResultRelationships;
 }
 
-/// What a run task is like.
+/// The attributes of a run task.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub struct RunTaskAttributes {
     /// Always `task`.
     pub category: Text,
-    /// Unique in its organization.
+    /// The name, unique within the organization.
     pub name: String,
-    /// Where it is asked.
+    /// The endpoint URL.
     pub url: String,
-    /// What it is for.
+    /// The task's description.
     pub description: String,
-    /// Whether it is asked at all.
+    /// Whether the task is enabled.
     pub enabled: bool,
-    /// Always `null`: it is written and never read.
+    /// Always `null`: the HMAC key is write-only.
     pub hmac_key: Option<String>,
-    /// Whether it is asked in every workspace, and how.
+    /// The settings for running the task in every workspace.
     pub global_configuration: GlobalTask,
-    /// Present if the config file manages it.
+    /// The location in the config file; absent for API-managed resources.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub signalbox: Option<crate::FileDefinition>,
 }
 
-/// How a run task is asked in every workspace.
+/// The settings for running a task in every workspace.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case", default)]
 pub struct GlobalTask {
-    /// Whether it is.
+    /// Whether the task runs in every workspace.
     pub enabled: bool,
-    /// At which stages: `pre_plan`, `post_plan`, `pre_apply`, `post_apply`.
+    /// The stages at which the task runs: `pre_plan`, `post_plan`, `pre_apply` or `post_apply`.
     pub stages: Vec<String>,
-    /// `advisory`, or `mandatory`: a run ends that it objects to.
+    /// `advisory` or `mandatory`. A failed mandatory task stops the run.
     pub enforcement_level: Text,
 }
 
-/// What a run task is linked to.
+/// The relationships of a run task.
 #[derive(Debug, Clone, PartialEq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case", default)]
 pub struct RunTaskRelationships {
-    /// Its organization.
+    /// The organization.
     pub organization: Relationship,
-    /// The workspaces in which it is asked.
+    /// The task's workspace attachments.
     pub workspace_tasks: Relationship,
 }
 
 impl Relationships for RunTaskRelationships {}
 
-/// What makes or changes a run task.
+/// The attributes for creating or updating a run task.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case", default)]
 pub struct RunTaskSettings {
-    /// Unique in its organization.
+    /// The name, unique within the organization.
     #[serde(skip_serializing_if = "Patch::is_kept")]
     pub name: Patch<String>,
-    /// Where it is asked: it has to answer with 200 at once.
+    /// The endpoint URL, which must respond promptly with 200.
     #[serde(skip_serializing_if = "Patch::is_kept")]
     pub url: Patch<String>,
-    /// What it is for.
+    /// The task's description.
     #[serde(skip_serializing_if = "Patch::is_kept")]
     pub description: Patch<String>,
-    /// Whether it is asked at all.
+    /// Whether the task is enabled.
     #[serde(skip_serializing_if = "Patch::is_kept")]
     pub enabled: Patch<bool>,
-    /// What requests are signed with.
+    /// The HMAC key for signing requests.
     #[serde(skip_serializing_if = "Patch::is_kept")]
     pub hmac_key: Patch<String>,
-    /// Whether it is asked in every workspace, and how.
+    /// The settings for running the task in every workspace.
     #[serde(skip_serializing_if = "Patch::is_kept")]
     pub global_configuration: Patch<GlobalTask>,
 }
 
-/// How a run task is asked in a workspace.
+/// A run task's settings in a workspace.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub struct WorkspaceTaskAttributes {
-    /// `advisory`, or `mandatory`: a run ends that it objects to.
+    /// `advisory` or `mandatory`. A failed mandatory task stops the run.
     pub enforcement_level: Text,
-    /// The first of its stages, for older clients.
+    /// The first entry of `stages`, for older clients.
     pub stage: Text,
-    /// At which stages.
+    /// The stages at which the task runs.
     pub stages: Vec<Text>,
-    /// Present if the config file manages it.
+    /// The location in the config file; absent for API-managed resources.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub signalbox: Option<crate::FileDefinition>,
 }
 
-/// What a run task in a workspace is linked to.
+/// The relationships of a run task in a workspace.
 #[derive(Debug, Clone, PartialEq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case", default)]
 pub struct WorkspaceTaskRelationships {
@@ -135,22 +135,22 @@ pub struct WorkspaceTaskRelationships {
 
 impl Relationships for WorkspaceTaskRelationships {}
 
-/// What has a run task asked in a workspace, or changes how.
+/// The attributes for attaching a run task to a workspace, or updating the attachment.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case", default)]
 pub struct WorkspaceTaskSettings {
     /// `advisory` or `mandatory`.
     #[serde(skip_serializing_if = "Patch::is_kept")]
     pub enforcement_level: Patch<String>,
-    /// A stage, as older clients give it.
+    /// A single stage, for older clients.
     #[serde(skip_serializing_if = "Patch::is_kept")]
     pub stage: Patch<String>,
-    /// At which stages; `post_plan` unless given.
+    /// The stages at which the task runs. Defaults to `post_plan`.
     #[serde(skip_serializing_if = "Patch::is_kept")]
     pub stages: Patch<Vec<String>>,
 }
 
-/// How far a run is at a stage at which it asks other systems.
+/// The attributes of a task stage.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub struct TaskStageAttributes {
@@ -158,65 +158,65 @@ pub struct TaskStageAttributes {
     pub stage: Text,
     /// `pending`, `running`, `passed`, `failed`, `awaiting_override`, `errored`, `canceled` or `unreachable`.
     pub status: Text,
-    /// When it began.
+    /// When the stage started.
     pub status_timestamps: BTreeMap<Text, Timestamp>,
     /// When the run was queued.
     pub created_at: Timestamp,
-    /// When it began, or else when the run was queued.
+    /// When the stage started, or else when the run was queued.
     pub updated_at: Timestamp,
-    /// Whether the reader may override its policies; nobody overrides a run task.
+    /// Whether the caller may override the stage's policies. Run tasks cannot be overridden.
     pub permissions: BTreeMap<Text, bool>,
-    /// Whether it waits for that.
+    /// Whether the stage is waiting for an override.
     pub actions: BTreeMap<Text, bool>,
 }
 
-/// What such a stage is linked to.
+/// The relationships of a task stage.
 #[derive(Debug, Clone, PartialEq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case", default)]
 pub struct TaskStageRelationships {
     /// The run.
     pub run: Relationship,
-    /// Who is asked, once it has begun.
+    /// The task results, once the stage has started.
     pub task_results: Relationship,
-    /// What policies say, at the stage after the plan.
+    /// The policy evaluations, for the post-plan stage.
     pub policy_evaluations: Relationship,
 }
 
 impl Relationships for TaskStageRelationships {}
 
-/// What another system answered.
+/// The attributes of a run task result.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub struct TaskResultAttributes {
-    /// `pending`, `running`, `passed`, `failed`, `errored`, or `unreachable` if the run ended before.
+    /// `pending`, `running`, `passed`, `failed`, `errored`, or `unreachable` if the run ended first.
     pub status: Text,
-    /// In its words.
+    /// The message from the external service.
     pub message: String,
-    /// When it was asked.
+    /// When the task was called.
     pub status_timestamps: BTreeMap<Text, Timestamp>,
-    /// Where it says more.
+    /// A link to details at the external service.
     pub url: Option<String>,
     /// When the stage began.
     pub created_at: Timestamp,
-    /// When anything was heard of it.
+    /// When the result was last updated.
     pub updated_at: Timestamp,
-    /// The id of the run task.
+    /// The ID of the run task.
     pub task_id: String,
     /// The name of the run task.
     pub task_name: String,
-    /// Where it was asked.
+    /// The endpoint URL that was called.
     pub task_url: String,
-    /// At which stage.
+    /// The stage at which the task ran.
     pub stage: Text,
     /// Whether the run is plan-only.
     pub is_speculative: bool,
-    /// What had it asked in the workspace.
+    /// The ID of the task's workspace attachment.
     pub workspace_task_id: Option<String>,
     /// `advisory` or `mandatory`.
     pub workspace_task_enforcement_level: Text,
 }
 
-/// What an answer is linked to.
+/// The relationships of a run task result.
 #[derive(Debug, Clone, PartialEq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case", default)]
 pub struct TaskResultRelationships {
@@ -226,14 +226,14 @@ pub struct TaskResultRelationships {
 
 impl Relationships for TaskResultRelationships {}
 
-/// What another system says of a run.
+/// The result that an external service sends to a run task's callback URL.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case", default)]
 pub struct TaskCallback {
     /// `running`, `passed` or `failed`.
     pub status: String,
-    /// In its words.
+    /// A message to show with the result.
     pub message: Option<String>,
-    /// Where it says more.
+    /// A link to details at the external service.
     pub url: Option<String>,
 }

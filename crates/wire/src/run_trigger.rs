@@ -14,25 +14,25 @@ impl Attributes for RunTriggerAttributes {
     type Relationships = RunTriggerRelationships;
 }
 
-/// What a run trigger is like.
+/// The attributes of a run trigger.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub struct RunTriggerAttributes {
     /// The name of the workspace whose runs are triggered.
     pub workspace_name: String,
-    /// The name of the workspace whose applies trigger them.
+    /// The name of the source workspace, whose applies trigger runs.
     pub sourceable_name: String,
-    /// When it was made; `null` for one of the config file.
+    /// The creation time; `null` for a trigger from the config file.
     pub created_at: Option<Timestamp>,
 }
 
-/// What a run trigger is linked to.
+/// The relationships of a run trigger.
 #[derive(Debug, Clone, PartialEq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case", default)]
 pub struct RunTriggerRelationships {
     /// The workspace whose runs are triggered.
     pub workspace: Relationship,
-    /// The workspace whose applies trigger them.
+    /// The source workspace, whose applies trigger runs.
     pub sourceable: Relationship,
 }
 

@@ -1,4 +1,4 @@
-//! Documents for tests, as a daemon would write them.
+//! Sample API documents for tests.
 
 use std::collections::BTreeMap;
 
@@ -12,7 +12,7 @@ use crate::{
     WorkspacePermissions,
 };
 
-/// The run `run-1` of `ws-1` in this state, which `user-1` queued at [`start`] and whose reader may do nothing.
+/// Builds run `run-1` of `ws-1` in `state`, queued by `user-1` at [`start`], with no permissions.
 pub fn run(state: State) -> Run {
     let mut run = Run::new("run-1", attributes());
     run.relationships = RunRelationships {
@@ -32,7 +32,7 @@ pub fn start() -> Timestamp {
     Timestamp::from_second(1_767_225_600).unwrap_or_default()
 }
 
-/// Brings a run into this state, with what can be done in it.
+/// Sets a run's state and the matching actions.
 pub fn enter(run: &mut RunAttributes, state: State) {
     run.status = status::run_status(state).into();
     let actions = status::actions(state, false);
@@ -47,7 +47,7 @@ pub fn enter(run: &mut RunAttributes, state: State) {
     run.signalbox.is_final = state.is_final();
 }
 
-/// Whether the reader may do everything with the run, or nothing.
+/// Grants or denies all run permissions, except comment and force-execute, which are always denied.
 pub const fn permissions(all: bool) -> RunPermissions {
     RunPermissions {
         can_apply: all,
@@ -110,7 +110,7 @@ fn attributes() -> RunAttributes {
     }
 }
 
-/// The run with its workspace, `network-prod`, and who queued it, `operator`.
+/// Wraps a run in a document that includes its workspace, `network-prod`, and its creator, `operator`.
 pub fn document(run: Run) -> One<RunAttributes> {
     let mut included = Included::default();
     included.add(&workspace("network-prod"));

@@ -3,11 +3,11 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-/// The workspaces that hold or use something.
+/// The result of a search across workspaces.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub struct SearchResult {
-    /// Every workspace with a match, by name.
+    /// The workspaces with matches, sorted by name.
     pub workspaces: Vec<SearchMatch>,
     /// The names of the workspaces whose newest state or run has not been indexed.
     pub unindexed: Vec<String>,
@@ -17,10 +17,10 @@ pub struct SearchResult {
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub struct SearchMatch {
-    /// Its name.
+    /// The workspace's name.
     pub workspace: String,
     /// The first matches: lines that start with `engine`, `provider` or `module`, and then resource addresses.
     pub matches: Vec<String>,
-    /// The number of all matches.
+    /// The total number of matches.
     pub count: usize,
 }

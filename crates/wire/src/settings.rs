@@ -1,4 +1,4 @@
-//! What makes and changes organizations and workspaces.
+//! Request attributes for organizations and workspaces.
 
 use std::collections::BTreeMap;
 
@@ -8,41 +8,42 @@ use serde_json::Value;
 
 use crate::Patch;
 
-/// What makes or changes a workspace. What is absent stays as it is.
+/// The attributes for creating or updating a workspace. Omitted attributes are unchanged.
 #[derive(Debug, Clone, PartialEq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case", default)]
 pub struct WorkspaceSettings {
-    /// Letters, digits, `-` and `_`, at most 90.
+    /// The name: up to 90 letters, digits, `-` and `_`.
     #[serde(skip_serializing_if = "Patch::is_kept")]
     pub name: Patch<String>,
-    /// For people.
+    /// A free-form description.
     #[serde(skip_serializing_if = "Patch::is_kept")]
     pub description: Patch<String>,
-    /// `remote` or `local`; `agent` is refused.
+    /// `remote`, `local` or `agent`. The `agent` mode needs an `agent-pool-id`.
     #[serde(skip_serializing_if = "Patch::is_kept")]
     pub execution_mode: Patch<String>,
-    /// The old way to say the same: true for `remote`, false for `local`.
+    /// The legacy form of `execution-mode`: true for `remote`, false for `local`.
     #[serde(skip_serializing_if = "Patch::is_kept")]
     pub operations: Patch<bool>,
-    /// Whether runs are applied without a person, where that is possible at all.
+    /// Whether eligible runs are applied without confirmation.
     #[serde(skip_serializing_if = "Patch::is_kept")]
     pub auto_apply: Patch<bool>,
-    /// The same for runs that another workspace queued.
+    /// Whether eligible runs queued by a run trigger are applied without confirmation.
     #[serde(skip_serializing_if = "Patch::is_kept")]
     pub auto_apply_run_trigger: Patch<bool>,
-    /// Whether a run may destroy everything.
+    /// Whether destroy plans are allowed.
     #[serde(skip_serializing_if = "Patch::is_kept")]
     pub allow_destroy_plan: Patch<bool>,
-    /// Whether every workspace of the organization may read its state.
+    /// Whether every workspace in the organization may read this workspace's state.
     #[serde(skip_serializing_if = "Patch::is_kept")]
     pub global_remote_state: Patch<bool>,
-    /// Whether every workspace of its project may read its state. It takes the place of a list of those that may.
+    /// Whether every workspace in the same project may read this workspace's state. Replaces the list of remote state
+    /// consumers.
     #[serde(skip_serializing_if = "Patch::is_kept")]
     pub project_remote_state: Patch<bool>,
-    /// A version, a constraint, or `latest` for the one that is there.
+    /// A version, a version constraint, or `latest` for no constraint.
     #[serde(skip_serializing_if = "Patch::is_kept")]
     pub terraform_version: Patch<String>,
-    /// The folder of the configuration in which terraform runs.
+    /// The directory in which Terraform runs, relative to the configuration root.
     #[serde(skip_serializing_if = "Patch::is_kept")]
     pub working_directory: Patch<String>,
     /// `terraform` or `tofu`.
@@ -54,7 +55,7 @@ pub struct WorkspaceSettings {
     /// Backend configuration files, relative to the working directory. Later files win.
     #[serde(skip_serializing_if = "Patch::is_kept")]
     pub backend_config_files: Patch<Vec<String>>,
-    /// Backend arguments, which override the files. Reading them takes the permission to read variables.
+    /// Backend arguments, which override the files. Visible only with permission to read variables.
     #[serde(skip_serializing_if = "Patch::is_kept")]
     pub backend_config: Patch<BTreeMap<String, Value>>,
     /// Secret backend arguments. Each value reads as `null`, and writing `null` keeps it.
@@ -69,111 +70,111 @@ pub struct WorkspaceSettings {
     /// `-lock-timeout` for plan and apply, such as `30s`.
     #[serde(skip_serializing_if = "Patch::is_kept")]
     pub lock_timeout: Patch<String>,
-    /// Whether it is checked for drift every day.
+    /// Whether daily drift detection is enabled.
     #[serde(skip_serializing_if = "Patch::is_kept")]
     pub assessments_enabled: Patch<bool>,
-    /// Refused unless `null`.
+    /// Must be `null`: auto-destroy is not supported.
     #[serde(skip_serializing_if = "Patch::is_kept")]
     pub auto_destroy_at: Patch<String>,
-    /// Refused unless `null`.
+    /// Must be `null`: auto-destroy is not supported.
     #[serde(skip_serializing_if = "Patch::is_kept")]
     pub auto_destroy_activity_duration: Patch<String>,
-    /// The repository that it follows.
+    /// The VCS repository to track.
     #[serde(skip_serializing_if = "Patch::is_kept")]
     pub vcs_repo: Patch<crate::VcsRepoSettings>,
     /// The pool for the execution mode `agent`.
     #[serde(skip_serializing_if = "Patch::is_kept")]
     pub agent_pool_id: Patch<String>,
-    /// With a `vcs-repo`: whether only changes of its trigger paths start runs.
+    /// Whether only changes to trigger paths start runs. Applies only with a `vcs-repo`.
     #[serde(skip_serializing_if = "Patch::is_kept")]
     pub file_triggers_enabled: Patch<bool>,
-    /// With a `vcs-repo`: whether pushes start runs before the first manual run.
+    /// Whether pushes start runs before the first manual run. Applies only with a `vcs-repo`.
     #[serde(skip_serializing_if = "Patch::is_kept")]
     pub queue_all_runs: Patch<bool>,
-    /// With a `vcs-repo`: whether pull requests are planned.
+    /// Whether pull requests are planned. Applies only with a `vcs-repo`.
     #[serde(skip_serializing_if = "Patch::is_kept")]
     pub speculative_enabled: Patch<bool>,
-    /// Stored without effect.
+    /// Stored for compatibility, but has no effect.
     #[serde(skip_serializing_if = "Patch::is_kept")]
     pub structured_run_output_enabled: Patch<bool>,
     /// Directories that are trigger paths, in addition to the derived ones.
     #[serde(skip_serializing_if = "Patch::is_kept")]
     pub trigger_prefixes: Patch<Vec<String>>,
-    /// The same as globs.
+    /// Glob patterns that are trigger paths, in addition to the derived ones.
     #[serde(skip_serializing_if = "Patch::is_kept")]
     pub trigger_patterns: Patch<Vec<String>>,
-    /// What made it, for people.
+    /// The name of the client that creates the workspace.
     #[serde(skip_serializing_if = "Patch::is_kept")]
     pub source_name: Patch<String>,
-    /// Where that is.
+    /// The URL of the client that creates the workspace.
     #[serde(skip_serializing_if = "Patch::is_kept")]
     pub source_url: Patch<String>,
-    /// Which settings are its own: `execution-mode: false` takes that of the project or organization.
+    /// The settings that override defaults. `execution-mode: false` inherits the mode from the project or organization.
     #[serde(skip_serializing_if = "Patch::is_kept")]
     pub setting_overwrites: Patch<OverwritePatch>,
 }
 
-/// Which settings are the workspace's own.
+/// Selects the workspace settings that override project or organization defaults.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case", default)]
 pub struct OverwritePatch {
-    /// Whether it has an execution mode of its own.
+    /// Whether the workspace overrides the default execution mode.
     pub execution_mode: Option<bool>,
 }
 
-/// What makes or changes an organization. What is absent stays as it is.
+/// The attributes for creating or updating an organization. Omitted attributes are unchanged.
 #[derive(Debug, Clone, PartialEq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case", default)]
 pub struct OrganizationSettings {
-    /// Letters, digits, `-` and `_`, at most 60.
+    /// The name: up to 60 letters, digits, `-` and `_`.
     #[serde(skip_serializing_if = "Patch::is_kept")]
     pub name: Patch<String>,
-    /// Whom to write to.
+    /// The contact email address.
     #[serde(skip_serializing_if = "Patch::is_kept")]
     pub email: Patch<String>,
     /// `remote` or `local`.
     #[serde(skip_serializing_if = "Patch::is_kept")]
     pub default_execution_mode: Patch<String>,
-    /// Whether admins of a workspace may delete it although terraform still manages something by its state.
+    /// Whether workspace admins may delete a workspace that still manages resources.
     #[serde(skip_serializing_if = "Patch::is_kept")]
     pub allow_force_delete_workspaces: Patch<bool>,
-    /// `password`; `two_factor_mandatory` is refused.
+    /// Must be `password`; `two_factor_mandatory` is not supported.
     #[serde(skip_serializing_if = "Patch::is_kept")]
     pub collaborator_auth_policy: Patch<String>,
-    /// Refused: a sign-in is for all organizations, and ends with its token at the latest.
+    /// Not supported: a session spans all organizations, and expires no later than its token.
     #[serde(skip_serializing_if = "Patch::is_kept")]
     pub session_timeout: Patch<u64>,
-    /// The same.
+    /// Not supported; see `session-timeout`.
     #[serde(skip_serializing_if = "Patch::is_kept")]
     pub session_remember: Patch<u64>,
-    /// `true`; `false` is refused.
+    /// Must be true.
     #[serde(skip_serializing_if = "Patch::is_kept")]
     pub user_tokens_enabled: Patch<bool>,
-    /// `false`; `true` is refused.
+    /// Must be false: drift detection is enabled per workspace.
     #[serde(skip_serializing_if = "Patch::is_kept")]
     pub assessments_enforced: Patch<bool>,
-    /// `false`; `true` is refused.
+    /// Must be false.
     #[serde(skip_serializing_if = "Patch::is_kept")]
     pub enforce_hyok: Patch<bool>,
-    /// `false`; `true` is refused.
+    /// Must be false.
     #[serde(skip_serializing_if = "Patch::is_kept")]
     pub max_ttl_enabled: Patch<bool>,
-    /// Stored without effect.
+    /// Stored for compatibility, but has no effect.
     #[serde(skip_serializing_if = "Patch::is_kept")]
     pub cost_estimation_enabled: Patch<bool>,
-    /// Stored without effect.
+    /// Stored for compatibility, but has no effect.
     #[serde(skip_serializing_if = "Patch::is_kept")]
     pub speculative_plan_management_enabled: Patch<bool>,
-    /// Stored without effect.
+    /// Stored for compatibility, but has no effect.
     #[serde(skip_serializing_if = "Patch::is_kept")]
     pub aggregated_commit_status_enabled: Patch<bool>,
-    /// Stored without effect.
+    /// Stored for compatibility, but has no effect.
     #[serde(skip_serializing_if = "Patch::is_kept")]
     pub send_passing_statuses_for_untriggered_speculative_plans: Patch<bool>,
-    /// Stored without effect.
+    /// Stored for compatibility, but has no effect.
     #[serde(skip_serializing_if = "Patch::is_kept")]
     pub stacks_enabled: Patch<bool>,
-    /// Stored without effect.
+    /// Stored for compatibility, but has no effect.
     #[serde(skip_serializing_if = "Patch::is_kept")]
     pub owners_team_saml_role_id: Patch<String>,
 }

@@ -13,19 +13,19 @@ impl Attributes for SshKeyAttributes {
     type Relationships = crate::NoRelationships;
 }
 
-/// What an SSH key is like. The key itself is written and never read.
+/// The attributes of an SSH key. The private key is write-only.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub struct SshKeyAttributes {
-    /// Unique in its organization.
+    /// The name, unique within the organization.
     pub name: String,
 }
 
-/// What makes or changes an SSH key.
+/// The attributes for creating or updating an SSH key.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case", default)]
 pub struct SshKeySettings {
-    /// Its name.
+    /// The name.
     #[serde(skip_serializing_if = "Patch::is_kept")]
     pub name: Patch<String>,
     /// The private key, as `ssh-keygen` writes it.
@@ -33,10 +33,10 @@ pub struct SshKeySettings {
     pub value: Patch<String>,
 }
 
-/// The SSH key that a workspace gets.
+/// The SSH key to assign to a workspace.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct SshKeyChoice {
-    /// The id of the key; `null` for none.
+    /// The key's ID; `null` to unassign the key.
     pub id: Option<String>,
 }

@@ -1,4 +1,4 @@
-//! Plans and applies: parts of a run.
+//! Plans, applies and plan exports.
 
 use lifecycle::wire as status;
 use schemars::{JsonSchema, Schema, SchemaGenerator};
@@ -29,22 +29,22 @@ impl Attributes for PlanExportAttributes {
     type Relationships = PlanExportRelationships;
 }
 
-/// The only kind of export there is: mocks for Sentinel.
+/// The only supported plan export format: Sentinel mocks.
 pub const SENTINEL_MOCKS: &str = "sentinel-mock-bundle-v0";
 
-/// What an export of a plan is like.
+/// The attributes of a plan export.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub struct PlanExportAttributes {
     /// `sentinel-mock-bundle-v0`.
     pub data_type: Text,
-    /// Always `finished`: it is made when it is downloaded.
+    /// Always `finished`: exports are generated on download.
     pub status: Text,
-    /// When the plan was there.
+    /// When the plan finished.
     pub status_timestamps: Timestamps,
 }
 
-/// What an export of a plan is linked to.
+/// The relationships of a plan export.
 #[derive(Debug, Clone, PartialEq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case", default)]
 pub struct PlanExportRelationships {
@@ -54,131 +54,131 @@ pub struct PlanExportRelationships {
 
 impl Relationships for PlanExportRelationships {}
 
-/// What exports a plan. The plan is a relationship.
+/// The attributes for creating a plan export. Specify the plan as a relationship.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case", default)]
 pub struct NewPlanExport {
-    /// `sentinel-mock-bundle-v0`, the one there is.
+    /// Must be `sentinel-mock-bundle-v0`.
     pub data_type: String,
 }
 
-/// What a plan is like.
+/// The attributes of a plan.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub struct PlanAttributes {
-    /// How far it is.
+    /// The plan's status.
     #[schemars(schema_with = "plan_status")]
     pub status: Text,
-    /// When it reached what, by key: `started-at`.
+    /// The time of each status change, under keys such as `started-at`.
     pub status_timestamps: Timestamps,
-    /// Whether it changes anything; false until it has finished.
+    /// Whether the plan has changes; false until it has finished.
     pub has_changes: bool,
-    /// Whether the plan has configuration that terraform generated for what is imported.
+    /// Whether Terraform generated configuration for imported resources.
     pub generated_configuration: bool,
-    /// What it is about; `null` until that is known.
+    /// The planned resource counts; `null` until they are known.
     #[serde(flatten)]
     pub resources: ResourceCounts,
-    /// Where it is made.
+    /// The plan's execution mode.
     pub execution_details: ExecutionDetails,
-    /// Where its log is. The address is a secret, and good for a day.
+    /// The log URL. Treat it as a secret; it is valid for one day.
     pub log_read_url: String,
-    /// What the reader may do with it.
+    /// The caller's permissions.
     pub permissions: PlanPermissions,
-    /// What could be done with it.
+    /// The actions currently available for the plan.
     pub actions: PlanActions,
 }
 
-/// What an apply is like.
+/// The attributes of an apply.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub struct ApplyAttributes {
-    /// How far it is.
+    /// The apply's status.
     #[schemars(schema_with = "apply_status")]
     pub status: Text,
-    /// When it reached what, by key: `started-at`.
+    /// The time of each status change, under keys such as `started-at`.
     pub status_timestamps: Timestamps,
-    /// What it did; `null` unless it was done.
+    /// The applied resource counts; `null` unless the apply completed.
     #[serde(flatten)]
     pub resources: ResourceCounts,
-    /// Where it is done.
+    /// The apply's execution mode.
     pub execution_details: ExecutionDetails,
-    /// Where its log is. The address is a secret, and good for a day.
+    /// The log URL. Treat it as a secret; it is valid for one day.
     pub log_read_url: String,
 }
 
-/// How many resources a plan or an apply is about.
+/// The resource counts of a plan or apply.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 pub struct ResourceCounts {
-    /// Created.
+    /// The number of resources created.
     #[serde(rename = "resource-additions")]
     pub additions: Option<u64>,
-    /// Updated in place.
+    /// The number of resources updated in place.
     #[serde(rename = "resource-changes")]
     pub changes: Option<u64>,
-    /// Destroyed.
+    /// The number of resources destroyed.
     #[serde(rename = "resource-destructions")]
     pub destructions: Option<u64>,
-    /// Imported.
+    /// The number of resources imported.
     #[serde(rename = "resource-imports")]
     pub imports: Option<u64>,
 }
 
-/// Where a stage is carried out.
+/// The execution mode of a plan or apply.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct ExecutionDetails {
-    /// Always `remote`.
+    /// Always `remote`, even on an agent.
     pub mode: Text,
 }
 
-/// What the reader may do with a plan.
+/// The caller's permissions on a plan.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub struct PlanPermissions {
-    /// Export it as mocks.
+    /// Permission to export the plan as Sentinel mocks.
     pub can_export: bool,
 }
 
-/// What could be done with a plan.
+/// The actions currently available for a plan.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub struct PlanActions {
-    /// Whether there is anything to export yet.
+    /// Whether the plan is ready to export.
     pub is_exportable: bool,
 }
 
-/// What a stage took, step by step.
+/// The outcome and resource usage of one step of a stage.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub struct ExecutedStep {
-    /// `terraform-plan` for example.
+    /// The step's name, such as `terraform-plan`.
     pub name: String,
-    /// How it ended: `exited with 0`.
+    /// The step's outcome, such as `exited with 0`.
     pub ended: String,
-    /// How long it took.
+    /// The wall-clock duration, in milliseconds.
     pub duration_ms: u64,
-    /// CPU time of all its processes.
+    /// The total CPU time of the step's processes, in milliseconds.
     pub cpu_ms: u64,
-    /// The most memory that any one of them had, in bytes.
+    /// The peak memory use of any single process, in bytes.
     pub peak_memory: u64,
 }
 
-/// What a plan is linked to.
+/// The relationships of a plan.
 #[derive(Debug, Clone, PartialEq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case", default)]
 pub struct PlanRelationships {
     /// Always empty: a plan writes no state.
     pub state_versions: Relationship,
-    /// Always empty: plans are not exported.
+    /// Always empty: plan exports are generated on download, and are not listed here.
     pub exports: Relationship,
 }
 
 impl Relationships for PlanRelationships {}
 
-/// What an apply is linked to.
+/// The relationships of an apply.
 #[derive(Debug, Clone, PartialEq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case", default)]
 pub struct ApplyRelationships {
-    /// The state versions that it wrote.
+    /// The state versions that the apply created.
     pub state_versions: Relationship,
 }
 

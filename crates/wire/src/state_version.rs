@@ -20,7 +20,7 @@ impl Attributes for StateVersionAttributes {
     type Relationships = StateVersionRelationships;
 }
 
-/// An output as it comes along with its workspace.
+/// An output included with its workspace.
 pub type WorkspaceOutput = Resource<WorkspaceOutputAttributes>;
 
 impl Attributes for WorkspaceOutputAttributes {
@@ -33,87 +33,87 @@ impl Attributes for StateOutputAttributes {
     type Relationships = NoRelationships;
 }
 
-/// What a state version is like.
+/// The attributes of a state version.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub struct StateVersionAttributes {
-    /// When it was taken.
+    /// The creation time.
     pub created_at: Timestamp,
-    /// Counts the changes of the state.
+    /// The state's serial, which increases with each change.
     pub serial: u64,
-    /// The same for all states of one history.
+    /// The lineage ID, shared by all versions of the same state.
     pub lineage: String,
-    /// Bytes.
+    /// The size of the state file, in bytes.
     pub size: u64,
-    /// The version of the format: always 4.
+    /// The state format version; always 4.
     pub state_version: u64,
-    /// `pending` as long as its bytes are waited for, then `finalized`.
+    /// `pending` until the state is uploaded, then `finalized`.
     pub status: Text,
-    /// The terraform that wrote it.
+    /// The Terraform version that wrote the state.
     pub terraform_version: String,
     /// Always false.
     pub intermediate: bool,
-    /// Whether its outputs can be read: not while it is pending.
+    /// Whether outputs are available; false while the version is pending.
     pub resources_processed: bool,
-    /// Where the state's file is, once it is there. Clients send their token there.
+    /// The state file's download URL, once uploaded. Requires the client's token.
     pub hosted_state_download_url: Option<String>,
-    /// Where the state's file is sent, with PUT and without a token, while it is pending.
+    /// The URL to PUT the state file to, without a token, while the version is pending.
     pub hosted_state_upload_url: Option<String>,
-    /// Where the state's JSON is, if whoever brought the state brought that as well.
+    /// The download URL of the JSON state, if one was uploaded.
     pub hosted_json_state_download_url: Option<String>,
-    /// Where the state's JSON may be sent, with PUT and without a token, while the state is pending.
+    /// The URL to PUT the optional JSON state to, without a token, while the version is pending.
     pub hosted_json_state_upload_url: Option<String>,
-    /// The commit whose run wrote it, where it is read by itself.
+    /// The commit of the run that wrote the state. Returned only when fetching a single version.
     pub vcs_commit_sha: Option<String>,
-    /// Always `null`: there is no connection to a host of repositories.
+    /// The commit's web URL, if the repository has a VCS connection. Returned only when fetching a single version.
     pub vcs_commit_url: Option<String>,
-    /// What is in it.
+    /// A summary of the state's resources.
     #[serde(flatten)]
     pub contents: StateContents,
 }
 
-/// What is in a state, where it is read by itself: `null` in lists, and for one of more than 8 MiB.
+/// A summary of a state's resources. `null` in list responses, and for states larger than 8 MiB.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case", default)]
 pub struct StateContents {
-    /// Its resources, those of one block together.
+    /// The resources, grouped by configuration block.
     pub resources: Option<Vec<ResourceBlock>>,
-    /// By module, how many resources there are of each type.
+    /// Resource counts by module and type.
     pub modules: Option<Counts>,
-    /// The same by provider.
+    /// Resource counts by provider and type.
     pub providers: Option<Counts>,
 }
 
-/// Numbers of resources by two names.
+/// Resource counts by module or provider, and then by type.
 pub type Counts = BTreeMap<String, BTreeMap<String, usize>>;
 
-/// What a block of the configuration has made.
+/// The instances of one `resource` or `data` block.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub struct ResourceBlock {
-    /// Its name.
+    /// The name.
     pub name: String,
-    /// `aws_instance`, with `data.` before it for what is only read.
+    /// The resource type, such as `aws_instance`. Data sources have the prefix `data.`.
     pub r#type: String,
-    /// How many `count` or `for_each` made.
+    /// The number of instances.
     pub count: usize,
-    /// The address of its module, or `root`.
+    /// The module address, or `root`.
     pub module: String,
-    /// As terraform writes it.
+    /// The provider address, as written in the state.
     pub provider: String,
 }
 
-/// What a state version is linked to.
+/// The relationships of a state version.
 #[derive(Debug, Clone, PartialEq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case", default)]
 pub struct StateVersionRelationships {
-    /// Whose state it is.
+    /// The workspace that owns the state.
     pub workspace: Relationship,
-    /// The run whose apply wrote it.
+    /// The run whose apply wrote the state.
     pub run: Relationship,
-    /// Who queued that run, or brought the state.
+    /// The user who queued the run or uploaded the state.
     pub created_by: Relationship,
-    /// Its outputs.
+    /// The outputs.
     pub outputs: Relationship,
 }
 
@@ -127,76 +127,76 @@ impl Attributes for StateResourceAttributes {
     type Relationships = NoRelationships;
 }
 
-/// What is known of a resource in a state.
+/// The attributes of a resource in a state.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub struct StateResourceAttributes {
-    /// As `terraform state list` prints it.
+    /// The address, as printed by `terraform state list`.
     pub address: String,
-    /// Its name in the configuration.
+    /// The name in the configuration.
     pub name: String,
-    /// When the state came that has it.
+    /// When the state version was created.
     pub created_at: Timestamp,
-    /// The same.
+    /// Identical to `created-at`.
     pub updated_at: Timestamp,
-    /// The address of its module, or `root`.
+    /// The module address, or `root`.
     pub module: String,
-    /// Whose it is: `hashicorp/aws`.
+    /// The provider, such as `hashicorp/aws`.
     pub provider: String,
-    /// `aws_instance`.
+    /// The resource type, such as `aws_instance`.
     pub provider_type: String,
-    /// The state that has it.
+    /// The ID of the state version that contains the resource.
     pub modified_by_state_version_id: String,
-    /// Which of those that `count` or `for_each` make.
+    /// The instance key, if the resource uses `count` or `for_each`.
     pub name_index: Option<String>,
 }
 
-/// What an output is like.
+/// The attributes of an output.
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub struct StateOutputAttributes {
-    /// Its name.
+    /// The name.
     pub name: String,
-    /// Whether it was declared sensitive.
+    /// Whether the output is sensitive.
     pub sensitive: bool,
-    /// The kind of its value in one word.
+    /// The value's basic type, such as `string`.
     pub r#type: Text,
-    /// The type of its value, as terraform writes it.
+    /// The value's full Terraform type.
     pub detailed_type: Value,
-    /// Its value, digit by digit as terraform wrote it. In lists `null` for a sensitive one.
+    /// The value, with numbers at full precision. `null` for a sensitive output in list responses.
     pub value: Option<Box<RawValue>>,
 }
 
-/// What an output is like that comes along with its workspace.
+/// The attributes of an output included with its workspace.
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub struct WorkspaceOutputAttributes {
-    /// Its name.
+    /// The name.
     pub name: String,
-    /// Whether it was declared sensitive.
+    /// Whether the output is sensitive.
     pub sensitive: bool,
-    /// The kind of its value in one word.
+    /// The value's basic type, such as `string`.
     pub output_type: Text,
-    /// Its value; `null` for a sensitive one.
+    /// The value; `null` for a sensitive output.
     pub value: Option<Box<RawValue>>,
 }
 
-/// A state that a person brings.
+/// The attributes for creating a state version.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 pub struct NewStateVersion {
-    /// The state's file, in base64; left out for one that is sent afterwards, to the address in the answer.
+    /// The base64-encoded state file. Omit it to upload the file later, to the URL in the response.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub state: Option<String>,
-    /// The MD5 of the state's file, in hexadecimal digits, which what is sent is held against.
+    /// The hex-encoded MD5 of the state file, used to verify the upload.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub md5: Option<String>,
-    /// Its serial, if it is to be another than the one in the file.
+    /// The serial, if it should differ from the one in the file.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub serial: Option<u64>,
-    /// What the user believes its lineage to be.
+    /// The expected lineage of the state file.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub lineage: Option<String>,
-    /// Take it also if it is of another lineage than the current one, or another with the same serial.
+    /// Whether to accept a state with a different lineage, or different content under the current serial.
     #[serde(default)]
     pub force: bool,
 }

@@ -1,14 +1,14 @@
-//! What the events of streams carry, and parts of logs.
+//! Server-sent event payloads and log chunks.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::Text;
 
-/// The data of a `change`: something changed that the reader may see.
+/// The payload of a `change` event, sent when a run or workspace visible to the caller changes.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct ChangeEvent {
-    /// `null` when the workspace itself changed: its lock, its state, its place in the config file.
+    /// The run's ID; `null` if the workspace itself changed, such as its lock, state or config file block.
     pub run: Option<String>,
     /// The run's workspace.
     pub workspace: String,
@@ -16,31 +16,31 @@ pub struct ChangeEvent {
     pub status: Option<Text>,
 }
 
-/// The data of a `log`: a piece of a log. The event's id is the offset after it.
+/// The payload of a `log` event. The event's ID is the offset just past this chunk.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct LogEvent {
-    /// Its bytes, in base64.
+    /// The base64-encoded bytes.
     pub data: String,
-    /// The place of its first byte in the log.
+    /// The chunk's byte offset in the log.
     pub offset: u64,
 }
 
-/// The data of the `end` of a log.
+/// The payload of a log's `end` event.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct LogEndEvent {
-    /// The length of the whole.
+    /// The log's total length, in bytes.
     pub offset: u64,
 }
 
-/// A part of a log as it is now.
+/// A chunk of a log at the time of the request.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct LogPart {
-    /// Its bytes, in base64.
+    /// The base64-encoded bytes.
     pub data: String,
-    /// The place of its first byte in the log.
+    /// The chunk's byte offset in the log.
     pub offset: u64,
-    /// How long the log is.
+    /// The log's current length, in bytes.
     pub length: u64,
-    /// Whether it is at its end: its stage is over, or never comes.
+    /// Whether the log is complete, because its stage has finished or will never run.
     pub complete: bool,
 }

@@ -1,4 +1,4 @@
-//! Teams, who is in them, and what they may do.
+//! Teams, memberships and team access.
 
 use std::collections::BTreeMap;
 
@@ -9,11 +9,11 @@ use crate::{Attributes, Patch, Permissions, Relationship, Relationships, Resourc
 
 /// A team.
 pub type Team = Resource<TeamAttributes>;
-/// Somebody's membership in an organization.
+/// A user's membership in an organization.
 pub type Membership = Resource<MembershipAttributes>;
-/// What a team may do in a workspace.
+/// A team's access to a workspace.
 pub type TeamAccess = Resource<TeamAccessAttributes>;
-/// What a team may do in a project and its workspaces.
+/// A team's access to a project and its workspaces.
 pub type TeamProjectAccess = Resource<TeamProjectAccessAttributes>;
 
 impl Attributes for TeamAttributes {
@@ -36,72 +36,72 @@ impl Attributes for TeamProjectAccessAttributes {
     type Relationships = TeamProjectAccessRelationships;
 }
 
-/// What a team is like.
+/// The attributes of a team.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub struct TeamAttributes {
-    /// Unique in its organization.
+    /// The name, unique within the organization.
     pub name: String,
-    /// What a provider of single sign-on calls it.
+    /// The team's ID at the SSO provider.
     pub sso_team_id: Option<String>,
-    /// How many are in it.
+    /// The number of members.
     pub users_count: usize,
-    /// `secret` for one that only its members see, or else `organization`.
+    /// `secret` (visible only to members) or `organization`.
     pub visibility: Text,
-    /// Whether its members may make tokens for it.
+    /// Whether members may create team tokens.
     pub allow_member_token_management: bool,
-    /// What its members may do in the organization, by key.
+    /// The team's organization-level permissions, by name.
     pub organization_access: BTreeMap<Text, bool>,
-    /// What the reader may do with it.
+    /// The caller's permissions.
     pub permissions: Permissions,
 }
 
-/// What a team is linked to.
+/// The relationships of a team.
 #[derive(Debug, Clone, PartialEq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case", default)]
 pub struct TeamRelationships {
-    /// Its organization.
+    /// The organization.
     pub organization: Relationship,
-    /// Who is in it.
+    /// The team's members.
     pub users: Relationship,
-    /// The memberships of who is in it.
+    /// The organization memberships of the team's members.
     pub organization_memberships: Relationship,
 }
 
 impl Relationships for TeamRelationships {}
 
-/// What makes or changes a team.
+/// The attributes for creating or updating a team.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case", default)]
 pub struct TeamSettings {
-    /// Its name.
+    /// The name.
     #[serde(skip_serializing_if = "Patch::is_kept")]
     pub name: Patch<String>,
-    /// What a provider of single sign-on calls it.
+    /// The team's ID at the SSO provider.
     #[serde(skip_serializing_if = "Patch::is_kept")]
     pub sso_team_id: Patch<String>,
     /// `secret` or `organization`.
     #[serde(skip_serializing_if = "Patch::is_kept")]
     pub visibility: Patch<String>,
-    /// Whether its members may make tokens for it.
+    /// Whether members may create team tokens.
     #[serde(skip_serializing_if = "Patch::is_kept")]
     pub allow_member_token_management: Patch<bool>,
-    /// What its members may do in the organization, by key. What is left out stays as it is.
+    /// The team's organization-level permissions, by name. Omitted permissions are unchanged.
     #[serde(skip_serializing_if = "Patch::is_kept")]
     pub organization_access: Patch<BTreeMap<String, Option<bool>>>,
 }
 
-/// What a membership is like.
+/// The attributes of a membership.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub struct MembershipAttributes {
-    /// `active`, or `invited` as long as the config file has no user with the address.
+    /// `active`, or `invited` until the config file has a user with this email address.
     pub status: Text,
-    /// The address that the invitation went to; `null` for a user without one.
+    /// The invited email address; `null` for a user without one.
     pub email: Option<String>,
 }
 
-/// What a membership is linked to.
+/// The relationships of a membership.
 #[derive(Debug, Clone, PartialEq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case", default)]
 pub struct MembershipRelationships {
@@ -109,21 +109,21 @@ pub struct MembershipRelationships {
     pub organization: Relationship,
     /// The user.
     pub user: Relationship,
-    /// The teams that they are in.
+    /// The user's teams.
     pub teams: Relationship,
 }
 
 impl Relationships for MembershipRelationships {}
 
-/// What invites somebody.
+/// The attributes for inviting a user to an organization.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case", default)]
 pub struct Invitation {
-    /// Their address, or the name of a user.
+    /// The user's email address or username.
     pub email: String,
 }
 
-/// What a team may do in a workspace, right by right.
+/// A team's permissions on a workspace.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub struct TeamAccessAttributes {
@@ -135,17 +135,17 @@ pub struct TeamAccessAttributes {
     pub variables: Text,
     /// `none`, `read-outputs`, `read` or `write`.
     pub state_versions: Text,
-    /// `none` or `read`: the whole plan, of which mocks are made.
+    /// `none` or `read`. Grants access to the full plan, from which Sentinel mocks are generated.
     pub sentinel_mocks: Text,
-    /// Whether it may lock the workspace.
+    /// Whether the team may lock the workspace.
     pub workspace_locking: bool,
-    /// Whether it may attach run tasks.
+    /// Whether the team may attach run tasks.
     pub run_tasks: bool,
-    /// Whether it may override failed soft-mandatory policies.
+    /// Whether the team may override failed soft-mandatory policies.
     pub policy_overrides: bool,
 }
 
-/// What a team's access is linked to.
+/// The relationships of a team's access.
 #[derive(Debug, Clone, PartialEq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case", default)]
 pub struct TeamAccessRelationships {
@@ -157,7 +157,8 @@ pub struct TeamAccessRelationships {
 
 impl Relationships for TeamAccessRelationships {}
 
-/// What gives or changes a team's access to a workspace. Rights beside `access` count with `custom` alone.
+/// The attributes for granting or updating a team's workspace access. Individual permissions apply only if `access` is
+/// `custom`.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case", default)]
 pub struct TeamAccessSettings {
@@ -176,30 +177,30 @@ pub struct TeamAccessSettings {
     /// `none` or `read`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub sentinel_mocks: Option<String>,
-    /// Whether it may lock the workspace.
+    /// Whether the team may lock the workspace.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub workspace_locking: Option<bool>,
-    /// Whether it may attach run tasks.
+    /// Whether the team may attach run tasks.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub run_tasks: Option<bool>,
-    /// Whether it may override failed soft-mandatory policies.
+    /// Whether the team may override failed soft-mandatory policies.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub policy_overrides: Option<bool>,
 }
 
-/// What a team may do in a project and its workspaces.
+/// A team's permissions on a project and its workspaces.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub struct TeamProjectAccessAttributes {
     /// `read`, `write`, `maintain`, `admin`, or `custom`.
     pub access: Text,
-    /// In the project.
+    /// The permissions on the project.
     pub project_access: ProjectAccess,
-    /// In each of its workspaces.
+    /// The permissions on each workspace in the project.
     pub workspace_access: ProjectWorkspaceAccess,
 }
 
-/// What a team may do in a project.
+/// A team's permissions on a project.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case", default)]
 pub struct ProjectAccess {
@@ -214,20 +215,20 @@ pub struct ProjectAccess {
     pub variable_sets: Option<Text>,
 }
 
-/// What a team may do in each workspace of a project.
+/// A team's permissions on each workspace in a project.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case", default)]
 pub struct ProjectWorkspaceAccess {
-    /// Whether it may make workspaces.
+    /// Whether the team may create workspaces.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub create: Option<bool>,
-    /// Whether it may put them into other projects.
+    /// Whether the team may move workspaces to other projects.
     #[serde(rename = "move", skip_serializing_if = "Option::is_none")]
     pub r#move: Option<bool>,
-    /// Whether it may delete them.
+    /// Whether the team may delete workspaces.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub delete: Option<bool>,
-    /// Whether it may lock them.
+    /// Whether the team may lock workspaces.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub locking: Option<bool>,
     /// `read`, `plan` or `apply`.
@@ -242,15 +243,15 @@ pub struct ProjectWorkspaceAccess {
     /// `none` or `read`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub sentinel_mocks: Option<Text>,
-    /// Whether it may attach run tasks.
+    /// Whether the team may attach run tasks.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub run_tasks: Option<bool>,
-    /// Whether it may override failed soft-mandatory policies.
+    /// Whether the team may override failed soft-mandatory policies.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub policy_overrides: Option<bool>,
 }
 
-/// What a team's access to a project is linked to.
+/// The relationships of a team's access to a project.
 #[derive(Debug, Clone, PartialEq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case", default)]
 pub struct TeamProjectAccessRelationships {
@@ -262,17 +263,18 @@ pub struct TeamProjectAccessRelationships {
 
 impl Relationships for TeamProjectAccessRelationships {}
 
-/// What gives or changes a team's access to a project. Rights beside `access` count with `custom` alone.
+/// The attributes for granting or updating a team's project access. Individual permissions apply only if `access` is
+/// `custom`.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case", default)]
 pub struct TeamProjectAccessSettings {
     /// `read`, `write`, `maintain`, `admin`, or `custom`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub access: Option<String>,
-    /// In the project.
+    /// The permissions on the project.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub project_access: Option<ProjectAccess>,
-    /// In each of its workspaces.
+    /// The permissions on each workspace in the project.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub workspace_access: Option<ProjectWorkspaceAccess>,
 }

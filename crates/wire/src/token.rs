@@ -14,43 +14,43 @@ impl Attributes for TokenAttributes {
     type Relationships = TokenRelationships;
 }
 
-/// What a token is like.
+/// The attributes of a token.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub struct TokenAttributes {
-    /// When it was made.
+    /// The creation time.
     pub created_at: Timestamp,
-    /// Always `null`.
+    /// Always `null`: token use is not tracked.
     pub last_used_at: Option<Timestamp>,
-    /// For people.
+    /// A free-form description.
     pub description: Option<String>,
-    /// The token itself, in the answer that made it and never again.
+    /// The secret token, returned only on creation.
     pub token: Option<String>,
-    /// When it stops to be good; `null` for never.
+    /// The expiry time; `null` if the token never expires.
     pub expired_at: Option<Timestamp>,
 }
 
-/// What a token is linked to.
+/// The relationships of a token.
 #[derive(Debug, Clone, PartialEq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case", default)]
 pub struct TokenRelationships {
-    /// Who made it.
+    /// The user who created the token.
     pub created_by: Relationship,
-    /// The team whose it is.
+    /// The team that owns the token.
     #[serde(skip_serializing_if = "Relationship::is_left_out")]
     pub team: Relationship,
 }
 
 impl Relationships for TokenRelationships {}
 
-/// What makes a token.
+/// The attributes for creating a token.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case", default)]
 pub struct NewToken {
-    /// For people.
+    /// A free-form description.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub description: Option<String>,
-    /// When it stops to be good.
+    /// The expiry time.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub expired_at: Option<Timestamp>,
 }

@@ -5,9 +5,9 @@ use serde::{Deserialize, Serialize};
 
 use crate::{Attributes, NoRelationships, Patch, Permissions, Resource, Text};
 
-/// A user as others see them.
+/// A user's public profile.
 pub type User = Resource<UserAttributes>;
-/// A user as they see themselves.
+/// The authenticated user's account.
 pub type Account = Resource<AccountAttributes>;
 
 impl Attributes for UserAttributes {
@@ -20,7 +20,7 @@ impl Attributes for AccountAttributes {
     type Relationships = NoRelationships;
 }
 
-/// What others see of a user.
+/// The public attributes of a user.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub struct UserAttributes {
@@ -33,19 +33,19 @@ pub struct UserAttributes {
 }
 
 impl UserAttributes {
-    /// The user of that name.
+    /// Creates the attributes for `username`.
     pub fn named(username: &str) -> Self {
         Self { username: username.to_owned(), is_service_account: false, avatar_url: None }
     }
 }
 
-/// What a user sees of themselves.
+/// The attributes of the authenticated user's account.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub struct AccountAttributes {
     /// The name in the config file.
     pub username: String,
-    /// The address in the config file.
+    /// The email address in the config file.
     pub email: Option<String>,
     /// Always false.
     pub is_service_account: bool,
@@ -57,25 +57,25 @@ pub struct AccountAttributes {
     pub v2_only: bool,
     /// Always `null`.
     pub unconfirmed_email: Option<String>,
-    /// Always off.
+    /// Always disabled: two-factor authentication is not supported.
     pub two_factor: TwoFactor,
-    /// What they may do with their account.
+    /// The user's permissions on the account.
     pub permissions: Permissions,
 }
 
-/// What a user would change about themselves.
+/// The attributes of an account update request.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case", default)]
 pub struct AccountSettings {
-    /// Their name.
+    /// The username.
     #[serde(skip_serializing_if = "Patch::is_kept")]
     pub username: Patch<String>,
-    /// Their address.
+    /// The email address.
     #[serde(skip_serializing_if = "Patch::is_kept")]
     pub email: Patch<String>,
 }
 
-/// A second factor at login, of which there is none.
+/// Two-factor authentication status. Signalbox does not support two-factor authentication.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct TwoFactor {
     /// Always false.

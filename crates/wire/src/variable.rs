@@ -8,7 +8,7 @@ use crate::{Attributes, Patch, Relationship, Relationships, Resource, Text};
 
 /// A variable of a workspace or of a variable set.
 pub type Variable = Resource<VariableAttributes>;
-/// Variables that several workspaces have.
+/// A set of variables shared by workspaces.
 pub type VariableSet = Resource<VariableSetAttributes>;
 
 impl Attributes for VariableAttributes {
@@ -21,123 +21,123 @@ impl Attributes for VariableSetAttributes {
     type Relationships = VariableSetRelationships;
 }
 
-/// What a variable is like.
+/// The attributes of a variable.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub struct VariableAttributes {
-    /// What terraform knows it by.
+    /// The variable's name.
     pub key: String,
-    /// `null` for one that is sensitive.
+    /// The value; `null` if the variable is sensitive.
     pub value: Option<String>,
-    /// For people.
+    /// A free-form description.
     pub description: String,
-    /// Whether nobody may see its value.
+    /// Whether the value is write-only.
     pub sensitive: bool,
-    /// `terraform` for a variable of the configuration, `env` for one of the environment.
+    /// `terraform` for an input variable, or `env` for an environment variable.
     pub category: Text,
-    /// Whether the value is an HCL literal, and no text.
+    /// Whether the value is parsed as an HCL literal instead of a string.
     pub hcl: bool,
-    /// When it last changed; `null` for one of the config file.
+    /// The time of the last update; `null` for a variable from the config file.
     pub updated_at: Option<Timestamp>,
-    /// Another after each change.
+    /// An identifier that changes with every update.
     pub version_id: String,
 }
 
-/// What a variable is linked to.
+/// The relationships of a variable.
 #[derive(Debug, Clone, PartialEq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case", default)]
 pub struct VariableRelationships {
-    /// The workspace that it belongs to.
+    /// The workspace that owns the variable.
     #[serde(skip_serializing_if = "Relationship::is_left_out")]
     pub configurable: Relationship,
-    /// The variable set that it belongs to.
+    /// The variable set that owns the variable.
     #[serde(skip_serializing_if = "Relationship::is_left_out")]
     pub varset: Relationship,
 }
 
 impl Relationships for VariableRelationships {}
 
-/// What makes or changes a variable.
+/// The attributes for creating or updating a variable.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case", default)]
 pub struct VariableSettings {
-    /// What terraform knows it by.
+    /// The variable's name.
     #[serde(skip_serializing_if = "Patch::is_kept")]
     pub key: Patch<String>,
-    /// Its value.
+    /// The value.
     #[serde(skip_serializing_if = "Patch::is_kept")]
     pub value: Patch<String>,
-    /// For people.
+    /// A free-form description.
     #[serde(skip_serializing_if = "Patch::is_kept")]
     pub description: Patch<String>,
-    /// Whether nobody may see its value from now on. That can't be taken back.
+    /// Whether the value is write-only. A sensitive variable cannot be made non-sensitive.
     #[serde(skip_serializing_if = "Patch::is_kept")]
     pub sensitive: Patch<bool>,
     /// `terraform` or `env`.
     #[serde(skip_serializing_if = "Patch::is_kept")]
     pub category: Patch<String>,
-    /// Whether the value is an HCL literal, and no text.
+    /// Whether the value is parsed as an HCL literal instead of a string.
     #[serde(skip_serializing_if = "Patch::is_kept")]
     pub hcl: Patch<bool>,
 }
 
-/// What a variable set is like.
+/// The attributes of a variable set.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub struct VariableSetAttributes {
-    /// Unique in what it belongs to.
+    /// The name, unique within the parent organization or project.
     pub name: String,
-    /// For people.
+    /// A free-form description.
     pub description: String,
-    /// Whether every workspace of the organization has its variables.
+    /// Whether the set applies to every workspace in the organization.
     pub global: bool,
-    /// Whether its values win over those of runs and workspaces.
+    /// Whether the set overrides run and workspace variables.
     pub priority: bool,
-    /// When it last changed.
+    /// The time of the last update.
     pub updated_at: Timestamp,
-    /// How many variables it has.
+    /// The number of variables in the set.
     pub var_count: usize,
-    /// How many workspaces it is given to.
+    /// The number of attached workspaces.
     pub workspace_count: usize,
-    /// How many projects it is given to.
+    /// The number of attached projects.
     pub project_count: usize,
-    /// Present if the config file manages it.
+    /// The location in the config file; absent for API-managed resources.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub signalbox: Option<crate::FileDefinition>,
 }
 
-/// What a variable set is linked to.
+/// The relationships of a variable set.
 #[derive(Debug, Clone, PartialEq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case", default)]
 pub struct VariableSetRelationships {
-    /// Its organization.
+    /// The organization.
     pub organization: Relationship,
-    /// What it belongs to: an organization or a project.
+    /// The organization or project that owns the set.
     pub parent: Relationship,
-    /// Its variables.
+    /// The variables.
     pub vars: Relationship,
-    /// The workspaces that it is given to.
+    /// The workspaces that the set is attached to.
     pub workspaces: Relationship,
-    /// The projects that it is given to.
+    /// The projects that the set is attached to.
     pub projects: Relationship,
 }
 
 impl Relationships for VariableSetRelationships {}
 
-/// What makes or changes a variable set.
+/// The attributes for creating or updating a variable set.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case", default)]
 pub struct VariableSetSettings {
-    /// Its name.
+    /// The name.
     #[serde(skip_serializing_if = "Patch::is_kept")]
     pub name: Patch<String>,
-    /// For people.
+    /// A free-form description.
     #[serde(skip_serializing_if = "Patch::is_kept")]
     pub description: Patch<String>,
-    /// Whether every workspace of the organization has its variables.
+    /// Whether the set applies to every workspace in the organization.
     #[serde(skip_serializing_if = "Patch::is_kept")]
     pub global: Patch<bool>,
-    /// Whether its values win over those of runs and workspaces.
+    /// Whether the set overrides run and workspace variables.
     #[serde(skip_serializing_if = "Patch::is_kept")]
     pub priority: Patch<bool>,
 }

@@ -1,4 +1,4 @@
-//! Commits and pull requests of runs, and how workspaces follow their repositories.
+//! VCS settings, commits and pull requests.
 
 use jiff::Timestamp;
 use review::Difference;
@@ -7,15 +7,15 @@ use serde::{Deserialize, Serialize};
 
 use crate::Patch;
 
-/// Changes the `vcs-repo` of a workspace. An empty object means none.
+/// A workspace's `vcs-repo` settings. An empty object means no repository.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case", default)]
 pub struct VcsRepoSettings {
     /// The repository's `owner/name`.
     pub identifier: Option<String>,
-    /// The token of the VCS connection.
+    /// The ID of the VCS connection's OAuth token.
     pub oauth_token_id: Option<String>,
-    /// Empty for the default branch.
+    /// The branch to track; empty for the default branch.
     #[serde(skip_serializing_if = "Patch::is_kept")]
     pub branch: Patch<String>,
     /// If set, matching tags start runs instead of the branch.
@@ -23,7 +23,7 @@ pub struct VcsRepoSettings {
     pub tags_regex: Patch<String>,
     /// Whether submodules are fetched.
     pub ingress_submodules: Option<bool>,
-    /// Refused unless empty: GitHub Apps are configured in the config file.
+    /// Must be empty: GitHub Apps are configured in the config file.
     pub github_app_installation_id: Option<String>,
 }
 
@@ -33,11 +33,11 @@ pub struct VcsRepoSettings {
 pub struct RunCommit {
     /// The full hash.
     pub sha: String,
-    /// Its branch or tag.
+    /// The branch or tag.
     pub reference: String,
-    /// Its page on the forge.
+    /// The commit's web URL.
     pub url: Option<String>,
-    /// The pull request whose head it is.
+    /// The pull request, if this commit is its head.
     pub pull_request: Option<PullRequest>,
     /// The commit of the target branch that the pull request was merged with for this plan.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -50,13 +50,13 @@ pub struct RunCommit {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub struct PullRequest {
-    /// Its number.
+    /// The number.
     pub number: u64,
-    /// The beginning of its title.
+    /// The title, possibly truncated.
     pub title: String,
-    /// The user who opened it.
+    /// The user who opened the pull request.
     pub author: String,
-    /// Its page.
+    /// The pull request's web URL.
     pub url: String,
 }
 
@@ -66,16 +66,16 @@ pub struct PullRequest {
 pub struct ReviewedPlan {
     /// The merged pull request.
     pub pull_request: PullRequest,
-    /// Its run.
+    /// The ID of the pull request's run.
     pub run: String,
     /// The numbers of further merged pull requests whose plans the comparison includes.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub other_pull_requests: Vec<u64>,
-    /// Whether both plans do exactly the same.
+    /// Whether both plans make identical changes.
     pub matches: bool,
     /// How many addresses differ.
     pub difference_count: usize,
-    /// The first 50 of them.
+    /// The first 50 differences.
     pub differences: Vec<Difference>,
 }
 
@@ -85,15 +85,15 @@ pub struct ReviewedPlan {
 pub struct VcsExplanation {
     /// The repository's `owner/name` or URL.
     pub repository: String,
-    /// The ref, or the tag patterns.
+    /// The tracked ref or tag patterns.
     pub follows: String,
     /// When the repository was last fetched.
     pub fetched_at: Option<Timestamp>,
-    /// What currently fails.
+    /// The current errors.
     pub errors: Vec<String>,
     /// The workspace's current commit.
     pub commit: Option<String>,
-    /// What was decided for it, and why.
+    /// Whether the commit triggered a run, and why.
     pub decision: Option<String>,
     /// The paths whose changes affect the workspace.
     pub trigger_paths: Vec<TriggerPath>,
@@ -105,26 +105,26 @@ pub struct VcsExplanation {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub struct TriggerPath {
-    /// From the repository's root.
+    /// The path, relative to the repository root.
     pub path: String,
-    /// What it is to the workspace.
+    /// Why the path affects the workspace.
     pub reason: String,
 }
 
-/// What an open pull request means for a workspace.
+/// The plan status of an open pull request in a workspace.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub struct PullRequestPlan {
     /// The pull request.
     #[serde(flatten)]
     pub pull_request: PullRequest,
-    /// Its head.
+    /// The head commit.
     pub commit: String,
-    /// How its plan stands.
+    /// The plan's status.
     pub status: String,
-    /// Why it affects the workspace.
+    /// Why the pull request affects the workspace.
     pub reason: Option<String>,
-    /// Its plan's run.
+    /// The ID of the plan's run.
     pub run: Option<String>,
 }
 
@@ -132,18 +132,18 @@ pub struct PullRequestPlan {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub struct SyncedRepository {
-    /// Its `owner/name` or URL.
+    /// The repository's `owner/name` or URL.
     pub repository: String,
-    /// Why it failed.
+    /// The error message, if polling failed.
     pub error: Option<String>,
 }
 
-/// Asks for a plan of a pull request.
+/// A request to plan a pull request.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case", default)]
 pub struct PullRequestPlanRequest {
     /// The pull request's number.
     pub number: u64,
-    /// The full hash that its head must have. An approval requires it.
+    /// The expected full hash of the head commit. Required for an approval.
     pub commit: Option<String>,
 }

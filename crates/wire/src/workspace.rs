@@ -17,95 +17,96 @@ impl Attributes for WorkspaceAttributes {
     type Relationships = WorkspaceRelationships;
 }
 
-/// What a workspace is like.
+/// The attributes of a workspace.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub struct WorkspaceAttributes {
-    /// Unique in its organization.
+    /// The name, unique within the organization.
     pub name: String,
-    /// For people.
+    /// A free-form description.
     pub description: Option<String>,
     /// Always `default`.
     pub environment: Text,
-    /// Where its runs are carried out: `remote` for here, `local` for where people call terraform.
+    /// Where runs execute: `remote` (on the daemon), `agent` (in an agent pool) or `local` (on the user's machine).
     pub execution_mode: Text,
-    /// Whether the execution mode is `remote`.
+    /// Whether the execution mode is `remote` or `agent`.
     pub operations: bool,
-    /// Whether a run is applied without a person, where that is possible at all.
+    /// Whether eligible runs are applied without confirmation.
     pub auto_apply: bool,
-    /// The same for runs that another workspace queued.
+    /// Whether eligible runs queued by a run trigger are applied without confirmation.
     pub auto_apply_run_trigger: bool,
-    /// Whether a run may destroy everything.
+    /// Whether destroy plans are allowed.
     pub allow_destroy_plan: bool,
-    /// Whether it is checked for drift.
+    /// Whether drift detection is enabled.
     pub assessments_enabled: bool,
-    /// Always `null`.
+    /// Always `null`: auto-destroy is not supported.
     pub auto_destroy_at: Option<Timestamp>,
-    /// Always `null`: nothing is destroyed by itself.
+    /// Always `null`: auto-destroy is not supported.
     pub auto_destroy_activity_duration: Option<String>,
-    /// Always false.
+    /// Always false: auto-destroy is not supported.
     pub inherits_project_auto_destroy: bool,
-    /// When its last drift check ended.
+    /// When the last drift check finished.
     pub last_assessment_result_at: Option<Timestamp>,
-    /// With a `vcs-repo`: whether only changes of its trigger paths start runs.
+    /// Whether only changes to trigger paths start runs. Applies only with a `vcs-repo`.
     pub file_triggers_enabled: bool,
-    /// Whether every workspace of the organization may read its state.
+    /// Whether every workspace in the organization may read this workspace's state.
     pub global_remote_state: bool,
-    /// Whether every workspace of its project may read its state.
+    /// Whether every workspace in the same project may read this workspace's state.
     pub project_remote_state: bool,
-    /// By a person, or by the run that holds it.
+    /// Whether the workspace is locked by a user or a run.
     pub locked: bool,
-    /// A person's words.
+    /// The reason that the user gave for locking.
     pub locked_reason: String,
-    /// With a `vcs-repo`: whether pushes start runs before the first manual run.
+    /// Whether pushes start runs before the first manual run. Applies only with a `vcs-repo`.
     pub queue_all_runs: bool,
-    /// With a `vcs-repo`: whether pull requests are planned.
+    /// Whether pull requests are planned. Applies only with a `vcs-repo`.
     pub speculative_enabled: bool,
-    /// Stored without effect: logs are always plain text.
+    /// Stored for compatibility, but has no effect: logs are always plain text.
     pub structured_run_output_enabled: bool,
     /// The version or constraint that was set through the API, or else the version in use.
     pub terraform_version: String,
     /// Directories that are trigger paths, in addition to the derived ones.
     pub trigger_prefixes: Vec<String>,
-    /// The same as globs.
+    /// Glob patterns that are trigger paths, in addition to the derived ones.
     pub trigger_patterns: Vec<String>,
-    /// Its tag names, without its tag bindings.
+    /// The tag names, excluding tag bindings.
     pub tag_names: Vec<String>,
-    /// Its repository. `null` for a workspace of the config file, because terraform refuses to apply in one that has it.
+    /// The VCS repository. `null` for a workspace from the config file, because the Terraform CLI refuses to apply in a
+    /// VCS-connected workspace.
     pub vcs_repo: Option<Value>,
-    /// That repository's `owner/name`.
+    /// The VCS repository's `owner/name`.
     pub vcs_repo_identifier: Option<String>,
-    /// The folder of its source in which terraform runs; empty for its root.
+    /// The directory in which Terraform runs, relative to the source root; empty for the root.
     pub working_directory: String,
-    /// Always `tfe-api`. Where the configuration comes from stands in `signalbox.source`.
+    /// Always `tfe-api`. See `signalbox.source` for the source of the configuration.
     pub source: Text,
-    /// What made it, in its own words.
+    /// The name of the client that created the workspace.
     pub source_name: Option<String>,
-    /// Where that is.
+    /// The URL of the client that created the workspace.
     pub source_url: Option<String>,
-    /// Which settings are its own.
+    /// The settings that override project or organization defaults.
     pub setting_overwrites: SettingOverwrites,
-    /// When it was made, or first seen in the config file.
+    /// When the workspace was created or first appeared in the config file.
     pub created_at: Timestamp,
-    /// When its own record last changed.
+    /// When the workspace record was last updated.
     pub updated_at: Timestamp,
-    /// When something last happened to it.
+    /// The time of the workspace's latest activity.
     pub latest_change_at: Timestamp,
-    /// How its runs went, where it is read by itself.
+    /// Run statistics, returned only when fetching a single workspace.
     #[serde(flatten)]
     pub measures: WorkspaceMeasures,
-    /// How its runs invoke the engine.
+    /// The Terraform or OpenTofu command settings.
     #[serde(flatten)]
     pub commands: CommandSettings,
-    /// What could be done with it.
+    /// The actions currently available for the workspace.
     pub actions: WorkspaceActions,
-    /// What the reader may do with it.
+    /// The caller's permissions.
     pub permissions: WorkspacePermissions,
-    /// What this daemon says beyond the Terraform Enterprise API.
+    /// Signalbox extensions to the Terraform Enterprise API.
     pub signalbox: WorkspaceExtension,
 }
 
-/// How the runs of a workspace invoke the engine.
+/// A workspace's Terraform or OpenTofu command settings.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case", default)]
 pub struct CommandSettings {
@@ -115,7 +116,7 @@ pub struct CommandSettings {
     pub var_files: Vec<String>,
     /// Backend configuration files, relative to the working directory. Later files win.
     pub backend_config_files: Vec<String>,
-    /// Backend arguments, which override the files. Reading them takes the permission to read variables.
+    /// Backend arguments, which override the files. Visible only with permission to read variables.
     pub backend_config: Option<BTreeMap<String, Value>>,
     /// Secret backend arguments. Each value reads as `null`, and writing `null` keeps it.
     pub sensitive_backend_config: Option<BTreeMap<String, Value>>,
@@ -127,186 +128,188 @@ pub struct CommandSettings {
     pub lock_timeout: Option<String>,
 }
 
-/// How the newest runs of a workspace went: those of the last 30 days, and 100 at most. `null` in lists.
+/// Statistics for up to 100 of a workspace's newest runs in the last 30 days. `null` in list responses.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case", default)]
 pub struct WorkspaceMeasures {
-    /// How many they are.
+    /// The number of runs in the statistics.
     pub workspace_kpis_runs_count: Option<u64>,
-    /// How many of them errored.
+    /// The number of runs that errored.
     pub run_failures: Option<u64>,
-    /// How many did not pass their policies.
+    /// The number of runs that failed policy checks.
     pub policy_check_failures: Option<u64>,
-    /// Milliseconds of a plan on average.
+    /// The average plan duration, in milliseconds.
     pub plan_duration_average: Option<u64>,
-    /// Milliseconds of an apply on average.
+    /// The average apply duration, in milliseconds.
     pub apply_duration_average: Option<u64>,
-    /// What terraform manages by the current state; `null` for a very large one too.
+    /// The number of managed resources in the current state; `null` if the state is too large to count.
     pub resource_count: Option<u64>,
 }
 
-/// Which settings are of one's own, and not those of the organization.
+/// The workspace settings that override project or organization defaults.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub struct SettingOverwrites {
-    /// Whether it has an execution mode of its own.
+    /// Whether the workspace overrides the default execution mode.
     pub execution_mode: bool,
-    /// The same, as clients expect it.
+    /// Mirrors `execution-mode`, for client compatibility.
     pub agent_pool: bool,
 }
 
-/// What could be done with a workspace.
+/// The actions currently available for a workspace.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub struct WorkspaceActions {
-    /// Whether it can be deleted here: those of the config file can't.
+    /// Whether the workspace can be deleted through the API. False for workspaces from the config file.
     pub is_destroyable: bool,
 }
 
-/// What the reader may do with a workspace.
+/// The caller's permissions on a workspace.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub struct WorkspacePermissions {
-    /// Change it; nobody may, if it is in the config file.
+    /// Permission to update the workspace. False for workspaces from the config file.
     pub can_update: bool,
-    /// Delete it; nobody may, if it is in the config file.
+    /// Permission to delete the workspace. False for workspaces from the config file.
     pub can_destroy: bool,
-    /// Delete it although terraform still manages something by its state.
+    /// Permission to delete the workspace while it still manages resources.
     pub can_force_delete: bool,
-    /// Queue a run.
+    /// Permission to queue runs.
     pub can_queue_run: bool,
-    /// Queue a run that is applied, and confirm.
+    /// Permission to queue and confirm applies.
     pub can_queue_apply: bool,
-    /// Queue a run that destroys, and confirm.
+    /// Permission to queue and confirm destroy runs.
     pub can_queue_destroy: bool,
-    /// Read its runs.
+    /// Permission to read runs.
     pub can_read_run: bool,
-    /// Read its variables.
+    /// Permission to read variables.
     pub can_read_variable: bool,
-    /// Change its variables.
+    /// Permission to update variables.
     pub can_update_variable: bool,
-    /// Read its states.
+    /// Permission to read state versions.
     pub can_read_state_versions: bool,
-    /// Read the outputs of its states.
+    /// Permission to read state outputs.
     pub can_read_state_outputs: bool,
-    /// Bring a state.
+    /// Permission to upload state.
     pub can_create_state_versions: bool,
-    /// Lock it.
+    /// Permission to lock the workspace.
     pub can_lock: bool,
-    /// Release their own lock.
+    /// Permission to release the caller's own lock.
     pub can_unlock: bool,
-    /// Release the lock of another.
+    /// Permission to release another user's lock.
     pub can_force_unlock: bool,
-    /// Read its settings.
+    /// Permission to read settings.
     pub can_read_settings: bool,
-    /// Change its tags.
+    /// Permission to manage tags.
     pub can_manage_tags: bool,
-    /// Attach run tasks to it.
+    /// Permission to attach run tasks.
     pub can_manage_run_tasks: bool,
-    /// Always false.
+    /// Permission to manage drift detection.
     pub can_manage_assessments: bool,
-    /// Always false.
+    /// Permission to read drift check results.
     pub can_read_assessment_results: bool,
-    /// Always false.
+    /// Always false: auto-destroy is not supported.
     pub can_manage_ephemeral_workspaces: bool,
 }
 
-/// What this daemon says of a workspace beyond the Terraform Enterprise API.
+/// Workspace attributes that Signalbox adds to the Terraform Enterprise API.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub struct WorkspaceExtension {
-    /// Who kept the state of its last run: `signalbox`, or the backend of its configuration by its kind; `null` before that.
+    /// Where the last run stored its state: `signalbox`, or the type of the configuration's backend. `null` before the
+    /// first run.
     pub state_kept_by: Option<String>,
-    /// Where its terraform configuration comes from; `null` for one that was removed from the config file.
+    /// The source of the Terraform configuration; `null` if there is none, as for a workspace removed from the config
+    /// file.
     pub source: Option<WorkspaceSource>,
-    /// The version that its runs use; `latest` if that is not known.
+    /// The Terraform version that runs use; `latest` if unknown.
     #[serde(default)]
     pub terraform_version_in_use: Option<String>,
-    /// Why the version of its terraform is not known.
+    /// Why the Terraform version could not be determined.
     pub terraform_version_unknown: Option<String>,
-    /// When a person locked it.
+    /// When a user locked the workspace.
     pub locked_at: Option<Timestamp>,
-    /// When it was removed from the config file.
+    /// When the workspace was removed from the config file.
     pub removed_at: Option<Timestamp>,
-    /// Where the config file has it: `signalbox.hcl:12`; `null` for one that was made through the API.
+    /// The location in the config file, such as `signalbox.hcl:12`; `null` for an API-managed workspace.
     #[serde(default)]
     pub defined_at: Option<String>,
-    /// Its drift, if it is checked for drift.
+    /// The drift status, if drift detection is enabled.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub drift: Option<crate::Drift>,
 }
 
-/// Where the terraform configuration of a workspace comes from.
+/// The source of a workspace's Terraform configuration.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case", tag = "kind")]
 pub enum WorkspaceSource {
     /// A git repository.
     Git {
-        /// Its address, without user and password.
+        /// The repository URL, without credentials.
         url: String,
         /// A branch, tag or commit.
         r#ref: String,
     },
-    /// A directory of the daemon's machine.
+    /// A directory on the daemon's host.
     Directory {
-        /// Absolute.
+        /// The absolute path.
         path: String,
     },
-    /// One that this release does not know.
+    /// A source type unknown to this release.
     #[serde(other)]
     #[schemars(skip)]
     Other,
 }
 
-/// How many workspaces there are.
+/// Workspace counts.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub struct WorkspaceCounts {
-    /// All that the reader may see.
+    /// The number of workspaces that the caller can see.
     pub total: u64,
-    /// By the status of the run that they show. Those that never had one are in none.
+    /// Counts by the status of the current run. Workspaces without runs are omitted.
     pub by_run_status: BTreeMap<Text, u64>,
 }
 
-/// What a workspace is linked to.
+/// The relationships of a workspace.
 #[derive(Debug, Clone, PartialEq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case", default)]
 pub struct WorkspaceRelationships {
-    /// The organization that it belongs to.
+    /// The workspace's organization.
     pub organization: Relationship,
-    /// The run that holds it, or else its newest final one.
+    /// The run that holds the workspace lock, or else the latest finished run.
     #[serde(skip_serializing_if = "Relationship::is_left_out")]
     pub current_run: Relationship,
-    /// Its newest run, of whatever kind. Left out of lists.
+    /// The latest run of any kind. Omitted in list responses.
     #[serde(skip_serializing_if = "Relationship::is_left_out")]
     pub latest_run: Relationship,
-    /// The result of its last drift check.
+    /// The result of the last drift check.
     pub current_assessment_result: Relationship,
-    /// The workspaces whose runs may read its state.
+    /// The workspaces whose runs may read this workspace's state.
     pub remote_state_consumers: Relationship,
-    /// Its tags.
+    /// The tags.
     pub tag_bindings: Relationship,
-    /// Its current state.
+    /// The current state.
     pub current_state_version: Relationship,
-    /// The upload that its next run would take; where it has a source, what its current run has taken.
+    /// The upload that the next run will use or, if the workspace has a source, the current run's configuration.
     pub current_configuration_version: Relationship,
-    /// The user that locked it, or else the run that holds it.
+    /// The user or run that holds the lock.
     #[serde(skip_serializing_if = "Relationship::is_left_out")]
     pub locked_by: Relationship,
-    /// The outputs of its current state.
+    /// The outputs of the current state.
     pub outputs: Relationship,
-    /// The project that it is in.
+    /// The workspace's project.
     pub project: Relationship,
-    /// Always nothing: there are no agents.
+    /// The agent pool, if the execution mode is `agent`.
     pub agent_pool: Relationship,
-    /// What git is let in with.
+    /// The SSH key that Git authenticates with.
     pub ssh_key: Relationship,
-    /// Always nothing.
+    /// Always `null`: workspace READMEs are not supported.
     pub readme: Relationship,
-    /// Its variables, for who may see them. Left out of lists.
+    /// The variables, if the caller may read them. Omitted in list responses.
     #[serde(skip_serializing_if = "Relationship::is_left_out")]
     pub vars: Relationship,
-    /// Its tags and those of its project, where they come along.
+    /// The workspace's own and inherited tags, if requested with `include`.
     #[serde(skip_serializing_if = "Relationship::is_left_out")]
     pub effective_tag_bindings: Relationship,
 }
