@@ -10,7 +10,7 @@ impl Client {
     /// The next entries after a cursor, oldest first. An empty list marks the end.
     ///
     /// # Errors
-    /// [`ClientError::NotFound`] unless the caller is an owner, and the others.
+    /// [`ClientError::NotFound`] unless the caller is an owner.
     pub async fn audit_log(
         &self,
         after: Option<&str>,
@@ -19,10 +19,7 @@ impl Client {
         Ok(self.audit_lines(after, since).await?.into_iter().map(|line| line.entry).collect())
     }
 
-    /// The same, with the facts of each entry.
-    ///
-    /// # Errors
-    /// As [`Client::audit_log`].
+    /// Like [`Client::audit_log`], but includes each entry's `facts`.
     pub async fn audit_lines(
         &self,
         after: Option<&str>,

@@ -8,12 +8,12 @@ use wire::{ChangeDecision, ChangeList, ChangeReview, ChangeRun, DecisionResult, 
 
 use crate::{Client, ClientError};
 
-/// What to do with the selected runs of a change.
+/// The action to take on the selected runs of a change.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Decision {
-    /// Apply their plans.
+    /// Apply the plans.
     Confirm,
-    /// Discard them.
+    /// Discard the runs.
     Discard,
 }
 
@@ -27,16 +27,16 @@ impl Decision {
     }
 }
 
-/// Identifies the plans that were waiting when a change was shown, in a few characters.
+/// A short fingerprint of the plans that were awaiting confirmation when a change was displayed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Shown {
-    /// When the last of them became ready, in microseconds.
+    /// When the latest plan became ready, in Unix microseconds.
     until: i64,
     checksum: u64,
 }
 
 impl Shown {
-    /// Of the plans that can be confirmed now.
+    /// Fingerprints the plans that can be confirmed now.
     pub fn of<'r>(runs: impl IntoIterator<Item = &'r ChangeRun>) -> Self {
         let (mut until, mut digest) = (0, Md5::new());
         for run in runs.into_iter().filter(|run| run.can_confirm) {
@@ -49,7 +49,7 @@ impl Shown {
         }
     }
 
-    /// The same plans among the current runs. `None` if one of them has changed or no longer waits.
+    /// Finds the fingerprinted plans in `runs`. Returns `None` if any has changed or is no longer waiting.
     pub fn find(self, runs: &[ChangeRun]) -> Option<Vec<&ChangeRun>> {
         let found: Vec<_> =
             runs.iter().filter(|run| run.can_confirm && run.since.as_microsecond() <= self.until).collect();
@@ -79,18 +79,15 @@ impl FromStr for Shown {
 
 impl Client {
     /// A page of changes, newest first.
-    ///
-    /// # Errors
-    /// [`ClientError`].
     pub async fn list_changes(&self, page: u32, size: u32) -> Result<ChangeList, ClientError> {
         let query = [("page[number]", page.to_string()), ("page[size]", size.to_string())];
         self.plain(self.own(["organizations", self.organization().await?, "changes"]), &query).await
     }
 
-    /// The runs of a change. Their plans are read only `with_groups`.
+    /// Fetches the runs of a change, and their grouped plans if `with_groups` is set.
     ///
     /// # Errors
-    /// [`ClientError::NotFound`], and the others.
+    /// [`ClientError::NotFound`] if the change does not exist.
     pub async fn change(&self, id: &str, with_groups: bool) -> Result<ChangeReview, ClientError> {
         let url = self.own(["organizations", self.organization().await?, "changes", id]);
         self.plain(url, &[("groups", with_groups.to_string())]).await
@@ -133,9 +130,6 @@ impl Client {
     }
 
     /// The visible workspaces in dependency order.
-    ///
-    /// # Errors
-    /// [`ClientError`].
     pub async fn dependencies(&self) -> Result<Vec<Dependency>, ClientError> {
         self.plain(self.own(["organizations", self.organization().await?, "dependencies"]), &[]).await
     }

@@ -8,31 +8,28 @@ impl Client {
     /// Which config file the daemon uses, and whether its last reload was rejected.
     ///
     /// # Errors
-    /// [`ClientError::NotFound`] unless the caller is an owner, and the others.
+    /// [`ClientError::NotFound`] unless the caller is an owner.
     pub async fn config_status(&self) -> Result<ConfigStatus, ClientError> {
         self.plain(self.own(["config"]), &[]).await
     }
 
-    /// What a reload would change.
+    /// Returns the changes that a reload would make.
     ///
     /// # Errors
-    /// [`ClientError::NotFound`] unless the caller is an owner, and the others.
+    /// [`ClientError::NotFound`] unless the caller is an owner.
     pub async fn config_diff(&self, request: &ConfigDiffRequest) -> Result<ConfigDiff, ClientError> {
         Ok(self.config_preview(request).await?.diff)
     }
 
-    /// The same, with the reload's effects on stored workspaces.
+    /// Like [`Client::config_diff`], but includes the effects on stored workspaces.
     ///
     /// # Errors
-    /// [`ClientError::NotFound`] unless the caller is an owner, and the others.
+    /// [`ClientError::NotFound`] unless the caller is an owner.
     pub async fn config_preview(&self, request: &ConfigDiffRequest) -> Result<ConfigPreview, ClientError> {
         self.post_patiently(self.own(["config", "diff"]), request).await
     }
 
     /// The visible workspaces that are held, or were removed and still have resources. An older daemon reports none.
-    ///
-    /// # Errors
-    /// [`ClientError`].
     pub async fn workspace_notices(&self) -> Result<Vec<WorkspaceNotice>, ClientError> {
         match self
             .plain(self.own(["organizations", self.organization().await?, "workspace-notices"]), &[])

@@ -1,18 +1,18 @@
-//! What answers become.
+//! Converts response documents to client types.
 
 use wire::{Attributes, ErrorSource, Errors, Included, Relationship, Resource};
 
 use crate::error::{Problem, Problems};
 
-/// Why a document could not be read, in words.
+/// A decoding result with an error message.
 pub(crate) type Result<T> = std::result::Result<T, String>;
 
-/// What an answer about a resource becomes.
+/// A type built from a resource and its included resources.
 pub(crate) trait FromDocument: Sized {
-    /// Those of the resource.
+    /// The resource's attributes type.
     type Attributes: Attributes;
 
-    /// Puts it together with what it is linked to, where that came along.
+    /// Builds the value, resolving relationships from `included`.
     fn from_document_of(resource: Resource<Self::Attributes>, included: &Included) -> Result<Self>;
 }
 
@@ -24,12 +24,12 @@ impl<A: Attributes> FromDocument for Resource<A> {
     }
 }
 
-/// The id of what it leads to.
+/// Returns the target ID of a to-one relationship.
 pub(crate) fn linked(relationship: &Relationship) -> Option<&str> {
     relationship.to_one().map(|to| to.id.as_str())
 }
 
-/// The errors of an answer that is not a success; none if its body is no error document.
+/// Parses an error response. Returns no problems if the body is not an error document.
 pub(crate) fn problems(body: &[u8]) -> Problems {
     let Errors { errors } = serde_json::from_slice(body).unwrap_or_default();
     let problems = errors.into_iter().map(|entry| Problem {
@@ -44,7 +44,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn problems_have_their_words_and_their_places() {
+    fn problems_include_message_and_location() {
         let body = br#"{"errors":[
             {"status":"422","title":"invalid","detail":"no such type","source":{"pointer":"/data/type"}},
             {"status":"400","title":"bad request","source":{"parameter":"include"}},
@@ -56,7 +56,7 @@ mod tests {
     }
 
     #[test]
-    fn a_body_that_is_no_error_document_has_no_problems() {
+    fn non_error_body_yields_no_problems() {
         for body in [&b""[..], b"<html>", b"{}", b"{\"errors\":3}"] {
             assert_eq!(problems(body), Problems::default());
         }

@@ -1,20 +1,22 @@
+//! Client errors.
+
 use std::fmt;
 
 use reqwest::StatusCode;
 use url::Url;
 
-/// One thing that an answer finds fault with.
+/// One error from an error response.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Problem {
-    /// What is wrong, in the daemon's words.
+    /// The daemon's error message.
     pub detail: String,
-    /// Where: a JSON pointer into the document that was sent (`/data/attributes/variables`), or the name of a query
-    /// parameter.
+    /// The error's location: a JSON pointer into the request body (`/data/attributes/variables`), or the name of a
+    /// query parameter.
     pub place: Option<String>,
 }
 
 impl Problem {
-    /// For a response without an error document, which the daemon never sends.
+    /// Describes a response without an error document, which must have come from a proxy.
     pub(crate) fn of_status(status: StatusCode) -> Self {
         let fix = match status {
             StatusCode::PAYLOAD_TOO_LARGE => "the request is too large, so raise its request size limit",
@@ -28,12 +30,12 @@ impl Problem {
     }
 }
 
-/// All that an answer finds fault with. `Display` joins them in one line.
+/// All errors in a response. `Display` joins them into one line.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Problems(pub Vec<Problem>);
 
 impl Problems {
-    /// One problem that the client found itself.
+    /// Wraps a single client-side error.
     pub(crate) fn of(detail: String) -> Self {
         Self(vec![Problem { detail, place: None }])
     }
@@ -55,69 +57,69 @@ impl fmt::Display for Problems {
     }
 }
 
-/// Why a request did not do what it was for.
+/// An error from an API request.
 #[derive(Debug, Clone, thiserror::Error)]
 #[non_exhaustive]
 pub enum ClientError {
-    /// 401: the token is not that of a user.
+    /// 401: the token is invalid.
     #[error("the daemon at {address} does not accept the token")]
     Unauthorized {
         /// The daemon's address.
         address: String,
     },
-    /// 403: something else has to be done first.
+    /// 403: a prerequisite has not been met.
     #[error("{0}")]
     Forbidden(Problems),
-    /// 404: there is no such thing, or the user may not see it, or may not do this. Which of these is not told.
+    /// 404: the resource does not exist, or the user lacks permission. The daemon does not reveal which.
     #[error("{0}")]
     NotFound(Problems),
-    /// 409: not possible in the state that it is in. Nothing was changed.
+    /// 409: the resource's current state does not allow the operation. Nothing was changed.
     #[error("{0}")]
     Conflict(Problems),
-    /// 400, 408, 413, 415, 422: the request is not right.
+    /// 400, 408, 413, 415 or 422: the request is invalid.
     #[error("{0}")]
     Invalid(Problems),
-    /// A file of this machine can't be read.
+    /// A local file could not be read.
     #[error("can't read {}: {why}", path.display())]
     File {
-        /// Which.
+        /// The file's path.
         path: std::path::PathBuf,
-        /// In the words of the operating system.
+        /// The operating system's error message.
         why: String,
     },
-    /// No answer.
+    /// The daemon did not respond.
     #[error("can't reach the daemon at {address}: {why}")]
     Unreachable {
         /// The daemon's address.
         address: String,
-        /// What happened instead of an answer.
+        /// The transport error.
         why: String,
     },
-    /// 5xx, 429: the daemon can't do it, perhaps only for now.
+    /// 5xx or 429: a server error, which may be transient.
     #[error("the daemon failed ({status}): {problems}")]
     Server {
         /// The HTTP status.
         status: u16,
-        /// Its words.
+        /// The daemon's error messages.
         problems: Problems,
     },
-    /// An answer that is not one of this API.
+    /// The response does not conform to the API.
     #[error("{url} does not respond as a signalbox daemon: {why}")]
     Unexpected {
-        /// What was asked.
+        /// The request URL.
         url: Url,
-        /// What is wrong with the answer.
+        /// The problem with the response.
         why: String,
     },
-    /// The address can't be one.
+    /// The daemon's address is invalid.
     #[error("{address:?} is not a valid daemon address: {why}")]
     BadAddress {
-        /// As it was given.
+        /// The address as given.
         address: String,
-        /// Why not.
+        /// Why the address is invalid.
         why: String,
     },
-    /// The token has characters that no token has.
+    /// The token is empty or contains invalid characters.
     #[error("the token has invalid characters; it must be printable ASCII without spaces")]
     BadToken,
 }
@@ -127,7 +129,7 @@ impl ClientError {
         Self::Invalid(Problems::of(detail))
     }
 
-    /// What a person can do about it, if that is known.
+    /// Returns a hint for fixing the error, if there is one.
     pub fn help(&self) -> Option<&'static str> {
         match self {
             Self::Unauthorized { .. } => Some(
@@ -150,7 +152,7 @@ impl ClientError {
         }
     }
 
-    /// Whether asking again later may work.
+    /// Whether a retry may succeed.
     pub(crate) fn is_passing(&self) -> bool {
         matches!(self, Self::Unreachable { .. } | Self::Server { .. })
     }

@@ -1,3 +1,5 @@
+//! The HTTP transport: authentication, timeouts, retries and error mapping.
+
 use std::convert::Infallible;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
@@ -20,26 +22,26 @@ use crate::page::Page;
 pub(crate) const MEDIA_TYPE: &str = "application/vnd.api+json";
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(30);
-/// For a request that makes the daemon read a whole state.
+/// The timeout for requests that make the daemon read a whole state.
 const STATE_TIMEOUT: Duration = Duration::from_secs(10 * 60);
-/// Of something that may be large.
+/// The timeout for large uploads and downloads.
 pub(crate) const TRANSFER_TIMEOUT: Duration = Duration::from_secs(60 * 60);
-/// How often a request is sent that comes too soon after others.
+/// The maximum number of retries after a 429 response.
 const MOST_TURNS: usize = 20;
-/// How long a stream does without an answer before it gives up: longer than the restart of a daemon takes.
+/// How long a stream keeps reconnecting. Long enough to outlast a daemon restart.
 const PATIENCE: Duration = Duration::from_secs(300);
 
-/// What a request asks for, as pairs of a query.
+/// Query parameters.
 pub(crate) type Query<'a> = [(&'a str, String)];
 
-/// What answers in the place of a daemon elsewhere.
+/// An in-process daemon.
 type Service = BoxCloneSyncService<http::Request<reqwest::Body>, Response, Infallible>;
 
 /// A client of one daemon, for one user. Cheap to clone.
 #[derive(Debug, Clone)]
 pub struct Client {
     http: reqwest::Client,
-    /// In this process; `None` to go through the network.
+    /// The in-process daemon; `None` to use the network.
     service: Option<Service>,
     authorization: HeaderValue,
     base: Url,
@@ -49,10 +51,10 @@ pub struct Client {
 }
 
 impl Client {
-    /// A client of the daemon at `address`, such as `http://127.0.0.1:8080`. Nothing is asked yet.
+    /// Creates a client for the daemon at `address`, such as `http://127.0.0.1:8080`. Sends no request.
     ///
     /// # Errors
-    /// [`ClientError::BadAddress`], [`ClientError::BadToken`].
+    /// [`ClientError::BadAddress`] or [`ClientError::BadToken`] if an argument is malformed.
     pub fn new(address: &str, token: &str) -> Result<Self, ClientError> {
         let bad_address = |why: String| ClientError::BadAddress { address: address.to_owned(), why };
         let schemes = ["http://", "https://"];
@@ -86,8 +88,8 @@ impl Client {
         })
     }
 
-    /// The same for a daemon in this process, which is asked without a connection. Its own `address` tells which of the addresses
-    /// that it gives out are its own.
+    /// Routes requests to an in-process daemon instead of the network. The client's address still determines which URLs
+    /// belong to the daemon.
     #[must_use]
     pub fn within<S, B>(self, service: S) -> Self
     where
@@ -106,28 +108,28 @@ impl Client {
         Self { service: Some(BoxCloneSyncService::new(service.map_response(read))), ..self }
     }
 
-    /// The same for another user.
+    /// Returns a client that uses another token.
     ///
     /// # Errors
-    /// [`ClientError::BadToken`].
+    /// [`ClientError::BadToken`] if the token is malformed.
     pub fn with_token(&self, token: &str) -> Result<Self, ClientError> {
         let organization = Arc::default();
         Ok(Self { authorization: authorization(token)?, organization, ..self.clone() })
     }
 
-    /// The same for another organization than the user's first.
+    /// Returns a client for the named organization, instead of the user's first.
     #[must_use]
     pub fn in_organization(&self, name: &str) -> Self {
         Self { organization: Arc::new(name.to_owned().into()), ..self.clone() }
     }
 
-    /// How long a stream goes on trying without any answer. Five minutes, unless it is set.
+    /// Sets how long a stream keeps reconnecting before it fails. Defaults to five minutes.
     #[must_use]
     pub fn with_patience(self, patience: Duration) -> Self {
         Self { patience, ..self }
     }
 
-    /// For requests whose response time grows with the size of a state.
+    /// Returns a client with a longer timeout, for requests whose duration grows with the size of a state.
     pub(crate) fn for_state(&self) -> Self {
         Self { timeout: STATE_TIMEOUT, ..self.clone() }
     }
@@ -143,20 +145,14 @@ impl Client {
     }
 
     /// The names of the organizations that the user belongs to.
-    ///
-    /// # Errors
-    /// [`ClientError`].
     pub async fn organizations(&self) -> Result<Vec<String>, ClientError> {
         let url = self.v2(["organizations"]);
         let all: Document<Vec<Identifier>> = self.json(self.request(Method::GET, &url), &url).await?;
-        // the id of one is its name
+        // An organization's ID is its name.
         Ok(all.data.into_iter().map(|organization| organization.id).collect())
     }
 
-    /// The name of the organization that the user belongs to; asked once.
-    ///
-    /// # Errors
-    /// [`ClientError`].
+    /// Returns the current organization's name, which defaults to the user's first and is cached.
     pub async fn organization(&self) -> Result<&str, ClientError> {
         if let Some(known) = self.organization.get() {
             return Ok(known);
@@ -166,17 +162,17 @@ impl Client {
         Ok(self.organization.get_or_init(|| first))
     }
 
-    /// An address below `/api/v2`. Each segment is escaped.
+    /// Builds a URL under `/api/v2`, escaping each segment.
     pub(crate) fn v2<'a>(&self, segments: impl IntoIterator<Item = &'a str>) -> Url {
         self.url(["api", "v2"].into_iter().chain(segments))
     }
 
-    /// An address below `/api/signalbox/v1`.
+    /// Builds a URL under `/api/signalbox/v1`.
     pub(crate) fn own<'a>(&self, segments: impl IntoIterator<Item = &'a str>) -> Url {
         self.url(["api", "signalbox", "v1"].into_iter().chain(segments))
     }
 
-    /// An address below that of the daemon.
+    /// Builds a URL under the daemon's base URL.
     pub(crate) fn url<'a>(&self, segments: impl IntoIterator<Item = &'a str>) -> Url {
         let mut url = self.base.clone();
         if let Ok(mut path) = url.path_segments_mut() {
@@ -185,7 +181,7 @@ impl Client {
         url
     }
 
-    /// The token goes to the daemon and to nobody else: addresses of logs may lead to another host.
+    /// Starts a request. The token is sent only to the daemon's origin, because log URLs may point to another host.
     pub(crate) fn request(&self, method: Method, url: &Url) -> RequestBuilder {
         let request = self.http.request(method, url.clone()).header(ACCEPT, MEDIA_TYPE);
         if url.origin() == self.base.origin() {
@@ -219,7 +215,7 @@ impl Client {
         Ok(Page { items, pagination: meta.and_then(|meta| meta.pagination) })
     }
 
-    /// Sends a body and reads the resource that comes back.
+    /// Sends a POST request and decodes the returned resource.
     pub(crate) async fn post<T: FromDocument>(
         &self,
         url: Url,
@@ -228,7 +224,7 @@ impl Client {
         self.one(self.posting(&url, body), &url).await
     }
 
-    /// Sends a body that changes a resource, and reads what it is then.
+    /// Sends a PATCH request and decodes the updated resource.
     pub(crate) async fn patch<T: FromDocument>(
         &self,
         url: Url,
@@ -237,19 +233,19 @@ impl Client {
         self.one(self.with_body(Method::PATCH, &url, body), &url).await
     }
 
-    /// Sends a body; the answer has none.
+    /// Sends a POST request and discards the response body.
     pub(crate) async fn act(&self, url: Url, body: &impl Serialize) -> Result<(), ClientError> {
         self.send(self.posting(&url, body).timeout(self.timeout), &url).await.map(drop)
     }
 
-    /// The answer's bytes as they are. There may be many.
+    /// Downloads a response body, which may be large.
     pub(crate) async fn bytes(&self, url: Url, query: &Query<'_>) -> Result<Vec<u8>, ClientError> {
         let request = self.request(Method::GET, &url).query(query).timeout(TRANSFER_TIMEOUT);
         let response = self.send(request, &url).await?;
         response.bytes().await.map(Into::into).map_err(|error| self.unreachable(&error))
     }
 
-    /// Sends a file to an address that carries its own permission.
+    /// Uploads a file to a presigned URL.
     pub(crate) async fn put_file(
         &self,
         url: Url,
@@ -259,7 +255,7 @@ impl Client {
         let request = self.http.put(url.clone()).header(CONTENT_TYPE, "application/octet-stream");
         let request = request.header(CONTENT_LENGTH, length).body(file).timeout(TRANSFER_TIMEOUT);
         self.send(request, &url).await.map(drop).map_err(|error| match error {
-            // a proxy may close the connection before its 413 can be read
+            // A proxy may close the connection before its 413 can be read.
             ClientError::Unreachable { why, .. } => self.lost(format!(
                 "{why}, during an upload of {}; check the request size limit of any proxy",
                 text::bytes(length)
@@ -268,13 +264,13 @@ impl Client {
         })
     }
 
-    /// An address that the daemon gave.
+    /// Resolves a URL from a response against the daemon's base URL.
     pub(crate) fn given(&self, address: &str, from: &Url) -> Result<Url, ClientError> {
         let url = Url::options().base_url(Some(&self.base)).parse(address);
         url.map_err(|error| unexpected(from, format_args!("the address {address:?}: {error}")))
     }
 
-    /// JSON that is not a document.
+    /// Fetches plain JSON instead of a JSON:API document.
     pub(crate) async fn plain<T: DeserializeOwned>(
         &self,
         url: Url,
@@ -283,7 +279,7 @@ impl Client {
         self.json(self.request(Method::GET, &url).query(query), &url).await
     }
 
-    /// Sends a body to an operation that waits for another system, and reads plain JSON.
+    /// Sends a POST request with a longer timeout, for operations that wait on an external service. Decodes plain JSON.
     pub(crate) async fn post_patiently<T: DeserializeOwned>(
         &self,
         url: Url,
@@ -309,9 +305,9 @@ impl Client {
         response.bytes().await.map(Into::into).map_err(|error| self.unreachable(&error))
     }
 
-    /// Sends the request; whatever is not a success is an error in the daemon's words.
+    /// Sends a request, and converts an error status to a [`ClientError`].
     pub(crate) async fn send(&self, request: RequestBuilder, url: &Url) -> Result<Response, ClientError> {
-        // a request takes a kilobyte, and there are two of it
+        // Boxed because the future holds two requests of about 1 KiB each.
         let response = Box::pin(self.in_its_turn(request));
         let response = response.await.map_err(|error| self.unreachable(&error))?;
         let status = response.status();
@@ -326,7 +322,7 @@ impl Client {
         Err(match status {
             StatusCode::UNAUTHORIZED => ClientError::Unauthorized { address: self.shown() },
             StatusCode::FORBIDDEN => ClientError::Forbidden(problems),
-            // a daemon says in words what it did not find
+            // The daemon always includes an error document with a 404.
             StatusCode::NOT_FOUND if problems.0.is_empty() => unexpected(url, "404 without a reason"),
             StatusCode::NOT_FOUND => ClientError::NotFound(problems),
             StatusCode::CONFLICT => ClientError::Conflict(problems),
@@ -341,7 +337,7 @@ impl Client {
         })
     }
 
-    /// Sends it again where it came too soon after others of this token, as soon as the daemon says.
+    /// Sends a request, retrying 429 responses after the delay in `x-ratelimit-reset`.
     pub(crate) async fn in_its_turn(&self, mut request: RequestBuilder) -> reqwest::Result<Response> {
         for _ in 0..MOST_TURNS {
             let again = request.try_clone();
@@ -368,7 +364,7 @@ impl Client {
     pub(crate) fn unreachable(&self, error: &reqwest::Error) -> ClientError {
         let why =
             if error.is_timeout() { "the request timed out".to_owned() } else { text::innermost(error) };
-        // what TLS makes of an answer in clear
+        // This is the TLS error for a plaintext response.
         if self.base.scheme() == "https" && why.contains("InvalidContentType") {
             return self.lost("it does not use TLS; write http:// instead of https://");
         }
@@ -379,7 +375,7 @@ impl Client {
         ClientError::Unreachable { address: self.shown(), why: why.into() }
     }
 
-    /// The address as a person would write it.
+    /// Formats the daemon's address without a trailing slash.
     fn shown(&self) -> String {
         self.base.as_str().trim_end_matches('/').to_owned()
     }
@@ -388,7 +384,7 @@ impl Client {
 fn http_for(base: &Url, redirects: fn() -> Policy) -> reqwest::Result<reqwest::Client> {
     http_client::build(|builder| {
         let builder = builder.connect_timeout(CONNECT_TIMEOUT).redirect(redirects());
-        // a proxy has another loopback, and would be shown the token
+        // A proxy would connect to its own loopback interface, and would see the token.
         if http_client::is_loopback(base) { builder.no_proxy() } else { builder }
     })
 }
@@ -411,14 +407,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_address_may_have_a_path_and_segments_are_escaped() {
+    fn url_keeps_base_path_and_escapes_segments() {
         let client = Client::new("https://tools.example/signalbox?x=1#y", "t").unwrap();
         let url = client.v2(["runs", "../organizations", "plan"]);
         assert_eq!(url.as_str(), "https://tools.example/signalbox/api/v2/runs/..%2Forganizations/plan");
     }
 
     #[test]
-    fn what_is_no_address_or_no_token_is_refused_in_words() {
+    fn rejects_invalid_address_or_token() {
         for address in ["127.0.0.1:8080", "localhost:8080", "ftp://host", "http://", "unix:/run/x"] {
             let error = Client::new(address, "t").unwrap_err();
             assert!(matches!(error, ClientError::BadAddress { .. }), "{address}: {error}");
@@ -429,7 +425,7 @@ mod tests {
     }
 
     #[test]
-    fn this_machine_is_reached_without_a_proxy() {
+    fn loopback_addresses_bypass_proxy() {
         for (address, loopback) in [
             ("http://127.0.0.1:8080", true),
             ("http://127.9.9.9", true),
@@ -445,7 +441,7 @@ mod tests {
     }
 
     #[test]
-    fn a_token_is_not_shown() {
+    fn debug_output_hides_token() {
         let client = Client::new("http://host", "top-secret").unwrap();
         assert!(!format!("{client:?}").contains("top-secret"));
     }

@@ -17,9 +17,9 @@ use crate::{Client, ClientError, Page, Workspace};
 pub struct LabeledWorkspace {
     /// The workspace.
     pub workspace: Workspace,
-    /// The name of its project.
+    /// The project's name.
     pub project: String,
-    /// Its tags, including those inherited from its project.
+    /// The workspace's tags, including those inherited from its project.
     pub tags: Vec<String>,
 }
 
@@ -63,17 +63,11 @@ pub(crate) fn tag_resources<'t>(tags: impl IntoIterator<Item = &'t String>) -> (
 
 impl Client {
     /// All projects of the organization.
-    ///
-    /// # Errors
-    /// [`ClientError`].
     pub async fn projects(&self) -> Result<Vec<Project>, ClientError> {
         self.all(self.v2(["organizations", self.organization().await?, "projects"]), &[]).await
     }
 
     /// A page of workspaces with their projects and tags. The filter's tags may be `key=value`.
-    ///
-    /// # Errors
-    /// [`ClientError`].
     pub async fn labeled_workspaces(
         &self,
         filter: &WorkspaceFilter,
@@ -84,10 +78,7 @@ impl Client {
         self.sorted_workspaces(filter, project_id, None, page, size).await
     }
 
-    /// The same, in an order of the API such as `-plan`.
-    ///
-    /// # Errors
-    /// [`ClientError`].
+    /// Like [`Client::labeled_workspaces`], with an API sort key such as `-plan`.
     pub async fn sorted_workspaces(
         &self,
         filter: &WorkspaceFilter,
@@ -114,15 +105,12 @@ impl Client {
     /// The workspace with this ID, with its project and tags.
     ///
     /// # Errors
-    /// [`ClientError::NotFound`], and the others.
+    /// [`ClientError::NotFound`] if the workspace does not exist.
     pub async fn labeled_workspace(&self, id: &str) -> Result<LabeledWorkspace, ClientError> {
         self.get(self.v2(["workspaces", id]), &[(INCLUDE.0, include().1)]).await
     }
 
     /// The tags of a workspace, without inherited ones.
-    ///
-    /// # Errors
-    /// [`ClientError`].
     pub async fn own_tags(&self, workspace: &Workspace) -> Result<Vec<String>, ClientError> {
         let bindings: Page<TagBinding> =
             self.list(self.v2(["workspaces", &workspace.id, "tag-bindings"]), &[]).await?;
@@ -133,7 +121,7 @@ impl Client {
     /// Replaces the workspace's own tags.
     ///
     /// # Errors
-    /// [`ClientError::Invalid`] for an invalid tag, in which case none has been removed. And the others.
+    /// [`ClientError::Invalid`] for an invalid tag, in which case none has been removed.
     pub async fn set_tags(&self, workspace: &Workspace, tags: &[String]) -> Result<(), ClientError> {
         let url = |relationship| self.v2(["workspaces", &workspace.id, "relationships", relationship]);
         let (added, bindings) = tag_resources(tags.iter().filter(|tag| !workspace.tag_names.contains(tag)));

@@ -1,21 +1,21 @@
-//! A typed, asynchronous client of the Terraform Enterprise v2 API as the daemon serves it, and of the streams
-//! that the daemon adds to it under `/api/signalbox/v1`. The command line and the black-box tests use it.
+//! A typed async client for the daemon's Terraform Enterprise v2 API and its extensions under `/api/signalbox/v1`. Used
+//! by the CLI, the web UI and the black-box tests.
 //!
 //! ```text
-//!  Client ── requests ──> documents of the crate wire ──> Workspace, Run, Plan, Apply, PolicyCheck, RunEvent
+//!  Client ── requests ──> wire documents ──> Workspace, Run, Plan, Apply, PolicyCheck, RunEvent
 //!     └───── streams ───> event stream ─ sse::Parser ─> follow_run: states, follow_log: bytes
 //! ```
 //!
-//! * Every answer that is not a success is a [`ClientError`] in the words of the daemon.
-//! * The state of a run, its name and whether it is final are what the daemon says: nothing is derived here. A state
-//!   that this release does not know is kept as it came ([`RunState`]).
-//! * A followed log gives each byte once and in order, over any number of lost connections: it asks for what comes
-//!   after the last byte that it gave, and checks the place of each piece that arrives.
-//! * A daemon in the same process is asked without a connection ([`Client::within`]), and answers the same.
+//! * Every error response becomes a [`ClientError`] with the daemon's message.
+//! * A run's state, display name and finality come from the daemon, and are never derived here. Unknown states are
+//!   preserved ([`RunState`]).
+//! * A log stream yields each byte exactly once and in order, across reconnects. It resumes from the last byte
+//!   delivered, and verifies each chunk's offset.
+//! * [`Client::within`] calls an in-process daemon without a network connection, with the same results.
 //!
-//! Failure modes: an ordinary request fails at once when the daemon can't be reached. A stream tries again with
-//! growing pauses, says so ([`Update::Interrupted`]), and ends with the error when it had no answer for longer than
-//! [`Client::with_patience`] allows. A run that is followed goes on in the daemon whatever becomes of the client.
+//! Failure modes: an ordinary request fails immediately if the daemon is unreachable. A stream reports
+//! [`Update::Interrupted`], reconnects with exponential backoff, and fails once the outage exceeds
+//! [`Client::with_patience`]. Disconnecting a client never affects the run that it follows.
 
 mod audit;
 mod changes;

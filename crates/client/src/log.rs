@@ -1,3 +1,5 @@
+//! Reads log chunks and execution statistics.
+
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use bytes::Bytes;
@@ -6,31 +8,28 @@ use wire::{ExecutedStep, LogPart};
 use crate::http::unexpected;
 use crate::{Client, ClientError, LogChunk, Stage};
 
-/// Where a part of a log begins.
+/// The position from which to read a log.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum LogPlace {
-    /// At this byte.
+    /// A byte offset from the start.
     At(u64),
-    /// So many bytes before its end.
+    /// A byte offset from the end.
     Last(u64),
 }
 
-/// A part of a log as it was when it was read.
+/// A snapshot of part of a log.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct LogView {
-    /// What was read.
+    /// The bytes that were read.
     pub chunk: LogChunk,
-    /// How long the log was.
+    /// The log's total length, in bytes.
     pub length: u64,
-    /// Whether it was at its end.
+    /// Whether the log was complete.
     pub complete: bool,
 }
 
 impl Client {
-    /// A part of the log of a stage as it is now, 64 KiB at most.
-    ///
-    /// # Errors
-    /// [`ClientError`].
+    /// Reads up to 64 KiB of a stage's log.
     pub async fn log_part(
         &self,
         run_id: &str,
@@ -48,10 +47,7 @@ impl Client {
         Ok(LogView { chunk, length: part.length, complete: part.complete })
     }
 
-    /// What the steps of a stage took, and how they ended; nothing before the stage has.
-    ///
-    /// # Errors
-    /// [`ClientError`].
+    /// Fetches the outcome and resource usage of each step of a stage. Empty until the stage has finished.
     pub async fn execution(&self, run_id: &str, stage: Stage) -> Result<Vec<ExecutedStep>, ClientError> {
         let url = self.own(["runs", run_id, "executions", stage.as_str()]);
         let json = self.bytes(url.clone(), &[]).await?;

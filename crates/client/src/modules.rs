@@ -6,17 +6,11 @@ use crate::{Client, ClientError};
 
 impl Client {
     /// The organization's modules with their versions, by name.
-    ///
-    /// # Errors
-    /// [`ClientError`].
     pub async fn modules(&self) -> Result<Vec<RegistryModule>, ClientError> {
         self.plain(self.own(["organizations", self.organization().await?, "modules"]), &[]).await
     }
 
     /// The daemon's `hostname_aliases`. A daemon that predates the setting has none.
-    ///
-    /// # Errors
-    /// [`ClientError`].
     pub async fn hostname_aliases(&self) -> Result<Vec<String>, ClientError> {
         match self.plain(self.own(["hostname-aliases"]), &[]).await {
             Err(ClientError::NotFound(_)) => Ok(Vec::new()),

@@ -34,16 +34,16 @@ impl Client {
     /// The notifications of a workspace or a project.
     ///
     /// # Errors
-    /// [`ClientError::NotFound`] without admin access, and the others.
+    /// [`ClientError::NotFound`] without admin access.
     pub async fn notifications(&self, scope: &Scope) -> Result<Vec<Notification>, ClientError> {
         let (kind, id) = scope.parts();
         self.all(self.v2([kind, id, PATH]), &[]).await
     }
 
-    /// Changes the notification with this ID, or creates one without an ID. The daemon tests the URL of an enabled one first.
+    /// Updates a notification, or creates one if `id` is `None`. If it is enabled, the daemon verifies its URL first.
     ///
     /// # Errors
-    /// [`ClientError::Invalid`], and the others.
+    /// [`ClientError::Invalid`] if the settings are rejected.
     pub async fn save_notification(
         &self,
         scope: &Scope,
@@ -66,9 +66,6 @@ impl Client {
     }
 
     /// Deletes a notification.
-    ///
-    /// # Errors
-    /// [`ClientError`].
     pub async fn delete_notification(&self, id: &str) -> Result<(), ClientError> {
         self.delete(self.v2([PATH, id])).await
     }

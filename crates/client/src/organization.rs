@@ -1,3 +1,5 @@
+//! Requests for an organization's members, teams, tokens and other resources.
+
 use reqwest::Method;
 use reqwest::header::HeaderName;
 use wire::{
@@ -9,14 +11,14 @@ use crate::document::{FromDocument, Result as Read, linked};
 use crate::run::user_name;
 use crate::{Client, ClientError, Page, StateVersion};
 
-/// Who belongs to an organization.
+/// A member of an organization.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Member {
-    /// Their name; the address of somebody who was invited and has not come yet.
+    /// The username, or the email address for a pending invitation.
     pub name: String,
     /// `active` or `invited`.
     pub status: String,
-    /// The ids of their teams.
+    /// The IDs of the member's teams.
     pub teams: Vec<String>,
 }
 
@@ -36,42 +38,27 @@ impl FromDocument for Member {
 }
 
 impl Client {
-    /// The teams of the organization that the user sees.
-    ///
-    /// # Errors
-    /// [`ClientError`].
+    /// Lists the organization's teams that the user can see.
     pub async fn teams(&self) -> Result<Page<Team>, ClientError> {
         self.of_organization("teams", &[]).await
     }
 
-    /// Who belongs to the organization.
-    ///
-    /// # Errors
-    /// [`ClientError`].
+    /// Lists the organization's members.
     pub async fn members(&self) -> Result<Page<Member>, ClientError> {
         self.of_organization("organization-memberships", &[("include", "user".to_owned())]).await
     }
 
     /// The policy sets of the organization.
-    ///
-    /// # Errors
-    /// [`ClientError`].
     pub async fn policy_sets(&self) -> Result<Page<PolicySet>, ClientError> {
         self.of_organization("policy-sets", &[]).await
     }
 
     /// The agent pools, with their agents.
-    ///
-    /// # Errors
-    /// [`ClientError`].
     pub async fn agent_pools(&self) -> Result<Vec<wire::AgentPoolStatus>, ClientError> {
         self.plain(self.own(["organizations", self.organization().await?, "agent-pools"]), &[]).await
     }
 
-    /// The policy sets of the config file.
-    ///
-    /// # Errors
-    /// [`ClientError`].
+    /// Lists the policy sets defined in the config file.
     pub async fn configured_policy_sets(&self) -> Result<Vec<ConfiguredPolicySet>, ClientError> {
         self.plain(self.own(["organizations", self.organization().await?, "policy-sets"]), &[]).await
     }
@@ -85,62 +72,50 @@ impl Client {
         self.list(self.v2(["organizations", self.organization().await?, what]), &query).await
     }
 
-    /// The variables of a workspace itself.
+    /// Lists a workspace's own variables.
     ///
     /// # Errors
-    /// [`ClientError::NotFound`] for who may not read them, and the others.
+    /// [`ClientError::NotFound`] without permission to read variables.
     pub async fn variables(&self, workspace_id: &str) -> Result<Vec<Variable>, ClientError> {
         Ok(self.list(self.v2(["workspaces", workspace_id, "vars"]), &[]).await?.items)
     }
 
-    /// The variable sets that reach a workspace.
+    /// Lists the variable sets that apply to a workspace.
     ///
     /// # Errors
-    /// [`ClientError::NotFound`] for who may not read them, and the others.
+    /// [`ClientError::NotFound`] without permission to read them.
     pub async fn variable_sets_of(&self, workspace_id: &str) -> Result<Vec<VariableSet>, ClientError> {
         let size = ("page[size]", "100".to_owned());
         Ok(self.list(self.v2(["workspaces", workspace_id, "varsets"]), &[size]).await?.items)
     }
 
-    /// The newest states of a workspace.
+    /// Lists a workspace's newest state versions.
     ///
     /// # Errors
-    /// [`ClientError::NotFound`] for who may not read them, and the others.
+    /// [`ClientError::NotFound`] without permission to read state.
     pub async fn state_versions(&self, workspace_id: &str) -> Result<Page<StateVersion>, ClientError> {
         self.list(self.v2(["workspaces", workspace_id, "state-versions"]), &[]).await
     }
 
-    /// Makes a token for the user with this id, who has to be the one that asks. It is told this once.
-    ///
-    /// # Errors
-    /// [`ClientError`].
+    /// Creates a token for `user_id`, who must be the caller. The secret is returned only once.
     pub async fn create_token(&self, user_id: &str, token: NewToken) -> Result<Token, ClientError> {
         let url = self.v2(["users", user_id, "authentication-tokens"]);
         self.post(url, &Body::new(TokenAttributes::TYPE, token)).await
     }
 
     /// The tokens of the user with this id.
-    ///
-    /// # Errors
-    /// [`ClientError`].
     pub async fn tokens(&self, user_id: &str) -> Result<Page<Token>, ClientError> {
         self.list(self.v2(["users", user_id, "authentication-tokens"]), &[]).await
     }
 
-    /// Takes a token back.
-    ///
-    /// # Errors
-    /// [`ClientError`].
+    /// Revokes a token.
     pub async fn delete_token(&self, id: &str) -> Result<(), ClientError> {
         let url = self.v2(["authentication-tokens", id]);
         self.send(self.request(Method::DELETE, &url), &url).await.map(drop)
     }
 
-    /// Everything that changes and that the user may see, as server-sent events: for who passes them on. `last` is the id of
-    /// the last event that was seen.
-    ///
-    /// # Errors
-    /// [`ClientError`].
+    /// Opens the raw server-sent event stream of all changes visible to the user, for proxying. Resumes after the event
+    /// ID `last`.
     pub async fn changes(
         &self,
         last: Option<&str>,

@@ -1,11 +1,13 @@
+//! Paginated results.
+
 use wire::Pagination;
 
 /// A page of a list.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Page<T> {
-    /// What is on it, in the daemon's order.
+    /// The items, in the daemon's order.
     pub items: Vec<T>,
-    /// `None` for a list that comes as a whole.
+    /// `None` if the list is not paginated.
     pub pagination: Option<Pagination>,
 }
 

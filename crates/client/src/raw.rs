@@ -14,9 +14,9 @@ pub struct RawRequest {
     pub method: String,
     /// A path relative to `/api/v2`, a path that starts with `/api/`, or a URL of the daemon. It may have a query.
     pub path: String,
-    /// Further query parameters. They replace those of the same name in the path.
+    /// Additional query parameters, which replace those of the same name in the path.
     pub query: Vec<(String, String)>,
-    /// Further headers.
+    /// Additional headers.
     pub headers: Vec<(String, String)>,
     /// The body, if there is one.
     pub body: Option<Vec<u8>>,
@@ -25,11 +25,11 @@ pub struct RawRequest {
 /// A response of any status.
 #[derive(Debug, Clone)]
 pub struct RawResponse {
-    /// Its status.
+    /// The status.
     pub status: http::StatusCode,
-    /// Its headers.
+    /// The headers.
     pub headers: HeaderMap,
-    /// Its body.
+    /// The body.
     pub body: Vec<u8>,
 }
 
@@ -101,7 +101,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn paths_resolve_only_below_the_daemon() {
+    fn paths_resolve_only_under_base_url() {
         let base = Url::parse("https://tools.example/box/").unwrap();
         for (path, expected) in [
             ("runs?a=b:c", "api/v2/runs?a=b:c"),

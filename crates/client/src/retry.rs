@@ -66,7 +66,7 @@ impl Client {
         let workspace: crate::Workspace =
             self.get(self.v2(["workspaces", run.workspace_id().unwrap_or_default()]), &[]).await?;
         let mut new = run.retry(variables);
-        // A plan-only run may have tried another version than the workspace's.
+        // A plan-only run may have overridden the workspace's Terraform version.
         if let Some(version) = &run.terraform_version
             && run.plan_only
             && ![version.as_str(), "latest"].contains(&workspace.terraform_version_in_use())

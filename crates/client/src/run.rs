@@ -1,3 +1,5 @@
+//! Runs, run events and task stages, with their included resources.
+
 use std::ops::Deref;
 
 use jiff::Timestamp;
@@ -10,20 +12,20 @@ use wire::{
 
 use crate::document::{FromDocument, Result, linked};
 
-/// A run with what came along with it. Its own attributes are those of the document: `run.message`.
+/// A run with its included resources. Dereferences to its attributes, as in `run.message`.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Run {
     /// The run itself.
     pub resource: wire::Run,
-    /// The name of its workspace, if it came along.
+    /// The workspace's name, if included.
     pub workspace_name: Option<String>,
-    /// Who queued it: a name; the id if the name was not told.
+    /// The creator's name, or their ID if the name was not included.
     pub created_by: Option<String>,
-    /// The plan, if it came along.
+    /// The plan, if included.
     pub plan: Option<wire::Plan>,
-    /// The apply, if it came along.
+    /// The apply, if included.
     pub apply: Option<wire::Apply>,
-    /// The commit that it runs on, if it does and it came along.
+    /// The run's commit, if it has one and it was included.
     pub commit: Option<IngressAttributes>,
 }
 
@@ -36,42 +38,41 @@ impl Deref for Run {
 }
 
 impl Run {
-    /// Reads a run from a document of the API, such as one that was kept.
+    /// Parses a run from a JSON:API document.
     ///
     /// # Errors
-    /// In words, if it is not a document of a run.
+    /// A message if `json` is not a run document.
     pub fn from_document(json: &str) -> std::result::Result<Self, String> {
         let One { data, included, .. } = serde_json::from_str(json).map_err(|error| error.to_string())?;
         Self::from_document_of(data, &included)
     }
 
-    /// The state that the daemon names, if this release knows it.
+    /// The run's state, if this release knows it.
     pub const fn state(&self) -> Option<State> {
         self.resource.attributes.signalbox.state.known()
     }
 
-    /// The name of its state, as people see it everywhere.
+    /// The state's display name.
     pub fn state_name(&self) -> &str {
         &self.signalbox.state_name
     }
 
-    /// Whether it is over.
+    /// Whether the run has finished.
     pub const fn is_final(&self) -> bool {
         self.resource.attributes.signalbox.is_final
     }
 
-    /// Whether a stage of it failed.
+    /// Whether a stage of the run failed.
     pub const fn is_errored(&self) -> bool {
         matches!(self.state(), Some(State::PlanErrored(_) | State::ApplyErrored))
     }
 
-    /// Why it errored, in the daemon's words.
+    /// The daemon's error message, if the run errored.
     pub fn error(&self) -> Option<&str> {
         self.signalbox.error.as_deref()
     }
 
-    /// What it waits for in its queue: completes "it waits for …". `None` for one that is not queued, or goes on at
-    /// once.
+    /// The run's blocker, phrased to follow "waiting for". `None` if the run is not queued or can start now.
     pub fn waits_for(&self) -> Option<&str> {
         self.signalbox.waits_for.as_deref()
     }
@@ -82,33 +83,33 @@ impl Run {
         Some(format!("This plan is outdated: the newer commit {newer:.10} changes this workspace."))
     }
 
-    /// Whether the user can override its failed policies now.
+    /// Whether the user can override the failed policies now.
     pub fn can_override(&self) -> bool {
         (self.waits_for_override() || self.signalbox.is_overridable)
             && self.permissions.can_override_policy_check
     }
 
-    /// Whether the user can release it from its upstream workspaces now.
+    /// Whether the user can start the run without waiting for its upstream workspaces.
     pub fn can_release(&self) -> bool {
         self.signalbox.is_releasable && self.permissions.can_apply
     }
 
-    /// Somebody cancelled it, and it has not ended yet.
+    /// Whether the run was canceled but has not stopped yet.
     pub fn is_canceling(&self) -> bool {
         self.canceled_at.is_some() && !self.is_final()
     }
 
-    /// Whether it waits for a person, and for nothing else.
+    /// Whether the run is waiting only for user action.
     pub fn waits_for_person(&self) -> bool {
         self.state().map_or(self.actions.is_confirmable, State::waits_for_person)
     }
 
-    /// Whether it waits for its failed policies to be overridden.
+    /// Whether the run is waiting for a policy override.
     pub fn waits_for_override(&self) -> bool {
         self.state() == Some(State::PolicyOverride)
     }
 
-    /// Whom it waits for that the user can't decide for.
+    /// Explains who must act, if the run needs an action that the user lacks permission for.
     pub fn waits_for_others(&self) -> Option<&'static str> {
         let may = self.permissions;
         if self.waits_for_override() && !may.can_override_policy_check {
@@ -120,13 +121,14 @@ impl Run {
         confirmable.then_some("it is waiting for a user with write access to confirm or discard it")
     }
 
-    /// When it came into the state that it is in, as far as its timestamps tell.
+    /// When the run entered its current state, according to its status timestamps.
     pub fn state_since(&self) -> Timestamp {
         self.status_timestamps.values().copied().max().unwrap_or(self.created_at)
     }
 
-    /// How far it is with the stage. For a final run never [`Progress::Ahead`]. Of a state that this release doesn't
-    /// know it is taken to be in its plan, and a final one to have gone through everything.
+    /// Returns the run's progress relative to `stage`, which is never [`Progress::Ahead`] for a finished run.
+    ///
+    /// A run in an unknown state is assumed to be planning or, if finished, to have reached every stage.
     pub fn progress(&self, stage: Stage) -> Progress {
         let checked = self.policy_check_id().is_some();
         match self.state() {
@@ -136,46 +138,46 @@ impl Run {
         }
     }
 
-    /// The id of its workspace.
+    /// The workspace's ID.
     pub fn workspace_id(&self) -> Option<&str> {
         linked(&self.relationships.workspace)
     }
 
-    /// The id of its plan.
+    /// The plan's ID.
     pub fn plan_id(&self) -> Option<&str> {
         linked(&self.relationships.plan)
     }
 
-    /// The id of its apply.
+    /// The apply's ID.
     pub fn apply_id(&self) -> Option<&str> {
         linked(&self.relationships.apply)
     }
 
-    /// The id of its policy check; none where no policies apply.
+    /// The policy check's ID; `None` if no policies apply.
     pub fn policy_check_id(&self) -> Option<&str> {
         self.relationships.policy_checks.to_many().first().map(|check| check.id.as_str())
     }
 }
 
-/// What the state of a run means to who sees it in passing: the colour that it has everywhere.
+/// The display category of a run state, which determines its color in every interface.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Tone {
-    /// It failed.
+    /// The run failed.
     Bad,
-    /// It waits for a person.
+    /// The run needs user action.
     Waits,
-    /// It is under way.
+    /// The run is in progress.
     Works,
-    /// It ended well.
+    /// The run succeeded.
     Good,
-    /// Somebody ended it.
+    /// The run was discarded or canceled.
     Faint,
-    /// Nothing has happened yet.
+    /// The run has not started.
     Plain,
 }
 
 impl Tone {
-    /// The tone of a state.
+    /// Returns the display category of `state`.
     pub fn of(state: &wire::RunState) -> Self {
         match state.known() {
             Some(State::PlanErrored(_) | State::ApplyErrored | State::PolicySoftFailed) => Self::Bad,
@@ -189,7 +191,7 @@ impl Tone {
 }
 
 impl Run {
-    /// What its state means.
+    /// Returns the display category of the run's state.
     pub fn tone(&self) -> Tone {
         match self.state() {
             None if self.is_final() => Tone::Good,
@@ -198,7 +200,7 @@ impl Run {
         }
     }
 
-    /// The resources that its plan changes, once that is known.
+    /// The plan's resource counts, once they are known.
     pub fn plan_counts(&self) -> Option<wire::PlanCounts> {
         let counts = &self.plan.as_ref()?.resources;
         Some(wire::PlanCounts {
@@ -235,21 +237,21 @@ impl FromDocument for Run {
     }
 }
 
-/// The name of the user with this id; the id if the name was not told.
+/// Looks up a user's name in `included`, falling back to the ID.
 pub(crate) fn user_name(id: Option<&str>, included: &Included) -> Result<Option<String>> {
     let Some(id) = id else { return Ok(None) };
     let user = included.get::<UserAttributes>(id)?;
     Ok(Some(user.map_or_else(|| id.to_owned(), |user| user.username.clone())))
 }
 
-/// Something that happened to a run, with who did it and what they wrote.
+/// A run event with its actor and comment.
 #[derive(Debug, Clone, PartialEq)]
 pub struct RunEvent {
     /// The event itself.
     pub resource: wire::RunEvent,
-    /// The person's name; `None` for what happened by itself.
+    /// The user's name; `None` for automatic events.
     pub actor: Option<String>,
-    /// What they wrote.
+    /// The comment text.
     pub comment: Option<String>,
 }
 
@@ -275,12 +277,12 @@ impl FromDocument for RunEvent {
     }
 }
 
-/// A stage at which a run asks other systems, with what they answered.
+/// A run task stage with its results.
 #[derive(Debug, Clone, PartialEq)]
 pub struct TaskStage {
     /// The stage itself.
     pub resource: wire::TaskStage,
-    /// Who was asked.
+    /// The result of each task.
     pub results: Vec<wire::TaskResult>,
 }
 

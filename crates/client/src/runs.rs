@@ -1,3 +1,5 @@
+//! Requests for runs, plans, applies and policy checks.
+
 use review::{Review, Values};
 use url::Url;
 use wire::{Attributes as _, Body, Comment, CommentAttributes, CreateRun, RunExtras};
@@ -5,29 +7,29 @@ use wire::{Attributes as _, Body, Comment, CommentAttributes, CreateRun, RunExtr
 use crate::http::unexpected;
 use crate::{Apply, Client, ClientError, NewRun, Page, Plan, PolicyCheck, Run, RunEvent, Stage, TaskStage};
 
-/// What comes along with a run.
+/// The related resources to fetch with a run.
 pub(crate) const INCLUDE: (&str, &str) =
     ("include", "plan,apply,created_by,workspace,configuration_version.ingress_attributes");
-/// Every kind of run. Unless a list names them, plan-only runs are left out.
+/// All run operations. Lists omit plan-only runs unless the filter includes them.
 pub const RUN_OPERATIONS: [&str; 6] =
     ["plan_only", "plan_and_apply", "save_plan", "refresh_only", "destroy", "empty_apply"];
 
-/// The start of a log as the API gives it, and its end once it is complete.
+/// The API frames a log with STX and, once it is complete, ETX.
 const STX: u8 = 0x02;
 const ETX: u8 = 0x03;
 
-/// What a person does to a run.
+/// A user action on a run.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum RunAction {
-    /// Confirm its plan.
+    /// Confirm the plan.
     Apply,
-    /// Decline it.
+    /// Discard the run.
     Discard,
-    /// Stop it: one interrupt, and the grace period.
+    /// Interrupt the run, with a grace period.
     Cancel,
-    /// Kill its processes. Only after a cancel, and its cool-off.
+    /// Kill the run's processes. Available only after a cancel and its cool-off period.
     ForceCancel,
-    /// Let it go first: the runs that are ahead of it are discarded or canceled.
+    /// Start the run next, discarding or canceling the runs ahead of it.
     ForceExecute,
 }
 
@@ -43,25 +45,25 @@ impl RunAction {
     }
 }
 
-/// Which runs.
+/// A filter for listing runs.
 #[derive(Debug, Clone, Default)]
 pub struct RunFilter {
-    /// In the workspace of that id; `None`: in all that the user may see.
+    /// The workspace's ID; `None` matches all visible workspaces.
     pub workspace_id: Option<String>,
-    /// With one of these wire statuses; empty: with any.
+    /// The API statuses to match; empty matches all.
     pub statuses: Vec<String>,
 }
 
 /// Further criteria for a list of runs. An empty one matches every run.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct RunSearch {
-    /// Some of the [`RUN_OPERATIONS`].
+    /// A subset of [`RUN_OPERATIONS`].
     pub operations: Vec<String>,
     /// The user who queued the run.
     pub user: String,
-    /// The start of its commit.
+    /// A prefix of the commit hash.
     pub commit: String,
-    /// A part of its ID, message, user or commit.
+    /// A substring of the run's ID, message, user or commit.
     pub text: String,
 }
 
@@ -69,7 +71,7 @@ impl Client {
     /// Queues a run.
     ///
     /// # Errors
-    /// [`ClientError::Invalid`] for options that contradict each other, and the others.
+    /// [`ClientError::Invalid`] for options that contradict each other.
     pub async fn create_run(&self, workspace_id: &str, run: &NewRun) -> Result<Run, ClientError> {
         self.post(self.v2(["runs"]), &CreateRun::new(workspace_id, run.clone())).await
     }
@@ -87,26 +89,20 @@ impl Client {
         self.post(self.v2(["runs"]), &CreateRun::with_extras(workspace_id, run.clone(), extras.clone())).await
     }
 
-    /// The run, with its plan, its apply, its workspace's name and who queued it.
+    /// Fetches a run with its plan, apply, workspace name and creator.
     ///
     /// # Errors
-    /// [`ClientError::NotFound`], and the others.
+    /// [`ClientError::NotFound`] if the run does not exist.
     pub async fn run(&self, id: &str) -> Result<Run, ClientError> {
         self.get(self.v2(["runs", id]), &[(INCLUDE.0, INCLUDE.1.to_owned())]).await
     }
 
     /// A page of runs of every kind, newest first.
-    ///
-    /// # Errors
-    /// [`ClientError`].
     pub async fn runs(&self, filter: &RunFilter, page: u32, size: u32) -> Result<Page<Run>, ClientError> {
         self.search_runs(filter, &RunSearch::default(), page, size).await
     }
 
     /// A page of the runs that match both the filter and the search, newest first.
-    ///
-    /// # Errors
-    /// [`ClientError`].
     pub async fn search_runs(
         &self,
         filter: &RunFilter,
@@ -143,10 +139,10 @@ impl Client {
         self.list(url, &query).await
     }
 
-    /// Does something to a run. The comment is kept in its journal.
+    /// Performs an action on a run, and records the comment in its history.
     ///
     /// # Errors
-    /// [`ClientError::Conflict`] if it is not possible in the run's state; nothing is changed then. And the others.
+    /// [`ClientError::Conflict`] if the run's state does not allow the action. The run is unchanged.
     pub async fn act_on_run(
         &self,
         id: &str,
@@ -159,15 +155,12 @@ impl Client {
     /// Lets a pending run start without waiting for its upstream workspaces.
     ///
     /// # Errors
-    /// [`ClientError::Conflict`] if it waits for none, and the others.
+    /// [`ClientError::Conflict`] if it waits for none.
     pub async fn release_run(&self, id: &str, comment: Option<&str>) -> Result<(), ClientError> {
         self.act(self.own(["runs", id, "actions", "release"]), &body(comment)).await
     }
 
-    /// Says something of a run.
-    ///
-    /// # Errors
-    /// [`ClientError`].
+    /// Adds a comment to a run.
     pub async fn comment_on_run(&self, id: &str, comment: &str) -> Result<(), ClientError> {
         let body = Body::new(
             CommentAttributes::TYPE,
@@ -176,10 +169,7 @@ impl Client {
         self.act(self.v2(["runs", id, "comments"]), &body).await
     }
 
-    /// What happened to a run, oldest first, with who and their comments.
-    ///
-    /// # Errors
-    /// [`ClientError`].
+    /// Lists a run's events, oldest first, with their actors and comments.
     pub async fn run_events(&self, run_id: &str) -> Result<Vec<RunEvent>, ClientError> {
         let query = [("include", "actor,comment".to_owned())];
         let page = self.list(self.v2(["runs", run_id, "run-events"]), &query).await?;
@@ -188,37 +178,27 @@ impl Client {
         Ok(events)
     }
 
-    /// The stages at which a run asks other systems, with what they answered.
-    ///
-    /// # Errors
-    /// [`ClientError`].
+    /// Lists a run's task stages with their results.
     pub async fn task_stages(&self, run_id: &str) -> Result<Vec<TaskStage>, ClientError> {
         let query = [("include", "task_results".to_owned())];
         Ok(self.list(self.v2(["runs", run_id, "task-stages"]), &query).await?.items)
     }
 
-    /// The plan.
-    ///
-    /// # Errors
-    /// [`ClientError`].
+    /// Fetches a plan.
     pub async fn plan(&self, id: &str) -> Result<Plan, ClientError> {
         self.get(self.v2(["plans", id]), &[]).await
     }
 
-    /// The plan as `terraform show -json` prints it, with everything in the clear: for admins. `None` while
-    /// it is not there yet.
+    /// Fetches the unredacted `terraform show -json` output, for admins. Returns `None` until the plan is ready.
     ///
     /// # Errors
-    /// [`ClientError::NotFound`] if there never will be one, or the user may not read it. And the others.
+    /// [`ClientError::NotFound`] if the run will never have a plan, or the user may not read it.
     pub async fn plan_json(&self, run_id: &str) -> Result<Option<Vec<u8>>, ClientError> {
         let json = self.bytes(self.v2(["runs", run_id, "plan", "json-output"]), &[]).await?;
         Ok(Some(json).filter(|json| !json.is_empty()))
     }
 
-    /// What the plan of a run would do, the gravest first. `None` while there is no plan, and where there will be none.
-    ///
-    /// # Errors
-    /// [`ClientError`].
+    /// Fetches a run's planned changes, most destructive first. Returns `None` if there is no plan.
     pub async fn review(&self, run_id: &str) -> Result<Option<Review>, ClientError> {
         let url = self.own(["runs", run_id, "review"]);
         let json = match self.bytes(url.clone(), &[]).await {
@@ -231,11 +211,8 @@ impl Client {
         serde_json::from_slice(&json).map(Some).map_err(|error| unexpected(&url, error))
     }
 
-    /// The values that some changes of a review are about, from the `first` on: of its changes, or of its drift. None while there
-    /// is no plan.
-    ///
-    /// # Errors
-    /// [`ClientError`].
+    /// Fetches the attribute values for `count` of a review's changes or drift entries, starting at index `first`.
+    /// Empty while there is no plan.
     pub async fn review_values(
         &self,
         run_id: &str,
@@ -247,9 +224,6 @@ impl Client {
     }
 
     /// The values of the changed outputs of a review, starting at index `first`. Empty while there is no plan.
-    ///
-    /// # Errors
-    /// [`ClientError`].
     pub async fn review_output_values(
         &self,
         run_id: &str,
@@ -275,42 +249,30 @@ impl Client {
         serde_json::from_slice(&json).map_err(|error| unexpected(&url, error))
     }
 
-    /// The run as policies see it, the JSON that `tfrun` is made of: for admins.
-    ///
-    /// # Errors
-    /// [`ClientError`].
+    /// Fetches the JSON behind the `tfrun` policy import, for admins.
     pub async fn tfrun(&self, run_id: &str) -> Result<Vec<u8>, ClientError> {
         self.bytes(self.own(["runs", run_id, "tfrun"]), &[]).await
     }
 
-    /// The apply.
-    ///
-    /// # Errors
-    /// [`ClientError`].
+    /// Fetches an apply.
     pub async fn apply(&self, id: &str) -> Result<Apply, ClientError> {
         self.get(self.v2(["applies", id]), &[]).await
     }
 
     /// The policy checks of a run; none where no policies apply.
-    ///
-    /// # Errors
-    /// [`ClientError`].
     pub async fn policy_checks(&self, run_id: &str) -> Result<Vec<PolicyCheck>, ClientError> {
         Ok(self.list(self.v2(["runs", run_id, "policy-checks"]), &[]).await?.items)
     }
 
-    /// What the policy check says, as text.
-    ///
-    /// # Errors
-    /// [`ClientError`].
+    /// Fetches a policy check's text output.
     pub async fn policy_check_output(&self, id: &str) -> Result<Vec<u8>, ClientError> {
         self.bytes(self.v2(["policy-checks", id, "output"]), &[]).await
     }
 
-    /// Overrides the failed soft-mandatory policies. The comment is kept in the run's journal.
+    /// Overrides failed soft-mandatory policies, and records the comment in the run's history.
     ///
     /// # Errors
-    /// [`ClientError::Conflict`] if there is nothing to override, and the others.
+    /// [`ClientError::Conflict`] if there is nothing to override.
     pub async fn override_policy_check(
         &self,
         id: &str,
@@ -319,10 +281,7 @@ impl Client {
         self.post(self.v2(["policy-checks", id, "actions", "override"]), &body(comment)).await
     }
 
-    /// The log of a stage as far as it is there now; empty if the run has not come to it.
-    ///
-    /// # Errors
-    /// [`ClientError`].
+    /// Fetches a stage's log so far. Empty if the stage has not started.
     pub async fn log(&self, run: &Run, stage: Stage) -> Result<Vec<u8>, ClientError> {
         let url = match stage {
             Stage::Pending | Stage::Tasks => return Ok(Vec::new()),
@@ -371,7 +330,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_marks_of_a_log_are_not_part_of_it() {
+    fn log_framing_is_stripped() {
         for (framed, log) in [
             (&b"\x02plan\x03"[..], &b"plan"[..]),
             (b"\x02plan", b"plan"),

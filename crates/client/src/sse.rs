@@ -1,21 +1,20 @@
-//! A parser of event streams (the HTML standard's "server-sent events"), fed with whatever pieces the network
-//! gives. It holds the line and the event that are not complete yet, and nothing else.
+//! An incremental parser for server-sent events. It buffers only the current line and event.
 //!
-//! Written here because the crate for it (`eventsource-stream`) puts no bound on an event and reads the whole buffer
-//! again with each piece of it. One thing is read more leniently than the standard says: an event with a name is
-//! given even if it has no data, since servers write "the end" that way.
+//! `eventsource-stream` is unsuitable because it does not limit event size, and rescans its whole buffer for each
+//! chunk. Unlike the HTML standard, this parser dispatches a named event without data, because servers signal the end
+//! of a stream that way.
 
-/// The largest event that is read, in bytes.
+/// The maximum size of an event, in bytes.
 pub const LIMIT: usize = 8 * 1024 * 1024;
 
 /// An event.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Event {
-    /// The type; empty if it has none.
+    /// The event type; empty if unspecified.
     pub name: String,
     /// The data, its lines joined by line breaks.
     pub data: String,
-    /// The last id that the stream gave, with this event or before it.
+    /// The most recent event ID in the stream.
     pub id: Option<String>,
 }
 
@@ -24,13 +23,13 @@ pub struct Event {
 #[error("an event of the stream is larger than {LIMIT} bytes")]
 pub struct TooLarge;
 
-/// See the module.
+/// An incremental parser for server-sent events.
 #[derive(Debug, Default)]
 pub struct Parser {
     line: Vec<u8>,
-    /// The last byte was a carriage return: a line feed now belongs to it.
+    /// Whether the last byte was CR, so that a following LF is skipped.
     after_return: bool,
-    /// A line was read: a byte order mark can't come any more.
+    /// Whether the first line, which may start with a byte order mark, has been read.
     begun: bool,
     name: String,
     data: Option<String>,
@@ -44,10 +43,10 @@ impl Parser {
         Self::default()
     }
 
-    /// Takes a piece of the stream, and gives the events that are complete with it.
+    /// Parses a chunk, and returns the events that it completes.
     ///
     /// # Errors
-    /// [`TooLarge`]; the stream can't be read any further then.
+    /// [`TooLarge`] if an event exceeds the limit. The parser cannot be used afterwards.
     pub fn feed(&mut self, mut bytes: &[u8]) -> Result<Vec<Event>, TooLarge> {
         let mut events = Vec::new();
         while !bytes.is_empty() {
@@ -72,7 +71,7 @@ impl Parser {
         Ok(events)
     }
 
-    /// How long the server wants clients to wait before they connect again, in milliseconds.
+    /// The reconnection delay requested by the server, in milliseconds.
     pub const fn retry(&self) -> Option<u64> {
         self.retry
     }
@@ -104,7 +103,7 @@ impl Parser {
             b"retry" if value.bytes().all(|byte| byte.is_ascii_digit()) => {
                 self.retry = value.parse().ok().or(self.retry)
             }
-            // a comment, or a field of a later version
+            // Ignore comments and unknown fields.
             _ => {}
         }
         None
@@ -135,7 +134,7 @@ mod tests {
     }
 
     #[test]
-    fn fields_are_read_as_the_standard_says() {
+    fn parses_fields_per_spec() {
         let table: &[(&str, &[Event])] = &[
             ("data: a\n\n", &[event("", "a", None)]),
             ("data:a\ndata\ndata:  b\n\n", &[event("", "a\n\n b", None)]),
@@ -148,7 +147,7 @@ mod tests {
             ("event: end\n\n", &[event("end", "", None)]),
             ("event: end\ndata\n\n", &[event("end", "", None)]),
             ("unknown: a\nevent: x\ndata: y\n\n", &[event("x", "y", None)]),
-            // an event that the stream breaks off in is none
+            // A truncated event is dropped.
             ("data: a\n\ndata: b\n", &[event("", "a", None)]),
             ("event: log\n\ndata: a\n\n", &[event("log", "", None), event("", "a", None)]),
         ];
@@ -158,7 +157,7 @@ mod tests {
     }
 
     #[test]
-    fn every_kind_of_line_break_ends_a_line() {
+    fn accepts_all_line_endings() {
         for line_break in ["\n", "\r\n", "\r"] {
             let stream = "event: log\ndata: a\ndata: b\n\ndata: c\n\n".replace('\n', line_break);
             assert_eq!(parsed(stream.as_bytes()), [event("log", "a\nb", None), event("", "c", None)]);
@@ -166,14 +165,14 @@ mod tests {
     }
 
     #[test]
-    fn the_servers_wish_for_a_pause_is_kept() {
+    fn records_retry_delay() {
         let mut parser = Parser::new();
         parser.feed(b"retry: 1500\n\nretry: soon\n\n").unwrap();
         assert_eq!(parser.retry(), Some(1500));
     }
 
     #[test]
-    fn an_event_without_end_does_not_fill_the_memory() {
+    fn rejects_oversized_event() {
         let mut parser = Parser::new();
         let line = [b"data: ".as_slice(), &vec![b'x'; 64 * 1024], b"\n"].concat();
         let refused = (0..=LIMIT / line.len() + 1).any(|_| parser.feed(&line) == Err(TooLarge));
@@ -194,7 +193,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn where_the_network_cuts_the_stream_makes_no_difference(
+        fn chunk_boundaries_do_not_affect_events(
             stream in streams(),
             cuts in proptest::collection::vec(any::<proptest::sample::Index>(), 0..12),
         ) {
@@ -212,7 +211,7 @@ mod tests {
         }
 
         #[test]
-        fn no_bytes_make_it_panic(bytes in proptest::collection::vec(any::<u8>(), 0..256)) {
+        fn arbitrary_input_never_panics(bytes in proptest::collection::vec(any::<u8>(), 0..256)) {
             let _ = Parser::new().feed(&bytes);
         }
     }

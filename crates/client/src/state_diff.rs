@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use review::{Action, Change, Json, Seen, ValueChange, Values};
 use serde::{Deserialize, Serialize};
 
-/// A shorter string can occur anywhere by chance.
+/// Shorter secrets would match unrelated values by chance.
 const SHORTEST_SECRET: usize = 4;
 /// Older states do not mark the attributes that only a provider's schema declares sensitive.
 const SECRET_NAMES: [&str; 6] =
@@ -18,7 +18,7 @@ pub(crate) const METADATA: [&str; 2] = ["(status)", "(provider)"];
 #[derive(Debug, Clone, PartialEq, Serialize)]
 #[non_exhaustive]
 pub struct StateChange {
-    /// Its address; `output.NAME` for an output.
+    /// The address; `output.NAME` for an output.
     pub address: String,
     /// `added`, `removed` or `changed`.
     pub action: &'static str,
@@ -28,7 +28,7 @@ pub struct StateChange {
 
 #[derive(Deserialize)]
 struct State {
-    /// An encrypted state lacks it.
+    /// Absent from encrypted states, so that they fail to parse.
     #[serde(rename = "version")]
     _version: u64,
     outputs: Option<BTreeMap<String, Json>>,
@@ -46,7 +46,7 @@ struct Resource {
     instances: Option<Vec<Json>>,
 }
 
-/// The attributes of an instance, with `true` at the sensitive places of a tree of the same shape.
+/// An instance's attributes, with a parallel tree in which `true` marks sensitive values.
 #[derive(Clone, Default, PartialEq)]
 struct Object {
     kind: String,
@@ -134,7 +134,7 @@ fn child<'v, 'm>(value: &'v Json, marks: &'m mut Json, key: &Json) -> Option<(&'
     }
 }
 
-/// Marks the end of a path. If the path does not fit the value, it marks all that the path did reach.
+/// Marks the value at `path` as sensitive. If the path does not resolve, marks the deepest value reached.
 fn mark_path(value: &Json, marks: &mut Json, path: &[Json]) {
     if let Some((step, rest)) = path.split_first() {
         let key = step.member("value");
@@ -149,7 +149,7 @@ fn collect_secrets(value: &Json, marks: &Json, secrets: &mut BTreeSet<String>) {
     let all = marks.is_true().then_some(marks);
     match value {
         Json::Text(text) if all.is_some() && text.len() >= SHORTEST_SECRET => {
-            // also as it appears inside a document that `jsonencode` wrote
+            // Also match the escaped forms that `jsonencode` produces.
             let quoted = value.to_string();
             let escaped = &quoted[1..quoted.len() - 1];
             let encoded = escaped.replace('&', r"\u0026").replace('<', r"\u003c").replace('>', r"\u003e");
@@ -320,7 +320,7 @@ mod tests {
     }
 
     #[test]
-    fn an_encrypted_state_is_refused() {
+    fn encrypted_state_is_refused() {
         assert!(
             compare(None, br#"{"serial": 1, "encrypted_data": "AA=="}"#).unwrap_err().contains("encrypted")
         );

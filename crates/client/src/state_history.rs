@@ -16,7 +16,7 @@ pub struct StateDiff {
     pub from: Option<StateVersion>,
     /// The new version.
     pub to: StateVersion,
-    /// What differs.
+    /// The changed resources and outputs.
     pub changes: Vec<StateChange>,
     /// All values are hidden, because the workspace may have sensitive variables that the state does not mark.
     pub hides_all_values: bool,
@@ -28,9 +28,9 @@ pub struct StateDiff {
 pub struct StateHistoryEntry {
     /// The version.
     pub version: StateVersion,
-    /// Who pushed it, or queued its run.
+    /// The user who pushed the state or queued its run.
     pub user: Option<String>,
-    /// The ID of the run that wrote it.
+    /// The ID of the run that wrote the state.
     pub run: Option<String>,
 }
 
@@ -55,7 +55,7 @@ impl FromDocument for StateHistoryEntry {
     }
 }
 
-/// The index of the newest version with this ID or serial, or of the newest of all.
+/// Returns the index of the newest version with this ID or serial. `None` selects the newest version.
 fn position(versions: &[StateVersion], wanted: Option<&str>) -> Result<usize, ClientError> {
     let is_wanted = |version: &StateVersion| {
         wanted.is_none_or(|wanted| version.id == wanted || wanted.parse() == Ok(version.serial))
@@ -72,9 +72,6 @@ fn position(versions: &[StateVersion], wanted: Option<&str>) -> Result<usize, Cl
 
 impl Client {
     /// The newest state versions of a workspace.
-    ///
-    /// # Errors
-    /// [`ClientError`].
     pub async fn state_history(&self, workspace_id: &str) -> Result<Page<StateHistoryEntry>, ClientError> {
         self.list(
             self.v2(["workspaces", workspace_id, "state-versions"]),
@@ -90,7 +87,7 @@ impl Client {
     /// The workspace's state version with this serial or ID.
     ///
     /// # Errors
-    /// [`ClientError::NotFound`], and the others.
+    /// [`ClientError::NotFound`] if there is no such version.
     pub async fn find_state_version(
         &self,
         workspace_id: &str,
@@ -101,18 +98,15 @@ impl Client {
     }
 
     /// A state as Terraform wrote it, including its secrets.
-    ///
-    /// # Errors
-    /// [`ClientError`].
     pub async fn download_state(&self, version_id: &str) -> Result<Vec<u8>, ClientError> {
         self.bytes(self.v2(["state-versions", version_id, "download"]), &[]).await
     }
 
-    /// Compares two state versions, given by serial or ID. `to` defaults to the newest, and `from` to the one before `to`.
-    /// Sensitive values are hidden. `show_unmarked` turns off [`StateDiff::hides_all_values`].
+    /// Compares two state versions, given by serial or ID. `to` defaults to the newest, and `from` to the one before
+    /// `to`. Sensitive values are hidden. `show_unmarked` turns off [`StateDiff::hides_all_values`].
     ///
     /// # Errors
-    /// [`ClientError::NotFound`]; [`ClientError::Conflict`] for an encrypted state. And the others.
+    /// [`ClientError::NotFound`]; [`ClientError::Conflict`] for an encrypted state.
     pub async fn state_diff(
         &self,
         workspace_id: &str,
@@ -144,7 +138,7 @@ impl Client {
         Ok(StateDiff { from, to, changes, hides_all_values })
     }
 
-    /// Terraform marks such a variable's value only if the configuration also declares it sensitive.
+    /// Terraform marks a sensitive workspace variable's value only if the configuration also declares it sensitive.
     async fn may_have_sensitive_inputs(&self, workspace_id: &str) -> Result<bool, ClientError> {
         let is_sensitive_input = |one: &EffectiveVariable| {
             one.value.is_none() && (one.category == "terraform" || one.key.starts_with("TF_VAR_"))

@@ -1,3 +1,5 @@
+//! Downloads, uploads and rolls back state.
+
 use std::io;
 use std::path::Path;
 
@@ -11,10 +13,7 @@ use crate::http::unexpected;
 use crate::{Client, ClientError};
 
 impl Client {
-    /// The current state of a workspace as terraform wrote it; `None` if the daemon keeps none.
-    ///
-    /// # Errors
-    /// [`ClientError`].
+    /// Downloads a workspace's current state file. Returns `None` if the daemon stores no state for it.
     pub async fn current_state(&self, workspace_id: &str) -> Result<Option<Vec<u8>>, ClientError> {
         let url = self.v2(["workspaces", workspace_id, "current-state-version"]);
         let version: StateVersion = match self.for_state().get(url.clone(), &[]).await {
@@ -27,11 +26,8 @@ impl Client {
         self.bytes(self.given(address, &url)?, &[]).await.map(Some)
     }
 
-    /// The addresses of what is in the current state of a workspace, as `terraform state list` prints them; `None` if the daemon
-    /// keeps no state.
-    ///
-    /// # Errors
-    /// [`ClientError`].
+    /// Lists the resource addresses in the current state, like `terraform state list`. Returns `None` if the daemon
+    /// stores no state.
     pub async fn current_addresses(&self, workspace_id: &str) -> Result<Option<Vec<String>>, ClientError> {
         match self.for_state().plain(self.own(["workspaces", workspace_id, "addresses"]), &[]).await {
             Ok(addresses) => Ok(Some(addresses)),
@@ -40,10 +36,10 @@ impl Client {
         }
     }
 
-    /// Makes a copy of an earlier state the current one. The workspace has to be locked by the user.
+    /// Restores an earlier state as a new state version.
     ///
     /// # Errors
-    /// [`ClientError::Conflict`] if it is not locked by them, and the others.
+    /// [`ClientError::Conflict`] unless the user holds the workspace lock.
     pub async fn roll_back_state(&self, workspace_id: &str, to: &str) -> Result<StateVersion, ClientError> {
         let url = self.v2(["workspaces", workspace_id, "state-versions"]);
         let to = serde_json::json!({ "data": { "type": StateVersionAttributes::TYPE, "id": to } });
@@ -52,11 +48,7 @@ impl Client {
         self.for_state().patch(url, &body).await
     }
 
-    /// The outputs of the current state of a workspace, without the values of those that are sensitive; `None` if the daemon
-    /// keeps no state.
-    ///
-    /// # Errors
-    /// [`ClientError`].
+    /// Lists the current state's outputs, without sensitive values. Returns `None` if the daemon stores no state.
     pub async fn current_outputs(&self, workspace_id: &str) -> Result<Option<Vec<StateOutput>>, ClientError> {
         let url = self.v2(["workspaces", workspace_id, "current-state-version-outputs"]);
         match self.for_state().list(url, &[]).await {
@@ -67,17 +59,11 @@ impl Client {
     }
 
     /// One output, with its value.
-    ///
-    /// # Errors
-    /// [`ClientError`].
     pub async fn output(&self, id: &str) -> Result<StateOutput, ClientError> {
         self.for_state().get(self.v2(["state-version-outputs", id]), &[]).await
     }
 
     /// The size of the largest state that can be pushed, in bytes; `None` if the daemon is too old to report it.
-    ///
-    /// # Errors
-    /// [`ClientError`].
     pub async fn max_state_size(&self, workspace_id: &str) -> Result<Option<u64>, ClientError> {
         match self.plain(self.own(["workspaces", workspace_id, "limits"]), &[]).await {
             Ok(WorkspaceLimits { max_state_size }) => Ok(Some(max_state_size)),
@@ -86,14 +72,16 @@ impl Client {
         }
     }
 
-    /// Makes the state in a file the workspace's new state version. The workspace has to be locked by the user, or by
-    /// signalbox for a state that it could not keep. `force` takes one of another lineage, or another with the same serial.
+    /// Uploads a state file as the workspace's new state version.
     ///
-    /// The state is announced with its MD5 and sent then, piece by piece, so that it may be of any size.
+    /// The workspace must be locked by the user, or by Signalbox after it failed to store a state. `force` allows a
+    /// different lineage, or different content with the same serial. The version is created with the file's MD5, and
+    /// the file is then streamed, so it need not fit in memory.
     ///
     /// # Errors
-    /// [`ClientError::Conflict`] if it is not locked by them, or if the state does not continue the current one;
-    /// [`ClientError::Invalid`] for what is not a state; [`ClientError::File`] when the file can't be read, and the others.
+    /// * [`ClientError::Conflict`] without the lock, or if the state is not a successor of the current one.
+    /// * [`ClientError::Invalid`] if the file is not a state.
+    /// * [`ClientError::File`] if the file cannot be read.
     pub async fn push_state(
         &self,
         workspace_id: &str,
@@ -121,7 +109,7 @@ impl Client {
     }
 }
 
-/// What is written is summed.
+/// Adapts an MD5 hasher to `io::Write`.
 struct Summed(Md5);
 
 impl io::Write for Summed {

@@ -11,7 +11,7 @@ use wire::{
 use crate::document::{FromDocument, Result as Read};
 use crate::{Client, ClientError};
 
-/// What a variable belongs to, by ID.
+/// The owner of a variable, by ID.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum VariableOwner {
     /// A workspace.
@@ -20,7 +20,7 @@ pub enum VariableOwner {
     Set(String),
 }
 
-/// A workspace or a project, by ID: what variable sets and notifications apply to.
+/// The workspace or project that a variable set or notification applies to, by ID.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Scope {
     /// One workspace.
@@ -30,7 +30,7 @@ pub enum Scope {
 }
 
 impl Scope {
-    /// Its JSON:API type, which is also its path segment, and its ID.
+    /// Returns the JSON:API type, which is also the path segment, and the ID.
     pub fn parts(&self) -> (&'static str, &str) {
         match self {
             Self::Workspace(id) => (WorkspaceAttributes::TYPE, id),
@@ -39,7 +39,7 @@ impl Scope {
     }
 }
 
-/// A variable set with what it is attached to.
+/// A variable set with its attachments.
 #[derive(Debug, Clone, PartialEq)]
 #[non_exhaustive]
 pub struct AttachedSet {
@@ -68,9 +68,6 @@ impl FromDocument for AttachedSet {
 
 impl Client {
     /// The variables of a workspace's next run, with their sources.
-    ///
-    /// # Errors
-    /// [`ClientError`].
     pub async fn effective_variables(
         &self,
         workspace_id: &str,
@@ -88,17 +85,14 @@ impl Client {
     }
 
     /// The variables of a workspace or a set.
-    ///
-    /// # Errors
-    /// [`ClientError`].
     pub async fn variables_in(&self, owner: &VariableOwner) -> Result<Vec<Variable>, ClientError> {
         Ok(self.list(self.variables_url(owner, None), &[]).await?.items)
     }
 
-    /// Changes the variable with this ID, or creates one without an ID.
+    /// Updates a variable, or creates one if `id` is `None`.
     ///
     /// # Errors
-    /// [`ClientError::Invalid`], and the others.
+    /// [`ClientError::Invalid`] if the settings are rejected.
     pub async fn save_variable(
         &self,
         owner: &VariableOwner,
@@ -110,17 +104,11 @@ impl Client {
     }
 
     /// Deletes a variable.
-    ///
-    /// # Errors
-    /// [`ClientError`].
     pub async fn delete_variable(&self, owner: &VariableOwner, id: &str) -> Result<(), ClientError> {
         self.delete(self.variables_url(owner, Some(id))).await
     }
 
     /// Whether the user may manage all variable sets of the organization.
-    ///
-    /// # Errors
-    /// [`ClientError`].
     pub async fn can_manage_variable_sets(&self) -> Result<bool, ClientError> {
         let organization: Organization =
             self.get(self.v2(["organizations", self.organization().await?]), &[]).await?;
@@ -128,25 +116,19 @@ impl Client {
     }
 
     /// All variable sets of the organization.
-    ///
-    /// # Errors
-    /// [`ClientError`].
     pub async fn variable_sets(&self) -> Result<Vec<VariableSet>, ClientError> {
         self.all(self.v2(["organizations", self.organization().await?, "varsets"]), &[]).await
     }
 
     /// The variable set with this ID.
-    ///
-    /// # Errors
-    /// [`ClientError`].
     pub async fn variable_set(&self, id: &str) -> Result<AttachedSet, ClientError> {
         self.get(self.v2(["varsets", id]), &[("include", "workspaces,projects".to_owned())]).await
     }
 
-    /// Changes the variable set with this ID, or creates one without an ID.
+    /// Updates a variable set, or creates one if `id` is `None`.
     ///
     /// # Errors
-    /// [`ClientError::Invalid`], and the others.
+    /// [`ClientError::Invalid`] if the settings are rejected.
     pub async fn save_variable_set(
         &self,
         id: Option<&str>,
@@ -160,25 +142,16 @@ impl Client {
     }
 
     /// Deletes a variable set with its variables.
-    ///
-    /// # Errors
-    /// [`ClientError`].
     pub async fn delete_variable_set(&self, id: &str) -> Result<(), ClientError> {
         self.delete(self.v2(["varsets", id])).await
     }
 
     /// Attaches a variable set to a workspace or a project.
-    ///
-    /// # Errors
-    /// [`ClientError`].
     pub async fn attach_variable_set(&self, id: &str, scope: &Scope) -> Result<(), ClientError> {
         self.relate_set(Method::POST, id, scope).await
     }
 
     /// Detaches a variable set from a workspace or a project.
-    ///
-    /// # Errors
-    /// [`ClientError`].
     pub async fn detach_variable_set(&self, id: &str, scope: &Scope) -> Result<(), ClientError> {
         self.relate_set(Method::DELETE, id, scope).await
     }

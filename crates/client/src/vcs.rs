@@ -9,9 +9,6 @@ use crate::{Client, ClientError, Run};
 
 impl Client {
     /// Polls the watched repositories now, and waits until their runs are queued.
-    ///
-    /// # Errors
-    /// [`ClientError`].
     pub async fn sync_repositories(&self) -> Result<Vec<SyncedRepository>, ClientError> {
         self.post_patiently(self.own(["organizations", self.organization().await?, "vcs", "sync"]), &()).await
     }
@@ -19,7 +16,7 @@ impl Client {
     /// Why pushes and pull requests did or did not start runs of a workspace.
     ///
     /// # Errors
-    /// [`ClientError::Conflict`] if it watches no repository, and the others.
+    /// [`ClientError::Conflict`] if it watches no repository.
     pub async fn explain_workspace(&self, id: &str) -> Result<VcsExplanation, ClientError> {
         self.plain(self.own(["workspaces", id, "vcs"]), &[]).await
     }
@@ -27,7 +24,7 @@ impl Client {
     /// Plans a trusted pull request. If `commit` is given, it must be the head.
     ///
     /// # Errors
-    /// [`ClientError::Conflict`] if it is untrusted or has another head, and the others.
+    /// [`ClientError::Conflict`] if it is untrusted or has another head.
     pub async fn plan_pull_request(
         &self,
         workspace: &str,
@@ -40,7 +37,7 @@ impl Client {
     /// Approves the head of an untrusted pull request, and plans it.
     ///
     /// # Errors
-    /// [`ClientError::Conflict`] if it has another head, and the others.
+    /// [`ClientError::Conflict`] if it has another head.
     pub async fn approve_pull_request(
         &self,
         workspace: &str,
@@ -66,17 +63,17 @@ impl Client {
     /// The result of a workspace's last drift check.
     ///
     /// # Errors
-    /// [`ClientError::NotFound`] if there has been none, and the others.
+    /// [`ClientError::NotFound`] if there has been none.
     pub async fn current_assessment(&self, workspace: &str) -> Result<Assessment, ClientError> {
         let found: One<AssessmentAttributes> =
             self.plain(self.v2(["workspaces", workspace, "current-assessment-result"]), &[]).await?;
         Ok(found.data)
     }
 
-    /// Has a workspace checked for drift as soon as it is idle.
+    /// Requests a drift check, which starts once the workspace is idle.
     ///
     /// # Errors
-    /// [`ClientError::Conflict`] if it has no drift detection or nothing applied, and the others.
+    /// [`ClientError::Conflict`] if drift detection is disabled or nothing has been applied.
     pub async fn check_for_drift(&self, workspace: &str) -> Result<(), ClientError> {
         self.act(self.v2(["workspaces", workspace, "actions", "assess"]), &()).await
     }

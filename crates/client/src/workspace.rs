@@ -1,3 +1,5 @@
+//! A workspace with its included resources.
+
 use std::ops::Deref;
 
 use jiff::Timestamp;
@@ -7,23 +9,23 @@ use crate::Run;
 use crate::document::{FromDocument, Result, linked};
 use crate::run::user_name;
 
-/// A workspace with what came along with it. Its own attributes are those of the document: `workspace.name`.
+/// A workspace with its included resources. Dereferences to its attributes, as in `workspace.name`.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Workspace {
     /// The workspace itself.
     pub resource: wire::Workspace,
-    /// Who locked it.
+    /// The lock holder.
     pub locked_by: Option<LockedBy>,
-    /// The run that it shows, if it came along: the one that holds it, or else the newest final one.
+    /// The run that holds the workspace, or else the latest finished run, if included.
     pub current_run: Option<Box<Run>>,
 }
 
-/// Who holds a lock.
+/// The holder of a workspace lock.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum LockedBy {
     /// The run that holds the workspace.
     Run(String),
-    /// A person, by name; by id if the name was not told.
+    /// A user's name, or their ID if the name was not included.
     User(String),
 }
 
@@ -36,27 +38,28 @@ impl Deref for Workspace {
 }
 
 impl Workspace {
-    /// Where its terraform configuration comes from; `None` for one that was removed from the config file.
+    /// The source of the Terraform configuration; `None` if there is none, as for a workspace removed from the config
+    /// file.
     pub fn source(&self) -> Option<&WorkspaceSource> {
         self.signalbox.source.as_ref()
     }
 
-    /// When a person locked it.
+    /// When a user locked the workspace.
     pub const fn locked_at(&self) -> Option<Timestamp> {
         self.resource.attributes.signalbox.locked_at
     }
 
-    /// The version of terraform that its runs use; `latest` if that is not known.
+    /// The Terraform version that runs use; `latest` if unknown.
     pub fn terraform_version_in_use(&self) -> &str {
         self.signalbox.terraform_version_in_use.as_deref().unwrap_or(&self.terraform_version)
     }
 
-    /// Why the daemon does not know the version of its terraform.
+    /// Why the Terraform version could not be determined.
     pub fn terraform_version_unknown(&self) -> Option<&str> {
         self.signalbox.terraform_version_unknown.as_deref()
     }
 
-    /// The id of the run that it shows.
+    /// The ID of the current run.
     pub fn current_run_id(&self) -> Option<&str> {
         linked(&self.relationships.current_run)
     }

@@ -19,7 +19,7 @@ pub const ACCESS_LEVELS: [&str; 4] = ["read", "plan", "write", "admin"];
 pub struct Grant {
     /// The team's name, or its ID if the user cannot see the team.
     pub team: String,
-    /// Its access.
+    /// The access.
     pub access: TeamAccess,
 }
 
@@ -31,7 +31,7 @@ impl Client {
     /// Creates a workspace, by default in the default project.
     ///
     /// # Errors
-    /// [`ClientError::Invalid`], and the others.
+    /// [`ClientError::Invalid`] if the settings are rejected.
     pub async fn create_workspace(
         &self,
         settings: &WorkspaceSettings,
@@ -48,7 +48,7 @@ impl Client {
     /// Changes a workspace's settings, and moves it if a project is given.
     ///
     /// # Errors
-    /// [`ClientError::Invalid`], also for a workspace of the config file. And the others.
+    /// [`ClientError::Invalid`], also for a workspace of the config file.
     pub async fn update_workspace(
         &self,
         id: &str,
@@ -65,7 +65,7 @@ impl Client {
     /// Deletes a workspace with its runs and states.
     ///
     /// # Errors
-    /// [`ClientError::Conflict`] without `force` if it is in use or manages resources. And the others.
+    /// [`ClientError::Conflict`] without `force` if it is in use or manages resources.
     pub async fn delete_workspace(&self, id: &str, force: bool) -> Result<(), ClientError> {
         if force {
             return self.delete(self.v2(["workspaces", id])).await;
@@ -73,10 +73,8 @@ impl Client {
         self.act(self.v2(["workspaces", id, "actions", "safe-delete"]), &json!({})).await
     }
 
-    /// The teams, hooks, VCS settings and schedules that the config file gives a workspace. An older daemon reports none.
-    ///
-    /// # Errors
-    /// [`ClientError`].
+    /// The teams, hooks, VCS settings and schedules that the config file gives a workspace. An older daemon reports
+    /// none.
     pub async fn file_settings(&self, id: &str) -> Result<wire::FileSettings, ClientError> {
         match self.plain(self.own(["workspaces", id, "file-settings"]), &[]).await {
             Err(ClientError::NotFound(_)) => Ok(wire::FileSettings::default()),
@@ -85,17 +83,11 @@ impl Client {
     }
 
     /// All teams that the user can see.
-    ///
-    /// # Errors
-    /// [`ClientError`].
     pub async fn all_teams(&self) -> Result<Vec<Team>, ClientError> {
         self.all(self.v2(["organizations", self.organization().await?, "teams"]), &[]).await
     }
 
     /// The access that teams were granted to a workspace through the API.
-    ///
-    /// # Errors
-    /// [`ClientError`].
     pub async fn grants(&self, workspace_id: &str) -> Result<Vec<Grant>, ClientError> {
         let query = [("filter[workspace][id]", workspace_id.to_owned())];
         let all: Vec<TeamAccess> = self.all(self.v2(["team-workspaces"]), &query).await?;
@@ -111,7 +103,7 @@ impl Client {
     /// Grants a team one of the [`ACCESS_LEVELS`].
     ///
     /// # Errors
-    /// [`ClientError::Invalid`] if it already has access, and the others.
+    /// [`ClientError::Invalid`] if it already has access.
     pub async fn grant_access(
         &self,
         workspace_id: &str,
@@ -127,18 +119,12 @@ impl Client {
     }
 
     /// Changes the level of a team's access.
-    ///
-    /// # Errors
-    /// [`ClientError`].
     pub async fn update_access(&self, id: &str, level: &str) -> Result<TeamAccess, ClientError> {
         let body = body::<TeamAccessAttributes>(&json!({ "access": level }), json!({}));
         self.patch(self.v2(["team-workspaces", id]), &body).await
     }
 
     /// Revokes a team's access.
-    ///
-    /// # Errors
-    /// [`ClientError`].
     pub async fn revoke_access(&self, id: &str) -> Result<(), ClientError> {
         self.delete(self.v2(["team-workspaces", id])).await
     }

@@ -1,18 +1,20 @@
+//! Lists, searches and locks workspaces.
+
 use reqwest::Method;
 use wire::{LockReason, WorkspaceCounts};
 
 use crate::{Account, Client, ClientError, Page, Workspace};
 
-/// Which workspaces, and in which order.
+/// The filter and sort order for listing workspaces.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct WorkspaceFilter {
-    /// With this in their names.
+    /// A substring of the name.
     pub search: Option<String>,
-    /// With all of these tags.
+    /// Tags that a workspace must all have.
     pub tags: Vec<String>,
-    /// Showing a run with one of these wire statuses; empty: with any, or with none.
+    /// The API statuses that the current run may have; empty matches all workspaces.
     pub run_statuses: Vec<String>,
-    /// Those first that wait for a person, then those where something is under way. By name otherwise.
+    /// Whether workspaces that need user action sort first, followed by active ones. The default order is by name.
     pub by_attention: bool,
 }
 
@@ -35,27 +37,18 @@ pub(crate) const INCLUDE: (&str, &str) =
 
 impl Client {
     /// The user that the token belongs to.
-    ///
-    /// # Errors
-    /// [`ClientError`].
     pub async fn account(&self) -> Result<Account, ClientError> {
         self.get(self.v2(["account", "details"]), &[]).await
     }
 
-    /// An address that signs whoever opens it first in to the web page, as this user, within ten minutes.
-    ///
-    /// # Errors
-    /// [`ClientError`].
+    /// Creates a single-use URL that signs in to the web UI as this user. It is valid for ten minutes.
     pub async fn sign_in_link(&self) -> Result<String, ClientError> {
         let url = self.url(["app", "sign-in-link"]);
         let link = self.whole(self.request(Method::POST, &url), &url).await?;
         Ok(String::from_utf8_lossy(&link).into_owned())
     }
 
-    /// A page of the workspaces that the user may see, with the runs that they show.
-    ///
-    /// # Errors
-    /// [`ClientError`].
+    /// Lists a page of visible workspaces with their current runs.
     pub async fn workspaces(
         &self,
         filter: &WorkspaceFilter,
@@ -68,33 +61,25 @@ impl Client {
         self.list(url, &query).await
     }
 
-    /// How many workspaces the user may see, by the status of the run that they show.
-    ///
-    /// # Errors
-    /// [`ClientError`].
+    /// Counts visible workspaces by the status of their current run.
     pub async fn workspace_counts(&self) -> Result<WorkspaceCounts, ClientError> {
         self.plain(self.own(["organizations", self.organization().await?, "workspace-counts"]), &[]).await
     }
 
-    /// The workspaces that hold a resource or use a provider, module or engine version, each with up to `limit` matches.
-    ///
-    /// # Errors
-    /// [`ClientError`].
+    /// The workspaces that hold a resource or use a provider, module or engine version, each with up to `limit`
+    /// matches.
     pub async fn search(&self, text: &str, limit: usize) -> Result<wire::SearchResult, ClientError> {
         let query = [("q", text.to_owned()), ("limit", limit.to_string())];
         self.plain(self.own(["organizations", self.organization().await?, "search"]), &query).await
     }
 
     /// All workspaces that the user may see, by name.
-    ///
-    /// # Errors
-    /// [`ClientError`].
     pub async fn all_workspaces(&self) -> Result<Vec<Workspace>, ClientError> {
         let mut all = Vec::new();
         let mut next = Some(1);
         while let Some(number) = next {
             let page = self.workspaces(&WorkspaceFilter::default(), number, 100).await?;
-            // a daemon that names a page already read would be asked for ever
+            // Avoid an infinite loop if the daemon points to a page that was already read.
             next = page.next_page().filter(|next| *next > number);
             all.extend(page.items);
         }
@@ -102,19 +87,19 @@ impl Client {
         Ok(all)
     }
 
-    /// The workspace of that name, with the run that it shows.
+    /// Fetches a workspace by name, with its current run.
     ///
     /// # Errors
-    /// [`ClientError::NotFound`], and the others.
+    /// [`ClientError::NotFound`] if the workspace does not exist.
     pub async fn workspace(&self, name: &str) -> Result<Workspace, ClientError> {
         let url = self.v2(["organizations", self.organization().await?, "workspaces", name]);
         self.get(url, &[(INCLUDE.0, INCLUDE.1.to_owned())]).await
     }
 
-    /// Locks it for the user: its runs stay pending until it is unlocked.
+    /// Locks a workspace, so that its runs stay pending until it is unlocked.
     ///
     /// # Errors
-    /// [`ClientError::Conflict`] if it is locked or held by a run, and the others.
+    /// [`ClientError::Conflict`] if a user or a run already holds the lock.
     pub async fn lock_workspace(&self, id: &str, reason: &str) -> Result<Workspace, ClientError> {
         self.post(
             self.v2(["workspaces", id, "actions", "lock"]),
@@ -126,15 +111,15 @@ impl Client {
     /// Releases the user's own lock.
     ///
     /// # Errors
-    /// [`ClientError::Conflict`] if it is not locked, or by another, and the others.
+    /// [`ClientError::Conflict`] if the user does not hold the lock.
     pub async fn unlock_workspace(&self, id: &str) -> Result<Workspace, ClientError> {
         self.post(self.v2(["workspaces", id, "actions", "unlock"]), &LockReason::default()).await
     }
 
-    /// Releases anybody's lock.
+    /// Releases any user's lock.
     ///
     /// # Errors
-    /// [`ClientError::Conflict`] if it is not locked, and the others.
+    /// [`ClientError::Conflict`] if the workspace is not locked.
     pub async fn force_unlock_workspace(&self, id: &str) -> Result<Workspace, ClientError> {
         self.post(self.v2(["workspaces", id, "actions", "force-unlock"]), &LockReason::default()).await
     }

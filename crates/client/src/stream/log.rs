@@ -1,3 +1,5 @@
+//! Streams a stage's log without gaps or duplicates.
+
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use bytes::Bytes;
@@ -10,24 +12,22 @@ use crate::http::unexpected;
 use crate::sse::Event;
 use crate::{Client, ClientError, Stage};
 
-/// How often in a row the daemon may leave bytes out before it is not believed any more.
+/// The maximum number of consecutive gaps in a log before the stream fails.
 const GAPS: u32 = 5;
 
-/// A piece of a log.
+/// A chunk of a log.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct LogChunk {
-    /// The place of its first byte in the log.
+    /// The chunk's byte offset in the log.
     pub offset: u64,
     /// The bytes as terraform wrote them.
     pub bytes: Bytes,
 }
 
 impl Client {
-    /// The log of a stage from `offset` on, as it is written, until it is complete. The pieces follow on each other
-    /// without a gap and without an overlap. A stage that the run has not come to is waited for; the stream ends
-    /// without a piece if the run never comes to it.
+    /// Streams a stage's log from `offset` until it is complete, without gaps or overlaps.
     ///
-    /// It ends after an error.
+    /// Waits for the stage to start, and ends without data if it never does. The stream ends after the first error.
     pub fn follow_log(
         &self,
         run_id: &str,
@@ -47,7 +47,7 @@ impl Client {
 
 struct Follower {
     source: Source,
-    /// The place of the first byte that was not given yet.
+    /// The offset of the next byte to yield.
     position: u64,
     gaps: u32,
     over: bool,
@@ -93,7 +93,7 @@ impl Follower {
     }
 }
 
-/// What an event brings to who has everything before `position`.
+/// How a log event relates to the bytes already received.
 #[derive(Debug, PartialEq, Eq)]
 enum Piece {
     New(LogChunk),
@@ -134,7 +134,7 @@ mod tests {
     }
 
     #[test]
-    fn only_what_is_new_is_given() {
+    fn yields_only_new_bytes() {
         let new =
             |offset, bytes: &'static [u8]| Piece::New(LogChunk { offset, bytes: Bytes::from_static(bytes) });
         let table = [(0, new(0, b"plan")), (2, new(2, b"an")), (4, Piece::Known), (9, Piece::Known)];
@@ -146,7 +146,7 @@ mod tests {
     }
 
     #[test]
-    fn what_contradicts_itself_is_not_believed() {
+    fn rejects_malformed_log_events() {
         let unreadable = Event { name: "log".into(), data: "plan".into(), id: None };
         let no_base64 = Event { data: r#"{"offset":0,"data":"§"}"#.into(), ..unreadable.clone() };
         for event in [unreadable, no_base64, event(0, b"plan", Some(5)), event(u64::MAX, b"plan", None)] {

@@ -1,4 +1,4 @@
-//! What is followed: the states of a run, and the log of a stage.
+//! Streams of run updates and stage logs.
 
 mod log;
 mod run;
@@ -8,11 +8,11 @@ use crate::ClientError;
 
 pub use log::LogChunk;
 
-/// What a stream says.
+/// An item of a reconnecting stream.
 #[derive(Debug, Clone)]
 pub enum Update<T> {
-    /// Something new.
+    /// New data.
     New(T),
-    /// The connection was lost for this reason. It is tried again; what comes next follows on what came before.
+    /// The connection was lost. The stream reconnects, and resumes where it left off.
     Interrupted(ClientError),
 }

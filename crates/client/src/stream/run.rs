@@ -1,3 +1,5 @@
+//! Streams a run's updates.
+
 use futures::stream::{BoxStream, StreamExt as _};
 
 use super::Update;
@@ -7,10 +9,9 @@ use crate::runs::INCLUDE;
 use crate::{Client, ClientError, Run};
 
 impl Client {
-    /// The run as it is now, and again whenever something about it changed, until it is final. What changed twice in
-    /// a short time may come once.
+    /// Streams the run's current value and each update, until the run finishes. Rapid updates may be coalesced.
     ///
-    /// It ends after an error.
+    /// The stream ends after the first error.
     pub fn follow_run(&self, run_id: &str) -> BoxStream<'static, Result<Update<Run>, ClientError>> {
         let mut url = self.own(["runs", run_id, "events"]);
         url.query_pairs_mut().append_pair(INCLUDE.0, INCLUDE.1);
@@ -26,7 +27,7 @@ impl Client {
 
 struct Follower {
     source: Source,
-    /// As it was told last; a new connection starts with what is known already.
+    /// The last run yielded, used to skip the duplicate that follows a reconnect.
     last: Option<Run>,
     last_id: Option<String>,
     over: bool,

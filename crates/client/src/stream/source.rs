@@ -1,3 +1,5 @@
+//! A server-sent event source that reconnects with backoff.
+
 use std::collections::VecDeque;
 use std::time::{Duration, Instant};
 
@@ -16,19 +18,19 @@ const EVENT_STREAM: &str = "text/event-stream";
 const LAST_EVENT_ID: HeaderName = HeaderName::from_static("last-event-id");
 const FIRST_PAUSE: Duration = Duration::from_millis(100);
 const LONGEST_PAUSE: Duration = Duration::from_secs(5);
-/// How long the head of an answer may take.
+/// The timeout for receiving response headers.
 const HEAD_TIMEOUT: Duration = Duration::from_secs(30);
-/// Without a byte for so long, keep-alives included, a connection counts as dead: the other end may be gone without
-/// a word.
+/// A connection with no data or keep-alives for this long is considered dead, because the peer may have vanished
+/// without closing it.
 const SILENCE: Duration = Duration::from_secs(60);
 
-/// An event stream that connects again when it has to.
+/// An event stream that reconnects automatically.
 pub(super) struct Source {
     client: Client,
     url: Url,
     connection: Option<Connection>,
     outage: Option<Outage>,
-    /// The server's wish for the first pause.
+    /// The initial reconnection delay requested by the server.
     retry: Option<Duration>,
 }
 
@@ -38,13 +40,13 @@ struct Connection {
     events: VecDeque<Event>,
 }
 
-/// The time since the last event, while nothing works.
+/// Tracks consecutive connection failures since the last event.
 struct Outage {
     since: Instant,
     attempts: u32,
 }
 
-/// What comes from a stream.
+/// An event, or notice of a lost connection.
 pub(super) enum Incoming {
     Event(Event),
     /// The connection was lost; the next call connects again.
@@ -60,15 +62,15 @@ impl Source {
         &self.url
     }
 
-    /// Forgets the connection: the next call asks anew for what comes after the given id.
+    /// Drops the connection, so that the next call reconnects.
     pub(super) fn disconnect(&mut self) {
         self.connection = None;
     }
 
-    /// The next event. `last_event_id` is what a new connection asks to go on from.
+    /// Returns the next event. A new connection resumes after `last_event_id`.
     ///
     /// # Errors
-    /// What does not pass by itself, and what did not pass for longer than the client's patience.
+    /// A permanent error, or a transient one that outlasted the client's reconnect timeout.
     pub(super) async fn next(&mut self, last_event_id: Option<&str>) -> Result<Incoming, ClientError> {
         loop {
             let lost = match &mut self.connection {
@@ -86,14 +88,14 @@ impl Source {
                         self.outage = None;
                         return Ok(Incoming::Event(event));
                     }
-                    // a silent connection is replaced without a word: nothing is known to be wrong
+                    // Replace an idle connection silently, since no error has occurred.
                     Ok(None) => {
                         self.connection = None;
                         continue;
                     }
                     Err(Lost::Ended) => self.client.lost("the connection was closed"),
                     Err(Lost::Failed(error)) if error.is_timeout() => self.client.unreachable(&error),
-                    // how it broke off is the transport's own business
+                    // The transport's details are not useful to the user.
                     Err(Lost::Failed(_)) => self.client.lost("the connection was interrupted"),
                     Err(Lost::Unreadable(error)) => return Err(unexpected(&self.url, error)),
                 },
@@ -144,7 +146,7 @@ enum Lost {
 }
 
 impl Connection {
-    /// `None`: nothing came for a long time.
+    /// Returns the next event, or `None` after the idle timeout.
     async fn next(&mut self) -> Result<Option<Event>, Lost> {
         loop {
             if let Some(event) = self.events.pop_front() {

@@ -1,4 +1,4 @@
-//! A followed log gives each byte once and in order, whatever happens to its connections.
+//! Log streams yield each byte once and in order, across connection failures.
 
 #![expect(clippy::unwrap_used, reason = "a test fails by it")]
 
@@ -22,7 +22,7 @@ fn position(request: &Request) -> usize {
     request.header("last-event-id").map_or(0, |id| id.parse().unwrap())
 }
 
-/// What is given for the whole log, how often the connection was lost, and how the stream ended.
+/// Follows a log, and returns its bytes, the number of interruptions and the final error.
 async fn follow(address: &str, from: u64) -> (Vec<u8>, usize, Option<ClientError>) {
     let client = Client::new(address, "token").unwrap().with_patience(Duration::from_secs(10));
     let mut stream = client.follow_log("run-1", Stage::Plan, from);
@@ -44,16 +44,16 @@ async fn follow(address: &str, from: u64) -> (Vec<u8>, usize, Option<ClientError
     (given, losses, None)
 }
 
-/// How one connection goes.
+/// The scripted behavior of one connection.
 #[derive(Debug, Clone)]
 struct Connection {
-    /// It starts so many bytes before what was asked for.
+    /// The number of bytes to resend before the requested offset.
     overlap: usize,
     /// The size of each event.
     step: usize,
-    /// It breaks off after so many bytes of the stream, heads of events and all.
+    /// The number of stream bytes, including event framing, after which the connection closes.
     cut: usize,
-    /// The end of it is an error to the client.
+    /// Whether the client sees the close as an error.
     rude: bool,
 }
 
@@ -64,11 +64,11 @@ fn connections() -> impl Strategy<Value = Vec<Connection>> {
 }
 
 proptest! {
-    // each loss of a connection costs a pause
+    // Each reconnect adds a backoff delay.
     #![proptest_config(ProptestConfig { cases: 48, ..ProptestConfig::default() })]
 
     #[test]
-    fn lost_connections_lose_no_byte_and_double_none(
+    fn reconnects_neither_lose_nor_duplicate_bytes(
         log in proptest::collection::vec(any::<u8>(), 0..400),
         connections in connections(),
         from in any::<proptest::sample::Index>(),
@@ -104,11 +104,11 @@ proptest! {
 }
 
 #[tokio::test]
-async fn bytes_that_are_left_out_are_asked_for_again() {
+async fn gap_triggers_refetch() {
     let log = b"terraform plan";
     let server = Server::start(move |request| {
         let from = position(request);
-        // the first connection skips a piece
+        // The first connection skips a piece.
         let body = match request.number {
             0 => log_event(log, 0, 4) + &log_event(log, 9, 14),
             _ => log_event(log, from, 14) + "event: end\n\n",
@@ -123,7 +123,7 @@ async fn bytes_that_are_left_out_are_asked_for_again() {
 }
 
 #[tokio::test]
-async fn a_server_that_always_leaves_bytes_out_is_not_believed() {
+async fn persistent_gaps_fail_stream() {
     let log = b"terraform plan";
     let server = Server::start(move |_| vec![event_stream(false), log_event(log, 5, 14).into_bytes()]).await;
     let (given, _, end) = follow(&server.address(), 0).await;
@@ -132,7 +132,7 @@ async fn a_server_that_always_leaves_bytes_out_is_not_believed() {
 }
 
 #[tokio::test]
-async fn a_loss_is_told_once_and_a_daemon_that_restarts_is_waited_for() {
+async fn daemon_restart_reports_one_interruption() {
     let server = Server::start(|request| match request.number {
         0 => vec![event_stream(false), log_event(b"ab", 0, 1).into_bytes()],
         1 | 2 => {
@@ -147,7 +147,7 @@ async fn a_loss_is_told_once_and_a_daemon_that_restarts_is_waited_for() {
 }
 
 #[tokio::test]
-async fn what_does_not_pass_by_itself_ends_the_stream_at_once() {
+async fn permanent_error_ends_stream_immediately() {
     let body = r#"{"errors":[{"status":"404","title":"not found","detail":"run run-1 not found"}]}"#;
     let server = Server::start(move |_| vec![crate::server::json("404 Not Found", body)]).await;
     let (_, losses, end) = follow(&server.address(), 0).await;
@@ -156,14 +156,14 @@ async fn what_does_not_pass_by_itself_ends_the_stream_at_once() {
 }
 
 #[tokio::test]
-async fn a_page_of_something_else_is_no_stream() {
+async fn wrong_content_type_is_rejected() {
     let server = Server::start(|_| vec![crate::server::json("200 OK", "{}")]).await;
     let (_, _, end) = follow(&server.address(), 0).await;
     assert!(matches!(&end, Some(ClientError::Unexpected { .. })), "{end:?}");
 }
 
 #[tokio::test]
-async fn without_any_answer_patience_ends() {
+async fn stream_fails_after_reconnect_timeout() {
     let client =
         Client::new(&crate::server::nobody(), "token").unwrap().with_patience(Duration::from_millis(300));
     let mut stream = client.follow_log("run-1", Stage::Apply, 0);

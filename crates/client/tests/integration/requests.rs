@@ -1,4 +1,4 @@
-//! What goes over the wire, and what the answers become.
+//! Request encoding and response decoding.
 
 #![expect(clippy::unwrap_used, reason = "a test fails by it")]
 
@@ -39,7 +39,7 @@ async fn answering(status: &'static str, body: String) -> (Server, Client) {
 }
 
 #[tokio::test]
-async fn a_run_is_read_with_what_came_along_and_without_what_is_not_known() {
+async fn run_resolves_includes_and_ignores_unknown_fields() {
     let (server, client) = answering("200 OK", run(State::NeedsConfirmation, "why").to_string()).await;
     let run = client.run("run-1").await.unwrap();
     assert_eq!(run.workspace_name.as_deref(), Some("network-prod"));
@@ -55,7 +55,7 @@ async fn a_run_is_read_with_what_came_along_and_without_what_is_not_known() {
 }
 
 #[tokio::test]
-async fn a_run_is_in_the_state_that_the_daemon_names() {
+async fn run_state_comes_from_daemon() {
     for state in State::all() {
         let (_server, client) = answering("200 OK", run(state, "").to_string()).await;
         let run = client.run("run-1").await.unwrap();
@@ -70,7 +70,7 @@ async fn a_run_is_in_the_state_that_the_daemon_names() {
 }
 
 #[tokio::test]
-async fn a_state_of_a_newer_daemon_is_taken_as_it_came() {
+async fn unknown_run_state_is_preserved() {
     for is_final in [false, true] {
         let mut newer = run(State::Applied, "");
         newer["data"]["attributes"]["signalbox"] = json!({
@@ -87,7 +87,7 @@ async fn a_state_of_a_newer_daemon_is_taken_as_it_came() {
 }
 
 #[tokio::test]
-async fn a_run_is_asked_for_with_all_its_options() {
+async fn create_run_sends_all_options() {
     let (server, client) = answering("201 Created", run(State::Pending, "").to_string()).await;
     let new = NewRun {
         options: PlanOptions { target_addrs: vec!["a.b".into()], ..PlanOptions::default() },
@@ -112,7 +112,7 @@ async fn a_run_is_asked_for_with_all_its_options() {
 }
 
 #[tokio::test]
-async fn each_answer_that_is_no_success_has_its_error_and_its_words() {
+async fn error_statuses_map_to_client_errors() {
     type IsRight = fn(&ClientError) -> bool;
     let words =
         r#"{"errors":[{"status":"x","title":"t","detail":"the words","source":{"pointer":"/data"}}]}"#;
@@ -138,7 +138,7 @@ async fn each_answer_that_is_no_success_has_its_error_and_its_words() {
 }
 
 #[tokio::test]
-async fn something_else_at_the_address_is_told_from_a_daemon() {
+async fn non_daemon_responses_are_unexpected() {
     for (status, body) in
         [("200 OK", "<html>"), ("404 Not Found", "<html>"), ("302 Found", ""), ("200 OK", "{}")]
     {
@@ -152,7 +152,7 @@ async fn something_else_at_the_address_is_told_from_a_daemon() {
 }
 
 #[tokio::test]
-async fn nobody_at_the_address_is_said_in_words() {
+async fn connection_refused_has_helpful_message() {
     let error = Client::new(&crate::server::nobody(), "token").unwrap().run("run-1").await.unwrap_err();
     let told = error.to_string();
     assert!(told.starts_with("can't reach the daemon at http://127.0.0.1:"), "{told}");
@@ -190,7 +190,7 @@ async fn lists_are_filtered_and_paged() {
 }
 
 #[tokio::test]
-async fn a_log_is_read_in_one_request_without_its_marks() {
+async fn log_is_fetched_once_without_framing() {
     let log: Vec<u8> = [&b"\x02"[..], &vec![b'x'; 70_000], b"\x03"].concat();
     let server = Server::start(move |request| {
         if request.line.starts_with("GET /api/v2/plans/") {
@@ -207,7 +207,7 @@ async fn a_log_is_read_in_one_request_without_its_marks() {
 }
 
 #[tokio::test]
-async fn the_token_does_not_go_to_another_host() {
+async fn token_is_not_sent_to_other_hosts() {
     let (elsewhere, _) = answering("200 OK", String::new()).await;
     let plan = plan(&format!("{}/log", elsewhere.address()));
     let (_daemon, client) = answering("200 OK", plan.to_string()).await;
@@ -218,13 +218,13 @@ async fn the_token_does_not_go_to_another_host() {
 }
 
 #[tokio::test]
-async fn a_followed_run_comes_until_it_is_final_over_a_lost_connection() {
+async fn follow_run_survives_reconnect() {
     let event = |state| format!("event: run\ndata: {}\n\n", run(state, ""));
     let planning = State::Planning(Work::Queued);
     let server = Server::start(move |request| {
         let body = match request.number {
             0 => event(State::Pending) + &event(planning),
-            // a new connection starts with what is known
+            // A new connection repeats the current state.
             _ => event(planning) + &event(State::Applied) + &event(State::Applied),
         };
         vec![event_stream(false), body.into_bytes()]

@@ -1,4 +1,4 @@
-//! A server whose every byte a test decides, and that says what it was asked.
+//! A mock HTTP server that sends scripted bytes and records requests.
 
 #![expect(clippy::unwrap_used, reason = "a failed helper fails its test")]
 
@@ -7,15 +7,15 @@ use std::sync::{Arc, Mutex};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::{TcpListener, TcpStream};
 
-/// What a client asked.
+/// A recorded request.
 #[derive(Debug, Clone)]
 pub(crate) struct Request {
     /// Method and path with the query.
     pub(crate) line: String,
-    /// In lower case.
+    /// The headers, with lowercase names.
     pub(crate) headers: Vec<(String, String)>,
     pub(crate) body: String,
-    /// How many were asked before it.
+    /// The request's zero-based sequence number.
     pub(crate) number: usize,
 }
 
@@ -25,7 +25,7 @@ impl Request {
     }
 }
 
-/// Ends when it is dropped. Every answer closes its connection.
+/// A mock server that closes the connection after each response, and stops on drop.
 pub(crate) struct Server {
     address: String,
     requests: Arc<Mutex<Vec<Request>>>,
@@ -33,7 +33,7 @@ pub(crate) struct Server {
 }
 
 impl Server {
-    /// Answers each request with the bytes that `answer` gives, written piece by piece.
+    /// Starts a server that responds with the chunks that `answer` returns, flushing each one.
     pub(crate) async fn start(answer: impl Fn(&Request) -> Vec<Vec<u8>> + Send + Sync + 'static) -> Self {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let address = format!("http://{}", listener.local_addr().unwrap());
@@ -50,7 +50,7 @@ impl Server {
                     answer(&request)
                 };
                 for piece in pieces {
-                    // the client may have gone
+                    // The client may have disconnected.
                     if stream.write_all(&piece).await.is_err() {
                         break;
                     }
@@ -105,7 +105,7 @@ async fn read(stream: &mut TcpStream) -> Option<Request> {
     Some(request)
 }
 
-/// A whole answer.
+/// Builds a complete JSON response.
 pub(crate) fn json(status: &str, body: &str) -> Vec<u8> {
     let length = body.len();
     format!(
@@ -114,19 +114,19 @@ pub(crate) fn json(status: &str, body: &str) -> Vec<u8> {
     .into_bytes()
 }
 
-/// The head of an event stream. With `chunked`, the end of the connection is an error to the client; without, it is
-/// an end like any other.
+/// Builds the headers of an event stream. With `chunked`, the client sees a closed connection as an error instead of
+/// EOF.
 pub(crate) fn event_stream(chunked: bool) -> Vec<u8> {
     let framing = if chunked { "transfer-encoding: chunked\r\n" } else { "connection: close\r\n" };
     format!("HTTP/1.1 200 OK\r\ncontent-type: text/event-stream\r\n{framing}\r\n").into_bytes()
 }
 
-/// A chunk of a chunked answer.
+/// Encodes one HTTP chunk.
 pub(crate) fn chunk(bytes: &[u8]) -> Vec<u8> {
     [format!("{:x}\r\n", bytes.len()).as_bytes(), bytes, b"\r\n"].concat()
 }
 
-/// An address where nobody listens.
+/// Returns a local address with no listener.
 pub(crate) fn nobody() -> String {
     let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
     format!("http://{}", listener.local_addr().unwrap())
