@@ -1,15 +1,17 @@
-//! Who may do what, as in Terraform Enterprise: rights are sets, one kind for each scope. The levels that a team is
-//! given in a workspace are constants of it, and the owners have everything.
+//! The permission model, which follows Terraform Enterprise.
+//!
+//! Each scope (workspace, project, organization) has its own permission set type. Access levels are predefined sets,
+//! and owners have every permission.
 
 use bitflags::bitflags;
 use serde::{Deserialize, Serialize};
 
 use crate::{Event, Stage, State};
 
-/// The name under which the daemon itself does what people do. No user has it.
+/// The reserved actor name for the daemon's own actions.
 pub const DAEMON: &str = "signalbox";
 
-/// A team's level on a workspace. Each includes those before it.
+/// A team's access level on a workspace. Each level includes the previous ones.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum AccessLevel {
@@ -17,17 +19,17 @@ pub enum AccessLevel {
     Read,
     /// Queue runs.
     Plan,
-    /// Confirm, discard and cancel runs, lock the workspace, and bring states.
+    /// Confirm, discard and cancel runs, lock the workspace, and upload state.
     Write,
     /// Force-cancel, force-unlock, and read the raw plan.
     Admin,
 }
 
 impl AccessLevel {
-    /// All of them, lowest first.
+    /// Every level, lowest first.
     pub const ALL: [Self; 4] = [Self::Read, Self::Plan, Self::Write, Self::Admin];
 
-    /// What one may do who has it.
+    /// Returns the permissions that this level grants.
     pub const fn rights(self) -> WorkspaceRights {
         match self {
             Self::Read => WorkspaceRights::READ,
@@ -37,7 +39,7 @@ impl AccessLevel {
         }
     }
 
-    /// The word in the config file.
+    /// The name used in the config file.
     pub const fn as_str(self) -> &'static str {
         match self {
             Self::Read => "read",
@@ -49,51 +51,50 @@ impl AccessLevel {
 }
 
 bitflags! {
-    /// What one may do in a workspace. What a team has through the organization, and what it has in the workspace itself,
-    /// add up.
+    /// Permissions on a workspace. Organization-level and workspace-level grants are combined.
     #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Default)]
     pub struct WorkspaceRights: u32 {
-        /// See the workspace, its runs, their plans and logs, and its states.
+        /// View the workspace and its runs, plans and logs.
         const READ_RUNS = 1;
         /// Queue runs.
         const PLAN_RUNS = 1 << 1;
-        /// Confirm runs; have one's own applied by themselves.
+        /// Confirm runs, and queue runs that auto-apply.
         const APPLY_RUNS = 1 << 2;
-        /// Kill runs.
+        /// Force-cancel runs.
         const FORCE_CANCEL = 1 << 3;
         /// Lock the workspace, and release one's own lock.
         const LOCK = 1 << 4;
-        /// Release the lock of another.
+        /// Release another user's lock.
         const FORCE_UNLOCK = 1 << 5;
-        /// Read plans as JSON, with what they hold in the clear.
+        /// Read JSON plans, including their sensitive values.
         const READ_PLAN_JSON = 1 << 6;
-        /// Bring a state.
+        /// Upload state.
         const WRITE_STATE = 1 << 7;
-        /// Override failed soft-mandatory policies. No level of a workspace has it: it comes from the organization.
+        /// Override failed soft-mandatory policies. Not part of any predefined access level.
         const OVERRIDE_POLICIES = 1 << 8;
         /// Discard and cancel runs.
         const STOP_RUNS = 1 << 9;
-        /// Read its variables, but for those that are sensitive.
+        /// Read variables, except sensitive values.
         const READ_VARIABLES = 1 << 10;
-        /// Make, change and remove its variables.
+        /// Create, update and delete variables.
         const WRITE_VARIABLES = 1 << 11;
-        /// Read the outputs of its current state.
+        /// Read the current state's outputs.
         const READ_OUTPUTS = 1 << 12;
-        /// Read its states.
+        /// Read state versions.
         const READ_STATE = 1 << 13;
-        /// Attach run tasks to it.
+        /// Attach run tasks.
         const MANAGE_RUN_TASKS = 1 << 14;
-        /// Change its settings, and who may do what in it.
+        /// Manage settings and team access.
         const MANAGE = 1 << 15;
-        /// Delete it.
+        /// Delete the workspace.
         const DELETE = 1 << 16;
-        /// Put it into another project.
+        /// Move the workspace to another project.
         const MOVE = 1 << 17;
     }
 }
 
 impl WorkspaceRights {
-    /// The workspace does not exist for whoever has none.
+    /// No access: the workspace is invisible.
     pub const NONE: Self = Self::empty();
     /// The level `read`.
     pub const READ: Self =
@@ -116,10 +117,10 @@ impl WorkspaceRights {
         .union(Self::MANAGE)
         .union(Self::DELETE)
         .union(Self::MOVE);
-    /// What the owners have.
+    /// The permissions of organization owners.
     pub const OWNER: Self = Self::all();
 
-    /// What they are for one run: who queued it may take it back until it is applied.
+    /// Returns the permissions on one run. Its creator may discard or cancel it until the apply stage.
     #[must_use]
     pub fn on_run(self, is_own: bool, state: State) -> Self {
         if is_own && self.contains(Self::PLAN_RUNS) && state.stage() != Stage::Apply {
@@ -129,12 +130,12 @@ impl WorkspaceRights {
         }
     }
 
-    /// Whether they are enough for the action.
+    /// Whether these permissions allow `action`.
     pub const fn allows(self, action: Action) -> bool {
         self.contains(action.needs())
     }
 
-    /// The least that one has to be or have for all of these, in words.
+    /// Describes the lowest access level that grants all these permissions.
     pub fn words(self) -> &'static str {
         match AccessLevel::ALL.into_iter().find(|level| level.rights().contains(self)) {
             Some(AccessLevel::Read) => "read access",
@@ -147,48 +148,48 @@ impl WorkspaceRights {
 }
 
 bitflags! {
-    /// What one may do in an organization: the keys of a team's `organization-access`, and what only owners may.
+    /// Permissions on an organization: a team's `organization-access` keys, and owner-only permissions.
     #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Default)]
     pub struct OrganizationRights: u32 {
         /// `read` in every workspace.
         const READ_WORKSPACES = 1;
-        /// `admin` in every workspace, and make new ones.
+        /// `admin` on every workspace, and permission to create workspaces.
         const MANAGE_WORKSPACES = 1 << 1;
         /// Override failed soft-mandatory policies, in every workspace.
         const MANAGE_POLICY_OVERRIDES = 1 << 2;
-        /// Know that it is there, and its projects and teams that are not secret: what every member may.
+        /// View the organization, its projects and its non-secret teams. Granted to every member.
         const SEE = 1 << 3;
-        /// Make, change and remove policies and policy sets.
+        /// Manage policies and policy sets.
         const MANAGE_POLICIES = 1 << 4;
         /// `read` in every project and its workspaces.
         const READ_PROJECTS = 1 << 5;
-        /// `admin` in every project and its workspaces, and make new ones.
+        /// `admin` on every project and its workspaces, and permission to create projects.
         const MANAGE_PROJECTS = 1 << 6;
-        /// SSH keys.
+        /// Manage SSH keys and VCS connections.
         const MANAGE_VCS_SETTINGS = 1 << 7;
-        /// Make, change and remove run tasks.
+        /// Manage run tasks.
         const MANAGE_RUN_TASKS = 1 << 8;
-        /// Make, change and remove agent pools.
+        /// Manage agent pools.
         const MANAGE_AGENT_POOLS = 1 << 9;
-        /// Invite people, and take them out.
+        /// Invite and remove members.
         const MANAGE_MEMBERSHIP = 1 << 10;
-        /// Make, change and remove teams, their members and their tokens.
+        /// Manage teams, their members and their tokens.
         const MANAGE_TEAMS = 1 << 11;
-        /// Say what teams may do in the organization.
+        /// Set teams' organization-level permissions.
         const MANAGE_ORGANIZATION_ACCESS = 1 << 12;
-        /// See teams that are secret.
+        /// View secret teams.
         const ACCESS_SECRET_TEAMS = 1 << 13;
-        /// Change its settings and its token, and delete it: the owners alone.
+        /// Manage the organization's settings and token, and delete it. Owners only.
         const OWN = 1 << 14;
-        /// Read variable sets, but for what is sensitive.
+        /// Read variable sets, except sensitive values.
         const READ_VARIABLE_SETS = 1 << 15;
-        /// Make, change and remove variable sets.
+        /// Manage variable sets.
         const MANAGE_VARIABLE_SETS = 1 << 16;
-        /// Modules of a registry. There is none here: clients give it to teams, and it is kept.
+        /// Manage registry modules. Stored for client compatibility; has no effect.
         const MANAGE_MODULES = 1 << 17;
-        /// Providers of a registry, in the same way.
+        /// Manage registry providers. Stored for client compatibility; has no effect.
         const MANAGE_PROVIDERS = 1 << 18;
-        /// Let others override policies, in the same way.
+        /// Delegate policy overrides. Stored for client compatibility; has no effect.
         const DELEGATE_POLICY_OVERRIDES = 1 << 19;
     }
 }
@@ -200,7 +201,7 @@ const READ_PROJECTS: OrganizationRights =
 const MANAGE_SETS: OrganizationRights =
     OrganizationRights::MANAGE_VARIABLE_SETS.union(OrganizationRights::READ_VARIABLE_SETS);
 
-/// The keys of a team's `organization-access`, each with the rights that it gives.
+/// The keys of a team's `organization-access`, with the permissions that each grants.
 pub const ORGANIZATION_ACCESS: [(&str, OrganizationRights); 16] = [
     ("manage-policies", OrganizationRights::MANAGE_POLICIES),
     ("manage-policy-overrides", OrganizationRights::MANAGE_POLICY_OVERRIDES),
@@ -221,14 +222,14 @@ pub const ORGANIZATION_ACCESS: [(&str, OrganizationRights); 16] = [
 ];
 
 impl OrganizationRights {
-    /// For whom it is not there.
+    /// No access: the organization is invisible.
     pub const NONE: Self = Self::empty();
-    /// What a member of no team has: the organization is there for them.
+    /// The permissions of a member who is in no team.
     pub const MEMBER: Self = Self::SEE;
-    /// What the owners have.
+    /// The permissions of organization owners.
     pub const OWNER: Self = Self::all();
 
-    /// What they mean in each workspace.
+    /// Returns the implied permissions on every workspace.
     pub fn in_workspaces(self) -> WorkspaceRights {
         let of = |right, rights| if self.intersects(right) { rights } else { WorkspaceRights::NONE };
         of(Self::READ_WORKSPACES | Self::READ_PROJECTS, WorkspaceRights::READ)
@@ -236,7 +237,7 @@ impl OrganizationRights {
             | of(Self::MANAGE_POLICY_OVERRIDES, WorkspaceRights::OVERRIDE_POLICIES)
     }
 
-    /// What they mean in each project.
+    /// Returns the implied permissions on every project.
     pub fn in_projects(self) -> ProjectRights {
         let of = |right, rights| if self.intersects(right) { rights } else { ProjectRights::NONE };
         of(Self::SEE, ProjectRights::READ)
@@ -246,7 +247,7 @@ impl OrganizationRights {
             | of(Self::MANAGE_PROJECTS, ProjectRights::ADMIN)
     }
 
-    /// Who has them, in words.
+    /// Describes the membership that grants these permissions.
     pub fn words(self) -> String {
         let names = ORGANIZATION_ACCESS.iter().filter(|(_, right)| self.intersects(*right));
         let names: Vec<_> = names.map(|(name, _)| *name).collect();
@@ -259,30 +260,30 @@ impl OrganizationRights {
 }
 
 bitflags! {
-    /// What one may do in a project, beside what one may in its workspaces.
+    /// Permissions on a project itself, as opposed to its workspaces.
     #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Default)]
     pub struct ProjectRights: u32 {
-        /// Know that it is there.
+        /// View the project.
         const READ = 1;
-        /// Change its settings.
+        /// Update the project's settings.
         const UPDATE = 1 << 1;
-        /// Delete it.
+        /// Delete the project.
         const DELETE = 1 << 2;
-        /// Say what teams may do in it.
+        /// Manage team access.
         const MANAGE_ACCESS = 1 << 3;
-        /// Make workspaces in it, and bring some from elsewhere.
+        /// Create workspaces in the project, or move them into it.
         const CREATE_WORKSPACES = 1 << 4;
-        /// Read its variable sets, but for what is sensitive.
+        /// Read the project's variable sets, except sensitive values.
         const READ_VARIABLE_SETS = 1 << 5;
-        /// Make, change and remove its variable sets.
+        /// Manage the project's variable sets.
         const MANAGE_VARIABLE_SETS = 1 << 6;
-        /// See what teams may do in it.
+        /// View team access.
         const READ_ACCESS = 1 << 7;
     }
 }
 
 impl ProjectRights {
-    /// For whom it is not there.
+    /// No access: the project is invisible.
     pub const NONE: Self = Self::empty();
     /// The levels `read` and `write`.
     pub const SEE: Self = Self::READ.union(Self::READ_VARIABLE_SETS);
@@ -291,7 +292,7 @@ impl ProjectRights {
     /// The level `admin`.
     pub const ADMIN: Self = Self::all();
 
-    /// Who has them, in words.
+    /// Describes the membership that grants these permissions.
     pub fn words(self) -> &'static str {
         if Self::READ.contains(self) {
             "a member of the organization"
@@ -303,51 +304,51 @@ impl ProjectRights {
     }
 }
 
-/// Something that needs a right.
+/// A workspace action that requires a permission.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum Action {
-    /// See the workspace, its runs, logs and states.
+    /// View the workspace and its runs and logs.
     Read,
     /// Queue a run.
     QueueRun,
-    /// Confirm a plan; whether one's runs may be auto-applied.
+    /// Confirm a plan, or queue a run that auto-applies.
     Apply,
-    /// Decline a plan.
+    /// Discard a run.
     Discard,
-    /// Stop a run.
+    /// Cancel a run.
     Cancel,
-    /// Kill a run.
+    /// Force-cancel a run.
     ForceCancel,
     /// Override failed soft-mandatory policies.
     OverridePolicies,
     /// Lock the workspace, or release one's own lock.
     Lock,
-    /// Release the lock of another.
+    /// Release another user's lock.
     ForceUnlock,
-    /// Read the plan as JSON, with what it holds in the clear.
+    /// Read the JSON plan, including its sensitive values.
     ReadPlanJson,
-    /// Bring a state as the workspace's new state version.
+    /// Upload a new state version.
     WriteState,
-    /// Read a state as a whole.
+    /// Read a full state.
     ReadState,
     /// Read the outputs of the current state.
     ReadOutputs,
     /// Read variables.
     ReadVariables,
-    /// Make, change and remove variables.
+    /// Create, update and delete variables.
     WriteVariables,
     /// Attach run tasks.
     ManageRunTasks,
-    /// Change the workspace's settings, and who may do what in it.
+    /// Manage the workspace's settings and team access.
     Manage,
     /// Delete the workspace.
     Delete,
-    /// Put the workspace into another project.
+    /// Move the workspace to another project.
     Move,
 }
 
 impl Action {
-    /// The right that a person needs for this event; `None` for what happens by itself.
+    /// Returns the action to authorize for `event`, or `None` for an automatic event.
     pub const fn of(event: Event) -> Option<Self> {
         match event {
             Event::Confirm => Some(Self::Apply),
@@ -366,7 +367,7 @@ impl Action {
         }
     }
 
-    /// The right that it takes.
+    /// Returns the required permission.
     pub const fn needs(self) -> WorkspaceRights {
         match self {
             Self::Read => WorkspaceRights::READ_RUNS,
@@ -396,7 +397,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn each_action_needs_its_level_and_no_less() {
+    fn actions_require_minimum_access_level() {
         const R: WorkspaceRights = WorkspaceRights::READ;
         const P: WorkspaceRights = WorkspaceRights::PLAN;
         const W: WorkspaceRights = WorkspaceRights::WRITE;
@@ -420,7 +421,7 @@ mod tests {
             (Action::Manage, A, W, "admin access"),
             (Action::Delete, A, W, "admin access"),
             (Action::Move, A, W, "admin access"),
-            // overriding is the owners' alone: admin of a workspace is not enough
+            // Workspace admin access is not enough to override policies.
             (Action::OverridePolicies, WorkspaceRights::OWNER, A, "a member of the owners team"),
         ];
         for (action, enough, too_little, words) in table {
@@ -431,7 +432,7 @@ mod tests {
     }
 
     #[test]
-    fn who_queued_a_run_may_take_it_back_until_it_is_applied() {
+    fn creator_can_stop_run_before_apply() {
         for state in State::all() {
             for own in [true, false] {
                 let rights = WorkspaceRights::PLAN.on_run(own, state);
@@ -445,7 +446,7 @@ mod tests {
     }
 
     #[test]
-    fn each_level_includes_those_before_it() {
+    fn access_levels_are_cumulative() {
         for pair in AccessLevel::ALL.windows(2) {
             let [lower, higher] = [pair[0].rights(), pair[1].rights()];
             assert!(higher.contains(lower) && higher != lower, "{pair:?}");
@@ -453,7 +454,7 @@ mod tests {
     }
 
     #[test]
-    fn what_one_may_in_the_organization_one_may_in_each_workspace() {
+    fn organization_permissions_apply_to_workspaces() {
         assert_eq!(OrganizationRights::MEMBER.in_workspaces(), WorkspaceRights::NONE);
         assert_eq!(OrganizationRights::OWNER.in_workspaces(), WorkspaceRights::OWNER);
         let overrides = OrganizationRights::MANAGE_POLICY_OVERRIDES.in_workspaces();

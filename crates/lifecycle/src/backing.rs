@@ -1,5 +1,5 @@
-//! The file behind a version of a configuration or of a state ("backing data" in the API). Who finds a secret in one takes it away;
-//! the record that there was one stays.
+//! The backing data of a configuration or state version. Users can delete the file, for example if it contains a
+//! secret, while the version's record remains.
 
 use std::str::FromStr;
 
@@ -7,68 +7,68 @@ use thiserror::Error;
 
 use crate::id::RunId;
 
-/// Whether the file is there.
+/// The status of a version's backing data.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Default)]
 pub enum Backing {
-    /// It is.
+    /// The data is available.
     #[default]
     Kept,
-    /// Nobody gets it, and it can be brought back.
+    /// The data is inaccessible, but can be restored.
     SoftDeleted,
-    /// It is gone for good.
+    /// The data is permanently deleted.
     Deleted,
 }
 
-/// What can be done about it.
+/// An operation on backing data.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum BackingChange {
-    /// Give it to nobody any more.
+    /// Make the data inaccessible.
     SoftDelete,
-    /// Bring it back.
+    /// Restore soft-deleted data.
     Restore,
-    /// Remove it for good, after it was soft-deleted.
+    /// Permanently delete soft-deleted data.
     Delete,
-    /// Remove it for good, at once.
+    /// Permanently delete the data without soft-deleting it first.
     Archive,
 }
 
-/// What needs the file.
+/// The reason why backing data is still needed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum BackingUse {
-    /// The next run does: it is the current one.
+    /// This is the current version, which the next run needs.
     Current,
-    /// This run does, which is not over.
+    /// An unfinished run uses the data.
     Run(RunId),
 }
 
-/// Why it stays as it is. Clients look for the first words.
+/// A rejected operation on backing data. Clients match on the start of the message.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Error)]
 pub enum BackingRefused {
     /// See [`BackingUse::Current`].
     #[error("transition not allowed: {what} could not be {done} because it is current")]
     Current {
-        /// Of what.
+        /// The kind of version.
         what: &'static str,
-        /// What was wanted.
+        /// The attempted operation, such as `archived`.
         done: &'static str,
     },
     /// See [`BackingUse::Run`].
     #[error("transition not allowed: {0} uses it, and has not finished")]
     InUse(RunId),
-    /// It is gone, or was never there.
+    /// The data was permanently deleted, or never existed.
     #[error("transition not allowed: its content was permanently deleted")]
     Gone,
-    /// It has to be soft-deleted first.
+    /// The data must be soft-deleted first.
     #[error("transition not allowed: its content is in use; soft-delete it first (soft_delete_backing_data)")]
     NotDeleted,
 }
 
 impl Backing {
-    /// How it is after the change. `what` is whose file it is, in words; `used` is what needs it. Doing again what was done changes
-    /// nothing.
+    /// Returns the status after `change`. Idempotent. `what` names the kind of version for error messages, and `used`
+    /// is its current use, if any.
     ///
     /// # Errors
-    /// [`BackingRefused`]: it stays as it is.
+    /// [`BackingRefused`] if the transition is not allowed.
     pub fn change(
         self,
         change: BackingChange,
@@ -95,7 +95,7 @@ impl Backing {
         }
     }
 
-    /// The word in records.
+    /// The name used in storage.
     pub const fn as_str(self) -> &'static str {
         match self {
             Self::Kept => "kept",
@@ -105,7 +105,7 @@ impl Backing {
     }
 }
 
-/// A text that is no word for it.
+/// An unrecognized backing data status.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 #[error("{0:?} is not a known backing data status")]
 pub struct UnknownBacking(String);
@@ -124,7 +124,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_needed_stays_and_what_is_gone_does_not_come_back() {
+    fn backing_data_transitions_match_table() {
         use Backing::{Deleted, Kept, SoftDeleted};
         use BackingChange::{Archive, Delete, Restore, SoftDelete};
         let run = RunId::from_entropy([1; 16]);

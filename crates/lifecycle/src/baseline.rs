@@ -1,4 +1,4 @@
-//! What a plan was based on, and what its workspace is known to manage. A difference between them needs a confirmation.
+//! Compares a plan's source and state with the workspace's last known ones. A mismatch requires confirmation.
 //!
 //! These types are stored as JSON, so later releases must be able to read them.
 
@@ -8,7 +8,7 @@ use crate::id::RunId;
 use crate::revision::Verdicts;
 use crate::rollout::Rollout;
 
-/// What identifies a state, in any backend. An unreadable part is `None`.
+/// The identity of a state in any backend. Unreadable fields are `None`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct StateIdentity {
@@ -16,11 +16,11 @@ pub struct StateIdentity {
     pub lineage: Option<String>,
     /// Terraform's serial.
     pub serial: Option<u64>,
-    /// Whether it has any managed resource.
+    /// Whether the state has any managed resources.
     pub has_resources: bool,
 }
 
-/// Fingerprints of what a workspace points at. An unknown one is `None`, and matches any other.
+/// Fingerprints of a workspace's source and state location. `None` means unknown, and matches anything.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Fingerprints {
@@ -32,13 +32,13 @@ pub struct Fingerprints {
     pub location: Option<String>,
 }
 
-/// What a plan was based on.
+/// The source and state that a plan was based on.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Basis {
-    /// Its configuration and state location.
+    /// The configuration and state location.
     pub fingerprints: Fingerprints,
-    /// The state that it read.
+    /// The state that the plan read.
     pub state: StateIdentity,
     /// The run's creator both allowed a new state and confirmed the run in advance.
     pub accepts_new_state: bool,
@@ -67,32 +67,32 @@ pub enum Hazard {
     OlderState,
 }
 
-/// What an executed apply left.
+/// The effect of an executed apply on the state.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct ApplyEffect {
     /// The resulting state, if it could be read.
     pub state: Option<StateIdentity>,
     /// Whether the log reports a new resource.
     pub created_resources: bool,
-    /// Whether Terraform exited by itself, and its state was stored.
+    /// Whether Terraform exited without being killed, and its state was stored.
     pub is_complete: bool,
 }
 
-/// What earlier runs established about a workspace.
+/// A workspace's last known source and state, as established by earlier runs.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Baseline {
-    /// Those of the last accepted plan.
+    /// The fingerprints of the last accepted plan.
     pub fingerprints: Fingerprints,
     /// The last known state.
     pub state: StateIdentity,
-    /// What an apply left unresolved, until a later plan is accepted.
+    /// A hazard left by an apply, cleared when a later plan is accepted.
     pub open_hazard: Option<Hazard>,
     /// The runs that had started when the result of the last apply arrived. Their plans cannot reflect it.
     pub outdated_runs: Vec<RunId>,
     /// Which commits were accepted or rejected.
     pub verdicts: Verdicts,
-    /// What downstream workspaces wait for.
+    /// The run outcomes that downstream workspaces depend on.
     pub rollout: Rollout,
 }
 
@@ -145,7 +145,7 @@ impl Baseline {
         }
     }
 
-    /// Fills in what is unknown from a plan that has or creates resources, so that a later change is noticed.
+    /// Fills in unknown fields from a plan that has or creates resources, so that later changes are detected.
     pub fn initialize(&mut self, basis: &Basis) {
         self.fingerprints = self.fingerprints.clone().or(&basis.fingerprints);
         if !self.state.has_resources && basis.state.has_resources {
@@ -220,7 +220,7 @@ mod tests {
     }
 
     #[test]
-    fn each_difference_is_a_hazard() {
+    fn baseline_mismatches_require_confirmation() {
         let mut baseline = Baseline::default();
         baseline.accept(Some(&basis("app", "s3", Some("a"), 5, true)));
         for (plan, expected) in [
@@ -245,7 +245,7 @@ mod tests {
     }
 
     #[test]
-    fn only_an_apply_empties_the_baseline() {
+    fn only_apply_empties_baseline() {
         let (mut baseline, empty) = (Baseline::default(), basis("app", "s3", None, 0, false));
         baseline.accept(Some(&basis("app", "s3", Some("a"), 5, true)));
         baseline.accept(Some(&empty));

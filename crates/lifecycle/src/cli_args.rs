@@ -43,7 +43,7 @@ pub fn parse(name: &str, value: &str) -> Result<Vec<(Command, String)>, InvalidO
             });
         }
     };
-    // no allowed option contains a space, so quotes carry no meaning
+    // No allowed option contains a space, so quotes carry no meaning.
     let value = value.replace(['"', '\''], "");
     let mut words = value.split_whitespace();
     let mut arguments = Vec::new();
@@ -120,7 +120,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn safe_options_reach_the_commands_that_accept_them() {
+    fn safe_options_reach_commands_that_accept_them() {
         let both = [(Plan, "-parallelism=3"), (Apply, "-parallelism=3")];
         let table: [(_, _, &[_]); 6] = [
             ("TF_CLI_ARGS", "--parallelism 3", &both),

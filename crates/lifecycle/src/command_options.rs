@@ -10,7 +10,7 @@ use serde_json::Value;
 
 /// Valid values of `-parallelism`, as in HCP Terraform.
 pub const PARALLELISM: RangeInclusive<u64> = 1..=256;
-/// The most entries in a list of files, or in a backend configuration.
+/// The maximum number of entries in a file list or backend configuration.
 pub const MAX_ENTRIES: usize = 100;
 
 const MAX_PATH: usize = 1024;
@@ -49,16 +49,16 @@ impl CommandOptions {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("{problem}; {fix}")]
 pub struct InvalidOption {
-    /// What is wrong.
+    /// A description of the problem.
     pub problem: &'static str,
-    /// How to correct it.
+    /// A suggested fix.
     pub fix: &'static str,
 }
 
 /// Validates a path in `var_files` or `backend_config_files`. A run checks that the file exists.
 ///
 /// # Errors
-/// [`InvalidOption`].
+/// [`InvalidOption`] if the value is invalid.
 pub fn check_file(path: &str) -> Result<(), InvalidOption> {
     let problem = match path {
         _ if path.trim().is_empty() => "the path is empty",
@@ -66,7 +66,7 @@ pub fn check_file(path: &str) -> Result<(), InvalidOption> {
         _ if path.starts_with(['/', '~']) => "the path is not relative",
         _ if path.contains('\\') => "the path contains a backslash",
         _ if path.contains(char::is_control) => "the path contains a control character",
-        // `-backend-config` would read it as KEY=VALUE
+        // `-backend-config` would read it as KEY=VALUE.
         _ if path.contains('=') => "the path contains `=`",
         _ => return Ok(()),
     };
@@ -79,7 +79,7 @@ pub fn check_file(path: &str) -> Result<(), InvalidOption> {
 /// Validates the name of a Terraform CLI workspace.
 ///
 /// # Errors
-/// [`InvalidOption`].
+/// [`InvalidOption`] if the value is invalid.
 pub fn check_terraform_workspace(name: &str) -> Result<(), InvalidOption> {
     let valid = (1..=MAX_NAME).contains(&name.len())
         && !name.starts_with(['-', '.'])
@@ -93,7 +93,7 @@ pub fn check_terraform_workspace(name: &str) -> Result<(), InvalidOption> {
 /// Validates the name of a backend argument.
 ///
 /// # Errors
-/// [`InvalidOption`].
+/// [`InvalidOption`] if the value is invalid.
 pub fn check_backend_key(key: &str) -> Result<(), InvalidOption> {
     let valid = key.starts_with(|c: char| c.is_alphabetic() || c == '_')
         && key.chars().all(|c| c.is_alphanumeric() || c == '_');
@@ -106,7 +106,7 @@ pub fn check_backend_key(key: &str) -> Result<(), InvalidOption> {
 /// Parses a value of `-parallelism`.
 ///
 /// # Errors
-/// [`InvalidOption`].
+/// [`InvalidOption`] if the value is invalid.
 pub fn parallelism(text: &str) -> Result<u64, InvalidOption> {
     let number = text.trim().parse().ok().filter(|number| PARALLELISM.contains(number));
     number.ok_or(InvalidOption { problem: "invalid parallelism", fix: "use a whole number from 1 to 256" })
@@ -115,7 +115,7 @@ pub fn parallelism(text: &str) -> Result<u64, InvalidOption> {
 /// Parses a value of `-lock-timeout`.
 ///
 /// # Errors
-/// [`InvalidOption`].
+/// [`InvalidOption`] if the value is invalid.
 pub fn lock_timeout(text: &str) -> Result<Duration, InvalidOption> {
     let signed = if text == "0" { Some(SignedDuration::ZERO) } else { text.parse().ok() };
     let duration = signed.and_then(|signed| Duration::try_from(signed).ok());

@@ -1,4 +1,4 @@
-//! Who authorized a run to apply without a confirmation of its plan, and whether that authorization covers the plan.
+//! The authorization to apply a run without confirmation, and whether it covers a given plan.
 //!
 //! [`Consent::of`] is recorded when the run is queued. [`Consent::check`] runs each time the run could be auto-applied.
 
@@ -11,7 +11,7 @@ use crate::revision::Objection;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Default, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Consent {
-    /// There is none: the run waits for a confirmation.
+    /// No authorization: the run waits for confirmation.
     #[default]
     None,
     /// The user who queued the run confirmed it in advance, whatever it plans.
@@ -22,7 +22,7 @@ pub enum Consent {
     TriggerSetting,
 }
 
-/// Who queues a run.
+/// The creator of a run.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Requester {
     /// A user or an API token.
@@ -61,7 +61,7 @@ pub enum ConfigurationOrigin {
     Commit(Objection),
 }
 
-/// What a consent is checked against, at the moment of the decision.
+/// The current conditions that auto-apply consent is checked against.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Circumstances {
     /// Whether the run's creator had the permission to apply when queueing it, and still has it.
@@ -116,10 +116,10 @@ impl Consent {
         }
     }
 
-    /// Whether the plan may be applied without a confirmation.
+    /// Checks that the plan may be applied without confirmation.
     ///
     /// # Errors
-    /// The reason why it may not.
+    /// The reason why confirmation is required.
     pub const fn check(self, now: Circumstances) -> Result<(), Withheld> {
         use ConfigurationOrigin::{Accepted, Chosen, Undecided};
         match (self, now.configuration) {
@@ -142,7 +142,7 @@ impl Consent {
         }
     }
 
-    /// Who authorized the apply, for the run's timeline.
+    /// Describes the apply's authorization, for the run's timeline.
     pub fn authority(self, creator: &str) -> String {
         match self {
             Self::None => "not authorized".to_owned(),
@@ -163,11 +163,11 @@ mod tests {
     }
 
     #[test]
-    fn the_whole_table() {
+    fn consent_rules_hold_for_all_combinations() {
         let user = |auto_apply| Requester::User { auto_apply };
         let undecided = |uploader_may_apply| Undecided { uploader_may_apply };
         let origins = [Chosen, Accepted, undecided(true), undecided(false), Rejected];
-        // for each requester: the origins that may be auto-applied, the setting that it takes, and whether it may destroy
+        // For each requester: the origins that may be auto-applied, the required setting, and whether it may destroy.
         type Rule<'a> = (Requester, &'a [ConfigurationOrigin], fn(AutoApplySettings) -> bool, bool);
         let rules: [Rule<'_>; 4] = [
             (user(Some(true)), &origins, |_| true, true),
@@ -206,7 +206,7 @@ mod tests {
     }
 
     #[test]
-    fn a_matching_review_replaces_only_the_auto_apply_setting() {
+    fn matching_review_replaces_only_auto_apply_setting() {
         let check = |user_runs, matches, destroys, restored| {
             Consent::WorkspaceSetting.check(Circumstances {
                 creator_may_apply: true,

@@ -1,9 +1,11 @@
+//! The events that drive the run state machine.
+
 use crate::TaskStage;
 
 /// How the plan stage ended, read from exit status and plan file, never from a log.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum PlanOutcome {
-    /// A step failed, or the plan file says that it can't be applied.
+    /// A step failed, or the plan is marked as not applyable.
     Failed,
     /// `-detailed-exitcode` 0: nothing to change, outputs included.
     NoChanges,
@@ -11,14 +13,14 @@ pub enum PlanOutcome {
     Changes,
 }
 
-/// What the policies say together.
+/// The combined result of all policies.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum PolicyOutcome {
     /// No mandatory policy failed.
     Passed,
-    /// A soft-mandatory one failed, and no hard-mandatory one.
+    /// A soft-mandatory policy failed, and no hard-mandatory policy did.
     SoftFailed,
-    /// A hard-mandatory one failed, or the check itself did.
+    /// A hard-mandatory policy failed, or the check itself did.
     HardFailed,
 }
 
@@ -27,50 +29,50 @@ pub enum PolicyOutcome {
 pub enum ApplyOutcome {
     /// `terraform apply` exited 0.
     Succeeded,
-    /// It did not, whatever the reason; an apply that was lost counts here.
+    /// The apply failed for any reason, including being lost.
     Failed,
 }
 
-/// What can happen to a run.
+/// An input to the run state machine.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum Event {
-    /// The queue lets it go: it is first, the workspace is unlocked, a slot is free.
+    /// The run leaves the queue: it is first, the workspace is unlocked, and a slot is free.
     Start,
-    /// Its stage is about to be launched; comes before the launch, so that `Queued` means "nothing started".
+    /// The stage is about to be launched. Recorded first, so that `Queued` guarantees that nothing has started.
     Launch,
-    /// The configuration was fetched, and the plan can be made as soon as there is a slot for it.
+    /// The configuration was fetched, and planning can start once a slot is free.
     Fetched,
-    /// The plan stage is over and everything that it started is gone.
+    /// The plan stage has finished, and all its processes have exited.
     PlanEnded {
-        /// How it ended.
+        /// The plan's outcome.
         outcome: PlanOutcome,
         /// Whether a policy set applies to the workspace now.
         policies: bool,
     },
-    /// Other systems have answered, or did not in time.
+    /// All run tasks have responded or timed out.
     TasksEnded {
-        /// What they were asked about.
+        /// The task stage that finished.
         stage: TaskStage,
-        /// Whether none of the mandatory ones objects.
+        /// Whether all mandatory tasks passed.
         passed: bool,
         /// Whether a policy set applies to the workspace now.
         policies: bool,
     },
-    /// The policy check is over.
+    /// The policy check has finished.
     PolicyCheckEnded(PolicyOutcome),
-    /// The apply stage is over and everything that it started is gone.
+    /// The apply stage has finished, and all its processes have exited.
     ApplyEnded(ApplyOutcome),
-    /// The plan can be auto-applied and nothing stands in its way.
+    /// The plan is approved automatically.
     AutoApply,
-    /// A person confirms the plan.
+    /// A user confirms the plan.
     Confirm,
-    /// A person declines the plan.
+    /// A user or the daemon discards the run.
     Discard,
-    /// An owner overrides the failed soft-mandatory policies.
+    /// A user overrides the failed soft-mandatory policies.
     Override,
-    /// A person wants the run to stop.
+    /// A graceful stop is requested.
     Cancel,
-    /// A person wants it to stop at once.
+    /// A user requests an immediate stop.
     ForceCancel {
         /// Whether the time between a cancel and a force-cancel has passed.
         cool_off_over: bool,
@@ -78,7 +80,7 @@ pub enum Event {
 }
 
 impl Event {
-    /// Every value there is, for tests by enumeration.
+    /// Returns every event, for exhaustive tests.
     pub fn all() -> Vec<Self> {
         let mut all = vec![Self::Start, Self::Launch, Self::Fetched];
         for outcome in [PlanOutcome::Failed, PlanOutcome::NoChanges, PlanOutcome::Changes] {
@@ -101,7 +103,7 @@ impl Event {
         all
     }
 
-    /// Whether a person asks for it, rather than something that happened.
+    /// Whether the event is a user action.
     pub const fn is_action(self) -> bool {
         matches!(
             self,
@@ -109,7 +111,7 @@ impl Event {
         )
     }
 
-    /// The word for it in records and refusals.
+    /// The name used in storage and error messages.
     pub const fn name(self) -> &'static str {
         match self {
             Self::Start => "start",

@@ -1,50 +1,51 @@
+//! The fixed properties of a run that affect its transitions.
+
 use serde::{Deserialize, Serialize};
 
 use crate::access::{Action, WorkspaceRights};
 use crate::{Consent, State, TaskStage, TaskStages};
 
-/// What was fixed about a run when it was queued, as far as its transitions depend on it.
+/// The properties of a run that affect its transitions, fixed when it is queued.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Default, Serialize, Deserialize)]
 #[serde(from = "Stored")]
 pub struct Facts {
     /// A speculative run: never holds the queue, never applied.
     pub plan_only: bool,
-    /// The plan destroys everything: no setting of a workspace applies it.
+    /// A destroy run, which workspace settings never auto-apply.
     pub destroy: bool,
-    /// Who authorized applying its plan without a confirmation.
+    /// The authorization to apply without confirmation.
     pub consent: Consent,
-    /// Whether who queued it had the right to apply at that time. They have to have it still when the plan is applied:
-    /// see [`Facts::held_by`].
+    /// Whether the creator had permission to apply when queueing the run. It is checked again before applying: see
+    /// [`Facts::held_by`].
     pub queued_with_apply_right: bool,
-    /// A plan without changes may be applied as well (an upgrade of the state's format).
+    /// Whether a plan without changes may be applied, for example to upgrade the state format.
     pub allow_empty_apply: bool,
-    /// Its configuration is fetched from elsewhere before it is planned, which may take as long as a stranger likes.
+    /// Whether the configuration must first be fetched from a remote source, which may be slow.
     pub fetches: bool,
-    /// It named no configuration and got the workspace's latest upload.
+    /// Whether the run specified no configuration and uses the workspace's latest upload.
     pub reuses_upload: bool,
-    /// Its plan is saved for somebody to apply later: it is made beside the queue, and holds the workspace only once it is
-    /// confirmed.
+    /// Whether this is a saved plan, which bypasses the queue and holds the workspace only once confirmed.
     pub save_plan: bool,
-    /// When it asks other systems whether it may go on.
+    /// The stages at which run tasks are called.
     pub tasks: TaskStages,
-    /// Its plan and its apply execute on agents.
+    /// Whether the plan and apply execute on agents.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub on_agent: bool,
-    /// Its rank among the runs that wait for a slot.
+    /// The run's priority when waiting for a slot.
     #[serde(skip_serializing_if = "Priority::is_interactive")]
     pub priority: Priority,
 }
 
-/// Which plans get a free slot first, in that order.
+/// The scheduling priority of a plan, highest first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Priority {
     /// A user queued the run.
     #[default]
     Interactive,
-    /// The daemon queued it.
+    /// The daemon queued the run.
     Automatic,
-    /// It repeats a pull request's plan.
+    /// The run repeats a pull request's plan.
     Background,
 }
 
@@ -107,7 +108,7 @@ impl From<Stored> for Facts {
 }
 
 impl Facts {
-    /// Every combination, for whoever tries the whole table; of other systems, all are asked or none.
+    /// Returns every combination, for exhaustive tests. Task stages are either all enabled or all disabled.
     pub fn all() -> impl Iterator<Item = Self> {
         let tasks = [TaskStages::NONE, TaskStages::ALL];
         tasks.into_iter().flat_map(|tasks| (0..=u8::MAX).map(move |bits| (tasks, bits))).map(
@@ -127,7 +128,7 @@ impl Facts {
         )
     }
 
-    /// "Can be auto-applied" of the run lifecycle.
+    /// Whether the run is eligible for auto-apply.
     pub const fn can_be_auto_applied(self) -> bool {
         let wanted = match self.consent {
             Consent::None => false,
@@ -142,12 +143,12 @@ impl Facts {
         self.plan_only || (self.save_plan && !Self::is_confirmed(state))
     }
 
-    /// Whether the plan is on its way to being applied.
+    /// Whether the plan has been approved and the run has not finished.
     const fn is_confirmed(state: State) -> bool {
         matches!(state, State::Applying(_) | State::Tasks(TaskStage::PreApply | TaskStage::PostApply))
     }
 
-    /// The facts as they hold for a decision now, when who queued the run has these rights.
+    /// Re-evaluates the permission to apply against the creator's current permissions.
     #[must_use]
     pub fn held_by(self, rights: WorkspaceRights) -> Self {
         let queued_with_apply_right = self.queued_with_apply_right && rights.allows(Action::Apply);
@@ -160,7 +161,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_destroy_plan_waits_for_a_person_unless_one_has_confirmed_it_in_advance() {
+    fn destroy_auto_applies_only_with_creator_consent() {
         let by_setting = Facts {
             consent: Consent::WorkspaceSetting,
             queued_with_apply_right: true,
@@ -174,13 +175,13 @@ mod tests {
     }
 
     #[test]
-    fn a_run_queued_without_the_right_to_apply_is_never_auto_applied() {
+    fn auto_apply_requires_apply_permission() {
         let facts = Facts { consent: Consent::WorkspaceSetting, ..Facts::default() };
         assert!(!facts.can_be_auto_applied());
     }
 
     #[test]
-    fn who_has_lost_the_right_to_apply_or_never_had_it_is_not_auto_applied_for() {
+    fn auto_apply_rechecks_creator_permissions() {
         let queued = |then| Facts {
             consent: Consent::WorkspaceSetting,
             queued_with_apply_right: then,
@@ -199,7 +200,7 @@ mod tests {
     }
 
     #[test]
-    fn auto_apply_by_someone_who_may_apply_goes_on_by_itself() {
+    fn workspace_setting_enables_auto_apply() {
         let facts =
             Facts { consent: Consent::WorkspaceSetting, queued_with_apply_right: true, ..Facts::default() };
         assert!(facts.can_be_auto_applied());

@@ -7,38 +7,38 @@ use crate::baseline::{Baseline, Basis};
 use crate::consent::Withheld;
 use crate::id::{RunId, StateVersionId};
 
-/// Who authorized an apply.
+/// The authorization for an apply.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Approval {
     /// A user confirmed this plan.
     Confirmed,
     /// The run's [`Consent`](crate::Consent) still covers the plan.
     Automatic,
-    /// It no longer does.
+    /// The run's consent no longer covers the plan.
     Withdrawn,
 }
 
 /// The plan to apply.
 #[derive(Debug, Clone, Copy)]
 pub struct Plan<'a> {
-    /// Its run.
+    /// The run.
     pub run: RunId,
-    /// The state version that was current when it started.
+    /// The state version that was current when the plan started.
     pub state: Option<StateVersionId>,
     /// `None` for a plan of an earlier release.
     pub basis: Option<&'a Basis>,
-    /// Its authorization.
+    /// The authorization.
     pub approval: Approval,
 }
 
 /// The workspace, as of the transaction.
 #[derive(Debug, Clone, Copy)]
 pub struct Workspace<'a> {
-    /// Its current state version.
+    /// The current state version.
     pub state: Option<StateVersionId>,
-    /// What earlier runs established.
+    /// The baseline established by earlier runs.
     pub baseline: &'a Baseline,
-    /// The reason for its lock, if it has one.
+    /// The lock reason, if the workspace is locked.
     pub lock: Option<&'a str>,
     /// Whether no plan has been accepted since a restore.
     pub is_restored: bool,
@@ -99,7 +99,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_confirmation_covers_only_hazards() {
+    fn confirmation_cannot_bypass_lock_or_stale_state() {
         let run = RunId::from_entropy([1; 16]);
         let clean = Workspace { state: None, baseline: &Baseline::default(), lock: None, is_restored: false };
         let incomplete = Baseline {

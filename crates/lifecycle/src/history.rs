@@ -1,4 +1,4 @@
-//! Histories of runs, made from the table: what tests need in order to have a run in a certain state.
+//! Generates event sequences from the transition table, so that tests can put a run into any state.
 
 use std::collections::hash_map::Entry;
 use std::collections::{HashMap, VecDeque};
@@ -31,7 +31,7 @@ mod tests {
     use crate::TaskStages;
 
     #[test]
-    fn there_is_a_way_to_each_state() {
+    fn every_state_is_reachable() {
         let plan_only = Facts { plan_only: true, ..Facts::default() };
         let saved = Facts { save_plan: true, ..Facts::default() };
         let asks = Facts { tasks: TaskStages::ALL, ..Facts::default() };

@@ -1,4 +1,4 @@
-//! Commands that the operator has run around `init`, `plan` and `apply` (docs/guides/hooks.md).
+//! Operator-defined commands that run around `init`, `plan` and `apply` (docs/guides/hooks.md).
 
 use std::time::Duration;
 
@@ -23,7 +23,7 @@ pub enum HookPoint {
 }
 
 impl HookPoint {
-    /// In the order of a run.
+    /// Every hook point, in run order.
     pub const ALL: [Self; 6] = [
         Self::BeforeInit,
         Self::AfterInit,
@@ -33,7 +33,7 @@ impl HookPoint {
         Self::AfterApply,
     ];
 
-    /// The word in the config file.
+    /// The name used in the config file.
     pub const fn as_str(self) -> &'static str {
         match self {
             Self::BeforeInit => "before_init",
@@ -46,16 +46,16 @@ impl HookPoint {
     }
 }
 
-/// One command.
+/// A hook command.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub struct Hook {
-    /// Unique in its workspace.
+    /// The name, unique within the workspace.
     pub name: String,
-    /// When it runs. Hooks of one point run in their order.
+    /// When the hook runs. Hooks at the same point run in declaration order.
     pub when: HookPoint,
     /// A script for `/bin/sh`.
     pub command: String,
-    /// When it is interrupted.
+    /// The time after which the hook is interrupted.
     pub time_limit: Duration,
 }

@@ -1,19 +1,19 @@
-//! Identifiers as Terraform Enterprise writes them: a prefix for the kind, then 16 letters and digits.
+//! Typed IDs in Terraform Enterprise's format: a type prefix, then 16 letters and digits.
 
 use std::fmt;
 use std::hash::{Hash, Hasher};
 use std::marker::PhantomData;
 use std::str::FromStr;
 
-/// Letters and digits without `0OIl`, which people confuse.
+/// Base58: letters and digits without the easily confused `0OIl`.
 const ALPHABET: &[u8; 58] = b"123456789ABCDEFGHJKLMNPQRSTUVWXYZabcdefghijkmnopqrstuvwxyz";
 const LENGTH: usize = 16;
 
-/// What an [`Id`] names.
+/// The type of resource that an [`Id`] identifies.
 pub trait Kind {
-    /// What the written form starts with, the hyphen included.
+    /// The ID prefix, including the hyphen.
     const PREFIX: &'static str;
-    /// What people call it: `configuration version`.
+    /// The human-readable name, such as `configuration version`.
     const NAME: &'static str;
 }
 
@@ -44,9 +44,9 @@ kinds! {
     Apply ApplyId "apply-" "apply";
     /// The policy check of a run.
     PolicyCheck PolicyCheckId "polchk-" "policy check";
-    /// What the sets of one engine said in a policy check.
+    /// One policy engine's results in a policy check.
     PolicyEvaluation PolicyEvaluationId "poleval-" "policy evaluation";
-    /// What one set said there.
+    /// One policy set's results in a policy check.
     PolicySetOutcome PolicySetOutcomeId "psout-" "policy set outcome";
     /// The export of a plan.
     PlanExport PlanExportId "pe-" "plan export";
@@ -62,27 +62,27 @@ kinds! {
     User UserId "user-" "user";
     /// A team.
     Team TeamId "team-" "team";
-    /// An organization. People and the API name it by its name, which may change.
+    /// An organization. Users and the API refer to it by name, which can change.
     Organization OrganizationId "org-" "organization";
     /// A project.
     Project ProjectId "prj-" "project";
-    /// What a team may do in a workspace.
+    /// A team's access to a workspace.
     TeamAccess TeamAccessId "tws-" "team access";
-    /// What a team may do in a project.
+    /// A team's access to a project.
     TeamProjectAccess TeamProjectAccessId "tprj-" "team project access";
-    /// Somebody's membership in an organization.
+    /// A user's membership in an organization.
     Membership MembershipId "ou-" "organization membership";
-    /// A token, but for its secret.
+    /// An API token's record, as opposed to its secret.
     Token TokenId "at-" "authentication token";
     /// A variable.
     Variable VariableId "var-" "variable";
     /// A variable set.
     VariableSet VariableSetId "varset-" "variable set";
-    /// A tag that workspaces have.
+    /// A workspace tag.
     Tag TagId "tag-" "tag";
-    /// A key of tags that the organization reserves.
+    /// A reserved tag key.
     ReservedTagKey ReservedTagKeyId "rtk-" "reserved tag key";
-    /// What somebody said of a run. One that came with an action shares the suffix of its journal entry.
+    /// A comment on a run. A comment attached to an action shares its journal entry's suffix.
     Comment CommentId "comment-" "comment";
     /// A run trigger.
     RunTrigger RunTriggerId "rt-" "run trigger";
@@ -92,11 +92,11 @@ kinds! {
     RunTask RunTaskId "task-" "run task";
     /// A run task in a workspace.
     WorkspaceTask WorkspaceTaskId "wstask-" "workspace task";
-    /// A stage of a run at which other systems are asked.
+    /// A run task stage.
     TaskStage TaskStageId "ts-" "task stage";
-    /// What another system answered.
+    /// A run task result.
     TaskResult TaskResultId "taskrs-" "task result";
-    /// What the daemon signs tokens with.
+    /// A key for signing tokens.
     SigningKey SigningKeyId "sigkey-" "signing key";
     /// The groups that a user had at their last single sign-on.
     SignIn SignInId "signin-" "sign-in";
@@ -110,7 +110,7 @@ kinds! {
     SshKey SshKeyId "sshkey-" "SSH key";
     /// A VCS connection that is managed through the API.
     OAuthClient OAuthClientId "oc-" "OAuth client";
-    /// The token of such a connection, which shares its suffix.
+    /// The token of a VCS connection, which shares the connection's suffix.
     OAuthToken OAuthTokenId "ot-" "OAuth token";
     /// The result of a drift check, which shares the suffix of its run.
     Assessment AssessmentId "asmtres-" "assessment result";
@@ -133,10 +133,10 @@ pub struct Id<K> {
 }
 
 impl<K: Kind> Id<K> {
-    /// A new identifier from the operating system's randomness: 93 bits, so that a collision is not a concern.
+    /// Generates a random ID with 93 bits of entropy, enough to make collisions negligible.
     ///
     /// # Panics
-    /// When the operating system has no randomness, where nothing could go on safely.
+    /// If the operating system's random number generator fails.
     pub fn generate() -> Self {
         let mut entropy = [0; LENGTH];
         #[expect(clippy::expect_used, reason = "without randomness no identifier is safe")]
@@ -144,8 +144,7 @@ impl<K: Kind> Id<K> {
         Self::from_entropy(entropy)
     }
 
-    /// The identifier that these bytes spell: for tests, and for things that are named rather than made
-    /// (a digest of the name gives the same id on every start).
+    /// Derives an ID from `entropy`. Used in tests, and to get a stable ID from the digest of a name.
     pub fn from_entropy(entropy: [u8; LENGTH]) -> Self {
         Self { suffix: entropy.map(|byte| ALPHABET[byte as usize % ALPHABET.len()]), kind: PhantomData }
     }
@@ -155,7 +154,7 @@ impl<K: Kind> Id<K> {
         Id { suffix: self.suffix, kind: PhantomData }
     }
 
-    /// What it names, in words: `run run-…`.
+    /// Formats the ID with its kind, as in `run run-…`.
     pub fn described(self) -> String {
         format!("{} {self}", K::NAME)
     }
@@ -166,33 +165,33 @@ impl<K: Kind> Id<K> {
 }
 
 impl Id<Organization> {
-    /// The organization of the config file, whatever its name is now.
+    /// The config file's organization, regardless of its current name.
     pub const OF_FILE: Self = Self { suffix: [ALPHABET[0]; LENGTH], kind: PhantomData };
 
-    /// The project of workspaces that name no other.
+    /// The ID of the organization's default project.
     pub const fn default_project(self) -> ProjectId {
         self.sibling()
     }
 }
 
 impl Id<Run> {
-    /// The id of its plan.
+    /// The ID of the run's plan.
     pub const fn plan(self) -> PlanId {
         self.sibling()
     }
 
-    /// The id of its apply.
+    /// The ID of the run's apply.
     pub const fn apply(self) -> ApplyId {
         self.sibling()
     }
 
-    /// The id of its policy check.
+    /// The ID of the run's policy check.
     pub const fn policy_check(self) -> PolicyCheckId {
         self.sibling()
     }
 }
 
-/// A text that is not an identifier of the kind that was asked for.
+/// A string that is not a valid ID of the expected kind.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{text:?} is not a valid ID: expected {prefix:?} and {LENGTH} letters and digits")]
 pub struct InvalidId {
@@ -225,7 +224,7 @@ impl<K: Kind> fmt::Debug for Id<K> {
     }
 }
 
-// by hand, since a derive would ask the same of `K`
+// Implemented manually, because deriving would add bounds on `K`.
 impl<K> Clone for Id<K> {
     fn clone(&self) -> Self {
         *self
@@ -271,7 +270,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_id_is_read_back_as_it_was_written() {
+    fn id_round_trips() {
         let id = RunId::generate();
         assert_eq!(id.to_string().parse(), Ok(id));
         assert_eq!(id.plan().to_string().replace("plan-", "run-"), id.to_string());
@@ -279,7 +278,7 @@ mod tests {
     }
 
     #[test]
-    fn an_id_of_another_kind_or_shape_is_refused() {
+    fn rejects_wrong_prefix_or_format() {
         let plan = RunId::generate().plan().to_string();
         for text in [
             plan.as_str(),

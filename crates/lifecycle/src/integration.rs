@@ -28,15 +28,15 @@ pub const DEFAULT_TRIGGERS: [&str; 2] = ["run:needs_attention", "run:errored"];
 /// Checks that a notification can subscribe to this event.
 ///
 /// # Errors
-/// The valid events.
+/// A message that lists the valid events.
 pub fn check_trigger(trigger: &str) -> Result<(), String> {
     if TRIGGERS.contains(&trigger) { Ok(()) } else { Err(format!("is not one of {}", TRIGGERS.join(", "))) }
 }
 
-/// Checks the URL of a notification or a run task.
+/// Checks the URL of a notification or run task.
 ///
 /// # Errors
-/// The rule, as a whole sentence.
+/// A standalone message if the URL is not HTTP or HTTPS.
 pub fn check_url(url: &str) -> Result<(), &'static str> {
     match url.parse::<Url>() {
         Ok(parsed) if matches!(parsed.scheme(), "http" | "https") && parsed.has_host() => Ok(()),
@@ -48,14 +48,14 @@ pub fn check_url(url: &str) -> Result<(), &'static str> {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Destination {
-    /// A program that reads JSON.
+    /// A generic JSON webhook.
     Generic,
     /// A Slack channel.
     Slack,
 }
 
 impl Destination {
-    /// The word in the API.
+    /// The name used in the API.
     pub const fn as_str(self) -> &'static str {
         match self {
             Self::Generic => "generic",
@@ -77,9 +77,9 @@ impl FromStr for Destination {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub struct TaskTerms {
-    /// At which stages.
+    /// The stages at which the task runs.
     pub stages: Vec<TaskStage>,
-    /// Whether its failure ends the run.
+    /// Whether a failure of the task stops the run.
     pub is_mandatory: bool,
 }
 
@@ -89,10 +89,10 @@ impl Default for TaskTerms {
     }
 }
 
-/// Reads the stage of a run task.
+/// Parses a run task stage.
 ///
 /// # Errors
-/// The valid stages.
+/// A message that lists the valid stages.
 pub fn task_stage(word: &str) -> Result<TaskStage, String> {
     let found = TaskStage::ALL.into_iter().find(|stage| stage.as_str() == word);
     found.ok_or_else(|| format!("is not one of {}", TaskStage::ALL.map(TaskStage::as_str).join(", ")))
@@ -103,10 +103,10 @@ pub const fn enforcement_level(is_mandatory: bool) -> &'static str {
     if is_mandatory { "mandatory" } else { "advisory" }
 }
 
-/// Reads an enforcement level.
+/// Parses an enforcement level.
 ///
 /// # Errors
-/// The valid levels.
+/// A message that lists the valid levels.
 pub fn is_mandatory(level: &str) -> Result<bool, &'static str> {
     let found = [true, false].into_iter().find(|is| enforcement_level(*is) == level);
     found.ok_or("is neither advisory nor mandatory")

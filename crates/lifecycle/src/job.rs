@@ -21,31 +21,31 @@ pub const LEASE: SignedDuration = SignedDuration::from_secs(30);
 /// A plan that was claimed this often fails when its agent stops responding: the plan may be the cause.
 const MAX_CLAIMS: u32 = 5;
 
-/// Whether an agent takes jobs.
+/// Whether an agent accepts jobs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Availability {
-    /// It does, while it has free slots.
+    /// The agent accepts jobs while it has free slots.
     Available,
-    /// It finishes its jobs, and then exits.
+    /// The agent finishes its jobs, and then exits.
     Draining,
-    /// It has stopped.
+    /// The agent has stopped.
     Exited,
 }
 
-/// What an agent is doing, as far as the daemon knows.
+/// An agent's last known status.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum AgentStatus {
-    /// It has no job.
+    /// The agent has no jobs.
     Idle,
-    /// It has a job.
+    /// The agent has at least one job.
     Busy,
-    /// It finishes its jobs, and takes no new ones.
+    /// The agent is finishing its jobs, and accepts no new ones.
     Draining,
-    /// It has not contacted the daemon for two minutes.
+    /// The agent has not contacted the daemon for two minutes.
     Unknown,
-    /// It has stopped in an orderly way.
+    /// The agent shut down cleanly.
     Exited,
 }
 
@@ -53,7 +53,7 @@ impl AgentStatus {
     /// Every status.
     pub const ALL: [Self; 5] = [Self::Idle, Self::Busy, Self::Draining, Self::Unknown, Self::Exited];
 
-    /// Its name in the API.
+    /// The name in the API.
     pub const fn as_str(self) -> &'static str {
         match self {
             Self::Idle => "idle",
@@ -72,24 +72,24 @@ pub struct Job {
     pub stage: Stage,
     /// The number of claims so far.
     pub epoch: u32,
-    /// Where it is.
+    /// The job's state.
     pub state: JobState,
 }
 
-/// Where a job is. The timestamps are the ends of leases.
+/// The state of a job. The timestamps are lease expiry times.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum JobState {
-    /// Any agent of the pool may claim it.
+    /// Any agent in the pool may claim the job.
     Offered,
     /// Reserved for this agent, which has received no secrets yet.
     Claimed(AgentId, Timestamp),
-    /// This agent may be executing it.
+    /// This agent may be executing the job.
     Started(AgentId, Timestamp),
     /// This agent's result is stored.
     Ended(AgentId),
-    /// It ended before any agent started it.
+    /// The job was revoked before any agent started it.
     Revoked,
-    /// This agent started it and reported no result.
+    /// This agent started the job and reported no result.
     Lost(AgentId),
 }
 
@@ -98,14 +98,14 @@ pub enum JobState {
 pub struct Claim {
     /// The agent.
     pub agent: AgentId,
-    /// The epoch that it was given.
+    /// The epoch assigned to the claim.
     pub epoch: u32,
 }
 
-/// What changes a job.
+/// An input to the job state machine.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum JobEvent {
-    /// An agent takes the offer.
+    /// An agent claims the job.
     Claim(AgentId),
     /// The agent extends its lease.
     Renew(Claim),
@@ -115,53 +115,53 @@ pub enum JobEvent {
     End(Claim),
     /// The lease has expired, and the job is offered again.
     Expire,
-    /// The run no longer needs it.
+    /// The run no longer needs the job.
     Revoke,
-    /// Nobody waits for the agent any longer.
+    /// The daemon stops waiting for the agent.
     Abandon,
 }
 
-/// What a report proves about an execution.
+/// The execution status that an agent's report establishes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Evidence {
-    /// The reporting machine did not start it.
+    /// The reporting machine did not start the execution.
     NotStarted,
-    /// It is not alive on the reporting machine, and left no result there.
+    /// The execution is not running on the reporting machine, and left no result there.
     Inconclusive,
-    /// Its executor wrote a result.
+    /// The executor wrote a result.
     Finished,
 }
 
 /// A report from an agent with the current claim. Several machines can have that claim, if an agent's disk was copied.
 #[derive(Debug, Clone, Copy)]
 pub struct ReportFacts {
-    /// What it proves.
+    /// The reported execution status.
     pub evidence: Evidence,
     /// Another process was allowed to launch the job: a copy of the agent, or the agent before a restart.
     pub launched_by_another: bool,
     /// The execution may have been alive within the last lease.
     pub recently_running: bool,
-    /// What the stored result proves, if the report names a file that the stored result lacks.
+    /// The stored result's evidence, if the report lists a file that the stored result lacks.
     pub differs_from: Option<Evidence>,
 }
 
-/// What the daemon does with a report.
+/// How the daemon handles an agent's report.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Disposition {
-    /// Stores it as the job's result.
+    /// Store the report as the job's result.
     Store,
-    /// Stores its state, although the run no longer waits for it.
+    /// Store the reported state, although the run is no longer waiting for it.
     StoreLate,
-    /// Acknowledges it, because its files are stored already.
+    /// Acknowledge the report, because its files are already stored.
     Acknowledge,
-    /// Has the agent repeat it later.
+    /// Make the agent retry later.
     Defer,
-    /// Refuses it, so the agent retains any state.
+    /// Reject the report, so that the agent retains any state.
     Refuse,
 }
 
 impl Job {
-    /// Decides about a report.
+    /// Decides how to handle an agent's report.
     pub const fn disposition(self, report: ReportFacts) -> Disposition {
         let ReportFacts { evidence, launched_by_another, recently_running, differs_from } = report;
         match (self.state, self.stage, evidence) {
@@ -241,7 +241,7 @@ impl Job {
         Some(Self { state, ..self })
     }
 
-    /// What the daemon has to do, given what the run wants.
+    /// Returns the event that the daemon must apply now, given the run's cancellation status.
     pub fn due(self, wish: Execution, now: Timestamp, listening_since: Timestamp) -> Option<JobEvent> {
         let has_expired = self.has_expired(now, listening_since);
         match (self.state, self.stage, wish) {
@@ -279,7 +279,8 @@ mod tests {
         claimed.after(JobEvent::Start(claim(1, 1)), START).unwrap()
     }
 
-    /// The most claims that any sequence of events starts. Every event comes after the lease has expired.
+    /// Returns the maximum number of claims started by any event sequence. Each event occurs after the lease has
+    /// expired.
     fn most_starts(job: Job, now: Timestamp, starts: &HashSet<u32>, depth: u32) -> usize {
         let claims = [claim(1, 1), claim(1, 2), claim(2, 1), claim(2, 2)];
         let of_agents = claims.into_iter().flat_map(|one| {
@@ -297,13 +298,13 @@ mod tests {
     }
 
     #[test]
-    fn no_sequence_of_events_starts_an_apply_twice() {
+    fn apply_never_starts_twice() {
         assert_eq!(most_starts(Job::offered(Stage::Apply), START, &HashSet::new(), 7), 1);
         assert_eq!(most_starts(Job::offered(Stage::Plan), START, &HashSet::new(), 7), 2);
     }
 
     #[test]
-    fn only_the_current_claim_counts() {
+    fn stale_claims_are_rejected() {
         let offered = started(Stage::Plan).after(JobEvent::Expire, START + LEASE).unwrap();
         let again = offered.after(JobEvent::Claim(claim(1, 0).agent), START + LEASE).unwrap();
         for stale in [claim(1, 1), claim(2, 2)] {
@@ -315,7 +316,7 @@ mod tests {
     }
 
     #[test]
-    fn only_a_force_cancel_gives_up_on_an_apply() {
+    fn only_force_cancel_abandons_apply() {
         let (apply, later) = (started(Stage::Apply), START + LEASE * 1000);
         assert_eq!(apply.due(Execution::Running, later, START), None);
         assert_eq!(apply.due(Execution::Canceling, later, START), None);
@@ -330,7 +331,7 @@ mod tests {
     }
 
     #[test]
-    fn a_plan_is_offered_again_a_limited_number_of_times_and_not_right_after_a_restart() {
+    fn expired_plan_has_limited_retries() {
         let (plan, later) = (started(Stage::Plan), START + LEASE * 10);
         assert_eq!(plan.due(Execution::Running, later, START), Some(JobEvent::Expire));
         assert_eq!(plan.due(Execution::Running, later, later), None);

@@ -1,7 +1,7 @@
-//! The life of a run: its states, what may happen in each, and who may do it.
+//! The run lifecycle: states, transitions and permissions.
 //!
-//! This crate decides and does nothing: no I/O, no clock, no runtime. Everything that acts (actors,
-//! HTTP, processes) asks here and then does what it was told.
+//! This crate is pure logic, with no I/O, clock or async runtime. Actors, HTTP handlers and processes carry out its
+//! decisions.
 //!
 //! ```text
 //!            T1            T6/T7/T8                T16/T17
@@ -13,20 +13,22 @@
 //!                 No Changes
 //! ```
 //!
-//! * [`step`](fn@step) is the one place where a run changes its state. Its match reads like the table
-//!   of transitions; each row carries its number ([`Rule`]).
-//! * [`due`] says what has to be going on while a run is in a state. It depends on the state alone, so a
-//!   restarted daemon asks the same function as a running one and goes on where the last one died.
-//! * [`queue`] says which runs of a workspace may start, [`slots`] which executions may run at once, and
-//!   [`waiting`] what a run that may not waits for.
-//! * [`gate`] says whether an apply may start, given its plan and the workspace's [`baseline`].
-//! * [`access`] says who may do what.
-//! * [`PlanOptions`] is what a run asks of `terraform plan`: the one place where a mode of runs is named.
+//! * [`step`](fn@step) is the only function that changes a run's state. Each row of its transition table has a
+//!   [`Rule`].
+//! * [`due`] returns the work that a state requires. It does not depend on history, so a restarted daemon resumes
+//!   through the same code path.
+//! * [`queue`] decides which runs of a workspace may start, [`slots`] limits concurrent executions, and [`waiting`]
+//!   explains why a run is blocked.
+//! * [`gate`] decides whether an apply may start, given its plan and the workspace's [`baseline`].
+//! * [`access`] defines permissions.
+//! * [`PlanOptions`] defines a run's `terraform plan` modes.
 //! * [`wire`] maps states to the status strings of the Terraform Enterprise API.
 //!
-//! Invariants, proven in `tests/must_never_happen.rs`: a final state has no way out; every state that
-//! is neither final nor waiting for a person has something due; an event that is not legal changes
-//! nothing; an apply is only ever reached from a plan that was approved or may be auto-applied.
+//! Invariants, checked in `tests/integration/must_never_happen.rs`:
+//! * A final state has no transitions.
+//! * Every other state either awaits a user or has work due.
+//! * An illegal event changes nothing.
+//! * An apply follows only a plan that was confirmed or is eligible for auto-apply.
 
 pub mod access;
 mod backing;

@@ -2,13 +2,13 @@
 
 use std::collections::BTreeMap;
 
-/// The most bytes in the HCL literal of a variable.
+/// The maximum size of a variable's HCL literal, in bytes.
 pub const MAX_LITERAL_BYTES: usize = 1 << 20;
 
-/// The most bytes in the key or the value of a tag.
+/// The maximum size of a tag's key or value, in bytes.
 pub const LONGEST_TAG: usize = 256;
 
-/// Whether a tag may have this key, or be this name.
+/// Whether `key` is a valid tag key or tag name.
 pub fn is_tag_key(key: &str) -> bool {
     !key.is_empty() && !key.contains(',') && key.len() <= LONGEST_TAG
 }
@@ -18,10 +18,10 @@ pub const fn is_tag_value(value: &str) -> bool {
     value.len() <= LONGEST_TAG
 }
 
-/// Checks the name of a project, which may contain spaces.
+/// Validates a project name, which may contain spaces.
 ///
 /// # Errors
-/// The rule.
+/// A message that states the naming rule.
 pub fn check_project_name(name: &str) -> Result<(), &'static str> {
     let is_fit = |char: char| char.is_alphanumeric() || "-_ ".contains(char);
     match name.chars().count() {
@@ -30,10 +30,10 @@ pub fn check_project_name(name: &str) -> Result<(), &'static str> {
     }
 }
 
-/// Checks the name of a `kind` that allows any characters: a variable set or a notification.
+/// Validates the free-form name of a variable set or notification, as given by `kind`.
 ///
 /// # Errors
-/// The rule.
+/// A message that states the naming rule.
 pub fn check_title(kind: &str, name: &str) -> Result<(), String> {
     match name.trim().chars().count() {
         1..=90 => Ok(()),
@@ -41,10 +41,10 @@ pub fn check_title(kind: &str, name: &str) -> Result<(), String> {
     }
 }
 
-/// Checks that a workspace's `own` tags keep each value that its project has for a key whose overrides are disabled.
+/// Checks that a workspace's `own` tags override no project tag whose key disables overrides.
 ///
 /// # Errors
-/// The first key that they override.
+/// A message that names the first such key.
 pub fn check_overrides(
     own: &BTreeMap<String, String>,
     of_project: &BTreeMap<String, String>,

@@ -1,21 +1,24 @@
+//! Run-specific plan options and variables.
+
 use std::fmt;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-/// What `terraform plan` is told for one run. The struct travels as it is: in the body that asks for a run, in the
-/// run's record and in its document. So a further mode is a field here, its argument and its word below, and a flag of
-/// the command line.
+/// A run's options for `terraform plan`.
+///
+/// The create request, the stored run and the API response all use this struct. A new mode needs a field here, entries
+/// in `arguments` and `modes`, and a CLI flag.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case", default)]
 pub struct PlanOptions {
-    /// Whether the plan reads the real objects first.
+    /// Whether to refresh the state before planning.
     pub refresh: bool,
-    /// Only the state is brought up to date.
+    /// Whether to only refresh the state, without changing infrastructure.
     pub refresh_only: bool,
-    /// The resources and modules that the plan is limited to, each an address.
+    /// The addresses of the resources and modules to target.
     pub target_addrs: Vec<String>,
-    /// The resources that the plan replaces, each an address.
+    /// The addresses of the resources to replace.
     pub replace_addrs: Vec<String>,
 }
 
@@ -25,12 +28,12 @@ impl Default for PlanOptions {
     }
 }
 
-/// An option that can't be given together with the others.
+/// An option that is invalid or conflicts with another.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Contradiction {
-    /// Which one, as a JSON pointer into the body that asks for a run.
+    /// The option's location in the create request, as a JSON pointer.
     pub pointer: &'static str,
-    /// Why, and what would be right.
+    /// The error message.
     pub why: &'static str,
 }
 
@@ -44,13 +47,13 @@ impl PlanOptions {
         flags.chain(targets).chain(replaces).collect()
     }
 
-    /// The modes that differ from a plain plan, as people call them.
+    /// Returns the display names of the non-default modes.
     pub fn modes(&self) -> Vec<&'static str> {
         let modes = [(self.refresh_only, "refresh-only"), (!self.refresh, "without refresh")];
         modes.into_iter().filter(|(on, _)| *on).map(|(_, mode)| mode).collect()
     }
 
-    /// Refuses options that contradict each other, or a plan that destroys everything.
+    /// Validates the options against each other and against `destroy`.
     ///
     /// # Errors
     /// The first [`Contradiction`].
@@ -87,12 +90,12 @@ impl PlanOptions {
     }
 }
 
-/// A variable of one run. Its value is left out of `Debug`, since it may be a secret.
+/// A run-specific variable. The value may be secret, so debug output omits it.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct RunVariable {
     /// The variable's name.
     pub key: String,
-    /// An HCL literal: a string has its quotes.
+    /// The value as an HCL literal. Strings must be quoted.
     pub value: String,
 }
 
@@ -107,7 +110,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_what_was_asked_for_is_told_to_terraform() {
+    fn only_non_default_options_become_arguments() {
         assert_eq!(PlanOptions::default().arguments(), [""; 0]);
         let options = PlanOptions {
             refresh: false,
@@ -122,7 +125,7 @@ mod tests {
     }
 
     #[test]
-    fn options_that_contradict_each_other_are_refused_by_name() {
+    fn conflicting_options_are_rejected() {
         let plain = PlanOptions::default;
         let refresh_only = || PlanOptions { refresh_only: true, ..plain() };
         let replacing = |options| PlanOptions { replace_addrs: vec!["a.b".into()], ..options };

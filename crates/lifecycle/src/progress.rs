@@ -1,19 +1,21 @@
+//! A run's progress relative to each stage.
+
 use crate::{Stage, State, TaskStage, Work};
 
-/// How far a run is with a stage.
+/// A run's progress relative to a stage.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Progress {
-    /// It may come to it.
+    /// The run may still reach the stage.
     Ahead,
-    /// It is in it, or was: there may be a log.
+    /// The stage has started or finished, so it may have a log.
     Begun,
-    /// It will never come to it.
+    /// The run will never reach the stage.
     Never,
 }
 
 impl State {
-    /// How far a run in this state is with the stage. `plan_only` and `checked` are what else it depends on: whether the
-    /// run is plan-only, and whether it has a policy check at all.
+    /// Returns the progress relative to `stage` of a run in this state. `checked` is whether the run has a policy
+    /// check.
     pub fn progress(self, stage: Stage, plan_only: bool, checked: bool) -> Progress {
         let begun_or_never = |begun| if begun { Progress::Begun } else { Progress::Never };
         let in_queue =
@@ -22,7 +24,7 @@ impl State {
             Stage::Pending => Progress::Begun,
             Stage::Plan if in_queue => Progress::Ahead,
             Stage::Plan => begun_or_never(self.stage() != Stage::Pending),
-            // there is no log of these
+            // Run tasks have no log.
             Stage::Tasks => Progress::Never,
             Stage::PolicyCheck if !checked => Progress::Never,
             Stage::PolicyCheck
@@ -31,7 +33,7 @@ impl State {
                 Progress::Ahead
             }
             Stage::PolicyCheck => begun_or_never(match self {
-                // a plan with changes that ends a run, or was declined: there would be no check if it had not begun
+                // These states follow a plan with changes, so an existing policy check must have started.
                 Self::PlannedAndFinished | Self::PlannedAndSaved | Self::Discarded(Stage::Plan) => true,
                 other => other.stage() >= Stage::PolicyCheck,
             }),
@@ -52,7 +54,7 @@ mod tests {
     use crate::{Event, Facts, step, wire};
 
     #[test]
-    fn a_stage_that_has_begun_or_never_will_stays_so() {
+    fn stage_progress_never_regresses() {
         for plan_only in [false, true] {
             let facts = Facts { plan_only, ..Facts::default() };
             let mut reached = vec![State::Pending];
@@ -70,7 +72,7 @@ mod tests {
                 for stage in Stage::EXECUTED {
                     let before = from.progress(stage, plan_only, true);
                     let after = to.progress(stage, plan_only, true);
-                    // a run without a check waits for confirmation, and only one with a check is discarded after it
+                    // Only runs without a policy check reach NeedsConfirmation, but this test assumes a check.
                     let other_run = stage == Stage::PolicyCheck && from == State::NeedsConfirmation;
                     let stays = before == Progress::Ahead || before == after || other_run;
                     assert!(stays, "{stage}: {from:?} to {to:?}: {before:?} to {after:?}");
@@ -80,7 +82,7 @@ mod tests {
     }
 
     #[test]
-    fn a_final_run_has_nothing_ahead_and_an_execution_has_begun() {
+    fn progress_matches_final_and_executing_states() {
         for state in State::all() {
             for stage in Stage::EXECUTED {
                 let progress = state.progress(stage, false, true);
@@ -92,7 +94,7 @@ mod tests {
     }
 
     #[test]
-    fn plan_and_apply_are_as_far_as_their_own_status_says() {
+    fn progress_matches_plan_and_apply_status() {
         let of_status = |status| match status {
             "pending" | "queued" => Progress::Ahead,
             "unreachable" => Progress::Never,
@@ -105,7 +107,7 @@ mod tests {
     }
 
     #[test]
-    fn a_policy_check_comes_after_a_plan_with_changes() {
+    fn policy_check_follows_plan_with_changes() {
         let table = [
             (State::Pending, Progress::Ahead),
             (State::Planning(Work::Queued), Progress::Ahead),
@@ -127,7 +129,7 @@ mod tests {
     }
 
     #[test]
-    fn a_plan_only_run_never_comes_to_an_apply() {
+    fn plan_only_run_never_reaches_apply() {
         for state in [State::Pending, State::Planning(Work::Queued), State::PolicyChecked] {
             assert_eq!(state.progress(Stage::Apply, true, false), Progress::Never, "{state:?}");
             assert_eq!(state.progress(Stage::Apply, false, false), Progress::Ahead, "{state:?}");

@@ -5,17 +5,17 @@ use thiserror::Error;
 use crate::id::RunId;
 use crate::{Priority, Stage, State, TaskStage, Work};
 
-/// A run of the workspace that is not over, as far as the queue cares.
+/// The queue's view of an unfinished run.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Entry {
-    /// Which run.
+    /// The run's ID.
     pub run: RunId,
-    /// Where it is.
+    /// The run's state.
     pub state: State,
-    /// Outside of the queue ([`Facts::is_beside_queue`](crate::Facts::is_beside_queue)): a plan-only run, or a saved plan that is
-    /// not being applied.
+    /// Whether the run bypasses the queue ([`Facts::is_beside_queue`](crate::Facts::is_beside_queue)): a plan-only run,
+    /// or an unconfirmed saved plan.
     pub beside: bool,
-    /// Whether its configuration is fetched from elsewhere, and was.
+    /// The fetch status of the run's configuration.
     pub fetch: Fetch,
     /// See [`Facts::on_agent`](crate::Facts::on_agent).
     pub on_agent: bool,
@@ -24,7 +24,7 @@ pub struct Entry {
 }
 
 impl Entry {
-    /// Whether it waits for upstream workspaces before it starts.
+    /// Whether the run waits for upstream workspaces before it starts.
     pub const fn is_ordered(&self) -> bool {
         !self.beside && !self.priority.is_interactive()
     }
@@ -39,15 +39,15 @@ impl Entry {
     }
 }
 
-/// How far a run is with fetching its configuration.
+/// The fetch status of a run's configuration.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub enum Fetch {
-    /// It lies on this machine.
+    /// The configuration is local, and needs no fetch.
     #[default]
     None,
-    /// It still has to be fetched.
+    /// The configuration has not been fetched yet.
     Due,
-    /// It was.
+    /// The configuration has been fetched.
     Done,
 }
 
@@ -58,10 +58,10 @@ pub fn holder(entries: &[Entry]) -> Option<RunId> {
     entries.iter().find(|e| !e.beside && !e.state.is_final() && e.state != State::Pending).map(|e| e.run)
 }
 
-/// The runs that may leave Pending now, slots aside (T1): the first of the queue, if nothing holds the
-/// workspace and nobody locked it, and every run beside the queue.
+/// Returns the runs that may leave Pending (T1), ignoring slots: the head of the queue if the workspace is neither held
+/// nor locked, and every run that bypasses the queue.
 ///
-/// `entries` are in the order in which they were queued; those that are final are passed over.
+/// `entries` must be in queue order. Finished runs are skipped.
 pub fn startable(entries: &[Entry], locked: bool) -> Vec<RunId> {
     let held = holder(entries).is_some();
     let first = entries.iter().find(|e| !e.beside && !e.state.is_final());
@@ -73,13 +73,13 @@ pub fn startable(entries: &[Entry], locked: bool) -> Vec<RunId> {
         .collect()
 }
 
-/// Whether a saved plan may be applied now: nothing holds the workspace, and nobody locked it. It goes ahead of the runs that
-/// wait, as none of them has begun.
+/// Whether a saved plan may be applied now, which requires that the workspace is neither held nor locked. It goes ahead
+/// of pending runs, since none has started.
 pub fn lets_saved_plan_in(entries: &[Entry], locked: bool) -> bool {
     !locked && holder(entries).is_none()
 }
 
-/// How many runs are ahead of this one in its workspace; 0 for one that holds it, and for runs beside the queue.
+/// Counts the runs ahead of `run` in its workspace. Zero if it holds the workspace or bypasses the queue.
 pub fn runs_ahead(entries: &[Entry], run: RunId) -> usize {
     ahead(entries, run).count()
 }
@@ -89,25 +89,25 @@ fn ahead(entries: &[Entry], run: RunId) -> impl Iterator<Item = &Entry> {
     entries.iter().take_while(move |e| queued && e.run != run).filter(|e| !e.beside && !e.state.is_final())
 }
 
-/// Why no run makes way for another.
+/// The reason why a run cannot be force-executed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Error)]
 pub enum NoWay {
-    /// It waits for nobody.
+    /// The run is not pending.
     #[error("only a pending run can be force-executed")]
     NotPending,
-    /// What it waits for is no run.
+    /// The run is already first in the queue.
     #[error("no run is ahead of this one; it is waiting for a lock or a free slot, and starts automatically")]
     NobodyAhead,
-    /// Changes are made, or were agreed to.
+    /// An earlier run is applying, or has been approved.
     #[error("{0} is being applied, and is not stopped for another run; this one starts when it has finished")]
     Applying(RunId),
 }
 
-/// The runs that have to make way for a pending run to be the next, in the order in which they are to be ended: the last that was queued
-/// is the first, so that none of them starts meanwhile. An apply makes way for nobody.
+/// Returns the runs to stop so that `run` goes next. They are listed newest first, so that none starts while the others
+/// are being stopped. An apply is never preempted.
 ///
 /// # Errors
-/// [`NoWay`]: then no run has to be touched.
+/// [`NoWay`] if `run` cannot be force-executed.
 pub fn making_way(entries: &[Entry], run: RunId) -> Result<Vec<RunId>, NoWay> {
     let is_pending = entries.iter().any(|e| e.run == run && e.state == State::Pending);
     if !is_pending {
@@ -121,7 +121,7 @@ pub fn making_way(entries: &[Entry], run: RunId) -> Result<Vec<RunId>, NoWay> {
     if ahead.is_empty() { Err(NoWay::NobodyAhead) } else { Ok(ahead) }
 }
 
-/// Whether the changes of a run in this state are made now, or were agreed to.
+/// Whether a run in this state has been approved and has not finished.
 pub const fn is_applied(state: State) -> bool {
     matches!(state, State::Applying(_) | State::Tasks(TaskStage::PreApply | TaskStage::PostApply))
 }
@@ -143,21 +143,21 @@ mod tests {
     }
 
     #[test]
-    fn runs_start_one_at_a_time_in_the_order_in_which_they_were_queued() {
+    fn runs_start_serially_in_queue_order() {
         let queue = [1, 2, 3].map(|n| entry(n, State::Pending, false));
         assert_eq!(startable(&queue, false), [queue[0].run]);
         assert_eq!(runs_ahead(&queue, queue[2].run), 2);
     }
 
     #[test]
-    fn a_run_that_waits_for_a_person_still_holds_the_workspace() {
+    fn run_awaiting_confirmation_holds_workspace() {
         let queue = [entry(1, State::NeedsConfirmation, false), entry(2, State::Pending, false)];
         assert_eq!(startable(&queue, false), []);
         assert_eq!(holder(&queue), Some(queue[0].run));
     }
 
     #[test]
-    fn a_final_run_lets_the_next_one_start_at_once() {
+    fn finished_run_unblocks_next() {
         for state in State::all().into_iter().filter(|s| s.is_final()) {
             let queue = [entry(1, state, false), entry(2, State::Pending, false)];
             assert_eq!(startable(&queue, false), [queue[1].run], "{state:?}");
@@ -165,13 +165,13 @@ mod tests {
     }
 
     #[test]
-    fn a_lock_stops_the_queue_but_no_plan_only_run() {
+    fn lock_does_not_block_plan_only_runs() {
         let queue = [entry(1, State::Pending, false), entry(2, State::Pending, true)];
         assert_eq!(startable(&queue, true), [queue[1].run]);
     }
 
     #[test]
-    fn plan_only_runs_never_hold_the_workspace_and_never_wait_behind_it() {
+    fn plan_only_runs_bypass_queue() {
         let planning = State::Planning(Work::Executing(Execution::Running));
         let queue = [
             entry(1, planning, true),
@@ -186,7 +186,7 @@ mod tests {
     }
 
     #[test]
-    fn every_run_makes_way_for_a_pending_one_but_an_apply() {
+    fn force_execute_preempts_all_but_applies() {
         let planning = State::Planning(Work::Executing(Execution::Running));
         let queue = |first| {
             [
@@ -208,7 +208,7 @@ mod tests {
     }
 
     #[test]
-    fn a_saved_plan_is_let_in_where_nothing_holds_the_workspace() {
+    fn saved_plan_applies_only_in_idle_workspace() {
         let saved = entry(1, State::PlannedAndSaved, true);
         assert_eq!(holder(&[saved]), None);
         assert!(lets_saved_plan_in(&[saved, entry(2, State::Pending, false)], false));

@@ -1,30 +1,30 @@
-//! How long what is over is kept.
+//! Retention rules for finished runs and state versions.
 
 use jiff::{SignedDuration, Timestamp};
 
-/// The newest of each workspace are kept whatever their age: what happened last is always there to be looked at.
+/// The number of newest items per workspace that never expire by age, so that recent history stays visible.
 pub const ALWAYS: usize = 20;
 
-/// What is kept of one kind of thing in a workspace.
+/// The retention limits for one kind of item in a workspace.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Keep {
-    /// No more than so many.
+    /// The maximum number of items.
     pub newest: usize,
-    /// None that is older, but for the newest [`ALWAYS`]. `None`: whatever its age.
+    /// The maximum age, which does not apply to the newest [`ALWAYS`] items. `None` means unlimited.
     pub days: Option<u32>,
 }
 
-/// What is kept in a workspace.
+/// A workspace's retention policy.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Retention {
-    /// Of its runs that are over, with their logs, plans and configurations.
+    /// The limits for finished runs, with their logs, plans and configurations.
     pub runs: Keep,
-    /// Of its state versions.
+    /// The limits for state versions.
     pub states: Keep,
 }
 
 impl Retention {
-    /// Of a workspace that was deleted: nothing, once nobody can be reading it any more.
+    /// The policy for a deleted workspace that has no readers left: retain nothing.
     pub const DELETED: Self = {
         let nothing = Keep { newest: 0, days: Some(0) };
         Self { runs: nothing, states: nothing }
@@ -39,16 +39,16 @@ impl Default for Retention {
     }
 }
 
-/// One of the things of a workspace.
+/// A run or state version that is subject to retention.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Kept {
-    /// When it came to its end.
+    /// When the item finished.
     pub at: Timestamp,
-    /// Something that goes on depends on it: it stays.
+    /// Whether the item is still in use, and must be retained.
     pub needed: bool,
 }
 
-/// Which of these may go, by their places. The newest is first.
+/// Returns the indexes of the items that may be deleted.
 pub fn expired(keep: Keep, newest_first: &[Kept], now: Timestamp) -> Vec<usize> {
     let too_old = |at: Timestamp| {
         let age = now.duration_since(at);
@@ -76,14 +76,14 @@ mod tests {
     }
 
     #[test]
-    fn what_is_too_many_or_too_old_goes_and_the_newest_stay() {
+    fn items_expire_by_count_and_age() {
         let of = |newest, days| Keep { newest, days };
         let daily = kept((0..40).rev());
         let now = at(40);
         let table = [
             (of(1000, Some(365)), 0),
             (of(1000, Some(30)), 10),
-            // the newest twenty stay, however old they are
+            // The newest twenty stay, however old they are.
             (of(1000, Some(1)), 20),
             (of(1000, None), 0),
             (of(25, Some(365)), 15),
@@ -95,7 +95,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_needed_stays_and_counts() {
+    fn needed_items_never_expire() {
         let mut all = kept((0..5).rev());
         all[4].needed = true;
         assert_eq!(expired(Keep { newest: 2, days: None }, &all, at(9)), [2, 3]);
@@ -103,7 +103,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn keeping_more_never_loses_what_was_kept(
+        fn higher_limits_never_expire_more(
             days in proptest::collection::vec(0..1000_i64, 0..60),
             newest in 0..60_usize, more in 0..10_usize, age in proptest::option::of(0..900_u32), older in 0..99_u32,
         ) {

@@ -1,4 +1,4 @@
-//! Where a commit came from, and what users decided about it. Every run of the commit is checked against both.
+//! A commit's origin, and whether users accepted or rejected it. Every run of the commit is checked against both.
 //!
 //! These types are stored as JSON, so later releases must be able to read them.
 
@@ -14,7 +14,7 @@ pub struct Revision {
     pub sha: String,
     /// The push covers the commits after this one.
     pub previous: Option<String>,
-    /// How it became current.
+    /// How the revision became current.
     pub arrival: Arrival,
 }
 
@@ -22,11 +22,11 @@ pub struct Revision {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Arrival {
-    /// It was there when the workspace started to watch its repository.
+    /// The revision existed when the workspace started tracking the repository.
     Initial,
-    /// It was pushed.
+    /// The revision was pushed.
     Push,
-    /// It replaced newer code.
+    /// The revision replaced newer code.
     Rollback,
 }
 
@@ -49,13 +49,13 @@ pub enum Objection {
 /// A run of a commit that could be auto-applied.
 #[derive(Debug, Clone, Copy)]
 pub struct Candidate<'a> {
-    /// The hash of its revision, or of its commit if the revision is unknown.
+    /// The hash of the run's revision, or of its commit if the revision is unknown.
     pub sha: &'a str,
     /// `None` if the revision is unknown.
     pub arrival: Option<Arrival>,
     /// Whether the workspace watches its repository.
     pub is_watched: bool,
-    /// Whether a run trigger or a schedule queued it, so that no user chose the code.
+    /// Whether a run trigger or schedule queued the run, so that no user chose the code.
     pub is_indirect: bool,
     /// Whether the workspace auto-applies only reviewed code, and this plan matches no pull request's.
     pub lacks_review: bool,
@@ -77,7 +77,7 @@ impl Verdicts {
         self.accepted.as_deref() == Some(sha)
     }
 
-    /// Whether a user has rejected it, and not accepted it since.
+    /// Whether a user has rejected the revision, and not accepted it since.
     pub fn is_rejected(&self, sha: &str) -> bool {
         self.rejected.iter().any(|rejected| rejected == sha)
     }
@@ -141,7 +141,7 @@ mod tests {
     }
 
     #[test]
-    fn a_rejection_lasts_until_that_code_is_accepted() {
+    fn rejection_lasts_until_that_code_is_accepted() {
         let mut verdicts = Verdicts::default();
         verdicts.reject("a");
         verdicts.record_no_changes("a", false);
@@ -158,7 +158,7 @@ mod tests {
     }
 
     #[test]
-    fn an_empty_plan_is_not_a_review() {
+    fn empty_plan_is_not_review() {
         let (mut verdicts, run) = (Verdicts::default(), Candidate { lacks_review: true, ..pushed("a") });
         verdicts.record_no_changes("a", false);
         assert_eq!(verdicts.objection(run), Some(Objection::Unreviewed));

@@ -10,7 +10,7 @@ use crate::id::{ChangeId, RunId};
 
 const MAX_FAILURES: usize = 16;
 
-/// What queued a run.
+/// The trigger of a run.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Initiator {
@@ -27,17 +27,17 @@ pub enum Initiator {
 /// A run that can apply.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct OrderedRun {
-    /// Its ID.
+    /// The ID.
     pub id: RunId,
-    /// Its sequence number among all runs.
+    /// The sequence number among all runs.
     pub seq: i64,
-    /// What queued it.
+    /// The run's trigger.
     pub initiator: Initiator,
-    /// When it reached its current state.
+    /// When the run entered its current state.
     pub since: Timestamp,
 }
 
-/// What a workspace's finished runs mean for other runs. It outlasts their retention.
+/// The outcomes of a workspace's finished runs that affect downstream runs. Stored beyond the runs' retention.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Rollout {
@@ -53,11 +53,12 @@ pub struct Rollout {
 /// The upstream run that a pending run waits for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Blocker {
-    /// It has not finished.
+    /// The upstream run has not finished.
     Unfinished(RunId),
-    /// It finished without success.
+    /// The upstream run did not succeed.
     Failed(RunId),
-    /// It failed, and something other than its command has succeeded since. The pending run must not carry on that command.
+    /// The upstream run failed, and a run of another change has since succeeded. The pending run must not continue the
+    /// failed command.
     Abandoned(RunId),
 }
 
@@ -94,7 +95,7 @@ impl Rollout {
         self.failures.iter().any(|failure| failure.initiator == Initiator::Push)
     }
 
-    /// What keeps a pending downstream run from starting. `unfinished` are the runs in this workspace's queue.
+    /// Returns the run that blocks a pending downstream run. `unfinished` lists the runs in this workspace's queue.
     pub fn blocker(&self, unfinished: &[OrderedRun], waiting: OrderedRun) -> Option<Blocker> {
         if let Some(run) = self.abandoned.iter().find(|run| run.initiator == waiting.initiator) {
             return Some(Blocker::Abandoned(run.id));
@@ -110,7 +111,7 @@ impl Rollout {
         if let Some(run) = unfinished.iter().find(precedes) {
             return Some(Blocker::Unfinished(run.id));
         }
-        // A triggered run brings no new code, so its failure holds only the runs that waited for it.
+        // A triggered run has no new code, so its failure blocks only the runs that were waiting for it.
         let holds = |run: &&OrderedRun| match run.initiator {
             Initiator::Push => run.seq < waiting.seq,
             Initiator::Command(_) => run.initiator == waiting.initiator,
@@ -143,7 +144,7 @@ mod tests {
     }
 
     #[test]
-    fn only_a_later_success_resolves_a_failure() {
+    fn only_later_success_resolves_failure() {
         let mut rollout = Rollout::default();
         (2..100).step_by(2).for_each(|seq| rollout.record_failure(run(seq, Push)));
         rollout.record_success(1);

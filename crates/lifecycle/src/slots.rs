@@ -1,11 +1,11 @@
-//! How many executions run at once on this daemon, and in which order those that wait get their turn: applies, then plans,
-//! then speculative plans, as in Terraform Enterprise. Users' plans of both kinds precede those that the daemon queued.
+//! Concurrency limits and scheduling order for executions.
 //!
-//! What waits for strangers has slots of its own ([`Pool`]): however many git servers are silent, and however long policies
-//! take, an apply waits for terraform alone.
+//! Applies go first, then plans, then speculative plans, as in Terraform Enterprise. Plans queued by users precede
+//! those queued by the daemon. Fetches and policy checks have separate [`Pool`]s, so an unresponsive Git server or a
+//! slow policy never delays an apply.
 //!
-//! Level-triggered, like everything that acts here: a workspace says what its runs need now ([`demands`]), which replaces
-//! what it said before ([`Slots::set`]). There is nothing to give back and nothing to forget.
+//! The allocator is level-triggered: each workspace's current [`demands`] replace its previous ones ([`Slots::set`]),
+//! so slots need no explicit release.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 
@@ -13,7 +13,7 @@ use crate::id::{RunId, WorkspaceId};
 use crate::queue::{Entry, Fetch};
 use crate::{Priority, Stage, State, Work};
 
-/// What slots are for.
+/// A category of work with its own concurrency limit.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Pool {
     /// Terraform: plans and applies.
@@ -27,23 +27,23 @@ pub enum Pool {
 }
 
 impl Pool {
-    /// Every one.
+    /// Every pool.
     pub const ALL: [Self; 4] = [Self::Terraform, Self::Fetch, Self::PolicyCheck, Self::Agent];
 }
 
 /// How many slots each pool has.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct SlotLimits {
-    /// Of [`Pool::Terraform`].
+    /// The limit for [`Pool::Terraform`].
     pub terraform: usize,
-    /// Of [`Pool::Fetch`].
+    /// The limit for [`Pool::Fetch`].
     pub fetch: usize,
-    /// Of [`Pool::PolicyCheck`].
+    /// The limit for [`Pool::PolicyCheck`].
     pub policy_check: usize,
 }
 
 impl SlotLimits {
-    /// As many for all.
+    /// Uses the same limit for every pool.
     pub const fn all(limit: usize) -> Self {
         Self { terraform: limit, fetch: limit, policy_check: limit }
     }
@@ -61,22 +61,22 @@ impl SlotLimits {
 /// How urgent an execution is; lower goes first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Urgency {
-    /// Somebody approved it, and it holds its workspace.
+    /// An approved apply, which holds its workspace.
     Apply,
-    /// It holds its workspace.
+    /// A user's plan that holds its workspace.
     Plan,
-    /// Nobody waits behind it.
+    /// A user's plan that blocks no other run.
     PlanOnly,
-    /// The daemon queued it, and it holds its workspace.
+    /// An automatic plan that holds its workspace.
     AutomaticPlan,
-    /// The daemon queued it, and no run waits behind it.
+    /// An automatic plan that blocks no other run.
     AutomaticPlanOnly,
     /// See [`Priority::Background`].
     Background,
 }
 
 impl Urgency {
-    /// `beside`: see [`Entry::beside`].
+    /// Ranks an execution. For the flag, see [`Entry::beside`].
     pub const fn of(stage: Stage, beside: bool, priority: Priority) -> Self {
         match (stage, beside, priority) {
             (Stage::Apply, false, _) => Self::Apply,
@@ -92,13 +92,13 @@ impl Urgency {
 /// A run that needs a slot.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Demand {
-    /// Which.
+    /// The run's ID.
     pub run: RunId,
-    /// Of these.
+    /// The pool in which the run needs a slot.
     pub pool: Pool,
-    /// How soon it should get one.
+    /// The run's scheduling priority.
     pub urgency: Urgency,
-    /// It may have processes already: it has a slot, whatever the limit says.
+    /// Whether the run may already have processes, in which case it gets a slot regardless of the limit.
     pub executing: bool,
 }
 
@@ -109,7 +109,7 @@ pub fn demands(entries: &[Entry], startable: &[RunId]) -> Vec<Demand> {
     let of_queue = entries.iter().filter(|entry| !entry.beside).map(|entry| entry.priority).min();
     let demand = |entry: &Entry| {
         let (stage, executing) = match (entry.state, entry.state.execution()) {
-            // whether these have begun is known by whoever launches them, who asks for the slot first
+            // Only the driver knows whether these have started, and it waits for the slot first.
             (State::PolicyCheck(_), _) => (Stage::PolicyCheck, false),
             (State::Planning(Work::Executing(_)), _) if entry.fetch == Fetch::Done => (Stage::Plan, false),
             (_, Some((stage, _))) => (stage, true),
@@ -131,33 +131,32 @@ pub fn demands(entries: &[Entry], startable: &[RunId]) -> Vec<Demand> {
     entries.iter().filter_map(demand).collect()
 }
 
-/// How the slots of a daemon look to one run.
+/// Slot usage from one run's perspective.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct SlotFacts {
-    /// Those that it needs.
+    /// The pool that the run needs.
     pub pool: Pool,
-    /// How many other runs have taken.
+    /// The number of slots held by other runs.
     pub held: usize,
-    /// How many there are.
+    /// The pool's size.
     pub limit: usize,
-    /// It is in line for one.
+    /// Whether the run is queued for a slot.
     pub waits: bool,
 }
 
-/// The slots of a daemon. Memory only: after a restart what executes is told first.
+/// The daemon's in-memory slot allocator. After a restart, running executions must be registered first.
 #[derive(Debug, Clone)]
 pub struct Slots(BTreeMap<Pool, Line>);
 
 impl Slots {
-    /// With these limits.
+    /// Creates an allocator with all slots free.
     pub fn new(limits: SlotLimits) -> Self {
         Self(Pool::ALL.into_iter().map(|pool| (pool, Line::new(limits.of(pool)))).collect())
     }
 
-    /// Takes what a workspace needs now in place of what it needed before. Returns the workspaces whose runs got a slot:
-    /// see [`Slots::granted`].
+    /// Replaces a workspace's demands, and returns the workspaces whose runs received a slot (see [`Slots::granted`]).
     ///
-    /// A run keeps its slot, or its place in line, as long as it is among the demands with the same pool.
+    /// A run keeps its slot or queue position while it still demands the same pool.
     pub fn set(&mut self, workspace: WorkspaceId, demands: &[Demand]) -> BTreeSet<WorkspaceId> {
         let mut granted = BTreeSet::new();
         let mut backlog = None;
@@ -179,7 +178,7 @@ impl Slots {
         self.0.iter_mut().flat_map(|(pool, line)| line.set_limit(limits.of(*pool))).collect()
     }
 
-    /// The runs of the workspace that have a slot and may not execute yet.
+    /// Returns the workspace's runs that hold a slot but are not yet known to be executing.
     pub fn granted(&self, workspace: WorkspaceId) -> Vec<RunId> {
         self.0.values().flat_map(|line| line.granted(workspace)).collect()
     }
@@ -211,7 +210,7 @@ impl Slots {
         !line.lent.contains(&run)
     }
 
-    /// How the slots look to this run: those that it needs, or would need for terraform.
+    /// Returns the usage of the pool that `run` needs, defaulting to the Terraform pool.
     pub fn beside(&self, run: RunId) -> SlotFacts {
         let needed = self
             .0
@@ -228,17 +227,17 @@ impl Slots {
         self.0.iter().filter(|(pool, _)| **pool != Pool::Agent).map(|(_, line)| line.held()).sum()
     }
 
-    /// How many runs wait for one.
+    /// The number of runs waiting for a slot.
     pub fn waiting(&self) -> usize {
         self.0.values().map(Line::waiting).sum()
     }
 }
 
-/// The slots of one pool, and who waits for one.
+/// One pool's slots and wait queue.
 #[derive(Debug, Clone)]
 struct Line {
     limit: usize,
-    /// Who has one; true: it executes.
+    /// The slot holders, and whether each is executing.
     held: HashMap<RunId, bool>,
     /// Holders whose slot an apply may use.
     lent: HashSet<RunId>,
@@ -250,7 +249,7 @@ struct Line {
     paused_from: Option<Urgency>,
 }
 
-/// A place in line: by urgency, then by arrival.
+/// A queue position, ordered by urgency and then arrival.
 type Place = (Urgency, u64);
 
 impl Line {
@@ -300,7 +299,7 @@ impl Line {
         };
         self.runs.insert(demand.run, (workspace, place));
         if demand.executing {
-            // a daemon that restarts with a lower limit can't stop what runs
+            // Running executions keep their slots even if the daemon restarted with a lower limit.
             self.line.remove(&place);
             self.held.insert(demand.run, true);
         } else if let Some(executing) = self.held.get_mut(&demand.run) {
@@ -315,7 +314,7 @@ impl Line {
         self.grant()
     }
 
-    /// From which urgency on the daemon's runs have a full round of others waiting ahead of them.
+    /// Returns the urgency from which automatic runs have at least `limit` other runs queued ahead of them.
     fn backlog(&self) -> Option<Urgency> {
         self.line.keys().nth(self.limit).map(|(urgency, _)| Urgency::AutomaticPlan.max(*urgency))
     }
@@ -332,7 +331,7 @@ impl Line {
         self.line.first_key_value().is_some_and(|((urgency, _), _)| *urgency == Urgency::Apply)
     }
 
-    /// Gives the free slots to those who are first in line.
+    /// Grants free slots to the runs at the front of the queue.
     fn grant(&mut self) -> BTreeSet<WorkspaceId> {
         let mut granted = BTreeSet::new();
         while self.held.len() < self.limit || self.apply_waits() && self.in_use() < self.limit {
@@ -391,13 +390,13 @@ mod tests {
         slots.set(home(n), &[Demand { run: run(n), pool: Pool::Terraform, urgency, executing: true }]);
     }
 
-    /// Says that it needs none any more, and who got its slot.
+    /// Releases run `n`'s slot, and returns the workspaces that received one.
     fn ends(slots: &mut Line, n: u8) -> Vec<WorkspaceId> {
         slots.set(home(n), &[]).into_iter().collect()
     }
 
     #[test]
-    fn a_backlog_pauses_only_automatic_fetches() {
+    fn backlog_pauses_only_automatic_fetches() {
         let mut slots = Slots::new(SlotLimits::all(1));
         let id = |number| WorkspaceId::from_entropy([number; 16]);
         let mut demand = |number, pool, urgency| {
@@ -414,7 +413,7 @@ mod tests {
     }
 
     #[test]
-    fn users_go_before_the_backlog() {
+    fn user_runs_precede_automatic_runs() {
         let entry = |number, beside, priority| Entry {
             run: run(number),
             state: State::Pending,
@@ -433,7 +432,7 @@ mod tests {
     }
 
     #[test]
-    fn a_lent_slot_serves_only_applies_and_returns_to_its_run() {
+    fn lent_slot_serves_only_applies() {
         let mut slots = Slots::new(SlotLimits::all(1));
         let needs = |n, urgency| [Demand { run: run(n), pool: Pool::Terraform, urgency, executing: false }];
         slots.set(home(1), &needs(1, Urgency::Plan));
@@ -464,7 +463,7 @@ mod tests {
     }
 
     #[test]
-    fn applies_go_before_plans_and_plans_before_speculative_ones() {
+    fn applies_precede_plans_and_speculative_plans() {
         let mut slots = Line::new(1);
         assert!(wants(&mut slots, 1, Urgency::Plan));
         assert!(!wants(&mut slots, 2, Urgency::PlanOnly));
@@ -476,7 +475,7 @@ mod tests {
     }
 
     #[test]
-    fn equal_ones_go_in_the_order_in_which_they_asked() {
+    fn equal_urgency_is_fifo() {
         let mut slots = Line::new(1);
         assert!(wants(&mut slots, 1, Urgency::Plan));
         for n in 2..5 {
@@ -487,7 +486,7 @@ mod tests {
     }
 
     #[test]
-    fn one_that_gave_up_stands_in_nobodys_way() {
+    fn withdrawn_demand_leaves_queue() {
         let mut slots = Line::new(1);
         for n in 1..4 {
             wants(&mut slots, n, Urgency::Plan);
@@ -498,7 +497,7 @@ mod tests {
     }
 
     #[test]
-    fn what_runs_already_counts_even_beyond_the_limit() {
+    fn running_executions_may_exceed_limit() {
         let mut slots = Line::new(1);
         executes(&mut slots, 1, Urgency::Apply);
         executes(&mut slots, 2, Urgency::Apply);
@@ -508,7 +507,7 @@ mod tests {
     }
 
     #[test]
-    fn a_run_that_goes_from_its_plan_to_its_apply_keeps_its_slot() {
+    fn run_keeps_slot_from_plan_to_apply() {
         let mut slots = Line::new(1);
         executes(&mut slots, 1, Urgency::Plan);
         assert!(!wants(&mut slots, 2, Urgency::Apply));
@@ -517,7 +516,7 @@ mod tests {
     }
 
     #[test]
-    fn a_higher_limit_lets_those_in_line_go() {
+    fn raising_limit_grants_waiting_runs() {
         let mut slots = Line::new(1);
         for n in 1..4 {
             wants(&mut slots, n, Urgency::Plan);
@@ -528,7 +527,7 @@ mod tests {
     }
 
     #[test]
-    fn a_workspace_needs_slots_for_what_executes_and_for_what_may_start() {
+    fn demands_cover_executing_and_startable_runs() {
         use Urgency::{Apply, Plan, PlanOnly};
         let running = Work::Executing(Execution::Canceling);
         let terraform = |urgency, executing| Some((Pool::Terraform, urgency, executing));
@@ -574,7 +573,7 @@ mod tests {
     }
 
     #[test]
-    fn what_waits_for_strangers_keeps_no_terraform_waiting() {
+    fn pools_have_independent_limits() {
         let mut slots = Slots::new(SlotLimits::all(1));
         let demand = |n, pool| Demand { run: run(n), pool, urgency: Urgency::Plan, executing: false };
         for pool in Pool::ALL {
@@ -584,7 +583,7 @@ mod tests {
         }
         slots.set(home(9), &[demand(9, Pool::Fetch)]);
         assert!(slots.beside(run(9)).waits);
-        // a run that goes on to another pool leaves its slot to the next
+        // A run that moves to another pool frees its slot.
         let fetching = Pool::Fetch as u8;
         assert_eq!(
             Vec::from_iter(slots.set(home(fetching), &[demand(fetching, Pool::Terraform)])),
@@ -595,10 +594,10 @@ mod tests {
     }
 
     proptest! {
-        /// Whatever workspaces say in whatever order: nobody who does not execute gets a slot beyond the limit, nobody
-        /// waits beside a free one, and nothing is left of who needs none.
+        /// For any sequence of demands: only executing runs exceed the limit, no run waits while a slot is free, and
+        /// withdrawn demands leave no state behind.
         #[test]
-        fn slots_are_never_given_twice_and_never_left_free(
+        fn slots_are_never_overcommitted_or_left_idle(
             limit in 0_usize..4,
             said in prop::collection::vec((0_u8..6, prop::option::of((0_u8..3, any::<bool>()))), 0..60),
         ) {

@@ -1,8 +1,10 @@
+//! Transient and permanent stage errors.
+
 use std::fmt::Display;
 use std::io;
 use std::path::Path;
 
-/// Why a stage could not be prepared or concluded.
+/// An error while preparing a stage or processing its result.
 #[derive(Debug, thiserror::Error)]
 pub enum StageError {
     /// A permanent error: the stage has failed.
@@ -25,7 +27,7 @@ impl StageError {
         matches!(self, Self::NotNow(_))
     }
 
-    /// A task on another thread that did not finish.
+    /// Wraps the join error of a background task as a transient error.
     pub fn broken_off(error: &impl Display) -> Self {
         Self::NotNow(error.to_string())
     }

@@ -1,3 +1,5 @@
+//! Run states and stages.
+
 use std::fmt;
 use std::str::FromStr;
 
@@ -5,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::TaskStage;
 
-/// A part of a run that is carried out as one execution, or the wait before the first of them.
+/// A phase of a run.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Stage {
@@ -13,16 +15,16 @@ pub enum Stage {
     Pending,
     /// `terraform init`, `plan` and `show`.
     Plan,
-    /// Other systems are asked about the plan.
+    /// Post-plan run tasks.
     Tasks,
-    /// Policies against the plan.
+    /// Policy evaluation against the plan.
     PolicyCheck,
     /// `terraform apply` of the saved plan.
     Apply,
 }
 
 impl Stage {
-    /// The stages that are executions, in the order in which a run goes through them.
+    /// The stages that run in an executor, in order.
     pub const EXECUTED: [Self; 3] = [Self::Plan, Self::PolicyCheck, Self::Apply];
 
     /// The name in paths, records and the command line.
@@ -43,48 +45,47 @@ impl fmt::Display for Stage {
     }
 }
 
-/// An execution that may have a process behind it, and whether somebody wants it to stop.
+/// The cancellation status of an execution that may have a live process.
 ///
-/// The wish to stop is kept in the state, not in the process: a cancelled apply exits 1 like a failed
-/// one, so only the recorded wish can tell them apart.
+/// The cancel request is part of the run's state, because a canceled apply and a failed apply both exit with 1.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum Execution {
-    /// Under way, and nobody asked it to stop.
+    /// In progress, with no cancel request.
     Running,
-    /// Somebody cancelled: it gets one interrupt, and the grace period to end.
+    /// Cancel requested: the process gets one interrupt and a grace period.
     Canceling,
-    /// Somebody force-cancelled: its process tree is killed.
+    /// Force-cancel requested: the process tree is killed.
     ForceCanceling,
 }
 
 /// A stage that needs an execution slot.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum Work {
-    /// Nothing was started yet; this is certain, since leaving this state is recorded before the launch.
+    /// No process has started. This is guaranteed, because leaving this state is recorded before the launch.
     Queued,
-    /// Something may have been started.
+    /// A process may have started.
     Executing(Execution),
 }
 
-/// Where a run is. Final states remember the stage in which they were reached, since the plan's and the
-/// apply's own status follow from it.
+/// The state of a run. Final states include the stage that the run ended in, which determines the plan and apply
+/// statuses.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum State {
-    /// Waits for its place in the workspace's queue.
+    /// Waiting in the workspace's queue.
     Pending,
-    /// The plan is being made.
+    /// The plan is queued or in progress.
     Planning(Work),
-    /// Other systems are asked whether it may go on.
+    /// Waiting for run task results.
     Tasks(TaskStage),
-    /// A plan with changes waits for a person; there are no policies.
+    /// A plan with changes awaits confirmation, and no policies apply.
     NeedsConfirmation,
     /// Policies are being evaluated.
     PolicyCheck(Execution),
-    /// A soft-mandatory policy failed: waits for an owner.
+    /// A soft-mandatory policy failed, and the run awaits an override.
     PolicyOverride,
     /// Policies passed or were overridden.
     PolicyChecked,
-    /// A saved plan with changes waits until somebody applies or discards it, and holds nobody up.
+    /// A saved plan awaits an apply or discard, without blocking the queue.
     PlannedAndSaved,
     /// The saved plan is being applied.
     Applying(Work),
@@ -94,22 +95,22 @@ pub enum State {
     NoChanges,
     /// Final: a plan-only run whose plan has changes.
     PlannedAndFinished,
-    /// Final: a plan-only run that failed a soft-mandatory policy, which nobody needs to override.
+    /// Final: a plan-only run failed a soft-mandatory policy.
     PolicySoftFailed,
-    /// Final: nothing was applied, since the plan failed (`Plan`), a hard-mandatory policy did (`PolicyCheck`), or another system
-    /// objected: before the plan (`Pending`), after it (`Tasks`), or when it was approved already (`Apply`).
+    /// Final: the run failed before applying. The cause is the plan (`Plan`), a hard-mandatory policy (`PolicyCheck`),
+    /// or a pre-plan (`Pending`), post-plan (`Tasks`) or pre-apply (`Apply`) run task.
     PlanErrored(Stage),
     /// Final: the apply failed.
     ApplyErrored,
-    /// Final: a person declined, while it was pending (`Pending`) or after the plan (`Plan`).
+    /// Final: the run was discarded while pending (`Pending`) or after the plan (`Plan`).
     Discarded(Stage),
-    /// Final: a person stopped it, in this stage, or before it if only the apply was left: `PolicyCheck` only for a run
-    /// that got into one.
+    /// Final: the run was canceled in this stage. `Apply` includes runs with only the apply left; `PolicyCheck` is used
+    /// only if a check started.
     Canceled(Stage),
 }
 
 impl State {
-    /// Every value there is. A test holds this list against [`State::as_str`].
+    /// Returns every state. A test checks this list against [`State::as_str`].
     pub fn all() -> Vec<Self> {
         use Execution::{Canceling, ForceCanceling, Running};
         use Stage::{Apply, Pending, Plan, PolicyCheck, Tasks};
@@ -130,7 +131,7 @@ impl State {
         all
     }
 
-    /// The name that people see, on the page, the command line and in logs.
+    /// The display name, used in the web UI, the CLI and logs.
     pub const fn name(self) -> &'static str {
         match self {
             Self::Pending => "Pending",
@@ -156,7 +157,7 @@ impl State {
         }
     }
 
-    /// Whether the run is over: nothing changes it any more, and the next run may start.
+    /// Whether the run has finished, so that it cannot change and the next run may start.
     pub const fn is_final(self) -> bool {
         match self {
             Self::Pending
@@ -179,7 +180,7 @@ impl State {
         }
     }
 
-    /// The stage that is, or was last, under way.
+    /// The current or most recent stage.
     pub const fn stage(self) -> Stage {
         match self {
             Self::Pending | Self::Tasks(TaskStage::PrePlan) => Stage::Pending,
@@ -198,7 +199,7 @@ impl State {
         }
     }
 
-    /// The execution that may have a process behind it now, with its stage.
+    /// Returns the stage and status of the execution that may currently have a process.
     pub const fn execution(self) -> Option<(Stage, Execution)> {
         match self {
             Self::Planning(Work::Executing(e)) => Some((Stage::Plan, e)),
@@ -208,10 +209,10 @@ impl State {
         }
     }
 
-    /// Whether it waits for a person, and for nothing else.
+    /// Whether the run is waiting only for user action.
     ///
-    /// `PolicyChecked` counts although a run that can be auto-applied leaves it by itself:
-    /// [`due`](crate::due) knows the difference.
+    /// Includes `PolicyChecked`, which an auto-applied run leaves automatically. [`due`](crate::due) distinguishes the
+    /// two cases.
     pub const fn waits_for_person(self) -> bool {
         matches!(
             self,
@@ -219,7 +220,7 @@ impl State {
         )
     }
 
-    /// The name in records: stable, one for each value, read back by [`FromStr`].
+    /// The stable, unique name used in storage and parsed by [`FromStr`].
     pub const fn as_str(self) -> &'static str {
         use Execution::{Canceling, ForceCanceling, Running};
         use Work::{Executing, Queued};
@@ -292,19 +293,19 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_state_is_read_back_from_its_record() {
+    fn every_state_round_trips() {
         for state in State::all() {
             assert_eq!(state.as_str().parse(), Ok(state));
         }
     }
 
     #[test]
-    fn a_state_of_a_newer_release_is_refused_by_name() {
+    fn unknown_state_fails_to_parse() {
         assert_eq!("assessing".parse::<State>(), Err(UnknownState("assessing".into())));
     }
 
     #[test]
-    fn a_final_run_has_no_execution_and_waits_for_nobody() {
+    fn final_states_neither_execute_nor_wait() {
         for state in State::all().into_iter().filter(|s| s.is_final()) {
             assert!(state.execution().is_none() && !state.waits_for_person(), "{state:?}");
         }

@@ -1,3 +1,5 @@
+//! The transition table, and the work that each state requires.
+
 use std::fmt;
 
 use crate::{
@@ -22,7 +24,7 @@ pub enum Rule {
     T5,
     /// Planning → Policy Check.
     T6,
-    /// Planning → Applying, by itself.
+    /// Planning → Applying, by auto-apply.
     T7,
     /// Planning → Needs Confirmation.
     T8,
@@ -40,9 +42,9 @@ pub enum Rule {
     T14,
     /// Policy Check → Policy Checked.
     T15,
-    /// Policy Checked → Applying, by itself.
+    /// Policy Checked → Applying, by auto-apply.
     T16,
-    /// Policy Checked → Applying or Discarded, by a person.
+    /// Policy Checked → Applying or Discarded, by a user.
     T17,
     /// Applying → Applied.
     T18,
@@ -54,30 +56,30 @@ pub enum Rule {
     Launched,
     /// The configuration of a plan was fetched.
     Fetched,
-    /// Somebody wants an execution to stop; it has not yet.
+    /// A cancel was requested, and the execution has not stopped yet.
     CancelRequested,
-    /// Somebody wants its process tree killed; it is not yet gone.
+    /// A force-cancel was requested, and the process tree has not exited yet.
     ForceCancelRequested,
-    /// A plan-only run is over after its last check: Planned and Finished, or Policy Soft Failed.
+    /// A plan-only run finishes after its last check: Planned and Finished, or Policy Soft Failed.
     PlanOnlyEnded,
-    /// The policy check was cancelled.
+    /// The policy check was canceled.
     PolicyCheckCanceled,
-    /// A run that waited for a person was cancelled.
+    /// A run was canceled while waiting for a user or for post-plan tasks.
     CanceledAtRest,
     /// Planning, Policy Check or Policy Override → Planned and Saved.
     PlanSaved,
-    /// Planned and Saved → Applying: nothing holds the workspace, and its state is the one that was planned on.
+    /// Planned and Saved → Applying: the workspace is free, and its state is unchanged since the plan.
     SavedPlanConfirmed,
     /// Planning → Post-plan Tasks.
     TasksDue,
-    /// Other systems let the run go on.
+    /// Run tasks allowed the run to continue.
     TasksPassed,
-    /// Another system objected, or did not answer: Plan Errored.
+    /// A mandatory run task failed or timed out: Plan Errored.
     TasksFailed,
 }
 
 impl Rule {
-    /// Every row. A test of the store's holds this list against the table.
+    /// Every rule. A test in `store` checks this list against the table.
     #[rustfmt::skip]
     pub const ALL: [Self; 32] = [
         Self::T1, Self::T2, Self::T3, Self::T4, Self::T5, Self::T6, Self::T7, Self::T8, Self::T9, Self::T10,
@@ -94,22 +96,22 @@ impl fmt::Display for Rule {
     }
 }
 
-/// What has to be going on while a run is in its state. Seeing to it twice must do no harm.
+/// The work that a run's state requires. Performing it must be idempotent.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum Due {
-    /// It is in line: behind other runs, a lock, or for an execution slot. Its workspace sees to that.
+    /// Wait for earlier runs, a lock or a slot. The workspace actor handles this.
     Turn,
-    /// The stage's execution is launched, and told what is wanted of it; its end is recorded.
+    /// Launch the stage, forward any cancel request, and record the outcome.
     Execute(Stage, Execution),
-    /// Other systems are asked, and what they answer is recorded.
+    /// Call the run tasks, and record their results.
     AskOthers(TaskStage),
-    /// [`Event::AutoApply`] is recorded.
+    /// Record [`Event::AutoApply`].
     AutoApply,
-    /// The run is over, and what it left behind is cleaned up.
+    /// Clean up after the finished run.
     CleanUp,
 }
 
-/// A legal change of state. Nothing but [`step`](fn@step) makes one:
+/// A legal change of state. Only [`step`](fn@step) can construct one:
 ///
 /// ```
 /// use lifecycle::{Event, Facts, Rule, State, Transition, step};
@@ -140,12 +142,12 @@ pub struct Transition {
 pub struct Illegal {
     /// The state the run is in.
     pub state: State,
-    /// What was refused.
+    /// The rejected event.
     pub event: Event,
 }
 
 impl Illegal {
-    /// The refusal in words, with what would be right where there is something.
+    /// Builds the error message, with a suggested fix if there is one.
     fn reason(&self) -> String {
         let name = self.state.name();
         match (self.event, self.state) {
@@ -177,8 +179,8 @@ impl Illegal {
     }
 }
 
-/// What the state makes due; `None` while a person is waited for. Level-triggered: it depends on where the run is, not on
-/// how it got there.
+/// Returns the work that `state` requires, or `None` while the run awaits a user. Level-triggered: the run's history is
+/// irrelevant.
 pub const fn due(state: State, facts: Facts) -> Option<Due> {
     match state {
         State::Pending | State::Planning(Work::Queued) | State::Applying(Work::Queued) => Some(Due::Turn),
@@ -201,16 +203,16 @@ pub const fn due(state: State, facts: Facts) -> Option<Due> {
     }
 }
 
-/// The one place where a run changes its state.
+/// Applies `event` to `state`. This is the only way to change a run's state.
 ///
 /// # Errors
-/// [`Illegal`] when the event may not happen in this state: nothing changes, and the API answers 409.
+/// [`Illegal`] if the event is not allowed in this state, which the API reports as 409.
 pub fn step(state: State, facts: Facts, event: Event) -> Result<Transition, Illegal> {
     let (rule, to) = row(state, facts, event).ok_or(Illegal { state, event })?;
     Ok(Transition { to, rule })
 }
 
-/// The table. `None`: not legal.
+/// The transition table. Returns `None` for an illegal event.
 #[rustfmt::skip]
 fn row(state: State, facts: Facts, event: Event) -> Option<(Rule, State)> {
     use Event::{ApplyEnded, AutoApply, Cancel, Confirm, Discard, Fetched, ForceCancel, Launch, Override, PlanEnded, PolicyCheckEnded, Start, TasksEnded};
@@ -223,7 +225,7 @@ fn row(state: State, facts: Facts, event: Event) -> Option<(Rule, State)> {
     use Work::{Executing, Queued};
 
     let stopping = |e: Execution| e != Running;
-    // other systems are asked first, if there are any
+    // Pre-apply run tasks go first, if there are any.
     let to_apply = if facts.tasks.has(PreApply) { Tasks(PreApply) } else { Applying(Queued) };
 
     Some(match (state, event) {
@@ -239,7 +241,7 @@ fn row(state: State, facts: Facts, event: Event) -> Option<(Rule, State)> {
 
         // 2 Plan
         (Planning(Queued), Launch)                         => (Launched, Planning(Executing(Running))),
-        // pre-plan tasks need the configuration, so it is fetched first
+        // Pre-plan tasks need the configuration, so it is fetched first.
         (Planning(Executing(Running)), Fetched) if facts.fetches && facts.tasks.has(PrePlan)
                                                            => (Rule::Fetched, Tasks(PrePlan)),
         (Planning(Executing(Running)), Fetched) if facts.fetches && facts.on_agent
@@ -286,21 +288,21 @@ fn row(state: State, facts: Facts, event: Event) -> Option<(Rule, State)> {
         (Applying(Queued), Launch)                         => (Launched, Applying(Executing(Running))),
         (Applying(Queued), Cancel)                         => (T20, Canceled(Stage::Apply)),
         (Applying(Executing(Running)), Cancel)             => (CancelRequested, Applying(Executing(Canceling))),
-        // an apply that came to its own good end before the interrupt did is applied: the exit status decides
+        // An apply that succeeds before the interrupt takes effect counts as applied.
         (Applying(Executing(_)), ApplyEnded(ApplyOutcome::Succeeded)) if facts.tasks.has(PostApply)
                                                            => (T18, Tasks(PostApply)),
         (Applying(Executing(_)), ApplyEnded(ApplyOutcome::Succeeded)) => (T18, Applied),
-        // it is applied, whoever objects or does not want to wait
+        // Neither a failed task nor a cancel can undo the apply.
         (Tasks(PostApply), TasksEnded { stage: PostApply, .. } | Cancel)     => (TasksPassed, Applied),
         (Applying(Executing(e)), ApplyEnded(ApplyOutcome::Failed)) if stopping(e)
                                                            => (T20, Canceled(Stage::Apply)),
         (Applying(Executing(_)), ApplyEnded(ApplyOutcome::Failed)) => (T19, ApplyErrored),
 
-        // in any stage
+        // In any stage.
         (Planning(Executing(Canceling)), ForceCancel { cool_off_over: true }) => (ForceCancelRequested, Planning(Executing(ForceCanceling))),
         (PolicyCheck(Canceling), ForceCancel { cool_off_over: true })         => (ForceCancelRequested, PolicyCheck(ForceCanceling)),
         (Applying(Executing(Canceling)), ForceCancel { cool_off_over: true }) => (ForceCancelRequested, Applying(Executing(ForceCanceling))),
-        // all that was left is the apply
+        // Only the apply remained.
         (NeedsConfirmation | PlannedAndSaved, Cancel)      => (CanceledAtRest, Canceled(Stage::Apply)),
         (PolicyOverride | PolicyChecked, Cancel)           => (CanceledAtRest, Canceled(Stage::PolicyCheck)),
 
@@ -310,7 +312,7 @@ fn row(state: State, facts: Facts, event: Event) -> Option<(Rule, State)> {
     })
 }
 
-/// Where a plan that ended by itself leads: T3, T5, T6, T7, T8.
+/// Returns the transition after a plan that was not canceled: T3, T5, T6, T7 or T8.
 fn after_plan(outcome: PlanOutcome, policies: bool, facts: Facts) -> (Rule, State) {
     match outcome {
         PlanOutcome::Failed => (Rule::T3, State::PlanErrored(Stage::Plan)),
@@ -322,7 +324,7 @@ fn after_plan(outcome: PlanOutcome, policies: bool, facts: Facts) -> (Rule, Stat
     }
 }
 
-/// Where a plan with changes leads to which no other system objects: T6, T7, T8.
+/// Returns the transition once a plan has passed its post-plan tasks: T6, T7 or T8.
 fn after_tasks(policies: bool, facts: Facts) -> (Rule, State) {
     match (policies, facts.plan_only) {
         (true, _) => (Rule::T6, State::PolicyCheck(Execution::Running)),

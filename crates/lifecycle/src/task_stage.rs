@@ -1,6 +1,8 @@
+//! The stages at which run tasks are called.
+
 use serde::{Deserialize, Serialize};
 
-/// A moment of a run at which other systems are asked whether it may go on: by run tasks.
+/// A point in a run at which run tasks are called.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum TaskStage {
@@ -10,15 +12,15 @@ pub enum TaskStage {
     PostPlan,
     /// After the plan was approved, before it is applied.
     PreApply,
-    /// After it was applied: whatever is answered, the run is applied.
+    /// After the apply. The results cannot change the run's outcome.
     PostApply,
 }
 
 impl TaskStage {
-    /// All of them, in the order in which a run comes to them.
+    /// Every task stage, in run order.
     pub const ALL: [Self; 4] = [Self::PrePlan, Self::PostPlan, Self::PreApply, Self::PostApply];
 
-    /// The word in the API.
+    /// The name used in the API.
     pub const fn as_str(self) -> &'static str {
         match self {
             Self::PrePlan => "pre_plan",
@@ -29,22 +31,22 @@ impl TaskStage {
     }
 }
 
-/// The stages at which a run asks other systems.
+/// A set of task stages.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Default, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct TaskStages(u8);
 
 impl TaskStages {
-    /// None of them.
+    /// The empty set.
     pub const NONE: Self = Self(0);
-    /// All of them.
+    /// The set of all stages.
     pub const ALL: Self = Self(0b1111);
 
     const fn bit(stage: TaskStage) -> u8 {
         1 << stage as u8
     }
 
-    /// Whether the stage is among them.
+    /// Whether the set contains `stage`.
     pub const fn has(self, stage: TaskStage) -> bool {
         self.0 & Self::bit(stage) != 0
     }

@@ -1,5 +1,4 @@
-//! What a queued run waits for, in words: the same rules as [`queue`](crate::queue) and [`slots`](crate::slots),
-//! told to the person who wonders why nothing happens.
+//! Explains to users why a run is waiting, following the rules in [`queue`](crate::queue) and [`slots`](crate::slots).
 
 use std::fmt;
 
@@ -14,64 +13,64 @@ use crate::{Stage, State, Work};
 /// A workspace's lock.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct LockFacts<'a> {
-    /// Who took it.
+    /// The lock holder.
     pub by: &'a str,
-    /// When.
+    /// When the lock was acquired.
     pub since: Timestamp,
-    /// Why, in their words; may be empty.
+    /// The holder's reason, which may be empty.
     pub reason: &'a str,
 }
 
-/// Less space than new runs need.
+/// Insufficient disk space for new runs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct LowSpace {
-    /// Bytes that are free.
+    /// The free space, in bytes.
     pub free: u64,
-    /// Bytes that have to be free.
+    /// The required free space, in bytes.
     pub least: u64,
 }
 
 /// A fault that keeps a run from making progress.
 #[derive(Debug, Clone, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub struct Stall {
-    /// Such as `agent builder-1`.
+    /// The affected machine, such as `agent builder-1`.
     pub machine: String,
-    /// One line.
+    /// A one-line description of the fault.
     pub cause: String,
 }
 
-/// What stands in a run's way. `Display` completes "it waits for …".
+/// The reason why a run is blocked. `Display` is phrased to follow "waiting for".
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum WaitsFor<'a> {
-    /// The workspace is locked, and no run is under way in it.
+    /// The workspace is locked, and has no run in progress.
     Lock(LockFacts<'a>),
     /// Another run comes first: the one that holds the workspace, or else the first of its queue.
     Run {
-        /// Which.
+        /// The blocking run's ID.
         run: RunId,
-        /// Where it is.
+        /// The blocking run's state.
         state: State,
     },
-    /// It is its turn, and too little space is free.
+    /// The run is next, but disk space is low.
     Space(LowSpace),
-    /// It is its turn, and as many executions as there may be are running.
+    /// The run is next, but all slots are in use.
     Slot(SlotFacts),
-    /// Its plan needs a confirmation, whatever the settings say.
+    /// The plan needs confirmation, regardless of auto-apply settings.
     Review(Withheld),
     /// A machine has a fault.
     Recovery(&'a Stall),
-    /// No agent has started its plan or its apply.
+    /// No agent has started the plan or apply.
     Agent {
         /// The name of the pool.
         pool: &'a str,
-        /// Which of the two.
+        /// The stage that needs an agent.
         stage: Stage,
     },
 }
 
-/// What the run waits for; `None` for one that is not queued, or goes on at once.
+/// Returns the run's blocker, or `None` if it is not queued or can start now.
 ///
-/// `entries` are the workspace's runs in the order in which they were queued.
+/// `entries` are the workspace's runs in queue order.
 pub fn waits_for<'a>(
     entries: &[Entry],
     run: RunId,
@@ -82,14 +81,14 @@ pub fn waits_for<'a>(
     let entry = entries.iter().find(|entry| entry.run == run)?;
     let slot = || (slots.held >= slots.limit).then_some(WaitsFor::Slot(slots));
     match entry.state {
-        // its last slot was for something else
+        // The run's previous slot was in another pool.
         State::Planning(Work::Executing(_)) | State::PolicyCheck(_) if slots.waits => slot(),
         State::Planning(Work::Queued) | State::Applying(Work::Queued) => slot(),
         State::Pending if startable(entries, lock.is_some()).contains(&run) => {
             space.map(WaitsFor::Space).or_else(slot)
         }
         State::Pending => {
-            // the lock is what keeps all of them, unless a run was let go before it was taken
+            // Report the lock, unless a run that started before it still holds the workspace.
             let holds = holder(entries);
             if let (None, Some(lock)) = (holds, lock) {
                 return Some(WaitsFor::Lock(lock));
@@ -163,7 +162,7 @@ mod tests {
         LockFacts { by: "ada", since: Timestamp::UNIX_EPOCH, reason: "maintenance" }
     }
 
-    /// What the last of these runs waits for.
+    /// Returns the wait reason of the last run in `states`.
     fn words(states: &[State], lock: Option<LockFacts<'_>>, slots: SlotFacts) -> Option<String> {
         let entry = |(n, state): (u8, &State)| Entry {
             run: id(n),
@@ -178,7 +177,7 @@ mod tests {
     }
 
     #[test]
-    fn a_queued_run_says_what_stands_in_its_way() {
+    fn queued_run_reports_blocker() {
         let pending = State::Pending;
         let by_run = |words: &str| Some(words.replace("{}", &id(1).to_string()));
         let locked = "the workspace to be unlocked: locked by ada since 1970-01-01 00:00:00 UTC: maintenance";
@@ -190,7 +189,7 @@ mod tests {
             (&[PLANNING, pending, pending], None, by_run("{} to end (Planning)")),
             (&[pending, pending], None, by_run("{} to end (Pending)")),
             (&[pending, pending], Some(lock()), Some(locked.to_owned())),
-            // the lock came after the run was let go, and is not what is waited for first
+            // A run that started before the lock is reported first.
             (&[PLANNING, pending], Some(lock()), by_run("{} to end (Planning)")),
             (&[State::Applied, pending], None, Some(full.to_owned())),
             (&[State::Applying(Work::Queued)], None, Some(full.to_owned())),
@@ -204,13 +203,13 @@ mod tests {
     }
 
     #[test]
-    fn a_run_that_goes_on_at_once_waits_for_nothing() {
+    fn startable_run_has_no_blocker() {
         assert_eq!(words(&[State::Pending], None, FREE), None);
         assert_eq!(words(&[State::Planning(Work::Queued)], None, FREE), None);
     }
 
     #[test]
-    fn a_run_that_needs_another_slot_than_it_had_says_which() {
+    fn wait_reason_names_slot_pool() {
         let line = |pool| SlotFacts { pool, waits: true, ..FULL };
         let checking = State::PolicyCheck(Execution::Running);
         let table = [
@@ -229,7 +228,7 @@ mod tests {
     }
 
     #[test]
-    fn a_plan_only_run_waits_for_a_slot_alone() {
+    fn plan_only_run_waits_only_for_slot() {
         let entries = [
             Entry {
                 run: id(1),
@@ -252,10 +251,9 @@ mod tests {
         assert_eq!(waits_for(&entries, id(2), Some(lock()), FULL, None), Some(WaitsFor::Slot(FULL)));
     }
 
-    /// The words follow from the rules by which runs start: who may start waits for a slot at most, and who may
-    /// not is told of something else.
+    /// Wait reasons must agree with the queue: with free slots, a run has a blocker exactly when it cannot start.
     #[test]
-    fn whoever_may_not_start_waits_for_a_lock_or_a_run() {
+    fn wait_reasons_agree_with_queue() {
         for first in State::all() {
             for locked in [None, Some(lock())] {
                 let entries = [

@@ -31,9 +31,9 @@ pub const fn run_status(state: State) -> &'static str {
     }
 }
 
-/// The states whose wire status this is; empty for a status that is never emitted.
+/// Returns the states with this API status; empty for a status that is never emitted.
 ///
-/// `force_canceled` is accepted as another word for `canceled`, `confirmed` for `apply_queued`.
+/// Accepts `force_canceled` as an alias of `canceled`, and `confirmed` as an alias of `apply_queued`.
 pub fn states_with_status(status: &str) -> Vec<State> {
     let status = match status {
         "force_canceled" => "canceled",
@@ -71,7 +71,7 @@ pub const fn apply_status(state: State) -> &'static str {
     }
 }
 
-/// The policy check's `status`; `outcome` is what its report said, once there is one.
+/// The policy check's `status`. `outcome` comes from its report, if there is one.
 pub const fn policy_check_status(state: State, outcome: Option<crate::PolicyOutcome>) -> &'static str {
     use crate::PolicyOutcome::{HardFailed, Passed, SoftFailed};
     match (state, outcome) {
@@ -80,7 +80,7 @@ pub const fn policy_check_status(state: State, outcome: Option<crate::PolicyOutc
         (State::Canceled(Stage::PolicyCheck), None) => "canceled",
         (State::PlanErrored(Stage::PolicyCheck), None) => "errored",
         (_, Some(HardFailed)) => "hard_failed",
-        // declined before anybody overrode it
+        // The run ended without an override.
         (State::Discarded(_) | State::Canceled(Stage::PolicyCheck), Some(SoftFailed)) => "soft_failed",
         (_, Some(SoftFailed)) => "overridden",
         (_, Some(Passed)) => "passed",
@@ -89,22 +89,21 @@ pub const fn policy_check_status(state: State, outcome: Option<crate::PolicyOutc
     }
 }
 
-/// The run's `actions`: what a person could do now, if they have the right.
+/// The run's `actions`, regardless of the user's permissions.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Actions {
-    /// `is-cancelable`: an execution or a queue can be stopped. False at rest, as clients expect, where
-    /// a cancel is accepted all the same.
+    /// `is-cancelable`: the run is queued or executing. False while it awaits a user, as clients expect, although a
+    /// cancel is still accepted then.
     pub is_cancelable: bool,
     /// `is-confirmable`.
     pub is_confirmable: bool,
     /// `is-discardable`.
     pub is_discardable: bool,
-    /// `is-force-cancelable`: a cancel was asked for, and the cool-off is over.
+    /// `is-force-cancelable`: a cancel was requested, and the cool-off period has elapsed.
     pub is_force_cancelable: bool,
 }
 
-/// The actions of a run in this state. Derived from the same rows as [`crate::step`]: a test holds them
-/// together.
+/// Returns the actions available in `state`. A test keeps this consistent with [`crate::step`].
 pub fn actions(state: State, cool_off_over: bool) -> Actions {
     let canceling = matches!(state.execution(), Some((_, Execution::Canceling)));
     Actions {
@@ -128,7 +127,7 @@ mod tests {
     use crate::{Event, Facts, step};
 
     #[test]
-    fn a_status_that_is_emitted_is_found_again() {
+    fn run_status_maps_back_to_state() {
         for state in State::all() {
             assert!(states_with_status(run_status(state)).contains(&state));
         }
@@ -137,7 +136,7 @@ mod tests {
     }
 
     #[test]
-    fn an_action_that_is_offered_is_legal() {
+    fn offered_actions_are_legal() {
         for state in State::all() {
             for cool_off_over in [false, true] {
                 let offered = actions(state, cool_off_over);
@@ -156,7 +155,7 @@ mod tests {
 
     /// The table in docs/reference/api.md, "Plan, apply and policy check", on which the terraform CLI relies.
     #[test]
-    fn plan_and_apply_agree_with_the_run() {
+    fn plan_and_apply_agree_with_run() {
         let table = [
             (State::Pending, "pending", "pending", "pending"),
             (State::Planning(Work::Queued), "plan_queued", "queued", "pending"),

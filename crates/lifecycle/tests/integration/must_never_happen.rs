@@ -1,4 +1,4 @@
-//! The seven rules of "what must never happen", as far as they are decided here, against random histories.
+//! Property tests of the lifecycle's safety invariants, over random event sequences.
 
 use lifecycle::{ApplyOutcome, Due, Event, Execution, Facts, State, TaskStage, Work, due, step};
 use proptest::prelude::*;
@@ -29,7 +29,7 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(4096))]
 
     #[test]
-    fn an_apply_is_of_a_plan_that_was_approved_or_may_be_auto_applied(facts in facts(), events in events()) {
+    fn apply_requires_confirmation_or_auto_apply(facts in facts(), events in events()) {
         let history = live(facts, &events);
         if history.iter().any(|(_, state)| *state == APPLYING) {
             let confirmed = history.iter().any(|(event, _)| *event == Some(Event::Confirm));
@@ -39,7 +39,7 @@ proptest! {
     }
 
     #[test]
-    fn an_apply_is_launched_at_most_once(facts in facts(), events in events()) {
+    fn apply_is_launched_at_most_once(facts in facts(), events in events()) {
         let launches = live(facts, &events).windows(2).filter(|pair| {
             pair[0].1 == State::Applying(Work::Queued) && pair[1].1 == APPLYING
         }).count();
@@ -47,7 +47,7 @@ proptest! {
     }
 
     #[test]
-    fn a_soft_failure_is_passed_only_by_an_override(facts in facts(), events in events()) {
+    fn soft_failure_requires_override(facts in facts(), events in events()) {
         let history = live(facts, &events);
         if let Some(at) = history.iter().position(|(_, state)| *state == State::PolicyOverride) {
             for (_, state) in &history[at..] {
@@ -59,7 +59,7 @@ proptest! {
     }
 
     #[test]
-    fn nothing_is_planned_or_applied_against_the_word_of_another_system(facts in facts(), events in events()) {
+    fn run_tasks_gate_plan_and_apply(facts in facts(), events in events()) {
         let history = live(facts, &events);
         let is_first = |state: State, stage| {
             let begun = history.iter().position(|(_, reached)| *reached == state);
@@ -70,7 +70,7 @@ proptest! {
             begun.is_none_or(|begun| !facts.tasks.has(stage) || let_go.is_some_and(|let_go| let_go <= begun))
         };
         if facts.fetches && facts.tasks.has(TaskStage::PrePlan) {
-            // the plan is launched only once the configuration is there
+            // The plan is launched only after the configuration is fetched.
             let mut fetched = history.iter().filter(|(event, _)| *event == Some(Event::Fetched));
             prop_assert!(fetched.all(|(_, state)| *state == State::Tasks(TaskStage::PrePlan)));
         } else {
@@ -81,7 +81,7 @@ proptest! {
     }
 
     #[test]
-    fn a_final_run_never_changes(facts in facts(), events in events(), late in events()) {
+    fn final_run_never_changes(facts in facts(), events in events(), late in events()) {
         let last = live(facts, &events).last().unwrap().1;
         if last.is_final() {
             for event in late {
@@ -91,7 +91,7 @@ proptest! {
     }
 
     #[test]
-    fn a_run_is_applied_exactly_when_its_apply_succeeded(facts in facts(), events in events()) {
+    fn run_is_applied_iff_apply_succeeded(facts in facts(), events in events()) {
         let succeeded = Some(Event::ApplyEnded(ApplyOutcome::Succeeded));
         let mut has_succeeded = false;
         for (event, state) in live(facts, &events) {
@@ -102,7 +102,7 @@ proptest! {
     }
 
     #[test]
-    fn a_run_that_nobody_cancelled_does_not_end_canceled(facts in facts(), events in events()) {
+    fn canceled_state_requires_cancel_event(facts in facts(), events in events()) {
         let history = live(facts, &events);
         if let (_, State::Canceled(_)) = history.last().unwrap() {
             prop_assert!(history.iter().any(|(event, _)| *event == Some(Event::Cancel)));
@@ -110,11 +110,11 @@ proptest! {
     }
 
     #[test]
-    fn an_event_given_twice_changes_nothing_the_second_time(facts in facts(), events in events()) {
+    fn repeated_events_have_no_effect(facts in facts(), events in events()) {
         let mut state = State::Pending;
         for event in events {
             if let Ok(first) = step(state, facts, event) {
-                // a configuration that has come changes what is known, and not the state: it is the same one again
+                // `Fetched` may repeat, because it can leave the state unchanged.
                 if let Ok(second) = step(first.to, facts, event) && (event != Event::Fetched || second.to != first.to) {
                     prop_assert!(false, "{event:?} led from {state:?} to {:?} and on to {:?}", first.to, second.to);
                 }
@@ -125,7 +125,7 @@ proptest! {
 }
 
 #[test]
-fn nothing_rests_without_something_due_or_somebody_to_wait_for() {
+fn every_state_has_work_or_awaits_user() {
     for facts in Facts::all() {
         for state in State::all() {
             let due = due(state, facts);
@@ -136,7 +136,7 @@ fn nothing_rests_without_something_due_or_somebody_to_wait_for() {
 }
 
 #[test]
-fn a_cancel_is_accepted_in_every_state_that_is_not_final_and_not_canceling() {
+fn cancel_is_accepted_unless_final_or_canceling() {
     for state in State::all() {
         let stopping = state.execution().is_some_and(|(_, e)| e != Execution::Running);
         let accepted = step(state, Facts::default(), Event::Cancel).is_ok();

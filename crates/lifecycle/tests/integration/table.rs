@@ -22,7 +22,7 @@ fn auto() -> Facts {
 
 #[test]
 #[rustfmt::skip]
-fn each_row_of_the_lifecycle_leads_where_it_says() {
+fn transitions_match_table() {
     use PlanOutcome::{Changes, NoChanges};
     let person = Facts::default();
     let rows = [
@@ -64,7 +64,7 @@ fn each_row_of_the_lifecycle_leads_where_it_says() {
 
 #[test]
 #[rustfmt::skip]
-fn other_systems_are_asked_where_they_are_to_be_and_hold_up_nothing_that_is_done() {
+fn run_task_transitions_match_table() {
     use TaskStage::{PostApply, PostPlan, PreApply, PrePlan};
     let asks = Facts { tasks: TaskStages::ALL, ..Facts::default() };
     let auto = Facts { tasks: TaskStages::ALL, ..auto() };
@@ -95,13 +95,13 @@ fn other_systems_are_asked_where_they_are_to_be_and_hold_up_nothing_that_is_done
         let transition = step(from, facts, event).unwrap_or_else(|illegal| panic!("{from:?}: {illegal}"));
         assert_eq!((transition.rule, transition.to), (rule, to), "{from:?} {event:?}");
     }
-    // what was answered to another question lets nothing go
+    // A result for another task stage does not advance the run.
     assert!(step(State::Tasks(PreApply), auto, ended(PostPlan, true, false)).is_err());
 }
 
-/// Every legal pair of state and event, for a run that waits for a person. What is not here is refused.
+/// Snapshots every legal state and event pair for a run without auto-apply. All other pairs are rejected.
 #[test]
-fn every_pair_that_is_not_in_the_table_is_refused() {
+fn unlisted_transitions_are_rejected() {
     let mut legal = String::new();
     for state in State::all() {
         for event in Event::all() {
@@ -126,7 +126,7 @@ fn every_pair_that_is_not_in_the_table_is_refused() {
 }
 
 #[test]
-fn a_plan_only_run_ends_after_its_last_check_and_is_never_applied() {
+fn plan_only_run_ends_without_apply() {
     let facts = Facts { plan_only: true, allow_empty_apply: true, ..auto() };
     let after = |state, event| step(state, facts, event).map(|t| t.to);
     let planning = State::Planning(EXECUTING);
@@ -140,7 +140,7 @@ fn a_plan_only_run_ends_after_its_last_check_and_is_never_applied() {
 }
 
 #[test]
-fn a_saved_plan_waits_for_its_apply_after_its_last_check_and_never_goes_on_by_itself() {
+fn saved_plan_never_auto_applies() {
     let facts = Facts { save_plan: true, ..auto() };
     let after = |state, event| step(state, facts, event).map(|t| (t.rule, t.to));
     let saved = Ok((Rule::PlanSaved, State::PlannedAndSaved));
@@ -161,7 +161,7 @@ fn a_saved_plan_waits_for_its_apply_after_its_last_check_and_never_goes_on_by_it
 }
 
 #[test]
-fn an_empty_plan_is_applied_only_where_that_was_asked_for() {
+fn allow_empty_apply_continues_empty_plan() {
     let facts = Facts { allow_empty_apply: true, ..Facts::default() };
     let after = |policies| {
         step(State::Planning(EXECUTING), facts, plan(PlanOutcome::NoChanges, policies)).unwrap().to
@@ -171,7 +171,7 @@ fn an_empty_plan_is_applied_only_where_that_was_asked_for() {
 }
 
 #[test]
-fn a_cancel_interrupts_and_a_force_cancel_kills() {
+fn cancel_interrupts_and_force_cancel_kills() {
     let applying = State::Applying(EXECUTING);
     let canceled = step(applying, Facts::default(), Event::Cancel).unwrap();
     let wanted = |state| due(state, Facts::default());
@@ -184,7 +184,7 @@ fn a_cancel_interrupts_and_a_force_cancel_kills() {
 }
 
 #[test]
-fn a_destroy_plan_waits_even_where_auto_apply_is_on() {
+fn destroy_plan_ignores_auto_apply_setting() {
     let facts = Facts { destroy: true, ..auto() };
     let planned = step(State::Planning(EXECUTING), facts, plan(PlanOutcome::Changes, false)).unwrap();
     assert_eq!((planned.rule, planned.to), (Rule::T8, State::NeedsConfirmation));
