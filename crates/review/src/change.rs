@@ -1,32 +1,34 @@
+//! Planned changes to resources and outputs.
+
 use std::borrow::Cow;
 
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-/// What would happen to a resource. In the order of what it takes away.
+/// The planned action for a resource, ordered from most to least destructive.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Action {
-    /// It goes.
+    /// Destroy the resource.
     Destroy,
-    /// It goes, and another comes in its place.
+    /// Destroy the resource, and then create its replacement.
     Replace,
-    /// It comes in the place of another, which goes after.
+    /// Create a replacement, and then destroy the original.
     CreateThenDestroy,
-    /// It comes in the place of another, which stays, and of which terraform knows nothing any more.
+    /// Create a replacement, and remove the original from the state without destroying it.
     CreateThenForget,
-    /// One that this release does not know, by its name.
+    /// An action unknown to this release.
     Other(String),
-    /// It stays, and terraform knows nothing of it any more.
+    /// Remove the resource from the state without destroying it.
     Forget,
-    /// It is changed in place.
+    /// Update the resource in place.
     Update,
-    /// It comes.
+    /// Create the resource.
     Create,
-    /// One that exists is taken in as it is.
+    /// Import an existing resource without changes.
     Import,
-    /// It has another address, and nothing else happens to it.
+    /// Move the resource to a new address without changes.
     Move,
-    /// A data source is read while the plan is applied.
+    /// Read a data source during the apply.
     Read,
 }
 
@@ -44,7 +46,7 @@ impl Action {
         (Self::Read, "read"),
     ];
 
-    /// In one word, as the API has it.
+    /// The name used in the API.
     #[must_use]
     pub fn as_str(&self) -> &str {
         match self {
@@ -53,7 +55,7 @@ impl Action {
         }
     }
 
-    /// Completes "it will be …".
+    /// Describes the action, phrased to follow "will be".
     #[must_use]
     pub fn words(&self) -> Cow<'_, str> {
         Cow::Borrowed(match self {
@@ -71,7 +73,7 @@ impl Action {
         })
     }
 
-    /// The mark that terraform puts before it.
+    /// The symbol that Terraform prints for this action.
     #[must_use]
     pub const fn mark(&self) -> &'static str {
         match self {
@@ -88,24 +90,24 @@ impl Action {
         }
     }
 
-    /// Whether something that exists is taken away.
+    /// Whether the action destroys an existing resource.
     #[must_use]
     pub const fn destroys(&self) -> bool {
         matches!(self, Self::Destroy | Self::Replace | Self::CreateThenDestroy)
     }
 
-    /// Whether it destroys or forgets a resource, or is unknown and may do so.
+    /// Whether the action destroys or forgets a resource, or is unknown and may do so.
     #[must_use]
     pub const fn is_destructive(&self) -> bool {
         self.destroys() || matches!(self, Self::Forget | Self::CreateThenForget | Self::Other(_))
     }
 
-    /// Whether there is something before and after that can be compared.
+    /// Whether the change has both before and after values to compare.
     pub(crate) const fn has_both_sides(&self) -> bool {
         matches!(self, Self::Update | Self::Replace | Self::CreateThenDestroy | Self::CreateThenForget)
     }
 
-    /// Of a `resource_changes` entry; none if nothing happens.
+    /// Classifies a `resource_changes` entry. Returns `None` for a no-op.
     pub(crate) fn of(actions: &[String], moved: bool, imported: bool) -> Option<Self> {
         let actions: Vec<&str> = actions.iter().map(String::as_str).collect();
         Some(match *actions.as_slice() {
@@ -152,39 +154,39 @@ impl JsonSchema for Action {
     }
 }
 
-/// What would happen to one resource.
+/// The planned change to one resource.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub struct Change {
-    /// Its address: `module.net.aws_subnet.private["a"]`.
+    /// The resource address, such as `module.net.aws_subnet.private["a"]`.
     pub address: String,
-    /// What would happen to it.
+    /// The planned action.
     pub action: Action,
-    /// The address that it had, where that is another.
+    /// The previous address, if the resource moved.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub previous_address: Option<String>,
-    /// Which of its earlier objects this is about, which a failed replacement has left.
+    /// The key of the deposed object, if a failed replacement left one.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub deposed: Option<String>,
-    /// By which id it is imported.
+    /// The import ID.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub import_id: Option<String>,
-    /// Why, in words, where that does not follow from the configuration.
+    /// The reason for the action, if it is not evident from the configuration.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub reason: Option<String>,
-    /// The attributes that can't be changed in place: `network[0].id`.
+    /// The attributes that force replacement, such as `network[0].id`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub replaced_by: Vec<String>,
-    /// The attributes that would have another value.
+    /// The attributes that change.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub attributes: Vec<String>,
-    /// Of a replacement: the attributes that get a different, known value without forcing it.
+    /// For a replacement, the attributes that change to a known value without forcing it.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub also_changed: Vec<String>,
 }
 
 impl Change {
-    /// What is to be known of it beside its address, in one line.
+    /// Summarizes the change's details in one line, without the address.
     #[must_use]
     pub fn note(&self) -> String {
         let mut parts = Vec::new();
@@ -212,20 +214,20 @@ impl Change {
     }
 }
 
-/// What would happen to an output.
+/// The planned action for an output.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum OutputAction {
-    /// It comes.
+    /// The output is added.
     Create,
-    /// It has another value.
+    /// The output's value changes.
     Update,
-    /// It goes.
+    /// The output is removed.
     Destroy,
 }
 
 impl OutputAction {
-    /// The mark that terraform puts before it.
+    /// The symbol that Terraform prints for this action.
     #[must_use]
     pub const fn mark(self) -> &'static str {
         match self {
@@ -240,8 +242,8 @@ impl OutputAction {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub struct OutputChange {
-    /// Its name.
+    /// The name.
     pub name: String,
-    /// What would happen to it.
+    /// The planned action.
     pub action: OutputAction,
 }

@@ -9,7 +9,7 @@ use crate::read::path_text;
 use crate::seen::{SENSITIVE, UNKNOWN};
 use crate::{Json, Seen, ValueChange};
 
-/// A shorter text can occur anywhere by chance.
+/// Shorter secrets would match unrelated values by chance.
 const SHORTEST_SECRET: usize = 4;
 
 /// The values that differ in a `change` object with complete marks. All paths start with `root`, if given.
@@ -60,7 +60,7 @@ fn collect(value: &Json, marks: &Json, secrets: &mut BTreeSet<String>) {
     }
 }
 
-/// A value with its marks.
+/// A value with its sensitive and unknown marks.
 #[derive(Clone, Copy)]
 struct Side<'v> {
     /// `None` if it is not set. `null` counts as a value only where the other side lacks the key or the item.
@@ -133,7 +133,7 @@ impl Comparison<'_> {
                 self.compare_lists(before, after);
             }
         }
-        // the attributes of a resource are the same whether they are null or absent
+        // The attributes of a resource are the same whether they are null or absent.
         let is_resource = self.path.is_empty() && !before.is_sensitive() && !after.is_sensitive();
         if self.changes.len() > found || is_resource {
             return;
@@ -212,7 +212,7 @@ impl Comparison<'_> {
             Json::Null => Value::Null,
             _ if side.is_sensitive() => SENSITIVE.into(),
             Json::Bool(value) => (*value).into(),
-            // a number that would be rounded is passed as a string
+            // A number that would be rounded is passed as a string.
             Json::Number(digits) => serde_json::from_str::<Value>(digits)
                 .ok()
                 .filter(|number| serde_json::to_string(number).is_ok_and(|text| text == *digits))
@@ -230,7 +230,7 @@ impl Comparison<'_> {
     }
 
     fn without_secrets(&self, text: &str) -> String {
-        // marked first, so that overlapping secrets leave no fragment behind
+        // Mark all matches first, so that overlapping secrets leave no fragment.
         let mut hidden = vec![false; text.len()];
         for (start, found) in self.secrets.iter().flat_map(|secret| text.match_indices(secret)) {
             hidden[start..start + found.len()].fill(true);

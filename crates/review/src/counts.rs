@@ -1,3 +1,5 @@
+//! Resource counts, as Terraform reports them.
+
 use std::fmt;
 
 use schemars::JsonSchema;
@@ -7,15 +9,15 @@ use serde::{Deserialize, Serialize};
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub struct Counts {
-    /// To import.
+    /// The number of resources to import.
     pub imports: u64,
-    /// To add.
+    /// The number of resources to create.
     pub additions: u64,
-    /// To change in place.
+    /// The number of resources to update in place.
     pub changes: u64,
-    /// To destroy.
+    /// The number of resources to destroy.
     pub destructions: u64,
-    /// To forget: they stay, and terraform knows nothing of them any more.
+    /// The number of resources to remove from the state without destroying them.
     pub forgets: u64,
 }
 
@@ -34,7 +36,8 @@ impl Counts {
     }
 }
 
-/// As terraform says it: `1 to import, 2 to add, 0 to change, 1 to destroy`. What is rare is left out where there is none.
+/// Uses Terraform's format: `1 to import, 2 to add, 0 to change, 1 to destroy`. Imports and forgets are omitted if
+/// zero.
 impl fmt::Display for Counts {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { imports, additions, changes, destructions, forgets } = self;

@@ -11,7 +11,7 @@ use crate::{Json, Seen};
 
 /// Unchanged lines that stay visible on each side of a change.
 const CONTEXT: usize = 3;
-/// Fewer unchanged lines are not worth folding.
+/// The minimum number of unchanged lines worth folding.
 const SHORTEST_FOLD: usize = 3;
 /// A longer string is diffed even if it has one line.
 const LONG: usize = 120;
@@ -23,14 +23,14 @@ const SEARCH_TIME: Duration = Duration::from_millis(500);
 pub struct Diff {
     /// Every line of both values, in order.
     pub sections: Vec<Section>,
-    /// Both are the same JSON document, written differently.
+    /// Whether the values are the same JSON document, formatted differently.
     pub only_formatting: bool,
 }
 
 /// Consecutive lines.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Section {
-    /// They are unchanged and not needed as context.
+    /// Whether the lines are unchanged and not needed as context.
     pub is_folded: bool,
     /// The lines.
     pub lines: Vec<Line>,
@@ -39,27 +39,27 @@ pub struct Section {
 /// A line of either value, or of both.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Line {
-    /// Which value has it.
+    /// Whether the line was added, removed or unchanged.
     pub kind: LineKind,
-    /// Without its line feed. It may contain control characters.
+    /// The text, without its line feed. May contain control characters.
     pub text: String,
-    /// The bytes that differ from the line that it replaces, or is replaced by.
+    /// The byte range that differs from the corresponding line on the other side.
     pub emphasis: Range<usize>,
 }
 
-/// What happens to a line.
+/// The kind of a diff line.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum LineKind {
-    /// Both values have it.
+    /// The line is in both values.
     Unchanged,
-    /// Only the old value has it.
+    /// The line is only in the old value.
     Removed,
-    /// Only the new value has it.
+    /// The line is only in the new value.
     Added,
 }
 
 impl Diff {
-    /// `None` if both values are short enough to be compared at a glance.
+    /// Diffs two values. Returns `None` if both are short enough to show inline.
     #[must_use]
     pub fn of(before: &Seen, after: &Seen) -> Option<Self> {
         let is_long = |seen: &Seen| match seen {
@@ -125,7 +125,7 @@ fn lines(seen: &Seen, style: Style) -> Vec<String> {
         Seen::Unknown => return vec![UNKNOWN.to_owned()],
         Seen::Known(value) => value,
     };
-    // one value per line, without commas: appending an item must not change the line before it
+    // One value per line, without commas: appending an item must not change the line before it.
     let outline = |json: String| -> Vec<String> {
         json.lines().map(|line| line.strip_suffix(',').unwrap_or(line).to_owned()).collect()
     };

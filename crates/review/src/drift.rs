@@ -1,4 +1,4 @@
-//! What a drift check found.
+//! The findings of a drift check.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -7,7 +7,7 @@ use crate::Review;
 use crate::change::{Action, Change};
 use crate::ignore::is_ignored;
 
-/// How many entries each list keeps.
+/// The maximum number of entries per list.
 const MAX_LISTED: usize = 200;
 
 /// The differences between the last applied configuration and the real infrastructure. It has no values.
@@ -20,7 +20,7 @@ pub struct Findings {
     pub checks_failed: usize,
     /// Resources that changed outside Terraform, whether or not an apply would correct them.
     pub external_changes: Vec<Finding>,
-    /// What an apply would do to correct the drift.
+    /// The changes that an apply would make to correct the drift.
     pub proposed_changes: Vec<Finding>,
     /// The addresses of the failed checks and conditions.
     pub failed_checks: Vec<String>,
@@ -29,9 +29,9 @@ pub struct Findings {
 /// One changed resource.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Finding {
-    /// Its address.
+    /// The address.
     pub address: String,
-    /// What happened, or would happen.
+    /// The detected or proposed action.
     pub action: Action,
     /// The names of the attributes that differ.
     pub attributes: Vec<String>,
@@ -63,7 +63,7 @@ impl Findings {
         Self { drifted, checks_failed, external_changes, proposed_changes, failed_checks }
     }
 
-    /// Whether nothing has drifted and every check holds.
+    /// Whether nothing has drifted and every check passed.
     #[must_use]
     pub const fn is_clean(&self) -> bool {
         self.drifted == 0 && self.checks_failed == 0

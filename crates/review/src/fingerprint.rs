@@ -31,12 +31,12 @@ struct Planned {
 pub struct Difference {
     /// The address of a resource or an output.
     pub address: String,
-    /// What differs. It names actions and attributes, never values.
+    /// A description of the difference, with actions and attribute names but no values.
     pub detail: String,
 }
 
 impl Difference {
-    /// Replaces everything from the first string key of its address to the last.
+    /// Masks the address from its first string key to its last.
     pub fn hide_keys(&mut self) {
         if let Some((start, end)) = self.address.find('"').zip(self.address.rfind('"')) {
             self.address.replace_range(start..=end, "\"***\"");
@@ -120,7 +120,7 @@ impl Fingerprint {
     /// Reads `terraform show -json` of a saved plan.
     ///
     /// # Errors
-    /// If it is not a plan, or cannot be read.
+    /// If the input is not a plan, or cannot be read.
     pub fn read(json: impl Read) -> Result<Self, serde_json::Error> {
         let plan: Plan = serde_json::from_reader(json)?;
         let outputs = plan.output_changes.iter().filter_map(|(name, change)| {
@@ -145,7 +145,7 @@ impl Fingerprint {
         ))
     }
 
-    /// Whether it plans anything at this address.
+    /// Whether the plan has a change at this address.
     pub fn contains(&self, address: &str) -> bool {
         self.0.contains_key(address)
     }
@@ -190,7 +190,7 @@ mod tests {
     }
 
     #[test]
-    fn every_planned_value_counts_and_none_is_named() {
+    fn detects_value_differences_without_revealing_them() {
         assert!(differences("then", "now").is_empty() && differences("same", "other").is_empty());
         assert_eq!(differences("secret", "changed"), ["a.b: update with other values for s"]);
         assert_eq!(differences("old", "drifted"), ["a.b: update with other values for s"]);

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::{PlanSteps, Step, ValueChange};
 
-/// How many steps a summary names.
+/// The maximum number of steps listed in a summary.
 const NAMED: usize = 3;
 /// The estimated memory of a step or a value, apart from its text.
 const OVERHEAD: usize = 200;
@@ -20,9 +20,9 @@ pub struct Group {
     pub summary: String,
     /// Whether a step destroys or forgets a resource.
     pub destructive: bool,
-    /// The indexes of its plans.
+    /// The indexes of the group's plans.
     pub plans: Vec<usize>,
-    /// What each of them does.
+    /// The steps that all the plans share.
     pub steps: Vec<GroupStep>,
 }
 
@@ -64,7 +64,7 @@ struct Members {
 }
 
 impl Grouper {
-    /// It accepts plans until their distinct steps and values take about this many bytes.
+    /// Creates a grouper that accepts plans until their distinct steps and values use about `max_bytes`.
     #[must_use]
     pub fn new(max_bytes: usize) -> Self {
         Self { groups: HashMap::new(), bytes_left: max_bytes }
@@ -102,7 +102,7 @@ impl Grouper {
         true
     }
 
-    /// Destructive groups come first, and then the smallest.
+    /// Returns the groups, destructive first and then smallest first.
     #[must_use]
     pub fn finish(self) -> Vec<Group> {
         let mut groups: Vec<_> =
@@ -137,7 +137,7 @@ impl Members {
     }
 }
 
-/// A group that adds to the `common` steps is described by what it adds.
+/// Summarizes a group. If it includes all `common` steps, only its additional steps are listed.
 fn summary(group: &Group, common: &HashSet<Step>) -> String {
     let all: Vec<_> = group.steps.iter().map(|one| &one.step).collect();
     let further: Vec<_> = all.iter().copied().filter(|step| !common.contains(step)).collect();
@@ -200,7 +200,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn expanding_the_groups_gives_back_each_plan(plans in vec(plan(), 0..20)) {
+        fn grouping_is_lossless(plans in vec(plan(), 0..20)) {
             let groups = grouped(&plans);
             for (index, plan) in plans.into_iter().enumerate() {
                 let own = groups.iter().filter(|group| group.plans.contains(&index));
@@ -235,7 +235,7 @@ mod tests {
     }
 
     #[test]
-    fn a_plan_over_the_limit_is_left_out() {
+    fn plan_over_limit_is_skipped() {
         let (mut grouper, plan) =
             (Grouper::new(1), PlanSteps(vec![(step(Action::Create, "a.a"), Vec::new())]));
         assert!(grouper.add(0, plan.clone()) && !grouper.add(1, plan));

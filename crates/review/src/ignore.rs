@@ -59,7 +59,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn modules_and_instances() {
+    fn patterns_match_modules_and_instances() {
         let ignores = |pattern: &str| {
             is_ignored(&[pattern.to_owned()], r#"module.app["a.\"]"].module.db[0].disk.data[12]"#)
         };

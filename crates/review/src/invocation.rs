@@ -1,19 +1,21 @@
+//! Provider action invocations.
+
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-/// An action of a provider that the apply would have done (terraform 1.14 and later): it changes no resource that terraform knows, and
-/// something happens all the same.
+/// A provider action that the apply invokes (Terraform 1.14 and later). It has side effects, but changes no managed
+/// resource.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub struct Invocation {
-    /// Its address: `action.aws_lambda_invoke.warm_up`.
+    /// The action's address, such as `action.aws_lambda_invoke.warm_up`.
     pub address: String,
-    /// When it is done, in words: `after aws_instance.web is created`. None where the run itself asks for it.
+    /// The trigger, such as `after aws_instance.web is created`. Absent if the run invokes the action directly.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub when: Option<String>,
 }
 
-/// As the JSON of a plan has it. What the action is given is passed over: a review holds no values.
+/// An action invocation in the plan JSON. Its arguments are skipped, because a review holds no values.
 #[derive(Deserialize)]
 pub(crate) struct RawInvocation {
     #[serde(default)]
@@ -29,7 +31,7 @@ struct Trigger {
     action_trigger_event: String,
 }
 
-/// One that waits for what is not known yet.
+/// An invocation deferred because of unknown values.
 #[derive(Deserialize)]
 pub(crate) struct Deferred {
     action_invocation: RawInvocation,

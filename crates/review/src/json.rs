@@ -1,4 +1,4 @@
-//! JSON that loses nothing. Terraform's numbers have more digits than 64 bits hold, and rounding would hide a change.
+//! A lossless JSON value. Terraform's numbers can exceed 64 bits, and rounding would hide a change.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -38,7 +38,7 @@ impl Json {
         Self::at_depth(raw.get(), 0)
     }
 
-    // Each level is read again for the next one: plans are large, but not deep.
+    // Each nesting level is parsed again, which is acceptable because plans are large but shallow.
     fn at_depth(source: &str, depth: usize) -> Self {
         let child = |raw: &RawValue| Self::at_depth(raw.get(), depth + 1);
         let parsed = match source.as_bytes().first() {
@@ -93,13 +93,14 @@ impl Json {
         self.items().get(index).unwrap_or(&Self::Null)
     }
 
-    /// Whether it is `true`. Terraform marks sensitive and unknown values with `true` in a tree of the same shape.
+    /// Whether the value is `true`. Terraform marks sensitive and unknown values with `true` in a tree of the same
+    /// shape.
     #[must_use]
     pub const fn is_true(&self) -> bool {
         matches!(self, Self::Bool(true))
     }
 
-    /// Whether `true` occurs anywhere in it.
+    /// Whether `true` occurs anywhere in the value.
     #[must_use]
     pub fn any_true(&self) -> bool {
         match self {
@@ -110,7 +111,7 @@ impl Json {
         }
     }
 
-    /// Whether these marks cover all of `value`. Marks that do not fit its shape do.
+    /// Whether these marks cover all of `value`. If the shapes differ, any `true` mark covers it.
     #[must_use]
     pub fn covers(&self, value: &Self) -> bool {
         match (self, value) {
@@ -183,7 +184,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn nothing_is_lost() {
+    fn json_round_trips_losslessly() {
         let deep = "[".repeat(10_000) + &"]".repeat(10_000);
         let numbers = "[12345678901234567890123,0.1000000000000000055511151231257827,1e400,-0.0]";
         for json in [numbers, r#"{"a":{"b":1,"b":2},"c":null}"#, r#"["\ud800",true]"#, &deep] {

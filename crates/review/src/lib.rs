@@ -1,19 +1,18 @@
-//! What a plan would do, as the person reads it who is about to say yes.
+//! Summarizes Terraform plans for approvers.
 //!
-//! [`Review::read`] takes the JSON of `terraform show -json` for a saved plan and keeps what a decision needs: which
-//! resources are destroyed, replaced, changed, created, moved, imported or forgotten, and why; which outputs change; what changed
-//! outside of terraform; which checks fail. A review names attributes, and holds nothing of what is in them. [`Values::read`] goes
-//! through the plan again for the values of a few resources.
+//! [`Review::read`] parses `terraform show -json` output into resource changes with their reasons, output changes,
+//! drift and failed checks. A review has attribute names but no values. [`Values::read`] makes a second pass for the
+//! values of selected resources.
 //!
 //! Invariants:
-//! - the gravest comes first: [`Action`] is ordered by how much it takes away;
-//! - [`Review::counts`] counts as terraform does in `Plan: 1 to add, …`;
-//! - at most one resource of the plan is in memory at a time, whatever its size, and those whose values are asked for;
-//! - a value that terraform marks as sensitive is never among [`Values`], nor is a copy of it in the same resource;
-//! - every difference is among [`Values`], and a [`Diff`] folds only unchanged lines.
+//! - The most destructive changes come first, following the order of [`Action`].
+//! - [`Review::counts`] matches Terraform's `Plan: 1 to add, …` line.
+//! - Only one resource is in memory at a time, apart from those whose values were requested.
+//! - [`Values`] never contains a value that Terraform marks as sensitive, or a copy of it in the same resource.
+//! - [`Values`] contains every difference, and a [`Diff`] folds only unchanged lines.
 //!
-//! It fails on what is not the JSON of a plan ([`Error`]). What a newer terraform says beyond this is passed over, but for actions:
-//! one that is not known is shown by its name ([`Action::Other`]), since silence would read as "nothing happens".
+//! Input that is not a plan is an [`Error`]. Unknown fields are ignored, but unknown actions are shown
+//! ([`Action::Other`]), because omitting one would suggest that nothing changes.
 
 mod change;
 mod compare;
@@ -52,57 +51,57 @@ pub use steps::{PlanSteps, Step, StepKind};
 pub use summary::Summary;
 pub use values::Values;
 
-/// Why a text is no plan.
+/// An error reading a plan's JSON.
 #[derive(Debug, thiserror::Error)]
 #[error("terraform show -json wrote something that is not a plan: {0}")]
 pub struct Error(#[from] serde_json::Error);
 
 impl Error {
-    /// Whether it could not be read to its end, whatever it is.
+    /// Whether this is an I/O error rather than invalid input.
     #[must_use]
     pub fn is_io(&self) -> bool {
         self.0.is_io()
     }
 }
 
-/// What a plan would do.
+/// A summary of a plan's changes.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub struct Review {
-    /// The terraform that made the plan.
+    /// The Terraform version that created the plan.
     pub terraform_version: String,
-    /// Planning failed half-way: it can't be applied.
+    /// Whether planning failed partway, so that the plan cannot be applied.
     pub errored: bool,
-    /// How many resources it touches.
+    /// The resource counts.
     pub counts: Counts,
-    /// What it would do to resources, the gravest first.
+    /// The planned resource changes, most destructive first.
     pub changes: Vec<Change>,
-    /// What happened to resources outside of terraform since the last apply.
+    /// Resource changes made outside Terraform since the last apply.
     pub drift: Vec<Change>,
-    /// What it would have providers do beside that.
+    /// The provider actions that the plan invokes.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub invocations: Vec<Invocation>,
-    /// The outputs that it would change.
+    /// The planned output changes.
     pub outputs: Vec<OutputChange>,
-    /// The checks and conditions that fail, or can't be worked out for an error.
+    /// The checks and conditions that failed or could not be evaluated.
     pub failed_checks: Vec<FailedCheck>,
 }
 
-/// A check block or a condition that does not hold.
+/// A failed check block or condition.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub struct FailedCheck {
-    /// Whose it is: `check.health`, `output.url`, an address of a resource.
+    /// The checked object, such as `check.health`, `output.url` or a resource address.
     pub address: String,
-    /// What it says.
+    /// The error messages.
     pub messages: Vec<String>,
 }
 
 impl Review {
-    /// Reads `terraform show -json` of a saved plan.
+    /// Parses `terraform show -json` output for a saved plan.
     ///
     /// # Errors
-    /// [`Error`] when that is no plan, or can't be read.
+    /// [`Error`] if the input is not a plan, or cannot be read.
     pub fn read(json: impl Read) -> Result<Self, Error> {
         let read::Plan { terraform_version, errored, changes, drift, outputs, checks, invoked, deferred } =
             serde_json::from_reader(json)?;
@@ -123,13 +122,13 @@ impl Review {
         })
     }
 
-    /// Whether it would do nothing.
+    /// Whether applying the plan would do nothing.
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.changes.is_empty() && self.outputs.is_empty() && self.invocations.is_empty()
     }
 
-    /// What it would do in one line: `1 to add, 0 to change, 2 to destroy, 1 action to invoke, and 1 output change`.
+    /// Summarizes the plan: `1 to add, 0 to change, 2 to destroy, 1 action to invoke, and 1 output change`.
     #[must_use]
     pub fn in_one_line(&self) -> String {
         let mut line = match (self.changes.is_empty(), self.outputs.is_empty()) {
@@ -150,7 +149,7 @@ impl Review {
         line
     }
 
-    /// How many resources meet this end.
+    /// Counts the resources with this action.
     #[must_use]
     pub fn count(&self, action: &Action) -> usize {
         self.changes.iter().filter(|change| change.action == *action).count()

@@ -22,7 +22,7 @@ pub struct MaskedPlan<R> {
 }
 
 impl<R: Read> MaskedPlan<R> {
-    /// Both must have the same length.
+    /// Creates a reader over a plan and its masked copy, which must have the same length.
     pub fn new(original: R, masked: R) -> Self {
         let (original, masked) = (BufReader::new(original), BufReader::new(masked));
         Self { original, masked, seen: HashMap::new(), pending: io::Cursor::default() }
@@ -48,7 +48,7 @@ impl<R: Read> MaskedPlan<R> {
         Ok(taken)
     }
 
-    /// Counts from 1.
+    /// Returns the secret's 1-based index among the distinct secrets in its group.
     fn ordinal(&mut self, group: usize, secret: Vec<u8>) -> usize {
         let seen = self.seen.entry(group).or_default();
         let known = seen.iter().position(|other| *other == secret);
@@ -115,7 +115,7 @@ mod tests {
     }
 
     #[test]
-    fn plans_that_do_not_match_are_an_error() {
+    fn mismatched_plans_are_rejected() {
         assert!(read("[1]", "[2]").is_err());
         assert!(read("[1]", "[1] ").is_err());
     }

@@ -1,4 +1,4 @@
-//! The JSON of a plan, piece by piece: each resource is reduced to its change before the next is read.
+//! A streaming reader for plan JSON. Each resource is summarized before the next is read.
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -31,7 +31,7 @@ pub(crate) struct Plan {
     pub(crate) deferred: Vec<Deferred>,
 }
 
-/// The changes of a list, and how many of each kind there are.
+/// A list of changes with counts by action.
 #[derive(Default)]
 pub(crate) struct Changes {
     list: Vec<Change>,
@@ -39,7 +39,7 @@ pub(crate) struct Changes {
 }
 
 impl Changes {
-    /// The gravest first; the rest in the order of the plan, which is that of addresses.
+    /// Sorts the most destructive changes first. Ties stay in plan order, which is by address.
     pub(crate) fn sorted(mut self) -> Vec<Change> {
         self.list.sort_by(|a, b| a.action.cmp(&b.action));
         self.list
@@ -100,7 +100,7 @@ struct ChangeHead {
 #[derive(Deserialize)]
 struct Importing {
     id: Option<String>,
-    /// In place of an id, since terraform 1.12.
+    /// An alternative to the ID, since Terraform 1.12.
     identity: Option<Json>,
 }
 
@@ -115,7 +115,7 @@ impl Resource {
         let Self { address, previous_address, deposed, action_reason, kind, change } = self;
         let previous_address = previous_address.filter(|previous| *previous != address);
         let action = Action::of(&head.actions, previous_address.is_some(), head.importing.is_some())?;
-        // of what comes or goes as a whole there is nothing to compare
+        // A create or destroy has nothing to compare.
         let mut change = if action.has_both_sides() { Json::of(&change) } else { Json::Null };
         complete_marks(&mut change, &kind);
         let attributes = attributes(&change);
@@ -168,7 +168,7 @@ fn marks_differ(value: &Json, old: &Json, new: &Json) -> bool {
     }
 }
 
-/// `["network", 0, "id"]` as `network[0].id`.
+/// Formats `["network", 0, "id"]` as `network[0].id`.
 pub(crate) fn path_text(path: &[Json]) -> String {
     path.iter().fold(String::new(), |text, step| match step {
         Json::Text(name) if text.is_empty() => name.clone(),
@@ -177,7 +177,7 @@ pub(crate) fn path_text(path: &[Json]) -> String {
     })
 }
 
-/// Terraform's reason in words; one that is not known, as it says it.
+/// Converts Terraform's `action_reason` to display text. Unknown reasons pass through, with spaces for underscores.
 fn reason(name: &str) -> String {
     let words = match name {
         "replace_because_tainted" => "tainted",

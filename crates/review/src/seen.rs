@@ -1,4 +1,4 @@
-//! A changed value, as far as it may be shown.
+//! Changed values, with sensitive parts redacted.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -7,17 +7,17 @@ use serde_json::Value;
 pub(crate) const SENSITIVE: &str = "(sensitive value)";
 pub(crate) const UNKNOWN: &str = "(known after apply)";
 
-/// A value that would be another.
+/// A change to one value.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub struct ValueChange {
-    /// Where it is: `network[0].id`.
+    /// The attribute path, such as `network[0].id`.
     pub path: String,
-    /// What it is now.
+    /// The old value.
     pub before: Seen,
-    /// What it would be.
+    /// The new value.
     pub after: Seen,
-    /// Whether the resource is replaced because of it.
+    /// Whether this change forces replacement of the resource.
     pub forces_replacement: bool,
     /// The value stays the same, but becomes or stops being sensitive.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
@@ -36,16 +36,16 @@ impl ValueChange {
     }
 }
 
-/// What can be seen of a value.
+/// A value as displayed in a plan.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case", tag = "kind", content = "value")]
 pub enum Seen {
-    /// There is none.
+    /// The value is not set.
     Unset,
     /// The value. Its sensitive and unknown parts are placeholders, and a number that would be rounded is a string.
     Known(Value),
-    /// That there is one, and that it is sensitive.
+    /// The value is sensitive, and hidden.
     Sensitive,
-    /// That there will be one, which is known after the apply.
+    /// The value is known only after the apply.
     Unknown,
 }

@@ -15,7 +15,7 @@ pub fn complete_marks(change: &mut Json, resource_type: &str) {
         let Some(mut marks) = members.remove(name) else { continue };
         let value = members.get(side).unwrap_or(&Json::Null);
         mark_masked_numbers(value, &mut marks);
-        // its output is an unmarked copy of its input
+        // `terraform_data.output` is an unmarked copy of `input`.
         if resource_type == "terraform_data"
             && let Json::Object(marks) = &mut marks
         {

@@ -14,7 +14,7 @@ use crate::{Action, Change, Error, OutputAction, Review, Seen, ValueChange, Valu
 /// The mask of the shortest secret.
 const STARS: &str = "****";
 
-/// What a step is about.
+/// The kind of a plan step.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum StepKind {
@@ -34,11 +34,11 @@ pub enum StepKind {
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize, JsonSchema)]
 #[schemars(rename = "PlanStep")]
 pub struct Step {
-    /// What it is about.
+    /// The kind of step.
     pub kind: StepKind,
-    /// What happens.
+    /// The action.
     pub action: Action,
-    /// Such as `aws_instance.web` or `output.url`.
+    /// The address, such as `aws_instance.web` or `output.url`.
     pub address: String,
     /// The reason, or the names of the changed attributes.
     pub note: String,
@@ -51,7 +51,7 @@ impl Step {
         self.kind == StepKind::Resource && self.action.is_destructive()
     }
 
-    /// A predicate for one workspace or for several: `replaces aws_db_instance.main`.
+    /// Describes the step as a singular or plural verb phrase, such as `replaces aws_db_instance.main`.
     #[must_use]
     pub fn phrase(&self, is_plural: bool) -> String {
         let (verb, rest) = match (self.kind, &self.action) {
@@ -65,7 +65,7 @@ impl Step {
 }
 
 impl Review {
-    /// The steps by which plans are grouped. `is_masked` says that stars in the plan stand for secrets.
+    /// Returns the steps by which plans are grouped. If `is_masked`, runs of asterisks in the plan are masked secrets.
     #[must_use]
     pub fn steps(&self, is_masked: bool) -> Vec<Step> {
         let text = |text: &str| if is_masked { without_stars(text) } else { text.to_owned() };
@@ -109,10 +109,11 @@ impl Review {
 pub struct PlanSteps(pub Vec<(Step, Vec<ValueChange>)>);
 
 impl PlanSteps {
-    /// Reads `terraform show -json`. `None` if the JSON of its changes exceeds `max_bytes`. See [`Review::steps`] for `is_masked`.
+    /// Reads `terraform show -json`. `None` if the JSON of its changes exceeds `max_bytes`. See [`Review::steps`] for
+    /// `is_masked`.
     ///
     /// # Errors
-    /// If it is not a plan.
+    /// If the input is not a plan.
     pub fn read(json: &[u8], is_masked: bool, max_bytes: usize) -> Result<Option<Self>, Error> {
         let json = &only_changes(json)?[..];
         if json.len() > max_bytes {
@@ -216,7 +217,7 @@ mod tests {
     }
 
     #[test]
-    fn masks_of_any_length_look_the_same() {
+    fn masks_of_any_length_look_same() {
         let plan = read("****@a", "****(2)@b", 1000).unwrap();
         assert_eq!(Some(&plan), read("*********@a", "******@b", 1000).as_ref());
         assert_ne!(Some(&plan), read("****@a", "****@c", 1000).as_ref());
@@ -224,7 +225,7 @@ mod tests {
     }
 
     #[test]
-    fn only_changes_count_towards_the_limit() {
+    fn only_changes_count_towards_limit() {
         let phrases: Vec<_> =
             read("a", "b", 1000).unwrap().0.iter().map(|(step, _)| step.phrase(false)).collect();
         assert_eq!(phrases, ["updates a.db", "moves a.new"]);

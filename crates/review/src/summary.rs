@@ -1,21 +1,23 @@
+//! A lightweight plan summary for lifecycle decisions.
+
 use serde::Deserialize;
 use serde::de::IgnoredAny;
 
 use crate::Error;
 use crate::counts::Counts;
 
-/// The little of a plan that decides how its run goes on.
+/// The parts of a plan that determine how its run proceeds.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Summary {
-    /// The terraform that made it.
+    /// The Terraform version that created the plan.
     pub terraform_version: String,
-    /// Planning failed half-way; the plan says so even where the exit status was lost.
+    /// Whether planning failed partway. Available even if the exit status was lost.
     pub errored: bool,
-    /// How many resources it touches.
+    /// The resource counts.
     pub counts: Counts,
-    /// It destroys all that there is, whatever it was asked for.
+    /// Whether the plan destroys every resource, even if it is not a destroy run.
     pub destroys_all: bool,
-    /// The state that it started from has managed resources.
+    /// Whether the prior state has managed resources.
     pub had_resources: bool,
 }
 
@@ -70,10 +72,10 @@ struct Change {
 }
 
 impl Summary {
-    /// Reads `terraform show -json` of a saved plan. What is in its resources is passed over.
+    /// Parses `terraform show -json` output for a saved plan, skipping resource values.
     ///
     /// # Errors
-    /// [`Error`] when that is no plan.
+    /// [`Error`] if the input is not a plan.
     pub fn of(json: &[u8]) -> Result<Self, Error> {
         let Plan { terraform_version, errored, resource_changes, resource_drift, prior_state } =
             serde_json::from_slice(json)?;
@@ -81,7 +83,7 @@ impl Summary {
         for Resource { change, .. } in &resource_changes {
             counts.count(&change.actions, change.importing.is_some());
         }
-        // what stays is among them, with nothing to do
+        // Unchanged resources are listed too, as no-ops.
         let mut managed = resource_changes.iter().filter(|resource| resource.mode != "data");
         let destroys_all =
             counts.destructions > 0 && managed.all(|resource| resource.change.actions == ["delete"]);

@@ -1,4 +1,4 @@
-//! What would change inside of resources, value by value.
+//! Attribute-level changes of resources and outputs.
 
 use std::collections::HashMap;
 use std::fmt;
@@ -11,25 +11,25 @@ use serde_json::value::RawValue;
 
 use crate::{Change, Error, Json, OutputChange, ValueChange, compare, complete_marks};
 
-/// What would change inside of one resource or output.
+/// The attribute changes of one resource or output.
 #[derive(Debug, Clone, PartialEq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub struct Values {
     /// The address of the resource, or the name of the output.
     pub address: String,
-    /// The values that would be others, in the order of the plan.
+    /// The changed values, in plan order.
     pub changes: Vec<ValueChange>,
 }
 
-/// A resource is told from others by its address and, if a failed replacement has left it, by its key.
+/// A resource's address and deposed key.
 type Key = (String, Option<String>);
 
 impl Values {
-    /// Reads the values of these resources from `terraform show -json` of a saved plan, in the order in which they are asked for.
-    /// `of_drift`: what changed outside of terraform, and not what would change.
+    /// Reads the values of these resources from `terraform show -json` output, in the given order. With `of_drift`,
+    /// reads changes made outside Terraform instead of planned ones.
     ///
     /// # Errors
-    /// [`Error`] when that is no plan, or can't be read.
+    /// [`Error`] if the input is not a plan, or cannot be read.
     pub fn read(json: impl Read, of: &[Change], of_drift: bool) -> Result<Vec<Self>, Error> {
         let key = |change: &Change| (change.address.clone(), change.deposed.clone());
         let mut found: HashMap<Key, Option<Self>> = of.iter().map(|change| (key(change), None)).collect();
@@ -62,7 +62,7 @@ impl Values {
     }
 }
 
-/// Passes over everything but one list of the plan.
+/// Deserializes one list of the plan, and skips the rest.
 struct Plan<'f> {
     list: &'static str,
     found: &'f mut HashMap<Key, Option<Values>>,

@@ -1,4 +1,4 @@
-//! What is kept of a plan.
+//! Parsing plans into reviews and value changes.
 #![allow(clippy::unwrap_used, reason = "helpers of tests are tests")]
 
 mod completeness;
@@ -20,7 +20,7 @@ fn resource(address: &str, actions: &[&str]) -> Value {
 }
 
 #[test]
-fn every_way_in_which_a_resource_can_change_is_told_the_gravest_first() {
+fn actions_sort_most_destructive_first() {
     let mut moved = resource("a.moved", &["no-op"]);
     moved["previous_address"] = json!("a.before");
     let mut imported = resource("a.imported", &["no-op"]);
@@ -48,7 +48,7 @@ fn every_way_in_which_a_resource_can_change_is_told_the_gravest_first() {
             ("replace", "a.replaced"),
             ("create-then-destroy", "a.after"),
             ("create-then-forget", "a.left"),
-            // nobody knows how grave it is
+            // An unknown action may be destructive.
             ("transmute", "a.new"),
             ("forget", "a.forgotten"),
             ("update", "a.updated"),
@@ -66,7 +66,7 @@ fn every_way_in_which_a_resource_can_change_is_told_the_gravest_first() {
 }
 
 #[test]
-fn what_differs_in_a_resource_is_named_and_its_values_are_not_kept() {
+fn review_lists_attributes_without_values() {
     let mut changed = resource("a.b", &["delete", "create"]);
     changed["action_reason"] = json!("replace_because_cannot_update");
     changed["change"] = json!({
@@ -82,7 +82,7 @@ fn what_differs_in_a_resource_is_named_and_its_values_are_not_kept() {
     assert_eq!(change.replaced_by, ["network[0].id", "name"]);
     assert_eq!(change.reason.as_deref(), Some("can't be updated in place"));
     assert!(!format!("{review:?}").contains("hush"));
-    // what comes or goes as a whole has no attribute that changes
+    // A create or destroy lists no changed attributes.
     let mut created = resource("a.c", &["create"]);
     created["change"]["before"] = Value::Null;
     created["change"]["after"] = json!({ "name": "x" });
@@ -90,7 +90,7 @@ fn what_differs_in_a_resource_is_named_and_its_values_are_not_kept() {
 }
 
 #[test]
-fn outputs_drift_and_failing_checks_are_told() {
+fn reports_outputs_drift_and_failed_checks() {
     let mut plan = plan(vec![]);
     plan["output_changes"] = json!({
         "new": { "actions": ["create"] }, "same": { "actions": ["no-op"] },
@@ -118,7 +118,7 @@ fn outputs_drift_and_failing_checks_are_told() {
 }
 
 #[test]
-fn what_providers_would_do_beside_the_resources_is_told_without_what_they_are_given() {
+fn reports_action_invocations_without_arguments() {
     let mut plan = plan(vec![resource("a.b", &["create"])]);
     let trigger = json!({ "triggering_resource_address": "a.b", "action_trigger_event": "AfterCreate" });
     plan["action_invocations"] = json!([
@@ -136,7 +136,7 @@ fn what_providers_would_do_beside_the_resources_is_told_without_what_they_are_gi
 }
 
 #[test]
-fn what_terraform_leaves_out_or_sets_to_null_is_nothing() {
+fn missing_or_null_sections_are_empty() {
     let least = json!({ "terraform_version": "1.0.0" });
     let nulls = json!({ "terraform_version": "1.0.0", "resource_changes": null, "output_changes": null,
         "resource_drift": null });
@@ -152,7 +152,7 @@ fn what_terraform_leaves_out_or_sets_to_null_is_nothing() {
 }
 
 #[test]
-fn a_review_is_the_same_after_it_was_sent() {
+fn review_round_trips() {
     let mut moved = resource("a.moved", &["no-op"]);
     moved["previous_address"] = json!("a.before");
     let review = read(&plan(vec![moved, resource("a.new", &["transmute"]), resource("a.b", &["delete"])]));
@@ -162,7 +162,7 @@ fn a_review_is_the_same_after_it_was_sent() {
 
 proptest! {
     #[test]
-    fn the_two_ways_to_count_agree_and_nothing_that_happens_is_left_out(
+    fn review_and_summary_counts_agree(
         actions in proptest::collection::vec(proptest::sample::select(vec![
             vec!["no-op"], vec!["create"], vec!["update"], vec!["delete"], vec!["delete", "create"],
             vec!["create", "delete"], vec!["forget"], vec!["read"], vec!["open"],
@@ -202,7 +202,7 @@ fn values(change: Value) -> Vec<String> {
 }
 
 #[test]
-fn what_would_change_inside_of_a_resource_is_told_value_by_value() {
+fn lists_each_changed_value() {
     let changed = values(json!({
         "before": { "name": "x", "size": 1, "tags": { "a": "1", "b": "2" }, "gone": true, "same": [1, 2] },
         "after": { "name": "x", "size": 2, "tags": { "a": "1", "c": "3" }, "gone": null, "same": [1, 2] },
@@ -213,7 +213,7 @@ fn what_would_change_inside_of_a_resource_is_told_value_by_value() {
         changed,
         ["gone: true -> -", "size: 1 -> 2 !", "tags.b: \"2\" -> -", "tags.c: - -> \"3\"", "id: - -> ?"]
     );
-    // of what comes as a whole, all that is set
+    // A new resource lists every attribute that is set.
     let created = values(
         json!({ "before": null, "after": { "a": { "b": [{ "c": 1 }] }, "d": null, "e": [] }, "after_unknown": { "f": true } }),
     );
@@ -221,7 +221,7 @@ fn what_would_change_inside_of_a_resource_is_told_value_by_value() {
 }
 
 #[test]
-fn a_list_that_loses_one_does_not_change_as_a_whole() {
+fn list_diff_aligns_unchanged_items() {
     let of =
         |before: Value, after: Value| values(json!({ "before": { "l": before }, "after": { "l": after } }));
     assert_eq!(of(json!(["a", "b", "c"]), json!(["b", "c"])), ["l[0]: \"a\" -> -"]);
@@ -231,7 +231,7 @@ fn a_list_that_loses_one_does_not_change_as_a_whole() {
 }
 
 #[test]
-fn what_is_sensitive_is_never_among_the_values() {
+fn sensitive_values_are_redacted() {
     let changed = values(json!({
         "before": { "password": "hunter1", "env": { "TOKEN": "hunter2", "HOST": "a" }, "all": { "x": "hunter3" } },
         "after": { "password": "hunter4", "env": { "TOKEN": "hunter5", "HOST": "b" }, "all": { "x": "hunter6" } },
@@ -242,14 +242,14 @@ fn what_is_sensitive_is_never_among_the_values() {
         changed,
         ["all: *** -> ***", "env.HOST: \"a\" -> \"b\"", "env.TOKEN: *** -> ***", "password: *** -> ***"]
     );
-    // what a provider makes of it is not marked
+    // Providers copy secrets into unmarked attributes.
     let derived = values(json!({
         "before": { "password": "hunter2", "url": "db://u:hunter2@x", "port": 1 },
         "after": { "password": "hunter2", "url": null, "port": 2 },
         "before_sensitive": { "password": true }, "after_sensitive": { "password": true, "absent": true },
     }));
     assert_eq!(derived, ["port: 1 -> 2", "url: *** -> -"]);
-    // sensitive on one side alone: the other may say nearly the same
+    // If only one side is sensitive, the other may be nearly identical.
     let revealed = values(json!({
         "before": { "a": "hunter2" }, "after": { "a": "hunter2x" }, "before_sensitive": { "a": true },
     }));

@@ -27,7 +27,7 @@ fn changed(diff: &Diff) -> Vec<String> {
 }
 
 #[test]
-fn json_in_a_string_is_compared_by_structure() {
+fn json_strings_are_diffed_structurally() {
     let mut actions: Vec<String> = (0..900).map(|n| format!("s3:Get{n}")).collect();
     let before = json!({ "Statement": [{ "Action": actions }] }).to_string();
     actions.push("iam:*".into());
@@ -55,7 +55,7 @@ fn differences_that_parsing_would_lose_are_shown() {
 }
 
 #[test]
-fn the_changed_part_of_a_long_line_is_emphasised() {
+fn long_line_highlights_changed_range() {
     let line = |middle: &str| "ü".repeat(5000) + middle + "end";
     let diff = diff(line("old"), line("new"));
     let parts: Vec<_> = diff.sections[0].lines.iter().map(|line| &line.text[line.emphasis.clone()]).collect();
@@ -63,7 +63,7 @@ fn the_changed_part_of_a_long_line_is_emphasised() {
 }
 
 #[test]
-fn large_numbers_and_outputs_keep_their_digits() {
+fn large_numbers_keep_precision() {
     let change = r#"{"actions":["update"],"before":{"n":12345678901234567890123},"after":{"n":12345678901234567890124}}"#;
     let plan = format!(
         r#"{{"terraform_version":"1","resource_changes":[{{"change":{change}}}],"output_changes":{{"o":{change}}}}}"#
@@ -75,7 +75,7 @@ fn large_numbers_and_outputs_keep_their_digits() {
 }
 
 #[test]
-fn changes_of_sensitivity_and_of_null_entries_are_shown() {
+fn sensitivity_and_null_changes_are_shown() {
     let change = json!({
         "actions": ["update"],
         "before": { "a": "same", "list": [null, 1], "map": { "gone": null, "n": 1 } },
@@ -88,7 +88,7 @@ fn changes_of_sensitivity_and_of_null_entries_are_shown() {
 }
 
 #[test]
-fn a_note_names_every_changed_attribute() {
+fn note_names_every_changed_attribute() {
     let side = |value: u8| Value::from_iter("abcdefgh".chars().map(|name| (name, json!(value))));
     let update = json!({ "actions": ["update"], "before": side(1), "after": side(2) });
     let mut replace = update.clone();
@@ -100,7 +100,7 @@ fn a_note_names_every_changed_attribute() {
 }
 
 #[test]
-fn a_secret_hides_neither_its_siblings_nor_the_document_that_contains_it() {
+fn redaction_preserves_surrounding_values() {
     let nested = values(json!({
         "before": { "x": { "pin": 4711, "open": 1 } }, "after": {},
         "before_sensitive": { "x": { "pin": true } }, "after_unknown": { "x": true },
@@ -135,7 +135,7 @@ proptest! {
     }
 
     #[test]
-    fn a_diff_holds_both_texts_and_folds_no_change(
+    fn diff_is_lossless_and_never_folds_changes(
         before in "[abü \n]{0,80}\n", after in "[abü \n]{0,80}\n", shared in "( {0,2}x\n){0,12}",
     ) {
         let (before, after) = (format!("{shared}{before}{shared}"), format!("{shared}{after}{shared}"));
