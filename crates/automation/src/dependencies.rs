@@ -4,7 +4,7 @@ use std::collections::{HashMap, HashSet};
 
 use lifecycle::id::WorkspaceId;
 
-/// The upstream workspaces of each workspace. It has no cycle.
+/// An acyclic graph of each workspace's upstream workspaces.
 #[derive(Debug, Default)]
 pub struct Dependencies {
     upstream: HashMap<WorkspaceId, Vec<WorkspaceId>>,
@@ -12,8 +12,8 @@ pub struct Dependencies {
 }
 
 impl Dependencies {
-    /// Builds it from pairs of a workspace and one that it depends on. The config file and the API each refuse cycles. If
-    /// they form one together, the pair that closes it is left out, so that no run waits forever.
+    /// Builds the graph from `(workspace, dependency)` edges. The config file and the API each reject cycles, but can
+    /// form one together. The edge that closes it is dropped, so that no run waits forever.
     pub fn new(mut edges: Vec<(WorkspaceId, WorkspaceId)>) -> Self {
         edges.sort_unstable();
         edges.dedup();
@@ -39,12 +39,12 @@ impl Dependencies {
         graph
     }
 
-    /// The workspaces that it depends on directly.
+    /// Returns a workspace's direct dependencies.
     pub fn parents(&self, workspace: WorkspaceId) -> &[WorkspaceId] {
         self.upstream.get(&workspace).map_or(&[], Vec::as_slice)
     }
 
-    /// The length of its longest chain of dependencies.
+    /// Returns the length of a workspace's longest dependency chain.
     pub fn depth(&self, workspace: WorkspaceId) -> usize {
         self.depths.get(&workspace).copied().unwrap_or_default()
     }
@@ -65,7 +65,7 @@ impl Dependencies {
         all
     }
 
-    /// All workspaces that it depends on, in dependency order.
+    /// Returns a workspace's transitive dependencies, in dependency order.
     pub fn ancestors(&self, workspace: WorkspaceId) -> Vec<WorkspaceId> {
         let (mut found, mut next) = (HashSet::new(), vec![workspace]);
         while let Some(id) = next.pop() {

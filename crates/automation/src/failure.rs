@@ -1,6 +1,7 @@
-//! What a forge may learn from a run's error. Terraform's messages can quote values, so they are never passed on.
+//! Extracts the parts of a run's error that are safe to post to a forge. Terraform's messages can quote values, so they
+//! are never posted.
 
-/// The beginnings of errors that no upstream apply can resolve.
+/// Prefixes of errors that no upstream apply can resolve.
 const STATIC_ERRORS: [&str; 10] = [
     "Call to unknown function",
     "Cycle",

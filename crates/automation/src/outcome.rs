@@ -29,7 +29,7 @@ impl Followed {
         Self { outcome: Outcome::new(Pending, "Planning"), ..Self::queued(run) }
     }
 
-    /// Takes over the state of the run, which is `None` if it has been deleted.
+    /// Updates the status from `run`, which is `None` if the run has been deleted.
     pub fn update(&mut self, run: Option<&Run>) {
         self.ended = run.is_none_or(|run| run.state.is_final());
         self.outcome = run.map_or_else(|| Outcome::new(Canceled, "The run has been deleted"), of_run);
@@ -44,7 +44,7 @@ impl Followed {
         });
     }
 
-    /// Records that a user has overridden its failed policies.
+    /// Records that a user has overridden the run's failed policies.
     pub fn override_policies(&mut self) {
         (self.outcome, self.failure) =
             (Outcome::new(Success, "Planned: the failed policies were overridden"), None);
@@ -52,7 +52,7 @@ impl Followed {
 }
 
 impl PullRequest {
-    /// Its summary status, if it has no merge result to plan.
+    /// Returns the summary status if there is no merge result to plan.
     pub fn obstacle(&self) -> Option<Outcome> {
         match self.merge {
             Merge::Unknown if self.closed.is_some() => Some(Progress::Held(Hold::Closed).outcome()),
@@ -115,7 +115,7 @@ impl Progress {
     }
 }
 
-/// A plan-only run has one description until it ends, which saves requests.
+/// Maps a run to a commit status. A plan-only run keeps one description until it ends, which saves forge requests.
 fn of_run(run: &Run) -> Outcome {
     let changes = run.plan.as_ref().map_or_else(String::new, changes);
     match run.state {

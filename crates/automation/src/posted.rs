@@ -1,10 +1,10 @@
-//! What has been sent to a forge.
+//! Records of the statuses and comments sent to a forge.
 
 use serde::{Deserialize, Serialize};
 use store::{Digest, Tracked};
 use vcs::{Outcome, Pipeline, StatusState};
 
-/// A commit status that the forge has, or may have.
+/// A commit status that was sent to the forge, and may be unconfirmed.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PostedStatus {
     /// The full hash.
@@ -16,19 +16,19 @@ pub struct PostedStatus {
     /// The GitLab pipeline of a merge request's status.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub pipeline: Option<Pipeline>,
-    /// The page that it links to.
+    /// The status's target URL.
     pub url: String,
     /// `None` while the forge has not confirmed the last request.
     pub outcome: Option<Outcome>,
 }
 
 impl PostedStatus {
-    /// `None` while it is unconfirmed.
+    /// Returns the state, or `None` while the request is unconfirmed.
     pub fn state(&self) -> Option<StatusState> {
         self.outcome.as_ref().map(|outcome| outcome.state)
     }
 
-    /// Workspace names contain no spaces, so the suffix is unambiguous.
+    /// Whether this is a push's status. Workspace names contain no spaces, so the suffix is unambiguous.
     pub(crate) fn is_of_push(&self) -> bool {
         self.context.ends_with(" (apply)")
     }
@@ -59,11 +59,11 @@ impl Tracked for PostedStatus {
 pub struct PostedComment {
     /// The pull request's number.
     pub number: u64,
-    /// Random, so that nobody can plant a comment that would be mistaken for this one.
+    /// A random marker, so that another user's comment cannot impersonate this one.
     pub nonce: String,
     /// The forge's ID, once it is known.
     pub id: Option<u64>,
-    /// Of the record that the forge's copy was rendered from.
+    /// The digest of the record that the posted comment was rendered from.
     pub digest: Option<Digest>,
 }
 

@@ -19,33 +19,33 @@ const MAX_EARLIER: usize = 3;
 /// A workspace that plans pull requests.
 #[derive(Debug)]
 pub struct Reviewer<'a> {
-    /// Its name.
+    /// The workspace's name.
     pub name: &'a str,
-    /// The branch that it follows.
+    /// The branch that the workspace tracks.
     pub branch: String,
-    /// Its settings.
+    /// The workspace's pull request settings.
     pub config: &'a PullRequestConfig,
-    /// Changes with each apply or state version in it, or in a workspace that it depends on directly.
+    /// A digest that changes with each apply or state version in the workspace or its direct dependencies.
     pub inputs: Digest,
-    /// Whether its branch has changes for it that are not applied.
+    /// Whether the tracked branch has unapplied changes for the workspace.
     pub has_unapplied_base: bool,
 }
 
 /// The facts that all pull requests of a repository share.
 #[derive(Debug)]
 pub struct Observed<'a> {
-    /// The workspaces that plan them.
+    /// The workspaces that plan pull requests.
     pub reviewers: HashMap<WorkspaceId, Reviewer<'a>>,
-    /// Their order.
+    /// The workspace dependency graph.
     pub dependencies: &'a Dependencies,
-    /// Retries that no record has taken over.
+    /// Retries not yet linked to a pull request's record.
     pub retries: &'a [Retried],
 }
 
-/// What git says about a pull request and the current commit of its target branch.
+/// The result of merging a pull request into the current commit of its target branch.
 #[derive(Debug, Default)]
 pub struct Analysis {
-    /// The result of merging them.
+    /// The merge result.
     pub merge: Merge,
     /// The workspaces that the merge changes, each with a reason.
     pub affected: BTreeMap<WorkspaceId, String>,
@@ -54,7 +54,8 @@ pub struct Analysis {
 }
 
 impl PullRequest {
-    /// Requests, holds and outdates the plans of an open pull request. `analysis` is `None` if the last one is still valid.
+    /// Queues, holds and invalidates the plans of an open pull request. `analysis` is `None` if the previous analysis
+    /// is still valid.
     pub fn reconcile(
         &mut self,
         observed: &Observed<'_>,
@@ -92,7 +93,7 @@ impl PullRequest {
             }
             let is_current = match entry.progress {
                 Progress::Held(hold) => hold == Hold::Refused && analysis.is_none(),
-                // It may be queued with either merge result.
+                // The run may have been queued with either merge result.
                 Progress::Requested { .. } => entry.commit.is_none() || analysis.is_none(),
                 Progress::Started(_) => analysis.is_none_or(|analysis| !analysis.changed.contains(id)),
             };
@@ -144,7 +145,7 @@ impl PullRequest {
         self.plans.values_mut().zip(marks).for_each(|(entry, mark)| entry.provisional = mark);
     }
 
-    /// Finds its branches in GitHub's merge queue.
+    /// Finds the pull request's branches in GitHub's merge queue.
     pub fn find_merge_queue(&mut self, refs: &Refs) {
         let prefix = format!("gh-readonly-queue/{}/pr-{}-", self.base, self.link.number);
         let queued = refs.branches.iter().filter(|(name, _)| name.starts_with(&prefix));
@@ -201,7 +202,8 @@ impl PullRequest {
         self.applies.extend(chosen.into_iter().map(|(id, push)| (id, entry(push))));
     }
 
-    /// Ends its plans. Git can show a merge before the forge does, which outdates them, so the last complete ones are restored.
+    /// Closes the pull request and ends its plans. A merge can appear in Git before the forge reports it, which
+    /// invalidates the plans, so the last complete ones are restored.
     pub fn close(mut self, closed: Closed) -> Self {
         for entry in self.plans.values_mut() {
             self.outdated.extend(entry.progress.active_run());
@@ -236,7 +238,7 @@ impl Entry {
         }
     }
 
-    /// A retry of an outdated merge result says nothing about the pull request.
+    /// Makes a retry the current plan, unless it plans an outdated merge result.
     fn take_over(&mut self, retry: &Retried) {
         let has_ended =
             matches!(&self.progress, Progress::Started(plan) if plan.ended && plan.run != retry.run);

@@ -1,4 +1,4 @@
-//! What a move of its branch or tag means for a workspace.
+//! Decides how a workspace responds when its branch or tag moves.
 
 use lifecycle::id::RunId;
 use lifecycle::revision::{Arrival, Revision};
@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use store::Tracked;
 use vcs::{Position, Tip};
 
-/// How far a workspace has followed its repository.
+/// A workspace's last processed position in its repository.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Cursor {
     /// The repository's key, the ref and the tag patterns that the position belongs to, separated by spaces.
@@ -14,9 +14,9 @@ pub struct Cursor {
     /// The clone URL. Adding or removing a forge connection changes the key, but not this.
     #[serde(default)]
     pub url: String,
-    /// What it has handled.
+    /// The last processed refs.
     pub position: Position,
-    /// What was last decided, and why.
+    /// The last decision, with its reason.
     pub decision: String,
     /// The newest run of a push.
     pub run: Option<RunId>,
@@ -34,9 +34,9 @@ impl Tracked for Cursor {
 /// Whether a change affects a workspace.
 #[derive(Debug)]
 pub enum Impact {
-    /// It does, for this reason.
+    /// The workspace is affected, for this reason.
     Affected(String),
-    /// It does not, for this reason.
+    /// The workspace is unaffected, for this reason.
     Unaffected(String),
 }
 
@@ -45,18 +45,18 @@ pub enum Impact {
 pub struct Push {
     /// The new position.
     pub to: Position,
-    /// What it changes.
+    /// Whether the push affects the workspace.
     pub impact: Impact,
-    /// The newer code that it replaces, if it is a rollback.
+    /// The newer commit that the push replaces, if it is a rollback.
     pub replaces: Option<Tip>,
-    /// Why it starts no run, even if it affects the workspace.
+    /// Why the push starts no run, even if it affects the workspace.
     pub no_run: Option<&'static str>,
-    /// Whether its run supersedes that of the previous push, and so covers its commits too.
+    /// Whether this push's run supersedes the previous push's run, and so also covers its commits.
     pub supersedes: bool,
 }
 
 impl Cursor {
-    /// The cursor of a workspace that starts to watch.
+    /// Creates the cursor for a workspace that starts tracking a repository.
     pub fn new(target: String, url: String, position: Position) -> Self {
         let decision = "no run: nothing was pushed since the workspace started watching".to_owned();
         Self { target, url, position, decision, run: None, revision: None, replaced: None }
@@ -70,7 +70,7 @@ impl Cursor {
         })
     }
 
-    /// The cursor after a change of refs that leaves its commit as it is.
+    /// Returns the cursor after a ref update that leaves the current commit unchanged.
     pub fn stay(&self, position: Position) -> Self {
         let decision = match &position.tip {
             Some(tip) if position != self.position => {

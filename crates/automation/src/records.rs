@@ -1,4 +1,4 @@
-//! What is stored about pushes and pull requests.
+//! Stored records of pushes and pull requests.
 
 use std::collections::{BTreeMap, HashSet};
 
@@ -8,16 +8,16 @@ use serde::{Deserialize, Serialize};
 use store::{Digest, PullRequestLink, Tracked};
 use vcs::{Outcome, StatusState, Tip};
 
-/// A run, and how it stood when it was last read. This outlasts the run's own record.
+/// A run's last observed status, which outlives the run's own record.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Followed {
     /// The run.
     pub run: RunId,
-    /// Its status.
+    /// The status.
     pub outcome: Outcome,
-    /// Whether it has finished.
+    /// Whether the run has finished.
     pub ended: bool,
-    /// Whether its plan changes anything.
+    /// Whether the plan has changes.
     #[serde(default)]
     pub has_changes: bool,
     /// Set for a failure that need not block a pull request.
@@ -40,7 +40,7 @@ pub enum Failure {
 pub struct Pushed {
     /// The workspace.
     pub workspace: WorkspaceId,
-    /// Its name.
+    /// The workspace's name.
     pub name: String,
     /// The pushed commit.
     pub tip: Tip,
@@ -50,13 +50,13 @@ pub struct Pushed {
     pub at: Timestamp,
     /// The run.
     pub followed: Followed,
-    /// Whether it is a further run of a push that had not been applied.
+    /// Whether this is another run of a push that had not been applied.
     #[serde(default)]
     pub is_repeat: bool,
 }
 
 impl Pushed {
-    /// Whether it is reported instead of an earlier run of the same code.
+    /// Whether this run's status replaces that of an earlier run of the same code.
     pub fn replaces(&self, earlier: &Outcome) -> bool {
         !self.is_repeat || matches!(earlier.state, StatusState::Canceled | StatusState::Failure)
     }
@@ -78,10 +78,10 @@ impl Tracked for Listed {
     const KIND: &'static str = "listed";
 }
 
-/// A pull request, and what was done for its head.
+/// A pull request, with the runs for its head commit.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PullRequest {
-    /// Its number, title and author.
+    /// The number, title and author.
     pub link: PullRequestLink,
     /// The head commit.
     pub head: String,
@@ -89,26 +89,27 @@ pub struct PullRequest {
     pub head_branch: String,
     /// The target branch.
     pub base: String,
-    /// Whether it is a draft.
+    /// Whether the pull request is a draft.
     pub draft: bool,
     /// Whether the head was the tip of a branch in the repository itself.
     pub trusted: bool,
-    /// Whether it was open before Signalbox first looked. It is left alone until it changes or a user asks for a plan.
+    /// Whether the pull request predates Signalbox's first poll. If so, it is ignored until it changes or a user
+    /// requests a plan.
     pub dormant: bool,
-    /// The result of merging it.
+    /// The merge result.
     #[serde(default)]
     pub merge: Merge,
     /// Identifies the target commit and the settings that `merge` and `plans` were derived from.
     #[serde(default)]
     pub analyzed: Option<Digest>,
-    /// Its branches in GitHub's merge queue, with their commits.
+    /// The branches in GitHub's merge queue, with their commits.
     #[serde(default)]
     pub merge_queue: BTreeMap<String, String>,
-    /// Set once it is closed or merged.
+    /// Set once the pull request is closed or merged.
     pub closed: Option<Closed>,
     /// The workspaces that this head affects, or has affected.
     pub plans: BTreeMap<WorkspaceId, Entry>,
-    /// The runs that cover its merge.
+    /// The runs that include the merge commit.
     pub applies: BTreeMap<WorkspaceId, Entry>,
     /// Runs that are still to be canceled.
     pub outdated: Vec<RunId>,
@@ -129,29 +130,29 @@ pub enum Merge {
     /// No workspace follows the target branch, or an earlier release wrote the record.
     #[default]
     Skipped,
-    /// It has not been computed yet.
+    /// The merge has not been computed yet.
     Unknown,
-    /// Git cannot merge it.
+    /// The merge has conflicts.
     Conflict,
-    /// Git merged it.
+    /// The merge succeeded.
     Clean {
         /// The commit of the target branch.
         base: String,
-        /// The result.
+        /// The merge commit.
         commit: String,
     },
 }
 
-/// A user's retry of a pull request's plan, until the pull request's record has taken it over.
+/// A user's retry of a pull request's plan, stored until it is linked to the pull request's record.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Retried {
     /// The new run.
     pub run: RunId,
-    /// Its workspace.
+    /// The workspace.
     pub workspace: WorkspaceId,
     /// The pull request.
     pub number: u64,
-    /// The merge result that it plans.
+    /// The merge commit that the run plans.
     pub commit: String,
 }
 
@@ -166,32 +167,32 @@ impl Tracked for Retried {
 /// How a pull request ended.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Closed {
-    /// When Signalbox noticed.
+    /// When Signalbox detected the close.
     pub at: Timestamp,
-    /// The commit that it became, if it was merged.
+    /// The resulting commit, if the pull request was merged.
     pub merged_as: Option<String>,
-    /// When it was merged, if the forge said so.
+    /// The merge time, if the forge reported it.
     #[serde(default)]
     pub merged_at: Option<Timestamp>,
-    /// Whether its last head is the one that was planned.
+    /// Whether the final head commit was planned.
     pub head_was_planned: bool,
 }
 
 impl Closed {
-    /// GitLab writes the time just after the state.
+    /// Whether a merge has no timestamp yet. GitLab sets it shortly after the state.
     pub const fn lacks_merge_time(&self) -> bool {
         self.merged_as.is_some() && self.merged_at.is_none()
     }
 }
 
-/// One workspace's part in a pull request.
+/// One workspace's plan status in a pull request.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Entry {
     /// The workspace's name.
     pub workspace: String,
-    /// Why it is affected, or why its run was refused.
+    /// Why the workspace is affected, or why its run was refused.
     pub reason: String,
-    /// Its current plan.
+    /// The current plan.
     pub progress: Progress,
     /// The merge result that is planned. Earlier releases planned the head.
     #[serde(default)]
@@ -199,7 +200,7 @@ pub struct Entry {
     /// See [`Reviewer::inputs`](crate::Reviewer::inputs).
     #[serde(default)]
     pub inputs: Option<Digest>,
-    /// Whether a user asked for the plan, so that it is kept even for a draft or an unaffected workspace.
+    /// Whether a user requested the plan, so that it runs even for a draft or an unaffected workspace.
     #[serde(default)]
     pub is_requested: bool,
     /// Whether a user approved the head.
@@ -233,7 +234,7 @@ impl Entry {
         }
     }
 
-    /// Whether the workspace still takes part in the pull request.
+    /// Whether the pull request still affects the workspace.
     pub fn is_affected(&self) -> bool {
         self.progress != Progress::Held(Hold::Unaffected)
     }
@@ -249,7 +250,7 @@ pub enum Provisional {
     UpstreamChanges,
 }
 
-/// How far a workspace's plan is.
+/// The status of a workspace's plan.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Progress {
@@ -259,9 +260,9 @@ pub enum Progress {
     Requested {
         /// The ID.
         run: RunId,
-        /// Who queues it.
+        /// The run's creator.
         by: String,
-        /// Whether it replaces an outdated plan of the same head.
+        /// Whether the run replaces an outdated plan of the same head.
         #[serde(default)]
         is_replan: bool,
     },
@@ -270,7 +271,7 @@ pub enum Progress {
 }
 
 impl Progress {
-    /// Its run.
+    /// The run.
     pub const fn run(&self) -> Option<RunId> {
         match self {
             Self::Requested { run, .. } | Self::Started(Followed { run, .. }) => Some(*run),
@@ -278,7 +279,7 @@ impl Progress {
         }
     }
 
-    /// Its run, unless that has ended.
+    /// The run, unless that has ended.
     pub fn active_run(&self) -> Option<RunId> {
         self.run().filter(|_| !matches!(self, Self::Started(Followed { ended: true, .. })))
     }
@@ -307,7 +308,7 @@ pub enum Hold {
 }
 
 impl PullRequest {
-    /// Changes whenever its comment does.
+    /// Returns a digest that changes whenever the pull request's comment does.
     pub fn comment_digest(&self) -> Digest {
         let rows = |entries: &BTreeMap<WorkspaceId, Entry>| -> Vec<_> {
             entries
@@ -334,7 +335,7 @@ impl PullRequest {
         )
     }
 
-    /// Its runs that have not been seen to finish.
+    /// Returns the runs that are not known to have finished.
     pub fn active_runs(&self) -> Vec<RunId> {
         self.plans
             .values()
@@ -343,7 +344,7 @@ impl PullRequest {
             .collect()
     }
 
-    /// Whether it was merged by one of these commits.
+    /// Whether one of these commits merged the pull request.
     pub fn is_merged_in(&self, commits: &HashSet<String>) -> bool {
         self.closed
             .as_ref()

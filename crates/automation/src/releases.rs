@@ -1,4 +1,4 @@
-//! The versions of a registry module, derived from its tags and from what is already published.
+//! The versions of a registry module, derived from its tags and published versions.
 
 use std::collections::BTreeMap;
 
@@ -10,22 +10,22 @@ use versions::Version;
 /// A version that is published, tagged, or both.
 #[derive(Debug, Clone)]
 pub struct Release {
-    /// Without build metadata.
+    /// The version, without build metadata.
     pub version: Version,
-    /// The tag that published it, or that will.
+    /// The version's Git tag.
     pub tag: String,
-    /// The commit of its content.
+    /// The version's commit.
     pub commit: String,
-    /// Its record, which no tag or setting can change.
+    /// The published record, which no tag or setting can change.
     pub published: Option<Object<ModuleVersion>>,
-    /// Whether the config file withdraws it.
+    /// Whether the config file withdraws the version.
     pub is_withdrawn: bool,
-    /// If it is published, how its source now differs. Otherwise, why it cannot be published.
+    /// For a published version, how its source has changed. Otherwise, why it cannot be published.
     pub problem: Option<String>,
 }
 
 impl Release {
-    /// Whether it should be published now.
+    /// Whether the version should be published now.
     pub const fn is_due(&self) -> bool {
         self.published.is_none() && !self.is_withdrawn && self.problem.is_none()
     }
@@ -82,7 +82,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn tags_name_versions() {
+    fn parses_versions_from_tags() {
         for (tag, prefix, version) in [
             ("v1.2.3", "", Some("1.2.3")),
             ("1.2.3-rc.1+build", "", Some("1.2.3-rc.1")),

@@ -12,10 +12,11 @@ use crate::records::{Entry, PullRequest, Pushed};
 /// How many workspaces get a status of their own on one commit. The summary covers all.
 const MAX_PER_COMMIT: usize = 50;
 
-/// The page of a workspace, or of one of its runs.
+/// Builds the web UI URL of a workspace, or of one of its runs.
 pub type Pages<'a> = dyn Fn(WorkspaceId, &str, Option<RunId>) -> String + Sync + 'a;
 
-/// By record name. `context` names the summary status, and `home` is the page that it links to if it covers several workspaces.
+/// Computes the desired statuses, keyed by record name. `context` names the summary status, which links to `home` if it
+/// covers several workspaces.
 pub fn wanted(
     context: &str,
     home: &str,
@@ -56,8 +57,8 @@ pub fn wanted(
             ..summary.clone()
         }));
         statuses.push(summary);
-        // Several pull requests can have the same head. One that affects nothing must not pass another, and an untrusted copy of a
-        // branch must not block the original.
+        // Pull requests can share a head commit. One that affects no workspace must not turn another's status green,
+        // and an untrusted copy of a branch must not block the original.
         let is_open = record.closed.is_none();
         for status in statuses {
             let state = status.outcome.as_ref().map_or(StatusState::Pending, |outcome| outcome.state);
@@ -69,7 +70,7 @@ pub fn wanted(
         }
     }
     let mut all: BTreeMap<_, _> = ranked.into_iter().map(|(name, (_, status))| (name, status)).collect();
-    // A branch that only looks like a merge queue's must not pass another pull request.
+    // A branch that imitates a merge queue branch must not turn another pull request's status green.
     for status in
         queued.into_iter().filter(|status| pull_requests.iter().all(|record| record.head != status.commit))
     {

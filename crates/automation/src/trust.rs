@@ -8,7 +8,7 @@ use crate::records::{Hold, PullRequest};
 /// Where a pull request's head came from.
 #[derive(Debug, Clone, Copy)]
 pub struct Provenance<'a> {
-    /// Whether it was the tip of a branch in the repository itself.
+    /// Whether the head was the tip of a branch in the repository itself.
     pub is_on_branch: bool,
     /// The user who opened the pull request.
     pub author: &'a str,
@@ -48,7 +48,7 @@ impl<'a> Provenance<'a> {
 }
 
 impl PullRequest {
-    /// Where its head came from.
+    /// Returns the origin of the head commit.
     pub fn provenance(&self) -> Provenance<'_> {
         Provenance { is_on_branch: self.trusted, author: &self.link.author, branch: &self.head_branch }
     }

@@ -9,22 +9,22 @@ use vcs::{Outcome, Pipeline};
 use super::order::{Kind, Report};
 use crate::posted::PostedStatus;
 
-/// By record name.
+/// Statuses keyed by record name.
 type Statuses = BTreeMap<String, PostedStatus>;
 
 /// A status to send.
 #[derive(Debug)]
 pub struct Change<'a> {
-    /// What the forge should have.
+    /// The desired status.
     pub status: PostedStatus,
-    /// What it has, or may have.
+    /// The status last sent, which may be unconfirmed.
     pub before: Option<&'a PostedStatus>,
-    /// Its role.
+    /// The kind of report.
     pub kind: Kind,
 }
 
 impl Change<'_> {
-    /// Its identity for ordering and retries.
+    /// Returns the key for ordering and retries.
     pub fn report(&self) -> Report {
         let PostedStatus { commit, reference, pipeline, .. } = &self.status;
         let scope = match pipeline {
@@ -36,7 +36,7 @@ impl Change<'_> {
     }
 }
 
-/// What brings a forge's statuses up to date.
+/// The updates needed to reconcile a forge's statuses.
 #[derive(Debug, Default)]
 pub struct Changes<'a> {
     /// Statuses to send.
@@ -46,7 +46,7 @@ pub struct Changes<'a> {
 }
 
 impl<'a> Changes<'a> {
-    /// `summary` is the context of the summary status.
+    /// Compares desired and posted statuses. `summary` is the summary status's context.
     pub fn between(wanted: &Statuses, posted: &'a Statuses, summary: &str) -> Self {
         let summary_in = |all: &Statuses, of: &PostedStatus| all.get(&of.name_of_sibling(summary))?.state();
         let mut changes = Self::default();
@@ -153,7 +153,7 @@ mod tests {
     }
 
     #[test]
-    fn statuses_follow_the_head_pipeline() {
+    fn statuses_follow_head_pipeline() {
         let (wanted, none) = (statuses(&[("s", Pending), ("s/a", Success)]), Statuses::new());
         let (external, first) = (routed(&wanted, &none, &[None]), routed(&wanted, &none, &[Some(1)]));
         assert_eq!(sent(&first, &external), ["c s #1 Pending"]);
@@ -165,7 +165,7 @@ mod tests {
     }
 
     #[test]
-    fn an_unaffected_workspace_stops_blocking() {
+    fn unaffected_workspace_stops_blocking() {
         let posted = statuses(&[("s", Pending), ("s/a", Failure), ("s/a (apply)", Failure)]);
         let pending = Changes::between(&statuses(&[("s", Pending)]), &posted, "s");
         assert_eq!((pending.send.len(), pending.forget), (0, vec![&posted["c s/a (apply)"]]));

@@ -6,7 +6,7 @@ use std::collections::{HashMap, HashSet};
 /// The role of a report, from the most urgent to the least.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Kind {
-    /// A summary status that replaces a success, which still allows the merge.
+    /// A summary status that replaces a success. The merge stays allowed until it is sent.
     Withdrawal,
     /// Any other summary status.
     Summary,
@@ -21,22 +21,22 @@ pub enum Kind {
 }
 
 impl Kind {
-    /// Whether a pull request cannot be reviewed or merged without it.
+    /// Whether reviewing or merging a pull request requires this report.
     pub fn is_essential(self) -> bool {
         self <= Self::Comment
     }
 }
 
-/// A status or comment that the forge lacks.
+/// A status or comment that has not been sent yet.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Report {
-    /// The name of its record.
+    /// The record name.
     pub name: String,
-    /// The commit that it is about.
+    /// The commit being reported on.
     pub commit: String,
-    /// What the forge grants permission for, such as a branch.
+    /// The scope of the forge's permission check, such as a branch.
     pub scope: String,
-    /// Its role.
+    /// The kind of report.
     pub kind: Kind,
 }
 
@@ -50,7 +50,7 @@ pub struct Order {
 #[derive(Debug, Default, Clone, Copy)]
 struct Arrival {
     pass: u64,
-    /// Whether the forge has had a result and its comment.
+    /// Whether a result and its comment have been sent.
     was_reported: bool,
 }
 
@@ -86,7 +86,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_new_head_precedes_replanned_ones() {
+    fn new_head_precedes_replanned_ones() {
         let mut order = Order::default();
         order.update(&["old"].into(), &[].into(), &[]);
         order.update(&["old", "new"].into(), &["old"].into(), &[]);

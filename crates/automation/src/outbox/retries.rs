@@ -1,7 +1,7 @@
-//! When failed reports are sent again.
+//! Retry scheduling for failed reports.
 //!
-//! A transient failure delays only its own report. Lasting refusals share one timer, and take turns as its probe, so their
-//! cost does not grow with their number.
+//! A transient failure delays only its own report. Permanently refused reports share one timer, and are probed
+//! round-robin, so their cost does not grow with their number.
 
 use std::collections::{HashMap, HashSet};
 use std::time::{Duration, Instant};
@@ -9,10 +9,10 @@ use std::time::{Duration, Instant};
 use super::order::Report;
 
 const MAX_PAUSE: Duration = Duration::from_secs(30);
-/// After so many failures, a report goes behind all others.
+/// The number of failures after which a report moves to the back of the queue.
 const KEEPS_RANK: u32 = 3;
 
-/// The pause after this many failed requests in a row.
+/// Returns the backoff after this many consecutive failures.
 pub fn retry_pause(failures: u32) -> Duration {
     Duration::from_secs(1 << failures.saturating_sub(1).min(16)).min(MAX_PAUSE)
 }
@@ -20,9 +20,9 @@ pub fn retry_pause(failures: u32) -> Duration {
 /// The failures of one repository's unsent reports.
 #[derive(Debug, Default)]
 pub struct Retries {
-    /// By report name.
+    /// Failures keyed by report name.
     failures: HashMap<String, Failure>,
-    /// The last lasting refusal in each scope.
+    /// The latest permanent error in each scope.
     refusals: HashMap<String, Failure>,
     failed_probes: u32,
     next_probe: Option<Instant>,
@@ -61,7 +61,7 @@ impl Retries {
         of_scope.or(own).map(|failure| failure.first)
     }
 
-    /// The refused report whose turn is next.
+    /// Returns the refused report to retry next.
     pub fn probe<'a>(&self, unsent: impl Iterator<Item = &'a Report>) -> Option<&'a Report> {
         unsent.filter(|report| self.refused_since(report).is_some()).min_by_key(|report| {
             [self.refusals.get(&report.scope), self.failures.get(&report.name)]
@@ -127,7 +127,7 @@ mod tests {
     }
 
     #[test]
-    fn refused_scopes_take_turns_on_one_timer() {
+    fn refused_scopes_share_retry_timer() {
         let (mut retries, mut now) = (Retries::default(), Instant::now());
         let all = [report("a", "main"), report("b", "main"), report("c", "release")];
         retries.failed(&all[0], &error(403), now);
