@@ -5,7 +5,7 @@ use std::io::{BufReader, Read, Seek};
 
 use serde::Deserialize;
 
-/// The most that is unpacked of a lock file or a module manifest.
+/// The maximum unpacked size of a lock file or module manifest.
 const MAX_FILE_BYTES: u64 = 8 << 20;
 
 /// Providers and modules, with their versions as far as those are known.
@@ -61,7 +61,7 @@ impl Components {
     /// Reads the version constraints from the JSON of a plan.
     ///
     /// # Errors
-    /// If it is not a plan.
+    /// If the input is not a plan.
     pub fn of_plan_json(json: &mut dyn Read) -> serde_json::Result<Self> {
         let (mut found, mut nodes) = (
             Self::default(),
@@ -86,7 +86,8 @@ impl Components {
         }
     }
 
-    /// Such as `provider registry.terraform.io/hashicorp/aws 5.1.0` and `module vpc ./modules/vpc`.
+    /// Formats the search index lines, such as `provider registry.terraform.io/hashicorp/aws 5.1.0` and `module vpc
+    /// ./modules/vpc`.
     pub fn lines(&self) -> Vec<String> {
         let providers = self.providers.iter().filter(|(name, _)| !name.is_empty());
         let providers = providers.map(|(name, version)| format!("provider {name} {version}"));

@@ -1,4 +1,5 @@
-//! Extracts what a workspace holds and uses from its plans, and searches it. No attribute value is read.
+//! Extracts a workspace's resources, providers and modules from its plans, and searches them. Attribute values are
+//! never read.
 
 mod components;
 mod query;

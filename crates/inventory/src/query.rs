@@ -10,7 +10,7 @@ const MAX_BYTES: usize = 500;
 #[error("the search text must have 1 to {MAX_BYTES} bytes, and no control characters")]
 pub struct InvalidQuery;
 
-/// Words that are matched literally, whatever the case of ASCII letters.
+/// Search terms, matched literally and ignoring ASCII case.
 #[derive(Debug)]
 pub struct Query {
     longest: String,
@@ -37,7 +37,7 @@ impl Query {
         &self.longest
     }
 
-    /// The first `limit` matching lines, and the number of all.
+    /// Returns the first `limit` matching lines, and the total number of matches.
     pub fn find(&self, lines: &str, limit: usize) -> (Vec<String>, usize) {
         let (folded, finder) = (lines.to_ascii_lowercase(), Finder::new(&self.longest));
         let (bytes, mut end, mut first, mut count) = (folded.as_bytes(), 0, Vec::new(), 0);

@@ -9,11 +9,11 @@ use serde::de::IgnoredAny;
 /// How much of a plan was applied.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Applied {
-    /// None of it.
+    /// No changes were applied.
     Nothing,
-    /// An unknown part, so every resource from before or after it may exist.
+    /// An unknown subset was applied, so both old and new resources may exist.
     Partly,
-    /// All of it.
+    /// All changes were applied.
     Completely,
 }
 
@@ -47,7 +47,7 @@ struct Change {
 /// The addresses in the state after a run, from the JSON of its plan.
 ///
 /// # Errors
-/// If it is not a plan.
+/// If the input is not a plan.
 pub fn resources_after(json: &mut dyn Read, applied: Applied) -> serde_json::Result<BTreeSet<String>> {
     let plan: Node = serde_json::from_reader(std::io::BufReader::new(json))?;
     let (mut addresses, mut nodes) = (BTreeSet::new(), Vec::from_iter(plan.values.map(|state| *state)));
