@@ -9,7 +9,7 @@ const MAX_BYTES: usize = 60_000;
 const MAX_ROWS: usize = 100;
 const MAX_ADDRESS_CHARS: usize = 300;
 
-/// What the comment reports.
+/// The content of a pull request comment.
 #[derive(Debug)]
 pub struct Comment<'a> {
     /// The head commit.
@@ -33,9 +33,9 @@ pub struct Row<'a> {
     pub workspace: &'a str,
     /// The run's page, if there is a run.
     pub url: Option<String>,
-    /// How it went.
+    /// The run's outcome.
     pub outcome: Outcome,
-    /// What its plan does, if that has been read.
+    /// The plan's details, if loaded.
     pub details: Option<&'a Details>,
     /// The `signalbox vcs` subcommand that starts the plan, if it waits for one.
     pub command: Option<&'static str>,
@@ -49,7 +49,7 @@ impl Row<'_> {
     }
 }
 
-/// What a run does. Workspaces with equal details are shown as one group.
+/// A run's planned changes. Workspaces with equal details are grouped.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Details {
     /// Actions and addresses, destructive ones first.
@@ -77,7 +77,7 @@ pub fn marker(nonce: &str) -> String {
 }
 
 impl Comment<'_> {
-    /// Renders it within the forges' size limit. Workspaces that destroy something come first, then failures.
+    /// Renders the comment within the forges' size limit. Destructive plans come first, then failures.
     pub fn render(mut self) -> String {
         for rows in [&mut self.plans, &mut self.applies] {
             rows.sort_by_key(|row| {
@@ -192,7 +192,7 @@ fn one_line(text: &str) -> String {
     text::escaped(&short) + if short.len() < text.len() { "…" } else { "" }
 }
 
-/// Inline code that the text cannot end.
+/// Formats `text` as inline code, with a delimiter that it cannot close.
 fn code(text: &str) -> String {
     let text = one_line(text);
     match text.split(|char| char != '`').map(str::len).max() {
@@ -253,7 +253,7 @@ mod tests {
     }
 
     #[test]
-    fn a_long_comment_fits_and_keeps_what_is_destroyed() {
+    fn truncated_comment_keeps_destroyed_resources() {
         let (created, destroyed) =
             (lines('+', &"\u{1}".repeat(1000), 200), lines('-', "aws_db_instance.main", 1));
         let names: Vec<String> = (0..3000).map(|number| format!("{number:090}")).collect();

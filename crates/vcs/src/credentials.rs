@@ -1,4 +1,4 @@
-//! What Signalbox authenticates to a forge with.
+//! Credentials for authenticating to a forge.
 
 use std::fmt;
 use std::sync::Arc;

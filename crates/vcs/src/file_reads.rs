@@ -22,7 +22,7 @@ const FILE_FUNCTIONS: [&str; 10] = [
 /// The paths in one file. They may use names that other files of its module define.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(crate) struct FileReads {
-    /// What file functions read.
+    /// Paths passed to file functions.
     pub(crate) files: Vec<PathValue>,
     /// Paths that are passed to a provider or a module, such as `source_dir`. They may be directories.
     pub(crate) arguments: Vec<PathValue>,

@@ -1,8 +1,8 @@
-//! The decisions of the git workflow, without I/O: which webhooks are genuine, which changes affect a workspace, and what a
-//! pull request's statuses and comment say.
+//! Git workflow logic without I/O: webhook verification, trigger paths, and the content of pull request statuses and
+//! comments.
 //!
 //! Invariants:
-//! - A webhook is only a hint to fetch. Nothing in it is used but the name of its repository.
+//! - A webhook is only a hint to fetch. Only the repository name in its payload is used.
 //! - When a configuration cannot be analyzed, every change affects it.
 //! - A comment contains addresses and actions, never values, and text from users cannot become markup.
 

@@ -1,4 +1,4 @@
-//! The files of a commit that has Terragrunt units, and the texts that evaluating them may need.
+//! The file listing of a commit with Terragrunt units, and the file contents needed to evaluate them.
 
 use std::collections::{BTreeMap, HashSet};
 
@@ -11,7 +11,7 @@ const MAX_DATA_BYTES: usize = 256 << 10;
 const DATA_EXTENSIONS: [&str; 10] =
     ["", "json", "tf", "tftpl", "tfvars", "tmpl", "tpl", "txt", "yaml", "yml"];
 
-/// Paths contain no symbolic links. A text that is missing here is an unknown value to a unit.
+/// A commit's files, by symlink-free path. Content that was not loaded evaluates as unknown.
 #[derive(Debug, Default)]
 pub(crate) struct Listing {
     files: BTreeMap<String, Option<String>>,
@@ -29,7 +29,7 @@ pub(crate) fn is_unit_file(path: &str) -> bool {
 }
 
 impl Listing {
-    /// Returns the files whose texts are wanted: Terragrunt's own first, then the smallest.
+    /// Adds the entries, and returns the files to load: Terragrunt's own first, then the smallest.
     pub(crate) fn add<'p>(&mut self, entries: &[(&'p str, Option<usize>)]) -> HashSet<&'p str> {
         let units = entries.iter().filter(|(path, _)| is_unit_file(path));
         self.units.extend(units.map(|(path, _)| split(path).0.to_owned()));

@@ -23,7 +23,7 @@ pub enum ModuleCalls {
     Unknown,
 }
 
-/// What a file refers to in its repository.
+/// A file's references to other paths in its repository.
 #[derive(Debug, PartialEq, Eq)]
 pub struct References {
     /// The module sources that begin with `./` or `../`.

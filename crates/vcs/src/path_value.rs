@@ -1,4 +1,4 @@
-//! What is known about a path before Terraform evaluates it.
+//! Static analysis of path expressions.
 
 use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
@@ -11,7 +11,7 @@ const MAX_PATH_BYTES: usize = 1024;
 /// Above this many combinations, a part of a path counts as unknown.
 const MAX_COMBINATIONS: usize = 64;
 const MAX_DEPTH: usize = 64;
-/// The steps and bytes that the paths of one module may take.
+/// The work limit for expanding one module's paths, in steps plus bytes.
 const BUDGET: usize = 4 << 20;
 
 /// An expression, reduced to the strings that it can yield. A collection stands for its elements.
@@ -42,7 +42,7 @@ impl PathValue {
         Self::OneOf(choices.into_iter().collect())
     }
 
-    /// Whether it visibly starts as a relative path does.
+    /// Whether the value starts like a relative path.
     pub(crate) fn looks_like_path(&self) -> bool {
         match self {
             Self::Module => true,
@@ -137,7 +137,8 @@ fn widen(glob: &str) -> String {
 /// A path whose start is known.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct RelativePath {
-    /// Whether it starts at the module's directory. Other paths start at the working directory, even in a child module.
+    /// Whether the path is relative to the module's directory. Other paths are relative to the working directory, even
+    /// in a child module.
     pub(crate) from_module: bool,
     /// The components before the first wildcard.
     pub(crate) literal: String,

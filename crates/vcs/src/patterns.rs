@@ -109,7 +109,7 @@ impl TagFilter {
         regex.flatten().map(Self::Regex).ok_or_else(invalid)
     }
 
-    /// Whether it selects the tag.
+    /// Whether the filter matches `tag`.
     pub fn matches(&self, tag: &str) -> bool {
         match self {
             Self::Wildcards(patterns) => patterns.iter().any(|pattern| text::matches_wildcard(pattern, tag)),

@@ -1,4 +1,4 @@
-//! How far a workspace has followed its branch or tags.
+//! Tracks a workspace's position on its branch or tags.
 
 use std::collections::BTreeSet;
 
@@ -7,17 +7,17 @@ use serde::{Deserialize, Serialize};
 use crate::patterns::TagFilter;
 use crate::refs::{Refs, Tip};
 
-/// What a workspace has already handled.
+/// The refs that a workspace has already processed.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Position {
-    /// Its current commit.
+    /// The current commit.
     pub tip: Option<Tip>,
     /// The matching tags, each as `name sha`.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     tags: BTreeSet<String>,
 }
 
-/// What happened since a [`Position`].
+/// The change in refs since a [`Position`].
 #[derive(Debug, PartialEq, Eq)]
 pub enum Movement {
     /// Nothing that could start a run.
@@ -26,7 +26,7 @@ pub enum Movement {
     Push(Position),
     /// A tag that already existed, or none, has become the current one.
     Fallback(Position),
-    /// The workspace stays where it is, for this reason.
+    /// The position cannot advance, for this reason.
     Blocked(String),
 }
 
@@ -40,7 +40,7 @@ impl Position {
         Self { tip: crate::tags::current(&tags).cloned(), tags: tags.into_iter().map(tag_key).collect() }
     }
 
-    /// Compares it with the current refs.
+    /// Compares the position with the current refs.
     pub fn movement(&self, refs: &Refs, reference: &str, filter: Option<&TagFilter>) -> Movement {
         let now = Self::at(refs, reference, filter);
         if filter.is_some() {
@@ -88,7 +88,7 @@ mod tests {
     }
 
     #[test]
-    fn only_a_new_commit_on_the_same_branch_is_a_push() {
+    fn push_requires_new_commit_on_same_branch() {
         let start = Position::at(&refs("main", &[("heads/main", "a")]), "main", None);
         let after = |all| start.movement(&refs("main", all), "main", None);
         assert_eq!(after(&[("heads/main", "a"), ("tags/main", "b")]), Movement::None(start.clone()));
@@ -100,14 +100,14 @@ mod tests {
     }
 
     #[test]
-    fn a_changed_default_branch_blocks() {
+    fn changed_default_branch_blocks() {
         let all = [("heads/main", "a"), ("heads/next", "b")];
         let start = Position::at(&refs("main", &all), "HEAD", None);
         assert!(matches!(start.movement(&refs("next", &all), "HEAD", None), Movement::Blocked(_)));
     }
 
     #[test]
-    fn only_a_new_current_tag_is_a_push() {
+    fn push_requires_new_current_tag() {
         let filter = TagFilter::Wildcards(vec!["v*".to_owned()]);
         let start = Position::at(&refs("main", &[("tags/v1", "a"), ("tags/v2", "b")]), "HEAD", Some(&filter));
         let after = |all| pushed(start.movement(&refs("main", all), "HEAD", Some(&filter)));

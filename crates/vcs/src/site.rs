@@ -1,4 +1,4 @@
-//! A forge's addresses, and which repositories belong to it.
+//! Forge URLs, and matching repositories to their forge.
 
 use std::time::Duration;
 
@@ -32,11 +32,11 @@ impl ForgeKind {
 /// A forge and the credentials for it.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Connection {
-    /// The last segment of its webhook URL.
+    /// The connection's name, which is the last segment of its webhook URL.
     pub name: String,
-    /// Its addresses.
+    /// The forge's URLs.
     pub site: Site,
-    /// For the API, and for git over HTTP.
+    /// The credentials for the API and for Git over HTTP.
     pub credentials: Credentials,
     /// A webhook must be signed with one of these. Without any, webhooks are refused.
     pub webhook_secrets: Vec<Secret>,
@@ -44,19 +44,19 @@ pub struct Connection {
     pub poll_interval: Option<Duration>,
 }
 
-/// The addresses of a forge.
+/// The URLs of a forge.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Site {
-    /// Its API dialect.
+    /// The API dialect.
     pub kind: ForgeKind,
-    /// The web address.
+    /// The web URL.
     pub url: Url,
-    /// The API's base address.
+    /// The API's base URL.
     pub api_url: Url,
 }
 
 impl Site {
-    /// A forge whose API is at the usual place, unless `api_url` is given.
+    /// Creates a site. `api_url` defaults to the forge's standard location.
     pub fn new(kind: ForgeKind, url: Url, api_url: Option<Url>) -> Self {
         let api_url = api_url.unwrap_or_else(|| {
             let host = url.host_str().unwrap_or_default();
@@ -73,10 +73,10 @@ impl Site {
         Self { kind, url, api_url }
     }
 
-    /// Parses a forge's address.
+    /// Parses a forge's URL.
     ///
     /// # Errors
-    /// What is wrong with it.
+    /// A message if it is not HTTP or HTTPS, or has credentials, a query or a fragment.
     pub fn parse_url(text: &str) -> Result<Url, &'static str> {
         let url = Url::parse(text).ok().filter(|url| matches!(url.scheme(), "http" | "https"));
         let url = url.ok_or("not an http or https URL")?;
@@ -145,10 +145,10 @@ fn base(url: &Url) -> &str {
     url.as_str().trim_end_matches('/')
 }
 
-/// Checks a repository identifier, which becomes part of URLs.
+/// Validates a repository identifier, which becomes part of URLs.
 ///
 /// # Errors
-/// What is wrong with it.
+/// A message if it is not a valid `owner/name` path.
 pub fn check_identifier(identifier: &str) -> Result<(), &'static str> {
     let is_name = |name: &str| {
         !matches!(name, "" | "." | "..")
@@ -169,7 +169,7 @@ mod tests {
     }
 
     #[test]
-    fn repositories_are_recognized_by_any_clone_url_of_their_forge() {
+    fn identifier_parses_http_and_ssh_urls() {
         let forge = site(ForgeKind::GitLab, "https://git.example/lab/");
         for url in [
             "https://git.example/lab/acme/ops/infra.git",
@@ -192,7 +192,7 @@ mod tests {
     }
 
     #[test]
-    fn each_forge_has_its_usual_api_address() {
+    fn api_url_defaults_by_forge() {
         for (kind, url, api) in [
             (ForgeKind::GitHub, "https://github.com", "https://api.github.com/"),
             (ForgeKind::GitHub, "https://acme.ghe.com", "https://api.acme.ghe.com/"),

@@ -8,18 +8,18 @@ use serde::{Deserialize, Serialize};
 pub enum StatusState {
     /// The plan or apply succeeded.
     Success,
-    /// It is in progress, or waits for a user.
+    /// The run is in progress, or waiting for a user.
     Pending,
-    /// It will not happen, or was stopped.
+    /// The run was skipped or stopped.
     Canceled,
-    /// It failed.
+    /// The run failed.
     Failure,
 }
 
 /// A GitLab pipeline. Statuses are its jobs, and only a merge request's head pipeline can block the merge.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Pipeline {
-    /// The ID of its project, if that is a fork.
+    /// The project ID, if the pipeline is in a fork.
     pub fork: Option<u64>,
     /// `None` for the external pipeline that GitLab creates for statuses if CI has none.
     pub id: Option<u64>,
@@ -34,12 +34,12 @@ pub struct Pipeline {
 pub struct Outcome {
     /// The state.
     pub state: StatusState,
-    /// One line.
+    /// A one-line description.
     pub description: String,
 }
 
 impl Outcome {
-    /// An outcome.
+    /// Creates an outcome.
     pub fn new(state: StatusState, description: impl Into<String>) -> Self {
         Self { state, description: description.into() }
     }

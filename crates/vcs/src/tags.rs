@@ -1,4 +1,4 @@
-//! Which of several tags is the current one.
+//! Selects the current tag by version or age.
 
 use crate::refs::Tip;
 
@@ -11,7 +11,8 @@ struct Version<'a> {
     prerelease: Vec<(&'a str, Option<u64>)>,
 }
 
-/// Splits `app-v1.2.0-rc.1` into its series, `app-`, and its version. A version has a `v` or a dot, which tells it from a hash.
+/// Splits `app-v1.2.0-rc.1` into its series, `app-`, and its version. A version needs a `v` or a dot, to distinguish it
+/// from a hash.
 fn parse(tag: &str) -> Option<(&str, Version<'_>)> {
     let is_digit = |char: char| char.is_ascii_digit();
     let candidates = tag.match_indices(is_digit).filter_map(|(start, _)| {
@@ -52,7 +53,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn versions_are_ordered_within_a_series() {
+    fn versions_are_ordered_within_series() {
         let ascending = ["v1", "1.9.0", "v1.10.0-alpha", "v1.10.0-rc9", "v1.10.0-rc10", "v1.10.0+7", "v2"];
         for (prefix, pair) in ["", "ec2-", "k8s/"]
             .iter()

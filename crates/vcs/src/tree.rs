@@ -1,4 +1,4 @@
-//! What trigger paths need to know about a commit: its module calls, file reads, symbolic links and Terragrunt units.
+//! A commit's module calls, file reads, symbolic links and Terragrunt units, from which trigger paths are derived.
 
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
@@ -10,7 +10,7 @@ use crate::listing::Listing;
 use crate::module_calls::{ModuleCalls, is_configuration_file};
 use crate::path_value::{Expander, RelativePath};
 
-/// As in Linux.
+/// The maximum number of symlinks to follow, as in Linux.
 const MAX_LINKS: usize = 40;
 
 /// The configuration files and symbolic links of a commit. Paths start at the repository's root, which is `""`.
@@ -31,7 +31,7 @@ struct Module {
     reads: OnceLock<Reads>,
 }
 
-/// What a module reads, beyond the files that are triggers anyway.
+/// The paths that a module reads, excluding those that are already triggers.
 #[derive(Debug, Default)]
 pub(crate) struct Reads {
     pub(crate) paths: BTreeSet<Read>,
@@ -43,7 +43,7 @@ pub(crate) struct Reads {
 pub(crate) struct Read {
     pub(crate) path: RelativePath,
     pub(crate) may_be_directory: bool,
-    /// The configuration file that names it.
+    /// The configuration file that references the path.
     pub(crate) by: String,
 }
 
@@ -61,16 +61,16 @@ impl Read {
     }
 }
 
-/// Whether it is a variable or backend file.
+/// Whether `path` is a variable or backend file.
 pub(crate) fn is_settings_file(path: &str) -> bool {
     [".tfvars", ".tfbackend"].iter().any(|extension| path.trim_end_matches(".json").ends_with(extension))
 }
 
-/// Where a path leads.
+/// The result of resolving a path.
 pub(crate) struct Resolved {
     /// `None` outside the repository, or in a cycle of links.
     pub(crate) path: Option<String>,
-    /// The links on the way.
+    /// The symlinks that were followed.
     pub(crate) links: Vec<String>,
 }
 
@@ -116,7 +116,7 @@ impl Tree {
         module.reads.take();
     }
 
-    /// What the module in a directory reads.
+    /// Returns the paths that the module in `directory` reads.
     pub(crate) fn reads(&self, directory: &str) -> Option<&Reads> {
         Some(self.modules.get(directory)?.reads.get_or_init(|| self.find_reads(directory)))
     }
@@ -145,7 +145,7 @@ impl Tree {
         reads
     }
 
-    /// The configuration files of a directory, and what each calls.
+    /// Returns a directory's configuration files, each with its module calls.
     pub(crate) fn module(&self, directory: &str) -> impl Iterator<Item = (&str, &ModuleCalls)> {
         self.modules.get(directory).into_iter().flat_map(|module| &module.files).map(|path| {
             let calls = self.calls.get(path).or_else(|| self.calls.get(&self.resolve("", path).path?));
@@ -201,7 +201,7 @@ pub(crate) fn parent(path: &str) -> &str {
     path.rsplit_once('/').map_or("", |(directory, _)| directory)
 }
 
-/// What the paths inside a directory begin with.
+/// Returns the prefix shared by all paths inside `directory`.
 pub(crate) fn contents_prefix(directory: &str) -> String {
     if directory.is_empty() { String::new() } else { format!("{directory}/") }
 }

@@ -21,7 +21,7 @@ const WORKING_DIRECTORY: usize = 0;
 pub struct Root {
     /// The working directory.
     pub directory: String,
-    /// Variable and backend files, relative to it.
+    /// Variable and backend files, relative to the working directory.
     pub files: Vec<String>,
     /// Further paths, and exclusions.
     pub patterns: PathPatterns,
@@ -38,7 +38,7 @@ pub struct Changes {
 }
 
 impl Changes {
-    /// `roots` are those of all workspaces in the repository.
+    /// Classifies the changed paths. `roots` must cover all workspaces in the repository.
     pub fn new<'r>(paths: BTreeSet<String>, tree: &Tree, roots: impl IntoIterator<Item = &'r Root>) -> Self {
         let is_dedicated = |path: &String| {
             let name = path.rsplit('/').next().unwrap_or(path).trim_end_matches(".json");
@@ -82,9 +82,9 @@ impl Changes {
 pub struct Triggers<'r> {
     paths: Vec<Trigger>,
     seen: HashSet<(String, Scope)>,
-    /// Why every change counts.
+    /// Why any change triggers a run, if analysis failed.
     unknown: Option<String>,
-    /// Why every change outside other Terragrunt units counts, and the file of this unit.
+    /// Why any change outside other Terragrunt units triggers a run, with this unit's file.
     command: Option<(String, String)>,
     patterns: &'r PathPatterns,
 }
@@ -93,16 +93,16 @@ pub struct Triggers<'r> {
 struct Trigger {
     path: String,
     scope: Scope,
-    /// Completes "the path is …".
+    /// The explanation, phrased to follow "the path is".
     reason: String,
     /// The index of the trigger that led to this one.
     from: Option<usize>,
 }
 
-/// What a trigger covers below its path.
+/// The paths that a trigger covers below its own.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 enum Scope {
-    /// Everything, and what its configuration files refer to.
+    /// The whole directory, and the paths that its configuration files reference.
     Module,
     Contents,
     File,

@@ -1,4 +1,4 @@
-//! Verifies webhooks, and finds the repository that they are about.
+//! Verifies webhooks, and identifies their repository.
 
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
@@ -8,7 +8,7 @@ use serde::Deserialize;
 use crate::credentials::Secret;
 use crate::site::ForgeKind;
 
-/// The largest delivery that is read. Polling finds what a larger one would have announced.
+/// The maximum payload size. Polling picks up the changes from larger deliveries.
 pub const MAX_BYTES: u64 = 5 << 20;
 
 /// A delivery's proof of origin.
@@ -25,14 +25,14 @@ enum Proof {
     Message { prefix: String, tags: Vec<Vec<u8>> },
 }
 
-/// What a genuine delivery asks for.
+/// The action to take for a verified delivery.
 #[derive(Debug, PartialEq, Eq)]
 pub enum Hint {
     /// Nothing: the event changes no ref, pull request or pipeline.
     Nothing,
-    /// To fetch this repository.
+    /// Fetch this repository.
     Repository(String),
-    /// To fetch all repositories, because it names none.
+    /// Fetch all repositories, because the payload names none.
     Everything,
 }
 
@@ -59,7 +59,7 @@ impl Signature {
         proofs.into_iter().flatten().map(Self).collect()
     }
 
-    /// Whether it was made with this secret. The comparison takes constant time.
+    /// Verifies the signature against `secret`, in constant time.
     pub fn verify(&self, secret: &Secret, body: &[u8]) -> bool {
         let secret = secret.expose();
         let key = hmac::Key::new(hmac::HMAC_SHA256, secret.as_bytes());
@@ -137,7 +137,7 @@ mod tests {
     }
 
     #[test]
-    fn a_signature_covers_the_body_and_needs_the_secret() {
+    fn signature_requires_matching_body_and_secret() {
         let hex = text::hex(&mac(b"secret", BODY));
         let prefixed = format!("sha256={hex}");
         let signed =
@@ -161,7 +161,7 @@ mod tests {
     }
 
     #[test]
-    fn only_events_that_change_refs_or_pull_requests_cause_a_fetch() {
+    fn only_relevant_events_trigger_fetch() {
         let of = |event: &'static str, body: &[u8]| hint(|_| Some(event), body);
         let project = br#"{"project":{"path_with_namespace":"a/b/c"},"repository":{"name":"c"}}"#;
         assert_eq!(of("push", BODY), Hint::Repository("acme/infra".into()));

@@ -1,3 +1,5 @@
+//! Tests for trigger path analysis.
+
 use super::*;
 
 fn tree(entries: &[(&str, &str)]) -> Tree {
@@ -83,7 +85,7 @@ fn modules_links_submodules_files_and_patterns_are_triggers() {
 }
 
 #[test]
-fn the_variable_file_of_another_environment_is_no_trigger() {
+fn other_workspace_var_file_does_not_trigger() {
     let roots = [root("app", &["prod.tfvars"], &[]), root("app", &["test.tfvars", "all.auto.tfvars"], &[])];
     let affects = |path| why(&Tree::default(), &roots, path).is_some();
     assert!(affects("app/prod.tfvars") && affects("app/all.auto.tfvars") && affects("app/unnamed.tfvars"));
@@ -91,7 +93,7 @@ fn the_variable_file_of_another_environment_is_no_trigger() {
 }
 
 #[test]
-fn every_change_counts_when_module_calls_are_unknown() {
+fn unknown_module_calls_trigger_on_any_change() {
     for file in [
         ("app/main.tf", "module \"a\" { source = var.source }"),
         ("app/main.tf", "module \"a\" {"),
@@ -246,7 +248,7 @@ fn terragrunt_tree(shared: &str) -> Tree {
 }
 
 #[test]
-fn a_unit_triggers_on_what_it_reads() {
+fn terragrunt_unit_triggers_on_files_read() {
     let shared = r#"terraform {
           extra_arguments "a" { optional_var_files = ["${get_repo_root()}/vars/${get_env("E")}.tfvars"] }
         }
@@ -280,7 +282,7 @@ fn a_unit_triggers_on_what_it_reads() {
 }
 
 #[test]
-fn an_unresolved_unit_triggers_more() {
+fn unresolved_unit_widens_triggers() {
     let roots = [root("live/prod/app", &[], &["!*.md"])];
     for (shared, by_other_units) in
         [("{", true), ("a = file(get_env(\"A\"))", true), ("a = run_cmd(\"x\")", false)]
