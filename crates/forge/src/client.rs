@@ -25,7 +25,7 @@ pub struct Forge {
     pub(crate) kind: ForgeKind,
     /// The repository's API path under its configured name.
     root: String,
-    /// Where that path last redirected, and when.
+    /// The last redirect target of `root`, and when it was seen.
     moved: Mutex<Option<(String, Instant)>>,
     pub(crate) login: Login,
     transport: Transport,
@@ -48,7 +48,8 @@ pub(crate) struct Page<T> {
 }
 
 impl Forge {
-    /// `identifier` has passed [`vcs::check_identifier`]. `reach` restricts a connection that the operator did not configure.
+    /// Creates a client. `identifier` must have passed [`vcs::check_identifier`]. `reach` restricts the destinations of
+    /// a connection that the operator did not configure.
     pub fn new(connection: &Connection, identifier: &str, reach: Option<Reach>) -> Self {
         let kind = connection.site.kind;
         let transport =
@@ -75,7 +76,8 @@ impl Forge {
         Ok((self.git_user(), self.token(Purpose::Git).await?))
     }
 
-    /// The same for a commit with submodules. A GitHub App's token can then read all repositories of its installation.
+    /// Returns Git credentials for a commit with submodules. A GitHub App's token can then read all repositories of its
+    /// installation.
     ///
     /// # Errors
     /// If a GitHub App cannot obtain a token.
@@ -87,7 +89,7 @@ impl Forge {
         if self.kind == ForgeKind::GitHub { "x-access-token" } else { "oauth2" }
     }
 
-    /// Asks for new tokens, after git has failed. The current ones remain in use while the forge cannot issue any.
+    /// Marks the Git tokens for renewal after a failure. They remain in use while the forge cannot issue new ones.
     pub async fn forget_git_login(&self) {
         if let Login::App(installation) = &self.login {
             installation.suspect(Purpose::Git).await;
@@ -95,7 +97,7 @@ impl Forge {
         }
     }
 
-    /// How long a write of low priority should be put off, to leave the credential's quota to others.
+    /// Returns how long to defer a low-priority write, to reserve quota for essential ones.
     pub fn low_priority_delay(&self) -> Duration {
         self.transport.quota.low_priority_delay()
     }
@@ -165,7 +167,7 @@ impl Forge {
         Ok(self.pages(path, &[], Some).await?.into_iter().flat_map(|page| page.items).collect())
     }
 
-    /// The same, with conditional requests for the `known` pages. GitHub charges no quota for unchanged ones.
+    /// Reads every page, with conditional requests for the `known` ones. GitHub charges no quota for unchanged pages.
     pub(crate) async fn pages<D: DeserializeOwned, T: Clone>(
         &self,
         path: &str,

@@ -5,11 +5,11 @@ use serde::Deserialize;
 /// A pull request or merge request.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PullRequest {
-    /// Its number in the repository.
+    /// The number in the repository.
     pub number: u64,
-    /// Its title.
+    /// The title.
     pub title: String,
-    /// The user who opened it.
+    /// The user who opened the pull request.
     pub author: String,
     /// The head commit, in hexadecimal digits.
     pub head: String,
@@ -17,26 +17,26 @@ pub struct PullRequest {
     pub head_branch: String,
     /// The target branch.
     pub base: String,
-    /// Whether the forge says that the source is the repository itself. This alone is no reason to trust it.
+    /// Whether the forge reports that the source branch is in the same repository. Not sufficient on its own for trust.
     pub same_repository: bool,
-    /// Whether it is a draft.
+    /// Whether the pull request is a draft.
     pub draft: bool,
-    /// Whether it is open.
+    /// The pull request's state.
     pub state: PullRequestState,
 }
 
-/// Whether a pull request is open.
+/// The state of a pull request.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum PullRequestState {
-    /// It is.
+    /// Open.
     Open,
-    /// It was closed without a merge.
+    /// Closed without merging.
     Closed,
-    /// It was merged.
+    /// Merged.
     Merged {
         /// The resulting commit, if the forge has recorded it yet.
         commit: Option<String>,
-        /// When, by the forge's clock. GitHub and Gitea round down to seconds.
+        /// The merge time, by the forge's clock. GitHub and Gitea round down to seconds.
         at: Option<jiff::Timestamp>,
     },
 }
@@ -48,7 +48,7 @@ pub(crate) fn commit(text: Option<String>) -> Option<String> {
     })
 }
 
-/// GitHub's and Gitea's form.
+/// A pull request in the GitHub and Gitea APIs.
 #[derive(Deserialize)]
 pub(crate) struct Pull {
     number: u64,
@@ -101,7 +101,7 @@ impl Pull {
     }
 }
 
-/// GitLab's form.
+/// A merge request in the GitLab API.
 #[derive(Deserialize)]
 pub(crate) struct MergeRequest {
     iid: u64,

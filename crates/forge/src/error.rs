@@ -1,4 +1,4 @@
-//! Why a request failed.
+//! Forge request errors.
 
 use jiff::Timestamp;
 
@@ -8,10 +8,10 @@ pub enum Error {
     /// No response arrived.
     #[error("cannot reach the forge: {0}")]
     Unreachable(String),
-    /// The forge asked for a pause.
+    /// Requests are rate-limited until this time.
     #[error("the forge's rate limit is exhausted until {}", text::time::exact(*.0))]
     RateLimited(Timestamp),
-    /// The forge answered with an error.
+    /// The forge returned an error status.
     #[error("{request} returned {status}: {message}{}", advice(*status))]
     Status {
         /// The method and path.
@@ -21,13 +21,13 @@ pub enum Error {
         /// The forge's explanation.
         message: String,
     },
-    /// The response is not what the forge's API describes.
+    /// The response does not match the forge's API.
     #[error("unexpected response from the forge: {0}; check the connection's kind and URL")]
     Unexpected(String),
 }
 
 impl Error {
-    /// Whether the forge answered with this status.
+    /// Whether the forge returned this status.
     pub fn has_status(&self, expected: u16) -> bool {
         matches!(self, Self::Status { status, .. } if *status == expected)
     }

@@ -1,4 +1,4 @@
-//! Checks what the credentials may do, without changing anything.
+//! Checks the credentials' permissions, without changing anything.
 
 use std::collections::BTreeSet;
 
@@ -13,12 +13,12 @@ use crate::transport::Request;
 const GITLAB_DEVELOPER: u64 = 30;
 const GITLAB_MAINTAINER: u64 = 40;
 
-/// What a forge reports about a connection's access to a repository.
+/// A connection's access to a repository, as reported by the forge.
 #[derive(Debug, Default)]
 pub struct Permissions {
-    /// Whether the user's role can set statuses, if the forge tells.
+    /// Whether the user's role can set statuses; `None` if unknown.
     pub can_report: Option<bool>,
-    /// A protected branch on which it cannot.
+    /// A protected branch on which the user cannot set statuses.
     pub refused_branch: Option<String>,
     /// Whether the repository was reached through a redirect.
     pub is_renamed: bool,

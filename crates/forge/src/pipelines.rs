@@ -32,10 +32,8 @@ struct Commit {
 }
 
 impl Forge {
-    /// The pipeline that the statuses of a merge request belong in. `None` if `head` is outdated, or its fork was deleted.
-    ///
-    /// # Errors
-    /// See [`Error`].
+    /// The pipeline that the statuses of a merge request belong in. `None` if `head` is outdated, or its fork was
+    /// deleted.
     pub async fn head_pipeline(&self, number: u64, head: &str) -> Result<Option<Pipeline>, Error> {
         let request: MergeRequest = self.get(&format!("/merge_requests/{number}")).await?;
         if request.sha.as_deref() != Some(head) {
@@ -72,7 +70,7 @@ impl Forge {
                 let merge: Commit = self.send_in(pipeline.fork, Request::Get, &path).await?.json()?;
                 Ok(merge.parent_ids.iter().any(|parent| parent == head))
             }
-            // Its commit may be squashed or rebased. A push removes the merge request from the train.
+            // A merge train's commit may be squashed or rebased. A push removes the merge request from the train.
             Some("train") => Ok(true),
             _ => Ok(pipeline.commit == head),
         }

@@ -10,14 +10,11 @@ use crate::error::Error;
 
 /// How many commits of the target branch are searched for a rebased merge request.
 const MAX_CANDIDATES: usize = 20;
-/// Between the servers of one forge.
+/// The allowed clock skew between a forge's servers.
 const CLOCK_SKEW: SignedDuration = SignedDuration::from_secs(30);
 
 impl Forge {
     /// The open pull requests.
-    ///
-    /// # Errors
-    /// See [`Error`].
     pub async fn open_pull_requests(&self) -> Result<Vec<PullRequest>, Error> {
         let mut open = self.open.lock().await;
         *open = match self.kind {
@@ -32,9 +29,6 @@ impl Forge {
     }
 
     /// One pull request; `None` if it has been deleted.
-    ///
-    /// # Errors
-    /// See [`Error`].
     pub async fn pull_request(&self, number: u64) -> Result<Option<PullRequest>, Error> {
         let found = match self.kind {
             ForgeKind::GitLab => self.get(&format!("/merge_requests/{number}")).await.map(MergeRequest::read),

@@ -12,7 +12,7 @@ use vcs::{Connection, Credentials, ForgeKind};
 
 use crate::error::Error;
 
-/// For a rate limit that names no time. It doubles while the limit recurs.
+/// The backoff for a rate limit without a reset time. Doubles while the limit recurs.
 const DEFAULT_PAUSE: SignedDuration = SignedDuration::from_mins(1);
 const MAX_PAUSE: SignedDuration = SignedDuration::from_hours(1);
 /// GitHub requires this much time between writes.
@@ -21,7 +21,7 @@ const WRITE_GAP: Duration = Duration::from_secs(1);
 const SPARE_WRITES: usize = 400;
 const HOUR: Duration = Duration::from_hours(1);
 
-/// What a forge counts requests against.
+/// The identity that a forge rate-limits.
 #[derive(PartialEq)]
 struct Account {
     api_url: Url,
@@ -40,7 +40,7 @@ pub(crate) struct Quota {
     writes: tokio::sync::Mutex<VecDeque<Instant>>,
 }
 
-/// A response's request for a pause.
+/// The backoff requested by a rate-limited response.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Limit {
     Seconds(i64),
@@ -48,14 +48,14 @@ pub(crate) enum Limit {
 }
 
 impl Quota {
-    /// For requests about a repository.
+    /// Returns the quota for requests about a repository.
     pub(crate) fn of_repository(connection: &Connection, identifier: &str) -> Arc<Self> {
         let is_app = matches!(connection.credentials, Credentials::App(_));
         let owner = identifier.split('/').next().filter(|_| is_app).map(str::to_lowercase);
         Self::shared(connection, owner, connection.site.kind == ForgeKind::GitHub)
     }
 
-    /// For requests that a GitHub App signs with its key, which its installations' limits do not cover.
+    /// Returns the quota for requests signed with a GitHub App's key, which is separate from its installations' quotas.
     pub(crate) fn of_app(connection: &Connection) -> Arc<Self> {
         Self::shared(connection, None, false)
     }
@@ -120,7 +120,7 @@ impl Quota {
         pause.0
     }
 
-    /// How long a write of low priority should be put off.
+    /// Returns how long to defer a low-priority write.
     pub(crate) fn low_priority_delay(&self) -> Duration {
         let Ok(writes) = self.writes.try_lock() else { return WRITE_GAP };
         let oldest = writes.front().filter(|_| writes.len() == SPARE_WRITES);
@@ -179,7 +179,7 @@ mod tests {
     }
 
     #[test]
-    fn a_recurring_limit_doubles_the_pause() {
+    fn recurring_limit_doubles_pause() {
         let quota = Quota::default();
         let end = |limit, now| quota.pause(limit, Timestamp::from_second(now).unwrap()).as_second();
         assert_eq!(
@@ -191,7 +191,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn writes_are_paced_and_leave_a_reserve() {
+    async fn writes_are_paced_and_leave_reserve() {
         let (quota, began) = (Quota { is_paced: true, ..Quota::default() }, Instant::now());
         for _ in 0..SPARE_WRITES {
             assert_eq!(quota.low_priority_delay(), Duration::ZERO);

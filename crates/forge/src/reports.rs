@@ -17,15 +17,15 @@ const MAX_DESCRIPTION_CHARS: usize = 140;
 pub struct Status<'a> {
     /// The commit.
     pub commit: &'a str,
-    /// The branch or tag that it is on, by which GitLab chooses the pipeline.
+    /// The commit's branch or tag, which GitLab uses to choose the pipeline.
     pub reference: &'a str,
-    /// On GitLab, a pipeline that takes the place of `commit` and `reference`.
+    /// On GitLab, a pipeline that overrides `commit` and `reference`.
     pub pipeline: Option<&'a Pipeline>,
     /// The name of the check.
     pub context: &'a str,
-    /// What it says.
+    /// The state and description.
     pub outcome: &'a Outcome,
-    /// The page that it links to.
+    /// The status's target URL.
     pub url: &'a str,
 }
 
@@ -37,9 +37,6 @@ struct Comment {
 
 impl Forge {
     /// Sets a commit status. Repeating this is harmless.
-    ///
-    /// # Errors
-    /// See [`Error`].
     pub async fn set_status(&self, status: Status<'_>) -> Result<(), Error> {
         let is_gitlab = self.kind == ForgeKind::GitLab;
         let state = match (status.outcome.state, is_gitlab) {
@@ -87,9 +84,6 @@ impl Forge {
     }
 
     /// The ID of the oldest comment that begins with this marker.
-    ///
-    /// # Errors
-    /// See [`Error`].
     pub async fn find_comment(&self, number: u64, marker: &str) -> Result<Option<u64>, Error> {
         let comments: Vec<Comment> = self.list(&format!("{}?", self.comments_path(number))).await?;
         let is_marked =
@@ -98,9 +92,6 @@ impl Forge {
     }
 
     /// Adds a comment, and returns its ID.
-    ///
-    /// # Errors
-    /// See [`Error`].
     pub async fn create_comment(&self, number: u64, body: &str) -> Result<u64, Error> {
         let response = self
             .send(Request::Write(&Method::POST, &json!({ "body": body })), &self.comments_path(number))
@@ -111,7 +102,7 @@ impl Forge {
     /// Replaces a comment's text.
     ///
     /// # Errors
-    /// Status 404 if it has been deleted, and see [`Error`].
+    /// Status 404 if it has been deleted.
     pub async fn edit_comment(&self, number: u64, id: u64, body: &str) -> Result<(), Error> {
         let (method, path) = match self.kind {
             ForgeKind::GitLab => (Method::PUT, format!("{}/{id}", self.comments_path(number))),

@@ -13,7 +13,7 @@ use crate::transport::{Request, Transport};
 /// A token is replaced this long before it expires.
 const MARGIN: SignedDuration = SignedDuration::from_mins(15);
 
-/// What a token may do.
+/// The scope of an installation token.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Purpose {
     /// Read the repository's pull requests, and write its statuses and comments.
@@ -30,7 +30,7 @@ pub(crate) struct Installation {
     app: App,
     identifier: String,
     transport: Transport,
-    /// By purpose.
+    /// Cached tokens, indexed by [`Purpose`].
     tokens: [Mutex<Option<Token>>; 3],
 }
 
@@ -38,7 +38,7 @@ pub(crate) struct Installation {
 struct Token {
     secret: Secret,
     expires_at: Timestamp,
-    /// Whether a request with it has failed, perhaps for another reason.
+    /// Whether a request with this token has failed, possibly for another reason.
     is_suspect: bool,
 }
 
@@ -47,7 +47,7 @@ impl Installation {
         Self { app, identifier: identifier.to_owned(), transport, tokens: Default::default() }
     }
 
-    /// Has the token replaced at its next use, if GitHub issues another.
+    /// Marks the token for renewal at its next use.
     pub(crate) async fn suspect(&self, purpose: Purpose) {
         if let Some(token) = &mut *self.tokens[purpose as usize].lock().await {
             token.is_suspect = true;

@@ -23,7 +23,7 @@ const MAX_MESSAGE_CHARS: usize = 300;
 #[derive(Debug)]
 pub(crate) struct Transport {
     http: Result<reqwest::Client, Error>,
-    /// Ends with a slash.
+    /// The API's base URL, with a trailing slash.
     base: String,
     pub(crate) quota: Arc<Quota>,
 }
@@ -31,7 +31,7 @@ pub(crate) struct Transport {
 #[derive(Clone, Copy)]
 pub(crate) enum Request<'a> {
     Get,
-    /// A read that the forge may answer with "not modified".
+    /// A conditional GET with this ETag.
     Revalidate(&'a HeaderValue),
     Write(&'a Method, &'a Value),
 }
@@ -84,7 +84,7 @@ impl Transport {
         Self { http: http.map_err(unreachable), base, quota }
     }
 
-    /// The same connection pool, for requests that count against another quota.
+    /// Returns a transport that shares this connection pool, but uses another quota.
     pub(crate) fn with_quota(&self, quota: Arc<Quota>) -> Self {
         Self { http: self.http.clone(), base: self.base.clone(), quota }
     }
@@ -178,7 +178,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn redirects_stay_below_the_api() {
+    fn redirects_stay_below_api() {
         let target = |location| below("https://git.example/api/v3/", location);
         for inside in ["https://git.example/api/v3/repositories/1?page=2", "/api/v3/repositories/1?page=2"] {
             assert_eq!(target(inside).as_deref(), Some("repositories/1?page=2"));
