@@ -10,11 +10,11 @@ use crate::git::{Error, LOCAL_TIME_LIMIT, Mirror, run};
 
 /// How to reach the remote repository.
 pub struct Access {
-    /// Its URL, without a password.
+    /// The URL, without a password.
     pub url: String,
     /// Git's environment, which may hold credentials.
     pub environment: Vec<(String, OsString)>,
-    /// For each command.
+    /// The timeout for each Git command.
     pub time_limit: Duration,
     /// Whether HTTP redirects are followed.
     pub follow_redirects: bool,
@@ -22,9 +22,6 @@ pub struct Access {
 
 impl Mirror {
     /// Fetches all branches and tags. Finding the default branch costs another request.
-    ///
-    /// # Errors
-    /// See [`Error`].
     pub async fn fetch(&self, access: &Access, with_default_branch: bool) -> Result<Refs, Error> {
         let _alone = self.writing.lock().await;
         if !self.is_damaged.load(Ordering::SeqCst) {
@@ -91,10 +88,7 @@ impl Mirror {
         Ok(())
     }
 
-    /// Asks the remote for its default branch. This needs no mirror on disk.
-    ///
-    /// # Errors
-    /// See [`Error`].
+    /// Queries the remote's default branch. This needs no mirror on disk.
     pub async fn default_branch(&self, access: &Access) -> Result<Option<String>, Error> {
         let listed = self.remote(access, &["ls-remote", "--symref", "--", &access.url, "HEAD"]).await?;
         let branch =
@@ -103,9 +97,6 @@ impl Mirror {
     }
 
     /// Fetches the commits of one ref, without storing the ref. Git keeps them for two weeks.
-    ///
-    /// # Errors
-    /// See [`Error`].
     pub async fn fetch_commits(&self, access: &Access, reference: &str) -> Result<(), Error> {
         let _alone = self.writing.lock().await;
         self.fetch_refs(access, &[reference]).await
@@ -114,7 +105,7 @@ impl Mirror {
     /// Whether a commit or ref declares submodules, which a mirror does not fetch.
     ///
     /// # Errors
-    /// If the mirror lacks the revision, and see [`Error`].
+    /// If the mirror lacks the revision.
     pub async fn has_submodules(&self, revision: &str) -> Result<bool, Error> {
         // Not `read`: a mirror that does not exist yet is not damaged.
         let command = self.command(&["ls-tree", "--", revision, ".gitmodules"]);
@@ -122,9 +113,6 @@ impl Mirror {
     }
 
     /// Packs objects and removes old unreachable ones, if there are many.
-    ///
-    /// # Errors
-    /// See [`Error`].
     pub async fn compact(&self) -> Result<(), Error> {
         let _alone = self.writing.lock().await;
         self.text(&["gc", "--auto", "--quiet"]).await.map(drop)

@@ -23,16 +23,16 @@ const FROM_SERVER: &str = "remote:";
 /// Why git failed.
 #[derive(Debug, thiserror::Error)]
 pub enum Error {
-    /// It could not be started, or the mirror could not be written.
+    /// Git could not be started, or the mirror could not be written.
     #[error("cannot run git: {0}")]
     Io(#[from] io::Error),
-    /// It exited with an error, which these lines explain.
+    /// Git exited with this error message.
     #[error("git failed: {0}")]
     Failed(String),
-    /// It was killed at its time limit.
+    /// Git was killed at its time limit.
     #[error("git did not finish in {}", text::time::took(*.0))]
     TimedOut(Duration),
-    /// It printed too much.
+    /// Git's output exceeded the size limit.
     #[error("git printed more than {}", text::bytes(MAX_OUTPUT))]
     TooLarge,
     /// A directory that was to be exported has this submodule.
@@ -44,7 +44,7 @@ pub enum Error {
 }
 
 impl Error {
-    /// Whether git says what it does about a repository that a crash has damaged.
+    /// Whether Git's message indicates a corrupt repository, such as after a crash.
     pub(crate) fn shows_damage(&self) -> bool {
         const SIGNS: [&str; 8] = [
             ".lock': File exists",
@@ -77,7 +77,7 @@ impl Error {
 pub struct Mirror {
     path: PathBuf,
     search_path: String,
-    /// Set when a read has found damage. The next fetch starts again from nothing.
+    /// Set when a read detects corruption. The next fetch recreates the mirror.
     pub(crate) is_damaged: AtomicBool,
     /// Held while objects or refs are written.
     pub(crate) writing: Mutex<()>,
@@ -97,7 +97,7 @@ impl Mirror {
         }
     }
 
-    /// Its directory.
+    /// The directory.
     pub fn path(&self) -> &Path {
         &self.path
     }
@@ -150,7 +150,7 @@ pub(crate) async fn run(mut command: Command, input: &[u8], limit: Duration) -> 
     let stdin = child.stdin.take();
     let write = async move {
         if let Some(mut stdin) = stdin {
-            // If git has exited early, its status says why.
+            // If Git exited early, its exit status reports the error.
             let _ = stdin.write_all(input).await;
         }
         Ok(())
@@ -202,7 +202,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_server_message_is_shown_but_is_not_damage() {
+    fn remote_error_does_not_mark_mirror_corrupt() {
         let error = Error::Failed(explanation("remote: ====\nremote: corrupt pack\nfatal: early EOF\n"));
         assert_eq!(error.to_string(), "git failed: fatal: early EOF; remote: corrupt pack");
         assert!(!error.shows_damage());

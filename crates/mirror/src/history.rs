@@ -6,9 +6,6 @@ use crate::git::{Error, Mirror};
 
 impl Mirror {
     /// Whether the mirror has the commit.
-    ///
-    /// # Errors
-    /// See [`Error`].
     pub async fn has_commit(&self, commit: &str) -> Result<bool, Error> {
         let found =
             self.read(&["cat-file", "--batch-check=%(objecttype)"], format!("{commit}\n").as_bytes()).await?;
@@ -16,17 +13,11 @@ impl Mirror {
     }
 
     /// The first line of a commit's message.
-    ///
-    /// # Errors
-    /// See [`Error`].
     pub async fn subject(&self, commit: &str) -> Result<String, Error> {
         self.text(&["log", "-1", "--format=%s", commit, "--"]).await
     }
 
     /// The paths that differ between two commits. A renamed file has both of its paths.
-    ///
-    /// # Errors
-    /// See [`Error`].
     pub async fn changed_paths(&self, from: &str, to: &str) -> Result<BTreeSet<String>, Error> {
         let listed = self
             .text(&[
@@ -50,9 +41,6 @@ impl Mirror {
     }
 
     /// How many commits `to` has that `from` lacks.
-    ///
-    /// # Errors
-    /// See [`Error`].
     pub async fn distance(&self, from: &str, to: &str) -> Result<u64, Error> {
         Ok(self
             .text(&["rev-list", "--count", &format!("{from}..{to}"), "--"])
@@ -61,10 +49,7 @@ impl Mirror {
             .unwrap_or_default())
     }
 
-    /// The newest 10,000 of those commits.
-    ///
-    /// # Errors
-    /// See [`Error`].
+    /// Returns the newest 10,000 commits in `from..to`.
     pub async fn commits(&self, from: &str, to: &str) -> Result<HashSet<String>, Error> {
         let listed = self.text(&["rev-list", "--max-count=10000", &format!("{from}..{to}"), "--"]).await?;
         Ok(listed.lines().map(str::to_owned).collect())

@@ -1,9 +1,9 @@
-//! A bare copy of a repository's branches and tags, and what can be read from it.
+//! Maintains and reads a bare mirror of a repository's branches and tags.
 //!
 //! Invariants:
-//! - A mirror is a cache. A damaged one is deleted and fetched again.
-//! - No hook or filter runs. Nothing is checked out, except conflicting files by a git older than 2.38.
-//! - Every git process has a time limit and an output limit, and is killed with its children when nobody waits for it.
+//! - A mirror is a cache. A corrupt one is deleted and fetched again.
+//! - No hook or filter runs. Nothing is checked out, except conflicting files with Git older than 2.38.
+//! - Every Git process has time and output limits, and is killed with its children when its future is dropped.
 
 mod fetch;
 mod git;

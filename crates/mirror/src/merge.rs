@@ -8,11 +8,9 @@ use crate::git::{Error, Mirror, run};
 const TIME_LIMIT: Duration = Duration::from_secs(120);
 
 impl Mirror {
-    /// The commit that merges `head` into `base`; `None` if they conflict or share no history. It is `head` if that contains
-    /// `base`. Otherwise it has the author, date and subject of `head`, so the same arguments give the same hash.
-    ///
-    /// # Errors
-    /// See [`Error`].
+    /// The commit that merges `head` into `base`; `None` if they conflict or share no history. It is `head` if that
+    /// contains `base`. Otherwise it has the author, date and subject of `head`, so the same arguments give the same
+    /// hash.
     pub async fn merge(&self, base: &str, head: &str) -> Result<Option<String>, Error> {
         if self.distance(head, base).await? == 0 {
             return Ok(Some(head.to_owned()));

@@ -22,12 +22,12 @@ pub enum Unpublishable {
     /// The repository does not hold the content of a path.
     #[error("{path:?} {problem}; commit it as an ordinary file, or add it to `exclude`")]
     Entry {
-        /// Relative to the module.
+        /// The path, relative to the module.
         path: String,
-        /// What it is instead.
+        /// The problem, such as "is a submodule".
         problem: &'static str,
     },
-    /// It is over a limit.
+    /// The module exceeds the size or file count limit.
     #[error("it has more than {} MiB or {MAX_ENTRIES} files; set `path` or `exclude`", MAX_BYTES >> 20)]
     TooLarge,
 }
@@ -41,7 +41,7 @@ pub(crate) struct File {
 
 pub(crate) enum Node {
     File(File),
-    /// With its target, which is empty if it is too long.
+    /// A symlink and its target, which is empty if it is too long.
     Link(String),
     Submodule,
 }
@@ -92,7 +92,7 @@ pub(crate) fn select(listing: &Listing, directory: &str, exclude: &[String]) -> 
     Ok(files)
 }
 
-/// Refuses a file that only stands in for its content.
+/// Rejects Git LFS pointers and git-crypt files, which lack their real content.
 pub(crate) fn check_content(path: &str, content: &[u8]) -> Result<(), Unpublishable> {
     // Every revision of the pointer format has these two keys within its first 1024 bytes.
     let is_pointer = content.trim_ascii_start().starts_with(b"version http")
@@ -192,7 +192,7 @@ mod tests {
     }
 
     #[test]
-    fn stand_ins_are_refused() {
+    fn lfs_and_git_crypt_files_are_rejected() {
         for (content, is_refused) in [
             ("version https://git-lfs.github.com/spec/v1\noid sha256:0\nsize 1\n", true),
             ("version https://hawser.github.com/spec/v1\r\noid sha256:0\r\nsize 1\r\n", true),

@@ -17,7 +17,7 @@ impl Mirror {
     /// A directory of a commit as a `.tar.gz` of regular files, without the paths that match `exclude`.
     ///
     /// # Errors
-    /// [`Error::Unpublishable`] if it would be incomplete or too large, and see [`Error`].
+    /// [`Error::Unpublishable`] if it would be incomplete or too large.
     pub async fn package(&self, commit: &str, directory: &str, exclude: &[String]) -> Result<Vec<u8>, Error> {
         let (listing, directory, exclude) =
             (self.listing(commit).await?, directory.to_owned(), exclude.to_vec());

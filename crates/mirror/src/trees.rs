@@ -9,7 +9,7 @@ use crate::git::{Error, Mirror};
 
 /// A larger configuration file is not parsed.
 const MAX_FILE_BYTES: usize = 4 << 20;
-/// How many files are in memory at once.
+/// The maximum total size of the files in memory at once.
 const BATCH_BYTES: usize = 16 << 20;
 
 pub(crate) const LINK: &str = "120000";
@@ -81,9 +81,6 @@ impl Mirror {
     }
 
     /// The module calls and symbolic links of a commit. Only files that the previous call did not read are parsed.
-    ///
-    /// # Errors
-    /// See [`Error`].
     pub async fn tree(&self, commit: &str) -> Result<Tree, Error> {
         let listed = self.list(commit).await?;
         let mut cache = self.calls.lock().await;
@@ -135,7 +132,7 @@ impl Mirror {
     /// A directory of a commit as a `.tar.gz`.
     ///
     /// # Errors
-    /// If the directory does not exist or has a submodule, and see [`Error`].
+    /// If the directory does not exist or has a submodule.
     pub async fn export(&self, commit: &str, directory: &str) -> Result<Vec<u8>, Error> {
         let tree = format!("{commit}:{directory}");
         if let Some(entry) = entries(&self.list(&tree).await?).find(|entry| entry.mode == SUBMODULE) {

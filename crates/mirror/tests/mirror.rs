@@ -31,7 +31,7 @@ fn mirror_of(directory: &Path, url: &str) -> (Mirror, Access) {
 }
 
 #[tokio::test]
-async fn merges_equal_those_of_git() {
+async fn merge_results_match_git() {
     let directory = tempfile::tempdir().unwrap();
     sh(
         directory.path(),
@@ -105,7 +105,7 @@ async fn refs_changes_and_module_calls_are_read() {
 }
 
 #[tokio::test]
-async fn a_server_that_never_answers_is_given_up() {
+async fn unresponsive_server_times_out() {
     let directory = tempfile::tempdir().unwrap();
     let silent = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
     let (mirror, access) =
