@@ -1,10 +1,12 @@
-/// As "1 file" or "3 files".
+//! Formats counts, lists, sizes and hex.
+
+/// Formats a count with its noun, such as "1 file" or "3 files".
 pub fn count(number: usize, singular: &str) -> String {
     let plural = if number == 1 { "" } else { "s" };
     format!("{number} {singular}{plural}")
 }
 
-/// Some things in words: `a`, `a and b`, `a, b and c`.
+/// Joins names with commas and the conjunction `last`: `a`, `a and b`, `a, b and c`.
 pub fn listed(names: &[String], last: &str) -> String {
     match names {
         [] => String::new(),
@@ -13,7 +15,7 @@ pub fn listed(names: &[String], last: &str) -> String {
     }
 }
 
-/// As "1 byte", "1.5 KiB" or "512 MiB": in the largest unit that has a digit before the point.
+/// Formats a size in binary units, such as "1 byte", "1.5 KiB" or "512 MiB".
 pub fn bytes(bytes: u64) -> String {
     const UNITS: [&str; 4] = ["KiB", "MiB", "GiB", "TiB"];
     if bytes < 1024 {
@@ -30,7 +32,7 @@ pub fn bytes(bytes: u64) -> String {
     format!("{} {}", number.strip_suffix(".0").unwrap_or(&number), UNITS[unit])
 }
 
-/// Two lower-case hexadecimal digits for each byte.
+/// Encodes bytes as lowercase hex.
 pub fn hex(bytes: &[u8]) -> String {
     let digit = |value: u8| char::from(b"0123456789abcdef"[usize::from(value)]);
     let mut hex = String::with_capacity(2 * bytes.len());
@@ -43,7 +45,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn amounts_are_shown_in_the_unit_a_person_would_choose() {
+    fn bytes_use_largest_fitting_unit() {
         let table = [
             (0, "0 bytes"),
             (1, "1 byte"),
@@ -60,12 +62,12 @@ mod tests {
     }
 
     #[test]
-    fn one_is_singular() {
+    fn count_pluralizes_noun() {
         assert_eq!([0, 1, 2].map(|number| count(number, "file")), ["0 files", "1 file", "2 files"]);
     }
 
     #[test]
-    fn hexadecimal_digits_are_two_a_byte() {
+    fn hex_uses_two_digits_per_byte() {
         assert_eq!(hex(&[0, 0x0a, 0xff]), "000aff");
         assert_eq!(hex(&[0x01, 0x23, 0x45, 0x67, 0x89, 0xab, 0xcd, 0xef]), "0123456789abcdef");
     }

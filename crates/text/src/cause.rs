@@ -1,6 +1,8 @@
+//! Extracts an error's root cause.
+
 use std::error::Error;
 
-/// What the innermost cause of an error says, which is what helps: the outer ones only say that a request failed.
+/// Returns the message of an error's root cause. The outer errors usually report only that a request failed.
 pub fn innermost(error: &(dyn Error + 'static)) -> String {
     let mut innermost = error;
     while let Some(cause) = innermost.source() {
@@ -31,7 +33,7 @@ mod tests {
     }
 
     #[test]
-    fn the_innermost_cause_speaks() {
+    fn returns_root_cause_message() {
         assert_eq!(innermost(&Outer(io::Error::other("no route"))), "no route");
         assert_eq!(innermost(&io::Error::other("alone")), "alone");
     }

@@ -1,11 +1,13 @@
-/// Whether a character does something to the text around it: it moves the cursor of a terminal, begins another line, or
-/// changes the direction in which the text is read.
+//! Escapes text for terminals and shells.
+
+/// Whether `char` is a control character or a bidirectional formatting character.
 pub fn is_steering(char: char) -> bool {
     char.is_control()
         || matches!(char, '\u{61c}' | '\u{200e}' | '\u{200f}' | '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}')
 }
 
-/// The text on one line and fit for a terminal: what [is steering](is_steering) is written as `\n` or `\u{1b}`.
+/// Escapes control and bidirectional characters as `\n` or `\u{1b}`, producing one terminal-safe line. See
+/// [`is_steering`].
 pub fn escaped(text: &str) -> String {
     let mut shown = String::with_capacity(text.len());
     for char in text.chars() {
@@ -14,13 +16,13 @@ pub fn escaped(text: &str) -> String {
     shown
 }
 
-/// Without the escape sequences by which terraform and others colour what they print: `ESC [ … m` and its kin.
+/// Strips ANSI CSI sequences, such as colors (`ESC [ … m`).
 pub fn without_colours(text: &str) -> String {
     let mut plain = String::with_capacity(text.len());
     let mut parts = text.split("\u{1b}[");
     plain.push_str(parts.next().unwrap_or_default());
     for part in parts {
-        // one that is cut off has no end
+        // A truncated sequence has no final byte.
         let end = part.find(|c: char| c.is_ascii_alphabetic()).map_or(part.len(), |end| end + 1);
         plain.push_str(&part[end..]);
     }
@@ -42,7 +44,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_steers_is_made_visible_and_all_else_stays() {
+    fn escapes_only_control_and_bidi_characters() {
         let table = [
             ("größe \"x\" \\ ✓ 大", "größe \"x\" \\ ✓ 大"),
             ("a\u{1b}[2J\r\nb\t", "a\\u{1b}[2J\\r\\nb\\t"),
@@ -55,7 +57,7 @@ mod tests {
     }
 
     #[test]
-    fn colours_go_and_what_they_colour_stays() {
+    fn strips_ansi_sequences() {
         for (text, plain) in [
             ("\u{1b}[31m│\u{1b}[0m \u{1b}[1;31mError: \u{1b}[0mno", "│ Error: no"),
             ("plain", "plain"),
@@ -68,7 +70,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn nothing_that_steers_is_left(text in any::<String>()) {
+        fn escaped_text_has_no_control_characters(text in any::<String>()) {
             prop_assert!(!escaped(&text).contains(is_steering));
         }
     }

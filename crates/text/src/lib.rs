@@ -1,6 +1,7 @@
-//! Small things that messages are made of: text that is safe to show, amounts, and the name that was probably meant.
+//! Message formatting helpers: escaping, quantities, times and "did you mean" suggestions.
 //!
-//! Invariants: nothing here fails, and nothing takes longer than its input is long; [`nearest`] gives up on what would.
+//! Invariants: every function is infallible, and formatting takes linear time. [`nearest`] skips input that would be
+//! slow to compare.
 
 mod amount;
 mod cause;

@@ -1,9 +1,10 @@
-/// Longer names are not compared: the distance takes the product of both lengths.
+//! "Did you mean" suggestions.
+
+/// Longer names are skipped, because edit distance takes quadratic time.
 const LONGEST: usize = 100;
-/// How many names one is compared with.
 const MOST: usize = 5_000;
 
-/// The known name that was probably meant: in another case, with as few slips as its length allows, or cut short.
+/// Suggests the closest known name, allowing for case differences, typos in proportion to length, and truncation.
 pub fn nearest<'n>(name: &str, known: impl IntoIterator<Item = &'n str>) -> Option<&'n str> {
     if name.len() > LONGEST {
         return None;
@@ -12,12 +13,12 @@ pub fn nearest<'n>(name: &str, known: impl IntoIterator<Item = &'n str>) -> Opti
     let characters = name.chars().count();
     let most = (characters.max(3) / 3).min(4);
     let slips = |known: &str| {
-        // a character has four bytes at most
+        // A UTF-8 character has at most four bytes.
         if known.len().abs_diff(name.len()) > 4 * most {
             return None;
         }
         let slips = strsim::osa_distance(&lower, &known.to_lowercase());
-        // of a short name, what is left would be nothing
+        // At least one character of a short name must match.
         (slips <= most && slips < characters).then_some(slips)
     };
     let likeness = |known: &'n str| {
@@ -33,7 +34,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn slips_are_forgiven_by_the_length_of_the_name() {
+    fn typo_tolerance_scales_with_length() {
         let known = ["listen", "data_dir", "terraform", "data.network.deny", "a", "größe"];
         let table = [
             ("lisen", Some("listen")),
@@ -58,12 +59,12 @@ mod tests {
     }
 
     #[test]
-    fn of_two_that_are_as_near_the_first_in_the_alphabet_is_meant() {
+    fn ties_break_alphabetically() {
         assert_eq!(nearest("tests", ["tesls", "tesks"]), Some("tesks"));
     }
 
     #[test]
-    fn a_name_without_end_is_compared_with_nothing() {
+    fn overlong_names_are_skipped() {
         let long = "x".repeat(1_000_000);
         assert_eq!(nearest(&long, [long[1..].as_ref()]), None);
         assert_eq!(nearest("xxxx", [long.as_str()]), None);

@@ -1,22 +1,22 @@
-//! Text from elsewhere, such as the log of a run, made safe: colours pass, and nothing else can drive who reads it.
+//! Sanitizes untrusted text, such as run logs, for display in a terminal.
 //!
-//! A log holds whatever a provider or a script printed. Sequences that move the cursor, set the title,
-//! write the clipboard or rewrite lines that were shown already are made visible instead of being obeyed.
+//! Providers and scripts can print anything. Colors pass through, but sequences that move the cursor, set the title,
+//! write the clipboard or overwrite earlier lines are rendered as visible text.
 
 use std::fmt::Write as _;
 
-/// The longest colour sequence that passes.
+/// The maximum length of an allowed color sequence.
 const SGR_LIMIT: usize = 64;
 
-/// Makes a stream of bytes safe. What comes out is UTF-8 with line breaks, tabs and, if wanted, colours
-/// (`ESC [ … m`), and has no other control character, wherever the stream is cut into pieces.
+/// A streaming sanitizer. Its output is valid UTF-8 whose only controls are newlines, tabs and optionally colors (`ESC
+/// [ … m`), regardless of chunk boundaries.
 #[derive(Debug)]
 pub struct Filter {
     colour: bool,
     state: State,
-    /// The start of a character that is not complete yet.
+    /// The bytes of an incomplete UTF-8 character.
     partial: Vec<u8>,
-    /// A colour was switched on and not off again.
+    /// Whether a color is active and needs a reset.
     coloured: bool,
 }
 
@@ -25,17 +25,17 @@ enum State {
     Ground,
     /// A carriage return, which is part of a line break if a line feed follows.
     Return,
-    /// `ESC`, and what may yet become a colour sequence.
+    /// An incomplete escape sequence, which may be a color.
     Escape(String),
 }
 
 impl Filter {
-    /// `colour`: whether colours pass or are taken out.
+    /// Creates a filter that preserves colors if `colour` is set, and otherwise strips them.
     pub const fn new(colour: bool) -> Self {
         Self { colour, state: State::Ground, partial: Vec::new(), coloured: false }
     }
 
-    /// Takes a piece, and gives what of it, and of what came before, is safe to show now.
+    /// Processes a chunk, and returns the sanitized text that is ready for display.
     pub fn push(&mut self, bytes: &[u8]) -> String {
         let mut out = String::with_capacity(bytes.len());
         let joined;
@@ -66,7 +66,7 @@ impl Filter {
         out
     }
 
-    /// The end of the stream: what is left, and the end of a colour that is still on.
+    /// Flushes buffered input, and resets any active color.
     pub fn finish(&mut self) -> String {
         let mut out = String::new();
         if !std::mem::take(&mut self.partial).is_empty() {
@@ -98,7 +98,7 @@ impl Filter {
     fn char(&mut self, char: char, out: &mut String) {
         match &mut self.state {
             State::Ground => self.ground(char, out),
-            // several returns before a line feed are one line break
+            // Several CRs before an LF are one line break.
             State::Return if char == '\r' => {}
             State::Return => {
                 self.settle(out);
@@ -132,7 +132,7 @@ impl Filter {
         }
     }
 
-    /// Shows what was held back, since it did not become what it might have become.
+    /// Flushes a pending CR or incomplete escape sequence as visible text.
     fn settle(&mut self, out: &mut String) {
         match std::mem::replace(&mut self.state, State::Ground) {
             State::Ground => {}
@@ -149,17 +149,17 @@ impl Filter {
             && self.colour
         {
             self.coloured = !matches!(sequence.as_str(), "[" | "[0");
-            // writing into a string can't fail
+            // Writing into a string can't fail.
             let _ = write!(out, "\x1b{sequence}m");
         }
     }
 }
 
-/// The character itself, or one that shows that it was there.
+/// Replaces a control character with a visible placeholder.
 fn visible(char: char) -> char {
     match char {
         '\n' | '\t' => char,
-        // the pictures of the control characters stand in their order
+        // Unicode's Control Pictures block follows ASCII order.
         '\0'..='\x1f' => char::from_u32(0x2400 + u32::from(char)).unwrap_or(char::REPLACEMENT_CHARACTER),
         '\x7f' => '\u{2421}',
         char if crate::is_steering(char) => char::REPLACEMENT_CHARACTER,
@@ -167,13 +167,13 @@ fn visible(char: char) -> char {
     }
 }
 
-/// Text without colours and safe to show, its lines as they are.
+/// Sanitizes text and strips colors, preserving line breaks.
 pub fn text(text: &str) -> String {
     let mut filter = Filter::new(false);
     filter.push(text.as_bytes()) + &filter.finish()
 }
 
-/// Text for one line: safe to show, and with blanks for its line breaks and tabs.
+/// Sanitizes text into one line, replacing line breaks and tabs with spaces.
 pub fn line(given: &str) -> String {
     text(given).trim().split(['\n', '\t']).map(str::trim).collect::<Vec<_>>().join(" ")
 }
@@ -192,32 +192,32 @@ mod tests {
     }
 
     #[test]
-    fn what_is_harmless_passes_and_all_else_is_made_visible() {
+    fn unsafe_sequences_are_made_visible() {
         let table: &[(&[u8], &str)] = &[
             (b"plan: 1 to add\n\tindented\n", "plan: 1 to add\n\tindented\n"),
             ("größe ✓ 大".as_bytes(), "größe ✓ 大"),
             (b"\x1b[1m\x1b[38;5;12mbold\x1b[0m", "\x1b[1m\x1b[38;5;12mbold\x1b[0m"),
             (b"\x1b[38:2::1:2:3mx\x1b[m", "\x1b[38:2::1:2:3mx\x1b[m"),
-            // a colour that is not switched off does not colour the prompt
+            // An unterminated color must not leak into the prompt.
             (b"\x1b[31mred", "\x1b[31mred\x1b[0m"),
-            // cursor, screen, title, clipboard, hyperlink, device control, character set, reset
+            // Cursor, screen, title, clipboard, hyperlink, device control, character set, reset.
             (b"\x1b[2J\x1b[1;1H", "␛[2J␛[1;1H"),
             (b"\x1b]0;title\x07", "␛]0;title␇"),
             (b"\x1b]52;c;eA==\x1b\\", "␛]52;c;eA==␛\\"),
             (b"\x1bP$q\x1b\\", "␛P$q␛\\"),
             (b"\x1b(0\x1bc", "␛(0␛c"),
-            // looks like a colour and is none
+            // Sequences that only resemble colors.
             (b"\x1b[?25h\x1b[>4;2m\x1b[1 m\x1b[1\x1b[2m", "␛[?25h␛[>4;2m␛[1 m␛[1\x1b[2m\x1b[0m"),
             (b"\x1b[", "␛["),
             (b"\x1b", "␛"),
             (b"a\0b\x08c\x7f", "a␀b␈c␡"),
-            // the control characters of eight bits, encoded and raw
+            // C1 control characters, UTF-8 encoded and raw.
             ("\u{9b}2J\u{85}".as_bytes(), "\u{fffd}2J\u{fffd}"),
             (b"\x9b2J\xff", "\u{fffd}2J\u{fffd}"),
             (b"cut \xe2\x82", "cut \u{fffd}"),
-            // text that reads from right to left, or pretends to
+            // Bidirectional overrides.
             ("a\u{202e}b\u{2066}c".as_bytes(), "a\u{fffd}b\u{fffd}c"),
-            // a line that would overwrite another
+            // A line that would overwrite another.
             (b"50%\r100%\r\ndone\r", "50%\n100%\ndone\n"),
             (b"a\r\r\nb", "a\nb"),
         ];
@@ -227,16 +227,16 @@ mod tests {
     }
 
     #[test]
-    fn a_pipe_gets_no_colours() {
+    fn disabled_colors_are_stripped() {
         assert_eq!(filtered(false, &[b"\x1b[1mbold\x1b[0m \x1b[2J"]), "bold ␛[2J");
     }
 
     #[test]
-    fn a_line_is_one_line() {
+    fn line_collapses_breaks_and_tabs() {
         assert_eq!(line(" a\nb\tc\x1b[31m\r\n\x07 "), "a b c ␇");
     }
 
-    /// Independent of the filter: the output is cut at its colour sequences, and the rest has no control character.
+    /// Checks, independently of the filter, that `text` has no control characters outside color sequences.
     fn is_safe(text: &str, colour: bool) -> bool {
         let mut rest = text;
         while let Some(start) = rest.find('\x1b') {
@@ -257,7 +257,7 @@ mod tests {
         (char.is_control() && char != '\n' && char != '\t') || "\u{202e}\u{2067}\u{200f}".contains(char)
     }
 
-    /// Bytes that are likely to be trouble.
+    /// Generates bytes with many escape sequences and invalid UTF-8.
     fn trouble() -> impl Strategy<Value = Vec<u8>> {
         let piece = prop_oneof![
             proptest::collection::vec(any::<u8>(), 0..6),
@@ -288,13 +288,13 @@ mod tests {
 
     proptest! {
         #[test]
-        fn what_comes_out_is_safe(bytes in trouble(), colour in any::<bool>()) {
+        fn output_is_always_safe(bytes in trouble(), colour in any::<bool>()) {
             let shown = filtered(colour, &[&bytes]);
             prop_assert!(is_safe(&shown, colour), "{:?}", shown);
         }
 
         #[test]
-        fn where_the_stream_is_cut_makes_no_difference(
+        fn chunk_boundaries_do_not_affect_output(
             bytes in trouble(),
             colour in any::<bool>(),
             cuts in proptest::collection::vec(any::<proptest::sample::Index>(), 0..8),
@@ -307,12 +307,12 @@ mod tests {
         }
 
         #[test]
-        fn text_without_controls_passes_as_it_is(text in "[a-zA-Z0-9 äöü✓大\n\t.:/{}\"'-]{0,64}") {
+        fn plain_text_is_unchanged(text in "[a-zA-Z0-9 äöü✓大\n\t.:/{}\"'-]{0,64}") {
             prop_assert_eq!(filtered(true, &[text.as_bytes()]), text);
         }
 
         #[test]
-        fn a_line_never_has_a_line_break(text in any::<String>()) {
+        fn line_never_has_line_break(text in any::<String>()) {
             prop_assert!(!line(&text).contains(['\n', '\r', '\t', '\x1b']));
         }
     }

@@ -1,10 +1,10 @@
-//! Times and durations as people read them.
+//! Human-readable times and durations.
 
 use std::time::Duration;
 
 use jiff::Timestamp;
 
-/// How long something takes: `7s`, `1m05s`, `2h03m`, `3d04h`.
+/// Formats a duration: `7s`, `1m05s`, `2h03m`, `3d04h`.
 pub fn took(duration: Duration) -> String {
     let seconds = duration.as_secs();
     let (minutes, hours, days) = (seconds / 60, seconds / 3600, seconds / 86_400);
@@ -16,8 +16,8 @@ pub fn took(duration: Duration) -> String {
     }
 }
 
-/// How long ago something was: `just now`, `42s ago`, `3m ago`, `5h ago`, `12d ago`. A clock that is a little ahead
-/// of ours has no effect.
+/// Formats a relative time: `just now`, `42s ago`, `3m ago`, `5h ago`, `12d ago`. Future times are `just now`, to
+/// tolerate clock skew.
 pub fn ago(then: Timestamp, now: Timestamp) -> String {
     let seconds = between(then, now).as_secs();
     match seconds {
@@ -29,17 +29,17 @@ pub fn ago(then: Timestamp, now: Timestamp) -> String {
     }
 }
 
-/// The time from one moment to another; nothing if it would be negative.
+/// Returns the duration between two timestamps, saturating at zero.
 pub fn between(from: Timestamp, to: Timestamp) -> Duration {
     Duration::try_from(to.duration_since(from)).unwrap_or_default()
 }
 
-/// The moment itself, in UTC and to the second: `2026-01-02 03:04:05 UTC`.
+/// Formats a timestamp in UTC: `2026-01-02 03:04:05 UTC`.
 pub fn exact(at: Timestamp) -> String {
     at.strftime("%Y-%m-%d %H:%M:%S UTC").to_string()
 }
 
-/// The moment itself, and how long ago it was.
+/// Formats a timestamp in UTC, followed by its relative time.
 pub fn exact_and_ago(at: Timestamp, now: Timestamp) -> String {
     format!("{} ({})", exact(at), ago(at, now))
 }
@@ -68,7 +68,7 @@ mod tests {
     }
 
     #[test]
-    fn times_are_told_by_how_long_ago_they_were() {
+    fn formats_relative_times() {
         let now = Timestamp::from_second(10_000_000).unwrap();
         let table = [
             (-30, "just now"),
@@ -89,7 +89,7 @@ mod tests {
     }
 
     #[test]
-    fn a_moment_is_told_in_utc() {
+    fn formats_timestamps_in_utc() {
         let at: Timestamp = "2026-01-02T05:04:05.6+02:00".parse().unwrap();
         assert_eq!(exact(at), "2026-01-02 03:04:05 UTC");
     }

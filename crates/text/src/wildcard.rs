@@ -1,3 +1,5 @@
+//! Wildcard matching with `*` and `?`.
+
 /// Whether the whole name matches. `*` matches any bytes, and `?` matches one.
 pub fn matches_wildcard(pattern: &str, name: &str) -> bool {
     let (pattern, name) = (pattern.as_bytes(), name.as_bytes());
@@ -14,7 +16,7 @@ pub fn matches_wildcard(pattern: &str, name: &str) -> bool {
                 seen += 1;
             }
             _ => {
-                // the last star takes one more
+                // Backtrack: the last `*` consumes one more byte.
                 let Some((after, taken)) = star else { return false };
                 star = Some((after, taken + 1));
                 (at, seen) = (after, taken + 1);
