@@ -1,14 +1,13 @@
-//! Tells other systems what happened, by a POST to an address of theirs.
+//! Sends signed outgoing webhooks.
 //!
 //! # Invariants
-//! * Nobody waits for a stranger: an answer has [`TIME`], and of it no more than [`MOST`] bytes are read.
-//! * A body is signed with the secret that both sides know, as Terraform Enterprise does it: the receiver can tell who sent it.
-//! * Redirects are not followed: the body is for the address that somebody entered.
-//! * Who may enter an address may not reach through the daemon what only this machine reaches ([`Reach`]).
+//! * A request times out after [`TIME`], and at most [`MOST`] bytes of the response are read.
+//! * Bodies are signed with a shared secret, as in Terraform Enterprise, so that receivers can authenticate them.
+//! * Redirects are not followed, so a body goes only to the configured URL.
+//! * [`Reach`] prevents server-side request forgery against loopback and cloud metadata addresses.
 //!
 //! # Failure modes
-//! An address that does not answer, or answers with anything but 2xx, is an [`Answer`] that says so. Whether to try again is for
-//! the caller to decide.
+//! A connection failure or non-2xx response yields an unsuccessful [`Answer`]. The caller decides whether to retry.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -27,39 +26,39 @@ mod reach;
 use reach::OUT_OF_REACH;
 pub use reach::Reach;
 
-/// How long an answer may take.
+/// The timeout for a whole request.
 pub const TIME: Duration = Duration::from_secs(10);
 
-/// The most bytes of an answer that are read and kept.
+/// The maximum number of response body bytes to read and store.
 pub const MOST: usize = 4096;
 
-/// The most headers of an answer that are kept.
+/// The maximum number of response headers to store.
 const HEADERS: usize = 40;
 
 /// The header with the signature of a notification.
 pub const NOTIFICATION_SIGNATURE: &str = "X-TFE-Notification-Signature";
 
-/// What came of a request. Not where it went: addresses such as those of Slack are secrets.
+/// The result of a delivery. It omits the URL, because webhook URLs such as Slack's are secrets.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub struct Answer {
-    /// The beginning of the answer, or why there was none.
+    /// The start of the response body, or the error if there was no response.
     pub body: String,
-    /// The status; `None` if there was no answer.
+    /// The HTTP status; `None` if there was no response.
     pub code: Option<u16>,
-    /// The headers of the answer.
+    /// The response headers.
     pub headers: BTreeMap<String, Vec<String>>,
-    /// When it was sent.
+    /// When the request was sent.
     pub sent_at: Timestamp,
-    /// Whether the other side took it.
+    /// Whether the receiver returned a 2xx status.
     pub successful: bool,
 }
 
-/// The longest that a receiver can postpone requests.
+/// The longest `Retry-After` delay that is honored.
 const LONGEST_PAUSE: SignedDuration = SignedDuration::from_hours(1);
 
 impl Answer {
-    /// The time before which a receiver that refused the request wants no other, from `Retry-After`.
+    /// Returns the earliest time to retry a failed delivery, from its `Retry-After` header.
     pub fn retry_at(&self) -> Option<Timestamp> {
         let value = self.headers.get("retry-after").filter(|_| !self.successful)?.first()?.trim();
         let pause = match value.parse::<u64>() {
@@ -73,13 +72,13 @@ impl Answer {
 /// Sends requests. Clones share their connections.
 #[derive(Debug, Clone)]
 pub struct Sender {
-    /// The error is reported for each request.
+    /// The client, or its build error, which every request then reports.
     client: Result<reqwest::Client, String>,
     reach: Reach,
 }
 
 impl Sender {
-    /// One that reaches no further than this.
+    /// Creates a sender restricted to the destinations that `reach` allows.
     pub fn new(reach: Reach) -> Self {
         let client = http_client::build(|builder| {
             builder.redirect(Policy::none()).dns_resolver(Arc::new(reach)).timeout(TIME)
@@ -90,7 +89,7 @@ impl Sender {
 
 /// HMAC-SHA-512 of the body with the secret, in hexadecimal digits.
 pub fn signature(secret: &str, body: &[u8]) -> String {
-    // a key of any length is one
+    // HMAC accepts keys of any length, so this cannot fail.
     let Ok(mut mac) = Hmac::<Sha512>::new_from_slice(secret.as_bytes()) else { return String::new() };
     mac.update(body);
     text::hex(&mac.finalize().into_bytes())
@@ -112,7 +111,7 @@ impl Sender {
             sent_at: now,
             successful: false,
         };
-        // names are held against it where they are resolved
+        // Check IP literals here. The DNS resolver checks hostnames.
         let entered = match url.host() {
             Some(Host::Ipv4(ip)) => Some(ip.into()),
             Some(Host::Ipv6(ip)) => Some(ip.into()),
@@ -144,7 +143,7 @@ async fn read(mut response: reqwest::Response, answer: Answer) -> Answer {
         headers.entry(name.to_string()).or_default().push(value);
     }
     let mut body = Vec::new();
-    // what is cut off in it is no failure: the status came
+    // A truncated body is not a failure, since the status was received.
     while let Ok(Some(piece)) = response.chunk().await {
         let left = MOST - body.len();
         body.extend_from_slice(&piece[..piece.len().min(left)]);
@@ -168,7 +167,7 @@ mod tests {
 
     use super::*;
 
-    /// What a body is answered with, and what came.
+    /// Posts to a mock server that responds with `answer`. Returns the result and the raw request.
     async fn ask(answer: &'static str, secret: &str) -> (Answer, String) {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let url = format!("http://{}/hook", listener.local_addr().unwrap());
@@ -187,7 +186,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_body_is_signed_and_the_answer_is_kept() {
+    async fn signs_body_and_records_response() {
         let (answer, request) = ask("HTTP/1.1 200 OK\r\ncontent-length: 2\r\nx-id: 7\r\n\r\nok", "key").await;
         assert!(answer.successful && answer.code == Some(200) && answer.body == "ok", "{answer:?}");
         assert_eq!(answer.headers["x-id"], ["7"]);
@@ -198,7 +197,7 @@ mod tests {
     }
 
     #[test]
-    fn retry_after_is_seconds_or_a_date_and_at_most_an_hour() {
+    fn retry_after_is_parsed_and_capped() {
         let pause = |value: &str, successful| {
             let headers = [("retry-after".to_owned(), vec![value.to_owned()])].into();
             let answer = Answer {
@@ -218,7 +217,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_refusal_a_redirect_and_silence_are_no_success() {
+    async fn errors_and_redirects_are_unsuccessful() {
         let refusal = "HTTP/1.1 500 Oops\r\ncontent-length: 4\r\n\r\nfull";
         let redirect = "HTTP/1.1 302 Found\r\nlocation: http://127.0.0.1:1/\r\ncontent-length: 0\r\n\r\n";
         for (answer, code) in [(refusal, 500), (redirect, 302)] {

@@ -1,23 +1,23 @@
-//! Which addresses are reached: names and numbers are held against one rule.
+//! SSRF protection: one destination policy for both hostnames and IP literals.
 
 use std::io;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 
 use reqwest::dns::{Addrs, Name, Resolve, Resolving};
 
-/// How far messages go.
+/// The destinations that outgoing requests may connect to.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Reach {
-    /// To other machines.
+    /// Only other hosts.
     OtherMachines,
-    /// To services of this one as well: right where everybody who can enter an address is on it anyway.
+    /// Loopback as well. Suitable if every user who can configure a URL already has access to this host.
     ThisMachineToo,
 }
 
 pub(crate) const OUT_OF_REACH: &str =
     "this address is the daemon's own machine or a cloud metadata service, which is not allowed";
 
-/// Where clouds give a machine its credentials, beside the link-local addresses.
+/// Cloud metadata addresses outside the link-local ranges.
 const CLOUDS: [IpAddr; 3] = [
     IpAddr::V4(Ipv4Addr::new(100, 100, 100, 200)),
     IpAddr::V4(Ipv4Addr::new(168, 63, 129, 16)),
@@ -25,18 +25,18 @@ const CLOUDS: [IpAddr; 3] = [
 ];
 
 impl Reach {
-    /// Checks every address of a URL's host, for programs that resolve the name themselves. A name that does not resolve
-    /// passes, because a proxy may know it.
+    /// Checks every address of a URL's host, for programs that do their own DNS resolution. An unresolvable name
+    /// passes, because a proxy may resolve it.
     ///
     /// # Errors
-    /// If one of them is out of reach.
+    /// A message if any address is blocked.
     pub async fn check(self, url: &url::Url) -> Result<(), &'static str> {
         let host = format!("{}:0", url.host_str().unwrap_or_default());
         let mut addresses = tokio::net::lookup_host(host).await.into_iter().flatten();
         if addresses.all(|address| self.has(address.ip())) { Ok(()) } else { Err(OUT_OF_REACH) }
     }
 
-    /// Whether messages go to this address.
+    /// Whether requests to `ip` are allowed.
     pub(crate) fn has(self, ip: IpAddr) -> bool {
         let ip = ip.to_canonical();
         let is_link_local = match ip {
@@ -70,7 +70,7 @@ mod tests {
     use crate::Sender;
 
     #[test]
-    fn services_of_the_machine_and_of_its_cloud_are_out_of_reach() {
+    fn blocks_loopback_and_metadata_addresses() {
         let has = |reach: Reach, ip: &str| reach.has(ip.parse().unwrap());
         for ip in ["192.0.2.7", "10.1.2.3", "2001:db8::1"] {
             assert!(has(Reach::OtherMachines, ip), "{ip}");
@@ -84,7 +84,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_name_is_as_good_as_the_address_behind_it() {
+    async fn hostnames_are_checked_after_resolution() {
         for url in ["http://localhost:1/", "http://127.0.0.1:1/", "http://[::1]:1/"] {
             let sent = Sender::new(Reach::OtherMachines);
             let answer = sent.post(&url.parse().unwrap(), String::new(), None, Timestamp::UNIX_EPOCH).await;
