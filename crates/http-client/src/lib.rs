@@ -19,7 +19,7 @@ pub fn has_system_certificates() -> bool {
     builder().build().is_ok()
 }
 
-/// Whether the address names this machine.
+/// Whether the URL's host is `localhost` or a loopback address.
 pub fn is_loopback(address: &Url) -> bool {
     match address.host() {
         Some(url::Host::Domain(name)) => name == "localhost" || name.ends_with(".localhost"),
