@@ -1,3 +1,5 @@
+//! Safely extracts release archives.
+
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, Read as _};
 use std::os::unix::fs::{OpenOptionsExt as _, PermissionsExt as _};
@@ -7,11 +9,11 @@ use zip::ZipArchive;
 
 use crate::Error;
 
-/// The most bytes of a program, unpacked.
+/// The maximum size of an unpacked binary, in bytes.
 const MAX_PROGRAM: u64 = 1 << 30;
 
-/// Takes the program out of an archive, and its licence, into a directory. Nothing else is taken, and an archive with a path
-/// that leads out of it is refused: no publisher makes one.
+/// Extracts only the binary and its license into a directory. Rejects archives with path traversal, which no genuine
+/// release has.
 pub(crate) fn unpack(archive: &Path, program: &str, into: &Path) -> Result<(), Error> {
     let refused = |why: String| {
         let archive = archive.file_name().unwrap_or_default().to_string_lossy().into_owned();
@@ -45,7 +47,7 @@ pub(crate) fn unpack(archive: &Path, program: &str, into: &Path) -> Result<(), E
         match size {
             Ok(0..=MAX_PROGRAM) => {}
             Ok(_) => return Err(refused(format!("{name:?} is longer than {}", text::bytes(MAX_PROGRAM)))),
-            // a damaged archive and a full disk come in one type
+            // A corrupt archive and a full disk are both `io::Error`s, but only the latter has an OS error code.
             Err(error) if error.raw_os_error().is_none() => {
                 return Err(refused(format!("{name:?}: {error}")));
             }
@@ -56,7 +58,7 @@ pub(crate) fn unpack(archive: &Path, program: &str, into: &Path) -> Result<(), E
     if !found {
         return Err(refused(format!("there is no {program:?} in it")));
     }
-    // whatever the umask: other users may be meant to run it
+    // Override the umask, because other users may need to run the binary.
     let mode = fs::Permissions::from_mode(0o755);
     fs::set_permissions(into.join(program), mode).map_err(Error::file("write", into))?;
     files::sync_directory(into).map_err(Error::file("write", into))

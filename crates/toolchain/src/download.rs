@@ -1,4 +1,4 @@
-//! Getting files over HTTP: small ones into memory, an archive into a file that a cut download goes on with.
+//! HTTP downloads: small files into memory, and archives to disk with resume support.
 
 use std::fs::{File, OpenOptions};
 use std::io::{Seek as _, SeekFrom, Write as _};
@@ -11,14 +11,13 @@ use url::Url;
 
 use crate::Error;
 
-/// The most bytes of a list of releases or of checksums: HashiCorp's has some megabytes.
+/// The maximum size of a release index or checksum list. HashiCorp's index is several megabytes.
 const MAX_LIST: usize = 64 << 20;
-/// The most bytes of an archive.
+/// The maximum size of an archive, in bytes.
 const MAX_ARCHIVE: u64 = 1 << 30;
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
-/// How long nothing may come.
 const SILENCE: Duration = Duration::from_secs(30);
-/// How often a download that was cut goes on.
+/// The maximum number of consecutive attempts without progress.
 const ATTEMPTS: u32 = 5;
 
 pub(crate) fn client(url: &Url) -> Result<Client, Error> {
@@ -34,13 +33,13 @@ pub fn download_client(configure: impl Fn(ClientBuilder) -> ClientBuilder) -> re
     http_client::build(|builder| configure(builder.connect_timeout(CONNECT_TIMEOUT).read_timeout(SILENCE)))
 }
 
-/// Something small. None if the server says that it is not there.
+/// Downloads a small file into memory. Returns `None` if it does not exist.
 pub(crate) async fn get(client: &Client, url: &Url) -> Result<Option<Vec<u8>>, Error> {
     let unreachable = |why| Error::Unreachable { url: url.clone(), why };
     let mut answer =
         client.get(url.clone()).send().await.map_err(|error| unreachable(text::innermost(&error)))?;
     match answer.status() {
-        // S3 says of what is not there that one may not have it
+        // S3 returns 403 for missing objects.
         StatusCode::NOT_FOUND | StatusCode::GONE | StatusCode::FORBIDDEN => return Ok(None),
         status if !status.is_success() => {
             return Err(unreachable(format!("the server responded with {status}")));
@@ -57,8 +56,8 @@ pub(crate) async fn get(client: &Client, url: &Url) -> Result<Option<Vec<u8>>, E
     Ok(Some(content))
 }
 
-/// Fills a file, from where it ends. `progress` is told how many bytes are there, and of how many. Says whether some were there
-/// before.
+/// Downloads to `path`, resuming from its current length, and returns whether it had existing content. Calls `progress`
+/// with the current and total byte counts.
 ///
 /// # Errors
 /// If the download fails or exceeds 1 GiB, or the file cannot be written.
@@ -78,7 +77,7 @@ pub async fn fill(
             Ok(()) => return Ok(went_on),
             Err(Cut::Final(error)) => return Err(error),
             Err(Cut::Early(why)) => {
-                // whoever gets further may go on for ever
+                // Any progress resets the attempt counter.
                 attempt = if size(&file, path)? > before { 1 } else { attempt + 1 };
                 if attempt > ATTEMPTS {
                     return Err(Error::Unreachable { url: url.clone(), why });
@@ -90,7 +89,7 @@ pub async fn fill(
 }
 
 enum Cut {
-    /// It may go on.
+    /// The download can be retried.
     Early(String),
     Final(Error),
 }
@@ -120,7 +119,7 @@ async fn attempt_to_fill(
     let range = answer.headers().get(CONTENT_RANGE).and_then(|range| range.to_str().ok());
     match answer.status() {
         StatusCode::PARTIAL_CONTENT if range.is_some_and(|range| range.starts_with(&goes_on)) => {}
-        // all of it is there, or it was of something else: the checksum will tell
+        // The file is either complete or stale. The checksum decides.
         StatusCode::RANGE_NOT_SATISFIABLE if there > 0 => return Ok(()),
         StatusCode::OK => {
             file.set_len(0)

@@ -1,3 +1,5 @@
+//! Installation errors.
+
 use std::path::{Path, PathBuf};
 
 use url::Url;
@@ -5,83 +7,83 @@ use versions::{Engine, Version};
 
 use crate::openpgp::{Fingerprint, Refused};
 
-/// Why a version was not installed. Nothing of it is there then.
+/// An installation error. No partial installation remains.
 #[derive(Debug, thiserror::Error)]
 pub enum Error {
-    /// The network, or who is there.
+    /// A network or server error.
     #[error("can't get {url}: {why}")]
     Unreachable {
-        /// What was asked for.
+        /// The requested URL.
         url: Url,
-        /// In words.
+        /// The error message.
         why: String,
     },
-    /// No release is as it was wanted.
+    /// No release matches the version or constraint.
     #[error("there is no release of {engine} {wanted} at {url}")]
     NoRelease {
-        /// Of which engine.
+        /// The requested engine.
         engine: Engine,
         /// The version or the constraint.
         wanted: String,
-        /// Where it was looked for.
+        /// The URL that was searched.
         url: Url,
     },
-    /// The release is not built for this kind of machine.
+    /// The release has no build for this platform.
     #[error("{engine} {version} is not published for {platform}")]
     NoBuild {
-        /// Of which engine.
+        /// The requested engine.
         engine: Engine,
-        /// Which release.
+        /// The requested version.
         version: Version,
-        /// As the publisher names it.
+        /// The platform, such as `linux_amd64`.
         platform: String,
     },
-    /// The list of checksums is not signed by who should have.
+    /// The checksum list is not signed by the expected key.
     #[error("{url} is not signed by the publisher of {engine} (key {key}): {why}")]
     BadSignature {
-        /// Of which engine.
+        /// The requested engine.
         engine: Engine,
-        /// The checksums.
+        /// The URL of the checksum list.
         url: Url,
-        /// Whose signature it should have.
+        /// The expected signer.
         key: Fingerprint,
-        /// What is wrong.
+        /// The verification error.
         why: Refused,
     },
     /// The publisher's key can't be used.
     #[error("the key of {from} can't be used: {why}")]
     BadKey {
-        /// Where it came from.
+        /// The key's source.
         from: String,
-        /// What is wrong.
+        /// The error message.
         why: String,
     },
-    /// What came is not what was published.
+    /// The download does not match its signed checksum.
     #[error("{url} does not match its signed checksum: its SHA-256 is {found} instead of {signed}")]
     BadSum {
         /// The archive.
         url: Box<Url>,
         /// The digest that the publisher signed.
         signed: String,
-        /// That of what came.
+        /// The digest of the download.
         found: String,
     },
-    /// The archive has not in it what it should have.
+    /// The archive is invalid, or lacks the binary.
     #[error("the archive {archive} can't be unpacked: {why}")]
     BadArchive {
-        /// Its name.
+        /// The archive's file name.
         archive: String,
-        /// In words.
+        /// The error message.
         why: String,
     },
-    /// A file.
+    /// A file operation failed.
     #[error("can't {what} {path}: {error}")]
     File {
-        /// What was to be done.
+        /// The operation, such as `read`.
         what: &'static str,
-        /// With which file.
+        /// The file's path.
         path: PathBuf,
-        /// Why not.
+        /// The I/O error.
         error: std::io::Error,
     },
 }

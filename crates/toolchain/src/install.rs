@@ -1,3 +1,5 @@
+//! Finds, installs and removes engine versions.
+
 use std::fs::{self, File};
 use std::io;
 use std::path::{Path, PathBuf};
@@ -13,7 +15,7 @@ use crate::openpgp::PublicKey;
 use crate::publisher::{Key, platform, sum_of};
 use crate::{Error, Publisher, archive, download};
 
-/// The versions that are installed, in one or several places. What is installed comes into the first.
+/// The engine versions installed in one or more directories. New versions go into the first.
 #[derive(Debug, Clone)]
 pub struct Toolchain {
     places: Vec<PathBuf>,
@@ -22,39 +24,38 @@ pub struct Toolchain {
 /// A version that is installed.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Installed {
-    /// Of which engine.
+    /// The engine.
     pub engine: Engine,
-    /// Which.
+    /// The version.
     pub version: Version,
-    /// The program itself.
+    /// The path of the binary.
     pub program: PathBuf,
 }
 
-/// What an installation is about to do.
+/// A progress update during installation.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Progress<'a> {
-    /// Somebody else installs the same version.
+    /// Another process is installing the same version.
     Waiting,
-    /// So many bytes of the archive are here.
+    /// The archive is being downloaded.
     Downloading {
-        /// Its name.
+        /// The archive's file name.
         archive: &'a str,
-        /// Whose server it is.
+        /// The download host.
         host: &'a str,
-        /// How much is here.
+        /// The number of bytes downloaded.
         bytes: u64,
-        /// How much there is, if the server says so.
+        /// The total size, if the server reports it.
         of: Option<u64>,
     },
 }
 
-/// Where what is not whole yet lies, in each place.
+/// The subdirectory for partial downloads and lock files.
 const INCOMING: &str = "incoming";
-/// How often it is looked whether somebody else is done.
 const TURN: Duration = Duration::from_millis(100);
 
 impl Toolchain {
-    /// Those in these directories, which need not be there. At least one has to be named.
+    /// Creates a toolchain over these directories, which need not exist.
     pub fn new(first: PathBuf, others: impl IntoIterator<Item = PathBuf>) -> Self {
         Self { places: std::iter::once(first).chain(others).collect() }
     }
@@ -64,7 +65,7 @@ impl Toolchain {
         &self.places
     }
 
-    /// All that is installed, the newest first.
+    /// Lists the installed versions by engine, newest first.
     pub fn installed(&self) -> Vec<Installed> {
         let mut all: Vec<Installed> = Vec::new();
         for (place, engine) in self.places.iter().flat_map(|place| Engine::ALL.map(|engine| (place, engine)))
@@ -89,10 +90,10 @@ impl Toolchain {
         Some(Installed { engine, version: version.clone(), program })
     }
 
-    /// All that is published, in no order.
+    /// Lists all published versions, unordered.
     ///
     /// # Errors
-    /// [`Error::Unreachable`].
+    /// [`Error::Unreachable`] if the index cannot be fetched or parsed.
     pub async fn releases(publisher: &Publisher) -> Result<Vec<Version>, Error> {
         let url = &publisher.index;
         let unreadable = |why: String| Error::Unreachable { url: url.clone(), why };
@@ -102,10 +103,10 @@ impl Toolchain {
         releases.map_err(|error| unreadable(format!("it is not a list of releases: {error}")))
     }
 
-    /// The newest release that satisfies the constraint, or of all.
+    /// Returns the newest release that satisfies the constraint, if one is given.
     ///
     /// # Errors
-    /// [`Error`]: the publisher can't be asked, or has none.
+    /// [`Error`] if the publisher is unreachable, or no release matches.
     pub async fn newest_release(
         publisher: &Publisher,
         wanted: Option<&Constraint>,
@@ -121,16 +122,16 @@ impl Toolchain {
         newest.ok_or(Error::NoRelease { engine, wanted, url })
     }
 
-    /// Where the version is, or will be once it is installed.
+    /// Returns the binary's path, whether or not the version is installed yet.
     pub fn program(&self, engine: Engine, version: &Version) -> PathBuf {
         let here = self.find(engine, version).map(|installed| installed.program);
         here.unwrap_or_else(|| self.first(|place| program(place, engine, version)))
     }
 
-    /// Sees that the version is installed. Who asks for the same at once, in whatever process, waits and finds it.
+    /// Installs the version if it is missing. Concurrent callers in any process share one download.
     ///
     /// # Errors
-    /// [`Error`]. Then nothing of it is installed; what was downloaded of an archive is gone on with the next time.
+    /// On any [`Error`], nothing is installed. The next call resumes a partial download.
     pub async fn install(
         &self,
         publisher: &Publisher,
@@ -164,7 +165,7 @@ impl Toolchain {
                 break;
             }
             files::remove(&archive).map_err(Error::file("remove", &archive))?;
-            // what was there before may have been of something else
+            // A resumed download may have started from stale data, so retry it from scratch.
             if !went_on {
                 return Err(Error::BadSum { url: Box::new(url), signed, found });
             }
@@ -181,11 +182,11 @@ impl Toolchain {
         self.show(&unpacked, engine, version)
     }
 
-    /// Gives what is whole and durable its place.
+    /// Atomically moves an unpacked, synced version into place.
     fn show(&self, unpacked: &Path, engine: Engine, version: &Version) -> Result<Installed, Error> {
         let of_engine = self.first(|place| place.join(engine.as_str()));
         let place = of_engine.join(version.to_string());
-        // one without its program
+        // Remove any leftover directory that lacks its binary.
         let shown = files::remove_tree(&place)
             .and_then(|()| fs::rename(unpacked, &place))
             .and_then(|()| files::sync_directory(&of_engine));
@@ -193,10 +194,8 @@ impl Toolchain {
         Ok(Installed { engine, version: version.clone(), program: place.join(engine.as_str()) })
     }
 
-    /// Removes the version from all places. A run that goes on is not disturbed. Says whether it was there.
-    ///
-    /// # Errors
-    /// [`Error::File`].
+    /// Removes the version from all directories, and returns whether it was installed. Running processes are
+    /// unaffected.
     pub async fn uninstall(&self, engine: Engine, version: &Version) -> Result<bool, Error> {
         let mut found = false;
         for place in &self.places {
@@ -210,7 +209,7 @@ impl Toolchain {
             let _turn = turn(&incoming.join(format!("{name}.lock")), || {}).await?;
             let outgoing = staging(place, engine, version);
             remove_directory(&outgoing)?;
-            // at once, so that nobody finds a half
+            // Rename first, so that a partially removed version is never visible.
             match fs::rename(&installed, &outgoing) {
                 Err(error) if error.kind() == io::ErrorKind::NotFound => continue,
                 moved => moved.map_err(Error::file("remove", &installed))?,
@@ -230,13 +229,13 @@ fn program(place: &Path, engine: Engine, version: &Version) -> PathBuf {
     place.join(engine.as_str()).join(version.to_string()).join(engine.as_str())
 }
 
-/// Where a version is while it is unpacked or removed. It is next to the installed versions, because the first Landlock ABI
-/// (Linux 5.13 to 5.18) forbids every rename between directories.
+/// Returns the temporary directory for unpacking or removing a version. It is next to the installed versions, because
+/// the first Landlock ABI (Linux 5.13 to 5.18) forbids renames between directories.
 fn staging(place: &Path, engine: Engine, version: &Version) -> PathBuf {
     place.join(engine.as_str()).join(format!(".partial-{version}"))
 }
 
-/// What the publisher signed as the digest of the archive.
+/// Fetches the archive's checksum, and verifies the publisher's signature on it.
 async fn signed_sum(
     client: &Client,
     publisher: &Publisher,
@@ -280,7 +279,7 @@ async fn key(client: &Client, publisher: &Publisher) -> Result<PublicKey, Error>
     }
 }
 
-/// Holds a lock file until it is dropped.
+/// Acquires an exclusive file lock, which is held until the file is dropped.
 async fn turn(path: &Path, waits: impl Fn()) -> Result<File, Error> {
     let file = File::create(path).map_err(Error::file("write", path))?;
     let mut told = false;

@@ -1,24 +1,23 @@
-//! Installs terraform and OpenTofu: any version, from who publishes it or from a mirror.
+//! Installs any version of Terraform or OpenTofu, from its publisher or a mirror.
 //!
 //! ```text
 //!  a constraint ── newest_release ──> a version ── install ──> incoming/ ── rename ──> terraform/1.11.4/terraform
 //!                                                    │
-//!                     SHA256SUMS, signed by the publisher (openpgp); the archive, which has to have that sum
+//!                     SHA256SUMS, signed by the publisher (openpgp); the archive, which must match it
 //! ```
 //!
 //! # Invariants
 //!
-//! - A program is installed only if its archive has the SHA-256 that its publisher signed. A mirror is trusted with
-//!   nothing.
-//! - What is found is whole: a version gets its place by one rename, when it is unpacked and durable.
-//! - One download at a time for each version, whoever asks: a lock file, which dies with its holder.
-//! - Only the program and its licence are taken out of an archive.
+//! - A binary is installed only if its archive matches the SHA-256 that the publisher signed. Mirrors are untrusted.
+//! - Installation is atomic: a version is renamed into place after it is unpacked and synced.
+//! - A file lock, released when its holder exits, allows one download per version across processes.
+//! - Only the binary and its license are extracted.
 //!
 //! # Failure modes
 //!
-//! [`Error`], in words that say what to do. A download that is cut goes on where it ended, at once and the next time too; what
-//! turns out to be something else begins again. A process that dies leaves things in `incoming/`, which the next one for that
-//! version removes.
+//! Each [`Error`] has an actionable message. An interrupted download resumes immediately or on the next install, and
+//! restarts if the leftover data fails the checksum. A crash leaves files in `incoming/`, which the next install of
+//! that version removes.
 
 mod archive;
 mod download;

@@ -1,5 +1,4 @@
-//! A mirror of releases on this machine, for tests: it serves what it is given, signed by a key that everybody has, and fails
-//! on demand.
+//! A local release mirror for tests. It signs releases with a test key, and supports fault injection.
 
 use std::collections::BTreeMap;
 use std::io::{self, BufRead as _, BufReader, Cursor, Write as _};
@@ -19,10 +18,10 @@ use zip::{CompressionMethod, ZipWriter};
 
 use crate::Publisher;
 
-/// A key that is no secret.
+/// A test key, which is not secret.
 const PRIVATE_KEY: &[u8] = include_bytes!("mirror.pk8");
 
-/// The files of an engine's releases, as its publisher has them.
+/// An engine's release files, in the publisher's layout.
 #[derive(Debug, Clone)]
 pub struct Releases {
     publisher: Publisher,
@@ -30,16 +29,16 @@ pub struct Releases {
     files: BTreeMap<String, Vec<u8>>,
 }
 
-/// How the server fails.
+/// Faults to inject.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct Faults {
-    /// The connection of the next archive ends after so many bytes.
+    /// Closes the next archive download after this many bytes.
     pub cut_after: Option<usize>,
-    /// Archives are always sent from their beginning.
+    /// Ignores `Range` headers for archives.
     pub no_ranges: bool,
 }
 
-/// A server. It ends with the process, or when it is dropped.
+/// A mock release server, which stops on drop.
 #[derive(Debug)]
 pub struct Mirror {
     address: SocketAddr,
@@ -54,10 +53,7 @@ struct Shared {
 }
 
 impl Releases {
-    /// None yet.
-    ///
-    /// # Errors
-    /// None: the URL is a constant.
+    /// Creates an empty set of releases.
     pub fn of(engine: Engine) -> io::Result<Self> {
         let anywhere = Url::parse("http://mirror/").map_err(io::Error::other)?;
         let publisher = Publisher::new(engine, Some(&anywhere), Some(public_key()?.as_bytes()))
@@ -65,10 +61,7 @@ impl Releases {
         Ok(Self { publisher, versions: Vec::new(), files: BTreeMap::new() })
     }
 
-    /// A release for this machine whose archive has these files.
-    ///
-    /// # Errors
-    /// When the archive can't be made.
+    /// Adds a release for this platform, whose archive contains these files.
     pub fn with(mut self, version: &Version, content: &[(&str, &[u8])]) -> io::Result<Self> {
         let mut zip = ZipWriter::new(Cursor::new(Vec::new()));
         let options = SimpleFileOptions::default().compression_method(CompressionMethod::Stored);
@@ -104,7 +97,7 @@ impl Releases {
         Ok(self)
     }
 
-    /// The same with another content of a file that was there, which ends in this.
+    /// Applies `spoil` to each file whose name ends with `ending`.
     #[must_use]
     pub fn spoilt(mut self, ending: &str, spoil: impl Fn(&mut Vec<u8>)) -> Self {
         self.files.iter_mut().filter(|(name, _)| name.ends_with(ending)).for_each(|(_, file)| spoil(file));
@@ -118,10 +111,7 @@ impl Releases {
 }
 
 impl Mirror {
-    /// Serves these.
-    ///
-    /// # Errors
-    /// When there is no port.
+    /// Starts serving `releases` on a loopback port.
     pub fn start(releases: Releases) -> io::Result<Self> {
         let listener = TcpListener::bind("127.0.0.1:0")?;
         let address = listener.local_addr()?;
@@ -137,20 +127,17 @@ impl Mirror {
         Ok(Self { address, shared })
     }
 
-    /// Its address, as a setting takes it.
-    ///
-    /// # Errors
-    /// None: it is a URL.
+    /// Returns the server's base URL.
     pub fn url(&self) -> io::Result<Url> {
         Url::parse(&format!("http://{}/", self.address)).map_err(io::Error::other)
     }
 
-    /// From now on it fails so.
+    /// Sets the faults for subsequent requests.
     pub fn fail(&self, faults: Faults) {
         *self.shared.faults.lock().unwrap_or_else(PoisonError::into_inner) = faults;
     }
 
-    /// The paths that were asked for, each with the range behind it if there was one.
+    /// Returns the requested paths, each followed by its range, if any.
     pub fn asked(&self) -> Vec<String> {
         self.shared.asked.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }
@@ -158,7 +145,7 @@ impl Mirror {
 
 impl Drop for Mirror {
     fn drop(&mut self) {
-        // the server finds out when it is called once more
+        // Drop the shared state, and connect once to wake the accept loop so that it exits.
         self.shared =
             Arc::new(Shared { files: BTreeMap::new(), faults: Mutex::default(), asked: Mutex::default() });
         let _ = TcpStream::connect(self.address);
@@ -206,10 +193,7 @@ fn key_pair() -> io::Result<RsaKeyPair> {
     RsaKeyPair::from_pkcs8(PRIVATE_KEY).map_err(|why| io::Error::other(why.to_string()))
 }
 
-/// The key that all of this is signed with, as a setting takes it.
-///
-/// # Errors
-/// None: the key is a constant.
+/// Returns the ASCII-armored public test key.
 pub fn public_key() -> io::Result<String> {
     // Terraform requires a self-signed user ID.
     let key = hashed_key()?;
@@ -228,10 +212,7 @@ fn hashed_key() -> io::Result<Vec<u8>> {
     Ok([&[0x99], length.to_be_bytes().as_slice(), &body].concat())
 }
 
-/// A detached signature that [`public_key`] verifies.
-///
-/// # Errors
-/// None: the key is a constant.
+/// Creates a detached signature that [`public_key`] verifies.
 pub fn signature(content: &[u8]) -> io::Result<Vec<u8>> {
     sign(0, content)
 }
@@ -257,7 +238,7 @@ fn packet(kind: u8, body: &[u8]) -> Vec<u8> {
     [&[0xc0 | kind, 255], length.to_be_bytes().as_slice(), body].concat()
 }
 
-/// Behind the number of its bits.
+/// Encodes an OpenPGP multiprecision integer.
 fn as_number(bytes: &[u8]) -> Vec<u8> {
     let unused = bytes.first().map_or(0, |first| first.leading_zeros() as usize);
     let bits = u16::try_from(bytes.len() * 8 - unused).unwrap_or(u16::MAX);

@@ -1,11 +1,10 @@
-//! Whether a file is signed by a key: the part of OpenPGP (RFC 4880) in which publishers of releases sign them.
+//! Verifies the subset of OpenPGP (RFC 4880) that release publishers use.
 //!
-//! That is RSA with SHA-2, in a detached signature of version 4, by a key or by a subkey that the key has bound to itself for
-//! signing. All else is refused. The arithmetic is ring's, which is here for TLS; a whole implementation of OpenPGP brings
-//! ninety crates for what is never signed here.
+//! Only version 4 detached RSA signatures with SHA-2 are accepted, from a primary key or a bound signing subkey. The
+//! cryptography comes from `ring`, which TLS already needs; a full OpenPGP implementation would add ninety crates.
 //!
-//! A key that has expired still says who signed: its owner moves that day on by a new edition of the same key, which a program
-//! that is as old as this one does not have. A key that its owner has revoked is refused.
+//! Key expiry is ignored, because publishers extend it by reissuing the key, which an older binary would not have.
+//! Revoked keys are rejected.
 
 use std::fmt;
 
@@ -17,7 +16,7 @@ use ring::signature::{
     RsaPublicKeyComponents,
 };
 
-/// What names a key: a digest of it, which no other key has.
+/// An OpenPGP key fingerprint.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Fingerprint(pub [u8; 20]);
 
@@ -27,35 +26,35 @@ impl fmt::Display for Fingerprint {
     }
 }
 
-/// A key of a publisher, with the subkeys that sign for it.
+/// A publisher's public key, with its signing subkeys.
 #[derive(Debug, Clone)]
 pub struct PublicKey {
-    /// The key itself first.
+    /// The primary key, followed by its signing subkeys.
     signers: Vec<Rsa>,
 }
 
 /// Why a key or a signature is refused.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum Refused {
-    /// It can't be read.
+    /// The data is malformed.
     #[error("it is damaged, or not OpenPGP")]
     Damaged,
-    /// It is of a kind that is not verified here.
+    /// The format or algorithm is not supported.
     #[error("it does not use RSA with SHA-2")]
     Unsupported,
-    /// The owner has taken the key back.
+    /// The key has been revoked.
     #[error("the key was revoked by its owner")]
     Revoked,
-    /// The signature is another key's, or of something else.
+    /// The signature does not match the key or the content.
     #[error("it is not a signature of this file by this key")]
     NotSigned,
 }
 
 impl PublicKey {
-    /// Reads a key as it is published, in ASCII armour or not.
+    /// Parses a binary or ASCII-armored public key.
     ///
     /// # Errors
-    /// [`Refused`].
+    /// [`Refused`] if the key is malformed, unsupported or revoked.
     pub fn read(text: &[u8]) -> Result<Self, Refused> {
         let bytes = without_armour(text)?;
         let mut packets = Packets(&bytes);
@@ -65,11 +64,11 @@ impl PublicKey {
         let mut subkey = None;
         for packet in packets {
             match packet? {
-                // a second key would be trusted in the name of the first
+                // A second primary key would be trusted under the first one's fingerprint.
                 (KEY, _) => return Err(Refused::Unsupported),
                 (SUBKEY, body) => subkey = Rsa::read(body).ok(),
                 (SIGNATURE, body) => {
-                    // those of others, in other ways, bind nothing
+                    // Skip unsupported signatures, such as third-party certifications.
                     let Ok(signature) = Signature::read(body) else { continue };
                     let revokes = signature.kind == KEY_REVOCATION;
                     if revokes && primary.has_signed(&signature, &primary.as_hashed()).is_ok() {
@@ -95,7 +94,7 @@ impl PublicKey {
         Ok(Self { signers })
     }
 
-    /// The fingerprint of the key itself.
+    /// Returns the primary key's fingerprint.
     pub fn fingerprint(&self) -> Fingerprint {
         let mut fingerprint = [0; 20];
         if let Some(primary) = self.signers.first() {
@@ -104,10 +103,10 @@ impl PublicKey {
         Fingerprint(fingerprint)
     }
 
-    /// Whether one of the signatures in `signatures` is this key's, of this content.
+    /// Verifies that `signatures` includes this key's signature of `content`.
     ///
     /// # Errors
-    /// [`Refused`]: why none is.
+    /// [`Refused`] if no signature is valid.
     pub fn verify(&self, content: &[u8], signatures: &[u8]) -> Result<(), Refused> {
         let bytes = without_armour(signatures)?;
         let mut refused = Refused::Damaged;
@@ -133,24 +132,24 @@ impl PublicKey {
     }
 }
 
-// kinds of packets
+// Packet tags.
 const SIGNATURE: u8 = 2;
 const KEY: u8 = 6;
 const SUBKEY: u8 = 14;
-// kinds of signatures
+// Signature types.
 const OF_A_FILE: u8 = 0x00;
 const SUBKEY_BINDING: u8 = 0x18;
 const KEY_REVOCATION: u8 = 0x20;
 const SUBKEY_REVOCATION: u8 = 0x28;
-/// The kind of a subpacket, and the flag in it that lets a subkey sign files.
+/// The key flags subpacket type, followed by its signing flag.
 const KEY_FLAGS: u8 = 27;
 const SIGNS: u8 = 0x02;
 const RSA: [u8; 2] = [1, 3];
 
-/// The key or a subkey.
+/// An RSA primary key or subkey.
 #[derive(Debug, Clone)]
 struct Rsa {
-    /// Its packet, which fingerprints and bindings are made of.
+    /// The packet body, which is hashed for fingerprints and binding signatures.
     body: Vec<u8>,
     modulus: Vec<u8>,
     exponent: Vec<u8>,
@@ -159,7 +158,7 @@ struct Rsa {
 impl Rsa {
     fn read(body: &[u8]) -> Result<Self, Refused> {
         let mut rest = body;
-        // four bytes of time
+        // Skip the four-byte creation time.
         let [version, _, _, _, _, algorithm] = *take(&mut rest, 6)? else { return Err(Refused::Damaged) };
         if version != 4 || !RSA.contains(&algorithm) {
             return Err(Refused::Unsupported);
@@ -168,9 +167,9 @@ impl Rsa {
         Ok(Self { body: body.to_vec(), modulus, exponent })
     }
 
-    /// As it is fed to digests.
+    /// Serializes the key for hashing.
     fn as_hashed(&self) -> Vec<u8> {
-        // a packet whose length does not fit is read nowhere
+        // No valid key packet is long enough to overflow.
         let length = u16::try_from(self.body.len()).unwrap_or(u16::MAX);
         [&[0x99], length.to_be_bytes().as_slice(), &self.body].concat()
     }
@@ -184,7 +183,7 @@ impl Rsa {
         };
         let length = u32::try_from(signature.hashed.len()).map_err(|_| Refused::Damaged)?;
         let signed = [content, signature.hashed, &[4, 0xff], &length.to_be_bytes()].concat();
-        // as long as the modulus: zeros in front are left out in OpenPGP
+        // Pad to the modulus length, because OpenPGP strips leading zeros.
         let missing = self.modulus.len().checked_sub(signature.number.len()).ok_or(Refused::NotSigned)?;
         let number = [vec![0; missing].as_slice(), signature.number].concat();
         let key = RsaPublicKeyComponents { n: &self.modulus, e: &self.exponent };
@@ -195,7 +194,7 @@ impl Rsa {
 struct Signature<'a> {
     kind: u8,
     digest: u8,
-    /// From its beginning to the end of what is signed with the content.
+    /// The signed part of the packet, up to the end of the hashed subpackets.
     hashed: &'a [u8],
     subpackets: &'a [u8],
     number: &'a [u8],
@@ -210,13 +209,13 @@ impl<'a> Signature<'a> {
         }
         let subpackets = sized(&mut rest)?;
         let hashed = &body[..6 + subpackets.len()];
-        // what is not signed, and the beginning of the digest, which tells nothing
+        // Skip the unhashed subpackets and the two-byte digest prefix.
         sized(&mut rest)?;
         take(&mut rest, 2)?;
         Ok(Self { kind, digest, hashed, subpackets, number: number(&mut rest)? })
     }
 
-    /// Whether a binding says that the subkey may sign files.
+    /// Whether a binding signature allows the subkey to sign data.
     fn lets_sign(&self) -> bool {
         let mut rest = self.subpackets;
         while !rest.is_empty() {
@@ -232,7 +231,7 @@ impl<'a> Signature<'a> {
     }
 }
 
-/// The packets of a key or a signature: the kind of each, and what is in it.
+/// An iterator over packet tags and bodies.
 struct Packets<'a>(&'a [u8]);
 
 impl<'a> Iterator for Packets<'a> {
@@ -257,7 +256,7 @@ fn packet<'a>(head: u8, rest: &mut &'a [u8]) -> Result<(u8, &'a [u8]), Refused> 
                 0 => 1,
                 1 => 2,
                 2 => 4,
-                // up to the end of the file
+                // Indeterminate length.
                 _ => return Err(Refused::Unsupported),
             };
             ((head >> 2) & 0xf, big_endian(take(rest, bytes)?))
@@ -267,24 +266,24 @@ fn packet<'a>(head: u8, rest: &mut &'a [u8]) -> Result<(u8, &'a [u8]), Refused> 
     Ok((kind, take(rest, length)?))
 }
 
-/// A length as newer packets and all subpackets have it.
+/// Reads a new-format packet length or a subpacket length.
 fn new_length(rest: &mut &[u8]) -> Result<usize, Refused> {
     match big_endian(take(rest, 1)?) {
         short @ 0..192 => Ok(short),
         first @ 192..224 => Ok(((first - 192) << 8) + big_endian(take(rest, 1)?) + 192),
         255 => Ok(big_endian(take(rest, 4)?)),
-        // in pieces
+        // Partial body length.
         _ => Err(Refused::Unsupported),
     }
 }
 
-/// A number of any size: how many bits it has, then the number.
+/// Reads a multiprecision integer: a bit count, then the value.
 fn number<'a>(rest: &mut &'a [u8]) -> Result<&'a [u8], Refused> {
     let bits = big_endian(take(rest, 2)?);
     take(rest, bits.div_ceil(8))
 }
 
-/// Something behind its length of two bytes.
+/// Reads a field with a two-byte length prefix.
 fn sized<'a>(rest: &mut &'a [u8]) -> Result<&'a [u8], Refused> {
     let length = big_endian(take(rest, 2)?);
     take(rest, length)
@@ -296,12 +295,12 @@ fn take<'a>(rest: &mut &'a [u8], length: usize) -> Result<&'a [u8], Refused> {
     Ok(taken)
 }
 
-/// Of up to four bytes.
+/// Decodes a big-endian integer of up to four bytes.
 fn big_endian(bytes: &[u8]) -> usize {
     bytes.iter().fold(0, |number, byte| (number << 8) | usize::from(*byte))
 }
 
-/// The bytes of what may be in ASCII armour. Its own checksum is of no use beside a signature.
+/// Decodes ASCII armor, if present. The armor's CRC is ignored, because the signature makes it redundant.
 fn without_armour(text: &[u8]) -> Result<Vec<u8>, Refused> {
     if text.first().is_some_and(|head| head & 0x80 != 0) {
         return Ok(text.to_vec());
@@ -309,7 +308,7 @@ fn without_armour(text: &[u8]) -> Result<Vec<u8>, Refused> {
     let text = str::from_utf8(text).map_err(|_| Refused::Damaged)?;
     let mut lines = text.lines().map(str::trim).skip_while(|line| !line.starts_with("-----BEGIN PGP "));
     lines.next().ok_or(Refused::Damaged)?;
-    // headers, up to an empty line
+    // Skip the armor headers, which end at an empty line.
     let lines = lines.skip_while(|line| !line.is_empty()).skip(1);
     let content: String = lines.take_while(|line| !line.starts_with(['=', '-'])).collect();
     BASE64_STANDARD.decode(content).map_err(|_| Refused::Damaged)
@@ -323,7 +322,7 @@ mod tests {
 
     use super::*;
 
-    // made with GnuPG: a key, a subkey that signs, and what each signed (tests/openpgp/README.md)
+    // GnuPG fixtures: a key, a signing subkey, and a signature from each (tests/openpgp/README.md).
     const KEY: &[u8] = include_bytes!("../tests/openpgp/key.asc");
     const REVOKED: &[u8] = include_bytes!("../tests/openpgp/revoked.asc");
     const STRANGER: &[u8] = include_bytes!("../tests/openpgp/stranger.asc");
@@ -333,7 +332,7 @@ mod tests {
     const WITH_SHA1: &[u8] = include_bytes!("../tests/openpgp/with-sha1.sig");
 
     #[test]
-    fn a_signature_holds_for_its_file_and_its_key_alone() {
+    fn signature_requires_matching_file_and_key() {
         let (key, stranger) = (PublicKey::read(KEY).unwrap(), PublicKey::read(STRANGER).unwrap());
         for signature in [BY_KEY, BY_SUBKEY] {
             assert_eq!(key.verify(SIGNED, signature), Ok(()));
@@ -347,8 +346,8 @@ mod tests {
     }
 
     #[test]
-    fn a_subkey_that_the_key_did_not_bind_signs_nothing() {
-        // the stranger's key with the subkey of the other behind it
+    fn unbound_subkey_is_rejected() {
+        // Append the real key's subkey to an unrelated primary key.
         let (key, mut forged) = (without_armour(KEY).unwrap(), without_armour(STRANGER).unwrap());
         let mut packets = Packets(&key);
         let before = loop {
@@ -365,21 +364,21 @@ mod tests {
 
     proptest! {
         #[test]
-        fn no_bit_of_a_signature_can_be_another(at in 0..BY_KEY.len(), bit in 0u8..8) {
+        fn flipped_signature_bit_fails_verification(at in 0..BY_KEY.len(), bit in 0u8..8) {
             let key = PublicKey::read(KEY).unwrap();
             let mut signature = BY_KEY.to_vec();
             signature[at] ^= 1 << bit;
             let unsigned = Packets(BY_KEY).next().unwrap().unwrap().1;
             let begins = BY_KEY.len() - unsigned.len();
             let hashed = begins + Signature::read(unsigned).unwrap().hashed.len();
-            // what lies between is not signed, and says nothing
+            // The bytes between the hashed area and the signature value are not authenticated.
             let number = BY_KEY.len() - Signature::read(unsigned).unwrap().number.len();
             prop_assume!((begins..hashed).contains(&at) || at >= number);
             prop_assert!(key.verify(SIGNED, &signature).is_err());
         }
 
         #[test]
-        fn nothing_breaks_it(bytes in proptest::collection::vec(any::<u8>(), 0..200)) {
+        fn arbitrary_input_never_panics(bytes in proptest::collection::vec(any::<u8>(), 0..200)) {
             let _ = PublicKey::read(&bytes);
             let _ = PublicKey::read(KEY).unwrap().verify(SIGNED, &bytes);
         }

@@ -1,3 +1,5 @@
+//! Release URLs and signing keys.
+
 use serde::Deserialize;
 use serde::de::IgnoredAny;
 use std::collections::HashMap;
@@ -7,22 +9,22 @@ use versions::{Engine, Version};
 use crate::Error;
 use crate::openpgp::{Fingerprint, PublicKey};
 
-/// HashiCorp's key for releases, as its own package `@hashicorp/js-releases` has it.
+/// HashiCorp's release signing key, from its `@hashicorp/js-releases` package.
 const HASHICORP: &[u8] = include_bytes!("../keys/hashicorp.asc");
 
-/// The key that OpenTofu's releases are signed with is published beside them; this says which it is.
+/// The pinned fingerprint of OpenTofu's signing key, which is downloaded with the releases.
 const OPENTOFU: Fingerprint = Fingerprint([
     0xe3, 0xe6, 0xe4, 0x3d, 0x84, 0xcb, 0x85, 0x2e, 0xad, 0xb0, 0x05, 0x1d, 0x0c, 0x0a, 0xf3, 0x13, 0xe5,
     0xfd, 0x9f, 0x80,
 ]);
 
-/// Where the releases of an engine come from, and by whom they have to be signed.
+/// An engine's release source and expected signing key.
 #[derive(Debug, Clone)]
 pub struct Publisher {
     pub(crate) engine: Engine,
     /// The list of releases.
     pub(crate) index: Url,
-    /// What the path of a release's files is below. Ends in a slash.
+    /// The base URL of release files, with a trailing slash.
     files: Url,
     pub(crate) key: Key,
 }
@@ -30,16 +32,16 @@ pub struct Publisher {
 #[derive(Debug, Clone)]
 pub(crate) enum Key {
     Known(Box<PublicKey>),
-    /// To be fetched, and to have this fingerprint.
+    /// A key to download, with its expected fingerprint.
     Published(Url, Fingerprint),
 }
 
 impl Publisher {
-    /// Who publishes the engine, or a mirror with the same files (docs/guides/terraform-versions.md, "Mirrors"). `key`: the signer's, where it is
-    /// another than the publisher's own.
+    /// Uses the engine's official releases, or a mirror of them (docs/guides/terraform-versions.md, "Mirrors"). `key`
+    /// overrides the publisher's signing key.
     ///
     /// # Errors
-    /// [`Error::BadKey`].
+    /// [`Error::BadKey`] if the key is invalid.
     pub fn new(engine: Engine, mirror: Option<&Url>, key: Option<&[u8]>) -> Result<Self, Error> {
         let (index, files, published) = match (engine, mirror.map(below)) {
             (Engine::Terraform, None) => {
@@ -67,12 +69,12 @@ impl Publisher {
         Ok(Self { engine, index, files, key })
     }
 
-    /// Who is asked, for people.
+    /// Returns the download host, for display.
     pub fn host(&self) -> &str {
         self.files.host_str().unwrap_or_default()
     }
 
-    /// A file of a release.
+    /// Returns the URL of a release file.
     pub(crate) fn file(&self, version: &Version, name: &str) -> Url {
         let folder = match self.engine {
             Engine::Terraform => format!("{version}/{name}"),
@@ -93,13 +95,13 @@ impl Publisher {
     pub(crate) fn signature(&self, version: &Version) -> String {
         let ending = match self.engine {
             Engine::Terraform => "sig",
-            // `.sig` is cosign's there
+            // OpenTofu's `.sig` files are cosign signatures.
             Engine::Tofu => "gpgsig",
         };
         format!("{}.{ending}", self.sums(version))
     }
 
-    /// The releases that the list names. What is no version is left out.
+    /// Parses the release index, skipping invalid versions.
     pub(crate) fn releases(&self, index: &[u8]) -> Result<Vec<Version>, serde_json::Error> {
         #[derive(Deserialize)]
         struct OfTerraform {
@@ -125,7 +127,7 @@ impl Publisher {
     }
 }
 
-/// This kind of machine, as publishers name it.
+/// Returns this platform's name in release archives, such as `linux_amd64`.
 pub fn platform() -> String {
     let machine = match std::env::consts::ARCH {
         "x86_64" => "amd64",
@@ -136,7 +138,7 @@ pub fn platform() -> String {
     format!("{}_{machine}", std::env::consts::OS)
 }
 
-/// The digest of a file in a list as `sha256sum` writes it.
+/// Looks up a file's digest in `sha256sum` output.
 pub fn sum_of<'s>(sums: &'s str, name: &str) -> Option<&'s str> {
     sums.lines().find_map(|line| {
         let (sum, file) = line.split_once(char::is_whitespace)?;
@@ -144,7 +146,7 @@ pub fn sum_of<'s>(sums: &'s str, name: &str) -> Option<&'s str> {
     })
 }
 
-/// The same with a slash at its end, so that what is joined comes below it.
+/// Adds a trailing slash, so that joined paths are nested under the URL.
 fn below(mirror: &Url) -> Url {
     let mut mirror = mirror.clone();
     if !mirror.path().ends_with('/') {
@@ -171,14 +173,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_key_that_is_built_in_is_that_of_hashicorp() {
+    fn built_in_keys_have_expected_fingerprints() {
         let Key::Known(key) = Publisher::new(Engine::Terraform, None, None).unwrap().key else { panic!() };
         assert_eq!(key.fingerprint().to_string(), "C874011F0AB405110D02105534365D9472D7468F");
         assert_eq!(OPENTOFU.to_string(), "E3E6E43D84CB852EADB0051D0C0AF313E5FD9F80");
     }
 
     #[test]
-    fn files_are_looked_for_where_each_publisher_has_them() {
+    fn urls_follow_publisher_layout() {
         let version = Version::new(1, 11, 4);
         let mirror = Url::parse("http://mirror.example/of/releases").unwrap();
         for (engine, mirror, index, signature) in [
@@ -214,7 +216,7 @@ mod tests {
     }
 
     #[test]
-    fn both_kinds_of_lists_are_read() {
+    fn parses_terraform_and_tofu_indexes() {
         let releases = |engine, index: &str| {
             let publisher = Publisher::new(engine, None, None).unwrap();
             let mut releases = publisher.releases(index.as_bytes()).unwrap();
@@ -229,7 +231,7 @@ mod tests {
     }
 
     #[test]
-    fn a_sum_is_that_of_the_very_name() {
+    fn checksum_lookup_requires_exact_name() {
         let sums = format!(
             "{}  a.zip\n{}  b.zip\n{} *c.zip\nshort  d.zip\n",
             "a".repeat(64),

@@ -1,4 +1,4 @@
-//! Installing as a step of an execution, so that a run that needs a version says so in its log and can be cancelled meanwhile.
+//! Runs an installation as an execution step, so that it appears in the run's log and can be canceled.
 
 use std::fs;
 use std::io::{self, Write as _};
@@ -12,30 +12,30 @@ use versions::{Engine, Version};
 
 use crate::{Progress, Publisher, Toolchain};
 
-/// What the last line of a step that installs nothing begins with; then it says why.
+/// The prefix of a failed installation's last log line, which the reason follows.
 pub const REFUSAL: &str = "Not installed: ";
 
-/// What is asked of the step.
+/// The input of the installation step.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct InstallRequest {
-    /// Of which engine.
+    /// The engine to install.
     pub engine: Engine,
-    /// Which version.
+    /// The version to install.
     pub version: String,
-    /// Instead of the publisher.
+    /// A mirror URL to use instead of the publisher.
     pub mirror: Option<String>,
     /// The signer's key, instead of the publisher's.
     pub key: Option<String>,
-    /// Where versions are, and where this one goes: into the first.
+    /// The directories to search for installed versions. New versions go into the first.
     pub places: Vec<PathBuf>,
 }
 
-/// The hidden subcommand `install-engine REQUEST`: says in plain words what it does.
+/// Runs the hidden subcommand `install-engine REQUEST`, printing progress as plain text.
 pub fn run_install(request: &Path) -> ExitCode {
     match install(request) {
         Ok(()) => ExitCode::SUCCESS,
         Err(why) => {
-            // the log may be full, and the exit status says it too
+            // The log may be full, but the exit status still reports the failure.
             let _ = writeln!(io::stderr(), "{REFUSAL}{why}.");
             ExitCode::FAILURE
         }

@@ -14,7 +14,7 @@ fn version(text: &str) -> Version {
     text.parse().unwrap()
 }
 
-/// One release with a program and what else is in archives.
+/// Builds one release with a binary, a license and an extra file.
 fn release(engine: Engine) -> Releases {
     let content: [(&str, &[u8]); 3] =
         [("LICENSE.txt", b"free"), ("docs/read.me", b"read"), (engine.as_str(), PROGRAM)];
@@ -38,7 +38,7 @@ impl Place {
         self.toolchain.install(&publisher(engine, mirror), &version("1.11.4"), &|_| {}).await
     }
 
-    /// What lies there and is neither a lock nor an empty directory.
+    /// Lists all files except lock files.
     fn files(&self) -> Vec<String> {
         fn walk(directory: &Path, found: &mut Vec<String>) {
             for entry in std::fs::read_dir(directory).into_iter().flatten().flatten() {
@@ -63,7 +63,7 @@ fn publisher(engine: Engine, mirror: &Mirror) -> Publisher {
 }
 
 #[tokio::test]
-async fn what_is_installed_runs_and_is_found() {
+async fn installed_binary_runs_and_is_listed() {
     for engine in Engine::ALL {
         let (place, mirror) = (Place::new(), Mirror::start(release(engine)).unwrap());
         let installed = place.install(engine, &mirror).await.unwrap();
@@ -74,7 +74,7 @@ async fn what_is_installed_runs_and_is_found() {
             place.files(),
             ["LICENSE.txt", engine.as_str()].map(|file| format!("{engine}/1.11.4/{file}"))
         );
-        // again: nobody is asked
+        // A second install sends no requests.
         let asked = mirror.asked().len();
         assert_eq!(place.install(engine, &mirror).await.unwrap(), installed);
         assert_eq!(mirror.asked().len(), asked);
@@ -85,7 +85,7 @@ async fn what_is_installed_runs_and_is_found() {
 }
 
 #[tokio::test]
-async fn nothing_is_installed_that_its_publisher_did_not_sign() {
+async fn unverified_releases_are_rejected() {
     let flip = |file: &mut Vec<u8>| file[200] ^= 1;
     let table: [(&str, Releases, &str); 4] = [
         ("another archive", release(Engine::Terraform).spoilt(".zip", |file| file.push(0)), "its SHA-256 is"),
@@ -103,7 +103,7 @@ async fn nothing_is_installed_that_its_publisher_did_not_sign() {
         assert!(error.contains(why), "{what}: {error}");
         assert_eq!(place.files(), [""; 0], "{what}");
     }
-    // signed by somebody, and not by HashiCorp
+    // A valid signature, but not HashiCorp's.
     let (place, mirror) = (Place::new(), Mirror::start(release(Engine::Terraform)).unwrap());
     let publisher = Publisher::new(Engine::Terraform, Some(&mirror.url().unwrap()), None).unwrap();
     let error =
@@ -112,20 +112,20 @@ async fn nothing_is_installed_that_its_publisher_did_not_sign() {
 }
 
 #[tokio::test]
-async fn a_download_that_is_cut_goes_on_where_it_ended() {
+async fn interrupted_download_resumes() {
     let (place, mirror) = (Place::new(), Mirror::start(release(Engine::Terraform)).unwrap());
     mirror.fail(Faults { cut_after: Some(100), no_ranges: false });
     place.install(Engine::Terraform, &mirror).await.unwrap();
     let archives: Vec<_> = mirror.asked().into_iter().filter(|path| path.contains(".zip")).collect();
     assert!(archives.len() == 2 && archives[1].ends_with(".zip 100-"), "{archives:?}");
-    // a server that can't go on begins again
+    // Without range support, the download restarts.
     let place = Place::new();
     mirror.fail(Faults { cut_after: Some(100), no_ranges: true });
     place.install(Engine::Terraform, &mirror).await.unwrap();
 }
 
 #[tokio::test]
-async fn what_an_earlier_process_left_is_of_use_or_of_no_harm() {
+async fn install_recovers_from_leftover_files() {
     let mirror = Mirror::start(release(Engine::Terraform)).unwrap();
     for left in [b"PK\x03\x04".as_slice(), b"something else", &[0; 100_000]] {
         let place = Place::new();
@@ -142,7 +142,7 @@ async fn what_an_earlier_process_left_is_of_use_or_of_no_harm() {
 }
 
 #[tokio::test]
-async fn who_wants_the_same_at_once_waits_for_one_download() {
+async fn concurrent_installs_share_one_download() {
     let (place, mirror) = (Place::new(), Mirror::start(release(Engine::Terraform)).unwrap());
     let waited = Mutex::new(0);
     let publisher = publisher(Engine::Terraform, &mirror);
@@ -158,7 +158,7 @@ async fn who_wants_the_same_at_once_waits_for_one_download() {
 }
 
 #[tokio::test]
-async fn a_hostile_archive_leaves_nothing_anywhere() {
+async fn malicious_archive_leaves_no_files() {
     type Files = &'static [(&'static str, &'static [u8])];
     let hostile: [(&str, Files); 4] = [
         ("leads out of it", &[("terraform", PROGRAM), ("../../evil", b"x")]),
@@ -170,14 +170,14 @@ async fn a_hostile_archive_leaves_nothing_anywhere() {
         let releases = Releases::of(Engine::Terraform).unwrap().with(&version("1.11.4"), content).unwrap();
         let (place, mirror) = (Place::new(), Mirror::start(releases).unwrap());
         let error = place.install(Engine::Terraform, &mirror).await.unwrap_err().to_string();
-        // `terraform/` is another name than `terraform`
+        // `terraform/` does not match the name `terraform`.
         assert!(error.contains(why) || error.contains("there is no"), "{error}");
         assert_eq!(place.files(), [""; 0]);
     }
 }
 
 #[tokio::test]
-async fn a_constraint_finds_the_newest_release() {
+async fn constraint_finds_newest_release() {
     let content: [(&str, &[u8]); 1] = [("terraform", PROGRAM)];
     let mut releases = Releases::of(Engine::Terraform).unwrap();
     for release in ["1.9.8", "1.11.4", "1.10.5", "1.12.0-rc1"] {
@@ -193,14 +193,14 @@ async fn a_constraint_finds_the_newest_release() {
     assert_eq!(newest(Some("~> 1.10.0")).await.unwrap(), "1.10.5");
     let error = newest(Some("~> 2.0")).await.unwrap_err().to_string();
     assert!(error.starts_with("there is no release of terraform ~> 2.0 at http://127.0.0.1:"), "{error}");
-    // one that does not exist
+    // A version that does not exist.
     let toolchain = Toolchain::new(tempfile::tempdir().unwrap().path().to_owned(), []);
     let error = toolchain.install(&publisher, &version("9.9.9"), &|_| {}).await.unwrap_err().to_string();
     assert!(error.starts_with("there is no release of terraform 9.9.9 at"), "{error}");
 }
 
 #[tokio::test]
-async fn accepts_a_signature_named_after_the_key() {
+async fn accepts_signature_named_after_key() {
     let signature = std::cell::RefCell::new(Vec::new());
     let mut releases = release(Engine::Terraform).spoilt(".sig", |file| signature.borrow_mut().append(file));
     let key = toolchain::PublicKey::read(toolchain::mirror::public_key().unwrap().as_bytes()).unwrap();
