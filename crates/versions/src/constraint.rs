@@ -1,15 +1,17 @@
+//! Parses and evaluates version constraints.
+
 use std::fmt;
 use std::str::FromStr;
 
 use semver::{Prerelease, Version};
 use serde::{Deserialize, Serialize};
 
-/// Which versions are allowed: `1.11.4`, `~> 1.11`, `>= 1.9, < 2.0`.
+/// A version constraint, such as `1.11.4`, `~> 1.11` or `>= 1.9, < 2.0`.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(into = "String", try_from = "String")]
 pub struct Constraint {
     text: String,
-    /// All of them have to hold.
+    /// The conditions, all of which must match.
     parts: Vec<Part>,
 }
 
@@ -17,7 +19,7 @@ pub struct Constraint {
 struct Part {
     operator: Operator,
     version: Version,
-    /// How many numbers were written: `~>` lets the last of them grow.
+    /// The number of version components given. `~>` allows only the last to increase.
     written: usize,
 }
 
@@ -33,7 +35,7 @@ enum Operator {
     About,
 }
 
-/// As they are written; of those that begin alike the longer one first.
+/// Operator tokens, with longer tokens before their prefixes.
 const OPERATORS: [(&str, Operator); 7] = [
     ("~>", Operator::About),
     ("!=", Operator::Not),
@@ -44,13 +46,13 @@ const OPERATORS: [(&str, Operator); 7] = [
     ("=", Operator::Exactly),
 ];
 
-/// Why a text is no constraint.
+/// An invalid version constraint.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{what}: {help}")]
 pub struct BadConstraint {
-    /// What is wrong with it.
+    /// A description of the problem.
     pub what: String,
-    /// What would be right.
+    /// A suggested fix.
     pub help: String,
 }
 
@@ -61,13 +63,13 @@ impl BadConstraint {
 }
 
 impl Constraint {
-    /// The one version that it allows, if it names one.
+    /// Returns the pinned version, if the constraint is exact.
     pub fn exact(&self) -> Option<&Version> {
         let exact = self.parts.iter().find(|part| part.operator == Operator::Exactly)?;
         Some(&exact.version).filter(|version| self.allows(version))
     }
 
-    /// Whether it allows the version.
+    /// Whether `version` satisfies the constraint.
     pub fn allows(&self, version: &Version) -> bool {
         self.parts.iter().all(|part| part.allows(version))
     }
@@ -77,7 +79,7 @@ impl Part {
     fn allows(&self, version: &Version) -> bool {
         let (order, wanted) = (version.cmp_precedence(&self.version), &self.version);
         let numbers = |version: &Version| [version.major, version.minor, version.patch];
-        // a pre-release satisfies only a constraint that names a pre-release of the same version
+        // A pre-release satisfies only a constraint that names a pre-release of the same version.
         let comparable =
             version.pre.is_empty() || !wanted.pre.is_empty() && numbers(version) == numbers(wanted);
         match self.operator {
@@ -157,7 +159,7 @@ fn part(text: &str) -> Result<Part, BadConstraint> {
     Ok(Part { operator, version, written })
 }
 
-/// A version with one to three numbers, and how many there were. Those that are missing are zero.
+/// Parses a version with one to three components, and returns their count. Missing components are zero.
 fn version(text: &str) -> Option<(Version, usize)> {
     let text = text.strip_prefix('v').unwrap_or(text);
     let (core, pre) = match text.split_once('-') {
@@ -180,7 +182,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn constraints_mean_what_they_mean_in_a_configuration() {
+    fn constraints_match_terraform_semantics() {
         let table = [
             ("1.11.4", "1.11.4", "1.11.3 1.11.5 1.11.4-rc1"),
             ("= 1.11.4", "1.11.4", "1.11.5"),
@@ -205,7 +207,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_constraint_is_told_with_what_would_be() {
+    fn invalid_constraints_suggest_fix() {
         for (text, help) in [
             ("1.11", "write \"1.11.0\" for that version, or \"~> 1.11.0\" for all with that prefix"),
             ("1", "\"~> 1.0\""),
@@ -223,7 +225,7 @@ mod tests {
     }
 
     #[test]
-    fn only_a_constraint_that_allows_one_version_names_it() {
+    fn exact_requires_pinned_version() {
         let exact = |text: &str| text.parse::<Constraint>().unwrap().exact().map(Version::to_string);
         assert_eq!(exact("1.11.4").as_deref(), Some("1.11.4"));
         assert_eq!(exact(">= 1.0, = 1.11.4").as_deref(), Some("1.11.4"));
@@ -232,7 +234,7 @@ mod tests {
     }
 
     #[test]
-    fn it_is_kept_as_it_was_written() {
+    fn serialization_preserves_original_text() {
         let constraint: Constraint = " ~> 1.11 ".parse().unwrap();
         let json = serde_json::to_string(&constraint).unwrap();
         assert_eq!(json, "\"~> 1.11\"");
@@ -242,12 +244,12 @@ mod tests {
 
     proptest! {
         #[test]
-        fn no_text_breaks_it(text in "[-~><=!, .0-9a-z]{0,20}") {
+        fn arbitrary_input_never_panics(text in "[-~><=!, .0-9a-z]{0,20}") {
             let _ = text.parse::<Constraint>();
         }
 
         #[test]
-        fn a_version_allows_itself_and_no_other(a in (0u64..4, 0u64..4, 0u64..4), b in (0u64..4, 0u64..4, 0u64..4)) {
+        fn exact_constraint_allows_only_its_version(a in (0u64..4, 0u64..4, 0u64..4), b in (0u64..4, 0u64..4, 0u64..4)) {
             let [a, b] = [a, b].map(|(major, minor, patch)| Version::new(major, minor, patch));
             prop_assert_eq!(Constraint::from(&a).allows(&b), a == b);
         }

@@ -1,24 +1,26 @@
+//! The choice between Terraform and OpenTofu.
+
 use std::fmt;
 use std::str::FromStr;
 
 use serde::{Deserialize, Serialize};
 
-/// The program that carries out what a terraform configuration says.
+/// The program that executes a Terraform configuration.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Engine {
-    /// HashiCorp's.
+    /// HashiCorp Terraform.
     #[default]
     Terraform,
-    /// OpenTofu, its fork.
+    /// OpenTofu.
     Tofu,
 }
 
 impl Engine {
-    /// All of them.
+    /// Every engine.
     pub const ALL: [Self; 2] = [Self::Terraform, Self::Tofu];
 
-    /// The word for it in settings, which is the name of its program.
+    /// The name used in settings, which is also the binary's name.
     pub const fn as_str(self) -> &'static str {
         match self {
             Self::Terraform => "terraform",
@@ -26,7 +28,7 @@ impl Engine {
         }
     }
 
-    /// Its name, for people.
+    /// The display name.
     pub const fn title(self) -> &'static str {
         match self {
             Self::Terraform => "Terraform",
@@ -41,7 +43,7 @@ impl fmt::Display for Engine {
     }
 }
 
-/// There is no engine of that name.
+/// An unknown engine name.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("unknown engine: use terraform or tofu")]
 pub struct NoSuchEngine;

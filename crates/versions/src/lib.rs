@@ -1,10 +1,10 @@
-//! Which engine carries runs out, terraform or OpenTofu, and which versions of it are meant.
+//! Engine selection (Terraform or OpenTofu) and version constraints.
 //!
-//! Invariants: constraints mean what they mean in `required_version` of a terraform configuration, but for one thing:
-//! a version that stands for itself is written in full, since `1.11` means `1.11.0` to terraform and "any 1.11" to
-//! people. A pre-release is only ever taken by who names it.
+//! Invariants: constraints follow Terraform's `required_version`, except that an exact version must have all three
+//! components, because Terraform reads `1.11` as `1.11.0` while users expect "any 1.11". A prerelease is selected only
+//! if it is requested explicitly.
 //!
-//! Failure modes: [`BadConstraint`] says what is wrong with a text, and what would be right.
+//! Failure modes: [`BadConstraint`] describes an invalid constraint, and suggests a fix.
 
 mod constraint;
 mod engine;
@@ -15,7 +15,7 @@ pub use engine::Engine;
 pub use semver::Version;
 pub use settings::EngineSettings;
 
-/// The newest version that satisfies the constraint; without one, the newest that is released.
+/// Returns the newest version that satisfies the constraint or, without one, the newest stable version.
 pub fn newest<'v>(
     versions: impl IntoIterator<Item = &'v Version>,
     constraint: Option<&Constraint>,
@@ -34,7 +34,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_newest_is_the_newest_by_number_and_no_pre_release() {
+    fn newest_sorts_numerically_and_skips_prereleases() {
         let versions = ["1.9.8", "1.11.4", "1.12.0-rc1", "1.10.0"].map(|text| Version::parse(text).unwrap());
         let newest = |constraint: Option<&str>| {
             let constraint = constraint.map(|text| text.parse().unwrap());

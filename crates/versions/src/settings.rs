@@ -1,3 +1,5 @@
+//! A workspace's engine settings.
+
 use std::fmt;
 use std::path::PathBuf;
 
@@ -5,20 +7,20 @@ use serde::{Deserialize, Serialize};
 
 use crate::{Constraint, Engine};
 
-/// What is said of the program that carries out the runs of a workspace.
+/// The settings that select a workspace's Terraform or OpenTofu binary.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Default, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case", default)]
 pub struct EngineSettings {
-    /// Which engine.
+    /// The engine.
     pub engine: Engine,
-    /// Which versions of it will do: of those that are there the newest is taken. `None`: the one in `PATH`, or else the
-    /// newest.
+    /// The version constraint, which selects the newest installed match. `None` selects the binary in `PATH`, or else
+    /// the newest version.
     pub terraform_version: Option<Constraint>,
-    /// The program itself, a name in `PATH` or an absolute path: then nothing is chosen, and nothing installed.
+    /// An explicit binary, as a name in `PATH` or an absolute path. Disables version selection and installation.
     pub terraform: Option<PathBuf>,
 }
 
-/// As in "terraform ~> 1.11".
+/// Formats the settings as, for example, `terraform ~> 1.11`.
 impl fmt::Display for EngineSettings {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match (&self.terraform, &self.terraform_version) {
