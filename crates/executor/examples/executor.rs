@@ -1,8 +1,8 @@
-//! The smallest program that can be its own executor; the tests of this crate start it.
+//! A minimal executor binary, used by this crate's tests.
 //!
-//! - `executor run DIRECTORY` is the executor of that execution.
-//! - `executor launch DIRECTORY SPEC` launches the spec in the file SPEC, says `launched`, and stays until it is killed.
-//! - `executor wait DIRECTORY` waits for the end of an execution that somebody else launched, and says what it is.
+//! - `executor run DIRECTORY` runs the execution.
+//! - `executor launch DIRECTORY SPEC` launches the spec file, prints `launched`, and waits to be killed.
+//! - `executor wait DIRECTORY` waits for an execution launched by another process, and prints its outcome.
 
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
@@ -17,7 +17,7 @@ fn main() -> ExitCode {
     let arguments: Vec<&Path> = arguments.iter().map(PathBuf::as_path).collect();
     let Some((verb, operands)) = arguments.split_first() else { return usage() };
     match (verb.to_str(), operands) {
-        // before any runtime exists
+        // This must run before a runtime is created.
         (Some("run"), [directory]) => executor::run(directory),
         (Some("launch"), [directory, spec]) => asynchronously(launch(directory, spec)),
         (Some("wait"), [directory]) => asynchronously(wait(directory)),

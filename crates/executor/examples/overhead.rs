@@ -1,4 +1,4 @@
-//! Measures what an execution costs on top of what it runs: `cargo run --release -p executor --example overhead`.
+//! Measures the executor's overhead: `cargo run --release -p executor --example overhead`.
 
 use std::error::Error;
 use std::process::{Command, ExitCode};

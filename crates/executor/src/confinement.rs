@@ -1,26 +1,26 @@
-//! What of the machine the code of a step sees: said by whoever launches it, kept by the kernel.
+//! A step's sandbox, specified by the launcher and enforced by the kernel.
 
 use std::path::PathBuf;
 
 use serde::{Deserialize, Serialize};
 
-/// What a step may do with the file system, and with processes.
+/// Restricts a step's access to files and processes.
 ///
-/// It reads everything that its user may read, but for what is hidden; it writes to what is named. Besides, it can neither
-/// signal nor inspect any process that is not confined with it, nor use devices of the machine, nor what only root may do to
-/// the system itself. Programs that it starts are confined with it, and nothing lifts that.
+/// The step can read everything its user can except `hidden` paths, and can write only to `writable` paths. It cannot
+/// signal or inspect processes outside its sandbox, use host devices, or administer the system as root. Child processes
+/// inherit the restrictions, which cannot be lifted.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Confinement {
-    /// Directories and files of which nothing is seen, absolute.
+    /// Absolute paths of the files and directories to hide.
     pub hidden: Vec<PathBuf>,
     /// Read-only paths, which are readable even inside a hidden directory. A path that is also listed in `writable` is
     /// writable. Without mounts, modes and times can still be changed, and a path below a writable directory is writable.
     pub visible: Vec<PathBuf>,
-    /// Sockets, and directories of them, behind which somebody does for others what these may not do themselves. They can't be
-    /// reached where anything can be mounted; elsewhere nothing keeps anybody from them.
+    /// Sockets, or directories of sockets, whose servers would let the step bypass its sandbox. They are blocked only
+    /// if mounts are available.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub unreachable: Vec<PathBuf>,
-    /// What may be written, with all that is below it. What of it is in a hidden directory is seen as well.
+    /// Recursively writable paths, which are visible even inside a hidden directory.
     pub writable: Vec<PathBuf>,
     /// Requires mounts (see [`can_mount`](crate::can_mount)); without them the step fails.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -36,22 +36,22 @@ pub struct Relocation {
     pub to: PathBuf,
 }
 
-/// What the kernel can do for a confinement.
+/// The level of sandboxing that the kernel supports.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Isolation {
-    /// Nothing: code of a run sees and does what its user may.
+    /// No sandbox: a run has all of its user's access.
     None,
-    /// Files are hidden, and processes can't be inspected; a signal can be sent to those of the same user.
+    /// Files are hidden and processes cannot be inspected, but the same user's processes can still be signaled.
     WithoutSignals,
-    /// All of it.
+    /// All restrictions are enforced.
     Full,
 }
 
 impl Isolation {
-    /// What this kernel can do.
+    /// Detects the level that the running kernel supports.
     pub fn of_this_kernel() -> Self {
         use landlock::{ABI, AccessFs, BitFlags, LandlockStatus, Ruleset, RulesetAttr as _};
-        // a thread that confines itself and ends: nothing else tells
+        // The only way to probe support is to restrict a throwaway thread.
         let tried = std::thread::spawn(|| {
             let rules = Ruleset::default().handle_access(BitFlags::from(AccessFs::MakeBlock)).ok()?;
             Some(rules.create().ok()?.restrict_self().ok()?.landlock)

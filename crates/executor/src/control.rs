@@ -1,7 +1,7 @@
-//! The control protocol: one line of JSON there, one line back, over `control.sock`. Every request may be repeated.
+//! The control protocol: one JSON line per request and reply over `control.sock`. All requests are idempotent.
 //!
-//! Whoever wants it to stop shows that they can read the execution's directory, by what stands in `control.key`: a socket can be connected
-//! to by code that is kept from reading anything of it.
+//! Stop requests must include the contents of `control.key`, because sandboxed code can connect to the socket even
+//! though it cannot read the execution directory.
 
 use std::io::{self, BufRead, BufReader, Write};
 use std::os::unix::net::UnixStream;
@@ -11,23 +11,23 @@ use serde::{Deserialize, Serialize};
 
 use crate::directory::Directory;
 
-/// Longer requests are refused; none that is known comes near.
+/// The request size limit, far above the size of any valid request.
 pub(crate) const LONGEST_REQUEST: usize = 4096;
 
-/// A stuck executor is reported, not waited for.
+/// The socket timeout, so that a stuck executor cannot block the caller.
 const PATIENCE: Duration = Duration::from_secs(10);
 
-/// A request, and what shows that one may ask.
+/// A request with its authentication key.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct Keyed {
     #[serde(flatten)]
     pub(crate) request: Request,
-    /// The content of `control.key`; an executor of an older release wants none.
+    /// The contents of `control.key`. Older executors do not require it.
     #[serde(default)]
     pub(crate) key: String,
 }
 
-/// A line that asks the executor of this directory.
+/// Encodes `request` as a JSON line, with the key from `directory`.
 pub(crate) fn line(directory: &Directory, request: Request) -> io::Result<Vec<u8>> {
     let key = match std::fs::read_to_string(directory.control_key()) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => String::new(),
@@ -38,7 +38,7 @@ pub(crate) fn line(directory: &Directory, request: Request) -> io::Result<Vec<u8
     Ok(line)
 }
 
-/// What an executor can be asked. An older executor answers an unknown request with an error.
+/// A control request. Older executors reply to unknown requests with an error.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "request", rename_all = "snake_case")]
 pub(crate) enum Request {
@@ -46,23 +46,23 @@ pub(crate) enum Request {
     Interrupt { grace_ms: u64 },
     /// Kill everything now.
     Kill,
-    /// Say what you do.
+    /// Report the current status.
     Status,
-    /// Answer when it is over and the result can be read.
+    /// Reply once the execution has finished and its result is readable.
     Wait,
 }
 
-/// What an executor answers.
+/// The reply to a control request.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "reply", rename_all = "snake_case")]
 pub(crate) enum Reply {
-    /// Taken, and recorded.
+    /// The request was accepted and recorded.
     Accepted(Status),
-    /// Not understood.
+    /// The request was rejected.
     Refused { why: String },
 }
 
-/// What an executor does.
+/// An executor's current status.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Status {
     pub(crate) format: u32,
@@ -74,7 +74,7 @@ pub(crate) struct Status {
     pub(crate) killed: bool,
 }
 
-/// Asks the executor of this directory. Blocks for some seconds at most.
+/// Sends `request` to the executor of `directory` and blocks until it replies or times out.
 pub(crate) fn ask(directory: &Directory, request: Request) -> io::Result<Reply> {
     let socket = directory.control_socket()?;
     let mut stream = UnixStream::connect(socket.path())?;
@@ -96,7 +96,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_request_is_read_with_and_without_a_key_and_with_fields_of_tomorrow() {
+    fn request_allows_missing_key_and_unknown_fields() {
         let read = |text: &str| serde_json::from_str::<Keyed>(text).map(|keyed| (keyed.request, keyed.key));
         let status = read(r#"{"request":"status","a_field_of_tomorrow":1}"#);
         assert_eq!(status.unwrap(), (Request::Status, String::new()));

@@ -65,7 +65,7 @@ impl Directory {
         self.path.join("executor.err")
     }
 
-    /// Creates it, readable by its owner alone. Says which directories have to be made durable for that to last.
+    /// Creates the directory with mode 0700. Returns the parent directories that need syncing.
     pub(crate) fn create(&self) -> Result<Vec<PathBuf>, Error> {
         let missing: Vec<&Path> = self.path.ancestors().take_while(|path| !path.exists()).collect();
         if !missing.is_empty() {
@@ -78,16 +78,16 @@ impl Directory {
         Ok(missing.into_iter().filter_map(Path::parent).map(Path::to_owned).collect())
     }
 
-    /// Whether somebody has taken the execution over, or taken it back, so that nobody may start it any more.
+    /// Whether the execution has been claimed or revoked, and so must not be started.
     ///
-    /// A claim that cannot be understood is one all the same; an empty one was never completed, so that nothing ran, or
-    /// nothing that may not run again. A result without a claim is that of an execution that was taken back.
+    /// An unparsable claim still counts. An empty claim was never completed, so at most repeatable steps have run. A
+    /// result without a claim means that the execution was revoked.
     pub(crate) fn is_claimed(&self) -> Result<bool, Error> {
         Ok(read_completed(&self.claim())?.is_some() || self.unclaimed_result()?.is_some())
     }
 
-    /// The result of an execution that has no claim. One that is damaged was left by a repeatable execution whose claim
-    /// was lost in a power cut, and counts as little as that.
+    /// Reads the result of an unclaimed execution. A corrupt result is ignored: it comes from a repeatable execution
+    /// whose claim was lost in a power failure.
     pub(crate) fn unclaimed_result(&self) -> Result<Option<ExecutionResult>, Error> {
         match read_versioned(&self.result()) {
             Err(Error::Damaged { .. }) => Ok(None),
@@ -103,8 +103,8 @@ impl Directory {
     }
 }
 
-/// What nobody needs any more once the end of an execution is known for good: all of its directory but the claim and
-/// the result, the log, the lock, and what the executor had to say about itself.
+/// Lists the files that can be deleted once an execution's outcome is recorded: all except the claim, result, log, lock
+/// and non-empty diagnostics.
 pub fn expendable(directory: &Path) -> io::Result<Vec<PathBuf>> {
     let directory = Directory { path: directory.to_owned() };
     let mut kept = vec![directory.claim(), directory.result(), directory.log(), directory.lock()];
@@ -119,7 +119,7 @@ pub fn expendable(directory: &Path) -> io::Result<Vec<PathBuf>> {
     Ok(paths.into_iter().filter(|path| !kept.contains(path)).collect())
 }
 
-/// The path holds as long as this does.
+/// A socket path that is valid while this value is alive.
 pub(crate) struct ControlSocket {
     path: PathBuf,
     _directory: File,
@@ -136,8 +136,8 @@ pub(crate) fn write_atomically<T: Serialize>(path: &Path, content: &T) -> io::Re
     new_content(path, content)?.commit_durably()
 }
 
-/// Creates a file that did not exist, or was never completed, in one piece. After a power cut it may be empty, which
-/// counts as not there.
+/// Creates a new or previously incomplete file in one write. A power failure may leave it empty, which readers treat as
+/// missing.
 pub(crate) fn create<T: Serialize>(path: &Path, content: &T) -> io::Result<File> {
     let mut file = files::create_private(path)?;
     let written =
@@ -148,7 +148,7 @@ pub(crate) fn create<T: Serialize>(path: &Path, content: &T) -> io::Result<File>
     written.map(|()| file)
 }
 
-/// [`create`], and durable when this returns.
+/// Like [`create`], but syncs the file and its directory.
 pub(crate) fn create_durably<T: Serialize>(path: &Path, content: &T) -> io::Result<()> {
     let file = create(path, content)?;
     let directory = File::open(path.parent().unwrap_or(path));
@@ -159,16 +159,15 @@ pub(crate) fn create_durably<T: Serialize>(path: &Path, content: &T) -> io::Resu
     synced
 }
 
-/// A file to hold a lock on, made if it is not there; what it holds stays.
+/// Opens or creates a lock file without truncating it.
 pub(crate) fn lock_file(path: &Path) -> io::Result<File> {
     OpenOptions::new().read(true).write(true).create(true).truncate(false).mode(0o600).open(path)
 }
 
-/// Makes files and directories durable at once: the disk is asked to flush its cache for each, which takes it some
-/// milliseconds, and it does that once for all who ask together.
+/// Syncs files and directories concurrently, so that they can share one disk cache flush.
 ///
 /// # Errors
-/// The first, after all were tried.
+/// Returns the first error, after attempting every file.
 pub fn sync_together<'a>(files: impl IntoIterator<Item = &'a File>) -> io::Result<()> {
     let mut files = files.into_iter();
     let Some(first) = files.next() else { return Ok(()) };
@@ -179,15 +178,15 @@ pub fn sync_together<'a>(files: impl IntoIterator<Item = &'a File>) -> io::Resul
         let first = first.sync_all();
         let rest = started.into_iter().map(|(file, thread)| match thread.map(|thread| thread.join()) {
             Ok(Ok(synced)) => synced,
-            // no thread to be had
+            // Fall back to this thread.
             Ok(Err(_)) | Err(_) => file.sync_all(),
         });
-        // not `collect`, which would leave what comes after an error untried
+        // `collect` would skip the remaining files after an error.
         rest.fold(first, Result::and)
     })
 }
 
-/// Replaces the file for all who read it from now on; after a power cut it may be the old one, or empty.
+/// Replaces the file atomically without syncing. A power failure may leave it stale or empty.
 pub(crate) fn replace<T: Serialize>(path: &Path, content: &T) -> io::Result<()> {
     new_content(path, content)?.commit()
 }
@@ -198,10 +197,7 @@ fn new_content<'p, T: Serialize>(path: &'p Path, content: &T) -> io::Result<Repl
     Ok(new)
 }
 
-/// How the execution in that directory ended; `None` as long as it has not.
-///
-/// # Errors
-/// [`Error`] when its result can't be read.
+/// Reads the result of the execution in `directory`, or `None` if it has not finished.
 pub fn result_in(directory: &Path) -> Result<Option<ExecutionResult>, Error> {
     read_versioned(&result_path(directory))
 }
@@ -211,12 +207,12 @@ pub fn result_path(directory: &Path) -> PathBuf {
     Directory { path: directory.to_owned() }.result()
 }
 
-/// Reads a file of this crate; `None` if there is none, or one that was never completed.
+/// Reads a versioned JSON file. Returns `None` if it is missing or incomplete.
 pub(crate) fn read_versioned<T: DeserializeOwned>(path: &Path) -> Result<Option<T>, Error> {
     read_completed(path)?.map(|bytes| parse_versioned(path, &bytes)).transpose()
 }
 
-/// A file whose content had not reached the disk when the power went is empty or full of zeros afterwards.
+/// Reads a file, treating it as missing if a power failure left it empty or zero-filled.
 fn read_completed(path: &Path) -> Result<Option<Vec<u8>>, Error> {
     match fs::read(path) {
         Ok(bytes) if bytes.iter().all(|byte| *byte == 0) => Ok(None),
@@ -232,7 +228,7 @@ fn parse_versioned<T: DeserializeOwned>(path: &Path, bytes: &[u8]) -> Result<T, 
         format: u64,
     }
     let damaged = |error: serde_json::Error| Error::Damaged { path: path.to_owned(), why: error.to_string() };
-    // the version first: what follows it may have another shape in another format
+    // Check the version first, because other versions may have a different schema.
     let Header { format } = serde_json::from_slice(bytes).map_err(damaged)?;
     if format > u64::from(FORMAT) {
         return Err(Error::UnknownFormat { path: path.to_owned(), found: format, known: FORMAT });

@@ -1,15 +1,15 @@
-//! What can go wrong on the daemon's side, in words.
+//! Errors from launching, observing and controlling executions.
 
 use std::io;
 use std::path::{Path, PathBuf};
 
-/// An operation on an execution that could not be done.
+/// An error from an operation on an execution.
 #[derive(Debug, thiserror::Error)]
 pub enum Error {
-    /// The spec could not be run as meant.
+    /// The spec failed validation.
     #[error("the execution's spec is not valid: {reasons}")]
     InvalidSpec {
-        /// All of them.
+        /// All validation failures.
         reasons: String,
     },
     /// A path that must be absolute is not.
@@ -18,22 +18,22 @@ pub enum Error {
         /// The path.
         path: PathBuf,
     },
-    /// The operating system refused.
+    /// An I/O operation failed.
     #[error("cannot {what} {path:?}: {source}")]
     Io {
-        /// What was tried, as "read".
+        /// The operation, such as "read".
         what: &'static str,
-        /// On what.
+        /// The affected path.
         path: PathBuf,
-        /// Why it failed.
+        /// The underlying error.
         source: io::Error,
     },
-    /// A file of the execution is not what it should be.
+    /// A file in the execution directory is corrupt.
     #[error("{path:?} is damaged: {why}")]
     Damaged {
         /// The file.
         path: PathBuf,
-        /// Why.
+        /// The parse error.
         why: String,
     },
     /// A file of the execution was written by a newer release.
@@ -43,9 +43,9 @@ pub enum Error {
     UnknownFormat {
         /// The file.
         path: PathBuf,
-        /// What it says.
+        /// The file's format version.
         found: u64,
-        /// The newest known.
+        /// The newest supported version.
         known: u32,
     },
     /// The executor could not be started.
@@ -53,26 +53,26 @@ pub enum Error {
     Launch {
         /// The executor's program.
         program: PathBuf,
-        /// Why, with what the executor said itself.
+        /// The cause, including any output from the executor.
         why: String,
     },
-    /// The executor runs, but does not answer.
+    /// The executor is alive but does not respond.
     #[error("the executor of {directory:?} did not respond: {why}")]
     Control {
         /// Its execution directory.
         directory: PathBuf,
-        /// Why.
+        /// The cause.
         why: String,
     },
-    /// The executor died, and what it left cannot be ended.
+    /// The executor died, and its orphaned processes cannot be killed.
     #[error("processes of {directory:?} were killed and have not exited: {pids}")]
     Leftovers {
         /// The execution directory.
         directory: PathBuf,
-        /// Their pids.
+        /// The PIDs of the surviving processes.
         pids: String,
     },
-    /// The lock is held by a process that cannot be seen from here, so that nothing can be said about the execution.
+    /// The lock is held by a process that is not visible from here, so the execution's status is unknown.
     #[error(
         "{directory:?} is locked by a process that cannot be seen from here (another container?): end it, or wait for it"
     )]
@@ -83,13 +83,11 @@ pub enum Error {
 }
 
 impl Error {
-    /// Whether it can pass by itself, so that asking again may work. What can't is not tried again: whoever asked has to
-    /// come to an end without the answer.
+    /// Whether the error is transient, so that a retry may succeed.
     pub fn can_pass(&self) -> bool {
         match self {
             Self::Io { source, .. } => files::can_pass(source),
-            // why a program could not be started is known in words alone; a process that does not end, or does not answer,
-            // may do so later
+            // Launch errors are only strings and cannot be classified. A stuck process may still exit or respond.
             Self::Launch { .. }
             | Self::Control { .. }
             | Self::Leftovers { .. }

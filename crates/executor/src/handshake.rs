@@ -1,4 +1,4 @@
-//! What a new executor says to the one who launched it, once, on its standard output.
+//! The handshake that a new executor sends to its launcher on stdout.
 
 use serde::{Deserialize, Serialize};
 
@@ -8,8 +8,8 @@ use serde::{Deserialize, Serialize};
 pub(crate) enum Handshake {
     /// The execution is claimed, durably unless it is repeatable, and can be controlled.
     Claimed,
-    /// It had been claimed before; this executor ends without having done anything.
+    /// The execution was already claimed, so this executor exits without running anything.
     Before,
-    /// It was not claimed; to launch it again is safe.
+    /// The execution was not claimed and is safe to relaunch.
     Failed { why: String },
 }

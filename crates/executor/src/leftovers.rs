@@ -1,4 +1,4 @@
-//! Finds and kills what an execution left running when its executor died and could not do it itself.
+//! Finds and kills the processes orphaned by a dead executor.
 
 use std::collections::HashSet;
 use std::time::{Duration, Instant};
@@ -11,12 +11,11 @@ use crate::record::{Claim, CurrentStep};
 const PATIENCE: Duration = Duration::from_secs(10);
 const PAUSE: Duration = Duration::from_millis(5);
 
-/// Kills all that belongs to the execution, and says how many there were. When it returns `Ok`, none is alive.
+/// Kills all of the execution's processes and returns their count. On `Ok`, none is alive.
 ///
-/// A process belongs to it if it is the recorded child, carries the execution's mark in its environment, writes to
-/// its log, is of the executor's session and works in its directory, or descends from one of these. Each of
-/// these is proof; a process that sheds all of them (a new session, an empty environment, other output, another
-/// directory and no parent left) cannot be told from a stranger and is not found.
+/// A process matches if it is the recorded child, has the execution's marker in its environment, writes to its log,
+/// shares the executor's session and working directory, or descends from a match. A process that drops all of these is
+/// indistinguishable from an unrelated one and is missed.
 pub(crate) fn sweep(directory: &Directory, claim: &Claim, step: Option<&CurrentStep>) -> Result<u32, Error> {
     let started = Instant::now();
     let mut killed = HashSet::new();
@@ -45,7 +44,7 @@ fn belonging(directory: &Directory, claim: &Claim, step: Option<&CurrentStep>) -
     let log = claim.log.clone().unwrap_or_else(|| directory.log());
     let log = log.canonicalize().unwrap_or(log);
     let working_dir = claim.working_dir.canonicalize().unwrap_or_else(|_| claim.working_dir.clone());
-    // a session outlives its leader, and its number is not given to another process as long as it does
+    // A session outlives its leader, and its ID is not reused while it exists.
     let session_is_its_own = |process: &Process| {
         process.session == claim.executor.pid && process.identity.start_time >= claim.executor.start_time
     };

@@ -1,9 +1,8 @@
-//! Runs the steps of an execution in a process of their own, which outlives the one that asked for it.
+//! Runs an execution's steps in a separate process that outlives the daemon.
 //!
-//! A daemon that starts `terraform apply` as its child takes it down when it dies. So it starts something small
-//! instead, an *executor* (the same program, with a hidden subcommand that calls [`run()`]), which owns the steps and
-//! everything they start. The daemon only watches, through [`LocalExecutor`]: it can be killed, upgraded and
-//! restarted, and finds the execution where it is.
+//! If the daemon owned `terraform apply`, a daemon crash would end the apply. The daemon instead spawns a small
+//! *executor* (the same binary, with a hidden subcommand that calls [`run()`]), which owns the steps and their
+//! descendants. The daemon only observes it through [`LocalExecutor`], and can reattach after a crash or upgrade.
 //!
 //! ```text
 //!  daemon (tokio)                         executor (one thread, no runtime)        steps
@@ -18,45 +17,46 @@
 //!    execution directory (0700): spec.json → claim.json → state.json, log → result.json
 //! ```
 //!
-//! | file | what it is | lives |
+//! | File | Contents | Lifetime |
 //! |---|---|---|
-//! | `spec.json` | [`Spec`], with secrets | from the launch until the claim |
-//! | `lock` | held (`flock`) by the executor for life | |
-//! | `claim.json` | who has taken the execution over; there before the first step | never changed |
-//! | `state.json` | the step that runs, its process, wishes to stop | replaced |
-//! | `control.sock` | takes `interrupt`, `kill`, `status` and `wait`: a line of JSON each way | |
-//! | `control.key` | what requests have to show: code that is confined can't read it | until the clean-up |
-//! | `log` | all output, in order, as bytes | appended |
-//! | `result.json` | [`ExecutionResult`]; the last thing that is written | never changed |
-//! | `executor.err` | the executor's own diagnostics; empty when all went well | appended |
+//! | `spec.json` | The [`Spec`], including secrets | From launch until the claim |
+//! | `lock` | An `flock` held while the executor is alive | |
+//! | `claim.json` | The owning executor, written before the first step | Immutable |
+//! | `state.json` | The current step, its process and stop requests | Replaced |
+//! | `control.sock` | Serves `interrupt`, `kill`, `status` and `wait` as JSON lines | |
+//! | `control.key` | Authenticates stop requests; unreadable to confined steps | Until cleanup |
+//! | `log` | All raw output, in order | Appended |
+//! | `result.json` | The [`ExecutionResult`], written last | Immutable |
+//! | `executor.err` | The executor's diagnostics, normally empty | Appended |
 //!
 //! # Invariants
 //!
-//! 1. *The steps of a directory are run at most once, ever*, however often and from wherever it is launched: the claim
-//!    is made under the lock, before the first step, and is never taken back. It is durable by then, unless the spec
-//!    says that its steps are repeatable: then a power cut may take it, and they run again.
-//! 2. *When an end is told, nothing that was started is alive.* After each step the executor kills and reaps every
-//!    descendant (as a subreaper it inherits them all) until it has no child; only then is the end recorded. When
-//!    the executor itself was killed, whoever observes that does the same ([`Observation::Lost`]).
-//! 3. *At most one SIGINT per step, to the step's process alone*, recorded before it is sent; then, after the grace period,
-//!    SIGKILL for all. The executor keeps the deadline, so that it holds even if the daemon dies.
-//! 4. *The exit status decides*, never the text of the log.
-//! 5. *A child gets what the spec says*: that environment (and `SIGNALBOX_EXECUTION`, the mark by which leftovers are
-//!    found), three descriptors, no ignored signal.
+//! 1. *A directory's steps run at most once*, however often it is launched. The claim is written under the lock before
+//!    the first step, and is never withdrawn. It is synced unless the spec is repeatable, in which case the steps may
+//!    run again after a power failure.
+//! 2. *No process is alive when the end is reported.* After each step the executor, a subreaper, kills and reaps all
+//!    descendants before recording the result. If the executor was killed, the next observer kills them
+//!    ([`Observation::Lost`]).
+//! 3. *Each step gets at most one SIGINT*, recorded before it is sent. It targets only the step's process unless
+//!    [`Step::interrupts_group`] is set. After the grace period, all processes get SIGKILL. The executor enforces the
+//!    deadline even if the daemon dies.
+//! 4. *The exit status determines the outcome*, never the log text.
+//! 5. *A child inherits only what the spec lists*: its environment (plus `SIGNALBOX_EXECUTION`, which identifies
+//!    leftover processes), the three standard descriptors, and no ignored signals.
 //!
 //! # Failure modes
 //!
-//! - The disk gets full: the [`Reserve`] of the spec is released. It is full all the same: the log loses text beyond what it
-//!   was given in advance, `state.json` is not updated, both are said in `executor.err`, and the steps go on. For the
-//!   result, space was set aside before the first step; if it cannot be written all the same, the executor keeps the
-//!   lock and tries for two minutes, then exits with 1: the execution is lost.
-//! - The executor is killed: [`Observation::Lost`], with the reason in words, leftovers killed and files salvaged. A
-//!   process that had shed everything that ties it to the execution (see `leftovers`) is not found then.
-//! - A process in uninterruptible sleep cannot be killed: the executor waits for it, and says so in the log.
-//! - The machine stops: nothing of it is alive; the claim is durable, so that nothing runs twice that must not.
-//! - A newer release's files: [`Error::UnknownFormat`]. An older release's are read; unknown fields are ignored.
-//! - systemd stops a unit with all its processes unless it says `KillMode=process`, and a container ends with its first
-//!   process: both end executors with the daemon, which is for the operator to set right.
+//! - When the disk fills up, the spec's [`Reserve`] is released. If it is still full, the log loses output beyond its
+//!   preallocation and `state.json` goes stale. Both are reported in `executor.err`, and the steps continue. Space for
+//!   the result is preallocated. If writing it still fails, the executor holds the lock and retries for two minutes,
+//!   then exits with 1 and the execution is lost.
+//! - A killed executor yields [`Observation::Lost`], after leftover processes are killed and files are salvaged. A
+//!   process with no remaining link to the execution is missed (see `leftovers`).
+//! - A process in uninterruptible sleep cannot be killed. The executor waits for it and notes that in the log.
+//! - After a power failure no process survives, and the synced claim prevents non-repeatable steps from running twice.
+//! - Files in a newer format cause [`Error::UnknownFormat`]. Older formats are read, and unknown fields are ignored.
+//! - Stopping a systemd unit without `KillMode=process`, or a container's PID 1, kills executors along with the daemon.
+//!   Operators must configure their deployment to avoid this.
 
 mod confinement;
 mod control;

@@ -22,14 +22,14 @@ use crate::revoke::revoke;
 use crate::spec::{Spec, to_milliseconds};
 use crate::standby::Standby;
 
-/// A launch that takes longer has failed: the disk hangs, or the program is not an executor.
+/// A slower launch fails: either the disk is hung or the program is not an executor.
 const LAUNCH_PATIENCE: Duration = Duration::from_secs(30);
 
-/// Between the claim and the control socket an executor cannot be asked yet.
+/// Connections are retried because an executor writes its claim before it binds the control socket.
 const CONNECT_ATTEMPTS: u32 = 40;
 const CONNECT_PAUSE: Duration = Duration::from_millis(50);
 
-/// How long a killed executor may take to be gone.
+/// How long to wait for a killed executor to exit.
 const DEATH_PATIENCE: Duration = Duration::from_secs(5);
 const DEATH_PAUSE: Duration = Duration::from_millis(5);
 
@@ -42,7 +42,7 @@ pub struct LocalExecutor {
 }
 
 impl Default for LocalExecutor {
-    /// This very program, as `<program> executor DIRECTORY`, even if its file has been replaced since.
+    /// Uses the running binary as `<program> executor DIRECTORY`, even if its file has since been replaced.
     fn default() -> Self {
         Self {
             program: "/proc/self/exe".into(),
@@ -53,8 +53,8 @@ impl Default for LocalExecutor {
 }
 
 impl LocalExecutor {
-    /// Starts `program PREFIX_ARGUMENTS… DIRECTORY`, which must call [`run`](crate::run()) with that directory first
-    /// thing. The program is an absolute path, since the lookup of a name would cost a fork of the whole daemon.
+    /// Uses `program PREFIX_ARGUMENTS… DIRECTORY`, which must immediately call [`run`](crate::run()) with that
+    /// directory. `program` must be absolute, because a `PATH` lookup would fork the whole daemon.
     pub fn new(program: impl Into<PathBuf>, prefix_arguments: Vec<String>) -> Result<Self, Error> {
         let program = program.into();
         if program.is_absolute() {
@@ -64,8 +64,7 @@ impl LocalExecutor {
         }
     }
 
-    /// Has an executor stand by for the next launch, so that it need not wait for the start of a process. Needs a tokio
-    /// runtime.
+    /// Spawns a standby executor to hide process startup time from the next launch. Requires a Tokio runtime.
     pub fn stand_by(&self) {
         let (standby, command) = (self.standby.clone(), self.command());
         tasks::spawn(async move { standby.refill(command) });
@@ -73,7 +72,7 @@ impl LocalExecutor {
 
     fn command(&self) -> Command {
         let mut command = Command::new(&self.program);
-        // nothing here that keeps it from being a posix_spawn: no uid, no group, no hook, no lookup in PATH
+        // Keep this eligible for `posix_spawn`: no uid, group, pre-exec hook or `PATH` lookup.
         command.args(&self.prefix_arguments).env_clear().stdout(Stdio::piped()).stderr(Stdio::null());
         command
     }
@@ -88,7 +87,7 @@ impl LocalExecutor {
             }
         };
         let stdout = child.stdout.take();
-        // reaped whenever it ends, whatever becomes of this launch and of those who wait for the execution
+        // Reap the child even if this launch fails or is dropped.
         let reaper = tokio::spawn(async move { child.wait().await });
         let mut said = Vec::new();
         let heard = tokio::time::timeout(LAUNCH_PATIENCE, async {
@@ -140,7 +139,7 @@ impl LocalExecutor {
                 }
                 Err(error) => error,
             };
-            // the end of an executor is the usual reason for its silence
+            // The usual cause is that the executor has exited.
             match look(&directory).await? {
                 Seen::AtRest(_) => return Ok(Delivery::NotRunning),
                 Seen::Running(..) if is_not_there(&error) => tokio::time::sleep(CONNECT_PAUSE).await,
@@ -172,8 +171,8 @@ impl Executor for LocalExecutor {
             if spec.repeatable {
                 return self.start(&directory).await;
             }
-            // for the names of the directories above the claim, without which it is lost in a power cut: before anything
-            // is started. Who has made them durable beforehand waits for nothing here.
+            // Sync new parent directories first, or a power failure could lose the claim. This is a no-op if the caller
+            // has already created them.
             blocking(move || sync_all(&to_sync)).await?;
             self.start(&directory).await
         })
@@ -248,9 +247,9 @@ impl Executor for LocalExecutor {
     }
 }
 
-/// Writes the spec, and says which directories are to be made durable; `None` if the execution was claimed already.
+/// Writes the spec and returns the directories to sync, or `None` if the execution is already claimed.
 ///
-/// The spec itself need not be durable: an execution that was not claimed is launched again with its spec.
+/// The spec need not be durable, because relaunching an unclaimed execution rewrites it.
 fn prepare(directory: &Directory, spec: &Spec) -> Result<Option<Vec<PathBuf>>, Error> {
     let to_sync = directory.create()?;
     if directory.is_claimed()? {
@@ -266,7 +265,7 @@ fn sync_all(directories: &[PathBuf]) -> Result<(), Error> {
         .try_for_each(|path| files::sync_directory(path).map_err(Error::io("make durable", path)))
 }
 
-/// Kills the executor. What it left is killed by whoever looks at the directory next, which is done here.
+/// Kills the executor, then observes the directory to kill any leftover processes.
 fn destroy(directory: &Directory) -> Result<(), Error> {
     if let Some(claim) = read_versioned::<Claim>(&directory.claim())?
         && claim.is_of_this_boot()?
@@ -285,8 +284,8 @@ async fn look(directory: &Directory) -> Result<Seen, Error> {
     blocking(move || observe(&directory)).await
 }
 
-/// Returns when the executor says that the result can be read, which is before it has flushed that. Never returns if it
-/// does not say so: it is of an older release, or dies before.
+/// Resolves when the executor reports that its result is readable, which precedes the sync. Never resolves if the
+/// executor dies first or is too old to support the request.
 async fn told_of_the_end(directory: &Directory) {
     let told = async {
         let socket = directory.control_socket()?;
@@ -301,7 +300,7 @@ async fn told_of_the_end(directory: &Directory) {
     }
 }
 
-/// Waits for the end of a process that need not be a child of this one.
+/// Waits for a process to exit. It need not be a child of this one.
 async fn end_of(process: Identity) -> Result<(), Error> {
     let cannot = |error| Error::io("wait for the process of", format!("/proc/{}", process.pid))(error);
     let Some(handle) = process.open().map_err(cannot)? else { return Ok(()) };
@@ -314,19 +313,19 @@ async fn end_of(process: Identity) -> Result<(), Error> {
     Ok(())
 }
 
-/// Runs what blocks on a thread for it. A dropped future does not stop it, and need not.
+/// Runs `work` on the blocking pool. Dropping the future does not cancel it.
 async fn blocking<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> T {
     match spawn_blocking(work).await {
         Ok(value) => value,
         Err(error) => match error.try_into_panic() {
             Ok(panic) => std::panic::resume_unwind(panic),
-            // cancelled: the runtime is shutting down, and nobody will poll this again
+            // The task was canceled by runtime shutdown, so this future will not be polled again.
             Err(_) => std::future::pending().await,
         },
     }
 }
 
-/// Errors of a socket that is not bound (any more).
+/// Whether `error` means that the socket is not bound.
 fn is_not_there(error: &std::io::Error) -> bool {
     matches!(error.kind(), std::io::ErrorKind::NotFound | std::io::ErrorKind::ConnectionRefused)
 }

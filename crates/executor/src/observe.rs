@@ -1,4 +1,4 @@
-//! Looks at an execution directory from outside. Blocking; decides nothing that it has not proven.
+//! Determines an execution's status from its directory, using blocking I/O.
 
 use std::fs;
 use std::io;
@@ -15,17 +15,17 @@ use crate::record::{Claim, State};
 use crate::result::ExecutionResult;
 use crate::salvage::salvage_durably;
 
-/// How often and how long a lock without a visible owner is looked at again before it is given up.
+/// How many times to recheck a lock that has no visible owner.
 const LOCK_LOOKS: u32 = 20;
 const LOCK_PAUSE: Duration = Duration::from_millis(50);
 
-/// An observation, and whom to wait for if it can change.
+/// An observation, with the process to wait for if the execution is running.
 pub(crate) enum Seen {
     Running(Running, Identity),
     AtRest(Observation),
 }
 
-/// Says what is behind the directory. If its executor is dead, kills what it left and salvages its files.
+/// Returns the execution's status. If its executor is dead, kills leftover processes and salvages files.
 pub(crate) fn observe(directory: &Directory) -> Result<Seen, Error> {
     for _ in 0..LOCK_LOOKS {
         let claim = match read_versioned::<Claim>(&directory.claim())? {
@@ -36,23 +36,23 @@ pub(crate) fn observe(directory: &Directory) -> Result<Seen, Error> {
             }
         };
         let this_boot = claim.is_of_this_boot()?;
-        // in this order: an executor that ends in between has left its result, which is then found
+        // Check liveness before the result, so that an executor exiting in between is not reported as lost.
         let alive = this_boot && claim.executor.is_alive();
         match result(directory) {
             Ok(Some(finished)) => return Ok(Seen::AtRest(finished)),
-            // it is being written, or cannot be
+            // The result is incomplete or could not be written.
             Ok(None) | Err(Error::Damaged { .. } | Error::Io { .. }) => {}
             Err(error) => return Err(error),
         }
         if alive {
             return Ok(Seen::Running(running(directory, &claim), claim.executor));
         }
-        // asked only now: before the claim, a probing lock would stand in the way of a starting executor
+        // Probe the lock only after seeing a claim, or the probe could block a starting executor.
         if is_locked(directory)? {
             std::thread::sleep(LOCK_PAUSE);
             continue;
         }
-        // the lock is released by the end of the executor, and a result written just before it counts
+        // The executor may have written its result just before releasing the lock.
         return match result(directory) {
             Ok(Some(finished)) => Ok(Seen::AtRest(finished)),
             Ok(None) => lost(directory, &claim, this_boot, None).map(Seen::AtRest),
@@ -74,7 +74,7 @@ fn finished(result: ExecutionResult) -> Observation {
 }
 
 fn running(directory: &Directory, claim: &Claim) -> Running {
-    // what cannot be read takes nothing from the certainty that it runs
+    // The executor is known to be alive even if its state is unreadable.
     let state = read_versioned::<State>(&directory.state()).ok().flatten().unwrap_or_default();
     let child_pid = state.step.as_ref().and_then(|step| step.child).map(|child| child.pid);
     Running {
@@ -105,10 +105,10 @@ fn lost(
     this_boot: bool,
     damage: Option<&str>,
 ) -> Result<Observation, Error> {
-    // a state that cannot be read takes nothing from the certainty that the executor is gone
+    // The executor is known to be dead even if its state is unreadable.
     let state = read_versioned::<State>(&directory.state()).ok().flatten().unwrap_or_default();
     let swept = if this_boot { leftovers::sweep(directory, claim, state.step.as_ref())? } else { 0 };
-    // an executor that died right after its claim has left the spec, with its secrets
+    // An executor that died just after claiming leaves the spec, which contains secrets.
     let _ = fs::remove_file(directory.spec());
     let step = state.step.map(|step| step.name);
     let during = match &step {

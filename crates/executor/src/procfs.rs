@@ -1,4 +1,4 @@
-//! What `/proc` says about processes.
+//! Process information from `/proc`.
 
 use std::collections::{HashMap, HashSet};
 use std::fs;
@@ -22,7 +22,7 @@ pub(crate) struct Process {
     pub(crate) identity: Identity,
     pub(crate) parent: u32,
     pub(crate) session: u32,
-    /// Has ended (and may still wait to be reaped).
+    /// Whether the process has exited. It may not have been reaped yet.
     pub(crate) ended: bool,
 }
 
@@ -44,23 +44,23 @@ impl Identity {
         })
     }
 
-    /// Whether it still runs; a zombie does not.
+    /// Whether the process exists and is not a zombie.
     pub(crate) fn is_alive(self) -> bool {
         Process::read(self.pid).is_some_and(|process| process.identity == self && !process.ended)
     }
 
-    /// A handle that stays with this process; `None` when it is gone.
+    /// Opens a pidfd, or returns `None` if the process has exited.
     pub(crate) fn open(self) -> io::Result<Option<rustix::fd::OwnedFd>> {
         let Some(pid) = raw_pid(self.pid) else { return Ok(None) };
         match pidfd_open(pid, PidfdFlags::empty()) {
-            // looked at only now, since the pid may have changed hands before the handle existed
+            // Check after opening, because the PID may have been reused.
             Ok(handle) => Ok(self.is_alive().then_some(handle)),
             Err(rustix::io::Errno::SRCH) => Ok(None),
             Err(error) => Err(error.into()),
         }
     }
 
-    /// Kills it, and says whether it was alive.
+    /// Kills the process and returns whether it was alive.
     pub(crate) fn kill(self) -> bool {
         matches!(self.open(), Ok(Some(handle)) if pidfd_send_signal(&handle, Signal::KILL).is_ok())
     }
@@ -70,7 +70,7 @@ pub(crate) fn raw_pid(pid: u32) -> Option<Pid> {
     Pid::from_raw(i32::try_from(pid).ok()?)
 }
 
-/// Every process that can be seen.
+/// Lists all visible processes.
 pub(crate) fn processes() -> Vec<Process> {
     let Ok(entries) = fs::read_dir("/proc") else { return Vec::new() };
     entries
@@ -80,7 +80,7 @@ pub(crate) fn processes() -> Vec<Process> {
         .collect()
 }
 
-/// All that descend from one of `roots`, without the roots themselves.
+/// Returns the descendants of `roots`, excluding the roots.
 pub(crate) fn descendants(processes: &[Process], roots: impl IntoIterator<Item = u32>) -> Vec<Process> {
     let mut children: HashMap<u32, Vec<Process>> = HashMap::new();
     for process in processes {
@@ -112,12 +112,12 @@ pub(crate) fn writes_to(pid: u32, file: &Path) -> bool {
     [1, 2].iter().any(|fd| fs::read_link(format!("/proc/{pid}/fd/{fd}")).is_ok_and(|target| target == file))
 }
 
-/// Whether the process works in `directory` or below it.
+/// Whether the process's working directory is inside `directory`.
 pub(crate) fn works_in(pid: u32, directory: &Path) -> bool {
     fs::read_link(format!("/proc/{pid}/cwd")).is_ok_and(|target| target.starts_with(directory))
 }
 
-/// Differs after every boot: pids and start times of another boot mean nothing.
+/// Returns the kernel's boot ID. PIDs and start times are only comparable within one boot.
 pub(crate) fn boot_id() -> io::Result<String> {
     fs::read_to_string("/proc/sys/kernel/random/boot_id").map(|id| id.trim().to_owned())
 }
@@ -132,7 +132,7 @@ pub(crate) fn own_address_space() -> io::Result<u64> {
 fn parse_stat(stat: &[u8]) -> Option<Process> {
     let stat = String::from_utf8_lossy(stat);
     let (pid, rest) = stat.split_once(" (")?;
-    // the name may hold anything, parentheses too; what follows the last one is numbers
+    // The name can contain parentheses, so split at the last one.
     let fields: Vec<&str> = rest.rsplit_once(')')?.1.split_ascii_whitespace().collect();
     Some(Process {
         identity: Identity { pid: pid.parse().ok()?, start_time: fields.get(19)?.parse().ok()? },
@@ -147,7 +147,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_program_name_cannot_disguise_its_process() {
+    fn parses_name_containing_parentheses() {
         let stat = b"42 (evil) R 1 (x) S 7 8 9 0 -1 0 0 0 0 0 1 2 3 4 20 0 1 0 777 0 0 0";
         let process = parse_stat(stat).unwrap();
         assert_eq!(process.identity, Identity { pid: 42, start_time: 777 });
@@ -155,20 +155,20 @@ mod tests {
     }
 
     #[test]
-    fn a_zombie_has_ended() {
+    fn zombie_counts_as_exited() {
         let stat = b"42 (true) Z 7 8 9 0 -1 0 0 0 0 0 1 2 3 4 20 0 1 0 777 0 0 0";
         assert!(parse_stat(stat).unwrap().ended);
     }
 
     #[test]
-    fn nonsense_is_no_process() {
+    fn rejects_malformed_stat() {
         for nonsense in ["", "42", "42 (", "42 (true) R", "x (true) R 1 2 3"] {
             assert_eq!(parse_stat(nonsense.as_bytes()), None, "{nonsense:?}");
         }
     }
 
     #[test]
-    fn descendants_are_found_through_every_generation_and_cycles_end() {
+    fn descendants_are_transitive_and_handle_cycles() {
         let process = |pid, parent| Process {
             identity: Identity { pid, start_time: 1 },
             parent,
@@ -183,7 +183,7 @@ mod tests {
     }
 
     #[test]
-    fn this_process_is_alive_and_the_same_pid_with_another_start_is_not() {
+    fn is_alive_detects_pid_reuse() {
         let own = Identity::own().unwrap();
         assert!(own.is_alive());
         assert!(!Identity { start_time: own.start_time + 1, ..own }.is_alive());

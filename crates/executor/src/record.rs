@@ -1,4 +1,4 @@
-//! What an executor writes down about itself: the claim once, the state whenever it changes.
+//! The executor's on-disk records: the immutable claim and the current state.
 
 use std::path::PathBuf;
 
@@ -11,10 +11,10 @@ use crate::procfs::{self, Identity};
 /// The name of the environment variable that every process of an execution is started with.
 pub(crate) const MARK: &str = "SIGNALBOX_EXECUTION";
 
-/// Proves that an executor has taken the execution over: `claim.json`. Durable before the first step starts unless the
-/// steps are repeatable, and never changed; so whoever finds one must not run the steps again.
+/// The contents of `claim.json`, which prove that an executor owns the execution and that its steps must not run again.
+/// Immutable, and durable before the first step unless the steps are repeatable.
 ///
-/// It repeats from the spec what is needed to clean up after a dead executor, since the spec is gone by then.
+/// Copies the fields needed to clean up after a dead executor, because the spec is deleted by then.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct Claim {
     pub(crate) format: u32,
@@ -31,12 +31,12 @@ pub(crate) struct Claim {
     pub(crate) claimed_at: Timestamp,
 }
 
-/// How far the execution is: `state.json`.
+/// The execution's progress, stored in `state.json`.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct State {
     pub(crate) format: u32,
     pub(crate) step: Option<CurrentStep>,
-    /// Somebody asked to stop it.
+    /// Whether a stop was requested.
     pub(crate) interrupted: bool,
     /// The step's process was sent its SIGINT, or is about to.
     pub(crate) interrupt_sent: bool,
@@ -47,17 +47,17 @@ pub(crate) struct State {
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct CurrentStep {
     pub(crate) name: String,
-    /// Known a moment after its start; until then the mark tells its processes.
+    /// Recorded just after the spawn. Until then, [`MARK`] identifies the step's processes.
     pub(crate) child: Option<Identity>,
 }
 
 impl Claim {
-    /// The assignment in the environment of each of its processes.
+    /// Returns the `NAME=VALUE` environment entry that marks this execution's processes.
     pub(crate) fn mark(&self) -> String {
         format!("{MARK}={}", self.token)
     }
 
-    /// Whether the machine has not been started anew since.
+    /// Whether the claim was written since the last reboot.
     pub(crate) fn is_of_this_boot(&self) -> Result<bool, Error> {
         let boot_id = procfs::boot_id().map_err(Error::io("read", "/proc/sys/kernel/random/boot_id"))?;
         Ok(boot_id == self.boot_id)

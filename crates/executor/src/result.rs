@@ -5,68 +5,67 @@ use std::path::PathBuf;
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
-/// What became of an execution. Decided by exit statuses, never by the text of a log.
+/// The result of an execution, determined by exit statuses and never by log text.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ExecutionResult {
     /// [`FORMAT`](crate::FORMAT) of the writer.
     pub format: u32,
     /// The label of the spec.
     pub label: String,
-    /// What decides.
+    /// The overall outcome.
     pub outcome: Outcome,
     /// Exit code of the last required step that ended by exiting; `None` when none did.
     pub exit_code: Option<i32>,
     /// One entry per step of the spec, in its order; steps that never started are there too.
     pub steps: Vec<StepResult>,
-    /// Somebody asked to stop it while it ran (by an interrupt or a kill), whatever came of it.
+    /// Whether an interrupt or kill was requested, regardless of the outcome.
     pub interrupted: bool,
-    /// The whole tree was killed: on request, or because the grace period of an interrupt was over.
+    /// Whether the process tree was killed, on request or after the grace period.
     pub killed: bool,
-    /// Processes that a step had left behind and that were killed before its end was recorded.
+    /// The number of leftover processes killed after their step exited.
     pub swept: u32,
     /// The files of [`Spec::salvage`](crate::Spec::salvage) as they were at the end.
     pub salvaged: Vec<Salvaged>,
-    /// When the executor took the execution over.
+    /// When the execution was claimed.
     pub started_at: Timestamp,
-    /// When everything was over and nothing that it had started was alive.
+    /// When the execution ended and all its processes had exited.
     pub ended_at: Timestamp,
 }
 
-/// The end of an execution in one word, and why.
+/// The overall outcome of an execution.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Outcome {
     /// Every required step was skipped or ended with an exit code of its `continue_on`.
     Succeeded,
-    /// A step did not end as it should, and nobody had asked to stop it.
+    /// A step failed without a stop having been requested.
     Failed {
         /// Name of the step; empty when it failed before the first one.
         step: String,
-        /// In words, fit to be shown as they are: "terraform plan exited with 1".
+        /// A user-facing message, such as "terraform plan exited with 1".
         why: String,
     },
-    /// Somebody asked to stop it, and it did not reach its natural success all the same.
+    /// A stop was requested, and the execution did not succeed.
     Interrupted,
 }
 
-/// How one step ended and what it used.
+/// A step's exit status and resource usage.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct StepResult {
     /// Name of the step.
     pub name: String,
-    /// How it ended.
+    /// How the step ended.
     pub ended: StepEnd,
     /// When its program was started; `None` if it never was.
     pub started_at: Option<Timestamp>,
-    /// Until its program ended, in milliseconds; the sweep afterwards is not counted.
+    /// Wall-clock time in milliseconds, excluding the cleanup of leftover processes.
     pub duration_ms: u64,
-    /// CPU time in user mode, in milliseconds: of the program, of the descendants that it waited for, and of those
-    /// that the executor had to reap in its place.
+    /// User CPU time in milliseconds, including descendants reaped by the program or the executor.
     pub user_cpu_ms: u64,
-    /// CPU time in the kernel, in milliseconds, of the same processes.
+    /// System CPU time in milliseconds, including reaped descendants.
     pub system_cpu_ms: u64,
-    /// The largest resident set in bytes that any *single one* of these processes had (`ru_maxrss` of wait4), not
-    /// their sum. Never below that of the executor itself (a few MiB), from which the program was started.
+    /// The largest peak RSS in bytes of any single process of the step (`ru_maxrss`). It is at least the executor's own
+    /// RSS, a few MiB.
     pub peak_memory_bytes: u64,
 }
 
@@ -74,22 +73,21 @@ pub struct StepResult {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum StepEnd {
-    /// By exiting.
+    /// The program exited.
     Exited {
-        /// 0 to 255.
+        /// The exit code, from 0 to 255.
         code: i32,
     },
-    /// By a signal.
+    /// The program was terminated by a signal.
     Signaled {
-        /// Its number.
+        /// The signal number.
         signal: i32,
     },
-    /// It exceeded its time limit and was interrupted or killed for it. The last step that came to its good end all the same has
-    /// exited.
+    /// The step was interrupted or killed at its time limit. A final step that still succeeds is reported as `Exited`.
     TimeLimit,
-    /// It never started.
+    /// The step never started.
     NotStarted {
-        /// Why, in words.
+        /// A user-facing reason.
         why: String,
     },
 }
@@ -97,28 +95,28 @@ pub enum StepEnd {
 /// A file that is made durable at the end of an execution.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Salvaged {
-    /// As the spec names it.
+    /// The path as given in the spec.
     pub path: PathBuf,
-    /// What was found there.
+    /// The file's status.
     pub file: SalvagedFile,
 }
 
-/// What was found where a file was to be salvaged.
+/// The status of a file at the end of an execution.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum SalvagedFile {
     /// A regular file.
     Present {
-        /// In bytes.
+        /// The size in bytes.
         size: u64,
-        /// In lower-case hexadecimal.
+        /// The SHA-256 digest in lowercase hex.
         sha256: String,
     },
-    /// Nothing.
+    /// The file does not exist.
     Absent,
-    /// Something that could not be read, or is not a regular file.
+    /// The path is unreadable or is not a regular file.
     Unreadable {
-        /// Why, in words.
+        /// The error message.
         why: String,
     },
 }
@@ -131,7 +129,7 @@ impl ExecutionResult {
 }
 
 impl StepResult {
-    /// The exit code, if it exited by itself.
+    /// Returns the exit code if the step exited normally.
     pub fn exit_code(&self) -> Option<i32> {
         match self.ended {
             StepEnd::Exited { code } => Some(code),

@@ -1,4 +1,4 @@
-//! Taking back an execution that nobody has claimed, so that no launch that is still under way can start it.
+//! Revokes an unclaimed execution, so that an in-flight launch cannot start it.
 
 use std::fs;
 
@@ -10,10 +10,10 @@ use crate::error::Error;
 use crate::result::{ExecutionResult, Outcome};
 use crate::spec::FORMAT;
 
-/// Gives the execution the result of one that was interrupted before its first step, if it was never claimed.
-/// False: it is claimed, or about to be; observe it.
+/// Records an unclaimed execution as interrupted before its first step. Returns `false` if it is claimed or about to
+/// be, in which case the caller should observe it.
 ///
-/// An executor claims under the same lock, and counts a directory with a result as claimed.
+/// Executors claim under the same lock, and treat a directory with a result as claimed.
 pub(crate) fn revoke(directory: &Directory) -> Result<bool, Error> {
     directory.create()?;
     let path = directory.lock();
@@ -41,7 +41,7 @@ pub(crate) fn revoke(directory: &Directory) -> Result<bool, Error> {
         ended_at: now,
     };
     write_atomically(&directory.result(), &result).map_err(Error::io("write", directory.result()))?;
-    // it holds secrets, and nobody will read it any more
+    // The spec contains secrets and is no longer needed.
     let _ = fs::remove_file(directory.spec());
     Ok(true)
 }
@@ -53,7 +53,7 @@ mod tests {
     use crate::observe::{Seen, observe};
 
     #[test]
-    fn what_was_revoked_is_over_and_was_interrupted() {
+    fn revoked_execution_finishes_as_interrupted() {
         let dir = tempfile::tempdir().unwrap();
         let directory = Directory::new(&dir.path().join("execution")).unwrap();
         assert!(revoke(&directory).unwrap());

@@ -1,4 +1,4 @@
-//! Makes the files that matter durable, and describes them.
+//! Syncs and checksums an execution's critical output files.
 
 use std::collections::BTreeSet;
 use std::fs::File;
@@ -10,8 +10,7 @@ use files::{Found, Hashed};
 use crate::directory::sync_together;
 use crate::result::{Salvaged, SalvagedFile};
 
-/// Describes each of `files`, relative ones taken from `working_dir`, and says what has to be flushed so that they
-/// last: those that are there, and their directories.
+/// Checksums `files`, relative to `working_dir`. Also returns the files and parent directories to sync.
 pub(crate) fn salvage(working_dir: &Path, files: &[PathBuf]) -> (Vec<Salvaged>, Vec<File>) {
     let mut salvaged = Vec::new();
     let mut to_sync = Vec::new();
@@ -26,12 +25,12 @@ pub(crate) fn salvage(working_dir: &Path, files: &[PathBuf]) -> (Vec<Salvaged>, 
         });
         salvaged.push(Salvaged { path: path.clone(), file: describe(described) });
     }
-    // a directory that cannot be opened is no reason to lose what can be read from it
+    // Report the files even if their directory cannot be opened.
     to_sync.extend(parents.iter().filter_map(|parent| File::open(parent).ok()));
     (salvaged, to_sync)
 }
 
-/// The same, after everything was flushed, as far as the disk lets it.
+/// Like [`salvage`], followed by a best-effort sync.
 pub(crate) fn salvage_durably(working_dir: &Path, files: &[PathBuf]) -> Vec<Salvaged> {
     let (salvaged, to_sync) = salvage(working_dir, files);
     let _ = sync_together(&to_sync);
@@ -46,7 +45,7 @@ fn describe(read: io::Result<(u64, String)>) -> SalvagedFile {
     }
 }
 
-/// Why the file does not have this content, in words; `None` if it has.
+/// Returns an error message unless the file's digest is `sha256`.
 pub(crate) fn mismatch(path: &Path, sha256: &str) -> Option<String> {
     match files::open(path).and_then(Found::file).and_then(|file| digest(&file)) {
         Ok((_, found)) if found.eq_ignore_ascii_case(sha256) => None,
@@ -72,7 +71,7 @@ mod tests {
     const ABC: &str = "ba7816bf8f01cfea414140de5dae2223b00361a396177a9cb410ff61f20015ad";
 
     #[test]
-    fn describes_what_is_there_and_what_is_not() {
+    fn reports_present_absent_and_unreadable_files() {
         let directory = tempfile::tempdir().unwrap();
         std::fs::write(directory.path().join("state"), "abc").unwrap();
         std::os::unix::fs::symlink("state", directory.path().join("link")).unwrap();
@@ -90,7 +89,7 @@ mod tests {
     }
 
     #[test]
-    fn only_the_expected_content_matches() {
+    fn detects_digest_mismatch() {
         let directory = tempfile::tempdir().unwrap();
         let path = directory.path().join("plan");
         assert!(mismatch(&path, ABC).unwrap().contains("cannot be verified"));

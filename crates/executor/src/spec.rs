@@ -1,4 +1,4 @@
-//! What is to be run: the contents of `spec.json`.
+//! The execution spec, stored in `spec.json`.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -15,79 +15,78 @@ use crate::error::Error;
 /// It grows only when an older reader would *misunderstand* a file; a field that it may ignore needs no new number.
 pub const FORMAT: u32 = 1;
 
-/// How long a step that exceeds its time limit may take to end after its interrupt, when the spec does not say.
+/// The default grace period between interrupting a timed-out step and killing it.
 pub const DEFAULT_TIME_LIMIT_GRACE: Duration = Duration::from_secs(10);
 
-/// A list of steps that run one after the other in one directory and one environment.
+/// A sequence of steps that share a directory and an environment.
 ///
-/// Holds secrets (the environment): [`fmt::Debug`] shows the names of variables only, the file is created 0600
-/// and is removed as soon as
-/// an executor has read it and claimed the execution.
+/// The environment contains secrets, so [`fmt::Debug`] shows only variable names. The file has mode 0600 and is deleted
+/// once the execution is claimed.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Spec {
     /// [`FORMAT`] of the writer.
     pub format: u32,
-    /// Names the execution for people, as `run-abc/plan`.
+    /// A human-readable name, such as `run-abc/plan`.
     pub label: String,
-    /// Absolute; every step that names no other runs in it, and every relative path in the spec is taken from it.
+    /// The default working directory of steps, and the base of relative paths in the spec. Must be absolute.
     pub working_dir: PathBuf,
-    /// The whole environment of every step. Only `SIGNALBOX_EXECUTION` is added to it, by which leftovers are found.
+    /// The complete default environment of steps. Only `SIGNALBOX_EXECUTION` is added, to identify leftover processes.
     pub environment: BTreeMap<String, String>,
     /// Written to the log before anything else.
     #[serde(default)]
     pub preamble: String,
-    /// An absolute path of a log that several executions write to, one after the other, instead of the one in the
-    /// directory of each: this one goes on at its end.
+    /// The absolute path of a log shared by consecutive executions. If set, output is appended there instead of to the
+    /// execution directory's log.
     #[serde(default)]
     pub log: Option<PathBuf>,
-    /// Run in this order; at least one.
+    /// The steps, in order. Must not be empty.
     pub steps: Vec<Step>,
-    /// Files to make durable and to describe when the execution is over, however it ended.
+    /// Files to sync and checksum when the execution ends, regardless of outcome.
     #[serde(default)]
     pub salvage: Vec<PathBuf>,
-    /// The steps change nothing outside of their directory, so that they may run again if the machine stops before
-    /// whoever launched them has kept what they made. Nothing of such an execution waits for the disk.
+    /// Whether the steps have no effects outside their directory, and so may run again after a power failure.
+    /// Repeatable executions skip `fsync`.
     #[serde(default)]
     pub repeatable: bool,
-    /// Space for what must not be lost when the disk gets full while the steps run.
+    /// Disk space reserved for critical output in case the disk fills up.
     #[serde(default)]
     pub reserve: Option<Reserve>,
 }
 
-/// Space on the disk that others can't use up.
+/// Preallocated disk space.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Reserve {
-    /// A file that only takes up space. It is removed when less than [`Reserve::when_below`] is left in the file system
-    /// of the working directory, and may be shared by several executions.
+    /// A ballast file, deleted when free space on the working directory's file system falls below
+    /// [`Reserve::when_below`]. Executions may share it.
     pub path: PathBuf,
-    /// Bytes.
+    /// The free space threshold, in bytes.
     pub when_below: u64,
-    /// Bytes that the log gets in advance, and gives back at the end: terraform prints a state that it can write
-    /// nowhere else.
+    /// Bytes preallocated for the log until the execution ends. Terraform prints its state there if it cannot write it
+    /// anywhere else.
     pub log: u64,
 }
 
 /// One program to run. [`fmt::Debug`] shows only the names of its environment variables.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Step {
-    /// Names the step in results and in words such as "`terraform plan` exited with 1"; unique in its spec.
+    /// The name used in results and in messages such as "`terraform plan` exited with 1". Unique within the spec.
     pub name: String,
     /// An absolute path; or a bare name, looked up in the `PATH` of the step's environment; or a path from `working_dir`.
     pub program: PathBuf,
-    /// Without the program itself.
+    /// The arguments, excluding the program name.
     #[serde(default)]
     pub arguments: Vec<String>,
-    /// Where it runs, instead of the spec's `working_dir`: absolute. It has to be there when the step starts.
+    /// Overrides the spec's `working_dir`. Must be absolute and exist when the step starts.
     #[serde(default)]
     pub working_dir: Option<PathBuf>,
     /// Replaces [`Spec::environment`] for this step.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub environment: Option<BTreeMap<String, String>>,
-    /// A JSON object of further variables, read when the step's turn comes, so that an earlier step can write it. It adds
-    /// none if it does not exist. No confined step may be able to write it.
+    /// A JSON file of additional variables, read just before the step starts so that an earlier step can write it.
+    /// Ignored if missing. It must not be writable by any confined step.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub extra_environment: Option<PathBuf>,
-    /// A second such file, with the variables that hooks have exported.
+    /// A JSON file of variables exported by hooks, read like [`Step::extra_environment`].
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub exported_environment: Option<PathBuf>,
     /// The step is skipped if this file exists when its turn comes. Its result is then
@@ -98,40 +97,40 @@ pub struct Step {
     /// `killed`. Later steps still run unless a stop was requested.
     #[serde(default)]
     pub optional: bool,
-    /// What of the machine it sees. `None`: all that its user does.
+    /// The step's sandbox, or `None` to run unconfined.
     #[serde(default)]
     pub confinement: Option<Confinement>,
-    /// Exit codes with which the step counts as done well and the next may start; any other fails the execution.
+    /// Exit codes that count as success. Any other code fails the execution.
     #[serde(default = "only_zero")]
     pub continue_on: Vec<i32>,
     /// Where standard output goes. Standard error always goes to the log.
     #[serde(default)]
     pub stdout: Stdout,
-    /// The step gets one interrupt when it has run for so long, and is killed with all its descendants
+    /// After this duration the step is interrupted once. It is killed with all its descendants
     /// [`Step::time_limit_grace`] later.
     #[serde(default, rename = "time_limit_ms", with = "optional_milliseconds")]
     pub time_limit: Option<Duration>,
-    /// Where a person changes the limit, in words: it is told with the end that the limit made.
+    /// The name of the setting that controls the time limit, shown in the timeout message.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub time_limit_setting: Option<String>,
-    /// Between the interrupt and the kill once the time limit is exceeded.
+    /// The delay between the interrupt and the kill after a timeout.
     #[serde(default = "default_grace", rename = "time_limit_grace_ms", with = "milliseconds")]
     pub time_limit_grace: Duration,
     /// Bytes of address space (`RLIMIT_AS`) for each of the step's processes.
     #[serde(default)]
     pub memory_limit: Option<u64>,
-    /// A file (made if it is missing) that the step holds locked while it runs: of all steps that name the same one, in
-    /// whatever execution, one runs at a time.
+    /// A lock file, created if missing, that is held while the step runs. Steps that share it run one at a time, across
+    /// executions.
     #[serde(default)]
     pub exclusive: Option<PathBuf>,
-    /// Files that must have this content right before the step starts, or else it does not start and the execution
-    /// fails. This is how an apply proves that the plan it applies is the plan that was approved.
+    /// Digests verified just before the step starts. A mismatch fails the execution, which ensures that only the
+    /// approved plan is applied.
     #[serde(default)]
     pub require: Vec<FileDigest>,
-    /// Files that the step must have written when it ends with an exit code of `continue_on`, or else it failed.
+    /// Files that the step must write in order to succeed.
     ///
-    /// An exit code alone may not tell: the Go runtime ends a program with 2 when it runs out of memory, and
-    /// `terraform plan -detailed-exitcode` says "there are changes" with the same 2.
+    /// The exit code alone is ambiguous: the Go runtime exits with 2 when out of memory, and so does `terraform plan
+    /// -detailed-exitcode` when there are changes.
     #[serde(default)]
     pub must_write: Vec<PathBuf>,
     /// Files and directory trees that the step must leave as they are, or else it failed. If there are any, the files of
@@ -150,10 +149,10 @@ pub struct Step {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Stdout {
-    /// Into the execution's log, in order with standard error.
+    /// The execution's log, interleaved with stderr.
     #[default]
     Log,
-    /// Into a file of its own, created 0600 (and emptied, if it exists). Complete only when the step has ended well.
+    /// A separate file, created with mode 0600 or truncated. Complete only if the step succeeds.
     File(PathBuf),
 }
 
@@ -183,7 +182,7 @@ impl Spec {
         }
     }
 
-    /// Refuses what could not be run as meant, with all reasons in one message.
+    /// Validates the spec, reporting all problems in one error.
     pub fn validate(&self) -> Result<(), Error> {
         let mut wrong = Vec::new();
         if !self.working_dir.is_absolute() {
@@ -223,7 +222,7 @@ impl Spec {
         step.environment.as_ref().unwrap_or(&self.environment)
     }
 
-    /// `path` as it is meant: from `working_dir`, unless it is absolute.
+    /// Resolves `path` relative to `working_dir`.
     pub(crate) fn resolve(&self, path: &Path) -> PathBuf {
         self.working_dir.join(path)
     }
@@ -291,13 +290,13 @@ impl Step {
         }
     }
 
-    /// Limits the time of the step, by a setting that a person can change.
+    /// Sets the time limit and the name of the setting that controls it.
     pub fn limit_time(&mut self, limit: Duration, setting: &str) {
         self.time_limit = Some(limit);
         self.time_limit_setting = Some(setting.to_owned());
     }
 
-    /// The same step with these arguments.
+    /// Sets the arguments.
     pub fn arguments<I, S>(mut self, arguments: I) -> Self
     where
         I: IntoIterator<Item = S>,

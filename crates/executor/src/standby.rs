@@ -1,4 +1,4 @@
-//! An executor that is started before it is needed, so that no launch waits for the start of a process.
+//! A pre-spawned executor that hides process startup time.
 
 use std::os::unix::ffi::OsStrExt;
 use std::path::Path;
@@ -10,27 +10,26 @@ use tokio::process::{Child, Command};
 
 use crate::run::STAND_BY;
 
-/// At most one executor that waits for its directory. It ends when this process does, however that ends, since nothing
-/// but its standard input keeps it waiting.
+/// Holds at most one idle executor. It blocks on stdin, so it exits whenever this process does.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Standby(Arc<Mutex<Option<Child>>>);
 
 impl Standby {
-    /// Has one stand by, if there is none.
+    /// Spawns a standby executor if there is none.
     pub(crate) fn refill(&self, mut command: Command) {
         let mut standby = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         if standby.is_none() {
-            // one that can't be started now is started when it is needed, and then its error counts
+            // Ignore spawn errors: the next launch retries and reports them.
             *standby = command.arg(STAND_BY).stdin(Stdio::piped()).spawn().ok();
         }
     }
 
-    /// Tells the one that stands by its directory. `None`: there is none, or it was killed meanwhile.
+    /// Assigns `directory` to the standby executor. Returns `None` if there is none or it has died.
     pub(crate) async fn take(&self, directory: &Path) -> Option<Child> {
         let mut child = self.0.lock().unwrap_or_else(PoisonError::into_inner).take()?;
         let mut line = directory.as_os_str().as_bytes().to_vec();
         line.push(b'\n');
-        // closed with the end of this, which is what it waits for
+        // Dropping stdin sends the EOF that the executor waits for.
         let told = child.stdin.take()?.write_all(&line).await;
         told.is_ok().then_some(child)
     }

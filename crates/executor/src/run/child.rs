@@ -25,16 +25,16 @@ const HEADROOM: u64 = 16 << 20;
 /// A step whose program is running.
 pub(crate) struct Started {
     pub(crate) pid: u32,
-    /// The file that takes its standard output, unless that is the log.
+    /// The step's stdout file, unless stdout goes to the log.
     pub(crate) output: Option<File>,
-    /// The files of `must_write` as they were before it started.
+    /// The versions of the `must_write` files before the step started.
     before: BTreeMap<PathBuf, Option<Version>>,
 }
 
 /// Changes whenever a file is written.
 type Version = (u64, i64, i64);
 
-/// Starts the step's program, or says in words why that was not possible or not allowed.
+/// Spawns the step's program. Errors are user-facing messages.
 pub(crate) fn start(spec: &Spec, claim: &Claim, log: &Log, step: &Step) -> Result<Started, String> {
     let working_dir = step.working_dir.as_deref().unwrap_or(&spec.working_dir);
     if !working_dir.is_dir() {
@@ -80,7 +80,7 @@ pub(crate) fn start(spec: &Spec, claim: &Claim, log: &Log, step: &Step) -> Resul
             .envs(read_environment(spec, step.extra_environment.as_ref())?)
             .env(MARK, &claim.token)
             .current_dir(working_dir)
-            // a group of its own: nothing that is sent to the executor's reaches it
+            // Use a new process group, so that signals to the executor's group do not reach the step.
             .process_group(0)
             .stdin(Stdio::null())
             .stdout(stdout)
@@ -99,13 +99,13 @@ pub(crate) fn start(spec: &Spec, claim: &Claim, log: &Log, step: &Step) -> Resul
         None => spawn().map_err(|error| error.to_string()),
         Some(limit) => spawn_limited(spawn, limit),
     };
-    // dropping the handle neither ends the child nor reaps it
+    // Dropping the handle neither kills nor reaps the child.
     let child = spawned.map_err(|why| cannot(format!("{} {why}", program.display())))?;
     Ok(Started { pid: child.id(), output, before })
 }
 
-/// Removes what the step made when it ran before, in an execution whose claim was lost in a power cut: its files may
-/// have got other names since, under which they must stay as they are.
+/// Unlinks output from an earlier attempt whose claim was lost in a power failure. The files may have been hard-linked
+/// since, so they must not be overwritten in place.
 fn clear(spec: &Spec, step: &Step) -> io::Result<()> {
     let output = match &step.stdout {
         Stdout::Log => None,
@@ -115,7 +115,7 @@ fn clear(spec: &Spec, step: &Step) -> io::Result<()> {
 }
 
 impl Started {
-    /// The first file that the step should have written and did not, in words.
+    /// Returns a message naming the first `must_write` file that the step did not write.
     pub(crate) fn unwritten(&self) -> Option<String> {
         let (path, _) = self.before.iter().find(|(path, before)| {
             let after = version(path);
@@ -130,9 +130,11 @@ fn version(path: &std::path::Path) -> Option<Version> {
     Some((metadata.ino(), metadata.ctime(), metadata.ctime_nsec()))
 }
 
-/// A limit set on the child after its start would come too late for what it did until then; and a hook between fork
-/// and exec is neither safe nor cheap. So the executor, which has one thread, lowers its own soft limit for the
-/// moment of the start, which the child inherits, and then fixes the child's hard limit as well.
+/// Spawns a child with a memory limit.
+///
+/// Setting the limit after the spawn would race with the child, and a pre-exec hook is unsafe and slow. The
+/// single-threaded executor therefore lowers its own soft limit for the child to inherit, then sets the child's hard
+/// limit.
 fn spawn_limited(
     spawn: impl FnOnce() -> io::Result<std::process::Child>,
     limit: u64,
@@ -158,7 +160,7 @@ fn spawn_limited(
     }
     let fixed = Rlimit { current: Some(limit), maximum: Some(limit) };
     if let Err(error) = prlimit(procfs::raw_pid(child.id()), Resource::As, fixed) {
-        // it runs under the soft limit all the same
+        // The soft limit still applies.
         complain(format_args!("cannot fix the memory limit of process {}: {error}", child.id()));
     }
     Ok(child)

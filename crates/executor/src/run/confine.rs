@@ -1,18 +1,16 @@
-//! Confines the process of a step before its program starts.
+//! Sandboxes a step's process before its program starts.
 //!
-//! What confines is a matter of the thread: as root a thread of its own confines itself, starts the program, which inherits
-//! that, and ends. So there is no code between fork and exec, and the executor itself stays as free as it was. Any other user
-//! gets the right to hide directories only in a user namespace, which takes a process with one thread: this program once
-//! more ([`confine`]), which then becomes the program of the step.
+//! Restrictions are per thread. As root, a temporary thread restricts itself and spawns the program, so no code runs
+//! between fork and exec and the executor stays unrestricted. Other users need a user namespace to mount, which
+//! requires a single-threaded process, so this binary is run again ([`confine`]) and then execs the step's program.
 //!
-//! Three things of the kernel work together:
+//! The sandbox combines three kernel features:
 //!
-//! - A mount namespace hides directories: an empty file system lies over each, in which what is visible is bound.
-//! - Landlock says what may be opened and written, and keeps the program from signalling and inspecting what is outside of it.
-//!   Where there may be no mount namespace it hides as well. It knows what may be done below a directory and not what may not,
-//!   so what is hidden is left out by naming all that lies beside it, up to the root; of the directories above it no list
-//!   can be read then, and nothing new made in them.
-//! - What only root may do to the machine (load modules, mount, read raw memory …) is given up.
+//! - A mount namespace covers each hidden directory with an empty tmpfs, and bind-mounts visible paths into it.
+//! - Landlock restricts file access, and blocks signaling or inspecting outside processes. Without mounts it also hides
+//!   paths. Landlock has only allow rules, so a path is hidden by allowing its siblings at every level. Its ancestors
+//!   then cannot be listed or receive new entries.
+//! - Administrative capabilities (loading modules, mounting, reading raw memory and so on) are dropped.
 
 mod mounts;
 mod ssh_config;
@@ -35,17 +33,18 @@ use rustix::thread::{CapabilitySet, CapabilitySets};
 use crate::confinement::{Confinement, Relocation};
 use crate::record::MARK;
 
-/// The newest that is made use of; the crate leaves out what the kernel does not know.
+/// The newest Landlock ABI used for file access. The crate skips features that the kernel lacks.
 const KNOWN: ABI = ABI::V5;
 
-/// Devices that do no harm.
+/// Devices that steps may use.
 const DEVICES: [&str; 7] =
     ["/dev/null", "/dev/zero", "/dev/full", "/dev/random", "/dev/urandom", "/dev/tty", "/dev/ptmx"];
 
-/// Below /dev, and harmless as well.
+/// Directories under `/dev` that steps may use.
 const DEVICE_DIRECTORIES: [&str; 3] = ["/dev/pts", "/dev/shm", "/dev/fd"];
 
-/// What root keeps: what scripts need to change files, users and addresses, and nothing that changes the machine.
+/// Capabilities that root retains, so that scripts can manage files, switch users and bind ports without administering
+/// the host.
 const KEPT: CapabilitySet = CapabilitySet::CHOWN
     .union(CapabilitySet::DAC_OVERRIDE)
     .union(CapabilitySet::FOWNER)
@@ -94,7 +93,7 @@ pub(crate) fn spawn(
             prepare(&mut command)?;
             let confinement = resolved(confinement);
             start_in_view(&mut command, &confinement)?;
-            // in a container even root may be unable to mount
+            // In a container, even root may be unable to mount.
             let mounted = privileged && mounts::unshare().is_ok();
             if mounted {
                 mounts::build(&confinement)?;
@@ -164,8 +163,8 @@ fn probe(program: &Path) -> io::Result<bool> {
     Ok(command.status()?.success())
 }
 
-/// Confines this process, which has one thread, and becomes a program: the hidden subcommand `confine CONFINEMENT PROGRAM
-/// ARGUMENT…`. Returns only if that fails: 126, as shells say of what can't be executed.
+/// Implements the hidden subcommand `confine CONFINEMENT PROGRAM ARGUMENT…`, which sandboxes this single-threaded
+/// process and execs `PROGRAM`. On failure it returns 126, the shell's code for "cannot execute".
 ///
 /// `confine probe` only creates the namespaces, and exits with 0 if that works.
 pub fn confine(mut arguments: impl Iterator<Item = OsString>) -> ExitCode {
@@ -219,7 +218,7 @@ fn may_mount() -> io::Result<bool> {
     Ok(rustix::thread::capabilities(None)?.effective.contains(CapabilitySet::SYS_ADMIN))
 }
 
-/// A user namespace in which this user is who it is, and may mount.
+/// Enters a user namespace that preserves the UID and GID and permits mounting.
 fn take_user_namespace() -> io::Result<()> {
     let (user, group) = (rustix::process::geteuid().as_raw(), rustix::process::getegid().as_raw());
     nix::sched::unshare(nix::sched::CloneFlags::CLONE_NEWUSER)?;
@@ -228,8 +227,8 @@ fn take_user_namespace() -> io::Result<()> {
     fs::write("/proc/self/gid_map", format!("{group} {group} 1"))
 }
 
-/// Every path as the kernel sees it: what is said of `/var/run` is true of `/run`, and a data directory behind a link is hidden
-/// where it lies. What is not there stays as it is written.
+/// Canonicalizes all paths, so that a rule for a symlink such as `/var/run` applies to its target. Missing paths are
+/// left unchanged.
 fn resolved(confinement: &Confinement) -> Confinement {
     let resolve = |paths: &[PathBuf]| {
         paths.iter().map(|path| fs::canonicalize(path).unwrap_or_else(|_| path.clone())).collect()
@@ -255,7 +254,7 @@ fn resolve_ancestors(path: &Path) -> PathBuf {
     })
 }
 
-/// `hidden`: what is hidden is covered already.
+/// Applies the Landlock rules. `hidden` indicates that mounts already cover the hidden paths.
 fn restrict(confinement: &Confinement, hidden: bool) -> io::Result<()> {
     let refused = |error: &dyn std::fmt::Display| io::Error::other(format!("can't be confined: {error}"));
     let (read, all) = (AccessFs::from_read(KNOWN), AccessFs::from_all(KNOWN));
@@ -266,7 +265,7 @@ fn restrict(confinement: &Confinement, hidden: bool) -> io::Result<()> {
         .and_then(Ruleset::create)
         .map_err(|error| refused(&error))?;
     for (path, access) in allowed(confinement, hidden, read, all) {
-        // what has gone meanwhile needs no rule
+        // Skip paths that no longer exist.
         let Ok(handle) = PathFd::new(&path) else { continue };
         let of_file = AccessFs::from_file(KNOWN);
         let access = if path.is_dir() { access } else { access & of_file };
@@ -275,14 +274,14 @@ fn restrict(confinement: &Confinement, hidden: bool) -> io::Result<()> {
     rules.restrict_self().map(drop).map_err(|error| refused(&error))
 }
 
-/// Each path with what may be done below it.
+/// Builds the Landlock rules as `(path, access)` pairs.
 fn allowed(
     confinement: &Confinement,
     hidden: bool,
     read: BitFlags<AccessFs>,
     all: BitFlags<AccessFs>,
 ) -> Vec<(PathBuf, BitFlags<AccessFs>)> {
-    // covered, or left out by naming what lies beside it
+    // Paths that no mount covers are excluded by allowing only their siblings.
     let mut left_out: Vec<&Path> = vec![Path::new("/dev")];
     if !hidden {
         left_out.extend(confinement.hidden.iter().map(PathBuf::as_path));
@@ -295,7 +294,7 @@ fn allowed(
     };
     allow(Path::new("/"), read);
     confinement.writable.iter().for_each(|path| allow(path, all));
-    // what is named of a hidden directory is named again below it
+    // Writable paths inside a hidden directory need their own rules.
     for path in &confinement.writable {
         rules.push((
             path.clone(),
@@ -314,7 +313,7 @@ fn allowed(
     rules
 }
 
-/// The directory itself, if nothing of it is left out; or else all that lies beside what is, on each level.
+/// Returns paths that together cover all of `directory` except `left_out`.
 fn around(directory: &Path, left_out: &[&Path]) -> Vec<PathBuf> {
     if left_out.iter().any(|left| directory.starts_with(left)) {
         return Vec::new();
@@ -324,13 +323,13 @@ fn around(directory: &Path, left_out: &[&Path]) -> Vec<PathBuf> {
     if inside.is_empty() {
         return vec![directory.to_owned()];
     }
-    // what a link leads to has its own place, or is what is left out
+    // Skip symlinks: each target either has its own rule or is excluded.
     let entries = fs::read_dir(directory).into_iter().flatten().flatten();
     let entries = entries.filter(|entry| entry.file_type().is_ok_and(|found| !found.is_symlink()));
     entries.flat_map(|entry| around(&entry.path(), left_out)).collect()
 }
 
-/// Gives up what is not kept, also for programs that it starts. Without the right to anything there is nothing to give up.
+/// Drops all capabilities except [`KEPT`], for this thread and its children.
 fn drop_privileges() -> io::Result<()> {
     rustix::thread::set_no_new_privs(true)?;
     let own = rustix::thread::capabilities(None)?;
@@ -339,7 +338,7 @@ fn drop_privileges() -> io::Result<()> {
     }
     if own.effective.contains(CapabilitySet::SETPCAP) {
         for capability in CapabilitySet::all().difference(KEPT).iter() {
-            // one that this kernel does not know
+            // This fails for capabilities that the kernel does not know.
             let _ = rustix::thread::remove_capability_from_bounding_set(capability);
         }
     }
@@ -353,7 +352,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_named_by_a_link_is_what_the_link_leads_to() {
+    fn resolves_symlinks_in_paths() {
         let directory = tempfile::tempdir().unwrap();
         let at = |path: &str| directory.path().join(path);
         fs::create_dir_all(at("disk/data")).unwrap();
@@ -371,7 +370,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_left_out_is_surrounded() {
+    fn excludes_path_by_listing_siblings() {
         let directory = tempfile::tempdir().unwrap();
         let at = |path: &str| directory.path().join(path);
         for path in ["a/data/x", "a/b", "c"] {

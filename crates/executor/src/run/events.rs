@@ -1,4 +1,4 @@
-//! Everything that an executor waits for, in one place: requests, signals, the ends of children, and time.
+//! Polls for control requests, signals, child exits and deadlines.
 
 use std::fs;
 use std::io::{self, Read, Write};
@@ -13,7 +13,7 @@ use signal_hook::consts::{SIGCHLD, SIGHUP, SIGINT, SIGQUIT, SIGTERM};
 use crate::control::{Keyed, LONGEST_REQUEST, Reply, Request};
 use crate::directory::Directory;
 
-/// A client that holds more connections than this waits in the queue of the socket.
+/// The connection limit. Further clients wait in the listen backlog.
 const MOST_CONNECTIONS: usize = 16;
 
 /// The sources of events.
@@ -24,22 +24,22 @@ pub(crate) struct Events {
     signals: UnixStream,
     terminate: Arc<AtomicBool>,
     child: Arc<AtomicBool>,
-    /// What requests have to show.
+    /// The key that authenticates stop requests.
     key: String,
 }
 
-/// What woke the executor.
+/// The events returned by one poll.
 #[derive(Debug, Default)]
 pub(crate) struct Woken {
-    /// One child or more ended: one that was started here, or one that was inherited.
+    /// At least one direct or inherited child exited.
     pub(crate) child_ended: bool,
-    /// Somebody sent SIGTERM (or SIGINT) to the executor itself.
+    /// The executor received SIGTERM, SIGINT or SIGQUIT.
     pub(crate) terminate: bool,
-    /// Complete requests, each with the connection that waits for the answer.
+    /// Complete requests, each with the connection to reply on.
     pub(crate) requests: Vec<(Result<Request, String>, Answer)>,
 }
 
-/// Takes the answer to one request.
+/// Sends the reply to one request.
 #[derive(Debug)]
 pub(crate) struct Answer(UnixStream);
 
@@ -49,9 +49,9 @@ struct Connection {
 }
 
 impl Events {
-    /// Binds the control socket and takes over the signals that would end the executor.
+    /// Binds the control socket and installs signal handlers.
     ///
-    /// They get handlers and are not ignored, because what is ignored stays ignored in a child.
+    /// Signals are handled rather than ignored, because children inherit ignored signals.
     pub(crate) fn open(directory: &Directory) -> io::Result<Self> {
         let (signals, wake) = UnixStream::pair()?;
         signals.set_nonblocking(true)?;
@@ -63,21 +63,21 @@ impl Events {
             (SIGCHLD, &child),
             (SIGHUP, &hangup),
         ] {
-            // the flag before the wake-up: handlers run in the order of their registration
+            // Handlers run in registration order, and the flag must be set before the wake-up.
             signal_hook::flag::register(signal, Arc::clone(heard))?;
             signal_hook::low_level::pipe::register(signal, wake.try_clone()?)?;
         }
         let socket = directory.control_socket()?;
         let key = fs::read_to_string("/proc/sys/kernel/random/uuid")?.trim().to_owned();
         files::create_private(&directory.control_key())?.write_all(key.as_bytes())?;
-        // of an executor whose claim was lost in a power cut
+        // Remove a stale socket left by a power failure.
         files::remove(socket.path())?;
         let listener = UnixListener::bind(socket.path())?;
         listener.set_nonblocking(true)?;
         Ok(Self { listener, connections: Vec::new(), signals, terminate, child, key })
     }
 
-    /// Waits for anything to happen, until `deadline` at most.
+    /// Blocks until an event occurs or `deadline` passes.
     pub(crate) fn wait(&mut self, deadline: Option<Instant>) -> io::Result<Woken> {
         let timeout = deadline.map(|deadline| timespec(deadline.saturating_duration_since(Instant::now())));
         let mut sources = vec![PollFd::new(&self.signals, PollFlags::IN)];
@@ -101,7 +101,7 @@ impl Events {
 
     fn accept(&mut self) {
         while self.connections.len() < MOST_CONNECTIONS {
-            // a client that went away again, or a lack of descriptors, is no reason to stop working
+            // A disconnected client or descriptor exhaustion must not stop the execution.
             let Ok((stream, _)) = self.listener.accept() else { return };
             if stream.set_nonblocking(true).is_ok() {
                 self.connections.push(Connection { stream, received: Vec::new() });
@@ -156,7 +156,7 @@ impl Connection {
     }
 }
 
-/// The request in a line, which shows the key if it asks for more than an answer.
+/// Parses a request, and checks the key if it is a stop request.
 fn keyed(line: &[u8], key: &str) -> Result<Request, String> {
     let keyed: Keyed = serde_json::from_slice(line).map_err(|error| error.to_string())?;
     match keyed.request {
@@ -171,7 +171,7 @@ impl Answer {
     pub(crate) fn send(mut self, reply: &Reply) {
         if let Ok(mut line) = serde_json::to_vec(reply) {
             line.push(b'\n');
-            // who does not wait for the answer does not need it: every request may be repeated
+            // Ignore a disconnected client: requests are idempotent, so it can retry.
             let _ = self.0.write_all(&line);
         }
     }
@@ -182,7 +182,7 @@ fn drain(mut signals: &UnixStream) {
     while matches!(signals.read(&mut buffer), Ok(count) if count > 0) {}
 }
 
-/// Rounded up, so that the deadline has passed when the wait is over.
+/// Converts `duration`, rounding up so that the poll does not return before the deadline.
 fn timespec(duration: Duration) -> Timespec {
     let duration = duration.saturating_add(Duration::from_micros(1)).min(Duration::from_secs(86_400));
     Timespec { tv_sec: duration.as_secs().cast_signed(), tv_nsec: i64::from(duration.subsec_nanos()) }

@@ -29,21 +29,20 @@ use crate::run::{messages, sweep};
 use crate::salvage::salvage;
 use crate::spec::{FORMAT, Spec, Step, to_milliseconds};
 
-/// The grace period when the executor itself is asked to terminate, which a shutdown of the machine does: it leaves
-/// less than two minutes as a rule.
+/// The grace period after the executor receives SIGTERM. A system shutdown usually allows less than two minutes.
 const TERMINATION_GRACE: Duration = Duration::from_secs(60);
 
-/// Pauses between two looks at descendants that have been killed and are not gone yet.
+/// Backoff bounds while waiting for killed descendants to exit.
 const SHORTEST_PAUSE: Duration = Duration::from_millis(1);
 const LONGEST_PAUSE: Duration = Duration::from_millis(100);
 
-/// Between two looks whether it is a step's turn.
+/// The poll interval for a step's exclusive lock.
 const TURN_PAUSE: Duration = Duration::from_millis(50);
 
-/// After so long, descendants that do not go away are mentioned.
+/// Killed descendants that are still alive after this long are logged.
 const STUBBORN: Duration = Duration::from_secs(10);
 
-/// An execution in the hands of its executor.
+/// The executor's state for a claimed execution.
 pub(crate) struct Execution {
     pub(crate) directory: Directory,
     pub(crate) spec: Spec,
@@ -55,7 +54,7 @@ pub(crate) struct Execution {
     pub(crate) state: State,
     /// Processes that outlived their step.
     pub(crate) swept: HashSet<procfs::Identity>,
-    /// Who wants to be told when it is over.
+    /// Clients waiting for the execution to finish.
     pub(crate) waiting: Vec<Answer>,
 }
 
@@ -68,12 +67,12 @@ struct StepOutcome {
 
 struct Failure {
     why: String,
-    /// Somebody had asked to stop before the step ended.
+    /// Whether a stop was requested before the step ended.
     asked: bool,
 }
 
 impl Execution {
-    /// Runs all steps to the end, whatever it is; nothing that they started is alive when this returns.
+    /// Runs the steps. All their processes have exited when this returns.
     pub(crate) fn run(&mut self) -> Over {
         self.log.write(&self.spec.preamble.clone());
         let mut results = Vec::new();
@@ -108,13 +107,13 @@ impl Execution {
         self.conclude(results, outcome)
     }
 
-    /// Salvages, and says how it all ended.
+    /// Salvages files and builds the result.
     pub(crate) fn conclude(&self, steps: Vec<StepResult>, outcome: Outcome) -> Over {
         let (salvaged, mut to_sync) = salvage(&self.spec.working_dir, &self.spec.salvage);
         if self.spec.reserve.is_some() {
             self.log.give_back();
         }
-        // one that can't be flushed for want of a descriptor is still written by the kernel
+        // If the descriptor cannot be cloned, rely on normal writeback.
         to_sync.extend(self.log.file().try_clone());
         let result = ExecutionResult {
             format: FORMAT,
@@ -172,7 +171,7 @@ impl Execution {
         self.state.step = None;
 
         let natural = end_of(status);
-        // what got done all the same is done, if nothing was to come after it
+        // The last required step still counts as successful if it exits cleanly after its timeout.
         let is_done = matches!(natural, StepEnd::Exited { code } if step.continue_on.contains(&code))
             && self.spec.steps.iter().rfind(|step| !step.optional).is_some_and(|last| last.name == step.name);
         let ended = if timed_out && !is_done { StepEnd::TimeLimit } else { natural };
@@ -195,7 +194,7 @@ impl Execution {
         }
     }
 
-    /// Waits until no other step holds the file that this one wants for itself. It is held until the value is dropped.
+    /// Acquires the step's exclusive lock, which is held until the returned file is dropped.
     fn wait_for_turn(&mut self, step: &Step) -> Result<Option<File>, String> {
         let Some(path) = &step.exclusive else { return Ok(None) };
         let path = self.spec.resolve(path);
@@ -219,7 +218,7 @@ impl Execution {
         }
     }
 
-    /// Waits for the end of the step's process, and makes it end when that is wanted.
+    /// Waits for the step's process to exit, enforcing its time limit and any stop request.
     fn watch(&mut self, step: &Step, pid: u32, started: Instant) -> (ExitStatus, ResourceUsage, bool) {
         let time_limit = step.time_limit.and_then(|limit| started.checked_add(limit));
         let mut timed_out = false;
@@ -228,7 +227,7 @@ impl Execution {
             match try_wait4_pid(pid) {
                 Ok(Some(end)) => return (end.status, end.rusage, timed_out),
                 Ok(None) => {}
-                // cannot happen to a child that nobody else reaps
+                // This should be unreachable, because nothing else reaps the child.
                 Err(error) => {
                     complain(format_args!("cannot get the exit status of process {pid}: {error}"));
                     let unknown = ResourceUsage { utime: Duration::ZERO, stime: Duration::ZERO, maxrss: 0 };
@@ -260,12 +259,13 @@ impl Execution {
         }
     }
 
-    /// The one SIGINT, usually to this process alone: others in its group (providers) must live on until it has ended.
+    /// Sends the step's single SIGINT. It normally targets only `pid`, because providers in the same group must outlive
+    /// Terraform.
     fn interrupt(&mut self, pid: u32, whole_group: bool) {
         self.state.interrupt_sent = self.wishes.interrupt_sent();
         self.record();
         if let Some(pid) = procfs::raw_pid(pid) {
-            // it was not reaped yet, so the pid is still its own
+            // The child is unreaped, so its PID cannot have been reused.
             let _ = if whole_group {
                 kill_process_group(pid, Signal::INT)
             } else {
@@ -280,7 +280,7 @@ impl Execution {
         sweep::kill_descendants(&mut HashSet::new());
     }
 
-    /// Ends every process that the step left behind, also those that left its group or its session.
+    /// Kills and reaps the step's leftover processes, including those that left its group or session.
     fn sweep(&mut self, used: &mut Vec<ResourceUsage>) {
         let started = Instant::now();
         let mut pause = SHORTEST_PAUSE;
@@ -312,7 +312,7 @@ impl Execution {
         })
     }
 
-    /// Acts on what happens until `deadline`, and at once on what has happened already; may return early.
+    /// Handles pending events, or waits for one until `deadline`.
     pub(crate) fn heed_until(&mut self, deadline: Instant) {
         let woken = self.wait(Some(deadline));
         self.heed(woken);
@@ -351,9 +351,9 @@ impl Execution {
         }
     }
 
-    /// Tells those who wait that the result can be read.
+    /// Notifies waiting clients that the result is readable.
     pub(crate) fn tell_end(&mut self) {
-        // those who have asked since the last look
+        // Pick up requests that arrived since the last poll.
         self.heed_until(Instant::now());
         for answer in std::mem::take(&mut self.waiting) {
             answer.send(&Reply::Accepted(self.status()));
@@ -372,17 +372,17 @@ impl Execution {
         }
     }
 
-    /// Writes down what runs and what is wished, for those who look from outside; that it cannot be written (a full
-    /// disk) must not stop the work. Not flushed: nobody needs it after the machine has stopped.
+    /// Writes `state.json` for observers. A failure does not stop the execution. The file is not synced, because it is
+    /// not needed after a reboot.
     fn record(&self) {
         if let Err(error) = replace(&self.directory.state(), &self.state) {
             complain(format_args!("cannot write the state: {error}"));
         }
     }
 
-    /// What a step that ended well should have left and did not.
+    /// Checks a successful step's outputs, returning a message if one is missing or cannot be synced.
     fn complete(&self, step: &Step, started: &Started) -> Option<String> {
-        // whoever launched a repeatable execution flushes what it keeps of it
+        // For repeatable executions, the launcher syncs the files that it stores.
         let output = started.output.as_ref().filter(|_| !self.spec.repeatable);
         if let Some(error) = output.and_then(|output| output.sync_all().err()) {
             return Some(format!("the output of {} cannot be made durable: {error}", step.name));

@@ -1,4 +1,4 @@
-//! The log that the steps write to, and the executor's own words in it.
+//! The execution log, which holds step output and the executor's messages.
 
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, Write};
@@ -10,34 +10,34 @@ use rustix::fs::{FallocateFlags, fallocate};
 
 use crate::run::diagnostics::complain;
 
-/// One open file description that every step writes to, so that the order of its output is kept.
+/// The log file. All steps share one open file description, which preserves output order.
 pub(crate) struct Log {
     file: File,
 }
 
 impl Log {
     pub(crate) fn open(path: &Path) -> io::Result<Self> {
-        // what a repeatable execution had written before a power cut that took its claim; it may be kept under another name
+        // Unlink a log left by an attempt that lost its claim in a power failure. It may be hard-linked elsewhere.
         if fs::symlink_metadata(path).is_ok_and(|left| left.is_file()) {
             files::remove(path)?;
         }
         Self::go_on(path)
     }
 
-    /// One that an execution before this has begun, or may have.
+    /// Opens a log for appending, creating it if needed.
     pub(crate) fn go_on(path: &Path) -> io::Result<Self> {
         let file = OpenOptions::new().read(true).append(true).create(true).mode(0o600).open(path)?;
         Ok(Self { file })
     }
 
-    /// A log that cannot be written (a full disk) must not stop the work: what is lost is said on standard error.
+    /// Appends `text`. Failures go to stderr, because a full disk must not stop the execution.
     pub(crate) fn write(&mut self, text: &str) {
         if let Err(error) = self.file.write_all(text.as_bytes()) {
             complain(format_args!("cannot write to the log: {error}; it lacks {text:?}"));
         }
     }
 
-    /// Gives the log blocks on the disk beyond its end, in case that there are none left when they are needed.
+    /// Preallocates disk blocks in case the disk fills up.
     pub(crate) fn reserve(&self, bytes: u64) {
         if bytes > 0
             && let Err(error) = fallocate(&self.file, FallocateFlags::KEEP_SIZE, 0, bytes)
@@ -46,7 +46,7 @@ impl Log {
         }
     }
 
-    /// Gives back what was set aside and not needed.
+    /// Releases unused preallocated blocks.
     pub(crate) fn give_back(&self) {
         let given_back = self.file.metadata().and_then(|metadata| self.file.set_len(metadata.len()));
         if let Err(error) = given_back {
@@ -54,13 +54,13 @@ impl Log {
         }
     }
 
-    /// A line of the executor's own, on a line of its own.
+    /// Writes a `signalbox:` message on its own line.
     pub(crate) fn say(&mut self, words: &str) {
         let break_before = if self.ends_within_a_line() { "\n" } else { "" };
         self.write(&format!("{break_before}signalbox: {words}\n"));
     }
 
-    /// For a child's standard output or standard error.
+    /// Returns a handle for a child's stdout or stderr.
     pub(crate) fn stdio(&self) -> io::Result<Stdio> {
         self.file.try_clone().map(Stdio::from)
     }

@@ -1,11 +1,11 @@
-//! Ends of steps in words that can be shown to a person as they are.
+//! User-facing messages for step failures.
 
 use std::time::Duration;
 
 use crate::result::StepEnd;
 use crate::spec::Step;
 
-/// Why this end of the step fails the execution; `None` if it is a good one. `peak_memory`: see
+/// Returns the step's failure message, or `None` if it succeeded. For `peak_memory`, see
 /// [`StepResult::peak_memory_bytes`](crate::StepResult::peak_memory_bytes).
 pub(crate) fn failure(step: &Step, ended: &StepEnd, killed_here: bool, peak_memory: u64) -> Option<String> {
     let name = &step.name;
@@ -21,7 +21,7 @@ pub(crate) fn failure(step: &Step, ended: &StepEnd, killed_here: bool, peak_memo
         }
         StepEnd::Signaled { signal } => {
             let why = format!("{name} was killed by {}", describe_signal(*signal));
-            // what a program meets that gets no more memory; any other signal was sent by somebody
+            // Only these signals can result from running out of memory.
             return Some(if matches!(signal, 5 | 6 | 7 | 9 | 11) { with_limits(step, why) } else { why });
         }
         StepEnd::TimeLimit => {
@@ -38,7 +38,7 @@ pub(crate) fn failure(step: &Step, ended: &StepEnd, killed_here: bool, peak_memo
     Some(with_limits(step, why))
 }
 
-/// Out of memory looks different in every program, and like an ordinary failure in most; so the limit is mentioned.
+/// Appends the memory limit, because running out of memory usually looks like an ordinary failure.
 pub(crate) fn with_limits(step: &Step, why: String) -> String {
     match step.memory_limit {
         Some(limit) => format!("{why} (its memory limit was {})", text::bytes(limit)),
@@ -46,7 +46,7 @@ pub(crate) fn with_limits(step: &Step, why: String) -> String {
     }
 }
 
-/// As "signal 9 (SIGKILL)".
+/// Formats a signal, such as "signal 9 (SIGKILL)".
 pub(crate) fn describe_signal(signal: i32) -> String {
     let name = match signal {
         1 => "SIGHUP",
@@ -72,7 +72,7 @@ pub(crate) fn describe_signal(signal: i32) -> String {
     format!("signal {signal} ({name})")
 }
 
-/// As "1h 30m", "30s" or "250ms".
+/// Formats a duration, such as "1h 30m", "30s" or "250ms".
 fn describe_duration(duration: Duration) -> String {
     let seconds = duration.as_secs();
     if duration.subsec_millis() != 0 {
@@ -95,7 +95,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_end_has_its_words() {
+    fn formats_each_failure() {
         let mut step = Step::new("terraform plan", "terraform");
         step.continue_on = vec![0, 2];
         step.time_limit = Some(Duration::from_secs(30));
@@ -125,7 +125,7 @@ mod tests {
             failure(&step, &exited(1), false, 0).as_deref(),
             Some("terraform plan exited with 1 (its memory limit was 512 MiB)")
         );
-        // a program that gets no more memory aborts; one that was interrupted was interrupted by somebody
+        // SIGABRT can result from the memory limit, but SIGINT cannot.
         for (signal, words) in [
             (6, "terraform plan was killed by signal 6 (SIGABRT) (its memory limit was 512 MiB)"),
             (2, "terraform plan was killed by signal 2 (SIGINT)"),
@@ -136,7 +136,7 @@ mod tests {
     }
 
     #[test]
-    fn durations_are_short() {
+    fn formats_durations_compactly() {
         for (milliseconds, words) in [
             (0, "0s"),
             (250, "250ms"),

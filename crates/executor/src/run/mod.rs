@@ -1,4 +1,4 @@
-//! The executor process: from its start to its result.
+//! The executor process's entry point and lifecycle.
 
 mod child;
 mod confine;
@@ -46,36 +46,36 @@ use log::Log;
 use space::Space;
 use stop::StopRequest;
 
-/// How long a second executor waits to see what the first one, which holds the lock, makes of it.
+/// How long to wait for another executor that holds the lock to write its claim.
 const CLAIM_PATIENCE: Duration = Duration::from_secs(20);
 
-/// How long an executor whose result cannot be written (a full disk) tries again, before it gives up.
+/// How long to retry writing the result, for example on a full disk.
 const RESULT_PATIENCE: Duration = Duration::from_secs(120);
 const RESULT_PAUSE: Duration = Duration::from_millis(500);
 
-/// Space for the result that is set aside before the first step, in case the steps fill the disk.
+/// Bytes preallocated for the result, in case the steps fill the disk.
 const RESULT_SPACE: u64 = 64 * 1024;
 
-/// Stands in place of the directory of an executor that is told later which it is.
+/// The directory argument that makes an executor read its directory from stdin.
 pub(crate) const STAND_BY: &str = "-";
 
-/// Runs the execution in `directory` in this process, and returns when it is over.
+/// Runs the execution in `directory` to completion in this process.
 ///
-/// To be called first thing in `main`, while the process has one thread and no runtime, no open file of its own and
-/// no child: it closes every descriptor that it inherited except the standard ones, leaves the session, becomes a
-/// subreaper, and takes over signals. [`LocalExecutor`](crate::LocalExecutor) starts such a process.
+/// Call this at the start of `main`, before creating threads, runtimes, files or children. It closes inherited
+/// descriptors other than stdio, starts a new session, becomes a subreaper and installs signal handlers.
+/// [`LocalExecutor`](crate::LocalExecutor) starts such a process.
 ///
-/// The exit code is 0 when the execution has a result, or belongs to another executor; 1 when it could not be
-/// claimed, or its result could not be written.
+/// Returns 0 if the execution has a result or belongs to another executor, and 1 if the claim or result could not be
+/// written.
 ///
-/// With `-` in place of a directory it waits until it is told one, or until its launcher is gone.
+/// If `directory` is `-`, waits until the launcher writes the path to stdin or exits.
 pub fn run(directory: &Path) -> ExitCode {
     close_inherited_descriptors();
-    // its memory holds the environment of its steps; that it can't be kept is no reason not to work
+    // Best effort: protect this process's memory, which holds the steps' secrets.
     let _ = set_dumpable_behavior(DumpableBehavior::NotDumpable);
     // File modes end up in archives and their hashes, so they must not depend on how the daemon was started.
     rustix::process::umask(rustix::fs::Mode::from_raw_mode(0o022));
-    // fails only for the leader of a group, which leads a session or was started by hand
+    // This fails only for a group leader, which already leads a session or was started manually.
     let _ = setsid();
     let told = if directory == Path::new(STAND_BY) { told_directory() } else { Some(directory.to_owned()) };
     let Some(directory) = told else { return ExitCode::SUCCESS };
@@ -106,7 +106,7 @@ pub fn run(directory: &Path) -> ExitCode {
     }
 }
 
-/// What was inherited without being meant for this process would be held open for the life of the execution.
+/// Closes leaked descriptors, which would otherwise stay open for the whole execution.
 fn close_inherited_descriptors() {
     let Ok(entries) = fs::read_dir("/proc/self/fd") else { return };
     let inherited: Vec<i32> = entries
@@ -115,12 +115,12 @@ fn close_inherited_descriptors() {
         .filter(|descriptor| *descriptor > 2)
         .collect();
     for descriptor in inherited {
-        // the one that listed the others is among them and closed by now
+        // The list includes the already closed `read_dir` descriptor.
         let _ = nix::unistd::close(descriptor);
     }
 }
 
-/// The directory, from the standard input; `None` if the launcher is gone before it has told all of it.
+/// Reads the directory from stdin. Returns `None` if the launcher exits before sending a full line.
 fn told_directory() -> Option<PathBuf> {
     let mut told = Vec::new();
     io::stdin().read_to_end(&mut told).ok()?;
@@ -128,24 +128,24 @@ fn told_directory() -> Option<PathBuf> {
     Some(PathBuf::from(OsStr::from_bytes(path)))
 }
 
-/// Cuts the ties to whoever started this process, except for the handshake.
+/// Detaches from the launcher, leaving only stdout open for the handshake.
 fn detach(directory: &Directory) -> io::Result<()> {
     set_child_subreaper(Some(getpid()))?;
     let diagnostics =
         OpenOptions::new().append(true).create(true).mode(0o600).open(directory.diagnostics())?;
     rustix::stdio::dup2_stderr(&diagnostics)?;
     rustix::stdio::dup2_stdin(File::open("/dev/null")?)?;
-    // for people who look at processes: one that stood by does not name the directory in its arguments
+    // Helps operators identify a standby executor, whose arguments do not name the directory.
     rustix::process::chdir(directory.path())?;
     Ok(())
 }
 
-/// Says it once, and closes standard output, by which the launcher knows that no more will come.
+/// Writes the handshake, then closes stdout so that the launcher sees EOF.
 fn shake_hands(handshake: &Handshake) {
     let mut line = serde_json::to_vec(handshake).unwrap_or_default();
     line.push(b'\n');
     let mut stdout = io::stdout();
-    // the launcher may have died by now, which concerns nobody here
+    // The execution continues even if the launcher has died.
     let _ = stdout.write_all(&line).and_then(|()| stdout.flush());
     if let Err(error) = OpenOptions::new()
         .write(true)
@@ -156,13 +156,13 @@ fn shake_hands(handshake: &Handshake) {
     }
 }
 
-/// What an executor has claimed: the spec, or the reason why it cannot be used.
+/// A claim, with its spec or the error that makes the spec unusable.
 struct Subject {
     claim: Claim,
     spec: Result<Spec, Error>,
 }
 
-/// Takes the lock and claims the execution; `None` if somebody did before.
+/// Locks and claims the execution. Returns `None` if it was already claimed.
 fn take(directory: &Directory) -> Result<Option<(File, Subject)>, String> {
     let path = directory.lock();
     let lock = lock_file(&path).map_err(|error| format!("cannot open {path:?}: {error}"))?;
@@ -200,13 +200,13 @@ fn take(directory: &Directory) -> Result<Option<(File, Subject)>, String> {
     Ok(Some((lock, Subject { claim, spec })))
 }
 
-/// A spec that was written by a launch that came too late: the executor that claimed has read its own before.
+/// Removes the spec written by a duplicate launch. The owning executor has already read its own.
 fn remove_late_spec(directory: &Directory) {
     let _ = fs::remove_file(directory.spec());
 }
 
-/// Nothing is claimed when it fails. Durable when it returns, unless to run again is harmless: no power cut may make
-/// anybody believe that an apply never started.
+/// Writes the claim, or nothing on error. Syncs it unless the execution is repeatable, so that a started apply never
+/// looks unstarted after a power failure.
 fn claim(directory: &Directory, spec: Option<&Spec>) -> io::Result<Claim> {
     let executor = Identity::own()?;
     let claim = Claim {
@@ -228,10 +228,10 @@ fn claim(directory: &Directory, spec: Option<&Spec>) -> io::Result<Claim> {
     Ok(claim)
 }
 
-/// An execution of which nothing is alive any more.
+/// An execution whose processes have all exited.
 pub(crate) struct Over {
     result: ExecutionResult,
-    /// What has to be flushed together with the result; `None` if nothing has.
+    /// Files to sync with the result, or `None` to skip syncing.
     to_sync: Option<Vec<File>>,
 }
 
@@ -302,7 +302,7 @@ fn execute(directory: &Directory, subject: Subject) -> Result<(), String> {
             Err(error) => complain(format_args!("cannot write the result, trying again: {error}")),
         }
         match &mut execution {
-            // still there for those who ask
+            // Keep serving control requests between retries.
             Some(execution) => {
                 let pause = Instant::now() + RESULT_PAUSE;
                 while Instant::now() < pause {
@@ -337,7 +337,7 @@ fn unable(claim: &Claim, spec: Option<&Spec>, why: String) -> Over {
     Over { result, to_sync: Some(to_sync) }
 }
 
-/// The result's file before it is one: with space on the disk, and under another name.
+/// A preallocated temporary file for the result.
 struct ResultFile {
     file: File,
 }
@@ -349,7 +349,7 @@ impl ResultFile {
         Ok(Self { file })
     }
 
-    /// Gives the result its name.
+    /// Writes the result and renames it into place.
     fn publish(reserved: Option<&Self>, directory: &Directory, over: &Over) -> io::Result<()> {
         let Over { result, to_sync } = over;
         let Some(Self { file }) = reserved else {
@@ -360,19 +360,18 @@ impl ResultFile {
         file.write_all_at(&content, 0)?;
         file.set_len(content.len() as u64)?;
         match fs::rename(temporary(directory), directory.result()) {
-            // an attempt before this one got as far as here
+            // An earlier attempt already renamed the file.
             Err(error) if error.kind() == io::ErrorKind::NotFound && directory.result().is_file() => Ok(()),
             renamed => renamed,
         }
     }
 
-    /// Has the disk keep it.
+    /// Syncs the result and the salvaged files.
     fn flush(reserved: Option<&Self>, directory: &Directory, over: &Over) -> io::Result<()> {
-        // one for which no space was reserved is durable since it has its name
+        // Without a preallocated file, `publish` has already synced everything.
         let (Some(Self { file }), Some(to_sync)) = (reserved, &over.to_sync) else { return Ok(()) };
-        // For the state that an apply wrote, in case that no daemon is there to take it, for the log, and for the result
-        // and its name: without it an apply that ended well before a power cut would be one that was lost. All in one
-        // turn; if the power goes before that, an incomplete result is none.
+        // Sync the state, log, result and directory in one batch, since no daemon may be running to collect them.
+        // Otherwise a power failure could make a successful apply look lost. An incomplete result counts as missing.
         let folder = File::open(directory.path())?;
         sync_together(to_sync.iter().chain([file, &folder]))
     }

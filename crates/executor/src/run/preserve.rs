@@ -11,7 +11,7 @@ use files::{Found, Replacement};
 use crate::salvage;
 use crate::spec::{Spec, Step};
 
-/// What is at a path. Times and link counts are left out, because other runs hard-link the same providers.
+/// A path's fingerprint. It omits times and link counts, because other runs hard-link the same providers.
 #[derive(PartialEq)]
 enum Entry {
     Directory,
@@ -30,7 +30,8 @@ pub(crate) struct Preserved {
 }
 
 impl Preserved {
-    /// Also flushes the files to salvage, so that a power cut during a long step does not lose them.
+    /// Snapshots the protected files. Also syncs the files to salvage, so that they survive a power failure during a
+    /// long step.
     pub(crate) fn record(spec: &Spec, step: &Step) -> Result<Option<Self>, String> {
         if step.preserve.is_empty() {
             return Ok(None);
@@ -50,7 +51,7 @@ impl Preserved {
         Ok(Some(Self { entries: entries(&roots), roots, salvage }))
     }
 
-    /// Restores the files to salvage, and says why the step failed if it changed anything.
+    /// Restores modified salvage files, and returns an error message if the step changed anything.
     pub(crate) fn verify(self, step: &Step) -> Option<String> {
         let now = entries(&self.roots);
         let changed =
@@ -83,7 +84,7 @@ fn restore(path: &Path, content: &[u8]) -> io::Result<()> {
     file.commit_durably()
 }
 
-/// Everything at and below these paths. No link is followed.
+/// Fingerprints `roots` recursively, without following symlinks.
 fn entries(roots: &[PathBuf]) -> BTreeMap<PathBuf, Entry> {
     let (mut found, mut next) = (BTreeMap::new(), roots.to_vec());
     while let Some(path) = next.pop() {

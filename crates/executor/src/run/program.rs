@@ -1,4 +1,4 @@
-//! Which file a step's program is.
+//! Resolves a step's program to an executable file.
 
 use std::path::{Path, PathBuf};
 
@@ -6,7 +6,7 @@ use rustix::fs::{Access, access};
 
 use crate::spec::{Spec, Step};
 
-/// The absolute path of the program, or what is wrong with it and how to put it right.
+/// Returns the program's absolute path, or an error message that suggests a fix.
 pub(crate) fn resolve(spec: &Spec, step: &Step) -> Result<PathBuf, String> {
     let program = &step.program;
     let is_bare_name =
@@ -66,7 +66,7 @@ mod tests {
     }
 
     #[test]
-    fn a_bare_name_is_looked_up_in_the_path_of_the_spec_alone() {
+    fn bare_name_uses_only_spec_path() {
         let directory = tempfile::tempdir().unwrap();
         let folder = directory.path();
         assert_eq!(resolve(&spec(Some("/none:/bin"), folder), Path::new("sh")), Ok(PathBuf::from("/bin/sh")));
@@ -79,7 +79,7 @@ mod tests {
     }
 
     #[test]
-    fn what_cannot_be_run_is_said_with_the_reason() {
+    fn reports_why_program_is_not_runnable() {
         let directory = tempfile::tempdir().unwrap();
         let folder = directory.path();
         let file = folder.join("tool");

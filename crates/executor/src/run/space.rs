@@ -1,4 +1,4 @@
-//! What is done about a disk that gets full while the steps run.
+//! Releases reserved space when the disk fills up during an execution.
 
 use std::fs;
 use std::io;
@@ -10,10 +10,10 @@ use rustix::fs::statvfs;
 use crate::run::diagnostics::complain;
 use crate::spec::Reserve;
 
-/// How often the space that is left is looked at.
+/// The interval between free space checks.
 const LOOK: Duration = Duration::from_secs(1);
 
-/// Watches over the space on a disk, and releases the reserve.
+/// Monitors free disk space and releases the reserve.
 pub(crate) struct Space {
     reserve: Option<Reserve>,
     look_at: Instant,
@@ -24,14 +24,14 @@ impl Space {
         Self { reserve, look_at: Instant::now() }
     }
 
-    /// When to look again.
+    /// Returns the time of the next check.
     pub(crate) fn look_at(&self) -> Option<Instant> {
         self.reserve.is_some().then_some(self.look_at)
     }
 
-    /// Looks, if it is time to, and releases the reserve if it has to be. What is to be said about that, for the log.
+    /// If a check is due and space is low, releases the reserve and returns a log message.
     ///
-    /// It goes on looking: somebody else may have released it, and it may have been set aside anew.
+    /// Checks continue afterwards, because the shared reserve may be recreated.
     pub(crate) fn look(&mut self, now: Instant, directory: &Path) -> Option<String> {
         let reserve = self.reserve.as_ref().filter(|_| self.look_at <= now)?;
         self.look_at = now + LOOK;
@@ -56,10 +56,7 @@ impl Space {
     }
 }
 
-/// Bytes that may still be written to the file system of this directory.
-///
-/// # Errors
-/// When the system does not say so.
+/// Returns the bytes available on the file system that contains `directory`.
 pub fn space_left(directory: &Path) -> io::Result<u64> {
     let space = statvfs(directory)?;
     Ok(space.f_bavail.saturating_mul(space.f_frsize))
@@ -70,7 +67,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_reserve_is_released_once_and_only_when_space_is_short() {
+    fn releases_reserve_only_when_space_is_low() {
         let directory = tempfile::tempdir().unwrap();
         let path = directory.path().join("reserve");
         let reserve = |when_below| Some(Reserve { path: path.clone(), when_below, log: 0 });
@@ -84,7 +81,7 @@ mod tests {
         let words = space.look(now + LOOK, directory.path()).unwrap();
         assert!(words.contains("2 KiB"), "{words}");
         assert!(!path.exists());
-        // set aside anew: not looked at before its time, and then released again
+        // A recreated reserve is released at the next scheduled check.
         fs::write(&path, [0; 1]).unwrap();
         assert_eq!(space.look(now + LOOK, directory.path()), None);
         assert!(path.exists() && space.look_at() == Some(now + LOOK * 2));

@@ -1,38 +1,38 @@
-//! Who wants the execution to stop, and what that means now. No clock, no process: decisions only.
+//! Decides when to interrupt or kill a step, without I/O.
 
 use std::time::{Duration, Instant};
 
-/// The wishes to stop that have been heard so far.
+/// The combined effect of all stop requests and timeouts so far.
 #[derive(Debug, Default)]
 pub(crate) struct StopRequest {
-    /// Somebody outside asked to stop, in whatever way.
+    /// Whether a stop was requested externally.
     asked: bool,
-    /// The step must end gracefully, or is killed at this moment.
+    /// The end of the grace period, when the step is killed.
     end_by: Option<Instant>,
     kill: bool,
-    /// The SIGINT was sent: there is never another.
+    /// Whether the step's single SIGINT has been sent.
     interrupt_spent: bool,
 }
 
 impl StopRequest {
-    /// Somebody asks for a graceful end. A repetition may bring the kill forward, and never puts it off.
+    /// Requests a graceful stop. Repeated calls can only move the kill earlier.
     pub(crate) fn interrupt(&mut self, now: Instant, grace: Duration) {
         self.asked = true;
         self.end_within(now, grace);
     }
 
-    /// Somebody asks for an end at once.
+    /// Requests an immediate kill.
     pub(crate) fn kill(&mut self) {
         self.asked = true;
         self.kill = true;
     }
 
-    /// The running step has exceeded its time limit.
+    /// Records that the current step exceeded its time limit.
     pub(crate) fn time_is_over(&mut self, now: Instant, grace: Duration) {
         self.end_within(now, grace);
     }
 
-    /// The step has ended. Its time limit does not apply to the next step; a request to stop does.
+    /// Clears a timeout before the next step. An external stop request persists.
     pub(crate) fn forget_time_limit(&mut self) {
         if !self.asked {
             *self = Self::default();
@@ -40,7 +40,7 @@ impl StopRequest {
     }
 
     fn end_within(&mut self, now: Instant, grace: Duration) {
-        // a grace period beyond what the clock can express has no end
+        // Treat a grace period that overflows the clock as unlimited.
         if let Some(end) = now.checked_add(grace) {
             self.end_by = Some(self.end_by.map_or(end, |earlier| earlier.min(end)));
         } else if self.end_by.is_none() {
@@ -48,7 +48,7 @@ impl StopRequest {
         }
     }
 
-    /// True once, when the step's process has to get its only SIGINT. Not if it is killed anyway.
+    /// Returns `true` once, when the SIGINT should be sent. Returns `false` if a kill is already due.
     #[must_use]
     pub(crate) fn take_interrupt(&mut self, now: Instant) -> bool {
         let due = self.end_by.is_some() && !self.interrupt_spent && !self.kill_is_due(now);
@@ -56,23 +56,23 @@ impl StopRequest {
         due
     }
 
-    /// Everything has to be killed.
+    /// Whether all processes should be killed now.
     #[must_use]
     pub(crate) fn kill_is_due(&self, now: Instant) -> bool {
         self.kill || self.end_by.is_some_and(|end| end <= now)
     }
 
-    /// When the answer of [`StopRequest::kill_is_due`] changes by itself.
+    /// Returns the deadline at which [`StopRequest::kill_is_due`] becomes true.
     pub(crate) fn kill_at(&self) -> Option<Instant> {
         self.end_by
     }
 
-    /// No further step may start.
+    /// Whether the remaining steps must be skipped.
     pub(crate) fn stopping(&self) -> bool {
         self.asked || self.end_by.is_some()
     }
 
-    /// Somebody outside asked to stop.
+    /// Whether a stop was requested externally.
     pub(crate) fn asked(&self) -> bool {
         self.asked
     }
@@ -89,7 +89,7 @@ mod tests {
     const GRACE: Duration = Duration::from_secs(10);
 
     #[test]
-    fn one_interrupt_ever_however_often_it_is_asked_for() {
+    fn interrupts_at_most_once() {
         let now = Instant::now();
         let mut wishes = StopRequest::default();
         assert!(!wishes.take_interrupt(now));
@@ -102,7 +102,7 @@ mod tests {
     }
 
     #[test]
-    fn a_repeated_interrupt_shortens_the_grace_period_and_never_prolongs_it() {
+    fn repeated_interrupt_only_shortens_grace_period() {
         let now = Instant::now();
         let mut wishes = StopRequest::default();
         wishes.interrupt(now, GRACE);
@@ -113,7 +113,7 @@ mod tests {
     }
 
     #[test]
-    fn the_kill_is_due_after_the_grace_period_or_on_request() {
+    fn kills_after_grace_period_or_on_request() {
         let now = Instant::now();
         let mut wishes = StopRequest::default();
         wishes.interrupt(now, GRACE);
@@ -126,7 +126,7 @@ mod tests {
     }
 
     #[test]
-    fn an_endless_grace_period_is_no_overflow() {
+    fn max_grace_period_does_not_overflow() {
         let now = Instant::now();
         let mut wishes = StopRequest::default();
         wishes.interrupt(now, Duration::MAX);
@@ -135,7 +135,7 @@ mod tests {
     }
 
     #[test]
-    fn a_time_limit_stops_the_rest_without_anybody_having_asked() {
+    fn timeout_stops_without_external_request() {
         let now = Instant::now();
         let mut wishes = StopRequest::default();
         wishes.time_is_over(now, GRACE);

@@ -1,4 +1,4 @@
-//! Finds and ends the descendants of the executor.
+//! Finds and kills the executor's descendants.
 
 use std::collections::HashSet;
 
@@ -7,14 +7,14 @@ use wait4::{ResourceUsage, try_wait4_pid};
 
 use crate::procfs::{self, Identity, Process};
 
-/// Whether this process has children at all, dead or alive. As a subreaper it inherits every orphan below it, so
-/// that none means that no descendant is left.
+/// Whether this process has any children, including zombies. As a subreaper it inherits all orphans, so `false` means
+/// that no descendants remain.
 pub(crate) fn has_children() -> bool {
     let peek = WaitIdOptions::EXITED | WaitIdOptions::NOHANG | WaitIdOptions::NOWAIT;
     !matches!(waitid(WaitId::All, peek), Err(rustix::io::Errno::CHILD))
 }
 
-/// Reaps the dead children, except the one whose end somebody else waits for. Says what they had used.
+/// Reaps all exited children but `except`, and returns their resource usage.
 pub(crate) fn reap(except: Option<u32>) -> Vec<ResourceUsage> {
     let own = std::process::id();
     procfs::processes()
@@ -34,7 +34,7 @@ pub(crate) fn kill_descendants(killed: &mut HashSet<Identity>) {
     }
 }
 
-/// The living descendants of this process, for a person.
+/// Formats the PIDs of all live descendants for a message.
 pub(crate) fn describe_descendants() -> String {
     let alive: Vec<String> = procfs::descendants(&procfs::processes(), [std::process::id()])
         .iter()

@@ -21,7 +21,7 @@ struct Host {
 }
 
 impl Host {
-    /// One for the current user and, if that is root, one for an ordinary user.
+    /// Returns a host for the current user and, if that is root, one for an unprivileged user.
     fn all() -> impl Iterator<Item = Self> {
         let current = rustix::process::geteuid();
         [current.as_raw()].into_iter().chain(current.is_root().then_some(ORDINARY)).map(Self::new)
@@ -40,7 +40,7 @@ impl Host {
 
     fn new(user: u32) -> Self {
         let host = Self { root: tempfile::tempdir().unwrap(), user };
-        // the build directory may be private
+        // The build directory may be private.
         assert!(Command::new("cp").arg(example()).arg(host.path("executor")).status().unwrap().success());
         std::os::unix::fs::chown(host.root.path(), Some(user), None).unwrap();
         host.sh("mkdir -p data/own/sub data/cache execution; echo provider > data/cache/file");
@@ -69,7 +69,7 @@ impl Host {
         Confinement {
             hidden: vec![self.path("data")],
             visible: vec![self.path("data/cache")],
-            // like a data directory below /tmp
+            // Simulates a data directory under `/tmp`.
             writable: vec![self.path("data/own"), self.path("")],
             ..Confinement::default()
         }
@@ -123,7 +123,7 @@ const CHANGE_CONTENTS: &str =
     perl -e 'truncate shift, 0' $file; touch $file.new && echo created; rm -f $file; cat $file";
 
 #[test]
-fn visible_paths_are_read_only_wherever_they_are() {
+fn visible_paths_are_read_only() {
     for host in Host::with_mounts() {
         host.sh("cp -r data/cache data/own/nested; cp -r data/cache outside");
         for directory in ["data/cache", "data/own/nested", "outside"] {
@@ -140,7 +140,7 @@ fn visible_paths_are_read_only_wherever_they_are() {
 }
 
 #[test]
-fn contents_of_visible_files_are_protected_without_mounts() {
+fn visible_files_are_protected_without_mounts() {
     without_mounts(|host| {
         let script = format!("file=../../cache/file; {CHANGE_CONTENTS}");
         assert_eq!(host.run(host.confinement(), &script), "provider\n");
@@ -148,7 +148,7 @@ fn contents_of_visible_files_are_protected_without_mounts() {
 }
 
 #[test]
-fn a_path_that_is_both_visible_and_writable_is_writable() {
+fn writable_overrides_visible() {
     for host in Host::all() {
         let confinement = Confinement { visible: vec![host.path("data/own")], ..host.confinement() };
         assert_eq!(host.run(confinement, "echo written > file; cat file"), "written\n");
@@ -156,7 +156,7 @@ fn a_path_that_is_both_visible_and_writable_is_writable() {
 }
 
 #[test]
-fn a_relocated_directory_appears_at_both_paths() {
+fn relocated_directory_appears_at_both_paths() {
     for host in Host::with_mounts() {
         assert!(executor::can_mount(&example()));
         host.sh("mkdir data/busy; touch data/busy/other");
@@ -186,7 +186,7 @@ fn relocation_fails_without_mounts() {
 }
 
 #[test]
-fn a_step_keeps_its_user_when_setgroups_is_denied() {
+fn step_keeps_uid_when_setgroups_is_denied() {
     without_mounts(|host| {
         host.sh("echo secret > data/secret");
         let log = host.run(host.confinement(), "cat ../../secret 2>/dev/null; id -u");
@@ -195,9 +195,9 @@ fn a_step_keeps_its_user_when_setgroups_is_denied() {
 }
 
 #[test]
-fn ssh_configuration_that_root_owns_passes_the_ownership_check() {
+fn root_owned_ssh_config_passes_ownership_check() {
     for host in Host::with_mounts().filter(|host| host.user == ORDINARY) {
-        // created by the test process, so root owns them
+        // The test process creates these, so root owns them.
         fs::create_dir_all(host.path("home/.ssh/conf.d")).unwrap();
         for (name, text, mode) in [
             ("config", "Include conf.d/*.conf\n", 0o644),
@@ -215,7 +215,7 @@ fn ssh_configuration_that_root_owns_passes_the_ownership_check() {
 }
 
 #[test]
-fn a_hidden_file_inside_a_visible_directory_stays_hidden() {
+fn hidden_file_in_visible_directory_stays_hidden() {
     let test = |host: &Host| {
         host.sh("echo secret > data/cache/key");
         let mut confinement = host.confinement();
@@ -227,16 +227,16 @@ fn a_hidden_file_inside_a_visible_directory_stays_hidden() {
 }
 
 #[test]
-fn steps_get_the_usual_umask() {
+fn steps_get_default_umask() {
     for host in Host::all() {
         assert_eq!(host.run(host.confinement(), "umask"), "0022\n");
     }
 }
 
 #[test]
-fn the_dynamic_loader_sees_a_steps_variables_only_once_it_is_confined() {
+fn loader_variables_apply_only_inside_sandbox() {
     for host in Host::with_mounts() {
-        // the loader creates this file in every process that starts with these variables
+        // The loader creates this file in every process that starts with these variables.
         let output = host.path("data/loader").display().to_string();
         let variables = [("LD_DEBUG", "files"), ("LD_DEBUG_OUTPUT", output.as_str())];
         let log = host.run_with(host.confinement(), &variables, "echo \"set: $LD_DEBUG\"");

@@ -1,4 +1,4 @@
-//! What survives the death of the launcher, and what is done after the death of the executor.
+//! Recovery from launcher crashes, executor crashes and disk failures.
 
 use std::io::{BufRead, BufReader};
 use std::path::Path;
@@ -10,8 +10,7 @@ use crate::support::{Bench, example, is_alive, shell, signal, until};
 
 const UNTIL_END: &str = "echo $$ > pid; until test -e end; do sleep 0.02; done; echo done";
 
-/// Launches from another process, in a session and with a standard output of its own, and kills that.
-/// Returns when the launcher is dead.
+/// Launches `spec` from a separate process, then kills and reaps that process.
 fn launch_and_die(bench: &Bench, spec: &executor::Spec) {
     let file = bench.file("spec-for-the-launcher.json");
     std::fs::write(&file, serde_json::to_vec(spec).unwrap()).unwrap();
@@ -28,12 +27,12 @@ fn launch_and_die(bench: &Bench, spec: &executor::Spec) {
     assert_eq!(line, "launched\n");
     launcher.kill().unwrap();
     launcher.wait().unwrap();
-    // would wait for ever if the executor held the launcher's output open
+    // This would hang if the executor had inherited the launcher's stdout.
     assert_eq!(output.read_line(&mut line).unwrap(), 0);
 }
 
 #[tokio::test]
-async fn an_execution_outlives_its_launcher_and_can_be_attached_to() {
+async fn execution_outlives_launcher() {
     let bench = Bench::new();
     launch_and_die(&bench, &bench.spec([shell("apply", UNTIL_END), shell("next", "echo next")]));
     let pid = bench.written("pid").await;
@@ -51,7 +50,7 @@ async fn an_execution_outlives_its_launcher_and_can_be_attached_to() {
 }
 
 #[tokio::test]
-async fn another_process_can_wait_for_it_and_interrupt_it() {
+async fn other_processes_can_wait_and_interrupt() {
     let bench = Bench::new();
     launch_and_die(&bench, &bench.spec([shell("apply", &format!("trap 'exit 1' INT; {UNTIL_END}"))]));
     bench.written("pid").await;
@@ -69,7 +68,7 @@ async fn another_process_can_wait_for_it_and_interrupt_it() {
 }
 
 #[tokio::test]
-async fn a_finished_execution_keeps_its_result() {
+async fn finished_result_is_stable() {
     let bench = Bench::new();
     launch_and_die(&bench, &bench.spec([shell("apply", "exit 7")]));
     let first = bench.finish().await;
@@ -83,7 +82,7 @@ async fn a_finished_execution_keeps_its_result() {
 }
 
 #[tokio::test]
-async fn a_killed_executor_is_lost_its_leftovers_die_and_files_are_salvaged() {
+async fn killed_executor_triggers_cleanup_and_salvage() {
     let bench = Bench::new();
     let script = "trap '' INT TERM HUP; echo state > terraform.tfstate; \
                   (setsid sh -c \"trap '' INT TERM HUP; echo \\$\\$ > marked; sleep 1000\" > /dev/null 2>&1 &) ; \
@@ -113,7 +112,7 @@ async fn a_killed_executor_is_lost_its_leftovers_die_and_files_are_salvaged() {
     assert!(matches!(lost.salvaged[0].file, SalvagedFile::Present { size: 6, .. }));
     assert_eq!(lost.salvaged[1].file, SalvagedFile::Absent);
 
-    // still so when asked again, and never run again
+    // The observation is repeatable, and a relaunch does nothing.
     let again = bench.lose().await;
     assert_eq!((again.swept, &again.salvaged), (0, &lost.salvaged));
     assert_eq!(bench.executor.launch(&bench.directory(), &spec).await.unwrap(), Launched::Before);
@@ -121,7 +120,7 @@ async fn a_killed_executor_is_lost_its_leftovers_die_and_files_are_salvaged() {
 }
 
 #[tokio::test]
-async fn strangers_survive_the_sweep_after_a_lost_executor() {
+async fn cleanup_spares_unrelated_processes() {
     let bench = Bench::new();
     let mut stranger = Command::new("/bin/sleep").arg("1000").current_dir(bench.work()).spawn().unwrap();
     bench.launch(&bench.spec([shell("apply", UNTIL_END)])).await;
@@ -134,7 +133,7 @@ async fn strangers_survive_the_sweep_after_a_lost_executor() {
 }
 
 #[tokio::test]
-async fn a_wish_to_stop_is_remembered_by_a_lost_execution() {
+async fn lost_execution_records_stop_request() {
     let bench = Bench::new();
     bench.launch(&bench.spec([shell("apply", &format!("trap '' INT; {UNTIL_END}"))])).await;
     bench.written("pid").await;
@@ -144,13 +143,13 @@ async fn a_wish_to_stop_is_remembered_by_a_lost_execution() {
 }
 
 #[tokio::test]
-async fn a_claim_of_a_dead_process_or_of_another_boot_is_lost_even_if_its_pid_is_in_use() {
+async fn stale_claim_is_lost_despite_pid_reuse() {
     let bench = Bench::new();
     bench.run(&bench.spec([shell("a", "true")])).await;
     std::fs::remove_file(bench.directory().join("result.json")).unwrap();
     let path = bench.directory().join("claim.json");
     let mut claim: serde_json::Value = serde_json::from_slice(&std::fs::read(&path).unwrap()).unwrap();
-    // pid 1 is always in use, and never started when an executor did
+    // PID 1 always exists and has a different start time.
     claim["executor"]["pid"] = 1.into();
     std::fs::write(&path, claim.to_string()).unwrap();
     assert!(bench.lose().await.reason.contains("it was killed or crashed"));
@@ -160,7 +159,7 @@ async fn a_claim_of_a_dead_process_or_of_another_boot_is_lost_even_if_its_pid_is
 }
 
 #[tokio::test]
-async fn a_claim_that_was_never_completed_claims_nothing() {
+async fn empty_claim_is_ignored() {
     let bench = Bench::new();
     std::fs::create_dir_all(bench.directory()).unwrap();
     std::fs::write(bench.directory().join("claim.json"), "").unwrap();
@@ -169,7 +168,7 @@ async fn a_claim_that_was_never_completed_claims_nothing() {
 }
 
 #[tokio::test]
-async fn what_a_repeated_execution_writes_does_not_reach_what_was_kept_of_it_before() {
+async fn rerun_preserves_hard_linked_outputs() {
     let bench = Bench::new();
     let mut made = shell("make", "echo said again; echo made again > made");
     made.must_write = vec!["made".into()];
@@ -192,7 +191,7 @@ async fn what_a_repeated_execution_writes_does_not_reach_what_was_kept_of_it_bef
 }
 
 #[tokio::test]
-async fn files_that_a_power_cut_left_incomplete_count_as_missing_and_damaged_ones_as_lost() {
+async fn incomplete_or_corrupt_result_means_lost() {
     for (content, words) in
         [("", "without a result"), ("\0\0\0", "without a result"), ("{\0", "result that is damaged")]
     {
@@ -214,7 +213,7 @@ async fn files_that_a_power_cut_left_incomplete_count_as_missing_and_damaged_one
 }
 
 #[tokio::test]
-async fn an_executor_without_a_spec_refuses_and_claims_nothing() {
+async fn missing_spec_fails_without_claiming() {
     let bench = Bench::new();
     std::fs::create_dir_all(bench.directory()).unwrap();
     let output = Command::new(example()).arg("run").arg(bench.directory()).output().unwrap();
@@ -224,7 +223,7 @@ async fn an_executor_without_a_spec_refuses_and_claims_nothing() {
 }
 
 #[tokio::test]
-async fn a_program_that_is_no_executor_is_told_apart() {
+async fn launch_rejects_non_executor_program() {
     let bench = Bench::new();
     let spec = bench.spec([shell("a", "true")]);
     for (program, words) in
@@ -238,7 +237,7 @@ async fn a_program_that_is_no_executor_is_told_apart() {
 }
 
 #[tokio::test]
-async fn a_full_disk_under_the_log_and_the_state_does_not_stop_the_work() {
+async fn execution_survives_unwritable_log_and_state() {
     let bench = Bench::new();
     std::fs::create_dir_all(bench.directory().join("state.json/cannot be replaced")).unwrap();
     std::os::unix::fs::symlink("/dev/full", bench.directory().join("log")).unwrap();
@@ -255,7 +254,7 @@ async fn a_full_disk_under_the_log_and_the_state_does_not_stop_the_work() {
 }
 
 #[tokio::test]
-async fn a_result_that_cannot_be_written_is_tried_again_while_the_lock_is_held() {
+async fn result_write_is_retried_under_lock() {
     let bench = Bench::new();
     let obstacle = bench.directory().join("result.json");
     bench.launch(&bench.spec([shell("apply", UNTIL_END)])).await;
@@ -276,7 +275,7 @@ async fn a_result_that_cannot_be_written_is_tried_again_while_the_lock_is_held()
 }
 
 #[tokio::test]
-async fn stray_descriptors_and_ignored_signals_are_not_handed_down() {
+async fn descriptors_and_ignored_signals_are_not_inherited() {
     let bench = Bench::new();
     std::fs::create_dir_all(bench.directory()).unwrap();
     let spec = bench.spec([shell("look", "ls /proc/self/fd | wc -l; grep SigIgn /proc/self/status")]);
@@ -297,7 +296,7 @@ async fn stray_descriptors_and_ignored_signals_are_not_handed_down() {
 }
 
 #[tokio::test]
-async fn what_was_revoked_before_it_was_claimed_never_runs() {
+async fn revoked_execution_never_starts() {
     let bench = Bench::new();
     std::fs::create_dir_all(bench.directory()).unwrap();
     std::fs::write(bench.directory().join("claim.json"), "").unwrap();
@@ -309,7 +308,7 @@ async fn what_was_revoked_before_it_was_claimed_never_runs() {
 }
 
 #[tokio::test]
-async fn a_disk_so_full_that_not_even_the_complaint_can_be_written_does_not_stop_the_work_either() {
+async fn execution_survives_unwritable_diagnostics() {
     let bench = Bench::new();
     std::fs::create_dir_all(bench.directory()).unwrap();
     for name in ["log", "executor.err"] {

@@ -1,4 +1,4 @@
-//! What an execution runs, and what it says about it.
+//! Step execution and result reporting.
 
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
@@ -18,7 +18,7 @@ fn why(outcome: &Outcome) -> (&str, &str) {
 }
 
 #[tokio::test]
-async fn steps_run_in_order_and_their_output_is_one_log() {
+async fn steps_run_in_order_and_share_log() {
     let bench = Bench::new();
     let mut spec = bench.spec([
         shell("first", "echo one; echo two >&2; echo three"),
@@ -43,7 +43,7 @@ async fn steps_run_in_order_and_their_output_is_one_log() {
 }
 
 #[tokio::test]
-async fn a_failed_step_ends_the_execution_and_the_rest_never_starts() {
+async fn failed_step_skips_remaining_steps() {
     let bench = Bench::new();
     let result = bench
         .run(&bench.spec([shell("good", "true"), shell("terraform plan", "exit 3"), shell("never", "true")]))
@@ -56,7 +56,7 @@ async fn a_failed_step_ends_the_execution_and_the_rest_never_starts() {
 }
 
 #[tokio::test]
-async fn an_exit_code_of_continue_on_is_a_success() {
+async fn continue_on_exit_code_succeeds() {
     let bench = Bench::new();
     let mut plan = shell("plan", "exit 2");
     plan.continue_on = vec![0, 2];
@@ -67,7 +67,7 @@ async fn an_exit_code_of_continue_on_is_a_success() {
 }
 
 #[tokio::test]
-async fn services_of_the_machine_are_reached_only_where_they_are_given_back() {
+async fn host_sockets_are_blocked_unless_writable() {
     if !rustix::process::geteuid().is_root() {
         return;
     }
@@ -77,7 +77,7 @@ async fn services_of_the_machine_are_reached_only_where_they_are_given_back() {
     std::fs::create_dir(&folder).unwrap();
     let _listening = [socket.clone(), folder.join("b.sock")]
         .map(|path| std::os::unix::net::UnixListener::bind(path).unwrap());
-    // by another name of the same
+    // Access the sockets through a symlink.
     std::os::unix::fs::symlink(services.path(), bench.file("link")).unwrap();
     for (writable, found) in
         [(None, ""), (Some("link/a.sock"), "a"), (Some("link/run"), "b"), (Some("link/run/b.sock"), "b")]
@@ -96,7 +96,7 @@ async fn services_of_the_machine_are_reached_only_where_they_are_given_back() {
 }
 
 #[tokio::test]
-async fn a_signal_is_told_in_words() {
+async fn failure_message_names_signal() {
     let bench = Bench::new();
     let result = bench.run(&bench.spec([shell("plan", "kill -9 $$")])).await;
     let words = "plan was killed by signal 9 (SIGKILL), perhaps by the kernel's out-of-memory killer";
@@ -106,7 +106,7 @@ async fn a_signal_is_told_in_words() {
 }
 
 #[tokio::test]
-async fn the_environment_is_the_given_one_and_the_mark() {
+async fn environment_contains_only_spec_and_marker() {
     let bench = Bench::new();
     let mut spec = bench.spec([Step::new("env", "/usr/bin/env")]);
     spec.environment = [("ONE", "1"), ("TWO", "a b\nc")].map(|(k, v)| (k.to_owned(), v.to_owned())).into();
@@ -119,24 +119,24 @@ async fn the_environment_is_the_given_one_and_the_mark() {
 }
 
 #[tokio::test]
-async fn a_child_has_the_three_standard_descriptors_and_default_signals() {
+async fn child_gets_stdio_and_default_signals() {
     let bench = Bench::new();
     let script =
         "ls /proc/self/fd | wc -l; grep -E 'SigBlk|SigIgn|SigCgt' /proc/self/status; ls -l /proc/$$/fd";
     bench.run(&bench.spec([shell("look", script)])).await;
     let log = bench.log();
-    // ls itself has one more: the directory that it lists
+    // `ls` has a fourth descriptor for the directory that it lists.
     assert!(log.starts_with("4\n"), "{log}");
     for name in ["SigBlk:", "SigIgn:"] {
         let mask = log.lines().find_map(|line| line.strip_prefix(name)).unwrap().trim();
-        // above 31 are the real-time signals, of which the C library keeps some to itself
+        // Mask out real-time signals, some of which libc reserves.
         assert_eq!(u64::from_str_radix(mask, 16).unwrap() & 0x7fff_ffff, 0, "{log}");
     }
     assert!(log.contains("0 -> /dev/null"), "{log}");
 }
 
 #[tokio::test]
-async fn standard_output_can_go_to_a_private_file_of_its_own() {
+async fn stdout_redirects_to_private_file() {
     let bench = Bench::new();
     let mut show = shell("show", "echo '{}'; echo warned >&2");
     show.stdout = Stdout::File("plan.json".into());
@@ -150,7 +150,7 @@ async fn standard_output_can_go_to_a_private_file_of_its_own() {
 }
 
 #[tokio::test]
-async fn what_the_executor_writes_is_private_and_the_spec_is_gone_at_the_end() {
+async fn files_are_private_and_spec_is_removed() {
     let bench = Bench::new();
     bench.run(&bench.spec([shell("look", "true")])).await;
     let mode = |name: &str| bench.directory().join(name).metadata().unwrap().permissions().mode() & 0o777;
@@ -165,7 +165,7 @@ async fn what_the_executor_writes_is_private_and_the_spec_is_gone_at_the_end() {
 }
 
 #[tokio::test]
-async fn a_missing_program_is_told_with_how_to_fix_it() {
+async fn missing_program_error_suggests_fix() {
     for program in ["no-such-terraform", "/no/such/terraform", "./terraform"] {
         let bench = Bench::new();
         let result = bench.run(&bench.spec([Step::new("init", program)])).await;
@@ -178,7 +178,7 @@ async fn a_missing_program_is_told_with_how_to_fix_it() {
 }
 
 #[tokio::test]
-async fn a_file_that_cannot_be_executed_or_a_missing_directory_is_told() {
+async fn reports_invalid_executable_and_missing_directory() {
     let bench = Bench::new();
     bench.write("tool", "no script");
     std::fs::set_permissions(bench.file("tool"), std::fs::Permissions::from_mode(0o755)).unwrap();
@@ -193,7 +193,7 @@ async fn a_file_that_cannot_be_executed_or_a_missing_directory_is_told() {
 }
 
 #[tokio::test]
-async fn a_step_whose_required_file_changed_does_not_start() {
+async fn digest_mismatch_prevents_step() {
     const ABC: &str = "ba7816bf8f01cfea414140de5dae2223b00361a396177a9cb410ff61f20015ad";
     for (content, runs) in [("abc", true), ("abd", false)] {
         let bench = Bench::new();
@@ -214,7 +214,7 @@ async fn a_step_whose_required_file_changed_does_not_start() {
 }
 
 #[tokio::test]
-async fn a_step_must_have_written_what_it_promised() {
+async fn step_fails_without_required_output() {
     for (script, good) in [("echo plan > plan; exit 2", true), ("exit 2", false)] {
         let bench = Bench::new();
         bench.write("plan", "an old one");
@@ -230,7 +230,7 @@ async fn a_step_must_have_written_what_it_promised() {
 }
 
 #[tokio::test]
-async fn a_time_limit_interrupts_first_and_kills_later() {
+async fn time_limit_interrupts_then_kills() {
     let bench = Bench::new();
     let mut polite = shell("plan", "trap 'echo stopping; exit 1' INT; while true; do sleep 0.05; done");
     polite.time_limit = Some(Duration::from_millis(300));
@@ -259,7 +259,7 @@ async fn a_time_limit_interrupts_first_and_kills_later() {
 }
 
 #[tokio::test]
-async fn a_memory_limit_holds_in_the_child_and_its_children() {
+async fn memory_limit_applies_to_descendants() {
     let bench = Bench::new();
     let mut greedy = shell(
         "plan",
@@ -285,7 +285,7 @@ async fn a_memory_limit_holds_in_the_child_and_its_children() {
 }
 
 #[tokio::test]
-async fn what_a_step_used_is_measured() {
+async fn records_step_resource_usage() {
     let bench = Bench::new();
     let script =
         "head -c 100M /dev/zero | tail -c 60M > /dev/null; i=0; while [ $i -lt 200000 ]; do i=$((i+1)); done";
@@ -298,7 +298,7 @@ async fn what_a_step_used_is_measured() {
 }
 
 #[tokio::test]
-async fn a_large_log_with_nuls_and_without_a_newline_is_kept_byte_by_byte() {
+async fn large_binary_log_is_preserved() {
     let bench = Bench::new();
     let script = "head -c 100M /dev/zero; printf end";
     let result = bench.run(&bench.spec([shell("loud", script), shell("next", "exit 1")])).await;
@@ -310,7 +310,7 @@ async fn a_large_log_with_nuls_and_without_a_newline_is_kept_byte_by_byte() {
 }
 
 #[tokio::test]
-async fn a_directory_may_be_longer_than_a_socket_address() {
+async fn directory_may_exceed_socket_path_limit() {
     let bench = Bench::new();
     let directory = bench.directory().join("x".repeat(200)).join("y".repeat(200));
     bench.executor.launch(&directory, &bench.spec([shell("wait", "sleep 100")])).await.unwrap();
@@ -320,7 +320,7 @@ async fn a_directory_may_be_longer_than_a_socket_address() {
 }
 
 #[tokio::test]
-async fn a_spec_that_cannot_be_run_is_refused_with_every_reason() {
+async fn invalid_spec_reports_all_errors() {
     let bench = Bench::new();
     let mut spec = bench.spec([]);
     spec.working_dir = "relative".into();
@@ -336,7 +336,7 @@ async fn a_spec_that_cannot_be_run_is_refused_with_every_reason() {
 }
 
 #[tokio::test]
-async fn a_spec_that_cannot_be_read_or_is_of_a_newer_format_ends_failed_with_words() {
+async fn corrupt_or_newer_spec_fails_execution() {
     for (content, words) in [
         ("{\"format\": 1, \"label\"", "is damaged"),
         (
@@ -362,7 +362,7 @@ async fn a_spec_that_cannot_be_read_or_is_of_a_newer_format_ends_failed_with_wor
 }
 
 #[tokio::test]
-async fn unknown_fields_are_ignored_so_that_releases_can_live_side_by_side() {
+async fn unknown_result_fields_are_ignored() {
     let bench = Bench::new();
     bench.run(&bench.spec([shell("a", "true")])).await;
     let path = bench.directory().join("result.json");
@@ -377,7 +377,7 @@ async fn unknown_fields_are_ignored_so_that_releases_can_live_side_by_side() {
 }
 
 #[tokio::test]
-async fn what_was_launched_once_never_runs_again() {
+async fn launch_is_idempotent() {
     let bench = Bench::new();
     let spec = bench.spec([shell("once", "echo ran >> ran")]);
     assert_eq!(bench.executor.launch(&bench.directory(), &spec).await.unwrap(), Launched::Now);
@@ -389,7 +389,7 @@ async fn what_was_launched_once_never_runs_again() {
 }
 
 #[tokio::test]
-async fn of_many_launches_at_once_exactly_one_runs_it() {
+async fn concurrent_launches_run_once() {
     let bench = Bench::new();
     let spec = bench.spec([shell("once", "echo ran >> ran; sleep 0.2")]);
     let directory = bench.directory();
@@ -408,10 +408,10 @@ async fn of_many_launches_at_once_exactly_one_runs_it() {
 }
 
 #[tokio::test]
-async fn a_launch_takes_the_executor_that_stands_by() {
+async fn launch_uses_standby_executor() {
     let first = Bench::new();
     let started = std::time::Instant::now();
-    // the first has none, and the next is started beside it
+    // The first launch has no standby, but spawns one for the next.
     for bench in std::iter::once(first.next()).chain(std::iter::repeat_with(|| first.next())) {
         bench.write("gate", "");
         let spec = bench.spec([shell("wait", "while test -e gate; do sleep 0.01; done")]);
@@ -438,7 +438,7 @@ async fn a_launch_takes_the_executor_that_stands_by() {
 }
 
 #[test]
-fn an_executor_whose_launcher_is_gone_before_it_told_a_directory_ends_without_a_trace() {
+fn standby_exits_cleanly_when_launcher_dies() {
     let bench = Bench::new();
     for told in [String::new(), bench.directory().display().to_string()] {
         let mut child = std::process::Command::new(crate::support::example())
@@ -453,7 +453,7 @@ fn an_executor_whose_launcher_is_gone_before_it_told_a_directory_ends_without_a_
 }
 
 #[tokio::test]
-async fn a_step_environment_replaces_the_shared_one() {
+async fn step_environment_replaces_spec_environment() {
     let bench = Bench::new();
     let mut own = Step::new("own", "sh").arguments(["-c", "echo $SHARED/$OWN"]);
     own.environment = Some([("OWN".into(), "s3cret".into()), ("PATH".into(), "/bin".into())].into());
@@ -469,7 +469,7 @@ async fn a_step_environment_replaces_the_shared_one() {
 }
 
 #[tokio::test]
-async fn extra_variables_are_read_at_the_steps_turn() {
+async fn extra_environment_is_read_at_step_start() {
     let bench = Bench::new();
     let with_extra = |name, script| Step { extra_environment: Some("extra".into()), ..shell(name, script) };
     let steps = [
@@ -485,7 +485,7 @@ async fn extra_variables_are_read_at_the_steps_turn() {
 }
 
 #[tokio::test]
-async fn a_step_is_skipped_if_its_marker_exists_at_its_turn() {
+async fn step_is_skipped_if_marker_exists() {
     let bench = Bench::new();
     let unless_done =
         |name| Step { skip_if_exists: Some("done".into()), ..shell(name, "echo ran; touch done") };

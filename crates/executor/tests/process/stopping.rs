@@ -1,4 +1,4 @@
-//! Interrupt, kill, and what is left alive afterwards: nothing.
+//! Interrupts, kills and the cleanup of leftover processes.
 
 use std::io::{BufRead, BufReader, Write};
 use std::os::unix::net::UnixStream;
@@ -10,12 +10,12 @@ use crate::support::{Bench, is_alive, processes_with, shell, signal, until};
 
 const LONG: Duration = Duration::from_secs(600);
 
-/// Counts its interrupts, and ends after the file `end` has appeared.
+/// A script that logs each SIGINT and exits once the file `end` exists.
 const COUNTING: &str =
     "trap 'echo interrupted' INT; echo $$ > pid; until test -e end; do sleep 0.02; done; exit 1";
 
 #[tokio::test]
-async fn an_interrupt_is_one_sigint_however_often_it_is_asked_for() {
+async fn repeated_interrupts_send_one_sigint() {
     let bench = Bench::new();
     bench.launch(&bench.spec([shell("apply", COUNTING), shell("never", "true")])).await;
     bench.written("pid").await;
@@ -39,7 +39,7 @@ async fn an_interrupt_is_one_sigint_however_often_it_is_asked_for() {
 }
 
 #[tokio::test]
-async fn an_interrupt_reaches_the_process_alone_and_not_its_group() {
+async fn interrupt_does_not_signal_process_group() {
     let bench = Bench::new();
     let script = "sh -c 'trap \"echo provider hit > hit\" INT TERM; until test -e end; do sleep 0.02; done' & \
                   trap 'touch end; wait; exit 1' INT; echo $$ > pid; while true; do sleep 0.02; done";
@@ -51,7 +51,7 @@ async fn an_interrupt_reaches_the_process_alone_and_not_its_group() {
 }
 
 #[tokio::test]
-async fn a_step_that_succeeds_in_spite_of_an_interrupt_has_succeeded() {
+async fn interrupted_step_can_still_succeed() {
     let bench = Bench::new();
     let script = "trap '' INT; echo $$ > pid; until test -e end; do sleep 0.02; done";
     bench.launch(&bench.spec([shell("apply", script)])).await;
@@ -64,7 +64,7 @@ async fn a_step_that_succeeds_in_spite_of_an_interrupt_has_succeeded() {
 }
 
 #[tokio::test]
-async fn after_an_interrupt_no_further_step_starts_even_if_the_first_ended_well() {
+async fn interrupt_skips_remaining_steps() {
     let bench = Bench::new();
     let script = "trap '' INT; echo $$ > pid; until test -e end; do sleep 0.02; done";
     bench.launch(&bench.spec([shell("init", script), shell("plan", "touch planned")])).await;
@@ -79,7 +79,7 @@ async fn after_an_interrupt_no_further_step_starts_even_if_the_first_ended_well(
 }
 
 #[tokio::test]
-async fn what_ignores_the_interrupt_is_killed_after_the_grace_period() {
+async fn step_ignoring_sigint_is_killed_after_grace() {
     let bench = Bench::new();
     let script = "trap '' INT TERM; echo $$ > pid; while true; do sleep 0.02; done";
     bench.launch(&bench.spec([shell("apply", script)])).await;
@@ -95,7 +95,7 @@ async fn what_ignores_the_interrupt_is_killed_after_the_grace_period() {
 }
 
 #[tokio::test]
-async fn a_second_interrupt_can_shorten_the_grace_period() {
+async fn second_interrupt_shortens_grace_period() {
     let bench = Bench::new();
     bench
         .launch(&bench.spec([shell("apply", "trap '' INT; echo $$ > pid; while true; do sleep 0.02; done")]))
@@ -107,7 +107,7 @@ async fn a_second_interrupt_can_shorten_the_grace_period() {
 }
 
 #[tokio::test]
-async fn a_kill_ends_the_whole_tree_at_once_and_salvages() {
+async fn kill_stops_process_tree_and_salvages_files() {
     let bench = Bench::new();
     let script = "trap '' INT TERM; echo state > terraform.tfstate; \
                   setsid sh -c \"trap '' INT TERM HUP; echo \\$\\$ > grandchild; sleep 1000\" & \
@@ -128,9 +128,9 @@ async fn a_kill_ends_the_whole_tree_at_once_and_salvages() {
 }
 
 #[tokio::test]
-async fn nothing_that_a_step_left_behind_is_alive_when_its_end_is_known() {
+async fn leftover_processes_die_before_next_step() {
     let bench = Bench::new();
-    // a daemon in the old style: its own session, its parent gone, deaf, its output elsewhere, no environment
+    // A classic daemon: orphaned, in a new session, ignoring signals, with redirected output and no environment.
     let script = "for i in 1 2 3; do \
                     setsid env -i sh -c \"trap '' INT TERM HUP; cd /; (sleep 1000 & echo \\$! > $PWD/pid$i) ; exec sleep 1000\" \
                       > /dev/null 2>&1 & \
@@ -144,7 +144,7 @@ async fn nothing_that_a_step_left_behind_is_alive_when_its_end_is_known() {
 }
 
 #[tokio::test]
-async fn orphans_that_end_by_themselves_are_reaped_while_the_step_runs() {
+async fn exited_orphans_are_reaped_during_step() {
     let bench = Bench::new();
     let script = "for i in 1 2 3; do (sh -c 'echo $$ > orphan'$i &) ; done; \
                   until test -s orphan1 -a -s orphan2 -a -s orphan3; do sleep 0.01; done; \
@@ -156,7 +156,7 @@ async fn orphans_that_end_by_themselves_are_reaped_while_the_step_runs() {
 }
 
 #[tokio::test]
-async fn sigterm_to_the_executor_is_an_interrupt_and_the_others_do_nothing() {
+async fn sigterm_interrupts_and_sighup_is_ignored() {
     let bench = Bench::new();
     bench.launch(&bench.spec([shell("apply", COUNTING)])).await;
     bench.written("pid").await;
@@ -172,7 +172,7 @@ async fn sigterm_to_the_executor_is_an_interrupt_and_the_others_do_nothing() {
 }
 
 #[tokio::test]
-async fn requests_to_what_has_not_started_or_is_over_say_so() {
+async fn interrupt_without_executor_returns_not_running() {
     let bench = Bench::new();
     assert_eq!(bench.executor.interrupt(&bench.directory(), LONG).await.unwrap(), Delivery::NotRunning);
     assert_eq!(bench.executor.attach(&bench.directory()).await.unwrap(), Observation::NotStarted);
@@ -183,7 +183,7 @@ async fn requests_to_what_has_not_started_or_is_over_say_so() {
 }
 
 #[tokio::test]
-async fn the_control_socket_answers_every_line_and_survives_nonsense() {
+async fn control_socket_survives_invalid_requests() {
     let bench = Bench::new();
     bench.launch(&bench.spec([shell("apply", "echo $$ > pid; sleep 1000")])).await;
     let pid = bench.written("pid").await;
@@ -200,7 +200,7 @@ async fn the_control_socket_answers_every_line_and_survives_nonsense() {
     assert_eq!(say(b"nonsense\n")["reply"], "refused");
     assert_eq!(say(b"{\"request\":\"dance\"}\n")["reply"], "refused");
     assert_eq!(say(&[b'x'; 8000])["reply"], "refused");
-    // who can't read the directory stops nothing
+    // Stop requests require the key.
     for request in ["{\"request\":\"kill\"}\n", "{\"request\":\"interrupt\",\"grace_ms\":0,\"key\":\"x\"}\n"]
     {
         assert_eq!(say(request.as_bytes())["reply"], "refused", "{request}");
@@ -222,7 +222,7 @@ async fn the_control_socket_answers_every_line_and_survives_nonsense() {
 }
 
 #[tokio::test]
-async fn a_dropped_wait_stops_nothing() {
+async fn dropping_wait_does_not_cancel_execution() {
     let bench = Bench::new();
     bench
         .launch(&bench.spec([shell("apply", "echo $$ > pid; until test -e end; do sleep 0.02; done")]))
@@ -237,7 +237,7 @@ async fn a_dropped_wait_stops_nothing() {
 }
 
 #[tokio::test]
-async fn no_zombie_is_left_of_an_executor() {
+async fn executor_is_reaped() {
     let bench = Bench::new();
     bench.launch(&bench.spec([shell("apply", "echo $$ > pid; sleep 0.1")])).await;
     let executor = bench.executor_pid().await;
@@ -254,7 +254,7 @@ fn optional(name: &str, script: &str) -> Step {
 }
 
 #[tokio::test]
-async fn failures_and_timeouts_of_optional_steps_are_only_logged() {
+async fn optional_step_failures_are_only_logged() {
     let bench = Bench::new();
     let slow = Step {
         time_limit: Some(Duration::from_millis(1)),
@@ -268,7 +268,7 @@ async fn failures_and_timeouts_of_optional_steps_are_only_logged() {
 }
 
 #[tokio::test]
-async fn a_stop_during_an_optional_step_matters_only_if_a_required_step_remains() {
+async fn stop_interrupts_only_if_required_steps_remain() {
     for (last, outcome) in
         [(optional("last", "true"), Outcome::Succeeded), (shell("last", "true"), Outcome::Interrupted)]
     {

@@ -1,4 +1,4 @@
-//! What the tests of this crate have in common. Every one works with real processes.
+//! Shared helpers for tests that run real processes.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -10,10 +10,10 @@ use std::time::{Duration, Instant};
 
 use executor::{ExecutionResult, Executor, LocalExecutor, Lost, Observation, Spec, Step};
 
-/// Longer than anything takes on a busy machine.
+/// A timeout generous enough for a busy machine.
 pub(crate) const PATIENCE: Duration = Duration::from_secs(60);
 
-/// An execution directory, a working directory, and a way to run things in them.
+/// A fixture with an executor, an execution directory and a working directory.
 pub(crate) struct Bench {
     folder: Arc<tempfile::TempDir>,
     serial: u32,
@@ -28,7 +28,7 @@ impl Bench {
         Self { folder: Arc::new(folder), serial: 1, executor }
     }
 
-    /// The same working directory, for another execution.
+    /// Returns a fixture for a new execution in the same working directory.
     pub(crate) fn next(&self) -> Self {
         static SERIAL: AtomicU32 = AtomicU32::new(2);
         let serial = SERIAL.fetch_add(1, Ordering::Relaxed);
@@ -59,7 +59,7 @@ impl Bench {
         String::from_utf8_lossy(&fs::read(self.directory().join("log")).unwrap()).into_owned()
     }
 
-    /// What the executor said about itself; empty when all went well.
+    /// Reads `executor.err`, which is normally empty.
     pub(crate) fn diagnostics(&self) -> String {
         fs::read_to_string(self.directory().join("executor.err")).unwrap_or_default()
     }
@@ -105,7 +105,7 @@ impl Bench {
         }
     }
 
-    /// Waits until this file of the working directory has something in it, and returns that.
+    /// Waits for a complete line in the named file, and returns the trimmed contents.
     pub(crate) async fn written(&self, name: &str) -> String {
         let path = self.file(name);
         until(&format!("{name} is written"), || {

@@ -1,4 +1,4 @@
-//! The real terraform: its state survives every way of stopping it, and nothing of it stays alive.
+//! Stopping real Terraform preserves its state and leaves no processes behind.
 
 use std::fs::OpenOptions;
 use std::os::unix::fs::OpenOptionsExt;
@@ -10,7 +10,7 @@ use executor::{
 
 use crate::support::{Bench, is_alive, signal, until};
 
-/// Of Linux, whatever the architecture.
+/// The value on Linux.
 const O_NONBLOCK: i32 = 0o4000;
 
 fn terraform(subcommand: &str, arguments: &[&str]) -> Step {
@@ -38,7 +38,7 @@ fn sha256(salvaged: &Salvaged) -> String {
     }
 }
 
-/// Plans this configuration; the apply of the plan is to be run in the bench that is returned.
+/// Plans `configuration`, and returns a fixture in which to apply the plan.
 async fn planned(configuration: &str) -> (Bench, ExecutionResult) {
     let bench = Bench::new();
     bench.write("main.tf", configuration);
@@ -55,7 +55,7 @@ fn apply_spec(bench: &Bench) -> Spec {
     spec
 }
 
-/// The names of the resources in the state file; it must be whole.
+/// Returns the resource names in the state file. Panics if the file is truncated.
 fn resources(bench: &Bench) -> Vec<String> {
     let state: serde_json::Value =
         serde_json::from_str(&bench.read("terraform.tfstate")).expect("a whole state");
@@ -81,7 +81,7 @@ resource "terraform_data" "slow" {
 "#;
 
 #[tokio::test]
-async fn a_plan_and_the_apply_of_the_very_plan() {
+async fn applies_saved_plan() {
     let (bench, plan) = planned("resource \"terraform_data\" \"a\" { input = \"b\" }").await;
     assert_eq!(plan.step("terraform plan").unwrap().exit_code(), Some(2));
     assert!(plan.steps.iter().all(|step| step.peak_memory_bytes > 30 << 20), "{:?}", plan.steps);
@@ -98,7 +98,7 @@ async fn a_plan_and_the_apply_of_the_very_plan() {
 }
 
 #[tokio::test]
-async fn a_plan_that_was_exchanged_is_not_applied() {
+async fn replaced_plan_is_not_applied() {
     let (bench, plan) = planned("resource \"terraform_data\" \"a\" {}").await;
     let mut spec = apply_spec(&bench);
     spec.steps[0].require = vec![FileDigest { path: "tfplan".into(), sha256: sha256(&plan.salvaged[0]) }];
@@ -112,7 +112,7 @@ async fn a_plan_that_was_exchanged_is_not_applied() {
 }
 
 #[tokio::test]
-async fn an_interrupted_apply_ends_by_itself_and_keeps_what_it_did() {
+async fn interrupted_apply_saves_state() {
     let (bench, _) = planned(FAST_THEN_SLOW).await;
     bench.launch(&apply_spec(&bench)).await;
     let shell = bench.written("slow").await;
@@ -128,7 +128,7 @@ async fn an_interrupted_apply_ends_by_itself_and_keeps_what_it_did() {
 }
 
 #[tokio::test]
-async fn a_grandchild_that_ignores_signals_in_a_session_of_its_own_dies_with_the_stage() {
+async fn detached_grandchild_dies_with_stage() {
     let (bench, _) = planned(
         r#"
         resource "terraform_data" "fast" {}
@@ -159,14 +159,14 @@ async fn a_grandchild_that_ignores_signals_in_a_session_of_its_own_dies_with_the
 }
 
 #[tokio::test]
-async fn a_terraform_that_hangs_is_killed_after_the_grace_period() {
-    // a pipe for a configuration file blocks terraform for ever, deaf to every signal but SIGKILL
+async fn hung_terraform_is_killed_after_grace_period() {
+    // Reading a FIFO as configuration blocks Terraform until SIGKILL.
     let bench = Bench::new();
     let pipe = bench.file("main.tf");
     assert!(std::process::Command::new("mkfifo").arg(&pipe).status().unwrap().success());
     bench.launch(&bench.spec([terraform("plan", &[])])).await;
-    // the pipe can be opened for writing once terraform is at it, with its signal handlers in place; it waits for
-    // something to read as long as this end is open
+    // The open succeeds once Terraform is reading, by which time its signal handlers are installed. It stays blocked
+    // while this end is open.
     let _writer = until("terraform reads the pipe", || {
         OpenOptions::new().write(true).custom_flags(O_NONBLOCK).open(&pipe).ok()
     })
@@ -179,7 +179,7 @@ async fn a_terraform_that_hangs_is_killed_after_the_grace_period() {
 }
 
 #[tokio::test]
-async fn a_killed_apply_keeps_what_terraform_had_written() {
+async fn killed_apply_salvages_state_file() {
     let (bench, _) = planned(FAST_THEN_SLOW).await;
     bench.launch(&apply_spec(&bench)).await;
     let shell = bench.written("slow").await;
@@ -189,12 +189,12 @@ async fn a_killed_apply_keeps_what_terraform_had_written() {
     assert!(result.killed);
     assert_eq!(result.steps[0].ended, StepEnd::Signaled { signal: 9 });
     assert!(!is_alive(&shell));
-    // terraform keeps the state in memory for seconds: what the file says is described, whatever it is
+    // Terraform buffers state for seconds, so the file may or may not exist.
     assert!(!matches!(result.salvaged[0].file, SalvagedFile::Unreadable { .. }), "{result:?}");
 }
 
 #[tokio::test]
-async fn a_killed_executor_takes_terraform_with_it_and_the_state_file_is_described() {
+async fn killed_executor_stops_terraform_and_salvages_state() {
     let (bench, _) = planned(FAST_THEN_SLOW).await;
     bench.launch(&apply_spec(&bench)).await;
     let shell = bench.written("slow").await;
@@ -206,9 +206,9 @@ async fn a_killed_executor_takes_terraform_with_it_and_the_state_file_is_describ
     assert_eq!(lost.salvaged.len(), 2);
 }
 
-/// At whatever moment the interrupt arrives: if the resource was made, the state says so.
+/// A created resource is in the state regardless of when the interrupt arrives.
 #[tokio::test]
-async fn an_interrupt_at_any_moment_of_an_apply_loses_no_state() {
+async fn interrupt_never_loses_state() {
     let (template, _) = planned(
         r#"resource "terraform_data" "made" {
              provisioner "local-exec" { command = "echo made > made" }
@@ -241,9 +241,9 @@ async fn an_interrupt_at_any_moment_of_an_apply_loses_no_state() {
 }
 
 #[tokio::test]
-async fn out_of_memory_is_a_failed_plan_and_not_a_plan_with_changes() {
+async fn out_of_memory_fails_plan() {
     let mut succeeded = 0;
-    // a Go program reserves far more address space than it uses: terraform needs some 800 MiB to start at all
+    // Go reserves far more address space than it uses. Terraform needs about 800 MiB to start.
     for limit in [96 << 20, 512 << 20, 8 << 30] {
         let bench = Bench::new();
         bench.write("main.tf", "resource \"terraform_data\" \"a\" { count = 3000 }");

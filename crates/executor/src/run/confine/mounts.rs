@@ -29,13 +29,13 @@ enum View {
 pub(super) fn unshare() -> io::Result<()> {
     nix::sched::unshare(nix::sched::CloneFlags::CLONE_NEWNS)?;
     mount_change("/", MountPropagationFlags::PRIVATE | MountPropagationFlags::REC)?;
-    // a security module can permit the calls above and still deny new mounts
+    // A security module can permit the calls above and still deny new mounts.
     with_scratch_directory(|_| Ok(()))
 }
 
 /// Lends `work` an empty tmpfs. Bind mounts of its files outlive the call.
 fn with_scratch_directory(work: impl FnOnce(&Path) -> io::Result<()>) -> io::Result<()> {
-    // exists everywhere, and is not needed in the meantime
+    // `/dev` always exists and is not needed during this call.
     let directory = Path::new("/dev");
     mount("none", directory, "tmpfs", NO_PRIVILEGES, None)?;
     let result = work(directory);
@@ -64,7 +64,7 @@ pub(super) fn cover_with_copies(files: &BTreeMap<PathBuf, Vec<u8>>) -> io::Resul
 /// Mounts everything that `confinement`, whose paths are resolved, requires. Call [`unshare`] first.
 pub(super) fn build(confinement: &Confinement) -> io::Result<()> {
     let views = views(confinement);
-    // opened before any of them is covered
+    // Open all sources before a mount covers any of them.
     let mut sources = Vec::new();
     for (&path, &view) in &views {
         sources.extend(open(path).map_err(cannot_mount(path))?.map(|source| (path, view, source)));
@@ -146,7 +146,7 @@ fn relocate(Relocation { from, to }: &Relocation, views: &BTreeMap<&Path, View>)
 }
 
 fn make_read_only(mount_point: &Path) -> io::Result<()> {
-    // a remount clears the restrictions that it does not repeat, which a user namespace refuses
+    // A remount clears omitted flags, which is not permitted in a user namespace.
     let current = rustix::fs::statvfs(mount_point)?.f_flag;
     let mut flags = MountFlags::BIND | MountFlags::RDONLY | MountFlags::NOSUID;
     flags.set(MountFlags::NODEV, current.contains(StatVfsMountFlags::NODEV));

@@ -49,7 +49,7 @@ fn includes(config: &str) -> Vec<&str> {
     for line in config.lines() {
         let Some((keyword, rest)) = line.trim_start().split_once([' ', '\t', '=']) else { continue };
         if keyword.eq_ignore_ascii_case("include") {
-            // every second part is quoted
+            // Odd-numbered parts are inside quotes.
             for (index, part) in rest.trim_start_matches([' ', '\t', '=']).split('"').enumerate() {
                 if index % 2 == 1 {
                     patterns.push(part);
@@ -78,7 +78,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn include_lines_are_read_in_each_spelling() {
+    fn parses_include_syntax_variants() {
         let config = "# Include no\nInclude /a/*.conf b\n  include=\"c d\" e\r\nINCLUDE\t= f\nHost include\n";
         assert_eq!(includes(config), ["/a/*.conf", "b", "c d", "e", "f"]);
     }
