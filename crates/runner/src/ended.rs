@@ -1,18 +1,20 @@
+//! The outcome of a supervised execution.
+
 use executor::{ExecutionResult, Lost, Outcome, Salvaged, StepEnd};
 use lifecycle::hook::HookPoint;
 use serde::{Deserialize, Serialize};
 
 use crate::steps;
 
-/// How an execution ended, as it was observed. Nothing that it started is alive.
+/// The observed end of an execution, after all its processes have exited.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Ended {
-    /// Its executor wrote a result.
+    /// The executor wrote a result.
     Finished(Box<ExecutionResult>),
-    /// Its executor died without one.
+    /// The executor died without writing a result.
     Lost(Lost),
-    /// Nothing can be said of it, for this reason.
+    /// The outcome is unknown, for the given reason.
     Unknown(String),
 }
 
@@ -42,7 +44,7 @@ impl Ended {
         }
     }
 
-    /// Whether its program was killed, and had no time to write down what it was at.
+    /// Whether Terraform was killed or crashed, and so may not have saved its state.
     pub fn was_cut_short(&self) -> bool {
         match self {
             Self::Finished(result)
@@ -51,7 +53,7 @@ impl Ended {
                 false
             }
             Self::Finished(result) => {
-                // terraform exits with 1 after an error or an interrupt, and with a higher code after a crash
+                // Terraform exits with 1 after an error or interrupt, and with a higher code after a crash.
                 result.killed
                     || result.step(steps::APPLY).is_some_and(|step| {
                         matches!(step.ended, StepEnd::Signaled { .. } | StepEnd::Exited { code: 2.. })
@@ -70,12 +72,12 @@ impl Ended {
         }
     }
 
-    /// Whether it was taken back before its first step.
+    /// Whether the execution was revoked before its first step.
     pub fn never_ran(&self) -> bool {
         matches!(self, Self::Finished(result) if result.steps.is_empty())
     }
 
-    /// The files that may hold a state, as they were when nothing was alive any more. Empty if nothing ever ran.
+    /// Returns the candidate state files as of the execution's end. Empty if nothing ran.
     pub fn salvaged(&self) -> &[Salvaged] {
         match self {
             Self::Finished(result) => &result.salvaged,
@@ -96,7 +98,7 @@ impl Ended {
         }
     }
 
-    /// Why it did not succeed, in words; `None` if it did.
+    /// Returns the failure message, or `None` on success.
     pub fn failure(&self) -> Option<String> {
         match self {
             Self::Finished(result) => match &result.outcome {
@@ -105,7 +107,7 @@ impl Ended {
                 Outcome::Interrupted if result.killed => Some("its processes were killed".to_owned()),
                 Outcome::Interrupted => Some("it was interrupted".to_owned()),
             },
-            // these steps start only after `terraform apply` has succeeded
+            // These steps start only after `terraform apply` has succeeded.
             Self::Lost(Lost { step: Some(step), .. }) if step == steps::PULL || is_after_apply(step) => None,
             Self::Lost(lost) => Some(lost.reason.clone()),
             Self::Unknown(why) => Some(format!("its outcome is unknown: {why}")),

@@ -45,7 +45,7 @@ fn read(path: &Path) -> Result<Vec<u8>, StageError> {
     Ok(bytes)
 }
 
-/// What to mask of a file, which may be incomplete or invalid.
+/// Returns the values to mask from an exports file, which may be incomplete or invalid.
 pub(crate) fn values(path: &Path) -> Vec<String> {
     let bytes = read(path).unwrap_or_default();
     String::from_utf8_lossy(&bytes)
@@ -54,7 +54,7 @@ pub(crate) fn values(path: &Path) -> Vec<String> {
         .collect()
 }
 
-/// Errors never quote a value.
+/// Parses `NAME=value` lines. Errors never include a value.
 fn parse(bytes: &[u8]) -> Result<BTreeMap<String, String>, String> {
     if bytes.len() > MAX_BYTES {
         return Err("the file is larger than 64 KiB".to_owned());

@@ -1,3 +1,5 @@
+//! The parts of the host environment that runs inherit.
+
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 
@@ -33,7 +35,7 @@ pub(crate) fn overlay<'a>(
         environment.retain(|name, _| !name.eq_ignore_ascii_case(proxy));
     }
     environment.extend(own.map(|(name, value)| (name.clone(), value.clone())));
-    // git reads only the second name of each pair
+    // Git reads only the second name of each pair.
     for (common, for_git) in [
         ("SSL_CERT_FILE", "GIT_SSL_CAINFO"),
         ("SSL_CERT_DIR", "GIT_SSL_CAPATH"),
@@ -45,14 +47,14 @@ pub(crate) fn overlay<'a>(
     }
 }
 
-/// What the daemon's own environment lends to the processes of a run. Everything else is built from nothing.
+/// The host's environment. Runs inherit only selected parts of it.
 #[derive(Clone, Default)]
 pub struct HostEnvironment {
     /// `PATH`.
     pub path: String,
-    /// `HOME`: credentials of git and of providers are found there.
+    /// `HOME`, where Git and providers look for credentials.
     pub home: String,
-    /// Where its user has versions of terraform installed.
+    /// The directory of the user's installed Terraform versions.
     pub toolchain: Option<PathBuf>,
     /// The daemon's whole environment. It may hold secrets; runs receive only selected variables.
     pub variables: BTreeMap<String, String>,

@@ -20,7 +20,7 @@ pub enum Phase {
 }
 
 impl Phase {
-    /// Its name in claims and file names.
+    /// Returns the name used in JWT claims and file names.
     pub const fn as_str(self) -> &'static str {
         match self {
             Self::Plan => "plan",
@@ -34,7 +34,7 @@ impl Phase {
 pub struct Issued {
     /// The stage that it is for.
     pub phase: Phase,
-    /// The request that it answers.
+    /// The request that the token was issued for.
     pub wanted: Wanted,
     /// The JWT.
     pub token: String,
@@ -56,18 +56,18 @@ pub fn provide(
 
 type Environment = BTreeMap<String, String>;
 
-/// A token that is wanted.
+/// A request for a workload identity token.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Wanted {
-    /// For whom it is.
+    /// The token's `aud` claim.
     pub audience: String,
     to: To,
 }
 
-/// Who reads it, and what else they have to know.
+/// The token's consumer and its settings.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 enum To {
-    /// Whoever knows the variable of that name.
+    /// The token is passed in the named environment variable.
     Variable(String),
     Aws {
         role: String,
@@ -123,10 +123,10 @@ fn enabled_clouds(environment: &Environment) -> Result<Vec<&str>, String> {
     Ok(clouds)
 }
 
-/// The tokens that this environment asks for.
+/// Returns the tokens requested by `environment`.
 ///
 /// # Errors
-/// In words: something is missing, or can't be given.
+/// A user-facing message if a variable is missing, invalid or unsupported.
 pub fn wanted(environment: &Environment, phase: Phase) -> Result<Vec<Wanted>, String> {
     let mut wanted = Vec::new();
     for (name, audience) in environment {
@@ -148,7 +148,7 @@ pub fn wanted(environment: &Environment, phase: Phase) -> Result<Vec<Wanted>, St
             full.filter_map(|name| environment.get(&name)).find(|value| !value.is_empty())
         };
         let get = |name: &str| first(&[name]);
-        // what is said of the plan or the apply alone comes first
+        // Plan- and apply-specific variables take precedence.
         let of_phase = |name: &str| {
             first(&[&format!("{}_{name}", phase.as_str().to_uppercase()), &format!("RUN_{name}")])
         };
@@ -192,7 +192,7 @@ pub fn wanted(environment: &Environment, phase: Phase) -> Result<Vec<Wanted>, St
 }
 
 impl Wanted {
-    /// Tells those who read the token of it: it lies in this file.
+    /// Sets the variables through which the consumer finds `token`, which is stored in `file`.
     fn tell(&self, token: &str, file: &Path, session: &str, environment: &mut Environment) {
         let path = file.display().to_string();
         let told: Vec<(&str, String)> = match &self.to {
@@ -239,7 +239,7 @@ mod tests {
         pairs.map(|(name, value)| (name.to_owned(), value.to_owned())).collect()
     }
 
-    /// What is told in the plan and in the apply.
+    /// Returns the variables exported to the plan and to the apply.
     fn told(text: &str) -> Result<[Environment; 2], String> {
         let told = |phase| {
             let mut told = Environment::new();
@@ -252,7 +252,7 @@ mod tests {
     }
 
     #[test]
-    fn whoever_is_named_gets_a_token_and_nobody_else() {
+    fn issues_only_requested_tokens() {
         assert_eq!(
             told("TFC_WORKLOAD_IDENTITY_AUDIENCES=x TFC_AWS_PROVIDER_AUTH=false"),
             Ok(Default::default())
@@ -270,7 +270,7 @@ mod tests {
     }
 
     #[test]
-    fn a_default_applies_only_where_nothing_else_is_set() {
+    fn explicit_variables_override_defaults() {
         let defaults =
             "TFC_AWS_PROVIDER_AUTH=true TFC_DEFAULT_AWS_RUN_ROLE_ARN=run TFC_DEFAULT_AWS_PLAN_ROLE_ARN=plan";
         let roles = |text: &str| told(text).unwrap().map(|told| told["AWS_ROLE_ARN"].clone());
@@ -279,7 +279,7 @@ mod tests {
     }
 
     #[test]
-    fn clouds_are_told_where_the_token_lies_and_as_whom_to_act() {
+    fn exports_cloud_provider_variables() {
         let aws = "TFC_AWS_PROVIDER_AUTH=true TFC_AWS_RUN_ROLE_ARN=both TFC_AWS_PLAN_ROLE_ARN=reads";
         let [plan, apply] = told(aws).unwrap();
         assert_eq!((&*plan["AWS_ROLE_ARN"], &*apply["AWS_ROLE_ARN"]), ("reads", "both"));
@@ -296,7 +296,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_missing_is_said_by_name() {
+    fn errors_name_missing_or_unsupported_variable() {
         for (text, missing) in [
             ("TFC_AWS_PROVIDER_AUTH=true", "TFC_AWS_RUN_ROLE_ARN"),
             ("TFC_GCP_PROVIDER_AUTH=true", "TFC_GCP_WORKLOAD_PROVIDER_NAME"),

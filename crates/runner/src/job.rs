@@ -35,12 +35,12 @@ pub struct JobSpec {
     pub installation: Installation,
     /// The stage's workload identity tokens.
     pub identity: Vec<Issued>,
-    /// What to execute.
+    /// The stage to execute.
     pub work: Work,
 }
 
 impl JobSpec {
-    /// The digests of the files that it reads.
+    /// Returns the digests of the job's input files.
     pub fn inputs(&self) -> Vec<&str> {
         match &self.work {
             Work::Fetch(fetch) => fetch.take.inputs(),
@@ -73,7 +73,7 @@ impl JobSpec {
         }
     }
 
-    /// The settings of its engine commands, unless it uses those that its plan left on this machine.
+    /// Returns the engine command settings, or `None` for a fetch or an apply that reuses its local plan's settings.
     pub fn setup(&self) -> Option<&Setup> {
         match &self.work {
             Work::Fetch(_) => None,
@@ -83,7 +83,7 @@ impl JobSpec {
     }
 }
 
-/// The server settings of the same names.
+/// The time limits from the `server` block.
 #[derive(Clone, Copy, Serialize, Deserialize)]
 pub struct TimeLimits {
     /// `fetch_time_limit`.
@@ -99,9 +99,9 @@ pub struct TimeLimits {
 /// The `engine` blocks of the config file.
 #[derive(Clone, Serialize, Deserialize)]
 pub struct Installation {
-    /// For Terraform.
+    /// Terraform's release settings.
     pub terraform: Releases,
-    /// For OpenTofu.
+    /// OpenTofu's release settings.
     pub tofu: Releases,
     /// The config file, for error messages.
     pub config_file: PathBuf,
@@ -112,7 +112,7 @@ pub struct Installation {
 pub struct Releases {
     /// Whether a missing version is installed.
     pub install: bool,
-    /// A replacement for the publisher's address.
+    /// Overrides the publisher's download URL.
     pub mirror: Option<Url>,
     /// A replacement for the publisher's OpenPGP key.
     pub key: Option<String>,
@@ -121,9 +121,9 @@ pub struct Releases {
 /// The kinds of job.
 #[derive(Clone, Serialize, Deserialize)]
 pub enum Work {
-    /// Takes the configuration ahead of the plan.
+    /// Fetches the configuration ahead of the plan.
     Fetch(Box<Fetch>),
-    /// Plans.
+    /// Creates a plan.
     Plan(Box<Plan>),
     /// Applies the approved plan.
     Apply(Apply),
@@ -136,14 +136,14 @@ pub struct Fetch {
     pub engine: EngineSettings,
     /// The workspace's environment.
     pub access: Access,
-    /// What to take.
+    /// The configuration to fetch.
     pub take: Take,
 }
 
 /// See [`Work::Plan`].
 #[derive(Clone, Serialize, Deserialize)]
 pub struct Plan {
-    /// What every engine command needs.
+    /// Settings shared by all engine commands.
     pub setup: Setup,
     /// Where the configuration is.
     pub configuration: Configuration,
@@ -169,11 +169,11 @@ pub struct Plan {
 /// Where a plan finds its configuration.
 #[derive(Clone, Serialize, Deserialize)]
 pub enum Configuration {
-    /// The plan's first step takes it.
+    /// The plan's first step fetches the configuration.
     Take(Box<Take>),
-    /// A fetch on this machine has put it in place.
+    /// The configuration is already in the working directory.
     Fetched,
-    /// A fetch on another machine has packed it.
+    /// Another machine fetched and archived the configuration.
     Snapshot(Box<Snapshot>),
 }
 
@@ -182,18 +182,18 @@ pub enum Configuration {
 pub struct Apply {
     /// The SHA-256 of the approved plan file.
     pub plan_digest: String,
-    /// The engine version that made it.
+    /// The engine version that created the plan.
     pub engine_version: String,
     /// `None` if the plan's working directory is still on this machine.
     pub restore: Option<Box<Restore>>,
 }
 
-/// What rebuilds a plan's working directory.
+/// The inputs for rebuilding a plan's working directory.
 #[derive(Clone, Serialize, Deserialize)]
 pub struct Restore {
-    /// As for the plan.
+    /// Settings shared by all engine commands.
     pub setup: Setup,
-    /// The directory after the plan.
+    /// The working directory as of the end of the plan.
     pub snapshot: Snapshot,
     /// Lines for the start of the log.
     pub notes: String,
@@ -216,14 +216,14 @@ pub struct Setup {
     pub sensitive_backend_config: BTreeMap<String, Value>,
     /// Terraform variables.
     pub values: Values,
-    /// The daemon's public address.
+    /// The daemon's public URL.
     pub address: String,
-    /// The server setting of the same name.
+    /// The `hostname_aliases` server setting.
     #[serde(default)]
     pub hostname_aliases: Vec<String>,
     /// The run's API token.
     pub token: String,
-    /// The operator's commands around the engine's.
+    /// The workspace's hooks.
     #[serde(default)]
     pub hooks: Vec<Hook>,
 }
@@ -233,7 +233,7 @@ pub struct Setup {
 pub struct Access {
     /// Plain and sensitive variables, with `TF_WORKSPACE` if the workspace has a `terraform_workspace`.
     pub environment: BTreeMap<String, String>,
-    /// The names of those that were set through the API, and not by the operator.
+    /// The names of the variables that were set through the API rather than the config file.
     pub api_environment: BTreeSet<String>,
     /// Whether the run gets none of the variables that the machine passes to other runs.
     #[serde(default)]
@@ -245,7 +245,7 @@ pub struct Access {
 /// How a configuration is put into the working directory. See [`source::TakeRequest`].
 #[derive(Clone, Serialize, Deserialize)]
 pub struct Take {
-    /// Where it comes from.
+    /// The configuration's source.
     pub source: TakeSource,
     /// The directory in which the engine runs.
     pub working_directory: String,
@@ -278,6 +278,6 @@ impl Take {
 pub enum TakeSource {
     /// An upload, by digest.
     Upload(String),
-    /// The workspace's directory or repository. What is taken is also packed, for the record.
+    /// The workspace's directory or repository. The fetched files are also archived.
     Workspace(source::Source),
 }

@@ -17,7 +17,7 @@ pub trait StoredLog: Debug + Send + Sync {
     fn read_exact_at(&self, buffer: &mut [u8], offset: u64) -> io::Result<()>;
 }
 
-/// An open log. Values of sensitive variables are starred out of what is read, byte for byte.
+/// An open log. Reads replace each byte of a secret with an asterisk.
 #[derive(Debug)]
 pub struct Log {
     bytes: Bytes,
@@ -25,10 +25,10 @@ pub struct Log {
     states: Option<PrintedStates>,
 }
 
-/// Where the bytes of a log are.
+/// A log's backing storage.
 #[derive(Debug)]
 enum Bytes {
-    /// In a file that may grow.
+    /// A file that may still grow.
     Growing(File),
     Kept(Box<dyn StoredLog>),
 }
@@ -49,7 +49,7 @@ impl Bytes {
     }
 }
 
-/// A log that hides nothing.
+/// Opens a log without masking.
 impl From<File> for Log {
     fn from(file: File) -> Self {
         Self { bytes: Bytes::Growing(file), secrets: None, states: None }
@@ -62,23 +62,19 @@ impl Log {
         Self { bytes: Bytes::Kept(Box::new(bytes)), secrets: None, states: None }
     }
 
-    /// The same log, with these secrets masked.
+    /// Sets the secrets to mask.
     #[must_use]
     pub fn masking(self, secrets: Option<Secrets>) -> Self {
         Self { secrets, ..self }
     }
 
-    /// The same log, with any printed state masked. A stored log had its states erased before it was stored.
+    /// Masks any printed state. Stored logs have already had their states erased.
     #[must_use]
     pub fn masking_states(self, states: Option<PrintedStates>) -> Self {
         Self { states, ..self }
     }
 
-    /// How many bytes of it can be read. Unless it is `over`, its end is held back as long as that may be the beginning of
-    /// what is starred out.
-    ///
-    /// # Errors
-    /// When the file can't be read.
+    /// Returns the readable length. Unless `over` is set, excludes a suffix that could be the start of a secret.
     pub fn len(&self, over: bool) -> io::Result<u64> {
         let length = self.bytes.len()?;
         let Some(mask) = self.secrets.as_ref().filter(|_| !over).and_then(Secrets::mask) else {
@@ -89,7 +85,7 @@ impl Log {
         Ok(length - held as u64)
     }
 
-    /// Whether only the last lines of a log that grows lie behind `offset`: the kernel has those in memory, as a rule.
+    /// Whether `offset` is near the end of a growing log, so that a read will probably hit the page cache.
     pub fn is_at_hand(&self, offset: u64) -> bool {
         const LAST_LINES: u64 = 8 * 1024;
         matches!(self.bytes, Bytes::Growing(_))
@@ -97,19 +93,16 @@ impl Log {
             && self.bytes.len().is_ok_and(|length| length.saturating_sub(offset) <= LAST_LINES)
     }
 
-    /// At most `limit` bytes from `offset`; fewer only at its end.
-    ///
-    /// # Errors
-    /// When the file can't be read.
+    /// Reads up to `limit` masked bytes from `offset`. Returns fewer only at the end of the log.
     pub fn read(&self, offset: u64, limit: u64) -> io::Result<Vec<u8>> {
         let length = self.bytes.len()?;
         let end = offset.saturating_add(limit).min(length);
         if offset >= end {
             return Ok(Vec::new());
         }
-        // secrets are made before they can be printed: those that there are now are all that the log has up to here
+        // Secrets are recorded before they can be printed, so the current set covers everything logged so far.
         let Some(mask) = self.secrets.as_ref().and_then(Secrets::mask) else { return self.part(offset, end) };
-        // what reaches in from either side has to be seen as a whole
+        // Read a margin on both sides to catch secrets that cross the range's boundaries.
         let margin = mask.margin() as u64;
         let from = offset.saturating_sub(margin);
         let mut bytes = self.part(from, end.saturating_add(margin).min(length))?;

@@ -1,4 +1,4 @@
-//! What one machine provides to its runs.
+//! The per-machine [`Runner`] and its settings.
 
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, PoisonError, RwLock};
@@ -28,7 +28,7 @@ pub struct MachineSettings {
 
 /// Turns jobs into executions in one data directory.
 pub struct Runner {
-    /// Absolute.
+    /// The absolute path of the data directory.
     pub(crate) data_dir: PathBuf,
     program: PathBuf,
     host: HostEnvironment,
@@ -40,7 +40,7 @@ pub struct Runner {
 }
 
 impl Runner {
-    /// `data_dir` is absolute. `program` is the binary whose hidden subcommands are steps of executions.
+    /// Creates a runner. `data_dir` must be absolute, and `program` is the binary that implements the internal steps.
     pub fn new(
         data_dir: PathBuf,
         program: PathBuf,
@@ -58,7 +58,7 @@ impl Runner {
         }
     }
 
-    /// Applies to jobs that are prepared from now on.
+    /// Replaces the settings for subsequently prepared jobs.
     pub fn reconfigure(&self, settings: MachineSettings) {
         *self.settings.write().unwrap_or_else(PoisonError::into_inner) = Arc::new(settings);
     }
@@ -87,7 +87,7 @@ impl Runner {
         RunDir::new(&self.data_dir, run)
     }
 
-    /// Frees the working directory of a run that is over.
+    /// Releases a finished run's working directory.
     pub async fn leave_place(&self, run: RunId) {
         self.places.leave(self.run_dir(run)).await;
     }

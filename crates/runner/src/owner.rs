@@ -1,3 +1,5 @@
+//! The runner's interface to the daemon or agent that hosts it.
+
 use std::path::PathBuf;
 
 use lifecycle::StageError;
@@ -5,7 +7,7 @@ use lifecycle::id::RunId;
 
 use crate::run_files::Cipher;
 
-/// What a runner needs from the process that uses it.
+/// The services that the daemon or agent provides to its runner.
 pub trait Owner: Sync {
     /// Encrypts the files that only the owner reads.
     fn cipher(&self) -> &impl Cipher;

@@ -1,12 +1,11 @@
-//! Where terraform runs: `<data_dir>/work/<workspace>/<place>`, which is the configuration and nothing else.
+//! Terraform's working directories, `<data_dir>/work/<workspace>/<name>`, which contain only the configuration.
 //!
-//! A configuration can see the path that it lies in (`path.cwd`, `abspath`), so that is the same for every run of a
-//! workspace: what depends on it does not change from run to run. The runs that hold their workspace follow each other, and
-//! share the place `main`. Plan-only runs and saved plans may run beside them and beside each other: each takes the first
-//! place of its kind that is free.
+//! A configuration can observe its own path (`path.cwd`, `abspath`), so the path must be stable across runs. Runs that
+//! hold the workspace are serialized and share `main`. Plan-only runs and saved plans can run concurrently, and each
+//! uses the first free `plan-only-N`.
 //!
-//! Whose a place is says its claim, `<data_dir>/places/<workspace>/<place>`. A run that is over is moved out of its place before the next one gets it, by
-//! whoever comes first: the cleaning up, or the next run.
+//! The claim file `<data_dir>/places/<workspace>/<name>` records the owning run. A finished run's files are moved out
+//! by cleanup or by the next run, whichever comes first.
 
 use std::fs::{self, DirBuilder};
 use std::io::{self, Write as _};
@@ -17,11 +16,11 @@ use files::Replacement;
 use lifecycle::StageError;
 use lifecycle::id::{RunId, WorkspaceId};
 
-/// The place of the runs that hold their workspace.
+/// The directory name for runs that hold their workspace.
 pub(crate) const MAIN: &str = "main";
-/// What the names of the other places begin with.
+/// The directory name prefix for runs that bypass the queue.
 pub(crate) const BESIDE: &str = "plan-only-";
-/// How often a place is claimed anew while others clean up around it.
+/// How many times to retry a claim that races with cleanup.
 const ATTEMPTS: u32 = 100;
 
 /// A working directory, and the claim that names its run.
@@ -37,7 +36,7 @@ impl Place {
         Self { directory: data_dir.join("work").join(&inside), claim: data_dir.join("places").join(inside) }
     }
 
-    /// The place whose directory this is.
+    /// Parses the path of a working directory.
     fn at(data_dir: &Path, directory: &Path) -> Option<Self> {
         let inside = directory.strip_prefix(data_dir.join("work")).ok()?;
         let mut parts = inside.components();
@@ -49,39 +48,39 @@ impl Place {
         }
     }
 
-    /// The place that contains this path.
+    /// Returns the working directory that contains `path`.
     pub(crate) fn containing(data_dir: &Path, path: &Path) -> Option<Self> {
         path.ancestors().find_map(|directory| Self::at(data_dir, directory))
     }
 
-    /// The one that the run has.
+    /// Resolves `link` to a working directory, and checks that `run` still owns it.
     pub(crate) fn of(data_dir: &Path, link: &Path, run: RunId) -> Result<Self, StageError> {
         let target = fs::read_link(link).map_err(|error| StageError::file("read", link, &error))?;
         let place = Self::at(data_dir, &target)
             .ok_or_else(|| StageError::Impossible(format!("{} leads elsewhere", link.display())))?;
         match place.owner().map_err(|error| StageError::file("read", &place.claim, &error))? {
             Some(owner) if owner == run => Ok(place),
-            // a power cut took its claim, and another run the place
+            // The claim was lost in a power failure, and another run may own the directory.
             _ => Err(StageError::Impossible(format!("{} no longer belongs to this run", target.display()))),
         }
     }
 
-    /// What a disk has to keep for the place to stay the run's.
+    /// Returns the claim file of the working directory that `link` points to.
     pub fn claim_of(data_dir: &Path, link: &Path) -> Option<PathBuf> {
         Some(Self::at(data_dir, &fs::read_link(link).ok()?)?.claim)
     }
 
-    /// What the paths of all working directories of a workspace contain, in any data directory.
+    /// Returns the path prefix of a workspace's working directories, relative to the data directory.
     pub fn prefix(workspace: WorkspaceId) -> String {
         format!("work/{workspace}/")
     }
 
-    /// What the paths of a workspace's other places than the usual one contain, in any data directory.
+    /// Returns the path prefix of a workspace's plan-only directories, relative to the data directory.
     pub fn temporary_prefix(workspace: WorkspaceId) -> String {
         Self::prefix(workspace) + BESIDE
     }
 
-    /// Absolute.
+    /// Returns the absolute path.
     pub fn directory(&self) -> &Path {
         &self.directory
     }
@@ -91,22 +90,22 @@ impl Place {
         self.directory.with_file_name(MAIN)
     }
 
-    /// The run that has it.
+    /// Returns the owning run, if any.
     pub(crate) fn owner(&self) -> io::Result<Option<RunId>> {
         match fs::read_to_string(&self.claim) {
-            // one that was cut off in a power cut is nobody's
+            // A claim truncated by a power failure has no owner.
             Ok(run) => Ok(run.trim().parse().ok()),
             Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
             Err(error) => Err(error),
         }
     }
 
-    /// Makes it this run's, and empty. `link` becomes its name in the run's directory.
+    /// Claims and empties the directory for run `id`, and points `link` at it.
     pub(crate) fn claim_for(&self, link: &Path, id: RunId) -> io::Result<()> {
         let mut done = self.try_claim_for(link, id);
         for _ in 0..ATTEMPTS {
             match done {
-                // who cleans up after another run has just removed the directory above, which was empty
+                // Another run's cleanup has just removed the empty parent directory.
                 Err(error) if error.kind() == io::ErrorKind::NotFound => done = self.try_claim_for(link, id),
                 done => return done,
             }
@@ -121,7 +120,7 @@ impl Place {
         let mut new = Replacement::begin(&self.claim)?;
         new.file().write_all(id.to_string().as_bytes())?;
         new.commit()?;
-        // without trouble, it was left: something may have been put there since
+        // Files may have appeared since the directory was released.
         files::remove_tree(&self.directory)?;
         DirBuilder::new().mode(0o700).create(&self.directory)?;
         files::remove_tree(link)?;
@@ -129,10 +128,10 @@ impl Place {
     }
 }
 
-/// Moves what lies in the place that `link` names to `to`, and gives the place back. `run` says whose it has to be: what
-/// ran there may have changed the link. Doing it again changes nothing.
+/// Moves the working directory behind `link` to `to`, and releases its claim. Checks that `run` owns it, because the
+/// run's code may have changed the link. Idempotent.
 pub(crate) fn move_out(data_dir: &Path, link: &Path, run: RunId, to: &Path) -> io::Result<()> {
-    // it was moved already, or never had a place
+    // The directory was already moved or was never claimed.
     let Ok(target) = fs::read_link(link) else { return Ok(()) };
     if let Some(place) = Place::at(data_dir, &target)
         && place.owner()? == Some(run)
@@ -142,7 +141,7 @@ pub(crate) fn move_out(data_dir: &Path, link: &Path, run: RunId, to: &Path) -> i
             _ => {}
         }
         files::remove(&place.claim)?;
-        // as long as another run of the workspace has its place there, they are not empty
+        // This fails harmlessly while another run of the workspace has a directory there.
         for parent in [place.directory.parent(), place.claim.parent()].into_iter().flatten() {
             let _ = fs::remove_dir(parent);
         }
@@ -150,7 +149,7 @@ pub(crate) fn move_out(data_dir: &Path, link: &Path, run: RunId, to: &Path) -> i
     files::remove(link)
 }
 
-/// Has the disk keep whose the place is that `link` names: nobody else gets it after a power cut.
+/// Syncs the claim of the directory behind `link`, so that no other run gets it after a power failure.
 pub(crate) fn make_claim_durable(data_dir: &Path, link: &Path) -> io::Result<()> {
     let place = fs::read_link(link).ok().and_then(|target| Place::at(data_dir, &target));
     let Some(claim) = place.map(|place| place.claim).filter(|claim| claim.exists()) else { return Ok(()) };

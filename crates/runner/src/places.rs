@@ -13,13 +13,13 @@ use crate::run_dir::RunDir;
 /// The working directories of one data directory.
 #[derive(Debug, Default)]
 pub(crate) struct Places {
-    /// Two runs that are prepared at once must not find the same place free.
+    /// Prevents concurrent runs from claiming the same directory.
     taking: Mutex<()>,
 }
 
 impl Places {
-    /// Moves a run that is over out of its place, while nobody takes one: the next run of the workspace would do the same. What can't
-    /// be done now is tried again by the cleaning up.
+    /// Releases a finished run's working directory. Holds the lock, because the workspace's next run may do the same.
+    /// Cleanup retries after a failure.
     pub(crate) async fn leave(&self, run_dir: RunDir) {
         let _taking = self.taking.lock().await;
         let left = tasks::spawn_blocking(move || run_dir.leave_place()).await;
@@ -28,7 +28,7 @@ impl Places {
         }
     }
 
-    /// The place of this run, empty. It keeps it until it is over.
+    /// Claims an empty working directory, which the run owns until it finishes.
     pub(crate) async fn take(
         &self,
         run_dir: &RunDir,
@@ -42,7 +42,7 @@ impl Places {
             let cannot = |error: io::Error| StageError::file("use", place.directory(), &error);
             if let Some(other) = place.owner().map_err(cannot)?.filter(|other| *other != job.run) {
                 if owner.is_over(other).await? {
-                    // nobody has cleaned up after it yet
+                    // The previous owner has finished but has not been cleaned up yet.
                     RunDir::new(run_dir.data_dir(), other).leave_place().map_err(cannot)?;
                 } else if job.beside {
                     continue;

@@ -16,7 +16,7 @@ use crate::ended::Ended;
 use crate::run_dir::RunDir;
 use crate::run_files::open_own;
 
-/// How a state begins: Terraform's, OpenTofu's, and an encrypted one.
+/// The prefixes of a Terraform state, an OpenTofu state and an encrypted state.
 const OPENINGS: [&[u8]; 3] = [
     b"{\n  \"version\": 4,\n  \"terraform_version\":",
     b"{\"version\":4,\"terraform_version\":",
@@ -25,7 +25,7 @@ const OPENINGS: [&[u8]; 3] = [
 /// The error that follows a state which was printed as a last resort, and not by a hook or a provisioner.
 const LAST_RESORT: &[u8] = b"Failed to create local state file";
 const CHUNK: u64 = 1 << 20;
-/// Longer than any of the patterns, so that one is also found across two chunks.
+/// The overlap between chunks. It exceeds every pattern's length, so matches can span chunks.
 const OVERLAP: u64 = 64;
 
 /// The positions of the states in one growing log. Clones share them, so the log is searched only once.
@@ -120,10 +120,8 @@ impl PrintedStates {
         Ok(())
     }
 
-    /// Masks the states in the file itself. Call [`rescue`] first. `reopen` opens the log for writing.
-    ///
-    /// # Errors
-    /// Of the file. Calling it again continues.
+    /// Masks the states in the file itself. Call [`rescue`] first. `reopen` opens the log for writing. Safe to retry
+    /// after an error.
     pub fn erase(&self, log: &File, reopen: impl Fn() -> io::Result<File>) -> io::Result<()> {
         for Range { mut start, end } in self.secret_ranges(log)? {
             let writable = reopen()?;
@@ -138,10 +136,10 @@ impl PrintedStates {
     }
 }
 
-/// The state that a failed apply could only print. Blocks, and writes nothing.
+/// Extracts the state that a failed apply printed as a last resort. Blocking and read-only.
 ///
 /// # Errors
-/// The log cannot be read now.
+/// A transient failure to open the log, or a failure to read it.
 pub fn rescue(run_dir: &RunDir, ended: &Ended) -> Result<Option<Vec<u8>>, StageError> {
     let path = run_dir.log(Stage::Apply);
     match ended.failure().map_or(Ok(None), |_| open_own(&path)) {
@@ -195,7 +193,7 @@ mod tests {
     }
 
     #[test]
-    fn a_state_is_masked_however_the_log_grows() {
+    fn masks_state_across_appends() {
         for state in [INDENTED, COMPACT, &INDENTED[..INDENTED.len() - 7]] {
             for step in [1, 7, 1000] {
                 let (mut log, states, mut seen) = (log_with(""), PrintedStates::default(), Vec::new());
@@ -216,7 +214,7 @@ mod tests {
     }
 
     #[test]
-    fn only_a_complete_last_resort_is_rescued() {
+    fn rescues_only_complete_last_resort_state() {
         let padding = "x".repeat((1 << 20) - 10);
         for (log, expected) in [
             (format!("{padding}\n{INDENTED}{ERROR}"), Some(INDENTED)),

@@ -22,7 +22,7 @@ pub const SUPPORTED_VERSIONS: [&str; 4] = ["1", "2", "3", VERSION];
 pub const UNAUTHORIZED: &str = "a valid token is required: Authorization: Bearer TOKEN";
 /// Older agents would ignore hooks, so they get no job that has any. They can still report an apply that spans an upgrade.
 pub const FIRST_WITH_HOOKS: u32 = 2;
-/// As [`FIRST_WITH_HOOKS`], for Terragrunt units.
+/// The first version that supports Terragrunt units. Older agents get no such jobs.
 pub const FIRST_WITH_TERRAGRUNT: u32 = 4;
 /// Older agents ignore hostname aliases, but still get jobs: see [`JobSpec::block_aliases`].
 pub const FIRST_WITH_ALIASES: u32 = 4;
@@ -30,11 +30,11 @@ pub const FIRST_WITH_ALIASES: u32 = 4;
 pub const VERSION_HEADER: &str = "signalbox-agent-protocol";
 /// The header with the secret that distinguishes the agents of a pool.
 pub const KEY_HEADER: &str = "signalbox-agent-key";
-/// What the paths of all requests begin with.
+/// The path prefix of all agent requests.
 pub const PATH: &str = "/api/signalbox/v1/agent/";
 /// The size limit of a message or a log chunk.
 pub const MAX_MESSAGE_BYTES: u64 = 8 << 20;
-/// The most jobs that one agent executes at once.
+/// The maximum number of concurrent jobs per agent.
 pub const MAX_SLOTS: u32 = 256;
 
 /// Names one claim of a job. Later claims of a run sort after earlier ones.
@@ -68,15 +68,15 @@ impl FromStr for Ticket {
     }
 }
 
-/// What the daemon wants of a job. It only ever increases.
+/// The daemon's requested action for a job. It only escalates.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Order {
-    /// Execute it.
+    /// Run the job.
     Run,
-    /// Cancel it gracefully.
+    /// Cancel the job gracefully.
     Interrupt,
-    /// Kill its processes.
+    /// Kill the job's processes.
     Kill,
 }
 
@@ -93,21 +93,21 @@ impl From<Order> for Execution {
 /// Registers an agent, renews its leases, and asks for work.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct Poll {
-    /// For display.
+    /// The agent's display name.
     pub name: String,
-    /// Its Signalbox version.
+    /// The agent's Signalbox version.
     pub version: String,
-    /// Its operating system and architecture.
+    /// The agent's operating system and architecture.
     pub platform: String,
-    /// Its data directory.
+    /// The agent's data directory.
     pub data_dir: String,
-    /// How many jobs it executes at once.
+    /// The maximum number of concurrent jobs.
     pub slots: u32,
-    /// Whether it takes jobs.
+    /// Whether the agent accepts new jobs.
     pub availability: Availability,
-    /// Its jobs, each with the last order that it received.
+    /// The agent's jobs, each with the last order received.
     pub jobs: Vec<(Ticket, Order)>,
-    /// Whether the daemon may delay its reply until there is news.
+    /// Whether to long-poll.
     pub wait: bool,
     /// The jobs whose execution is alive on this machine.
     #[serde(default)]
@@ -115,7 +115,7 @@ pub struct Poll {
     /// The jobs that keep failing, each with its error.
     #[serde(default)]
     pub problems: Vec<(Ticket, String)>,
-    /// Why its disk cannot take a job.
+    /// The disk error that prevents the agent from accepting jobs.
     #[serde(default)]
     pub disk_problem: Option<String>,
 }
@@ -135,14 +135,14 @@ pub struct News {
     pub claimed: Option<Ticket>,
     /// Changed orders.
     pub orders: Vec<(Ticket, Order)>,
-    /// For the agent's log.
+    /// A warning for the agent to log.
     pub warning: Option<String>,
 }
 
 /// The reply to `start`, and the only message with secrets.
 #[derive(Clone, Serialize, Deserialize)]
 pub struct Grant {
-    /// The claim that it is for.
+    /// The claim being granted.
     pub ticket: Ticket,
     /// The job.
     pub spec: JobSpec,
@@ -157,11 +157,11 @@ pub struct Grant {
 /// The request to end a job.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct Report {
-    /// Its files were uploaded before.
+    /// The job's result, whose files have already been uploaded.
     pub result: JobResult,
-    /// The bytes of the log that were sent before.
+    /// The number of log bytes already uploaded.
     pub log_length: u64,
-    /// The ID with which this process asked, or would have asked, to launch the job.
+    /// The ID that this process uses to request the job's launch.
     #[serde(default)]
     pub execution: Option<String>,
 }

@@ -1,8 +1,7 @@
-//! Space on the disk that is kept for what applies must not lose: a state that terraform could not write is lost, while
-//! the objects in it are there.
+//! Reserves disk space so that an apply can write its state on a full disk.
 //!
-//! One file for all applies, that only takes up space. The executor of an apply removes it when the disk is nearly full
-//! ([`executor::Reserve`]), also when no daemon is alive; before the next apply it is made again, if there is space for it.
+//! All applies share one ballast file. An apply's executor deletes it when the disk is nearly full
+//! ([`executor::Reserve`]), even if the daemon is down. It is recreated before the next apply if space allows.
 
 use std::fs;
 use std::io;
@@ -12,22 +11,21 @@ use std::path::{Path, PathBuf};
 use executor::Reserve;
 use rustix::fs::{FallocateFlags, fallocate};
 
-/// Bytes of the file. The state of a thousand resources is a few MiB, and terraform writes it twice.
+/// The ballast size in bytes. A state with 1,000 resources takes a few MiB, and Terraform writes it twice.
 const SIZE: u64 = 32 << 20;
 
-/// Bytes in the file system below which the file goes. It is looked at every second: a disk that fills faster than
-/// this in a second gets full for a moment.
+/// The free space below which the ballast is deleted. It is checked every second, so faster writes can briefly fill the
+/// disk.
 const WHEN_BELOW: u64 = 16 << 20;
 
-/// Bytes that the log of an apply gets in advance, and which nobody else can use up.
+/// The minimum number of bytes preallocated for an apply's log.
 const LOG: u64 = 4 << 20;
 
 fn path(data_dir: &Path) -> PathBuf {
     data_dir.join("reserve")
 }
 
-/// What the executor of an apply has to know. Sets the space aside if that has to be done; an apply without it is
-/// better than none.
+/// Builds the reserve settings for an apply, creating the ballast if possible. Failure does not block the apply.
 ///
 /// The log also gets room for a printed state, estimated from the prior `state` and the compressed `plan`.
 pub(crate) fn of_apply(data_dir: &Path, state: &Path, plan: &Path) -> Reserve {
@@ -44,10 +42,10 @@ pub(crate) fn of_apply(data_dir: &Path, state: &Path, plan: &Path) -> Reserve {
     Reserve { path: path(data_dir), when_below: WHEN_BELOW, log }
 }
 
-/// Sees that the space is set aside. False: there is not enough to do that and have some left.
+/// Ensures that the ballast file exists. Returns `false` if there is too little free space.
 pub fn set_aside(data_dir: &Path) -> io::Result<bool> {
     let path = path(data_dir);
-    // in units of 512 bytes, whatever the file system's own
+    // `blocks` is always in 512-byte units.
     if fs::metadata(&path).is_ok_and(|file| file.blocks().saturating_mul(512) >= SIZE) {
         return Ok(true);
     }
@@ -56,7 +54,7 @@ pub fn set_aside(data_dir: &Path) -> io::Result<bool> {
     }
     let file = files::create_private(&path)?;
     fallocate(&file, FallocateFlags::empty(), 0, SIZE).inspect_err(|_| {
-        // half a reserve is none
+        // Remove the partial allocation.
         let _ = fs::remove_file(&path);
     })?;
     Ok(true)
@@ -67,7 +65,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_blocks_are_really_taken_and_taken_again_after_a_release() {
+    fn reserve_is_reallocated_after_release() {
         let dir = tempfile::tempdir().unwrap();
         for _ in 0..2 {
             assert!(set_aside(dir.path()).unwrap());

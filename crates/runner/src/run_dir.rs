@@ -11,7 +11,7 @@ use lifecycle::{Stage, StageError};
 
 use crate::place::{self, Place};
 
-/// What the names of tokens begin with that say which run it is.
+/// The file name prefix of workload identity tokens.
 const IDENTITY: &str = "identity-";
 
 /// Paths of one run. Absolute, since plan and apply have to run in the same absolute path.
@@ -28,32 +28,32 @@ impl RunDir {
         Self { run, data_dir: data_dir.to_owned(), root: data_dir.join("runs").join(run.to_string()) }
     }
 
-    /// Whose it is.
+    /// The run's ID.
     pub const fn run(&self) -> RunId {
         self.run
     }
 
-    /// The data directory that it is in.
+    /// The containing data directory.
     pub fn data_dir(&self) -> &Path {
         &self.data_dir
     }
 
-    /// The run's place.
+    /// The run's working directory.
     pub fn place(&self) -> Result<Place, StageError> {
         Place::of(&self.data_dir, &self.work(), self.run)
     }
 
-    /// The directory itself.
+    /// The root of the run's directory.
     pub fn root(&self) -> &Path {
         &self.root
     }
 
-    /// What the run is made with, fixed when it is queued.
+    /// The run's settings, snapshotted when it is queued.
     pub fn settings(&self) -> PathBuf {
         self.root.join("settings.json")
     }
 
-    /// What the run's stages need, fixed when its plan starts.
+    /// The stage settings, fixed when the plan starts.
     pub fn stage_settings(&self) -> PathBuf {
         self.root.join("stages.json")
     }
@@ -63,18 +63,18 @@ impl RunDir {
         [self.settings(), self.stage_settings(), self.job(Stage::Plan), self.job(Stage::Apply)]
     }
 
-    /// What terraform runs in: a link to the run's place, below `<data_dir>/work`, until the run is over; then the directory
-    /// itself, as long as it holds a state that is nowhere else.
+    /// A symlink to the run's working directory under `<data_dir>/work`. After the run finishes, the directory is moved
+    /// here, and is retained if it holds the only copy of a state.
     pub fn work(&self) -> PathBuf {
         self.root.join("work")
     }
 
-    /// Where what `work` names lies until `work` is the directory itself.
+    /// The temporary path of the working directory while it replaces the `work` symlink.
     fn moved(&self) -> PathBuf {
         self.root.join("work.moved")
     }
 
-    /// Gives the run's place back, with what lies in it moved here. Doing it again changes nothing.
+    /// Moves the working directory into the run's directory and releases its claim. Idempotent.
     pub fn leave_place(&self) -> io::Result<()> {
         place::move_out(&self.data_dir, &self.work(), self.run, &self.moved())?;
         match std::fs::rename(self.moved(), self.work()) {
@@ -83,14 +83,14 @@ impl RunDir {
         }
     }
 
-    /// Where a file in the run's place will lie when the run is over.
+    /// Maps a path in the working directory to its location after the run finishes.
     pub fn after_the_run(&self, path: &Path) -> PathBuf {
         let inside = std::fs::read_link(self.work()).ok();
         let inside = inside.and_then(|place| path.strip_prefix(place).ok().map(Path::to_owned));
         inside.map_or_else(|| path.to_owned(), |inside| self.work().join(inside))
     }
 
-    /// What is handed to terraform, and what it hands back: the one directory of ours that it has to read and write.
+    /// The directory for Terraform's input and output files, which it can read and write.
     pub fn exchange(&self) -> PathBuf {
         self.root.join("terraform")
     }
@@ -110,27 +110,27 @@ impl RunDir {
         self.root.join("fetched.json")
     }
 
-    /// What is asked of the step that takes the configuration.
+    /// The request for the step that fetches the configuration.
     pub fn take_request(&self) -> PathBuf {
         self.root.join("take.json")
     }
 
-    /// What is asked of the step that installs a version of terraform.
+    /// The request for the step that installs the engine.
     pub fn install_request(&self) -> PathBuf {
         self.root.join("install.json")
     }
 
-    /// What the step that takes the configuration reports.
+    /// The report from the step that fetches the configuration.
     pub fn take_report(&self) -> PathBuf {
         self.root.join("taken.json")
     }
 
-    /// Copies in clear of what is sealed where it is kept, for the processes of the run.
+    /// Plaintext copies of encrypted blobs, for the run's processes.
     pub fn copies(&self) -> PathBuf {
         self.root.join("in-clear")
     }
 
-    /// The configuration as it was taken.
+    /// The archive of the fetched configuration.
     pub fn archive(&self) -> PathBuf {
         self.root.join("configuration.tar.gz")
     }
@@ -210,17 +210,17 @@ impl RunDir {
         self.root.join("printed.tfstate")
     }
 
-    /// What lets terraform in at the daemon.
+    /// The Terraform CLI configuration, which holds the run's API token.
     pub fn cli_config(&self) -> PathBuf {
         self.exchange().join("terraform.rc")
     }
 
-    /// A token that says which run it is.
+    /// The path of a workload identity token.
     pub fn identity_token(&self, phase: &'static str, index: usize) -> PathBuf {
         self.exchange().join(format!("{IDENTITY}{phase}-{index}"))
     }
 
-    /// All of them.
+    /// Lists the run's workload identity token files.
     pub fn identity_tokens(&self) -> Vec<DirEntry> {
         let files = std::fs::read_dir(self.exchange()).into_iter().flatten().flatten();
         files.filter(|file| file.file_name().to_string_lossy().starts_with(IDENTITY)).collect()
@@ -251,32 +251,32 @@ impl RunDir {
         self.root.join("plan.json")
     }
 
-    /// What the providers say of their resources, as terraform shows it.
+    /// The output of `terraform providers schema -json`.
     pub fn provider_schemas(&self) -> PathBuf {
         self.root.join("provider-schemas.json")
     }
 
-    /// Configuration that terraform wrote for what is imported.
+    /// The configuration that Terraform generated for imports.
     pub fn generated(&self) -> PathBuf {
         self.exchange().join("generated.tf")
     }
 
-    /// The id of the state that the plan is made on.
+    /// The ID of the state version that the plan is based on.
     pub fn planned_on(&self) -> PathBuf {
         self.root.join("planned-on.json")
     }
 
-    /// Policy sets that were made through the API, each a folder.
+    /// API-managed policy sets, one per subdirectory.
     pub fn policy_sets(&self) -> PathBuf {
         self.root.join("policy-sets")
     }
 
-    /// What is asked of the policy check.
+    /// The policy check's request.
     pub fn policy_request(&self) -> PathBuf {
         self.root.join("policy-request.json")
     }
 
-    /// What the policy check reports.
+    /// The policy check's report.
     pub fn policy_report(&self) -> PathBuf {
         self.root.join("policy-report.json")
     }
@@ -291,24 +291,20 @@ impl RunDir {
         self.root.join("fetch")
     }
 
-    /// The log of a stage while that is not over: what its processes wrote, byte by byte. Absent until the stage was
-    /// launched. Read it through [`Log`](crate::Log), which masks secrets.
+    /// The raw log of an unfinished stage, created at launch. Read it through [`Log`](crate::Log), which masks secrets.
     pub fn log(&self, stage: Stage) -> PathBuf {
         self.execution(stage).join("log")
     }
 
-    /// Exists when the working directory holds a state that could not be kept where it belongs.
+    /// A marker that the working directory holds a state that could not be stored.
     fn state_not_kept(&self) -> PathBuf {
         self.root.join("state-not-kept")
     }
 
-    /// Says that the working directory is the last copy of a state: no cleaning up removes it from now on.
-    ///
-    /// # Errors
-    /// When that can't be written.
+    /// Exempts the working directory from cleanup, because it holds the only copy of a state.
     pub fn keep_work(&self) -> io::Result<()> {
         std::fs::write(self.state_not_kept(), "the state in `work` could not be stored\n")?;
-        // before the end of the run is recorded, since the cleaning up after a power cut looks for this
+        // Sync before the run is recorded as finished, because cleanup after a power failure relies on the marker.
         for path in [&self.state_not_kept(), &self.root] {
             std::fs::File::open(path)?.sync_all()?;
         }
@@ -321,24 +317,24 @@ impl RunDir {
         self.state_not_kept().try_exists().unwrap_or_else(|error| files::can_pass(&error))
     }
 
-    /// Whether nothing in it has come since then.
+    /// Whether the directory was last modified before `time`.
     pub fn is_older_than(&self, time: SystemTime) -> bool {
         let changed = std::fs::metadata(&self.root).and_then(|metadata| metadata.modified());
         changed.is_ok_and(|changed| changed < time)
     }
 
-    /// Whether nothing is left that must not outlive the run.
+    /// Whether cleanup has nothing left to remove.
     pub fn is_clean(&self) -> bool {
         self.leftovers().is_ok_and(|leftovers| leftovers.is_empty())
     }
 
-    /// Removes what must not outlive the run: everything but claims and results, and a state that is nowhere else. The
-    /// logs of these stages are blobs, and need no other name.
+    /// Removes everything except claims, results, logs and any retained state. Also removes the logs of the stages in
+    /// `logs`, which are stored as blobs.
     ///
-    /// What holds secrets goes first, and what can't be removed keeps nothing else from it.
+    /// Secrets are removed first, and one failure does not stop the other removals.
     ///
     /// # Errors
-    /// When something is there that can't be removed: the first of it, by its path. Calling again is safe.
+    /// The first failure, with its path. Retrying is safe.
     pub fn clean_up(&self, logs: &BTreeSet<Stage>) -> io::Result<()> {
         let secrets = [
             self.settings(),
@@ -380,10 +376,7 @@ impl RunDir {
         tasks::spawn_blocking(move || self.clean_up(&logs)).await.map_err(io::Error::other)?
     }
 
-    /// Like [`clean_up`](Self::clean_up), and also removes claims, results and logs, unless a state is retained.
-    ///
-    /// # Errors
-    /// When something cannot be removed.
+    /// Like [`clean_up`](Self::clean_up), but also removes claims, results and logs unless a state is retained.
     pub fn discard(&self) -> io::Result<()> {
         self.clean_up(&BTreeSet::new())?;
         if self.is_work_kept() { Ok(()) } else { remove(&self.root) }
@@ -424,10 +417,7 @@ impl RunDir {
     }
 }
 
-/// The files of runs in this data directory that the daemon seals where it keeps its blobs sealed.
-///
-/// # Errors
-/// When the directory of runs can't be read.
+/// Lists the run files in `data_dir` that are encrypted when blob encryption is enabled.
 pub fn sealed_files(data_dir: &Path) -> io::Result<Vec<PathBuf>> {
     let runs = match std::fs::read_dir(data_dir.join("runs")) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Vec::new()),
@@ -448,7 +438,7 @@ fn remove(path: &Path) -> io::Result<()> {
         .map_err(|error| io::Error::new(error.kind(), format!("{}: {error}", path.display())))
 }
 
-/// Opens a file of a run, on a thread that may block. What runs there may have put anything in its place.
+/// Opens a run's file on the blocking pool. The run's code may have replaced it with any file type.
 pub async fn open_file(path: &Path) -> io::Result<files::Found> {
     let path = path.to_owned();
     tasks::spawn_blocking(move || files::open(&path)).await.map_err(io::Error::other)?
@@ -478,7 +468,7 @@ mod tests {
     }
 
     #[test]
-    fn nothing_outlives_a_run_but_claims_and_results_and_logs_that_are_no_blobs() {
+    fn cleanup_retains_results_and_unstored_logs() {
         let (_dir, run_dir) = run_dir();
         assert!(!run_dir.is_clean());
         run_dir.clean_up(&BTreeSet::new()).unwrap();
@@ -493,7 +483,7 @@ mod tests {
     }
 
     #[test]
-    fn a_state_that_is_nowhere_else_is_never_removed() {
+    fn cleanup_retains_unstored_state() {
         let (_dir, run_dir) = run_dir();
         run_dir.keep_work().unwrap();
         run_dir.clean_up(&BTreeSet::new()).unwrap();
@@ -502,7 +492,7 @@ mod tests {
     }
 
     #[test]
-    fn an_agents_files_are_kept_only_if_the_state_was_not_stored() {
+    fn transfers_are_retained_only_for_unstored_state() {
         for is_stored in [true, false] {
             let (_dir, run_dir) = run_dir();
             let file = run_dir.transfers().join("digest");

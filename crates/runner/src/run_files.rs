@@ -1,4 +1,4 @@
-//! The files by which the stages of a run hand on to each other. What ran in between may have removed or replaced them.
+//! Reads and writes the files passed between stages. The run's code may have removed or replaced them.
 
 use std::fs::File;
 use std::io::{self, Read as _, Write as _};
@@ -12,16 +12,13 @@ use serde::de::DeserializeOwned;
 
 /// Encrypts the files that only the runner's owner reads, if encryption is on.
 pub trait Cipher {
-    /// The bytes to write.
-    ///
-    /// # Errors
-    /// If encryption fails.
+    /// Encrypts `bytes` if encryption is enabled.
     fn seal(&self, bytes: Vec<u8>) -> io::Result<Vec<u8>>;
 
-    /// The content of the file at `path`, given its bytes.
+    /// Decrypts `bytes`, which were read from `path`.
     ///
     /// # Errors
-    /// If the key is missing, or the file is damaged.
+    /// If the key is missing or the file is corrupt.
     fn unseal(&self, bytes: Vec<u8>, path: &Path) -> Result<Vec<u8>, StageError>;
 }
 
@@ -32,21 +29,20 @@ pub async fn blocking<T: Send + 'static>(
     tasks::spawn_blocking(work).await.map_err(|error| StageError::broken_off(&error))?
 }
 
-/// Creates a directory and its parents, for this user alone.
+/// Creates a directory and its parents with mode 0700.
 pub fn create_directory(path: &Path) -> Result<(), StageError> {
     let created = std::fs::DirBuilder::new().recursive(true).mode(0o700).create(path);
     created.map_err(|error| StageError::file("create", path, &error))
 }
 
-/// Writes a file that only this user may read, whole or not at all.
+/// Atomically writes a JSON file that only this user can read.
 ///
-/// It is not flushed to the disk, since every run would wait for that. What an apply needs after a power cut is among
-/// the files that the executor of the plan makes durable when it ends.
+/// The file is not synced, because that would delay every run. An apply's inputs are synced after the plan.
 pub fn write_private(path: &Path, content: &impl Serialize) -> Result<(), StageError> {
     try_write_private(path, content).map_err(|error| StageError::file("write", path, &error))
 }
 
-/// The same of a text.
+/// Like [`write_private`], for plain text.
 pub fn write_private_text(path: &Path, text: &str) -> Result<(), StageError> {
     replace(path, text.as_bytes()).map_err(|error| StageError::file("write", path, &error))
 }
@@ -55,7 +51,7 @@ fn try_write_private(path: &Path, content: &impl Serialize) -> io::Result<()> {
     replace(path, &serde_json::to_vec_pretty(content)?)
 }
 
-/// The same of what nobody but the daemon reads: sealed where blobs are.
+/// Like [`write_private`], but encrypted with `cipher`. Steps cannot read such a file.
 pub fn write_sealed(cipher: &impl Cipher, path: &Path, content: &impl Serialize) -> io::Result<()> {
     replace(path, &cipher.seal(serde_json::to_vec_pretty(content)?)?)
 }
@@ -83,7 +79,7 @@ pub fn open_own(path: &Path) -> Result<Option<File>, StageError> {
     }
 }
 
-/// Opens a file that an earlier stage wrote, and without which the run can't go on.
+/// Opens a required file that an earlier stage wrote.
 pub fn open_needed(path: &Path) -> Result<File, StageError> {
     open_own(path)?.ok_or_else(|| {
         StageError::Impossible(format!("{} is missing: the run's code has removed it", path.display()))

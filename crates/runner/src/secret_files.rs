@@ -15,13 +15,14 @@ use crate::run_files::{read_json, write_private};
 
 /// A JSON list of secrets.
 const TEXTS: &str = "texts.json";
-/// The same, from an agent: those that occur in its plan.
+/// A JSON list of an agent's secrets that occur in its plan.
 pub(crate) const FROM_AGENT: &str = "agent.json";
 /// A JSON list of files on this machine, whose content is secret and may be replaced.
 const TOKEN_FILES: &str = "token-files.json";
 const MAX_TOKEN_BYTES: u64 = 64 << 10;
 
-/// What to hide so that a secret file stays hidden. Kubernetes updates a volume by pointing `..data` at a new directory in it.
+/// Returns the path to hide so that `file` stays hidden after rotation. Kubernetes updates a volume by pointing
+/// `..data` at a new directory in it.
 pub fn with_future_versions(file: &Path) -> PathBuf {
     file.ancestors().find(|parent| parent.join("..data").is_symlink()).unwrap_or(file).to_owned()
 }
@@ -53,12 +54,12 @@ pub(crate) fn add(
     write_private(&path, &[list(&path), token_files].concat())
 }
 
-/// All of them.
+/// Reads all of the run's recorded secrets.
 pub fn read_all(run_dir: &RunDir) -> Vec<String> {
     Reader::default().read_new(run_dir)
 }
 
-/// Remembers which version of each file it has read.
+/// An incremental reader that skips unchanged files.
 #[derive(Default)]
 pub(crate) struct Reader(HashSet<(u64, u64, i64, i64)>);
 

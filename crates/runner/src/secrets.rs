@@ -1,5 +1,5 @@
-//! What is not to be seen of a run. It may grow while a log is read: the configuration declares which variables are secret, and
-//! the tokens that say which run it is are made right before the stage that has them.
+//! The secrets to mask in a run's logs. The set can grow while a log is read, because the configuration declares
+//! sensitive variables and identity tokens are issued per stage.
 
 use std::collections::HashSet;
 use std::os::unix::fs::DirEntryExt as _;
@@ -22,9 +22,9 @@ pub struct Secrets {
 
 struct Known {
     texts: Vec<String>,
-    /// The run's variables, until its configuration says which of them are secret.
+    /// Run variables whose sensitivity is unknown until the configuration is fetched.
     unclassified: Vec<RunVariable>,
-    /// The token files that were read. One that takes the place of another has an inode of its own.
+    /// The inodes of token files already read. A replaced file has a new inode.
     tokens: HashSet<u64>,
     files: secret_files::Reader,
     mask: Option<Arc<Mask>>,
@@ -37,7 +37,7 @@ impl std::fmt::Debug for Secrets {
 }
 
 impl Secrets {
-    /// `unclassified`: the run's own variables, which are masked if the configuration declares them secret.
+    /// Creates the set. The `unclassified` run variables are masked if the configuration declares them secret.
     pub fn new(texts: Vec<String>, unclassified: Vec<RunVariable>, run_dir: RunDir) -> Self {
         let mask = Mask::of(&texts).map(Arc::new);
         Self {
@@ -52,7 +52,7 @@ impl Secrets {
         }
     }
 
-    /// What stars them out: all that there are now, and all that there were. Nothing if there is none.
+    /// Returns a mask for all current and previous secrets, or `None` if there are none.
     pub fn mask(&self) -> Option<Arc<Mask>> {
         let known = &mut *self.known.lock().unwrap_or_else(PoisonError::into_inner);
         let before = known.texts.len();
@@ -90,7 +90,7 @@ mod tests {
     use crate::run_files::write_private_text;
 
     #[test]
-    fn a_token_that_is_made_or_made_anew_while_a_log_is_read_is_starred_out() {
+    fn masks_tokens_issued_during_read() {
         let dir = tempfile::tempdir().unwrap();
         let run_dir = RunDir::new(dir.path(), RunId::generate());
         let secrets = Secrets::new(Vec::new(), Vec::new(), run_dir.clone());

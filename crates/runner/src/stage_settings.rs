@@ -1,3 +1,5 @@
+//! Settings shared by a run's plan and apply.
+
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 
@@ -10,25 +12,24 @@ use crate::run_dir::RunDir;
 use crate::run_files::{Cipher, read_sealed, write_sealed};
 use crate::terraform::Terraform;
 
-/// What a run's stages need, fixed when its plan starts: the apply has to see what the plan saw, and a run
-/// goes on to its end even if its workspace is changed or removed meanwhile.
+/// Settings fixed when a run's plan starts, so that the apply matches the plan and the run can finish even if its
+/// workspace is changed or deleted.
 ///
-/// Holds secrets: the file is private, and goes when the run is over.
+/// Holds secrets. The file is private and is deleted when the run finishes.
 #[derive(Serialize, Deserialize)]
 pub struct StageSettings {
     format: u32,
-    /// Which engine it is.
     #[serde(default)]
     engine: Engine,
-    /// Its program.
+    /// The engine binary.
     terraform: PathBuf,
-    /// Its version, for the head of logs.
+    /// The engine version, for the log preamble.
     terraform_version: Option<String>,
     /// The whole environment of the run's processes.
     pub environment: BTreeMap<String, String>,
     /// The directory in which terraform runs.
     pub(crate) root: PathBuf,
-    /// What lets the run's terraform in at the daemon.
+    /// The API token with which Terraform authenticates to the daemon.
     #[serde(default)]
     pub token: Option<String>,
     /// The workspace's options of terraform commands.
@@ -92,7 +93,7 @@ impl StageSettings {
         }
     }
 
-    /// What carries the stages out.
+    /// Returns the engine that runs the stages.
     pub(crate) fn terraform(&self) -> Terraform {
         let Self { engine, terraform, terraform_version, .. } = self;
         Terraform { engine: *engine, program: terraform.clone(), version: terraform_version.clone() }
@@ -103,7 +104,7 @@ impl StageSettings {
         write_sealed(cipher, &path, self).map_err(|error| StageError::file("write", &path, &error))
     }
 
-    /// Reads those of a run whose plan started on this machine.
+    /// Reads the settings of a run whose plan started on this machine.
     pub fn read(cipher: &impl Cipher, run_dir: &RunDir) -> Result<Self, StageError> {
         let path = run_dir.stage_settings();
         let settings: Self = read_sealed(cipher, &path)?.ok_or_else(|| {

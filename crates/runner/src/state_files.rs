@@ -4,9 +4,9 @@ use std::path::{Path, PathBuf};
 
 /// Where `init` records the backend.
 pub const BACKEND_RECORD: &str = ".terraform/terraform.tfstate";
-/// Where terraform leaves a state that it could not write where it belongs.
+/// Terraform's fallback file for a state that it could not persist.
 pub const ERRORED_STATE: &str = "errored.tfstate";
-/// Where terraform keeps the state when it is not told otherwise.
+/// The local backend's default state file.
 pub const REGULAR_STATE: &str = "terraform.tfstate";
 
 /// The directory with the states of Terraform workspaces other than `default`.

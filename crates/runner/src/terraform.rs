@@ -1,4 +1,4 @@
-//! Which programs are here that can carry a run out, which version each is, and which one a run gets.
+//! Finds engine binaries, detects their versions, and selects one for a run.
 
 use std::collections::HashMap;
 use std::path::{Path, PathBuf};
@@ -16,46 +16,46 @@ use versions::{Constraint, Engine, EngineSettings, Version};
 
 use crate::host::HostEnvironment;
 
-/// Why a binary that identifies itself as Terragrunt has no version.
+/// The error for an engine binary that turns out to be Terragrunt.
 pub(crate) const IS_TERRAGRUNT: &str = "the engine's binary is Terragrunt; use Terraform or OpenTofu, and set `terragrunt = true` in the workspace";
 
-/// The versions that a daemon with this data directory uses: its own, and those of its user.
+/// Returns the toolchain that combines the data directory's engines with the user's.
 pub fn toolchain(data_dir: &Path, of_user: Option<PathBuf>) -> Toolchain {
     Toolchain::new(data_dir.join("toolchain"), of_user)
 }
 
-/// `terraform version` takes 35 ms of CPU: asked once for each binary, and again when the file changes.
+/// A cache of engine versions, keyed by path and mtime, because `terraform version` takes 35 ms of CPU.
 #[derive(Debug)]
 pub struct Programs {
     known: Mutex<HashMap<Binary, Result<Identity, String>>>,
-    /// The versions that are installed by us. Nobody has to ask these.
+    /// The engines installed by Signalbox, whose versions are known without running them.
     pub toolchain: Toolchain,
 }
 
-/// What a binary reports about itself.
+/// The version and flavour that a binary reports.
 #[derive(Debug, Clone)]
 struct Identity {
     version: String,
     is_tofu: bool,
 }
 
-/// A file that was found, as it was then.
+/// A binary's path and modification time.
 type Binary = (PathBuf, Option<SystemTime>);
 
-/// What a run is carried out with.
+/// The engine binary that executes a run.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Terraform {
     /// Terraform or OpenTofu.
     pub engine: Engine,
-    /// Absolute where it was found, else as it was configured.
+    /// The binary's absolute path, or the configured name if it was not found.
     pub program: PathBuf,
-    /// `1.11.4`; `None` if it could not be asked. Its stage will say why.
+    /// The version, such as `1.11.4`. `None` if detection failed, in which case the stage reports the error.
     pub version: Option<String>,
 }
 
 impl Terraform {
-    /// Whether it reads the configuration with variables in the places of modules, and so has to be given their values by `init` and
-    /// all that come after it: terraform since 1.15, OpenTofu since 1.8.
+    /// Whether module sources can use variables, so that `init` and later commands need their values. True since
+    /// Terraform 1.15 and OpenTofu 1.8.
     pub fn needs_variables_early(&self) -> bool {
         let since = match self.engine {
             Engine::Terraform => (1, 15),
@@ -64,19 +64,19 @@ impl Terraform {
         self.version.as_deref().is_some_and(|version| is_since(version, since))
     }
 
-    /// Which configuration files it reads. OpenTofu reads `.tofu` files since 1.8.
+    /// Returns the engine's configuration dialect. OpenTofu reads `.tofu` files since 1.8.
     pub fn dialect(&self) -> Dialect {
         let is_recent = self.version.as_deref().is_none_or(|version| is_since(version, (1, 8)));
         if self.engine == Engine::Tofu && is_recent { Dialect::OpenTofu } else { Dialect::Terraform }
     }
 
-    /// One of which nothing is known yet.
+    /// A placeholder for an engine that is not installed.
     fn missing(engine: Engine) -> Self {
         Self { engine, program: engine.as_str().into(), version: None }
     }
 }
 
-/// Whether `1.11.4` is one of these or later.
+/// Whether `version` is at least the given `(major, minor)`.
 pub(crate) fn is_since(version: &str, least: (u32, u32)) -> bool {
     let mut parts = version.split(['.', '-']).map(str::parse::<u32>);
     matches!((parts.next(), parts.next()), (Some(Ok(major)), Some(Ok(minor))) if (major, minor) >= least)
@@ -87,7 +87,7 @@ impl Programs {
         Self { known: Mutex::default(), toolchain }
     }
 
-    /// What the settings mean now; `None` if it has to be installed first.
+    /// Resolves `settings` to an engine, or returns `None` if it must be installed first.
     pub async fn find(&self, settings: &EngineSettings, host: &HostEnvironment) -> Option<Terraform> {
         let engine = settings.engine;
         let name = settings.terraform.as_deref().unwrap_or(Path::new(engine.as_str()));
@@ -99,7 +99,7 @@ impl Programs {
         let (engine, found) = (self.engine(settings, host), self.chosen(settings, host));
         match (&settings.terraform, found) {
             (_, Some((program, version))) => Some(Terraform { engine, program, version: version.ok() }),
-            // its stage will say that it is not there
+            // The stage will report the missing binary.
             (Some(program), None) => Some(Terraform { engine, program: program.clone(), version: None }),
             (None, None) => None,
         }
@@ -109,7 +109,7 @@ impl Programs {
         if matches!(self.told(&binary), Some(Ok(_))) {
             return;
         }
-        // not under the lock: a binary that hangs must not keep others waiting
+        // Do not hold the lock, so that a hung binary cannot block other callers.
         let said = ask(&binary.0, host).await;
         if let Err(why) = &said {
             tracing::warn!(program = %binary.0.display(), "can't get terraform's version: {why}");
@@ -117,7 +117,7 @@ impl Programs {
         self.known_versions().insert(binary, said);
     }
 
-    /// The version that a run would get, as far as it is known without asking anybody; or why there is none.
+    /// Returns the version that a run would use, or the reason it is unknown. Never spawns a process.
     pub fn known(&self, settings: &EngineSettings, host: &HostEnvironment) -> Result<String, String> {
         if let Some((_, version)) = self.chosen(settings, host) {
             return version;
@@ -163,7 +163,7 @@ impl Programs {
         }
     }
 
-    /// A panic leaves nothing half done in it.
+    /// Ignores poisoning, because a panic cannot leave the map inconsistent.
     fn known_versions(&self) -> MutexGuard<'_, HashMap<Binary, Result<Identity, String>>> {
         self.known.lock().unwrap_or_else(PoisonError::into_inner)
     }
@@ -190,12 +190,12 @@ impl Programs {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Choice {
     InPath,
-    /// By its place in the list.
+    /// An index into the installed versions.
     Installed(usize),
 }
 
-/// Which of the programs that are here is taken, if one will do. `in_path`: that in `PATH`, with its version if it tells one.
-/// Where no version is wanted it goes first, since that is the terraform of this machine; else the newest goes first.
+/// Selects an engine. Without a constraint the binary in `PATH` is preferred, and otherwise the newest matching
+/// version. `in_path` is `Some(None)` if that binary's version is unknown.
 fn choose(
     wanted: Option<&Constraint>,
     installed: &[&Version],
@@ -213,16 +213,16 @@ fn choose(
     installed.iter().position(|version| Some(*version) == newest).map(Choice::Installed)
 }
 
-/// What runs of some workspaces are carried out with, for who looks after a machine.
+/// A configured engine and the binary it resolves to, for diagnostics.
 #[derive(Debug, Clone)]
 pub struct Program {
-    /// What the config file says.
+    /// The settings from the config file.
     pub settings: EngineSettings,
-    /// Where it is, and its version or why that is not known. `None`: it is not installed.
+    /// The binary's path and its version or detection error. `None` if it is not installed.
     pub found: Option<(PathBuf, Result<String, String>)>,
 }
 
-/// The programs that runs with this configuration use, each once.
+/// Resolves each distinct engine setting in `config`.
 pub async fn programs_of(config: &Config, host: &HostEnvironment) -> Vec<Program> {
     let programs = Programs::new(toolchain(&config.server.data_dir, host.toolchain.clone()));
     let mut all = vec![config.default_engine()];
@@ -239,7 +239,7 @@ pub async fn programs_of(config: &Config, host: &HostEnvironment) -> Vec<Program
     found
 }
 
-/// What installs a version for the daemon with this config file.
+/// Formats the `signalbox terraform install` command to suggest to the user.
 pub fn install_command(engine: Engine, wanted: Option<&Constraint>, config: &Path) -> String {
     let mut command = "signalbox terraform install".to_owned();
     match wanted {
@@ -268,7 +268,7 @@ pub fn look_up(program: &Path, path: &str) -> Option<PathBuf> {
     std::env::split_paths(path).filter(|dir| dir.is_absolute()).map(|dir| dir.join(program)).find(is_file)
 }
 
-/// What the binary says, or why it says nothing.
+/// Runs `version` to identify a binary.
 async fn ask(program: &Path, host: &HostEnvironment) -> Result<Identity, String> {
     #[derive(Deserialize)]
     struct Version {
@@ -303,7 +303,7 @@ async fn output_of(program: &Path, arguments: &[&str], host: &HostEnvironment) -
     let mut said = Vec::new();
     let stdout = child.stdout.as_mut().ok_or_else(|| named(&"it has no output"))?;
     let heard = tokio::time::timeout(Duration::from_secs(10), stdout.read_to_end(&mut said)).await;
-    // it has said what it had to say, or hangs
+    // The child has either finished its output or hung.
     let _ = child.kill().await;
     heard.map_err(|_| named(&"no response within ten seconds"))?.map_err(|error| named(&error))?;
     Ok(said)
@@ -337,7 +337,7 @@ mod tests {
     }
 
     #[test]
-    fn a_bare_name_is_looked_up_in_the_path_and_a_path_is_taken_as_it_is() {
+    fn resolves_bare_names_and_explicit_paths() {
         assert_eq!(look_up(Path::new("sh"), "/nowhere:/bin"), Some(PathBuf::from("/bin/sh")));
         assert_eq!(look_up(Path::new("sh"), "bin:/nowhere"), None);
         assert_eq!(look_up(Path::new("/bin/sh"), ""), Some(PathBuf::from("/bin/sh")));
@@ -345,7 +345,7 @@ mod tests {
     }
 
     #[test]
-    fn the_newest_that_will_do_is_taken_and_without_a_wish_that_of_the_machine() {
+    fn chooses_newest_match_or_path_default() {
         use Choice::{InPath, Installed};
         let version = |text: &str| Version::parse(text).unwrap();
         let installed = ["1.12.0-rc1", "1.11.4", "1.9.8"].map(version);
@@ -359,7 +359,7 @@ mod tests {
             ("~> 1.9", Some("1.11.4"), Some(Installed(1))),
             ("1.12.0-rc1", None, Some(Installed(0))),
             ("1.5.7", Some("1.5.7"), Some(InPath)),
-            // it does not tell its version
+            // The binary in `PATH` reports no version.
             ("1.5.7", Some(""), None),
             ("~> 2.0", Some("1.12.1"), None),
         ] {
@@ -379,7 +379,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn the_version_is_what_the_binary_says() {
+    async fn detects_version_from_binary() {
         let programs = Programs::new(Toolchain::new("/nowhere".into(), []));
         let settings = EngineSettings::default();
         let known = || programs.known(&settings, &host());
@@ -394,7 +394,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_terraform_that_is_missing_has_no_version_and_stops_nothing() {
+    async fn missing_binary_has_no_version() {
         let programs = Programs::new(Toolchain::new("/nowhere".into(), []));
         let missing = programs.find(&named("terraform-nowhere"), &host()).await.unwrap();
         let why = programs.known(&named("terraform-nowhere"), &host()).unwrap_err();

@@ -1,15 +1,14 @@
-//! Keeps the values of sensitive variables out of logs.
+//! Masks the values of sensitive variables in logs.
 //!
-//! Terraform hides them in plans, but not everywhere: of a value that fails a validation it quotes the line of the file
-//! and the value itself, whatever way it came. So known values are starred out where a log is read, byte for byte,
-//! which leaves every offset as it is; and in the file when its stage has ended, since logs outlive the settings.
+//! Terraform hides them in plans, but still prints a value that fails validation. Known values are therefore replaced
+//! with asterisks on read, byte for byte so that offsets are preserved. The file itself is masked when the stage ends,
+//! because logs outlive the run's settings.
 //!
-//! What terraform itself does to a value is followed: it quotes, as its own language and as JSON, encodes where a configuration
-//! asks for it, shows what is JSON as a structure, and texts by lines, which it indents, marks, colours and breaks where they are
-//! long (`spelling`, `secret`).
+//! Matching accounts for Terraform's own transformations: HCL and JSON quoting, encoding functions, structured display
+//! of JSON, and indented, prefixed, coloured or wrapped lines (`spelling`, `secret`).
 //!
-//! It is a net and no wall: a value that a configuration or a program hashes, splits or writes in another way is not found, and one
-//! of less than `LEAST` bytes is not looked for, since it would star out half of every log.
+//! Masking is best effort. It misses values that are hashed, split or otherwise transformed, and ignores those shorter
+//! than `LEAST` bytes, which would match too much.
 
 mod secret;
 mod spelling;
@@ -25,14 +24,14 @@ use secret::{Followed, Secret};
 pub use spelling::leaves;
 use spelling::spellings;
 
-/// Values of fewer bytes are not looked for, space apart, and neither are lines of values.
+/// The minimum length of a masked value or line, excluding whitespace.
 const LEAST: usize = 6;
-/// What is read at once when a file is masked.
+/// The chunk size for masking a file.
 const PIECE: usize = 1024 * 1024;
 
-/// The values that are not to be seen in what a run prints, and in documents about it.
+/// Finds and masks a set of secrets in logs and JSON documents.
 pub struct Mask {
-    /// By the first words of the secrets, in their order.
+    /// Matches the first word of each secret. Pattern IDs index into `secrets`.
     beginnings: AhoCorasick,
     secrets: Vec<Secret>,
     longest: usize,
@@ -44,25 +43,24 @@ impl std::fmt::Debug for Mask {
     }
 }
 
-/// How many bytes of a text are not space.
+/// Counts the non-whitespace bytes in `text`.
 fn length(text: &str) -> usize {
     words(text).map(<[u8]>::len).sum()
 }
 
-/// The words of a text: what space of any kind separates.
 fn words(text: &str) -> impl Iterator<Item = &[u8]> {
     text.split_ascii_whitespace().map(str::as_bytes)
 }
 
 impl Mask {
-    /// `None` if there is nothing to look for.
+    /// Builds a mask, or returns `None` if no value is long enough to mask.
     pub fn of(texts: &[String]) -> Option<Self> {
         let spelled = texts.iter().flat_map(|text| spellings(text));
         let mut secrets: Vec<Secret> = spelled.flat_map(|text| Secret::of(&text, LEAST)).collect();
         secrets.sort_unstable();
         secrets.dedup();
         let longest = secrets.iter().map(Secret::longest).max()?;
-        // overlapping matches are found whatever was read before
+        // Overlapping matches make the result independent of where a read starts.
         let beginnings =
             AhoCorasick::builder().match_kind(MatchKind::Standard).build(secrets.iter().map(Secret::first));
         let beginnings = beginnings
@@ -71,7 +69,7 @@ impl Mask {
         Some(Self { beginnings, secrets, longest })
     }
 
-    /// How many bytes before and after a piece have to be known to mask it.
+    /// The bytes of context needed on each side of a chunk to mask it.
     pub const fn margin(&self) -> usize {
         self.longest - 1
     }
@@ -81,7 +79,7 @@ impl Mask {
         secret.map_or(Followed::No, |secret| secret.follow(bytes, begins.range(), more))
     }
 
-    /// Where values stand.
+    /// Returns the byte ranges of all matches.
     fn find(&self, bytes: &[u8]) -> Vec<Range<usize>> {
         let found = self.beginnings.find_overlapping_iter(bytes);
         let found = found.filter_map(|begins| match self.follow(bytes, begins, false) {
@@ -91,8 +89,7 @@ impl Mask {
         found.flatten().collect()
     }
 
-    /// Stars out what is found in `bytes`, and says whether anything was. At its ends something may begin or go on that
-    /// is not found.
+    /// Masks `bytes` in place and returns whether anything matched. Secrets cut off at either end are missed.
     pub fn apply(&self, bytes: &mut [u8]) -> bool {
         let found = self.find(bytes);
         for range in &found {
@@ -101,18 +98,18 @@ impl Mask {
         !found.is_empty()
     }
 
-    /// Whether one of them stands in a JSON text.
+    /// Whether `json` contains a secret.
     pub fn is_in(&self, json: &str) -> bool {
         self.occurs_in(json.as_bytes())
     }
 
-    /// Whether one of them occurs in these bytes.
+    /// Whether `bytes` contains a secret.
     pub fn occurs_in(&self, bytes: &[u8]) -> bool {
         !self.find(bytes).is_empty()
     }
 
-    /// Stars out what is found in a JSON document, which stays one, of the same length: a number becomes `null`. Says
-    /// whether anything was.
+    /// Masks a JSON document in place, preserving its validity and length. Matching numbers become `null`. Returns
+    /// whether anything matched.
     pub fn apply_to_json(&self, json: &mut [u8]) -> bool {
         let found = self.find(json);
         if found.is_empty() {
@@ -120,7 +117,7 @@ impl Mask {
         }
         let strings = strings(json);
         for range in found {
-            // the first string that ends behind its beginning
+            // Find the first string that ends after the match starts.
             let next = strings.partition_point(|string| string.end <= range.start);
             match strings.get(next).filter(|string| string.start <= range.start) {
                 Some(string) => json[range.start..range.end.min(string.end)].fill(b'*'),
@@ -130,7 +127,7 @@ impl Mask {
         true
     }
 
-    /// How many bytes at the end of a log that is still written could be the beginning of a value.
+    /// Returns the length of the suffix of `tail` that could be the start of a secret.
     pub fn unfinished(&self, tail: &[u8]) -> usize {
         let begun = |first: &[u8]| {
             (1..first.len().min(tail.len() + 1)).rev().find(|length| tail.ends_with(&first[..*length]))
@@ -141,10 +138,7 @@ impl Mask {
         words.max(followed.map_or(0, |begins| tail.len() - begins.start()))
     }
 
-    /// Stars the values out of a file that nobody writes to any more.
-    ///
-    /// # Errors
-    /// When it can't be read or written; what was done so far stays.
+    /// Masks a finished file in place. An I/O error leaves it partly masked.
     pub fn rewrite(&self, file: &File) -> io::Result<()> {
         let length = file.metadata()?.len();
         let mut offset = 0;
@@ -162,7 +156,7 @@ impl Mask {
     }
 }
 
-/// Where the strings of a JSON document are, without their quotes.
+/// Returns the ranges of a JSON document's strings, excluding quotes.
 fn strings(json: &[u8]) -> Vec<Range<usize>> {
     let mut strings = Vec::new();
     let mut open = None;
@@ -182,7 +176,7 @@ fn strings(json: &[u8]) -> Vec<Range<usize>> {
     strings
 }
 
-/// Makes the number that has a digit here `null`, if it has room for that.
+/// Replaces the number containing offset `at` with `null`, if that fits.
 fn no_number(json: &mut [u8], at: usize) {
     let of_a_number = |byte: &u8| matches!(byte, b'0'..=b'9' | b'+' | b'-' | b'.' | b'e' | b'E');
     let start = json[..at].iter().rposition(|byte| !of_a_number(byte)).map_or(0, |before| before + 1);
@@ -210,7 +204,7 @@ mod tests {
     }
 
     #[test]
-    fn a_value_is_starred_out_in_every_way_that_terraform_quotes_it() {
+    fn masks_all_terraform_quoting_styles() {
         let table = [
             ("hunter2", r#"var.a is "hunter2""#, r#"var.a is "*******""#),
             ("a\"b${c}d", r#"is "a\"b$${c}d""#, r#"is "**********""#),
@@ -228,13 +222,13 @@ mod tests {
                 "+ user = \"*******\"\n+ *******,",
             ),
             ("correct horse battery", "is correct horse\nbattery.", "is *************\n*******."),
-            // in an error, and twice
+            // Wrapped twice inside a diagnostic.
             (
                 "correct horse battery",
                 "\u{1b}[31m│\u{1b}[0m \u{1b}[0mis correct\n\u{1b}[31m│\u{1b}[0m \u{1b}[0mhorse\n│ battery",
                 "\u{1b}[31m│\u{1b}[0m \u{1b}[0mis *******\n\u{1b}[31m│\u{1b}[0m \u{1b}[0m*****\n│ *******",
             ),
-            // of lines that are short, in a plan and from a provisioner
+            // Short lines, in a plan and in provisioner output.
             (
                 "ab1\ncd2\nef3",
                 "  <<-EOT\n      + ab1\n      + cd2\n        ef3\n",
@@ -260,7 +254,7 @@ mod tests {
     }
 
     #[test]
-    fn numbers_and_parts_of_values_are_looked_for_and_short_ones_are_not() {
+    fn collects_leaves_and_skips_short_values() {
         let mut texts = Vec::new();
         leaves(
             &serde_json::json!({ "pin": 123_456, "on": true, "list": ["secret-1", null, "no"] }),
@@ -271,7 +265,7 @@ mod tests {
     }
 
     #[test]
-    fn what_may_become_a_value_is_held_back() {
+    fn holds_back_partial_matches() {
         let mask = mask(&["hunter2", "secret"]);
         for (tail, held) in [
             ("is hunt", 4),
@@ -287,7 +281,7 @@ mod tests {
     }
 
     #[test]
-    fn a_json_document_stays_one() {
+    fn masked_json_stays_valid() {
         let mask = mask(&["hunter2", "a\"b<c>d", "1234567"]);
         let table = [
             (r#"{"a":"hunter2","hunter2":1}"#, r#"{"a":"*******","*******":1}"#),
@@ -308,15 +302,15 @@ mod tests {
     }
 
     #[test]
-    fn a_mask_does_not_show_its_values() {
+    fn debug_output_omits_secrets() {
         let shown = format!("{:?}", mask(&["hunter2"]));
         assert!(shown.starts_with("Mask(of ") && !shown.contains("hunter2"), "{shown}");
     }
 
     proptest! {
-        /// However a log is cut into pieces, what comes out is the whole log masked at once.
+        /// Masking in chunks is equivalent to masking the whole log.
         #[test]
-        fn a_value_is_found_across_the_borders_of_pieces(
+        fn matches_across_chunk_boundaries(
             text in "[abc \n+]{0,80}",
             values in prop::collection::vec("[abc]{3,5}[abc \n]{1,3}[abc]{3}", 1..4),
             size in 1_usize..20,
@@ -338,9 +332,9 @@ mod tests {
         }
     }
 
-    /// Whatever stands at the borders of what is read at once.
+    /// Covers secrets that straddle a chunk boundary.
     #[test]
-    fn a_file_is_masked_in_place() {
+    fn masks_file_in_place() {
         for before in 0..9 {
             let file = tempfile::tempfile().unwrap();
             let mut content = vec![b'x'; PIECE - before];

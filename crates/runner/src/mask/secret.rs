@@ -1,35 +1,35 @@
-//! One text that is looked for, word by word: between its words may stand whatever terraform puts there.
+//! Matches a secret word by word, skipping the formatting that Terraform inserts between words.
 
 use std::ops::Range;
 
 use super::words;
 
-/// Bytes that may stand between two words. The longest is the address of a resource before each line that its provisioner prints.
+/// The maximum gap between two words. The longest is the resource address that prefixes provisioner output.
 const MOST_BETWEEN: usize = 512;
 
-/// Words of one secret. What is longer is looked for by parts.
+/// The maximum number of words per pattern. Longer secrets are split.
 const MOST_WORDS: usize = 16;
 
-/// The end of what stands before a line of a provisioner.
+/// The end of the prefix on each line of provisioner output.
 const OF_A_PROVISIONER: &[u8] = b"-exec):";
 
-/// Words that follow each other.
+/// A sequence of words to match.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Secret(Vec<Vec<u8>>);
 
-/// What comes of following a secret from its first word.
+/// The result of matching a secret after its first word.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Followed {
-    /// All of it is there, at these places.
+    /// The whole secret matched at these ranges.
     Found(Vec<Range<usize>>),
-    /// It is something else.
+    /// The secret did not match.
     No,
-    /// The bytes end before that can be told.
+    /// More input is needed to decide.
     Unfinished,
 }
 
 impl Secret {
-    /// A text as secrets, each with so many bytes at least.
+    /// Splits `text` into patterns of at least `least` bytes each.
     pub(super) fn of(text: &str, least: usize) -> Vec<Self> {
         let mut all: Vec<Vec<Vec<u8>>> = Vec::new();
         for word in words(text) {
@@ -51,12 +51,12 @@ impl Secret {
         self.0.first().map_or(&[], Vec::as_slice)
     }
 
-    /// The most bytes that it can take up.
+    /// Returns the maximum length of a match, including gaps.
     pub(super) fn longest(&self) -> usize {
         length(&self.0) + self.0.len().saturating_sub(1) * MOST_BETWEEN
     }
 
-    /// `first`: where its first word stands. `more`: further bytes will come.
+    /// Matches the remaining words, given the range of the `first`. `more` indicates that further input may follow.
     pub(super) fn follow(&self, bytes: &[u8], first: Range<usize>, more: bool) -> Followed {
         let mut places = vec![first];
         for word in self.0.iter().skip(1) {
@@ -78,10 +78,10 @@ fn length(words: &[Vec<u8>]) -> usize {
     words.iter().map(Vec::len).sum()
 }
 
-/// The bytes end before it can be told.
+/// The input ended before the match could be decided.
 struct Ended;
 
-/// Where the next word begins, if nothing but what separates words comes before it.
+/// Returns the offset of `word` if only separators lie between `end` and it.
 fn next(bytes: &[u8], end: usize, word: &[u8], more: bool) -> Option<Result<usize, Ended>> {
     let mut at = end;
     while at - end < MOST_BETWEEN {
@@ -110,12 +110,12 @@ fn next(bytes: &[u8], end: usize, word: &[u8], more: bool) -> Option<Result<usiz
     None
 }
 
-/// What a line begins with.
+/// The prefix of an output line.
 enum Before {
-    /// The resource whose provisioner prints it, in so many bytes.
+    /// A provisioner's resource prefix, with its length.
     Provisioner(usize),
     Nothing,
-    /// The bytes end before that can be told.
+    /// More input is needed to decide.
     Unfinished,
 }
 
@@ -129,7 +129,7 @@ fn before_line(rest: &[u8], most: usize) -> Before {
     }
 }
 
-/// How long what separates words is here: space, a colour, the bar beside an error, the sign of a change.
+/// Returns the length of the leading separator: whitespace, an ANSI colour code, a diagnostic bar or a diff marker.
 fn separator(rest: &[u8]) -> Option<Result<usize, Ended>> {
     match rest {
         [b' ' | b'\t' | b'\r' | b'\n' | b'+' | b'-' | b'~', ..] => Some(Ok(1)),

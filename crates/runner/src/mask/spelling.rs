@@ -1,4 +1,4 @@
-//! How a value may stand in what terraform prints.
+//! The forms in which Terraform may print a value.
 
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD_NO_PAD;
@@ -7,21 +7,22 @@ use serde_json::Value;
 
 use super::{LEAST, length};
 
-/// Letters and digits that a line needs to be looked for by itself: `}` and `---` stand everywhere.
+/// The minimum number of alphanumeric characters for a line to be matched alone. Lines such as `}` and `---` are too
+/// common.
 const LEAST_TELLING: usize = 4;
 
-/// What `urlencode` leaves as it is.
+/// The characters that `urlencode` escapes.
 const PLAIN_IN_URLS: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'_').remove(b'.').remove(b'~');
 
-/// A text as it is, and as JSON, terraform's language, base64 and addresses write it; by its lines, since a text of several is
-/// shown line by line. A text that is JSON is shown as a structure as well, by what is in it.
+/// Returns the raw, JSON-quoted, HCL-quoted, base64 and URL-encoded forms of `text`. Also includes its lines and, for
+/// JSON, its leaves, because Terraform prints those separately.
 pub(super) fn spellings(text: &str) -> Vec<String> {
     let mut texts = vec![text.to_owned()];
     if let Ok(value @ (Value::Array(_) | Value::Object(_))) = serde_json::from_str(text) {
         leaves(&value, &mut texts);
     }
     let mut all = Vec::new();
-    // escapes and letters of base64 make no more of a short one
+    // Skip short values even if their encodings would be long enough.
     for text in texts.iter().filter(|text| length(text) >= LEAST) {
         all.extend(parts(text).iter().flat_map(|part| quoted(part)));
         all.extend(quoted(text.trim()));
@@ -30,7 +31,7 @@ pub(super) fn spellings(text: &str) -> Vec<String> {
     all
 }
 
-/// Every text and number in a value.
+/// Collects every string and number in `value`.
 pub fn leaves(value: &Value, texts: &mut Vec<String>) {
     match value {
         Value::Null | Value::Bool(_) => {}
@@ -41,7 +42,7 @@ pub fn leaves(value: &Value, texts: &mut Vec<String>) {
     }
 }
 
-/// The lines of a text of several: each that tells something by itself, and any other with its neighbours.
+/// Splits `text` into lines, joining those that are too generic with their neighbours.
 fn parts(text: &str) -> Vec<String> {
     let tells = |part: &str| {
         length(part) >= LEAST && part.chars().filter(|char| char.is_alphanumeric()).count() >= LEAST_TELLING
@@ -54,11 +55,11 @@ fn parts(text: &str) -> Vec<String> {
     (0..lines.len()).filter_map(joined).collect()
 }
 
-/// A text as it is, and in each way in which terraform quotes it.
+/// Returns `text` and each of Terraform's quoted forms of it.
 fn quoted(text: &str) -> [String; 5] {
     let json = Value::from(text).to_string();
     let json = json[1..json.len() - 1].to_owned();
-    // as Go writes JSON, by default and in plans
+    // Go's JSON encoder, which plans use, also escapes these characters.
     let go = json
         .replace('<', "\\u003c")
         .replace('>', "\\u003e")
@@ -69,11 +70,11 @@ fn quoted(text: &str) -> [String; 5] {
     [text.to_owned(), template(&json), template(&go), json, go]
 }
 
-/// As `urlencode` writes it, and `base64encode`, also where it is a part of what is encoded.
+/// Returns the `urlencode` and `base64encode` forms of `text`, including as a substring of the encoded input.
 fn encoded(text: &str) -> Vec<String> {
     let url = percent_encode(text.as_bytes(), PLAIN_IN_URLS).to_string();
     let mut all = vec![url.replace("%20", "+"), url];
-    // three bytes become four letters, of which those at the ends depend on what is beside them
+    // Try all three base64 alignments, dropping the edge characters that depend on adjacent bytes.
     for before in 0..3 {
         let bytes = [&[0_u8; 2][..before], text.as_bytes()].concat();
         let letters = BASE64_STANDARD_NO_PAD.encode(&bytes);
@@ -88,7 +89,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn lines_that_tell_nothing_are_looked_for_with_their_neighbours() {
+    fn generic_lines_are_joined_with_neighbours() {
         let table: &[(&str, &[&str])] = &[
             ("hunter2", &["hunter2"]),
             ("ada:pa55word1\n  bob:hunter22\n", &["ada:pa55word1", "bob:hunter22"]),
@@ -108,7 +109,7 @@ mod tests {
     }
 
     #[test]
-    fn a_text_is_found_in_base64_wherever_it_stands_in_what_is_encoded() {
+    fn matches_base64_at_any_alignment() {
         for before in ["", "a", "ab", "user: "] {
             for after in ["", "z", "zy", "\n"] {
                 let letters = BASE64_STANDARD_NO_PAD.encode(format!("{before}hunter2{after}"));

@@ -64,7 +64,7 @@ pub(super) async fn apply(
     spec.steps = steps;
     spec.steps.splice(at..at, hooks.at(HookPoint::BeforeApply));
     spec.steps.push(step);
-    // OpenTofu may encrypt the state
+    // OpenTofu may encrypt the state.
     if report.as_ref().is_none_or(|report| report.state != StateKept::ByDaemon)
         || terraform.engine == Engine::Tofu
     {

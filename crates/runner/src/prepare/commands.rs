@@ -20,7 +20,7 @@ pub(super) fn options(settings: &Setup, run_dir: &RunDir, base: &Path) -> Result
     let own = &settings.command_options;
     let path = |file: &String| base.join(file).display().to_string();
     let mut options = Options { var_files: own.var_files.iter().map(path).collect(), ..Options::default() };
-    // the last option wins: TFE_PARALLELISM, TF_CLI_ARGS, TF_CLI_ARGS_plan, then the settings
+    // The last option wins: `TFE_PARALLELISM`, `TF_CLI_ARGS`, `TF_CLI_ARGS_plan`, then the settings.
     for (name, value) in &settings.access.environment {
         let parsed =
             cli_args::parse(name, value).map_err(|why| StageError::Impossible(format!("{name}: {why}")))?;
@@ -138,14 +138,14 @@ impl Commands<'_> {
         show.stdout = Stdout::File(run_dir.plan_json());
         steps.extend([plan, show]);
         if job.provider_schemas {
-            // a terraform client needs them to show a saved plan
+            // The Terraform CLI needs the schemas to show a saved plan.
             let schemas = self.command("terraform providers schema", &["-json"], self.early_variables());
             steps.push(Step { stdout: Stdout::File(run_dir.provider_schemas()), ..schemas });
         }
         steps
     }
 
-    /// `version` is the one that made the plan.
+    /// Builds the apply step for a plan created by engine `version`.
     pub(super) fn apply(&self, version: &str) -> Step {
         let variables =
             takes_variables(self.stages.terraform().engine, version) && self.run_dir.variables().exists();
@@ -176,7 +176,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_a_terraform_that_knows_ephemeral_variables_gets_them_at_the_apply() {
+    fn apply_takes_variables_since_terraform_1_10() {
         for version in ["1.10.0", "1.11.4", "1.12.0-beta1", "2.0.0"] {
             assert!(takes_variables(Engine::Terraform, version), "{version}");
         }

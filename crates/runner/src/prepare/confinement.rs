@@ -1,6 +1,8 @@
-//! What of the machine the code of a run sees (docs/security/isolation.md): all that its user may read, but for the daemon's data,
-//! of which it sees what is its own run's, the config file, the files that its secrets come from, and the tokens of its user; and
-//! it writes where its configuration lies, to what terraform is handed, and to what belongs to everybody.
+//! Defines each step's sandbox (docs/security/isolation.md).
+//!
+//! A run can read everything its user can, except daemon data outside its own directories, the config file, secret
+//! files and the user's tokens. It can write to its working directory, Terraform's input and output files, and shared
+//! temporary directories.
 
 use std::collections::BTreeMap;
 use std::os::unix::fs::FileTypeExt as _;
@@ -16,10 +18,10 @@ use crate::place::Place;
 use crate::run_dir::RunDir;
 use crate::secret_files::whole_volumes;
 
-/// Where everybody may write.
+/// World-writable temporary directories.
 const OF_EVERYBODY: [&str; 2] = ["/tmp", "/var/tmp"];
 
-/// Who can talk to one of these services can have it read and start anything, as root or as its own user.
+/// Sockets of services that can read files or start processes on a client's behalf, bypassing the sandbox.
 const SERVICES: [&str; 13] = [
     "/run/systemd/private",
     "/run/dbus/system_bus_socket",
@@ -36,7 +38,7 @@ const SERVICES: [&str; 13] = [
     "/var/snap/lxd/common/lxd/unix.socket",
 ];
 
-/// What git, ssh, the engine and the common providers read in a home directory.
+/// Home directory entries read by Git, SSH, the engine and common providers.
 const HOME_ENTRIES: [&str; 12] = [
     ".aws",
     ".azure",
@@ -62,7 +64,8 @@ fn home_in_data_dir(runner: &Runner) -> Vec<PathBuf> {
     }
 }
 
-/// For commands of terraform, which run what the configuration says. `relocated`: they see `place` at the workspace's usual path.
+/// Builds the sandbox for Terraform commands, which run untrusted code. If `relocated`, `place` is mounted at the
+/// workspace's main path.
 pub(super) fn of_terraform(
     runner: &Runner,
     run_dir: &RunDir,
@@ -71,7 +74,7 @@ pub(super) fn of_terraform(
     relocated: bool,
 ) -> Option<Confinement> {
     let own = vec![place.directory().to_owned(), run_dir.exchange(), run_dir.temporary()];
-    // terraform itself may be one of those that are installed
+    // The Terraform binary may be in one of the toolchain directories.
     let installed = runner.programs().toolchain.places().iter().cloned();
     let visible = installed.chain([run_dir.providers()]).chain(ssh_agent(environment)).collect();
     let relocated =
@@ -90,7 +93,7 @@ pub(super) async fn can_relocate(runner: &Runner) -> bool {
     runner.settings().isolation && *runner.can_mount.get_or_init(probe).await
 }
 
-/// What the daemon and its unconfined steps may read on behalf of a run.
+/// Returns the paths that the daemon and its unconfined steps may read on behalf of a run.
 pub(super) fn read_scope(runner: &Runner, run_dir: &RunDir, place: &Place) -> ReadScope {
     let hidden =
         [runner.data_dir.clone()].into_iter().chain(hidden_files(runner)).chain(SERVICES.map(PathBuf::from));
@@ -101,15 +104,14 @@ pub(super) fn read_scope(runner: &Runner, run_dir: &RunDir, place: &Place) -> Re
     ReadScope { hidden: hidden.chain(tokens).collect(), visible }
 }
 
-/// What git and ssh are let in with, where the settings of a workspace name it.
+/// Returns the SSH agent socket named in `environment`, if any.
 pub(super) fn ssh_agent(environment: &BTreeMap<String, String>) -> impl Iterator<Item = PathBuf> {
-    // anything but a socket would expose files that the run must not see
+    // Anything but a socket would expose files that the run must not see.
     let is_socket = |path: &PathBuf| path.metadata().is_ok_and(|found| found.file_type().is_socket());
     environment.get(SSH_AGENT).map(PathBuf::from).filter(is_socket).into_iter()
 }
 
-/// For what we run ourselves, with files of this run alone: `visible` are those of it that lie elsewhere in the data
-/// directory.
+/// Builds the sandbox for Signalbox's internal steps. `visible` lists their inputs elsewhere in the data directory.
 pub(super) fn of_our_own(
     runner: &Runner,
     run_dir: &RunDir,
@@ -120,14 +122,14 @@ pub(super) fn of_our_own(
     confinement(runner, visible, place.into_iter().chain([run_dir.root().to_owned()]).collect())
 }
 
-/// For installing a version into these places.
+/// Builds the sandbox for installing an engine into the given directories.
 pub(super) fn of_installing(runner: &Runner, run_dir: &RunDir, places: Vec<PathBuf>) -> Option<Confinement> {
     let own = places.into_iter().chain([run_dir.root().to_owned()]).collect();
     confinement(runner, runner.programs().toolchain.places().to_vec(), own)
 }
 
-/// The config file, and those that its secrets and keys come from, as the kernel sees them: links are followed. What lies in
-/// the directory of a configuration is no part of it.
+/// Returns the canonical paths of the config file and of secret, key and token files. They are also excluded from
+/// fetched configurations.
 pub(super) fn hidden_files(runner: &Runner) -> Vec<PathBuf> {
     let settings = runner.settings();
     let volumes = whole_volumes(&settings.hidden);

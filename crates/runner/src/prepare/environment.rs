@@ -1,5 +1,4 @@
-//! The environment of a run's processes, built from nothing: what the daemon happens
-//! to have in its own would change what a plan means, or leak.
+//! Builds a run's environment from scratch, because inherited daemon variables could leak or change a plan.
 
 use std::collections::BTreeMap;
 
@@ -26,14 +25,14 @@ pub(super) fn of_run(
     let mut environment = combine(host, &setup.run_environment, &setup.access);
     provide_temporary_directory(run_dir, &mut environment)?;
     let stack = rustix::process::getrlimit(rustix::process::Resource::Stack).current;
-    // the kernel's limit for all arguments and variables together
+    // The kernel's limit for all arguments and variables together.
     let limit = (stack.unwrap_or(u64::MAX) / 4).clamp(128 << 10, 6 << 20);
     check_size(&environment, limit).map_err(StageError::Impossible)?;
     Ok(environment)
 }
 
-/// The environment of the step that takes the configuration. The daemon trusts the files that this step writes, so of the
-/// variables that were set through the API it gets only those that cannot make git or the loader run a program.
+/// Builds the environment of the step that fetches the configuration. The daemon trusts its output, so API-set
+/// variables are passed only if they cannot make Git or the loader run a program.
 pub(super) fn of_source(
     host: &HostEnvironment,
     run_dir: &RunDir,
@@ -64,7 +63,7 @@ fn provide_temporary_directory(run_dir: &RunDir, environment: &mut Environment) 
     Ok(())
 }
 
-/// Names the variable that would keep a process from starting.
+/// Checks the environment's size limits. The error names the offending variable.
 fn check_size(environment: &Environment, limit: u64) -> Result<(), String> {
     environment.iter().try_for_each(|(name, value)| config::check_environment_size(name, value))?;
     let total: u64 = environment.iter().map(|(name, value)| (name.len() + value.len() + 2) as u64).sum();
@@ -83,14 +82,14 @@ fn combine(host: &HostEnvironment, run_variables: &[(String, String)], access: &
         environment.insert(name.clone(), value.clone());
     }
     overlay(&mut environment, access.environment.iter());
-    // the socket that it names is exposed to the run, even if isolation hides it
+    // The named socket would be exposed to the run even if isolation hides it.
     if access.api_environment.contains(SSH_AGENT) {
         environment.remove(SSH_AGENT);
     }
     environment.retain(|name, _| {
         !is_options_variable(name) && !cli_config::SUPERSEDED_VARIABLES.contains(&name.as_str())
     });
-    // after the workspace's own: no setting may make a child wait for an answer that nobody can give
+    // Set these last, so that a workspace cannot enable interactive prompts.
     for (name, value) in [
         ("TF_IN_AUTOMATION", "1"),
         ("TF_INPUT", "0"),
@@ -122,7 +121,7 @@ pub(super) fn warnings(access: &Access) -> impl Iterator<Item = String> {
         )
 }
 
-/// What any process needs, and nothing of anybody's.
+/// Returns the base environment, without workspace variables.
 pub(super) fn minimal(host: &HostEnvironment) -> Environment {
     let basic = [("PATH", host.path.as_str()), ("HOME", host.home.as_str()), ("LANG", "C.UTF-8")];
     let network = host.network().map(|(name, value)| (name.as_str(), value.as_str()));
@@ -134,7 +133,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_environment_that_is_too_large_names_a_variable() {
+    fn oversized_environment_error_names_variable() {
         let with = |size| Environment::from([("A".into(), "a".repeat(50)), ("BIG".into(), "b".repeat(size))]);
         assert_eq!(check_size(&with(100), 200), Ok(()));
         assert!(check_size(&with(180), 200).unwrap_err().ends_with("the largest, BIG"));
@@ -142,7 +141,7 @@ mod tests {
     }
 
     #[test]
-    fn a_workspace_proxy_replaces_both_spellings_of_the_daemons() {
+    fn workspace_proxy_overrides_daemon_case_insensitively() {
         let map = |pairs: &[(&str, &str)]| {
             pairs.iter().map(|(name, value)| (name.to_string(), value.to_string())).collect()
         };

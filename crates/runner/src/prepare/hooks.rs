@@ -59,9 +59,9 @@ impl Hooks<'_> {
             working_dir: Some(stages.root.clone()),
             environment: Some(environment),
             confinement,
-            // the check also holds without isolation
+            // This check also works without isolation.
             preserve: fixed,
-            // the apply has succeeded, whatever follows
+            // A failing hook cannot undo a successful apply.
             optional: hook.when == HookPoint::AfterApply,
             announce: true,
             interrupts_group: true,
@@ -77,7 +77,7 @@ impl Hooks<'_> {
     }
 }
 
-/// Gives each hook among the steps of a stage its `$SIGNALBOX_ENV`, and the later steps what it writes there.
+/// Gives each hook its `$SIGNALBOX_ENV` file, and passes the exported variables to later steps.
 pub(super) fn connect_exports(
     runner: &Runner,
     run_dir: &RunDir,

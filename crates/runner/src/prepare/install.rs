@@ -1,4 +1,4 @@
-//! What carries a run out, and the step that installs it where it is missing.
+//! Resolves a run's engine and installs it if it is missing.
 
 use std::path::PathBuf;
 
@@ -15,15 +15,15 @@ use crate::run_files::write_private;
 use crate::steps::INSTALL;
 use crate::terraform::{IS_TERRAGRUNT, Terraform, install_command};
 
-/// What carries a run out.
+/// The engine resolved for a run.
 pub(super) struct Provided {
     pub(super) terraform: Terraform,
-    /// Has to come before everything that needs it.
+    /// The step that installs the engine, which must run before any engine command.
     pub(super) install: Option<Step>,
 }
 
-/// Finds what the settings mean. What is not there is installed by a step; which version that is, is decided here, since plan
-/// and apply have to be of the same.
+/// Resolves `settings` to an engine, with an install step if needed. The version is pinned here, because the plan and
+/// apply must use the same one.
 pub(super) async fn provide(
     runner: &Runner,
     job: &JobSpec,
@@ -52,7 +52,7 @@ pub(super) async fn provide(
     Ok(Provided { terraform, install: Some(install) })
 }
 
-/// The step for a version that was there when the plan was made, and is not any more.
+/// Returns a step that reinstalls the plan's engine version if it has since been removed.
 pub(super) fn again(
     runner: &Runner,
     job: &JobSpec,
@@ -106,7 +106,7 @@ fn step(
     };
     let path = run_dir.install_request();
     write_private(&path, &request)?;
-    // what is not there can't be made visible
+    // The directory must exist to be exposed in the sandbox.
     let place: Vec<PathBuf> = places.iter().take(1).cloned().collect();
     for place in &place {
         std::fs::create_dir_all(place).map_err(|error| StageError::file("create", place, &error))?;
@@ -114,15 +114,15 @@ fn step(
     let mut step =
         Step::new(INSTALL, runner.program()).arguments([INSTALL.to_owned(), path.display().to_string()]);
     step.working_dir = Some(run_dir.root().to_owned());
-    // it writes to the engines that all workspaces share, so no workspace variable reaches it
+    // All workspaces share the installed engines, so this step gets no workspace variables.
     step.environment = Some(super::environment::minimal(runner.host()));
     step.confinement = confinement::of_installing(runner, run_dir, place);
     step.limit_time(job.limits.fetch, "fetch_time_limit in the server block");
     Ok(step)
 }
 
-/// What has to be said before a plan on a state that a newer version wrote: terraform itself reads it without a word, and leaves
-/// out what it does not know.
+/// Returns a warning if a newer engine wrote the state. Terraform itself silently drops the fields that it does not
+/// know.
 pub(super) fn warning_about_state(terraform: &Terraform, written_by: &str) -> Option<String> {
     let (version, newer) = (terraform.version.as_deref()?, Version::parse(written_by).ok()?);
     if Version::parse(version).ok()? >= newer {
@@ -140,7 +140,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_a_state_of_a_newer_version_is_worth_a_word() {
+    fn warns_only_for_newer_state_version() {
         let warns = |version: Option<&str>, written_by: &str| {
             let version = version.map(str::to_owned);
             let terraform = Terraform { engine: Engine::Terraform, program: "terraform".into(), version };

@@ -28,7 +28,7 @@ use crate::run_dir::RunDir;
 use crate::run_files::create_directory;
 
 impl Runner {
-    /// Writes what the job needs, and returns what to execute.
+    /// Writes the job's input files and returns its execution spec.
     pub async fn prepare(&self, job: &JobSpec, owner: &impl Owner) -> Result<Spec, StageError> {
         create_directory(self.run_dir(job.run).root())?;
         match &job.work {
@@ -48,7 +48,7 @@ impl Runner {
         environment::minimal(self.host())
     }
 
-    /// Has the next run verify the cached providers of a plan that failed with this error, if one may be corrupt.
+    /// Marks a failed plan's cached providers for verification if `error` suggests that one is corrupt.
     pub fn suspect_providers(&self, run_dir: &RunDir, error: &str) {
         if ["plugin", "provider"].iter().any(|word| error.contains(word)) {
             provider_cache::suspect(self, run_dir);

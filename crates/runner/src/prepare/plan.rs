@@ -1,4 +1,4 @@
-//! The steps of a plan: take the configuration, `init`, `plan`, `show -json`.
+//! The steps of a plan: fetch the configuration, `init`, `plan`, `show -json`.
 
 use std::path::PathBuf;
 
@@ -22,7 +22,7 @@ use crate::stage_settings::StageSettings;
 use crate::steps::SHOW;
 use crate::terraform::preamble;
 
-/// Takes the configuration, as the first part of a plan.
+/// Builds the spec that fetches the configuration ahead of the plan.
 pub(super) async fn fetch(
     runner: &Runner,
     job: &JobSpec,
@@ -32,7 +32,7 @@ pub(super) async fn fetch(
     let run_dir = runner.run_dir(job.run);
     let place = runner.places.take(&run_dir, job, owner).await?;
     let mut spec = spec(job, &place);
-    // one that is missing is installed when the plan starts
+    // A missing engine is installed when the plan starts.
     spec.preamble = preamble(&runner.programs().expected(&fetch.engine, runner.host()).await);
     spec.log = Some(shared_log(&run_dir)?);
     let mut take = take::step(runner, &run_dir, &place, &fetch.take, &fetch.access, owner).await?;
@@ -57,10 +57,10 @@ pub(super) async fn plan(
     };
     let mut spec = spec(job, &place);
     match &plan.configuration {
-        // the fetch has written the head of the log
+        // The fetch has already written the log's preamble.
         Configuration::Fetched => spec.log = Some(shared_log(&run_dir)?),
         Configuration::Snapshot(snapshot) => {
-            // the head of the log names the daemon's engine, which may be another version
+            // The existing preamble names the daemon's engine, which may be another version.
             spec.preamble.extend(preamble(&terraform).split_inclusive('\n').next());
             snapshot.restore(&run_dir, &place, owner).await?;
         }
@@ -147,12 +147,12 @@ fn terraform_steps(
 /// A spec without steps.
 fn spec(job: &JobSpec, place: &Place) -> Spec {
     let mut spec = Spec::new(format!("{}/{}", job.run, Stage::Plan), place.directory());
-    // a plan that was lost in a power cut before its end was recorded is made again
+    // A plan lost in a power failure can safely run again.
     spec.repeatable = true;
     spec
 }
 
-/// The log of the plan, which fetching the configuration begins.
+/// Returns the log shared by the fetch and the plan, creating its directory.
 fn shared_log(run_dir: &RunDir) -> Result<PathBuf, StageError> {
     create_directory(&run_dir.execution(Stage::Plan))?;
     Ok(run_dir.log(Stage::Plan))

@@ -20,7 +20,7 @@ fn cache_dir(runner: &Runner) -> PathBuf {
     runner.data_dir.join("providers")
 }
 
-/// `None` if the run does not use the cache.
+/// Builds the step, or returns `None` if the run does not use the cache.
 pub(super) fn step(
     runner: &Runner,
     run_dir: &RunDir,
@@ -73,7 +73,7 @@ pub(super) fn without_hashing(mut step: Step, file: PathBuf, terraform: &Terrafo
     step
 }
 
-/// Has the next run verify the cached providers of a failed plan, in case one is corrupt.
+/// Marks a failed plan's cached providers for verification by the next run.
 pub(super) fn suspect(runner: &Runner, run_dir: &RunDir) {
     if let Err(error) = providers::request_verification(&cache_dir(runner), &run_dir.providers()) {
         tracing::debug!(%error, "cannot mark cached providers for verification");

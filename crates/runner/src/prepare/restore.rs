@@ -13,10 +13,10 @@ use crate::machine::Runner;
 use crate::owner::Owner;
 use crate::stage_settings::StageSettings;
 
-/// A working directory with the approved plan beside it.
+/// A working directory and approved plan, ready to apply.
 pub(super) struct Prepared {
     pub(super) settings: StageSettings,
-    /// What has to run before `terraform apply`.
+    /// The steps to run before `terraform apply`.
     pub(super) steps: Vec<Step>,
     /// Lines for the start of the log.
     pub(super) notes: String,

@@ -86,7 +86,7 @@ pub(super) async fn write(
     Ok(Ready { stages, scope, variables, warnings })
 }
 
-/// Has git use the key of the workspace. What the workspace's environment says of it counts.
+/// Configures Git to use the workspace's SSH key, unless the workspace sets `GIT_SSH_COMMAND`.
 pub(super) fn provide_ssh_key(
     run_dir: &RunDir,
     access: &Access,
@@ -96,7 +96,7 @@ pub(super) fn provide_ssh_key(
         return Ok(());
     };
     let path = run_dir.ssh_key();
-    // ssh takes no key whose last line has no end
+    // SSH rejects keys without a trailing newline.
     write_private_text(&path, &format!("{}\n", key.trim_end()))?;
     let known_hosts = path.with_file_name("known-hosts");
     let command = format!(
@@ -118,7 +118,7 @@ fn write_cli_config(
     scope: &ReadScope,
     stages: &mut StageSettings,
 ) -> Result<Vec<String>, StageError> {
-    // a file in the configuration does not exist yet, and terraform reads it as it is
+    // A relative path is inside the configuration, which may not be fetched yet. Terraform reads that file unmodified.
     if stages
         .environment
         .get(CLI_CONFIG)
@@ -135,7 +135,7 @@ fn write_cli_config(
         scope,
     );
     let mut config = loaded.map_err(|error| StageError::Impossible(error.to_string()))?;
-    // by value, because the daemon may be known under other host names
+    // Match by token value, because the daemon may have other hostnames.
     config.retain_credentials(|_, token| !owner.is_daemon_token(token.trim()));
     let mut warnings = config.warnings().to_vec();
     if let Ok(url) = Url::parse(&setup.address) {

@@ -29,7 +29,7 @@ pub(super) async fn step(
     let arguments = [TAKE.to_owned(), run_dir.take_request().display().to_string()];
     let mut take = Step::new(TAKE, runner.program()).arguments(arguments);
     take.must_write = vec![run_dir.take_report()];
-    // the configuration comes into its directory only now
+    // The working directory is not populated until this step runs.
     take.working_dir = Some(run_dir.root().to_owned());
     let archive = match &request.source {
         Source::Archive { path } => Some(path.clone()),

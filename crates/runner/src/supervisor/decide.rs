@@ -10,7 +10,7 @@ use crate::ended::Ended;
 /// How long a killed execution may take to end before its executor is killed too.
 pub(super) const KILL_TIMEOUT: Duration = Duration::from_secs(30);
 
-/// What the caller wants of an execution.
+/// The caller's desired state for an execution.
 #[derive(Debug, Clone, Copy)]
 pub struct Request {
     /// The execution's stage.
@@ -45,7 +45,7 @@ pub(super) enum Step {
     Report(Ended),
 }
 
-/// `since_kill` is the time since the first attempt to kill the execution.
+/// Chooses the next step. `since_kill` is the time since the first attempt to kill the execution.
 pub(super) fn next(observation: Observation, request: Request, since_kill: Duration) -> Step {
     match (observation, request.effective_action()) {
         (Observation::Finished(result), _) => Step::Report(Ended::Finished(result)),
@@ -71,7 +71,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_a_force_cancel_ends_a_running_apply() {
+    fn only_force_cancel_kills_running_apply() {
         for action in [Execution::Running, Execution::Canceling] {
             for (has_given_up, interrupted) in [(false, false), (false, true), (true, false), (true, true)] {
                 let request = Request { stage: Stage::Apply, action, grace: Duration::ZERO, has_given_up };

@@ -29,7 +29,7 @@ const CLAIM_PAUSE: Duration = Duration::from_millis(50);
 
 /// The run's driver, or an agent's job.
 pub trait Caller {
-    /// What to launch; `None` to start another turn first.
+    /// Builds the spec to launch, or returns `None` to start another turn first.
     fn prepare(&mut self) -> impl Future<Output = Result<Option<Spec>, StageError>> + Send;
 
     /// Resolves when the caller wants another turn.
@@ -49,7 +49,7 @@ pub enum Turn {
     Again,
     /// The execution was not started and never will be, for this reason.
     Refused(String),
-    /// The execution is over. Call [`Supervisor::wait_for_exit`] before reporting that.
+    /// The execution has ended. Call [`Supervisor::wait_for_exit`] before reporting that.
     Ended(Ended),
 }
 

@@ -5,14 +5,14 @@ use std::time::Duration;
 use lifecycle::Execution;
 use tokio::time::Instant;
 
-/// Long enough for an operator to repair a disk.
+/// The retry window, long enough for an operator to repair a disk.
 const TIMEOUT: Duration = Duration::from_secs(60 * 60);
 const TIMEOUT_AFTER_FORCE_CANCEL: Duration = Duration::from_secs(30);
 /// Errors this far apart are unrelated. A success in between proves nothing, because it may be that of another call.
 const RESET_AFTER: Duration = Duration::from_secs(2 * 60);
 const MAX_PAUSE: Duration = Duration::from_secs(30);
 
-/// A series of errors.
+/// Backoff state for consecutive errors.
 #[derive(Debug, Default)]
 pub struct RetryState {
     retries: u32,
@@ -20,7 +20,7 @@ pub struct RetryState {
     span: Option<(Instant, Instant)>,
 }
 
-/// What follows from an error.
+/// The retry decision after an error.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Retry {
     /// How long to wait before the next attempt.
@@ -77,7 +77,7 @@ mod tests {
     }
 
     #[test]
-    fn two_quiet_minutes_end_a_series() {
+    fn backoff_resets_after_two_minutes() {
         let retries = series([0, 10, 130, 251, 252], true, Execution::Running);
         assert_eq!(
             Vec::from_iter(retries.iter().map(|retry| retry.failing_for.as_secs())),
@@ -86,7 +86,7 @@ mod tests {
     }
 
     #[test]
-    fn pauses_double_up_to_a_limit() {
+    fn backoff_doubles_up_to_limit() {
         let pauses = series(0..10, true, Execution::Running).into_iter().map(|retry| retry.pause.as_millis());
         assert_eq!(Vec::from_iter(pauses), [250, 500, 1000, 2000, 4000, 8000, 16000, 30000, 30000, 30000]);
     }

@@ -24,14 +24,14 @@ pub(super) type Environment = BTreeMap<String, String>;
 #[derive(Default, PartialEq, Serialize, Deserialize)]
 pub(super) struct Call {
     pub(super) directory: PathBuf,
-    /// Without the subcommand.
+    /// The arguments after the subcommand.
     pub(super) arguments: Vec<String>,
     pub(super) environment: Environment,
     /// The variable file in which Terragrunt passes null inputs. It exists only during the call.
     pub(super) null_inputs: Option<String>,
 }
 
-/// What a unit adds to one command. Holds secrets.
+/// The variables and options that a unit adds to one command. Holds secrets.
 #[derive(Clone, Default, Serialize, Deserialize)]
 pub(super) struct Additions {
     pub(super) environment: Environment,
@@ -42,7 +42,7 @@ pub(super) struct Additions {
     pub(super) ignored: BTreeSet<String>,
 }
 
-/// What a unit adds to each command.
+/// A unit's additions to `init`, `plan` and `apply`.
 #[derive(Serialize, Deserialize)]
 pub(super) struct Commands {
     pub(super) init: Additions,
@@ -179,7 +179,7 @@ mod tests {
     }
 
     #[test]
-    fn refuses_by_name_without_values() {
+    fn rejections_name_option_but_omit_value() {
         let options = ["-destroy", "-target", "-refresh", "-state", "-migrate-state"]
             .map(|name| (name, additions("plan", &format!("{name}=hunter2"), &[])));
         let variables = ["TF_WORKSPACE", "TF_DATA_DIR", "TF_CLI_ARGS_plan", "TF_CLI_CONFIG_FILE"]
@@ -191,7 +191,7 @@ mod tests {
     }
 
     #[test]
-    fn apply_uses_the_plans_variables() {
+    fn apply_uses_plan_variables() {
         let plan = additions("plan", "-var=a=b", &[("TF_VAR_now", "1"), ("ROLE", "read")]).unwrap();
         let with = |apply: Result<_, _>| Commands::new(Additions::default(), plan.clone(), Some(apply?));
         let apply = with(additions("apply", "", &[("TF_VAR_now", "2"), ("ROLE", "write")])).unwrap().apply;

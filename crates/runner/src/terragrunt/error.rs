@@ -1,4 +1,4 @@
-//! Why a unit cannot run. Messages become the run's error, so they name settings and never quote values.
+//! Terragrunt unit errors. They become the run's error, so they name settings and never quote values.
 
 use std::io::{self, Write as _};
 use std::path::Path;
@@ -9,7 +9,7 @@ use serde::de::DeserializeOwned;
 
 use crate::run_files::read_json;
 
-/// The start of the log line that says why a unit cannot run.
+/// The prefix of the log line that reports why a unit cannot run.
 pub const REFUSAL: &str = "Cannot run the Terragrunt unit: ";
 
 #[derive(Debug, thiserror::Error)]

@@ -78,7 +78,7 @@ impl MockFiles {
     }
 }
 
-/// Keeps line numbers, for Terragrunt's diagnostics. `None` after a syntax error.
+/// Removes `mock_outputs`, preserving line numbers for Terragrunt's diagnostics. Returns `None` on a syntax error.
 fn strip_native(text: &str, labels: &mut BTreeSet<String>) -> Option<String> {
     let text = text.trim_start_matches('\u{feff}');
     let document = hcl_reader::parse(text, text.len()).ok()?;

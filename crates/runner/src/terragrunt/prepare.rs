@@ -19,7 +19,7 @@ use crate::run_files::write_private;
 pub fn run_prepare(request: &Path) -> ExitCode {
     exit_code(read(request).and_then(|request: PrepareRequest| {
         let prepared = prepare(&request);
-        // It holds the outputs of dependencies.
+        // The scratch directory holds dependency outputs, which may be secret.
         files::remove_tree(&request.scratch)?;
         prepared
     }))
@@ -75,7 +75,7 @@ fn prepare(request: &PrepareRequest) -> Result<(), Error> {
     Ok(write_private(&request.result, &prepared)?)
 }
 
-/// Some unsupported blocks already make the rendering fail.
+/// Looks for an unsupported block that explains a rendering failure.
 fn refused_block(work: &Path) -> Option<Error> {
     let unit = source::read_unit(work, std::env::current_dir().ok()?.strip_prefix(work).ok()?)?;
     Some(unsupported(format!("`{}`", unit.refused.first()?), "see docs/guides/terragrunt.md"))

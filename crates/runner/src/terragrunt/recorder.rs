@@ -172,7 +172,8 @@ fn printed(output: Output) -> Result<String, Error> {
     Ok(String::from_utf8_lossy(&output.stdout).into_owned())
 }
 
-/// Identifies what a call reads. Terragrunt uses either a dependency's module, or a directory with a random name and only a backend.
+/// Returns a cache key for the state that `call` reads. Terragrunt uses either a dependency's module, or a randomly
+/// named directory with only a backend.
 fn state_key(call: &Call) -> io::Result<String> {
     let parent = call.directory.parent().filter(|parent| parent.ends_with(CACHE));
     let mut key = serde_json::to_vec(&(

@@ -24,7 +24,7 @@ pub(super) struct Mocked<'a> {
 }
 
 impl Rendered {
-    /// Refuses what would be skipped, or would act on a wrong result.
+    /// Rejects settings that would be silently skipped or would act on a wrong result.
     pub(super) fn check(&self, destroys: bool) -> Result<(), Error> {
         let config = &self.0;
         for (kind, commands) in
@@ -85,7 +85,7 @@ impl Rendered {
             .any(|(_, block)| lists(&block["commands"], "plan") != lists(&block["commands"], "apply"))
     }
 
-    /// By the label of the block.
+    /// Returns the dependencies that have mock outputs, keyed by label.
     pub(super) fn mocked(&self) -> BTreeMap<&str, Mocked<'_>> {
         blocks(&self.0["dependency"])
             .filter(|(_, block)| !block["mock_outputs"].is_null())

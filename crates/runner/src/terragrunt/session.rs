@@ -44,13 +44,13 @@ pub(crate) struct PrepareRequest {
     /// Where to write [`Prepared`].
     pub(crate) result: PathBuf,
     pub(crate) engine: PathBuf,
-    /// Such as `Terraform v1.11.4`.
+    /// The engine's version line, such as `Terraform v1.11.4`.
     pub(crate) engine_version: Option<String>,
     pub(crate) allows_mocks: bool,
     pub(crate) destroys: bool,
 }
 
-/// The output of that step.
+/// The output of the step that prepares a unit.
 #[derive(Serialize, Deserialize)]
 pub(super) struct Prepared {
     /// The root module, relative to the configuration.

@@ -12,7 +12,7 @@ use super::file::{MAX_FILE_BYTES, Outgoing, open_within};
 use crate::run_dir::RunDir;
 use crate::run_files::read_json;
 
-/// Distinguishes the contents that a file has had.
+/// Identifies a version of a file by its mtime and size.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Revision {
     modified: SystemTime,
@@ -35,7 +35,7 @@ pub struct StateFile {
 }
 
 impl StateFile {
-    /// That of a prepared apply; `None` if a backend stores the state.
+    /// Locates a prepared apply's state file. Returns `None` if a backend stores the state.
     pub fn of(run_dir: &RunDir) -> Result<Option<Self>, StageError> {
         let report = run_dir.take_report();
         let Some(path) = read_json::<TakeReport>(&report)?.and_then(|report| report.state_file) else {
@@ -46,13 +46,13 @@ impl StateFile {
         Ok(Some(Self { work: run_dir.place()?.directory().to_owned(), path, prepared_at }))
     }
 
-    /// Its revision, once the apply has written to it.
+    /// Returns the file's revision once the apply has written to it.
     pub fn revision(&self) -> Option<Revision> {
         let revision = Revision::of(&self.path.symlink_metadata().ok()?).ok()?;
         (revision.modified >= self.prepared_at).then_some(revision)
     }
 
-    /// Its content; `None` if that is empty, or is no longer this revision. Blocks.
+    /// Reads the state, or returns `None` if it is incomplete or no longer at `revision`. Blocks.
     pub fn read(&self, revision: Revision) -> Result<Option<Outgoing>, StageError> {
         let Some(mut file) =
             open_within(&self.work, &self.path)?.filter(|_| (1..=MAX_FILE_BYTES).contains(&revision.size))

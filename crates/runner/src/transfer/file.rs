@@ -71,7 +71,7 @@ impl FileId {
         &self.0
     }
 
-    /// Where the run's directory has this file.
+    /// Returns the file's path in `run_dir`.
     pub fn path(&self, run_dir: &RunDir) -> PathBuf {
         run_dir.transfers().join(&self.0)
     }
@@ -86,7 +86,7 @@ pub enum Outgoing {
 }
 
 impl Outgoing {
-    /// Reads it to its end. `path` names it in errors.
+    /// Hashes the content. `path` is used only in errors.
     pub(super) fn id(&mut self, path: &Path) -> Result<FileId, StageError> {
         let mut checksum = Checksum::new();
         match self {
@@ -98,7 +98,7 @@ impl Outgoing {
     }
 }
 
-/// A file that is being written. It gets its name when it is complete, and is removed otherwise.
+/// A temporary file that is renamed when finished and deleted if dropped.
 pub struct Incoming {
     file: File,
     checksum: Checksum,
@@ -127,7 +127,7 @@ impl Drop for Partial {
 }
 
 impl Incoming {
-    /// Starts a file.
+    /// Creates a temporary file in the run's transfer directory.
     pub fn begin(run_dir: &RunDir) -> Result<Self, StageError> {
         static NEXT: AtomicU64 = AtomicU64::new(0);
         create_directory(&run_dir.transfers())?;
@@ -137,17 +137,17 @@ impl Incoming {
         Ok(Self { file, checksum: Checksum::new(), partial: Partial(path) })
     }
 
-    /// Where it is until it is finished.
+    /// Returns the temporary path.
     pub fn path(&self) -> &Path {
         &self.partial.0
     }
 
-    /// Durably replaces another file of the run's directory with it.
+    /// Syncs the file and renames it to `path`, within the run's directory.
     pub fn persist(self, path: &Path) -> Result<(), StageError> {
         self.partial.rename(&self.file, path, true)
     }
 
-    /// Names it by its content. With `durable`, it survives a power cut.
+    /// Renames the file to its digest, syncing it if `durable` is set.
     pub fn finish(self, durable: bool) -> Result<FileId, StageError> {
         let id = FileId::of(self.checksum)?;
         let path = self.partial.0.with_file_name(id.as_str());
@@ -167,7 +167,7 @@ impl Write for Incoming {
     }
 }
 
-/// A path from another machine, below `base`.
+/// Joins an untrusted relative path to `base`, rejecting path traversal.
 pub(super) fn below(base: &Path, relative: &Path) -> Result<PathBuf, StageError> {
     let mut path = base.to_owned();
     for part in relative.components() {
@@ -201,7 +201,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn names_from_another_machine_stay_in_the_runs_directory() {
+    fn rejects_path_traversal() {
         let base = Path::new("/data/work");
         assert_eq!(below(base, Path::new("./a/b")).unwrap(), base.join("a/b"));
         assert_eq!(below(base, Path::new("")).unwrap(), base);

@@ -25,12 +25,12 @@ use crate::state_files::{BACKEND_RECORD, local_states};
 pub enum JobResult {
     /// Nothing was executed, for this reason.
     Refused(String),
-    /// Its execution is over.
+    /// The job's execution has ended.
     Executed(Box<Executed>),
 }
 
 impl JobResult {
-    /// The files that are transferred with it.
+    /// Returns the files that accompany the result.
     pub fn files(&self) -> Vec<&FileId> {
         match self {
             Self::Refused(_) => Vec::new(),
@@ -38,7 +38,7 @@ impl JobResult {
         }
     }
 
-    /// What it proves about the execution.
+    /// Classifies the result as evidence of whether the job ran.
     pub fn evidence(&self) -> Evidence {
         match self {
             Self::Executed(executed) if executed.ended.result().is_none() => Evidence::Inconclusive,
@@ -51,13 +51,13 @@ impl JobResult {
 /// The end of an execution, and the files that the daemon reads.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct Executed {
-    /// With relative paths.
+    /// The outcome, with relative paths.
     ended: Ended,
     taken: Option<Taken>,
     outputs: BTreeMap<Output, FileId>,
     /// States and the backend's record, by their paths in the working directory.
     work_files: BTreeMap<PathBuf, FileId>,
-    /// Of a plan that can be applied.
+    /// The working directory archive, if the plan can be applied.
     snapshot: Option<FileId>,
 }
 
@@ -89,12 +89,12 @@ impl Output {
 }
 
 impl Executed {
-    /// An end without files.
+    /// Creates a result without files.
     pub const fn bare(ended: Ended) -> Self {
         Self { ended, taken: None, outputs: BTreeMap::new(), work_files: BTreeMap::new(), snapshot: None }
     }
 
-    /// Describes what the stage left, and opens the files to upload. For an apply, it writes nothing. Blocks.
+    /// Collects the stage's outputs and opens them for upload. Writes nothing for an apply. Blocks.
     pub fn pack(
         run_dir: &RunDir,
         stage: Stage,
@@ -166,7 +166,7 @@ impl Executed {
         Ok((result, uploads))
     }
 
-    /// The files that have to be transferred with it.
+    /// Returns the files that accompany the result.
     pub fn files(&self) -> impl Iterator<Item = &FileId> {
         self.outputs.values().chain(self.work_files.values()).chain(&self.snapshot)
     }
@@ -176,8 +176,8 @@ impl Executed {
         Some(Snapshot { archive: self.snapshot.clone()?, taken: self.taken.clone()? })
     }
 
-    /// Puts the transferred files where a local execution leaves them, and returns the end with those paths. The run must have
-    /// left its place. Repeating it changes nothing. Blocks.
+    /// Places the transferred files where a local execution would leave them, and returns the outcome with local paths.
+    /// The run must have released its working directory. Idempotent and blocking.
     pub fn unpack(&self, run_dir: &RunDir, stage: Stage) -> Result<Ended, StageError> {
         let work = run_dir.work();
         files::remove_tree(&work).map_err(|error| StageError::file("remove", &work, &error))?;
@@ -213,7 +213,7 @@ fn secrets_in_plan(run_dir: &RunDir) -> Result<Option<String>, StageError> {
     Ok(Some(serde_json::Value::from(texts).to_string()))
 }
 
-/// Where the stage executed, and where that directory is now. An apply whose result cannot be delivered leaves its place.
+/// Returns the working directory's original and current paths. They differ if a failed delivery released the directory.
 fn working_directory(run_dir: &RunDir, ended: &Ended) -> Result<(PathBuf, PathBuf), StageError> {
     let has_moved = run_dir.work().symlink_metadata().is_ok_and(|work| work.is_dir());
     let original =

@@ -1,4 +1,4 @@
-//! A working directory as one file.
+//! Archives and restores working directories.
 
 use std::io::{self, BufReader, BufWriter, Write};
 use std::path::{Path, PathBuf};
@@ -16,10 +16,10 @@ use crate::place::Place;
 use crate::run_dir::RunDir;
 use crate::run_files::{blocking, open_needed, read_json, write_private, write_private_text};
 
-/// What the step that takes the configuration left beside the working directory.
+/// The fetch report and markers, which are stored outside the working directory.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub(super) struct Taken {
-    /// With relative paths.
+    /// The fetch report, with relative paths.
     report: TakeReport,
     no_modules: bool,
     no_backend: bool,
@@ -61,7 +61,7 @@ impl Taken {
 /// A working directory with its generated files, modules and lock file, and without providers.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct Snapshot {
-    /// A `.tar.gz`.
+    /// The digest of the `.tar.gz` archive.
     pub archive: FileId,
     pub(super) taken: Taken,
 }
@@ -84,17 +84,17 @@ impl Snapshot {
         Ok(Self { archive: file.finish(durable)?, taken })
     }
 
-    /// Whether the hooks of the plan that left it exported variables.
+    /// Whether the plan's hooks exported variables.
     pub(crate) const fn has_exports(&self) -> bool {
         self.taken.has_exports
     }
 
-    /// Writes the report of the step that took the configuration, without unpacking the files.
+    /// Writes the fetch report without unpacking the archive.
     pub fn restore_report(&self, run_dir: &RunDir) -> Result<(), StageError> {
         self.taken.write(run_dir, &run_dir.work())
     }
 
-    /// Unpacks it into an empty place.
+    /// Unpacks the snapshot into an empty working directory.
     pub(crate) async fn restore(
         &self,
         run_dir: &RunDir,

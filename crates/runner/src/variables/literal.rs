@@ -2,13 +2,13 @@
 
 use serde_json::Value;
 
-/// The bytes of a value.
+/// The size limit of a value.
 pub(super) const MAX_BYTES: usize = lifecycle::names::MAX_LITERAL_BYTES;
 
-/// The value that an HCL literal stands for: `"\"abc\""` is the text abc, `"[1, 2]"` a list.
+/// Parses an HCL literal, such as `"abc"` or `[1, 2]`.
 ///
 /// # Errors
-/// In words, behind which the text is not quoted: when it is more than a literal, or a number in it would be rounded.
+/// If `text` is not a literal or a number would lose precision. The message never quotes `text`.
 pub fn literal(text: &str) -> Result<Value, String> {
     hcl_reader::literal(text, MAX_BYTES).map_err(|error| unusable(text, &error))
 }
@@ -25,8 +25,8 @@ fn unusable(text: &str, error: &hcl_reader::Error) -> String {
     format!("can't be used, {}: {error}", error.position(text))
 }
 
-/// Whether terraform takes a value for a variable of this name. No configuration can declare one that begins with a digit, and terraform
-/// says then what it says of every value that nothing asks for; clients have such variables.
+/// Whether Terraform accepts a value for this variable name. A leading digit is allowed because clients send such
+/// names, and Terraform treats them as undeclared variables.
 pub fn is_name(name: &str) -> bool {
     !name.is_empty() && name.chars().all(|letter| letter.is_alphanumeric() || letter == '_' || letter == '-')
 }
@@ -37,7 +37,7 @@ mod tests {
     use serde_json::json;
 
     #[test]
-    fn literals_of_every_type_are_read() {
+    fn parses_all_literal_types() {
         for (text, value) in [
             (r#""abc""#, json!("abc")),
             ("3", json!(3)),
@@ -58,7 +58,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_literal_is_refused_with_its_place() {
+    fn rejects_non_literals_with_position() {
         for (text, place, why) in [
             ("abc", "line 1, column 1", "a variable cannot be used here"),
             ("", "line 1, column 1", "expected a value"),
@@ -69,7 +69,7 @@ mod tests {
             ("[1, 1 + 1]", "line 1, column 5", "an operator cannot be used here"),
             (r#""${1}""#, "line 1, column 1", "an interpolation cannot be used here"),
             ("{ a = 1, a = 2 }", "line 1, column 10", "this key is set twice"),
-            // each can be made as large as one likes
+            // These could expand without bound.
             ("[for a in [1] : a]", "line 1, column 1", "a `for` cannot be used here"),
             (r#""%{for a in [1]}x%{endfor}""#, "line 1, column 1", "an interpolation cannot be used here"),
         ] {
@@ -79,7 +79,7 @@ mod tests {
     }
 
     #[test]
-    fn a_number_reaches_terraform_as_it_is_written_or_not_at_all() {
+    fn rejects_numbers_that_lose_precision() {
         assert_eq!(literal("[18446744073709551615, 0.1]").unwrap().to_string(), "[18446744073709551615,0.1]");
         assert_eq!(
             literal("[1,\n  12345678901234567890123, 0.1234567890123456789012345]"),
@@ -91,7 +91,7 @@ mod tests {
     }
 
     #[test]
-    fn only_names_that_terraform_takes() {
+    fn validates_variable_names() {
         assert!(is_name("region") && is_name("_a-1") && is_name("1a"));
         assert!(!is_name("") && !is_name("a=b") && !is_name("a b"));
     }

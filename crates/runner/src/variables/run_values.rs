@@ -13,16 +13,15 @@ use super::unevaluated::Unevaluated;
 /// The variables of a run. No name is in both maps.
 #[derive(Clone, Serialize, Deserialize)]
 pub struct Values {
-    /// For the JSON file. It is the last `-var-file`, so no text in the other can override a fixed variable.
+    /// Values for the JSON file. It is the last `-var-file`, so the `.tfvars` file cannot override a fixed variable.
     pub(crate) known: BTreeMap<String, Value>,
-    /// For the `.tfvars` file.
+    /// Expressions for the `.tfvars` file.
     pub(crate) unevaluated: BTreeMap<String, Unevaluated>,
 }
 
 impl Values {
-    /// The run's `own` values win over the workspace's `plain` and `sensitive` ones, except for `fixed` variables.
-    /// Those named in `command_line` are read as
-    /// `terraform -var` reads them.
+    /// Merges variables. The run's `own` values override the workspace's `plain` and `sensitive` ones, except for
+    /// `fixed` variables. Those named in `command_line` follow `terraform -var` parsing.
     ///
     /// # Errors
     /// A sensitive variable has a value that could not be masked.
@@ -53,7 +52,7 @@ impl Values {
             values.unevaluated.remove(key);
             match (known, argument.filter(|text| is_allowed(text))) {
                 (Ok(known), None) => drop(values.known.insert(key.clone(), known)),
-                // no configuration can declare it, and it would make the file invalid
+                // No configuration can declare this name, and it would make the file invalid.
                 _ if !hcl_reader::is_identifier(key) => {}
                 (_, argument) => {
                     values
@@ -66,7 +65,7 @@ impl Values {
     }
 }
 
-/// What to mask for a run's value of a sensitive variable, in every way that terraform may read or quote it.
+/// Returns the strings to mask for a sensitive run variable, in every form that Terraform may print.
 pub fn secret_texts(value: &str) -> Vec<String> {
     let mut texts = Vec::new();
     let source = match literal(value) {

@@ -17,7 +17,7 @@ use crate::run_files::{read_json, write_private_text};
 /// The name of the step, and the argument of this program that runs it.
 pub(crate) const WRITE_STEP: &str = "write-variables";
 
-/// One value.
+/// A variable value for Terraform to evaluate.
 #[derive(Clone, Serialize, Deserialize)]
 pub(crate) struct Unevaluated {
     /// A single HCL expression.
@@ -67,9 +67,9 @@ fn tfvars(
             (Some(argument), Some(false)) => argument,
             _ => &value.expression,
         };
-        // only a single expression may go between the parentheses
+        // Only a single expression may go between the parentheses.
         check_expression(text).map_err(|why| format!("the value of {name} {why}"))?;
-        // the line break ends a comment or a heredoc
+        // The newline terminates a trailing comment or heredoc.
         Ok(format!("{name} = ({text}\n)\n"))
     });
     assignments.collect()
