@@ -14,9 +14,9 @@ use crate::owner::Shared;
 use crate::status::Activity;
 
 const INTERVAL: Duration = Duration::from_secs(4);
-/// Once the agent is told to stop, because its machine may be about to disappear.
+/// The interval during shutdown, when the machine may be about to disappear.
 const INTERVAL_WHEN_STOPPING: Duration = Duration::from_millis(500);
-/// A large state is empty for most of each rewrite, so the moment in which it is whole can be short.
+/// The poll interval while the state file is being rewritten. A large state may be complete only briefly.
 const REWRITE_PAUSE: Duration = Duration::from_millis(20);
 
 /// Sends a checkpoint whenever one is due.

@@ -1,4 +1,4 @@
-//! What an agent asks of the daemon. Each request can be repeated.
+//! The agent's interface to the daemon. All requests are idempotent.
 
 use std::io::Write;
 use std::time::Duration;
@@ -38,10 +38,10 @@ pub trait Daemon: Send + Sync {
 /// Why a request failed.
 #[derive(Debug, Clone, thiserror::Error)]
 pub enum Failure {
-    /// It may succeed later.
+    /// A retry may succeed.
     #[error("{0}")]
     Transient(String),
-    /// It may succeed after an operator has raised a limit.
+    /// The request exceeded a proxy's body size limit. A retry succeeds once the limit is raised.
     #[error(
         "an upload to the daemon was refused with 413 Payload Too Large; raise the proxy's limit on request bodies"
     )]

@@ -9,12 +9,12 @@ use std::path::{Path, PathBuf};
 use files::Replacement;
 use runner::protocol::Ticket;
 
-/// Enough to set aside the reserve for an apply's state.
+/// The free space needed to allocate an apply's state reserve.
 const MIN_FREE_BYTES: u64 = 64 << 20;
 
 /// A data directory that this process has locked.
 pub(crate) struct DataDir {
-    /// Without symbolic links.
+    /// The canonical path.
     pub(crate) path: PathBuf,
     /// Identifies the agent within its pool.
     pub(crate) key: String,
@@ -38,7 +38,7 @@ impl DataDir {
         Ok(Self { key: read_or_create_key(&path.join("agent.key"))?, path, _lock: lock })
     }
 
-    /// Why the disk cannot take another job, if so.
+    /// Returns the reason that the disk cannot hold another job, if any.
     pub(crate) fn problem(&self) -> Option<String> {
         let (probe, path) = (self.path.join("write-test"), self.path.display());
         let written = fs::write(&probe, "test").and_then(|()| fs::remove_file(&probe));
@@ -60,7 +60,7 @@ impl DataDir {
         Ok(tickets)
     }
 
-    /// Survives a power cut. An existing claim is unchanged.
+    /// Durably records a claim. An existing claim is unchanged.
     pub(crate) fn add(&self, ticket: Ticket) -> io::Result<()> {
         File::options().create(true).append(true).open(self.file_of(ticket))?.sync_all()?;
         files::sync_directory(&self.path.join("jobs"))
@@ -108,7 +108,7 @@ fn read_or_create_key(path: &Path) -> io::Result<String> {
     Ok(key)
 }
 
-/// 64 hexadecimal digits.
+/// Generates 64 random hex digits.
 pub(crate) fn random_id() -> io::Result<String> {
     let mut bytes = [0; 32];
     getrandom::fill(&mut bytes).map_err(|error| io::Error::other(error.to_string()))?;

@@ -14,10 +14,10 @@ use crate::log_sender::LogSender;
 use crate::owner::Shared;
 use crate::status::Activity;
 
-/// What may happen to the job's working directory.
+/// Whether the job's working directory can be deleted.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Cleanup {
-    /// It holds no state, or the daemon has acknowledged the digest of each one.
+    /// The directory holds no state, or the daemon has acknowledged each state's digest.
     Delete,
     Retain,
 }
@@ -37,7 +37,7 @@ struct Package {
     files: Vec<Outgoing>,
     /// How many of the files have been sent.
     uploaded: usize,
-    /// Whether it has everything that the execution left.
+    /// Whether the package includes all of the execution's outputs.
     is_complete: bool,
 }
 
@@ -52,7 +52,7 @@ impl Package {
 }
 
 impl Delivery<'_> {
-    /// `ended` is the execution's end, or why it never started.
+    /// Delivers `ended`, which is the execution's outcome or the reason it never started.
     pub(crate) async fn deliver(mut self, ended: Result<Ended, String>) -> Result<Cleanup, Failure> {
         let may_hold_state =
             self.ticket.stage == Stage::Apply && ended.as_ref().is_ok_and(|ended| !ended.never_ran());
@@ -76,7 +76,7 @@ impl Delivery<'_> {
                 Err(failure) if failure.is_transient() => {
                     let why = format!("cannot deliver the result: {failure}");
                     self.failed(&why, failures).await;
-                    // An unreachable daemon is waited for without a limit.
+                    // Retry indefinitely if the daemon is unreachable.
                     let retry = matches!(failure, Failure::TooLarge)
                         .then(|| retries.failed(Instant::now(), true, self.order().into()));
                     pause = retry.map_or(pause, |retry| retry.pause);
@@ -160,7 +160,7 @@ impl Delivery<'_> {
         }
         self.shared.status.failed(self.ticket, Activity::Request, &why);
         if self.ticket.stage == Stage::Apply {
-            // After a force-cancel, the workspace's next run needs the place.
+            // After a force-cancel, the workspace's next run needs the working directory.
             self.shared.runner.leave_place(self.ticket.run).await;
         }
     }

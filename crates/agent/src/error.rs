@@ -1,3 +1,5 @@
+//! Fatal agent errors.
+
 use std::io;
 use std::path::PathBuf;
 

@@ -15,7 +15,7 @@ use crate::execution_id::ExecutionId;
 use crate::owner::{ForJob, Shared};
 use crate::status::Activity;
 
-/// For an apply whose grant is no longer available.
+/// The grace period for an apply whose grant is no longer available.
 const DEFAULT_CANCEL_GRACE: Duration = Duration::from_secs(300);
 
 const VANISHED: &str = "the records of its execution have disappeared from the agent's disk";
@@ -30,7 +30,7 @@ struct AgentStage<'a> {
     may_launch: bool,
 }
 
-/// Returns when nothing of the execution is alive. The error says why it never started.
+/// Supervises the execution until all its processes have exited. `Err` holds the reason it never started.
 ///
 /// `grant` is `None` if the daemon has withdrawn the job, which may have started before the agent restarted.
 pub(crate) async fn execute(
@@ -108,7 +108,7 @@ impl Caller for AgentStage<'_> {
                 .remove_earlier(ticket)
                 .map_err(|error| StageError::file("remove earlier claims from", &data_dir.path, &error))?;
             let spec = shared.runner.prepare(&grant.spec, &ForJob { shared, ticket }).await?;
-            // Last, because after a reboot between this and the launch, nobody can prove that nothing ran.
+            // Do this last: after a reboot between here and the launch, the agent cannot prove that nothing ran.
             let execution = &execution
                 .get_or_create()
                 .map_err(|error| StageError::file("write to", &data_dir.path, &error))?;

@@ -23,7 +23,7 @@ impl ExecutionId {
         Self { id: derive(&file).ok(), file }
     }
 
-    /// `None` if this process cannot have launched the job.
+    /// Returns the ID, or `None` if this process cannot have launched the job.
     pub(crate) fn get(&self) -> Option<&str> {
         self.id.as_deref()
     }
@@ -36,7 +36,7 @@ impl ExecutionId {
         Ok(self.id.insert(derive(&self.file)?).clone())
     }
 
-    /// From now on, no other process can launch under this ID.
+    /// Prevents any other process from launching under this ID.
     pub(crate) fn retire(&self) {
         if let Err(error) = files::remove(&self.file) {
             tracing::debug!(%error, "cannot remove the execution's ID");
@@ -57,7 +57,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_the_original_file_resumes_an_id() {
+    fn only_original_file_resumes_id() {
         let directory = tempfile::tempdir().unwrap();
         let [file, copy] = ["file", "copy"].map(|name| directory.path().join(name));
         let mut first = ExecutionId::open(file.clone());

@@ -16,7 +16,8 @@ use crate::daemon::{Daemon, Failure, Reply};
 use crate::error::Error;
 use crate::stall;
 
-/// Added to a poll's longest wait. An answered poll, an unanswered one and its retry have to fit in one lease.
+/// Added to the long-poll duration to get its timeout. A successful poll, a timed-out one and its retry must fit in one
+/// lease.
 const POLL_MARGIN: Duration = Duration::from_secs(7);
 /// Shorter than every time limit, so that a retry does not reuse another connection to a daemon that hangs.
 const IDLE_CONNECTION_LIMIT: Duration = Duration::from_secs(5);
@@ -98,7 +99,7 @@ impl Daemon for HttpDaemon {
     }
 
     fn start(&self, ticket: Ticket) -> Reply<'_, Grant> {
-        // the daemon may have a working directory to pack
+        // The daemon may need to archive a working directory first.
         let request = move || self.about(ticket, Method::POST, "start").timeout(FILE_TIME_LIMIT);
         Box::pin(stall::retry(move |limit| stall::watch(limit, || (), json(request()))))
     }
@@ -172,7 +173,7 @@ async fn try_upload(
 
 async fn json<T: DeserializeOwned>(request: RequestBuilder) -> Result<T, Failure> {
     let bytes = send(request).await?.bytes().await?;
-    // the error of the parser may quote a secret
+    // The parse error may quote a secret.
     serde_json::from_slice(&bytes)
         .map_err(|_| Failure::Transient("the reply is not a Signalbox daemon's; check --address".to_owned()))
 }
@@ -222,7 +223,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_download_that_stalls_in_its_body_is_a_transient_failure() {
+    async fn stalled_download_is_transient() {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         let daemon =
             HttpDaemon::new(&format!("http://{}", listener.local_addr().unwrap()), "t", "k").unwrap();
@@ -230,7 +231,7 @@ mod tests {
             let (mut connection, _) = listener.accept().unwrap();
             BufReader::new(&connection).lines().map(Result::unwrap).find(String::is_empty).unwrap();
             connection.write_all(b"HTTP/1.1 200 OK\r\ncontent-length: 2\r\n\r\nx").unwrap();
-            // It stays open until the thread is joined.
+            // Keep the connection open until the thread is joined.
             connection
         });
         let ticket = Ticket { run: RunId::generate(), stage: Stage::Plan, epoch: 1 };

@@ -1,4 +1,4 @@
-//! Takes one claim to its end. A restarted agent begins again, unless only the cleanup remains.
+//! Drives one claimed job to completion. A restarted agent repeats these steps, unless only cleanup remains.
 
 use std::fs::OpenOptions;
 use std::io::{self, Write as _};
@@ -23,7 +23,7 @@ use crate::status::Activity;
 
 const LOG_INTERVAL: Duration = Duration::from_millis(200);
 
-/// On an error the claim stays on disk, for the next start of the agent.
+/// Runs a job and cleans up. On error, the claim stays on disk for the agent's next start.
 #[tracing::instrument(name = "job", skip_all, fields(run = %ticket.run, stage = %ticket.stage))]
 pub(crate) async fn run(
     shared: Arc<Shared>,
@@ -105,7 +105,7 @@ async fn complete(
     Delivery { shared, ticket, execution: execution.get(), orders, log, with_snapshot }.deliver(ended).await
 }
 
-/// Explains an interruption that no user asked for.
+/// Notes in the log that pod eviction caused the interruption.
 fn note_eviction(run_dir: &RunDir, stage: Stage) {
     const NOTE: &[u8] = b"\nThe stage was interrupted because its pod was evicted or deleted.\n";
     let log = OpenOptions::new().create(true).append(true).open(run_dir.log(stage));

@@ -28,7 +28,7 @@ enum Source {
     /// The file does not exist yet.
     Awaited(Box<Secrets>),
     Open(Arc<Log>),
-    /// Its secrets are unknown, or the daemon no longer takes it.
+    /// The log is not sent, because its secrets are unknown or the daemon has withdrawn the job.
     Withheld,
 }
 
@@ -47,12 +47,12 @@ impl LogSender {
         self.sent
     }
 
-    /// Starts from the beginning, unless the daemon says that it has more.
+    /// Restarts from offset zero. The daemon's next reply gives the actual offset.
     pub(crate) const fn rewind(&mut self) {
         self.sent = 0;
     }
 
-    /// Sends what is new. Until the log is `complete`, the possible beginning of a secret is held back.
+    /// Sends new log output. Until the log is `complete`, a possible prefix of a secret is held back.
     pub(crate) async fn send(&mut self, daemon: &dyn Daemon, complete: bool) -> Result<(), Failure> {
         let Some(log) = self.open().await else { return Ok(()) };
         loop {
@@ -62,7 +62,7 @@ impl LogSender {
                 Ok(chunk) if chunk.is_empty() => return Ok(()),
                 Ok(chunk) => chunk,
                 Err(error) => {
-                    // the result matters more
+                    // An unreadable log must not block delivery of the result.
                     tracing::error!(%error, "cannot read the log");
                     return Ok(());
                 }

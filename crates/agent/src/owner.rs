@@ -18,7 +18,7 @@ use crate::daemon::{Daemon, Failure};
 use crate::data_dir::DataDir;
 use crate::status::Status;
 
-/// What all jobs of an agent share.
+/// State shared by all of an agent's jobs.
 pub(crate) struct Shared {
     pub(crate) daemon: Arc<dyn Daemon>,
     pub(crate) data_dir: DataDir,
@@ -26,9 +26,9 @@ pub(crate) struct Shared {
     pub(crate) executor: Arc<dyn Executor>,
     pub(crate) token: String,
     pub(crate) status: Status,
-    /// Whether the agent has been told to stop.
+    /// Whether shutdown has been requested.
     pub(crate) stopping: watch::Sender<bool>,
-    /// Set when a single-job agent is told to stop: how long the execution has to end.
+    /// The execution's grace period, set when a single-job agent is shutting down.
     pub(crate) eviction_grace: OnceLock<Duration>,
 }
 

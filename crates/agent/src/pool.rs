@@ -16,12 +16,12 @@ use crate::owner::Shared;
 use crate::setup::{Options, open};
 use crate::{checkpoint, job};
 
-/// How long an agent that exits tries to tell the daemon.
+/// The timeout for the agent's final requests at shutdown.
 const FAREWELL_TIME_LIMIT: Duration = Duration::from_secs(3);
 
 struct PoolAgent {
     shared: Arc<Shared>,
-    /// Without jobs.
+    /// The poll template, without the job list.
     poll: Poll,
     claims: BTreeMap<Ticket, watch::Sender<Order>>,
     tasks: JoinSet<Result<(), Failure>>,
@@ -81,7 +81,7 @@ pub async fn run(options: Options, mut stop: mpsc::Receiver<()>) -> Result<(), E
         }
     };
     tracing::error!("{rejection}");
-    // in a container, executions end with this process
+    // Wait for executions, because in a container they would die with this process.
     let executions = async {
         for ticket in agent.claims.keys() {
             let directory = agent.shared.runner.run_dir(ticket.run).execution(ticket.stage);
@@ -116,7 +116,7 @@ impl PoolAgent {
     }
 
     fn check_disk(&mut self) {
-        // Until the claim has expired, so that another agent gets the job.
+        // Report the failure until the claim expires, so that another agent gets the job.
         let failed_claim = self.failed_claim.as_ref().filter(|(at, _)| at.elapsed() < LEASE.unsigned_abs());
         let problem = self.shared.data_dir.problem().or_else(|| failed_claim.map(|(_, why)| why.clone()));
         match (&self.poll.disk_problem, &problem) {
@@ -150,7 +150,7 @@ impl PoolAgent {
                 current.send_modify(|current| *current = order.max(*current));
             }
         }
-        // ending an outdated claim would delete the files of the run's current one
+        // Finishing an outdated claim would delete the files of the run's current one.
         let is_new = |new: &Ticket| self.claims.keys().all(|held| held.run != new.run || held < new);
         let Some(ticket) = news.claimed.filter(is_new) else { return };
         // The disk may have failed while the poll waited.

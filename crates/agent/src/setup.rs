@@ -26,19 +26,19 @@ pub enum Connection {
     Custom(Arc<dyn Daemon>),
 }
 
-/// How an agent is set up.
+/// An agent's configuration.
 pub struct Options {
-    /// The way to the daemon.
+    /// The connection to the daemon.
     pub connection: Connection,
-    /// What runs stages.
+    /// The executor that runs stages.
     pub executor: Arc<dyn Executor>,
     /// The token of the pool, or of a single job.
     pub token: String,
-    /// For display.
+    /// The agent's display name.
     pub name: String,
-    /// Created if missing.
+    /// The data directory, created if missing.
     pub data_dir: PathBuf,
-    /// How many jobs it executes at once.
+    /// The maximum number of concurrent jobs.
     pub slots: u32,
     /// The binary whose hidden subcommands are steps of executions.
     pub program: PathBuf,

@@ -25,9 +25,9 @@ pub async fn run_single(
 ) -> Result<(), Error> {
     let (shared, poll, on_disk) = open(options)?;
     let shared = Arc::new(shared);
-    // a persistent volume may also have the claims of earlier pods
+    // A persistent volume may also hold the claims of earlier pods.
     let ticket = match on_disk.iter().copied().find(|ticket| shared.token.contains(&format!(".{ticket}."))) {
-        // the agent has crashed, and the container has restarted it
+        // The container restarted the agent after a crash.
         Some(ticket) => ticket,
         None => tokio::select! {
             ticket = claim(&*shared.daemon, &poll) => ticket?,
@@ -88,7 +88,7 @@ async fn follow_orders(
         match persist(|| shared.daemon.poll(&poll)).await {
             Ok(news) => news.orders.into_iter().for_each(|(_, order)| raise(orders, order)),
             Err(_) => {
-                // an apply finishes even if the daemon has forgotten it
+                // An apply finishes even if the daemon no longer knows the job.
                 if ticket.stage == Stage::Plan {
                     raise(orders, Order::Kill);
                 }

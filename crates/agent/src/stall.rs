@@ -47,14 +47,14 @@ mod tests {
     use super::*;
 
     #[tokio::test(start_paused = true)]
-    async fn a_request_is_abandoned_only_after_its_progress_stops() {
+    async fn times_out_only_without_progress() {
         let began = Instant::now();
         assert_eq!(watch(LIMIT, || began.elapsed().min(LIMIT * 10), pending::<()>()).await, None);
         assert_eq!(began.elapsed(), LIMIT * 11);
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_slow_reply_arrives_on_a_later_attempt() {
+    async fn retries_slow_request_with_longer_timeout() {
         let began = Instant::now();
         retry(|limit| watch(limit, || (), sleep(LIMIT * 3))).await;
         assert_eq!(began.elapsed(), LIMIT * (1 + 2 + 3));

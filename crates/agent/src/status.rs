@@ -1,4 +1,4 @@
-//! What polls tell the daemon about the agent's jobs.
+//! The job status that the agent reports in each poll.
 
 use std::collections::BTreeMap;
 use std::fmt::Display;
@@ -8,12 +8,12 @@ use std::time::Duration;
 use runner::protocol::{Poll, Ticket};
 use tokio::time::Instant;
 
-/// Shorter faults are only logged.
+/// How long a fault must last to be reported to the daemon.
 const REPORT_AFTER: Duration = Duration::from_secs(5);
-/// Longer than the longest pause between retries.
+/// A fault counts as resolved after this long without recurring. Exceeds the maximum retry backoff.
 const RESOLVED_AFTER: Duration = Duration::from_secs(60);
 
-/// What a job does, in the order in which faults matter.
+/// The activities that can fail, in order of reporting priority.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Activity {
     Request,
