@@ -46,12 +46,12 @@ pub(crate) fn credential_files(kubeconfig: &Path) -> Vec<PathBuf> {
 }
 
 fn read(path: &Path) -> Result<Kubeconfig, String> {
-    // opening a named pipe would block
+    // Opening a named pipe would block.
     if path.metadata().is_ok_and(|file| !file.is_file()) {
         return Err(format!("{} is not a regular file", path.display()));
     }
     Kubeconfig::read_from(path).map_err(|error| match error {
-        // the parser quotes lines, which may hold credentials
+        // The parser quotes lines, which may hold credentials.
         KubeconfigError::Parse(_) => format!("{} is not a valid kubeconfig", path.display()),
         error => error.to_string(),
     })
@@ -66,21 +66,21 @@ fn client(kubeconfig: Option<&Path>) -> Result<Client, String> {
             )
         })?,
     };
-    // the next pass retries
+    // The next reconciliation pass retries.
     config.default_retry = false;
     Client::try_from(config).map_err(|error| describe(&error))
 }
 
 fn describe(error: &kube::Error) -> String {
     match error {
-        // the error includes the output of a credential plugin
+        // The original error includes the credential plugin's output.
         kube::Error::Auth(_) => "cannot obtain a token from the token file or credential plugin".to_owned(),
         error => one_line(&text::innermost(error)),
     }
 }
 
 fn is_network_failure(error: &kube::Error) -> bool {
-    // a rejected certificate has the same type as a refused connection
+    // A rejected certificate has the same error type as a refused connection.
     matches!(error, kube::Error::Service(_) | kube::Error::HyperError(_))
         && !describe(error).to_lowercase().contains("certificate")
 }
@@ -102,7 +102,7 @@ async fn send<T>(request: impl Future<Output = kube::Result<T>>) -> Result<T, Fa
     Err(Failure::Unavailable(format!("cannot use the API server: {problem}")))
 }
 
-/// `None` if the object exists already.
+/// Maps an "already exists" conflict to `None`.
 fn created<T>(answer: Result<T, Failure>) -> Result<Option<T>, Failure> {
     match answer {
         Err(Failure::Refused(409, message)) if message.contains("already exists") => Ok(None),
@@ -126,7 +126,7 @@ impl Cluster {
         })
     }
 
-    /// The API server then validates changes without making them.
+    /// Enables dry runs, in which the API server validates changes without applying them.
     pub(crate) fn dry_run(self) -> Self {
         Self { dry_run: true, ..self }
     }
@@ -178,13 +178,13 @@ impl Cluster {
         created(send(async { self.client.request(request.map_err(kube::Error::HttpError)?).await }).await)
     }
 
-    /// False if it exists already.
+    /// Creates a Secret. Returns `false` if it already exists.
     pub(crate) async fn create_secret(&self, secret: &Secret) -> Result<bool, Failure> {
         let options = PostParams { dry_run: self.dry_run, ..PostParams::default() };
         Ok(created(send(self.api::<Secret>().create(&options, secret)).await)?.is_some())
     }
 
-    /// The garbage collector then deletes its pods and its Secret.
+    /// Deletes a Job. The garbage collector then deletes its pods and Secret.
     pub(crate) async fn delete_job(&self, name: &str, uid: &str) -> Result<(), Failure> {
         let preconditions = Some(Preconditions { uid: Some(uid.to_owned()), resource_version: None });
         let options = DeleteParams { dry_run: self.dry_run, preconditions, ..DeleteParams::background() };

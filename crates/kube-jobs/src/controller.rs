@@ -35,7 +35,7 @@ impl Place {
     }
 }
 
-/// Manages the Jobs of all Kubernetes pools until it is dropped. Running pods are not affected by that.
+/// Manages the Jobs of all Kubernetes pools. Dropping the future does not affect running pods.
 pub async fn run(engine: Engine) {
     let (mut tasks, mut places) = (JoinSet::new(), HashMap::<Id, Place>::new());
     let mut changes = engine.job_changes();
@@ -62,7 +62,7 @@ pub async fn run(engine: Engine) {
     }
 }
 
-/// Returns when the place is no longer configured and has no Jobs.
+/// Reconciles a pool's namespace until it is no longer configured and has no Jobs.
 async fn manage(engine: Engine, place: Place) {
     let (pool, mut changes) = (place.pool.as_str(), engine.job_changes());
     let (mut connection, mut memory, mut failing_since) = (None, Memory::default(), None::<Instant>);
@@ -76,7 +76,7 @@ async fn manage(engine: Engine, place: Place) {
         let pass = async {
             let cluster = match connection.take() {
                 Some(cluster) => cluster,
-                // after each failure, so that new credentials take effect
+                // Reconnect after each failure, so that new credentials take effect.
                 None => Cluster::connect(&place.settings).await?,
             };
             let signer =
@@ -112,7 +112,7 @@ async fn manage(engine: Engine, place: Place) {
                 } else if since.elapsed() > RETIRED_PATIENCE {
                     return;
                 }
-                // an outage does not count towards start_time_limit
+                // An outage does not count towards `start_time_limit`.
                 memory = Memory::default();
                 sleep(BUSY_PAUSE).await;
             }

@@ -1,4 +1,4 @@
-//! Reads what a Job's pods are doing from their status, without I/O.
+//! Derives a Job's state from the status of its pods, without I/O.
 
 use k8s_openapi::api::batch::v1::Job;
 use k8s_openapi::api::core::v1::{Pod, PodStatus};
@@ -7,14 +7,14 @@ use k8s_openapi::api::core::v1::{Pod, PodStatus};
 pub(crate) const CONTAINER: &str = "agent";
 const MAX_MESSAGE_CHARS: usize = 1000;
 
-/// The state of a Job. Each text is a clause about its pod.
+/// The state of a Job, with a message about its pod.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Diagnosis {
     /// The agent is running.
     Running,
     /// The agent may still start.
     Pending(String),
-    /// The pod ended by itself, as another one would.
+    /// The pod exited for a reason that a retry would not fix.
     Failed(String),
     /// The cluster removed the pod, so another one may succeed.
     Disrupted(String),
@@ -22,7 +22,7 @@ pub(crate) enum Diagnosis {
     NoPod,
 }
 
-/// Makes a message of the cluster safe to show.
+/// Sanitizes a cluster message and truncates it to one line.
 pub(crate) fn one_line(message: &str) -> String {
     let words = message.split(|c: char| c.is_whitespace() || c.is_control()).filter(|word| !word.is_empty());
     let line = words.collect::<Vec<_>>().join(" ");
@@ -30,7 +30,7 @@ pub(crate) fn one_line(message: &str) -> String {
     if length <= MAX_MESSAGE_CHARS {
         return line;
     }
-    // a container's log ends with its error
+    // Keep the end too, because a container's log ends with its error.
     let start: String = line.chars().take(MAX_MESSAGE_CHARS / 2).collect();
     let end: String = line.chars().skip(length - MAX_MESSAGE_CHARS / 2).collect();
     format!("{start} … {end}")
@@ -41,7 +41,7 @@ fn detailed(what: &str, reason: &Option<String>, message: &Option<String>) -> St
     details.filter(|text| !text.is_empty()).fold(what.to_owned(), |all, text| format!("{all}: {text}"))
 }
 
-/// Of several pods, the one that is most alive counts.
+/// Diagnoses a Job from its healthiest pod.
 pub(crate) fn diagnose(job: &Job, pods: &[Pod]) -> Diagnosis {
     let is_own = |pod: &&Pod| {
         pod.metadata
@@ -136,7 +136,7 @@ mod tests {
     }
 
     #[test]
-    fn each_status_of_a_pod_is_explained() {
+    fn diagnoses_each_pod_status() {
         let condition =
             |kind, value| json!({ "conditions": [{ "type": kind, "status": value, "message": "a\nb" }] });
         let mut failed_init = agent("Failed", &json!({ "waiting": { "reason": "PodInitializing" } }));
@@ -156,7 +156,7 @@ mod tests {
                 Pending("the container agent is waiting: ImagePullBackOff".into()),
             ),
             (agent("Running", &json!({ "running": {} })), Running),
-            // a sidecar keeps the pod running
+            // A sidecar keeps the pod running.
             (
                 agent("Running", &json!({ "terminated": { "exitCode": 137, "reason": "OOMKilled" } })),
                 Failed("the container agent exited with status 137: OOMKilled".into()),
@@ -175,7 +175,7 @@ mod tests {
     }
 
     #[test]
-    fn only_the_jobs_own_pods_count_and_a_running_one_wins() {
+    fn ignores_foreign_pods_and_prefers_running() {
         let (running, failed) = (agent("Running", &json!({ "running": {} })), json!({ "phase": "Failed" }));
         let (open, over) =
             (job(&json!({})), job(&json!({ "conditions": [{ "type": "Failed", "status": "True" }] })));
@@ -185,7 +185,7 @@ mod tests {
     }
 
     #[test]
-    fn a_long_message_keeps_its_start_and_end() {
+    fn truncation_keeps_start_and_end() {
         let line = one_line(&format!("start\x1b{}\nend", "é".repeat(5000)));
         assert!(line.starts_with("start é") && line.ends_with("é end") && line.chars().count() < 1010);
     }

@@ -1,4 +1,6 @@
-/// Why a pool cannot work as it is configured.
+//! Kubernetes pool configuration errors.
+
+/// An invalid Kubernetes pool setting.
 #[derive(Debug, thiserror::Error)]
 #[error("agent_pool.{pool}.{setting}: {problem}")]
 pub struct Error {

@@ -10,9 +10,9 @@ use serde_json::{Value, json};
 
 use crate::diagnosis::CONTAINER;
 
-/// Its value is [`engine::JobSigner::pool_identity`], so installations can share a namespace.
+/// The label that holds [`engine::JobSigner::pool_identity`], so that installations can share a namespace.
 pub(crate) const POOL_LABEL: &str = "signalbox/pool";
-/// Its value is the [`Ticket`].
+/// The label that holds the [`Ticket`].
 pub(crate) const JOB_LABEL: &str = "signalbox/job";
 
 const DATA_DIR: &str = "/var/lib/signalbox-agent";
@@ -22,10 +22,10 @@ const OWN_OPTIONS: [&str; 6] =
 /// The part of a pod's grace period that is reserved for uploading the result: a third, but at most this.
 const UPLOAD_SECONDS: u64 = 60;
 const MIN_GRACE_SECONDS: i64 = 15;
-/// Kubernetes removes the finished Jobs that the daemon no longer looks for, such as those of a removed pool.
+/// The TTL of finished Jobs. It cleans up those that the daemon no longer tracks, such as a removed pool's.
 const KEEP_SECONDS: u64 = 24 * 3600;
 
-/// What distinguishes one Job.
+/// The per-Job parameters of a manifest.
 pub(crate) struct Launch<'a> {
     /// The value of [`POOL_LABEL`].
     pub(crate) pool: &'a str,
@@ -56,7 +56,7 @@ fn labels(pool: &str, ticket: Ticket) -> BTreeMap<String, String> {
         .into()
 }
 
-/// Owned by the Job, so that it is deleted with it.
+/// Builds the token Secret. The Job owns it, so they are deleted together.
 pub(crate) fn secret(pool: &str, ticket: Ticket, job_uid: &str, token: &str) -> Secret {
     let owner = OwnerReference {
         api_version: "batch/v1".to_owned(),
@@ -93,7 +93,7 @@ fn default(field: &mut Value, value: impl Into<Value>) {
 }
 
 impl Template {
-    /// The error states the problem and the fix.
+    /// Parses and validates a YAML pod template. The error states the problem and the fix.
     pub(crate) fn parse(text: &str) -> Result<Self, String> {
         let pod: Value = yaml_serde::from_str(text).map_err(|error| format!("invalid YAML: {error}"))?;
         let typed: PodTemplateSpec =
@@ -166,7 +166,7 @@ impl Template {
             .collect();
         let token = json!({ "secretKeyRef": { "name": name, "key": "token" } });
         append(&mut agent["env"], json!({ "name": TOKEN_VARIABLE, "valueFrom": token }));
-        // the run then shows the last lines of an agent that fails
+        // Lets the run show the last log lines of a failed agent.
         default(&mut agent["terminationMessagePolicy"], "FallbackToLogsOnError");
         if items(&agent["volumeMounts"]).iter().all(|mount| mount["mountPath"] != DATA_DIR) {
             append(&mut agent["volumeMounts"], json!({ "name": "signalbox-data", "mountPath": DATA_DIR }));
@@ -211,7 +211,7 @@ mod tests {
     }
 
     #[test]
-    fn a_job_runs_one_agent_once_with_the_token_from_its_secret() {
+    fn job_runs_single_agent_with_secret_token() {
         let job = job("spec: { containers: [{ name: agent, image: i }] }", None);
         let (name, pod) = (name(ticket()), &job["spec"]["template"]["spec"]);
         assert!(name.len() <= 63 && name == name.to_lowercase() && job["metadata"]["name"] == name);
@@ -231,7 +231,7 @@ mod tests {
     }
 
     #[test]
-    fn the_template_keeps_its_own_fields() {
+    fn template_fields_are_preserved() {
         let template = "
 metadata: { labels: { team: a, signalbox/pool: other } }
 spec:
@@ -259,7 +259,7 @@ spec:
     }
 
     #[test]
-    fn a_wrong_template_is_explained() {
+    fn rejects_invalid_templates() {
         for (template, expected) in [
             ("", "not a pod template"),
             ("[]", "not a pod template"),
@@ -283,7 +283,7 @@ spec:
     }
 
     #[test]
-    fn the_shipped_template_is_valid_with_any_line_ending() {
+    fn bundled_template_parses_with_any_line_ending() {
         let text = include_str!("../../../config/kubernetes/pod-template.yaml");
         assert_eq!(job(text, None), job(&text.replace('\n', "\r\n"), None));
     }

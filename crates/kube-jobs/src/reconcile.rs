@@ -1,4 +1,4 @@
-//! One pass over a pool: creates, explains and removes its Jobs.
+//! One reconciliation pass over a pool, which creates, diagnoses and deletes its Jobs.
 
 use std::collections::{HashMap, HashSet};
 use std::time::{Duration, Instant};
@@ -16,10 +16,10 @@ use crate::cluster::{Cluster, Failure};
 use crate::diagnosis::{Diagnosis, diagnose, one_line};
 use crate::manifest::{self, JOB_LABEL, Launch, Template};
 
-/// What earlier passes have seen. Losing it only restarts the time limits.
+/// State carried between passes. Losing it only restarts the time limits.
 #[derive(Default)]
 pub(crate) struct Memory {
-    /// Since when each offered job has had its turn.
+    /// When each offered job became eligible to start.
     since: HashMap<Ticket, Instant>,
     /// The UIDs of the Jobs whose Secrets were created.
     with_secret: HashSet<String>,
@@ -32,7 +32,7 @@ struct Found {
     diagnosis: Diagnosis,
 }
 
-/// What became of an attempt to start an offered job.
+/// The outcome of an attempt to start an offered job.
 enum Attempt {
     Waiting(String),
     Failed(String),
@@ -53,10 +53,10 @@ fn internal(error: impl std::fmt::Display) -> Failure {
 }
 
 impl Pass<'_> {
-    /// Returns whether the pool has any job or Job.
+    /// Runs the pass. Returns whether the pool has any open jobs or Kubernetes Jobs.
     pub(crate) async fn run(mut self) -> Result<bool, Failure> {
         let (jobs, pods) = self.cluster.list(&self.signer.pool_identity(self.pool)).await?;
-        // read after the cluster, so a pod that has reported and exited never looks like a failure
+        // Read the store after the cluster, so a pod that has reported and exited never looks like a failure.
         let open = self.engine.jobs_of_pool(self.pool).await.map_err(internal)?;
         let mut found = HashMap::new();
         for job in &jobs {
@@ -71,7 +71,7 @@ impl Pass<'_> {
                 continue;
             }
             match self.cluster.delete_job(&job.name, &job.uid).await {
-                // the rest of the pool keeps working
+                // Continue with the rest of the pool.
                 Err(error @ Failure::Refused(..)) => {
                     tracing::warn!(job = job.name, %error, "cannot delete a Kubernetes Job")
                 }
@@ -95,7 +95,7 @@ impl Pass<'_> {
         Ok(!record.is_some_and(|record| matches!(record.job.state, JobState::Ended(_) | JobState::Revoked)))
     }
 
-    /// Returns what each run waits for.
+    /// Starts offered jobs, and returns each run's wait reason.
     async fn advance(
         &mut self,
         settings: &KubernetesConfig,
@@ -178,7 +178,7 @@ impl Pass<'_> {
         Ok(match diagnosis {
             Diagnosis::Failed(why) => Attempt::Failed(why.clone()),
             Diagnosis::Disrupted(why) => {
-                // nothing has started, so the next pass creates the Job again
+                // Nothing has started, so the next pass can recreate the Job.
                 self.cluster.delete_job(name, uid).await?;
                 Attempt::Waiting(why.clone())
             }
