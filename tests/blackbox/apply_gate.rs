@@ -1,4 +1,4 @@
-//! A plan that may not belong to its workspace's resources waits for confirmation, and says why.
+//! A plan that may not match its workspace's resources requires confirmation and reports the reason.
 
 use client::{NewRun, Run, RunAction};
 
@@ -19,7 +19,7 @@ fn resource(name: &str) -> String {
 }
 
 #[tokio::test]
-async fn a_reused_name_does_not_destroy_the_old_resources() {
+async fn reused_name_with_new_source_needs_confirmation() {
     let mut world =
         Setup::new().workspace_with("net", terraform::SIMPLE, |net| net.with("auto_apply = true")).start();
     world.auto_applies("net", "Applied").await;
@@ -47,7 +47,7 @@ async fn a_reused_name_does_not_destroy_the_old_resources() {
 }
 
 #[tokio::test]
-async fn an_empty_unrelated_or_older_backend_state_is_not_auto_applied() {
+async fn unexpected_backend_state_blocks_auto_apply() {
     let setup = Setup::new().server("isolation = \"off\"");
     let path = setup.path().join("external.tfstate");
     let backend = format!("terraform {{\nbackend \"local\" {{ path = {path:?} }}\n}}\n");
@@ -71,7 +71,7 @@ async fn an_empty_unrelated_or_older_backend_state_is_not_auto_applied() {
 }
 
 #[tokio::test]
-async fn a_hook_that_changes_the_state_fails_the_plan() {
+async fn hook_modifying_state_fails_plan() {
     let command =
         "if [ -e terraform.tfstate ]; then $SIGNALBOX_ENGINE state mv terraform_data.a terraform_data.b; fi";
     let world = Setup::new()

@@ -28,7 +28,7 @@ fn assert_error(run: &Run, part: &str) {
 }
 
 #[tokio::test]
-async fn a_backend_location_belongs_to_the_first_workspace_that_applies() {
+async fn first_apply_claims_backend_location() {
     let world = shared();
     let waiting = world.reaches(&world.queue("two").await, "Needs Confirmation").await;
     world.auto_applies("one", "Applied").await;
@@ -41,7 +41,7 @@ async fn a_backend_location_belongs_to_the_first_workspace_that_applies() {
 }
 
 #[tokio::test]
-async fn a_changed_backend_location_stops_runs_until_a_user_accepts_it() {
+async fn changed_backend_location_requires_acceptance() {
     let world = shared();
     world.auto_applies("one", "Applied").await;
     world.change_config(|config| config.replacen("first.tfstate", "second.tfstate", 1)).await;
@@ -55,7 +55,7 @@ async fn a_changed_backend_location_stops_runs_until_a_user_accepts_it() {
 }
 
 #[tokio::test]
-async fn outputs_and_locks_of_a_backend_follow_permissions() {
+async fn backend_outputs_and_unlock_require_permission() {
     let world = shared();
     world.auto_applies("one", "Applied").await;
     let id = world.workspace("one").await.id.clone();
@@ -71,7 +71,7 @@ async fn outputs_and_locks_of_a_backend_follow_permissions() {
 }
 
 #[tokio::test]
-async fn settings_that_would_lose_the_state_are_refused() {
+async fn rejects_backend_settings_that_lose_state() {
     let setup = Setup::new();
     let absolute = format!("backend_config = {{ path = {:?} }}", setup.path().join("a.tfstate"));
     let world = setup
@@ -83,7 +83,7 @@ async fn settings_that_would_lose_the_state_are_refused() {
 }
 
 #[tokio::test]
-async fn an_incomplete_or_unexpected_state_locks_the_workspace() {
+async fn incomplete_or_unexpected_state_locks_workspace() {
     let main = "resource \"terraform_data\" \"kept\" {}\nresource \"terraform_data\" \"lost\" {}";
     for (tamper, error) in [
         ("terraform state rm terraform_data.lost", "after the apply (terraform_data.lost)"),

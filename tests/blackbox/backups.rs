@@ -13,7 +13,7 @@ fn file(world: &World, name: &str) -> String {
 }
 
 #[tokio::test]
-async fn a_missing_state_fails_backup_and_restore_and_the_rest_is_saved() {
+async fn missing_state_makes_backup_incomplete() {
     let mut world =
         Setup::new().workspace("net", terraform::SIMPLE).workspace("db", terraform::SIMPLE).start();
     world.auto_applies("net", "Applied").await;
@@ -35,13 +35,13 @@ async fn a_missing_state_fails_backup_and_restore_and_the_rest_is_saved() {
     fails(&world, "restore");
     world.start_daemon();
     assert_eq!(world.resources("db").await, ["terraform_data.thing"]);
-    // a lost state is never taken for an empty one
+    // A lost state is never treated as an empty one.
     let run = world.queue("net").await;
     assert_eq!(world.ends(&run).await.state_name(), "Plan Errored");
 }
 
 #[tokio::test]
-async fn a_restore_keeps_an_existing_data_directory_and_leaves_its_parent_alone() {
+async fn restore_reuses_directory_without_modifying_parent() {
     let mut world = Setup::new().workspace("net", terraform::SIMPLE).start();
     world.auto_applies("net", "Applied").await;
     let backup = file(&world, "backup.tar.gz");
@@ -53,7 +53,7 @@ async fn a_restore_keeps_an_existing_data_directory_and_leaves_its_parent_alone(
     fs::create_dir_all(volume.join("lost+found")).unwrap();
     std::os::unix::fs::symlink(&volume, world.data_dir()).unwrap();
     fs::set_permissions(&parent, Permissions::from_mode(0o555)).unwrap();
-    // root ignores permissions, so also check that neither parent is written to
+    // Root ignores permissions, so also check that neither parent is modified.
     let identity = || {
         let modified = [&parent, world.path()].map(|path| fs::metadata(path).unwrap().modified().unwrap());
         (fs::metadata(&volume).unwrap().ino(), modified)
@@ -68,7 +68,7 @@ async fn a_restore_keeps_an_existing_data_directory_and_leaves_its_parent_alone(
 }
 
 #[tokio::test]
-async fn tokens_are_not_corruption_but_a_missing_database_is() {
+async fn doctor_accepts_tokens_and_detects_missing_database() {
     let mut world = Setup::new().workspace("net", terraform::SIMPLE).start();
     world.makes("organizations/acme/authentication-token", json!({})).await;
     assert!(done(&world, &["doctor", "--deep"]).contains("all intact"));
@@ -80,7 +80,7 @@ async fn tokens_are_not_corruption_but_a_missing_database_is() {
 }
 
 #[tokio::test]
-async fn files_from_before_the_key_cause_a_warning_until_they_are_encrypted() {
+async fn warns_about_plaintext_until_rotation() {
     let mut world = Setup::new().workspace("net", terraform::SIMPLE).start();
     world.auto_applies("net", "Applied").await;
     world.stop_daemon();
@@ -96,7 +96,7 @@ async fn files_from_before_the_key_cause_a_warning_until_they_are_encrypted() {
 }
 
 #[tokio::test]
-async fn data_of_an_earlier_release_is_backed_up_before_it_is_migrated() {
+async fn backs_up_unmigrated_data() {
     let world = Setup::new().workspace("net", terraform::SIMPLE).at_rest();
     let kept = file(&world, "kept.tar.gz");
     fs::write(&kept, include_bytes!("../kept/0.1.0.tar.gz")).unwrap();

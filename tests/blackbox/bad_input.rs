@@ -1,4 +1,4 @@
-//! What is wrong gets clear words, and nothing is lost.
+//! Invalid input produces a clear error and loses no data.
 
 use std::os::unix::fs::symlink;
 
@@ -8,7 +8,7 @@ use reqwest::StatusCode;
 use crate::support::{Setup, World, command, terraform};
 
 #[tokio::test]
-async fn a_missing_source_ends_plan_errored_with_the_words_in_the_log() {
+async fn missing_source_fails_plan() {
     let world = Setup::new().workspace("net", terraform::SIMPLE).start();
     std::fs::remove_dir_all(world.source("net")).unwrap();
     let run = world.queue("net").await;
@@ -19,7 +19,7 @@ async fn a_missing_source_ends_plan_errored_with_the_words_in_the_log() {
 }
 
 #[tokio::test]
-async fn a_missing_terraform_ends_plan_errored_with_the_words_in_the_log() {
+async fn missing_terraform_fails_plan() {
     let world = Setup::new()
         .workspace_with("net", terraform::SIMPLE, |workspace| {
             workspace.with("terraform = \"terraform-nowhere\"")
@@ -32,7 +32,7 @@ async fn a_missing_terraform_ends_plan_errored_with_the_words_in_the_log() {
 }
 
 #[tokio::test]
-async fn a_git_source_that_is_broken_ends_plan_errored_and_one_that_is_not_is_planned() {
+async fn git_source_requires_valid_ref() {
     let setup = Setup::new();
     let repository = setup.path().join("repository");
     std::fs::create_dir_all(repository.join("network")).unwrap();
@@ -60,7 +60,7 @@ async fn a_git_source_that_is_broken_ends_plan_errored_and_one_that_is_not_is_pl
 }
 
 #[tokio::test]
-async fn links_that_leave_the_configuration_and_pipes_are_refused_by_name() {
+async fn rejects_escaping_symlinks_and_fifos() {
     let world =
         Setup::new().workspace("link", terraform::SIMPLE).workspace("pipe", terraform::SIMPLE).start();
     symlink("/etc/passwd", world.source("link").join("stolen.txt")).unwrap();
@@ -80,7 +80,7 @@ async fn links_that_leave_the_configuration_and_pipes_are_refused_by_name() {
     world.assert_nothing_is_left();
 }
 
-/// Sends a body as it is, and gives the status and the answer.
+/// Posts a raw body, and returns the response's status and JSON.
 async fn post(world: &World, path: &str, body: impl Into<reqwest::Body>) -> (StatusCode, serde_json::Value) {
     let answer = crate::support::http()
         .build()
@@ -97,7 +97,7 @@ async fn post(world: &World, path: &str, body: impl Into<reqwest::Body>) -> (Sta
 }
 
 #[tokio::test]
-async fn a_body_that_is_not_right_is_told_what_is_wrong_with_it() {
+async fn invalid_request_body_returns_specific_error() {
     let world = Setup::new().workspace("net", terraform::SIMPLE).start();
     let workspace = world.workspace("net").await;
     let run = |attributes: &str| {
@@ -127,7 +127,7 @@ async fn a_body_that_is_not_right_is_told_what_is_wrong_with_it() {
 }
 
 #[test]
-fn a_port_in_use_is_one_clear_line() {
+fn port_in_use_prints_single_error() {
     let taken = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
     let setup = Setup::new().server(&format!("listen = \"{}\"", taken.local_addr().unwrap()));
     let setup = setup.workspace("net", terraform::SIMPLE);
@@ -145,7 +145,7 @@ fn a_port_in_use_is_one_clear_line() {
 }
 
 #[test]
-fn every_mistake_of_a_config_file_is_told_at_once_with_its_place() {
+fn config_check_reports_all_errors_with_positions() {
     let setup = Setup::new();
     let file = setup.path().join("bad.hcl");
     std::fs::write(

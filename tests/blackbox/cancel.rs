@@ -1,14 +1,14 @@
-//! Stopping runs: gracefully, and when nothing else helps.
+//! Canceling and force-canceling runs.
 
 use client::RunAction;
 
 use crate::support::{Setup, auto_apply, terraform, wait_for};
 
 #[tokio::test]
-async fn a_local_exec_that_ignores_signals_and_its_grandchild_are_gone_and_the_state_is_kept() {
+async fn cancel_kills_detached_provisioners_and_stores_state() {
     let setup = Setup::new();
     let gate = setup.gate("apply");
-    // the child ignores what terraform may send, and so does a grandchild in a session of its own
+    // Both the child and a grandchild in its own session ignore Terraform's signals.
     let stubborn = format!(
         "trap '' INT TERM HUP; setsid sh -c \\\"trap '' INT TERM HUP; while :; do sleep 0.1; done\\\" & {}",
         gate.wait_command()
@@ -25,7 +25,7 @@ async fn a_local_exec_that_ignores_signals_and_its_grandchild_are_gone_and_the_s
 }
 
 #[tokio::test]
-async fn a_terraform_that_hangs_is_killed_by_a_force_cancel() {
+async fn force_cancel_kills_hung_terraform() {
     let setup = Setup::new().server("cancel_grace = \"1h\"");
     let gate = setup.gate("plan");
     let script = format!(
@@ -50,11 +50,11 @@ async fn a_terraform_that_hangs_is_killed_by_a_force_cancel() {
 }
 
 #[tokio::test]
-async fn a_terraform_that_hangs_is_killed_when_the_grace_period_is_over() {
+async fn hung_terraform_is_killed_after_grace_period() {
     let setup = Setup::new().server("cancel_grace = \"200ms\"");
     let fifo = setup.path().join("fifo");
     assert!(std::process::Command::new("mkfifo").arg(&fifo).status().unwrap().success());
-    // the real terraform, which reads a pipe that nobody writes, deaf to signals
+    // Terraform ignores signals while it blocks on a FIFO that has no writer.
     let main = format!("resource \"terraform_data\" \"thing\" {{\n  input = file({fifo:?})\n}}\n");
     let world = setup.workspace("net", &main).start();
     let run = world.queue("net").await;
@@ -69,10 +69,10 @@ async fn a_terraform_that_hangs_is_killed_when_the_grace_period_is_over() {
 }
 
 #[tokio::test]
-async fn a_second_cancel_is_refused_and_changes_nothing() {
+async fn second_cancel_is_rejected() {
     let (world, run, _gate) = Setup::new().applying().await;
     world.cancel(&run).await;
-    // either it is being cancelled, or it is canceled: both say no
+    // The request is rejected whether the run is canceling or already canceled.
     assert!(world.act("operator", &run, RunAction::Cancel).await.is_err());
     world.reaches(&run, "Canceled").await;
     let resources = world.resources("net").await;
@@ -80,7 +80,7 @@ async fn a_second_cancel_is_refused_and_changes_nothing() {
 }
 
 #[tokio::test]
-async fn a_run_that_waits_for_a_person_can_be_cancelled_as_well() {
+async fn unconfirmed_run_can_be_canceled() {
     let world = Setup::new().workspace("net", terraform::SIMPLE).start();
     let run = world.queue("net").await;
     world.reaches(&run, "Needs Confirmation").await;
@@ -93,7 +93,7 @@ async fn a_run_that_waits_for_a_person_can_be_cancelled_as_well() {
 }
 
 #[tokio::test]
-async fn a_final_run_is_never_relabelled() {
+async fn finished_run_rejects_all_actions() {
     let world = Setup::new().workspace("net", terraform::SIMPLE).start();
     let run = world.queue_as("operator", "net", auto_apply()).await;
     world.reaches(&run, "Applied").await;

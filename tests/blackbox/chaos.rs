@@ -1,9 +1,8 @@
-//! Kills at random moments, for as long as one likes: `just chaos`, with SIGNALBOX_CHAOS_KILLS and
-//! SIGNALBOX_CHAOS_SEED.
+//! Kills processes at random times. Run `just chaos`, configured by `SIGNALBOX_CHAOS_KILLS` and `SIGNALBOX_CHAOS_SEED`.
 //!
-//! Runs of all kinds are queued, confirmed, discarded and cancelled while the daemon, an executor or terraform itself
-//! is killed. After each round of kills everything has to come to its end: no run is stuck, no plan was applied twice,
-//! what says Applied was applied, and nothing is left running. Where the daemon alone was killed no run errored.
+//! Runs are queued, confirmed, discarded and canceled while the daemon, an executor or Terraform is killed. After each
+//! round, no run is stuck, no plan was applied twice, every `Applied` run was applied, and no process is left. If only
+//! the daemon was killed, no run has errored.
 
 use std::collections::HashMap;
 use std::path::Path;
@@ -18,7 +17,7 @@ const WORKSPACES: [&str; 3] = ["net", "app", "data"];
 /// Kills between two checks.
 const ROUND: usize = 4;
 
-/// Changes with each run, and takes long enough to be met while it is applied.
+/// A configuration that always has changes, and applies slowly enough to be killed midway.
 const CHANGING: &str = r#"
 resource "terraform_data" "thing" {
   count            = 3
@@ -29,11 +28,11 @@ resource "terraform_data" "thing" {
 }
 "#;
 
-/// What a round does to whom.
+/// The kind of process to kill.
 #[derive(Debug, Clone, Copy, PartialEq)]
 enum Victim {
     Daemon,
-    /// An executor, and with it the word of what came of its terraform.
+    /// An executor, which also loses Terraform's result.
     Executor,
     Terraform,
 }
@@ -41,9 +40,9 @@ enum Victim {
 struct Chaos {
     random: Rng,
     world: World,
-    /// Those of this round.
+    /// The runs queued in this round.
     runs: Vec<Run>,
-    /// Whether only daemons were killed in it.
+    /// Whether only the daemon was killed in this round.
     gentle: bool,
 }
 
@@ -59,7 +58,7 @@ impl Chaos {
         self.runs.push(run);
     }
 
-    /// A person does what people do. What is not legal any more is refused, which is as good.
+    /// Performs a random action on a random run, ignoring rejections.
     async fn decide(&mut self) {
         let Some(run) = self.random.choice(self.runs.iter()).cloned() else { return };
         let action = match self.random.u8(..8) {
@@ -89,7 +88,7 @@ impl Chaos {
         match self.random.choice(alive.iter().filter(|process| of_a_run(process)).collect::<Vec<_>>()) {
             Some(process) => {
                 self.gentle = false;
-                // it may have ended meanwhile
+                // The process may already have exited.
                 let _ = std::process::Command::new("kill").args(["-9", &process.pid.to_string()]).output();
             }
             None => {
@@ -99,7 +98,7 @@ impl Chaos {
         }
     }
 
-    /// Everything comes to its end, and to the right one.
+    /// Waits for all runs to finish, then checks the invariants.
     async fn check(&mut self) {
         let runs = std::mem::take(&mut self.runs);
         let mut ended = Vec::new();
@@ -128,7 +127,7 @@ impl Chaos {
         }
         self.world.assert_nothing_is_left();
         for workspace in WORKSPACES {
-            // an apply that was killed leaves a state that a person has to look at; here it is known to be harmless
+            // A killed apply locks the workspace for review. Unlocking is safe in this test.
             let found = self.world.workspace(workspace).await;
             if found.locked {
                 assert!(!self.gentle, "{workspace} was locked, though nothing but daemons was killed");
@@ -139,7 +138,7 @@ impl Chaos {
     }
 }
 
-/// How often terraform was started to apply, by run.
+/// Counts `terraform apply` invocations per run.
 fn applies(directory: &Path) -> HashMap<String, usize> {
     let mut times = HashMap::new();
     for run in std::fs::read_to_string(directory.join("applies")).unwrap_or_default().lines() {
@@ -153,7 +152,7 @@ fn setting(name: &str, default: u64) -> u64 {
 }
 
 #[tokio::test]
-async fn whatever_is_killed_every_run_comes_to_its_end_and_none_is_applied_twice() {
+async fn random_kills_never_stall_or_repeat_applies() {
     let kills = usize::try_from(setting("SIGNALBOX_CHAOS_KILLS", 4)).expect("a number of kills");
     let seed = setting("SIGNALBOX_CHAOS_SEED", fastrand::u64(..));
     eprintln!("SIGNALBOX_CHAOS_SEED={seed}");
@@ -172,7 +171,7 @@ async fn whatever_is_killed_every_run_comes_to_its_end_and_none_is_applied_twice
             chaos.queue().await;
         }
         chaos.decide().await;
-        // a moment in the life of a run, whichever
+        // Pick a random point in the run's lifecycle.
         tokio::time::sleep(Duration::from_millis(chaos.random.u64(..900))).await;
         chaos.decide().await;
         chaos.kill();

@@ -1,4 +1,4 @@
-//! The command line, as people and scripts use it.
+//! The CLI's commands, output and exit codes.
 
 use std::io::{BufRead as _, BufReader};
 use std::process::{Output, Stdio};
@@ -22,13 +22,13 @@ fn text(bytes: &[u8]) -> String {
     String::from_utf8_lossy(bytes).into_owned()
 }
 
-/// Blocking commands beside an async world.
+/// Runs a blocking CLI command from an async test.
 async fn cli(world: &World, user: &str, arguments: &[&str]) -> Output {
     tokio::task::block_in_place(|| run(world, user, arguments))
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_exit_status_says_how_a_followed_run_ended() {
+async fn follow_exit_code_reflects_outcome() {
     let world =
         Setup::new().workspace("good", terraform::SIMPLE).workspace("bad", terraform::BROKEN_PLAN).start();
     world.workspace("good").await;
@@ -47,7 +47,7 @@ async fn the_exit_status_says_how_a_followed_run_ended() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_run_is_shown_confirmed_and_its_log_is_read() {
+async fn shows_confirms_and_logs_run() {
     let world = Setup::new().workspace("net", terraform::SIMPLE).start();
     world.workspace("net").await;
     let started = cli(&world, "operator", &["--json", "run", "start", "net", "--message", "by hand"]).await;
@@ -73,7 +73,7 @@ async fn a_run_is_shown_confirmed_and_its_log_is_read() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn discarded_and_canceled_runs_end_with_3() {
+async fn discarded_and_canceled_runs_exit_3() {
     let world = Setup::new().workspace("net", terraform::SIMPLE).start();
     world.workspace("net").await;
     for (verb, state) in [("discard", "Discarded"), ("cancel", "Canceled")] {
@@ -100,7 +100,7 @@ async fn discarded_and_canceled_runs_end_with_3() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn policies_are_overridden_from_the_command_line() {
+async fn overrides_failed_policies() {
     let world =
         Setup::new().workspace("net", terraform::SIMPLE).policy_set("rules", "net", SOFT.0, SOFT.1).start();
     let started =
@@ -114,7 +114,7 @@ async fn policies_are_overridden_from_the_command_line() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_workspace_is_locked_and_unlocked() {
+async fn locks_and_unlocks_workspace() {
     let world = Setup::new().workspace("net", terraform::SIMPLE).start();
     world.workspace("net").await;
     assert_eq!(
@@ -126,7 +126,7 @@ async fn a_workspace_is_locked_and_unlocked() {
     assert_eq!(code(&cli(&world, "operator", &["workspace", "unlock", "net"]).await), Some(0));
 }
 
-/// `run start`, and wait until the run that it queued is over.
+/// Runs `run start net` and returns the queued run.
 async fn started(world: &World, arguments: &[&str]) -> client::Run {
     let output = cli(world, "operator", &[&["--json", "run", "start", "net"], arguments].concat()).await;
     assert_eq!(code(&output), Some(0), "{}", text(&output.stderr));
@@ -135,7 +135,7 @@ async fn started(world: &World, arguments: &[&str]) -> client::Run {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_run_says_that_the_command_line_queued_it_and_what_its_apply_did() {
+async fn run_records_cli_source_and_counts() {
     let world = Setup::new().workspace("net", terraform::SIMPLE).start();
     world.workspace("net").await;
     let run = started(&world, &["--auto-apply"]).await;
@@ -148,7 +148,7 @@ async fn a_run_says_that_the_command_line_queued_it_and_what_its_apply_did() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_run_that_is_over_is_not_killed_and_that_is_said() {
+async fn force_cancel_rejects_finished_run() {
     let world = Setup::new().workspace("net", terraform::SIMPLE).start();
     world.workspace("net").await;
     let run = started(&world, &[]).await;
@@ -161,7 +161,7 @@ async fn a_run_that_is_over_is_not_killed_and_that_is_said() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_text_that_nobody_would_read_is_refused_with_its_place() {
+async fn oversized_text_error_names_field() {
     let world = Setup::new().workspace("net", terraform::SIMPLE).start();
     world.workspace("net").await;
     let long = "x".repeat(100_000);
@@ -182,7 +182,7 @@ async fn a_text_that_nobody_would_read_is_refused_with_its_place() {
 }
 
 #[test]
-fn a_usage_line_asks_for_nothing_that_the_environment_gives() {
+fn usage_omits_options_set_by_environment() {
     let home = tempfile::tempdir().unwrap();
     let mut command = crate::support::command(home.path());
     command.env("SIGNALBOX_TOKEN", "t").env("SIGNALBOX_ADDRESS", "http://127.0.0.1:1");
@@ -192,7 +192,7 @@ fn a_usage_line_asks_for_nothing_that_the_environment_gives() {
 }
 
 #[test]
-fn a_config_check_tells_mistakes_of_the_file_of_its_policy_sets_and_warnings_at_once() {
+fn config_check_reports_errors_and_warnings_together() {
     let home = tempfile::tempdir().unwrap();
     let file = home.path().join("signalbox.hcl");
     std::fs::create_dir(home.path().join("rules")).unwrap();
@@ -215,7 +215,7 @@ fn a_config_check_tells_mistakes_of_the_file_of_its_policy_sets_and_warnings_at_
 }
 
 #[test]
-fn a_config_check_tells_what_of_a_policy_set_has_no_effect() {
+fn config_check_warns_about_ignored_policy_settings() {
     let home = tempfile::tempdir().unwrap();
     let file = home.path().join("signalbox.hcl");
     std::fs::create_dir(home.path().join("rules")).unwrap();
@@ -231,7 +231,7 @@ fn a_config_check_tells_what_of_a_policy_set_has_no_effect() {
 }
 
 #[test]
-fn a_new_token_comes_with_the_line_for_the_config_file() {
+fn token_new_prints_config_snippet() {
     let home = tempfile::tempdir().unwrap();
     let output = crate::support::command(home.path()).args(["token", "new", "ada"]).output().unwrap();
     assert!(output.status.success());
@@ -240,7 +240,7 @@ fn a_new_token_comes_with_the_line_for_the_config_file() {
 }
 
 #[test]
-fn the_demo_shows_what_it_promises_and_leaves_nothing_behind() {
+fn demo_completes_and_cleans_up() {
     let home = tempfile::tempdir().unwrap();
     let output = crate::support::command(home.path())
         .env("TMPDIR", home.path())
@@ -265,7 +265,7 @@ fn the_demo_shows_what_it_promises_and_leaves_nothing_behind() {
 }
 
 #[test]
-fn a_demo_that_is_told_to_end_leaves_nothing_behind() {
+fn demo_cleans_up_after_sigterm() {
     let home = tempfile::tempdir().unwrap();
     let mut demo = crate::support::command(home.path())
         .env("TMPDIR", home.path())
@@ -284,7 +284,7 @@ fn a_demo_that_is_told_to_end_leaves_nothing_behind() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_daemon_on_this_machine_is_reached_whatever_proxy_is_set() {
+async fn loopback_address_bypasses_proxy() {
     let world = Setup::new().workspace("net", terraform::SIMPLE).start();
     world.workspace("net").await;
     let output = tokio::task::block_in_place(|| {
@@ -308,7 +308,7 @@ fn find(document: &Value, name: &str) -> Option<String> {
 }
 
 #[test]
-fn each_command_has_a_man_page() {
+fn generates_man_pages() {
     let home = tempfile::tempdir().unwrap();
     let man = home.path().join("man");
     let output = crate::support::command(home.path()).arg("man").arg(&man).output().unwrap();

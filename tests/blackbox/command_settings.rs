@@ -7,7 +7,7 @@ use crate::support::{Setup, auto_apply, terraform};
 use crate::terraform_cli::{Block, Desk};
 
 #[tokio::test]
-async fn var_files_rank_between_automatic_files_and_workspace_variables() {
+async fn var_files_have_correct_precedence() {
     let names = ["a", "b", "c", "d", "e"];
     let main = names.map(|name| format!("variable {name:?} {{}}\n")).concat()
         + "output \"all\" { value = [var.a, var.b, var.c, var.d, var.e] }";
@@ -49,7 +49,7 @@ async fn options_reach_plan_and_apply() {
 }
 
 #[tokio::test]
-async fn the_terraform_workspace_does_not_depend_on_how_a_run_starts() {
+async fn terraform_workspace_is_independent_of_run_source() {
     let main = "output \"name\" { value = terraform.workspace }";
     for (setting, name) in [("", "default"), (r#"terraform_workspace = "prod""#, "prod")] {
         let world = Setup::new().workspace_with("net", main, |net| net.with(setting)).start();
@@ -62,7 +62,7 @@ async fn the_terraform_workspace_does_not_depend_on_how_a_run_starts() {
 }
 
 #[tokio::test]
-async fn a_missing_engine_version_is_shown_to_the_terraform_client() {
+async fn terraform_cli_shows_missing_engine_error() {
     let world = Setup::new()
         .block("engine \"terraform\" { install = false }")
         .workspace_with("net", terraform::SIMPLE, |net| net.with(r#"terraform_version = "1.2.3""#))
@@ -73,7 +73,7 @@ async fn a_missing_engine_version_is_shown_to_the_terraform_client() {
 }
 
 #[tokio::test]
-async fn api_settings_read_back_and_invalid_ones_change_nothing() {
+async fn api_settings_round_trip_and_are_validated() {
     let world = Setup::new().start();
     let mut given = json!({
         "name": "app", "engine": "tofu", "var-files": ["a.tfvars"], "backend-config-files": ["b.hcl"],
@@ -107,9 +107,9 @@ async fn api_settings_read_back_and_invalid_ones_change_nothing() {
     }
 }
 
-/// Older data has no name: a run from the source saw `default`, and an upload the workspace's name.
+/// Older data records no Terraform workspace. Runs from a source used `default`, and uploads used the workspace's name.
 #[tokio::test]
-async fn a_state_without_a_recorded_terraform_workspace_keeps_its_name() {
+async fn legacy_state_keeps_terraform_workspace_name() {
     let main = "output \"name\" { value = terraform.workspace }";
     for (setup, name) in [
         (Setup::new().workspace("net", main), "default"),

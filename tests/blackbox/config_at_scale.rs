@@ -44,7 +44,7 @@ fn cli(world: &World, user: &str, arguments: &[&str]) -> (i32, String, String) {
 }
 
 #[tokio::test]
-async fn added_changed_and_removed_included_files_are_reloaded() {
+async fn included_file_changes_trigger_reload() {
     let world = including(Setup::new(), &[("a.hcl", "workspace \"a\" {}")]).start();
     write(&world, "b.hcl", "\nworkspace \"b\" { for_each = toset([\"x\"]) }");
     has_workspaces(&world, &["a", "b-x"]).await;
@@ -60,7 +60,7 @@ async fn added_changed_and_removed_included_files_are_reloaded() {
 }
 
 #[tokio::test]
-async fn an_emptied_included_file_holds_back_reloads_until_sighup() {
+async fn emptied_include_blocks_reload_until_sighup() {
     let world = including(Setup::new(), &[("a.hcl", "workspace \"a\" {}")]).start();
     write(&world, "a.hcl", "");
     let first = rejection(&world).await;
@@ -76,7 +76,7 @@ async fn an_emptied_included_file_holds_back_reloads_until_sighup() {
 }
 
 #[tokio::test]
-async fn only_owners_are_told_of_a_rejected_reload_until_it_is_fixed() {
+async fn rejected_reload_is_shown_only_to_owners() {
     let world = including(Setup::new(), &[]).workspace("net", terraform::SIMPLE).start();
     write(
         &world,
@@ -110,7 +110,7 @@ async fn only_owners_are_told_of_a_rejected_reload_until_it_is_fixed() {
 }
 
 #[tokio::test]
-async fn config_diff_compares_a_copy_with_the_daemon_and_shows_no_secret() {
+async fn config_diff_shows_changes_without_secrets() {
     let workspace = |auto_apply: bool, secret: &str| {
         format!(
             "workspace \"a\" {{\n  auto_apply = {auto_apply}\n  sensitive_variables = {{ password = {secret:?} }}\n  \
@@ -161,7 +161,7 @@ async fn included_files_are_hidden(start: fn(Setup) -> World) {
         ("readme", "visible-to-runs\n"),
     ];
     let setup = including(setup, &files);
-    // With those below, as many files as are allowed, and paths near their limit.
+    // Together with the files added below, this reaches the file count limit and nears the path length limit.
     let width = 90 - directory.as_os_str().len();
     (0..997).for_each(|number| {
         std::fs::write(directory.join(format!("{number:0width$}.hcl")), "# hunter2").unwrap()
@@ -177,11 +177,11 @@ async fn included_files_are_hidden(start: fn(Setup) -> World) {
 }
 
 #[tokio::test]
-async fn runs_cannot_read_included_files_even_if_added_or_rejected_later() {
+async fn runs_cannot_read_included_files() {
     included_files_are_hidden(Setup::start).await;
 }
 
 #[tokio::test]
-async fn runs_of_an_ordinary_user_cannot_read_included_files() {
+async fn unprivileged_runs_cannot_read_included_files() {
     included_files_are_hidden(Setup::start_as_nobody).await;
 }

@@ -1,4 +1,4 @@
-//! The config file while the daemon runs.
+//! Config file reloads and workspace settings.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -10,7 +10,7 @@ use rustix::process::Signal;
 use crate::support::{Setup, auto_apply, terraform, wait_for};
 
 #[tokio::test]
-async fn a_changed_file_is_taken_over_without_a_restart() {
+async fn changed_config_is_reloaded() {
     let world = Setup::new().workspace("net", terraform::SIMPLE).start();
     world.workspace("net").await;
     let config = std::fs::read_to_string(world.config_file()).unwrap();
@@ -24,7 +24,7 @@ async fn a_changed_file_is_taken_over_without_a_restart() {
 }
 
 #[tokio::test]
-async fn a_change_is_taken_over_although_something_beside_the_file_is_never_quiet() {
+async fn reload_works_in_busy_directory() {
     let world = Setup::new().workspace("net", terraform::SIMPLE).start();
     world.workspace("net").await;
     let (noise, over) = (world.path().join("noise"), Arc::new(AtomicBool::new(false)));
@@ -45,13 +45,13 @@ async fn a_change_is_taken_over_although_something_beside_the_file_is_never_quie
     .await;
     over.store(true, Ordering::Relaxed);
     busy.join().unwrap();
-    // which is no reason for a restart
+    // Renaming the organization needs no restart.
     assert_eq!(world.client("owner").organization().await.unwrap(), "umbrella");
     assert!(!world.daemon().log().contains("restart the daemon"));
 }
 
 #[tokio::test]
-async fn a_bad_file_changes_nothing_and_is_reported_with_its_place() {
+async fn invalid_config_is_rejected_with_position() {
     let world = Setup::new().workspace("net", terraform::SIMPLE).start();
     world.workspace("net").await;
     let config = std::fs::read_to_string(world.config_file()).unwrap();
@@ -68,7 +68,7 @@ async fn a_bad_file_changes_nothing_and_is_reported_with_its_place() {
 }
 
 #[tokio::test]
-async fn a_run_of_a_workspace_that_is_removed_goes_on_to_its_end() {
+async fn running_apply_survives_workspace_removal() {
     let setup = Setup::new();
     let gate = setup.gate("apply");
     let world =
@@ -80,21 +80,21 @@ async fn a_run_of_a_workspace_that_is_removed_goes_on_to_its_end() {
     let config = std::fs::read_to_string(world.config_file()).unwrap();
     let kept = config.split("workspace \"goes\"").next().unwrap();
     std::fs::write(world.config_file(), kept).unwrap();
-    // what had not started can't start any more
+    // Pending runs are canceled.
     world.reaches(&waiting, "Canceled").await;
     gate.open();
     world.reaches(&run, "Applied").await;
     assert!(world.client("stranger").workspace("goes").await.is_err());
 }
 
-/// The configuration without the workspace, which is the last in the file.
+/// Returns an edit that removes `workspace`, which must be the last block.
 fn without(workspace: &str) -> impl FnOnce(String) -> String {
     let block = format!("workspace {workspace:?}");
     move |config| config.split(&block).next().unwrap_or_default().to_owned()
 }
 
 #[tokio::test]
-async fn a_workspace_that_is_removed_keeps_its_people_until_its_runs_are_over() {
+async fn removed_workspace_retains_access_for_active_runs() {
     let world =
         Setup::new().workspace("stays", terraform::SIMPLE).workspace("goes", terraform::SIMPLE).start();
     let run = world.queue("goes").await;
@@ -114,7 +114,7 @@ async fn a_workspace_that_is_removed_keeps_its_people_until_its_runs_are_over() 
 }
 
 #[tokio::test]
-async fn a_removed_workspace_costs_nothing_when_its_runs_are_over_and_works_when_it_is_back() {
+async fn removed_workspace_actor_stops_until_readded() {
     let world =
         Setup::new().workspace("stays", terraform::SIMPLE).workspace("goes", terraform::SIMPLE).start();
     let config = std::fs::read_to_string(world.config_file()).unwrap();
@@ -132,7 +132,7 @@ async fn a_removed_workspace_costs_nothing_when_its_runs_are_over_and_works_when
 }
 
 #[tokio::test]
-async fn a_run_that_nobody_is_left_to_decide_on_is_canceled_when_its_workspace_is_removed() {
+async fn removal_cancels_run_without_approvers() {
     let world =
         Setup::new().workspace("stays", terraform::SIMPLE).workspace("goes", terraform::SIMPLE).start();
     let run = world.queue("goes").await;
@@ -158,7 +158,7 @@ async fn a_run_that_nobody_is_left_to_decide_on_is_canceled_when_its_workspace_i
 }
 
 #[tokio::test]
-async fn a_run_keeps_the_settings_with_which_its_plan_started() {
+async fn apply_uses_settings_from_plan() {
     let setup = Setup::new();
     let seen = setup.path().join("seen");
     let main = format!(
@@ -182,7 +182,7 @@ async fn a_run_keeps_the_settings_with_which_its_plan_started() {
 }
 
 #[tokio::test]
-async fn terraform_runs_in_a_folder_of_the_source_with_modules_beside_it() {
+async fn working_directory_can_use_sibling_modules() {
     let setup = Setup::new().workspace_with("net", "this is no terraform", |workspace| {
         workspace.with("working_directory = \"live/prod\"")
     });
@@ -201,14 +201,14 @@ async fn terraform_runs_in_a_folder_of_the_source_with_modules_beside_it() {
     world.confirm(&run).await;
     world.reaches(&run, "Applied").await;
     assert_eq!(world.resources("net").await, ["terraform_data.thing"]);
-    // the next one finds the state there
+    // The next run finds the state in the subdirectory.
     let unchanged = world.queue("net").await;
     world.reaches(&unchanged, "No Changes").await;
     assert_eq!(world.workspace("net").await.working_directory, "live/prod");
 }
 
 #[tokio::test]
-async fn a_workspace_says_which_terraform_it_uses_or_why_that_is_not_known() {
+async fn workspace_reports_terraform_version_or_error() {
     let world = Setup::new()
         .workspace("net", terraform::SIMPLE)
         .workspace_with("odd", terraform::SIMPLE, |workspace| {
@@ -234,11 +234,11 @@ async fn a_workspace_says_which_terraform_it_uses_or_why_that_is_not_known() {
 }
 
 #[tokio::test]
-async fn a_run_is_made_with_the_settings_that_its_workspace_had_when_it_was_queued() {
+async fn run_uses_settings_from_queue_time() {
     let main = "variable \"color\" {}\noutput \"color\" {\n  value = var.color\n}\n";
     let world =
         Setup::new().workspace_with("net", main, |net| net.with("variables = { color = \"red\" }")).start();
-    // a run that waits for a person holds the workspace while its settings change
+    // A run awaiting confirmation holds the workspace while its settings change.
     let first = world.queue("net").await;
     world.reaches(&first, "Needs Confirmation").await;
     let second = world.queue_as("operator", "net", auto_apply()).await;
@@ -253,7 +253,7 @@ async fn a_run_is_made_with_the_settings_that_its_workspace_had_when_it_was_queu
 }
 
 #[tokio::test]
-async fn what_is_uploaded_without_a_cloud_block_is_applied_in_a_terraform_workspace_of_that_name() {
+async fn upload_uses_workspace_name_as_terraform_workspace() {
     let world = Setup::new().workspace_without_source("net").start();
     let id = world.workspace("net").await.resource.id;
     let folder = world.path().join("uploaded");
@@ -263,7 +263,7 @@ async fn what_is_uploaded_without_a_cloud_block_is_applied_in_a_terraform_worksp
     std::fs::write(folder.join("main.tf"), main).unwrap();
     let packed = std::process::Command::new("tar").args(["-cz", "-C"]).arg(&folder).arg(".").output();
     let packed = packed.unwrap().stdout;
-    // the second finds the state of the first
+    // The second run finds the first run's state.
     for ends in ["Applied", "No Changes"] {
         let before = world.workspace("net").await.current_run.map(|run| run.id.clone());
         let version = serde_json::json!({ "data": { "attributes": { "auto-queue-runs": true } } });

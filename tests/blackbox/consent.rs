@@ -1,4 +1,4 @@
-//! Nothing is applied without consent. `lifecycle::consent` tests the whole table; these test what feeds it.
+//! Nothing is applied without consent. `lifecycle::consent` tests the decision table, and these tests cover its inputs.
 
 use client::{NewRun, Run, RunAction, RunVariable};
 use serde_json::json;
@@ -8,7 +8,7 @@ use crate::terraform_cli::{Block, Desk, newest};
 
 const CHANGED: &str = "resource \"terraform_data\" \"changed\" {}";
 
-/// `net` has auto-apply on, and follows `base`.
+/// Starts a world in which `net` has auto-apply on and a run trigger from `base`.
 fn following(setup: Setup, source: Option<&str>) -> World {
     let source = source
         .map(|name| format!("source \"directory\" {{ path = \"./sources/{name}\" }}"))
@@ -42,7 +42,7 @@ async fn assert_waits_and_discard(world: &World, run: &Run, reason: &str) {
 }
 
 #[tokio::test]
-async fn a_trigger_applies_the_source_but_never_destroys_everything() {
+async fn trigger_auto_applies_unless_destroying_everything() {
     let world = following(Setup::new().workspace("files", terraform::SIMPLE), Some("files"));
     assert_timeline(&world, &trigger(&world).await, "Applied", "setting for triggered runs").await;
     std::fs::write(world.source("files").join("main.tf"), "").unwrap();
@@ -53,7 +53,7 @@ async fn a_trigger_applies_the_source_but_never_destroys_everything() {
 }
 
 #[tokio::test]
-async fn a_rejected_upload_is_not_applied_by_a_trigger_or_by_the_setting() {
+async fn rejected_upload_is_never_auto_applied() {
     let mut world = following(Setup::new(), None);
     let desk = Desk::at_net(&world, Block::Cloud, terraform::SIMPLE).await;
     desk.terraform(&["apply", "-auto-approve"]).await.exits(0);
@@ -73,7 +73,7 @@ async fn a_rejected_upload_is_not_applied_by_a_trigger_or_by_the_setting() {
 }
 
 #[tokio::test]
-async fn a_trigger_applies_an_upload_only_once_all_of_it_was_accepted() {
+async fn trigger_requires_fully_accepted_upload() {
     let world = following(Setup::new(), None);
     let always = "resource \"terraform_data\" \"always\" { input = timestamp() }";
     let desk = Desk::at_net(&world, Block::Cloud, &format!("{always}\n{CHANGED}")).await;
@@ -86,7 +86,7 @@ async fn a_trigger_applies_an_upload_only_once_all_of_it_was_accepted() {
 }
 
 #[tokio::test]
-async fn an_upload_by_a_user_who_may_only_plan_waits_for_a_confirmation() {
+async fn planner_upload_needs_confirmation() {
     let world = following(Setup::new(), None);
     let path = format!("workspaces/{}/configuration-versions", world.workspace("net").await.id);
     let announce = json!({ "data": { "attributes": { "auto-queue-runs": false } } });
@@ -101,7 +101,7 @@ async fn an_upload_by_a_user_who_may_only_plan_waits_for_a_confirmation() {
 }
 
 #[tokio::test]
-async fn turning_auto_apply_off_stops_runs_that_are_already_queued() {
+async fn disabling_auto_apply_affects_queued_runs() {
     let setup = Setup::new().workspace_with("net", terraform::SIMPLE, |net| net.with("auto_apply = true"));
     let world = setup.start();
     let (operator, id) = (world.client("operator"), world.workspace("net").await.resource.id);
@@ -113,7 +113,7 @@ async fn turning_auto_apply_off_stops_runs_that_are_already_queued() {
 }
 
 #[tokio::test]
-async fn a_policy_set_that_cannot_be_decoded_fails_the_run() {
+async fn undecodable_policy_set_fails_run() {
     let mut world = Setup::new().workspace("net", terraform::SIMPLE).start();
     let set = world.makes("organizations/acme/policy-sets", json!({ "name": "rules", "global": true })).await;
     world.restart_after_sql(&format!("UPDATE objects SET data = '{{' WHERE id = '{set}'")).await;

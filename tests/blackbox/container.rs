@@ -1,4 +1,4 @@
-//! The daemon as process 1, as it is in a container: a namespace of processes is all that this takes.
+//! The daemon as PID 1 in a container, simulated with a PID namespace.
 
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
@@ -7,7 +7,8 @@ use rustix::process::{Pid, Signal, kill_process};
 
 use crate::support::{Setup, auto_apply, binary, processes, terraform, wait_for};
 
-/// `signalbox serve` as the first process of its own namespace; its log goes to a file. Killed when dropped, and all in it.
+/// `signalbox serve` as PID 1 of its own namespace, logging to a file. Dropping it kills every process in the
+/// namespace.
 struct Container(Child);
 
 impl Container {
@@ -25,7 +26,7 @@ impl Container {
         Self(child.expect("util-linux is here"))
     }
 
-    /// Its process 1, as others see it.
+    /// Returns the host PID of the container's init process.
     fn first(&self) -> u32 {
         only_child(self.0.id()).expect("it has a first process")
     }
@@ -43,7 +44,7 @@ fn only_child(pid: u32) -> Option<u32> {
     children.split_whitespace().next()?.parse().ok()
 }
 
-/// Where the daemon listens that became ready as the `times`th.
+/// Waits until the daemon has started `times` times, and returns its URL.
 async fn ready(directory: &Path, times: usize) -> String {
     wait_for("the daemon is ready", async || {
         let log = std::fs::read_to_string(directory.join("container.log")).ok()?;
@@ -55,7 +56,7 @@ async fn ready(directory: &Path, times: usize) -> String {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_container_that_is_stopped_waits_for_the_apply_that_goes_on() {
+async fn container_shutdown_waits_for_apply() {
     let setup = Setup::new();
     let gate = setup.gate("apply");
     let mut world = setup.workspace("net", &terraform::gated_apply(&gate)).at_rest();
@@ -66,7 +67,7 @@ async fn a_container_that_is_stopped_waits_for_the_apply_that_goes_on() {
     let run = client.create_run(&workspace.id, &auto_apply()).await.unwrap();
     gate.reached().await;
 
-    // a daemon that dies is started again, and finds the apply where it was
+    // A killed daemon is restarted and reattaches to the apply.
     processes::kill(only_child(container.first()).unwrap());
     ready(world.path(), 2).await;
 

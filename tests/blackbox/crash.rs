@@ -1,4 +1,4 @@
-//! Whatever dies, at whatever moment: every run goes on to its right end, applied once, with its state.
+//! Crash recovery: every run finishes correctly, applies at most once, and stores its state.
 
 use std::io::{Read as _, Write as _};
 use std::net::{SocketAddr, TcpListener};
@@ -11,7 +11,7 @@ use client::{RunAction, Stage};
 use crate::support::{Setup, World, auto_apply, processes, terraform, wait_for};
 
 #[tokio::test]
-async fn an_apply_survives_the_death_of_the_daemon() {
+async fn apply_survives_daemon_crash() {
     let (mut world, run, gate) = Setup::new().applying().await;
     world.kill_daemon();
     assert!(!processes::with_command(world.path(), " apply ").is_empty(), "terraform runs on");
@@ -25,7 +25,7 @@ async fn an_apply_survives_the_death_of_the_daemon() {
 }
 
 #[tokio::test]
-async fn an_apply_that_ended_while_no_daemon_ran_is_found_with_its_state() {
+async fn apply_finished_during_downtime_is_recovered() {
     let (mut world, run, gate) = Setup::new().applying().await;
     world.kill_daemon();
     gate.open();
@@ -40,7 +40,7 @@ async fn an_apply_that_ended_while_no_daemon_ran_is_found_with_its_state() {
 }
 
 #[tokio::test]
-async fn a_plan_survives_the_death_of_the_daemon() {
+async fn plan_survives_daemon_crash() {
     let setup = Setup::new();
     let gate = setup.gate("plan");
     let script = format!("case \" $* \" in *\" plan \"*) {};; esac", gate.wait_command());
@@ -55,7 +55,7 @@ async fn a_plan_survives_the_death_of_the_daemon() {
 }
 
 #[tokio::test]
-async fn a_run_that_waits_for_confirmation_waits_on_after_the_death_of_the_daemon() {
+async fn unconfirmed_run_survives_daemon_crash() {
     let mut world = Setup::new().workspace("net", terraform::SIMPLE).start();
     let run = world.queue("net").await;
     world.reaches(&run, "Needs Confirmation").await;
@@ -66,7 +66,7 @@ async fn a_run_that_waits_for_confirmation_waits_on_after_the_death_of_the_daemo
     world.reaches(&run, "Applied").await;
 }
 
-/// What a policy asks again and again until it is told `open`.
+/// The state of an HTTP endpoint that a policy polls until it returns `open`.
 #[derive(Default)]
 struct PolicyGate {
     reached: AtomicBool,
@@ -85,13 +85,13 @@ fn policy_gate() -> (SocketAddr, Arc<PolicyGate>) {
             let answer = match asked.open.load(Ordering::Relaxed) {
                 true => "open",
                 false => {
-                    // the pause of who asks again and again
+                    // Throttle the policy's polling loop.
                     std::thread::sleep(Duration::from_millis(20));
                     "shut"
                 }
             };
             let head = "HTTP/1.1 200 OK\r\nconnection: close\r\ncontent-length: 4\r\n\r\n";
-            // a policy that is gone reads no answer
+            // The policy may already have exited.
             let _ = write!(stream, "{head}{answer}");
         }
     });
@@ -99,7 +99,7 @@ fn policy_gate() -> (SocketAddr, Arc<PolicyGate>) {
 }
 
 #[tokio::test]
-async fn a_policy_check_survives_the_death_of_the_daemon() {
+async fn policy_check_survives_daemon_crash() {
     let (host, gate) = policy_gate();
     let policy = format!(
         "import \"http\"\nwaits = func() {{\n\tfor range(1000000) as _ {{\n\t\tif http.get(\"http://{host}/\").body is \"open\" {{ return false }}\n\t}}\n\treturn true\n}}\nmain = waits()\n"
@@ -132,7 +132,7 @@ async fn a_policy_check_survives_the_death_of_the_daemon() {
 }
 
 #[tokio::test]
-async fn a_cancel_is_carried_out_although_the_daemon_died_right_after_it() {
+async fn cancel_survives_daemon_crash() {
     let (mut world, run, _gate) = Setup::new().applying().await;
     world.cancel(&run).await;
     world.kill_daemon();
@@ -143,7 +143,7 @@ async fn a_cancel_is_carried_out_although_the_daemon_died_right_after_it() {
 }
 
 #[tokio::test]
-async fn a_daemon_that_is_asked_to_stop_leaves_an_apply_running() {
+async fn graceful_shutdown_leaves_apply_running() {
     let (mut world, run, gate) = Setup::new().applying().await;
     assert!(world.stop_daemon().success());
     assert!(!processes::with_command(world.path(), " apply ").is_empty(), "terraform runs on");
@@ -153,7 +153,7 @@ async fn a_daemon_that_is_asked_to_stop_leaves_an_apply_running() {
 }
 
 #[tokio::test]
-async fn an_executor_that_is_killed_ends_its_run_errored_with_the_reason_and_the_state_is_kept() {
+async fn killed_executor_fails_run_and_stores_state() {
     let (world, run, _gate) = Setup::new().applying().await;
     processes::kill(world.executor(&run, Stage::Apply));
     let run = world.reaches(&run, "Apply Errored").await;
@@ -163,7 +163,7 @@ async fn an_executor_that_is_killed_ends_its_run_errored_with_the_reason_and_the
 }
 
 #[tokio::test]
-async fn a_terraform_that_is_killed_ends_its_run_errored_and_the_state_is_kept() {
+async fn killed_terraform_fails_run_and_stores_state() {
     let (world, run, gate) = Setup::new().applying().await;
     let terraform = processes::with_command(world.path(), " apply ");
     processes::kill(terraform.first().expect("terraform runs").pid);
@@ -171,8 +171,7 @@ async fn a_terraform_that_is_killed_ends_its_run_errored_and_the_state_is_kept()
     assert!(run.error().is_some_and(|error| error.contains("signal 9")), "{:?}", run.error());
     world.assert_nothing_is_left();
     assert!(world.resources("net").await.contains(&"terraform_data.first".to_owned()));
-    // somebody looks whether what it was creating exists, and then the workspace is not stuck: terraform's own lock file does not
-    // outlive the run
+    // The workspace is usable after a manual unlock, because Terraform's lock file does not outlive the run.
     let id = world.workspace("net").await.resource.id;
     world.client("operator").unlock_workspace(&id).await.unwrap();
     let next = world.queue("net").await;
@@ -181,7 +180,7 @@ async fn a_terraform_that_is_killed_ends_its_run_errored_and_the_state_is_kept()
 }
 
 #[tokio::test]
-async fn a_second_daemon_on_the_same_data_is_refused() {
+async fn second_daemon_cannot_share_data_directory() {
     let world = Setup::new().workspace("net", terraform::SIMPLE).start();
     let output = crate::support::command(&world.home())
         .args(["serve", "--config"])
@@ -197,7 +196,7 @@ async fn a_second_daemon_on_the_same_data_is_refused() {
 }
 
 #[tokio::test]
-async fn a_log_that_nobody_reads_any_more_ends_no_daemon() {
+async fn daemon_survives_closed_log_pipe() {
     let world = Setup::new().workspace("net", terraform::SIMPLE).start();
     world.daemon().close_log();
     for last in ["Applied", "No Changes"] {

@@ -62,7 +62,7 @@ fn diff_of(text: &str) -> Vec<&str> {
 }
 
 #[tokio::test]
-async fn terraform_show_prints_the_same_diff_as_the_plan_itself() {
+async fn terraform_show_matches_plan_diff() {
     let world = Setup::new().workspace_without_source("net").start();
     let old = r#"resource "terraform_data" "old" { triggers_replace = sensitive("SECRET") }"#;
     let desk = Desk::at_net(&world, Block::Cloud, &(SECRETS.replace("VERSION", "1") + old + "\n")).await;
@@ -88,7 +88,7 @@ async fn run_page(world: &World, run: &client::Run) -> String {
     let visitor = Visitor::signs_in(world, "reader").await;
     let (status, page) = visitor.sees(&format!("/app/acme/workspaces/net/runs/{}", run.id)).await;
     assert!(status.is_success(), "{page}");
-    // the log shows changes too
+    // Exclude the log, which also shows changes.
     page.split("<section id=\"logs\">").next().unwrap().to_owned()
 }
 
@@ -114,7 +114,7 @@ output "long" { value = "${join("", [for n in range(900) : "abcde"])}END" }
 "#;
 
 #[tokio::test]
-async fn long_and_numerous_changes_are_all_shown() {
+async fn large_diffs_are_not_truncated() {
     let world = Setup::new().workspace("net", &LONG.replace("VERSION", "1")).start();
     world.auto_applies("net", "Applied").await;
     std::fs::write(world.source("net").join("main.tf"), LONG.replace("VERSION", "2")).unwrap();
@@ -148,7 +148,7 @@ async fn long_and_numerous_changes_are_all_shown() {
 }
 
 #[tokio::test]
-async fn a_change_between_two_masked_secrets_is_shown() {
+async fn shows_change_between_masked_secrets() {
     let main = |index: u8| {
         format!(
             "variable \"texts\" {{}}\nvariable \"pins\" {{}}\nresource \"terraform_data\" \"login\" {{\n  \

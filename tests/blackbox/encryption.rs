@@ -1,4 +1,4 @@
-//! Encryption of what is kept: nothing of it lies in clear, whatever happens meanwhile, and keys can be changed.
+//! Encryption at rest and key rotation.
 
 use std::path::{Path, PathBuf};
 
@@ -7,7 +7,7 @@ use seal::Key;
 
 use crate::support::{Setup, World, auto_apply, wait_for};
 
-/// What a configuration, a state, a plan and a log have in them.
+/// A marker that appears in the configuration, state, plan and log.
 const SECRET: &str = "correct-horse-battery-staple";
 
 fn main_tf() -> String {
@@ -20,7 +20,7 @@ fn main_tf() -> String {
 fn files(dir: &Path) -> Vec<PathBuf> {
     let mut found = Vec::new();
     for entry in std::fs::read_dir(dir).into_iter().flatten().map(Result::unwrap) {
-        // a link leads to what is found by itself
+        // Skip symlinks, because the walk also visits their targets.
         let kind = entry.file_type().unwrap();
         if kind.is_dir() {
             found.extend(files(&entry.path()));
@@ -74,7 +74,7 @@ async fn readable(world: &World, run: &client::Run) {
 }
 
 #[tokio::test]
-async fn with_a_key_nothing_that_is_kept_lies_in_clear() {
+async fn encryption_leaves_no_plaintext() {
     let key = Key::generate().unwrap();
     let mut world = setup(&key_line(&key)).start();
     let run = world.queue_as("operator", "net", auto_apply()).await;
@@ -83,7 +83,7 @@ async fn with_a_key_nothing_that_is_kept_lies_in_clear() {
     assert_eq!(in_clear(&world, "hidden-in-settings"), Vec::<PathBuf>::new());
     readable(&world, &run).await;
 
-    // a run that waits has in clear what terraform works on, and its settings sealed
+    // A waiting run's working directory is plaintext, but its settings are encrypted.
     let waiting =
         world.queue_as("operator", "net", client::NewRun { is_destroy: true, ..Default::default() }).await;
     let waiting = world.reaches(&waiting, "Needs Confirmation").await;
@@ -92,7 +92,7 @@ async fn with_a_key_nothing_that_is_kept_lies_in_clear() {
         let bytes = std::fs::read(run_dir.join(file)).unwrap();
         assert!(bytes.starts_with(b"signalbox\0"), "{file}");
     }
-    // nobody needs the daemon's memory for that
+    // The encrypted settings are still readable after a restart.
     world.kill_daemon();
     world.start_daemon();
     world.confirm(&waiting).await;
@@ -101,7 +101,7 @@ async fn with_a_key_nothing_that_is_kept_lies_in_clear() {
 }
 
 #[tokio::test]
-async fn a_key_is_taken_up_changed_and_given_up_while_the_daemon_runs() {
+async fn key_can_be_added_rotated_and_removed() {
     let (first, second) = (Key::generate().unwrap(), Key::generate().unwrap());
     let mut world = setup("").start();
     let run = world.queue_as("operator", "net", auto_apply()).await;
@@ -126,7 +126,7 @@ async fn a_key_is_taken_up_changed_and_given_up_while_the_daemon_runs() {
         assert_eq!(status, Some(0), "{said}");
         assert_eq!(in_clear(&world, SECRET).is_empty(), !clear, "{said}");
         readable(&world, &run).await;
-        // the other keys are needed no more
+        // The previous keys are no longer needed.
         let alone: String = keys.lines().filter(|line| !line.contains("previous")).collect();
         with_keys(&world, &alone);
         world.stop_daemon();
@@ -138,7 +138,7 @@ async fn a_key_is_taken_up_changed_and_given_up_while_the_daemon_runs() {
 }
 
 #[tokio::test]
-async fn a_daemon_without_the_key_does_not_start_and_says_which_it_needs() {
+async fn startup_error_names_missing_key() {
     let key = Key::generate().unwrap();
     let id = Key::parse(&key).unwrap().id().to_string();
     let mut world = setup(&key_line(&key)).start();
@@ -163,7 +163,7 @@ async fn a_daemon_without_the_key_does_not_start_and_says_which_it_needs() {
 }
 
 #[test]
-fn a_new_key_can_be_written_into_a_file_as_it_is() {
+fn generated_key_is_one_valid_line() {
     let world = Setup::new().workspace("net", "").start();
     let made = world.cli("admin").args(["encryption", "key"]).output().unwrap();
     let text = String::from_utf8(made.stdout).unwrap();

@@ -1,11 +1,11 @@
-//! Ends that are not as they should be: each run comes to one, it says what is known, and nothing that was made is forgotten.
+//! After an abnormal termination, the run finishes, reports the cause, and loses track of no resource.
 
 use client::{RunAction, Stage};
 use rustix::process::{Pid, Signal, kill_process};
 
 use crate::support::{Setup, World, auto_apply, terraform, wait_for};
 
-/// A resource whose provisioner does this, after another was made.
+/// Returns a configuration that creates one resource, then runs `command` in a second resource's provisioner.
 fn meddler(command: &str) -> String {
     format!(
         r#"
@@ -31,7 +31,7 @@ async fn force_cancel(world: &World, run: &client::Run) {
 }
 
 #[tokio::test]
-async fn what_a_killed_apply_was_creating_is_not_created_again_by_itself() {
+async fn apply_killed_during_create_locks_workspace() {
     let (world, run, gate) = Setup::new().applying().await;
     let killed = crate::support::processes::with_command(world.path(), " apply ");
     for process in &killed {
@@ -44,12 +44,12 @@ async fn what_a_killed_apply_was_creating_is_not_created_again_by_itself() {
     assert!(why.contains("killed while it created (terraform_data.second)"), "{why}");
     let workspace = world.workspace("net").await;
     assert!(workspace.locked && workspace.locked_reason.contains(&run.id), "{}", workspace.locked_reason);
-    // what came to its end before is known
+    // Resources completed before the kill are in the state.
     assert!(world.resources("net").await.contains(&"terraform_data.first".to_owned()));
 }
 
 #[tokio::test]
-async fn a_plan_that_leaves_nothing_waits_for_a_person() {
+async fn plan_destroying_everything_needs_confirmation() {
     let world = Setup::new()
         .workspace_with("net", terraform::SIMPLE, |workspace| workspace.with("auto_apply = true"))
         .start();
@@ -63,7 +63,7 @@ async fn a_plan_that_leaves_nothing_waits_for_a_person() {
 }
 
 #[tokio::test]
-async fn an_apply_whose_state_was_removed_says_so_and_its_workspace_is_out_of_service() {
+async fn deleted_state_is_reported_and_locks_workspace() {
     let gone = [
         "rm -f terraform.tfstate*",
         "mv terraform.tfstate elsewhere",
@@ -74,7 +74,7 @@ async fn an_apply_whose_state_was_removed_says_so_and_its_workspace_is_out_of_se
             let world = Setup::new().workspace("net", &meddler(&format!("{command}{end}"))).start();
             let run = world.queue_as("operator", "net", auto_apply()).await;
             let next = world.queue_as("operator", "net", auto_apply()).await;
-            // the exit status decides, and not what is found
+            // The run's status follows the exit code, not the state file.
             let run = world.reaches(&run, if end.is_empty() { "Applied" } else { "Apply Errored" }).await;
             let words = run.error().unwrap_or_default();
             let kept = world.data_dir().join("runs").join(&run.id).join("work");
@@ -91,7 +91,7 @@ async fn an_apply_whose_state_was_removed_says_so_and_its_workspace_is_out_of_se
 }
 
 #[tokio::test]
-async fn a_state_that_was_given_and_is_gone_is_missed_also_by_an_apply_that_changed_nothing() {
+async fn missing_prior_state_locks_workspace() {
     let world = Setup::new().workspace("net", terraform::SIMPLE).start();
     let run = world.queue_as("operator", "net", auto_apply()).await;
     world.reaches(&run, "Applied").await;
@@ -104,13 +104,13 @@ async fn a_state_that_was_given_and_is_gone_is_missed_also_by_an_apply_that_chan
     let run = world.reaches(&run, "Apply Errored").await;
     assert!(run.error().unwrap().contains("the state that terraform was given is gone"), "{:?}", run.error());
     assert!(world.workspace("net").await.locked);
-    // what was current is current
+    // The current state version is unchanged.
     assert_eq!(world.resources("net").await, ["terraform_data.thing"]);
 }
 
 #[tokio::test]
-async fn an_update_that_comes_out_as_what_was_there_is_no_doubt() {
-    // not known while it is planned, and the same again when it is applied
+async fn no_op_update_does_not_lock_workspace() {
+    // The value is unknown at plan time, and unchanged after the apply.
     let main = "resource \"terraform_data\" \"clock\" {\n  input = formatdate(\"YYYY\", timestamp())\n}\n";
     let world = Setup::new().workspace("net", main).start();
     for _ in 0..2 {
@@ -122,7 +122,7 @@ async fn an_update_that_comes_out_as_what_was_there_is_no_doubt() {
 }
 
 #[tokio::test]
-async fn a_state_of_before_that_was_put_back_is_not_taken_for_the_one_that_was_given() {
+async fn stale_state_after_apply_locks_workspace() {
     let main = |text: &str, command: &str| {
         format!(
             "resource \"terraform_data\" \"thing\" {{\n  input = \"{text}\"\n}}\n\
@@ -130,7 +130,7 @@ async fn a_state_of_before_that_was_put_back_is_not_taken_for_the_one_that_was_g
              triggers_replace = \"{text}\"\n  provisioner \"local-exec\" {{\n    command = \"{command}\"\n  }}\n}}\n"
         )
     };
-    // what code of a run sees beside its own is for another test
+    // Isolation is off because the provisioner reads a file outside its run.
     let world = Setup::new().server("isolation = \"off\"").workspace("net", &main("first", "true")).start();
     let apply = async |text: &str, command: &str, end: &str| {
         std::fs::write(world.source("net").join("main.tf"), main(text, command)).unwrap();
@@ -153,7 +153,7 @@ async fn a_state_of_before_that_was_put_back_is_not_taken_for_the_one_that_was_g
 }
 
 #[tokio::test]
-async fn a_terraform_that_is_killed_before_it_does_anything_leaves_no_doubt() {
+async fn apply_killed_at_startup_leaves_workspace_unlocked() {
     let script = "case \" $* \" in *\" apply \"*) kill -9 $$;; esac";
     let world = Setup::new().workspace_with_script("net", terraform::SIMPLE, script).start();
     let run = world.queue_as("operator", "net", auto_apply()).await;
@@ -167,7 +167,7 @@ async fn a_terraform_that_is_killed_before_it_does_anything_leaves_no_doubt() {
 }
 
 #[tokio::test]
-async fn a_terraform_that_is_killed_at_work_says_at_what() {
+async fn killed_apply_names_in_progress_resource() {
     let world = Setup::new().workspace("net", &meddler("rm -f terraform.tfstate; kill -9 $PPID")).start();
     let run = world.queue_as("operator", "net", auto_apply()).await;
     let run = world.reaches(&run, "Apply Errored").await;
@@ -178,7 +178,7 @@ async fn a_terraform_that_is_killed_at_work_says_at_what() {
 }
 
 #[tokio::test]
-async fn a_force_cancel_ends_a_run_whose_executor_does_not_answer() {
+async fn force_cancel_kills_unresponsive_executor() {
     let (world, run, _gate) = Setup::new().server("cancel_grace = \"1h\"").applying().await;
     let executor = world.executor(&run, Stage::Apply);
     kill_process(Pid::from_raw(executor.cast_signed()).unwrap(), Signal::STOP).unwrap();
@@ -187,11 +187,11 @@ async fn a_force_cancel_ends_a_run_whose_executor_does_not_answer() {
     let run = world.reaches(&run, "Canceled").await;
     assert!(run.error().is_some_and(|error| error.contains("it was killed or crashed")), "{:?}", run.error());
     world.assert_nothing_is_left();
-    // the resource that was made before is not forgotten
+    // The resource created earlier is in the state.
     assert_eq!(world.resources("net").await, ["terraform_data.first"]);
 }
 #[tokio::test]
-async fn a_state_whose_serial_is_the_greatest_that_terraform_knows_gets_nothing_stuck() {
+async fn handles_very_large_state_serials() {
     let world = Setup::new().workspace("net", terraform::SIMPLE).start();
     let run = world.queue_as("operator", "net", auto_apply()).await;
     world.reaches(&run, "Applied").await;

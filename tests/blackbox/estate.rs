@@ -1,4 +1,4 @@
-//! An estate that exists comes in without being built twice.
+//! Existing infrastructure is migrated without being recreated.
 
 use std::path::{Path, PathBuf};
 
@@ -28,7 +28,7 @@ fn with_backend(block: &str) -> String {
     format!("terraform {{\n{block}\n}}\n{}", terraform::SIMPLE)
 }
 
-/// A world with one workspace whose source has these files beside its configuration.
+/// Starts a world with one workspace, whose source contains `main` and `files`.
 fn world(main: &str, files: &[(&str, &str)]) -> World {
     let world = Setup::new().workspace("net", main).start();
     for (name, content) in files {
@@ -39,7 +39,7 @@ fn world(main: &str, files: &[(&str, &str)]) -> World {
     world
 }
 
-/// A run that could apply by itself stops before it plans.
+/// Asserts that an auto-apply run fails before planning, and that its error suggests `command`.
 async fn assert_stops(world: &World, found: &str, command: &str) -> Run {
     let run = world.queue_as("operator", "net", auto_apply()).await;
     let run = world.reaches(&run, "Plan Errored").await;
@@ -65,7 +65,7 @@ fn bring_in(world: &World, file: &Path) {
 }
 
 #[tokio::test]
-async fn a_workspace_with_a_new_name_is_the_same_and_is_not_built_twice() {
+async fn renamed_workspace_keeps_state() {
     let world = Setup::new().workspace("db", terraform::SIMPLE).start();
     let run = world.queue_as("operator", "db", auto_apply()).await;
     world.reaches(&run, "Applied").await;
@@ -85,7 +85,7 @@ async fn a_workspace_with_a_new_name_is_the_same_and_is_not_built_twice() {
 }
 
 #[tokio::test]
-async fn a_workspace_without_state_stops_where_its_source_has_one_and_goes_on_from_it_when_it_is_brought_in()
+async fn local_state_blocks_runs_until_pushed()
 {
     let estate = state(5);
     for (file, main) in [
@@ -96,7 +96,7 @@ async fn a_workspace_without_state_stops_where_its_source_has_one_and_goes_on_fr
         ("state/prod.tfstate", with_backend("  backend \"local\" {\n    path = \"state/prod.tfstate\"\n  }")),
         ("terraform.tfstate", with_backend("  cloud {\n    organization = \"acme\"\n  }")),
     ] {
-        // also where it is not part of the configuration
+        // The state is detected even if `.terraformignore` excludes it.
         let world = world(&main, &[(file, &estate), (".terraformignore", "*.tfstate\nstate/\n")]);
         let path = world.source("net").join(file);
         let command = format!("signalbox state push net {}", path.display());
@@ -108,7 +108,7 @@ async fn a_workspace_without_state_stops_where_its_source_has_one_and_goes_on_fr
 }
 
 #[tokio::test]
-async fn what_keeps_the_state_elsewhere_stops_the_first_run() {
+async fn external_state_blocks_first_run() {
     let remote = "  backend \"remote\" {\n    organization = \"acme\"\n    workspaces {\n      name = \"net\"\n    }\n  }";
     for (main, files, found) in [
         (with_backend("  cloud {\n    organization = \"acme\"\n  }"), vec![], "the cloud block"),
@@ -122,7 +122,7 @@ async fn what_keeps_the_state_elsewhere_stops_the_first_run() {
     ] {
         let world = world(&main, &files);
         assert_stops(&world, found, "signalbox state push net ").await;
-        // a person who knows better goes on, once
+        // `allow_new_state` overrides the check, and is needed only once.
         let run = NewRun { allow_new_state: true, ..auto_apply() };
         let run = world.queue_as("operator", "net", run).await;
         world.reaches(&run, "Applied").await;
@@ -132,7 +132,7 @@ async fn what_keeps_the_state_elsewhere_stops_the_first_run() {
 }
 
 #[tokio::test]
-async fn an_empty_state_and_one_of_something_else_stop_nothing() {
+async fn empty_or_unrelated_state_is_ignored() {
     let empty =
         json!({ "version": 4, "serial": 9, "lineage": "x", "outputs": {}, "resources": [] }).to_string();
     let world = world(
@@ -148,7 +148,7 @@ async fn an_empty_state_and_one_of_something_else_stop_nothing() {
 }
 
 #[tokio::test]
-async fn a_state_in_a_repository_stops_the_first_run_too() {
+async fn committed_state_blocks_first_run() {
     let setup = Setup::new();
     let repository = setup.path().join("repository");
     std::fs::create_dir_all(&repository).unwrap();
@@ -175,19 +175,19 @@ async fn a_state_in_a_repository_stops_the_first_run_too() {
     .await;
 }
 
-/// A backend that keeps a state by itself: a file of this machine at an absolute path is one.
+/// Returns a configuration whose local backend has an absolute path, which counts as external.
 fn absolute(file: &Path) -> String {
     with_backend(&format!("  backend \"local\" {{\n    path = {file:?}\n  }}"))
 }
 
 #[tokio::test]
-async fn a_state_is_neither_pushed_nor_pulled_where_a_backend_keeps_it() {
+async fn external_backend_rejects_state_push_and_pull() {
     let setup = Setup::new();
     let kept: PathBuf = setup.path().join("elsewhere.tfstate");
     let world = setup.workspace("net", &absolute(&kept)).start();
     let file = world.path().join("mine.tfstate");
     std::fs::write(&file, state(1)).unwrap();
-    // before the first run as well as after it
+    // Check both before and after the first run.
     for run in [false, true] {
         if run {
             let run = world.queue_as("operator", "net", auto_apply()).await;
@@ -207,7 +207,7 @@ async fn a_state_is_neither_pushed_nor_pulled_where_a_backend_keeps_it() {
 }
 
 #[tokio::test]
-async fn a_configuration_that_changes_who_keeps_the_state_stops_until_a_person_has_moved_it() {
+async fn backend_change_requires_state_migration() {
     let setup = Setup::new();
     let kept = setup.path().join("elsewhere.tfstate");
     let world = setup.workspace("net", terraform::SIMPLE).start();
@@ -215,7 +215,7 @@ async fn a_configuration_that_changes_who_keeps_the_state_stops_until_a_person_h
     let run = world.queue_as("operator", "net", auto_apply()).await;
     world.reaches(&run, "Applied").await;
 
-    // from signalbox to a backend
+    // Move from Signalbox to a backend.
     std::fs::write(&main, absolute(&kept)).unwrap();
     assert_stops(
         &world,
@@ -230,7 +230,7 @@ async fn a_configuration_that_changes_who_keeps_the_state_stops_until_a_person_h
     let run = world.queue("net").await;
     world.reaches(&run, "No Changes").await;
 
-    // and back
+    // Move back to Signalbox.
     std::fs::write(&main, terraform::SIMPLE).unwrap();
     let run = world.queue("net").await;
     let run = world.ends(&run).await;

@@ -1,11 +1,11 @@
-//! Actors that fail, by faults that are compiled into test builds only.
+//! Actor failures, injected through fault points that exist only in test builds.
 
 use client::{NewRun, Run, RunAction};
 
 use crate::support::{Gate, Setup, World, auto_apply, processes, terraform, wait_for};
 
 #[tokio::test]
-async fn a_run_actor_that_panics_is_restarted_and_attaches_to_its_terraform_again() {
+async fn run_actor_reattaches_after_panic() {
     let (world, run, gate) = Setup::new().applying().await;
     world.arm("run-actor", 2);
     wait_for("the actor has panicked twice", async || world.has_struck("run-actor").then_some(())).await;
@@ -15,7 +15,7 @@ async fn a_run_actor_that_panics_is_restarted_and_attaches_to_its_terraform_agai
 }
 
 #[tokio::test]
-async fn a_run_actor_that_panics_before_the_launch_or_the_conclusion_loses_nothing() {
+async fn run_survives_panic_at_launch_or_conclusion() {
     let world = Setup::new().workspace("net", terraform::SIMPLE).start();
     for point in ["run-actor-launch", "run-actor-conclude"] {
         world.arm(point, 1);
@@ -28,7 +28,7 @@ async fn a_run_actor_that_panics_before_the_launch_or_the_conclusion_loses_nothi
 }
 
 #[tokio::test]
-async fn a_workspace_actor_that_panics_is_restarted_and_its_queue_goes_on() {
+async fn queue_survives_workspace_actor_panic() {
     let setup = Setup::new();
     let gate = setup.gate("apply");
     let world = setup.workspace("net", &terraform::gated_apply(&gate)).start();
@@ -44,11 +44,11 @@ async fn a_workspace_actor_that_panics_is_restarted_and_its_queue_goes_on() {
     assert_eq!(gate.arrivals(), 1, "applied once");
 }
 
-/// As often as the supervisor restarts an actor, and once more.
+/// One more than the supervisor's restart limit.
 const TOO_OFTEN: u32 = 6;
 
 #[tokio::test]
-async fn a_run_that_always_crashes_its_actor_ends_errored_and_its_workspace_goes_on() {
+async fn crash_loop_fails_plan_and_frees_workspace() {
     let setup = Setup::new();
     let gate = setup.gate("plan");
     let script = format!("case \" $* \" in *\" plan \"*) {};; esac", gate.wait_command());
@@ -71,7 +71,7 @@ async fn a_run_that_always_crashes_its_actor_ends_errored_and_its_workspace_goes
 }
 
 #[tokio::test]
-async fn an_apply_is_never_killed_for_a_fault_of_the_daemon() {
+async fn crash_loop_does_not_kill_apply() {
     let (world, run, gate) = Setup::new().applying().await;
     world.arm("run-actor", TOO_OFTEN);
     wait_for("the actor has panicked too often", async || world.has_struck("run-actor").then_some(())).await;
@@ -82,8 +82,8 @@ async fn an_apply_is_never_killed_for_a_fault_of_the_daemon() {
 }
 
 #[tokio::test]
-async fn a_state_that_was_taken_is_not_reported_lost_when_it_is_taken_again() {
-    // a stand-in for an apply that could write its first state, and could not replace it with its last
+async fn state_collection_is_idempotent() {
+    // Simulate an apply that wrote its first state but could not replace it with the final one.
     let world = Setup::new()
         .workspace_with_script(
             "net",
@@ -106,17 +106,17 @@ async fn a_state_that_was_taken_is_not_reported_lost_when_it_is_taken_again() {
     assert!(!world.workspace("net").await.locked);
 }
 
-/// Has the actor of the run that is under way fail until it is given up.
+/// Crashes the current run's actor until the supervisor stops restarting it.
 async fn give_up(world: &World) {
     world.arm("run-actor", TOO_OFTEN);
     wait_for("the run is given up", async || world.daemon().log().contains("repeatedly").then_some(())).await;
 }
 
-/// A run in the middle of its apply whose actor is given up, and waited for without one.
+/// Starts an apply whose actor has exceeded its restart limit.
 async fn given_up(setup: Setup) -> (World, Run, Gate) {
     let (world, run, gate) = setup.applying().await;
     give_up(&world).await;
-    // a run that passes by the others shows that the daemon has gone on since
+    // Completing a plan-only run shows that the daemon has made progress since.
     let plan_only =
         world.queue_as("planner", "net", NewRun { plan_only: Some(true), ..NewRun::default() }).await;
     world.reaches(&plan_only, "Planned and Finished").await;
@@ -124,7 +124,7 @@ async fn given_up(setup: Setup) -> (World, Run, Gate) {
 }
 
 #[tokio::test]
-async fn an_apply_whose_actor_was_given_up_is_still_canceled() {
+async fn cancel_works_after_crash_loop() {
     let (world, run, _gate) = given_up(Setup::new()).await;
     world.cancel(&run).await;
     world.reaches(&run, "Canceled").await;
@@ -136,7 +136,7 @@ async fn an_apply_whose_actor_was_given_up_is_still_canceled() {
 }
 
 #[tokio::test]
-async fn an_apply_whose_actor_was_given_up_is_still_killed_by_a_force_cancel() {
+async fn force_cancel_works_after_crash_loop() {
     let setup = Setup::new().server("cancel_grace = \"1h\"");
     let gate = setup.gate("deaf");
     let deaf = format!(
@@ -156,7 +156,7 @@ async fn an_apply_whose_actor_was_given_up_is_still_killed_by_a_force_cancel() {
     world.assert_nothing_is_left();
 }
 
-/// A terraform that does this to the files of its own run, in its directory, when it runs the command.
+/// Returns a Terraform wrapper that runs the shell code `what` in the run's directory after `command`.
 fn meddling(command: &str, what: &str) -> String {
     format!(
         "case \" $* \" in *\" {command} \"*) terraform \"$@\"; code=$?; cd \"../../../runs/$TFC_RUN_ID\"; {what}; exit $code;; esac"
@@ -164,7 +164,7 @@ fn meddling(command: &str, what: &str) -> String {
 }
 
 #[tokio::test]
-async fn a_plan_whose_files_are_gone_or_no_files_ends_errored_and_its_workspace_goes_on() {
+async fn missing_or_replaced_run_files_fail_plan() {
     let table = [
         ("variables", "show", "rm terraform/variables.tfvars.json", "variables.tfvars.json is missing"),
         ("json", "show", "rm plan.json; mkfifo plan.json", "plan.json is not a regular file"),
@@ -182,7 +182,7 @@ async fn a_plan_whose_files_are_gone_or_no_files_ends_errored_and_its_workspace_
         ),
         ("report", "show", "rm taken.json; mkfifo taken.json", "taken.json is not a regular file"),
     ];
-    // as on a kernel that can't keep them from it
+    // Simulate a kernel without isolation support.
     let mut setup = Setup::new().server("isolation = \"off\"");
     for (name, command, what, _) in table {
         setup = setup.workspace_with_script(name, terraform::SIMPLE, &meddling(command, what));
@@ -197,7 +197,7 @@ async fn a_plan_whose_files_are_gone_or_no_files_ends_errored_and_its_workspace_
 }
 
 #[tokio::test]
-async fn an_apply_ends_whatever_became_of_its_log() {
+async fn apply_finishes_despite_replaced_log() {
     let world = Setup::new()
         .server("isolation = \"off\"")
         .workspace_with_script(

@@ -1,11 +1,11 @@
-//! From a repository and nothing else to a reviewed apply, by the commands that are told.
+//! Onboarding with `signalbox init` and the getting-started guides.
 
 use std::path::Path;
 use std::process::{Command, Output};
 
 use crate::support::{Daemon, Terminal, binary, command, terraform, wait_for};
 
-/// A new account on a machine, with an estate that terraform has made.
+/// A new user's home directory.
 struct Account {
     home: tempfile::TempDir,
 }
@@ -36,7 +36,7 @@ impl Account {
         self.home.path().join("infra")
     }
 
-    /// A root module that terraform has applied by itself: its directory.
+    /// Applies a root module with plain Terraform, and returns its directory.
     fn estate(&self) -> std::path::PathBuf {
         let network = self.infra().join("network");
         std::fs::create_dir_all(&network).unwrap();
@@ -64,7 +64,7 @@ impl Drop for Account {
     }
 }
 
-/// `init` takes the first port that is free, and another could take the same before its daemon listens.
+/// Serializes tests, because two `init` calls could pick the same free port before a daemon binds it.
 static PORTS: tokio::sync::Mutex<()> = tokio::sync::Mutex::const_new(());
 
 /// The commands below "Next", in their order.
@@ -78,7 +78,7 @@ fn next(said: &str) -> Vec<String> {
 }
 
 #[tokio::test]
-async fn an_estate_that_exists_comes_in_and_is_changed_by_the_commands_that_init_says() {
+async fn init_next_steps_migrate_existing_state() {
     let _alone = PORTS.lock().await;
     let account = Account::new();
     let network = account.estate();
@@ -94,7 +94,7 @@ async fn an_estate_that_exists_comes_in_and_is_changed_by_the_commands_that_init
     assert!(!again.status.success(), "what is there stays as it is");
 
     let daemon = Daemon::start(&account.infra().join("signalbox.hcl"), account.home.path());
-    // without the second step nothing is built twice
+    // Skipping the state push must not recreate existing resources.
     let run = steps[2].strip_prefix("signalbox ").unwrap();
     let stopped = account.signalbox(run);
     let words = String::from_utf8_lossy(&stopped.stderr).into_owned();
@@ -103,7 +103,7 @@ async fn an_estate_that_exists_comes_in_and_is_changed_by_the_commands_that_init
     let log = account.done(run);
     assert!(log.contains("No changes."), "{log}");
 
-    // a change, reviewed and confirmed at a terminal
+    // Review and confirm a change in a terminal.
     let main = terraform::SIMPLE.replace("\"small\"", "\"large\"");
     std::fs::write(network.join("main.tf"), main).unwrap();
     let mut follow = account.command();
@@ -117,7 +117,7 @@ async fn an_estate_that_exists_comes_in_and_is_changed_by_the_commands_that_init
     drop(daemon);
 }
 
-/// The commands of a page, in their order: the lines of its blocks of shell, without what explains them.
+/// Extracts the commands from a guide's `sh` blocks, without comments.
 fn commands(text: &'static str) -> Vec<String> {
     let blocks = text.split("```sh\n").skip(1).map(|rest| rest.split("```").next().unwrap_or_default());
     let lines = blocks.flat_map(str::lines).map(|line| line.split("  #").next().unwrap_or_default().trim());
@@ -127,7 +127,7 @@ fn commands(text: &'static str) -> Vec<String> {
 /// Runs the shell blocks of a guide, and returns each command's output.
 async fn follow_guide(account: &Account, guide: &'static str) -> std::collections::BTreeMap<String, String> {
     let _alone = PORTS.lock().await;
-    // where a shell finds it
+    // Put the binary on `PATH`.
     let bin = account.home.path().join("bin");
     std::fs::create_dir(&bin).unwrap();
     std::os::unix::fs::symlink(binary(), bin.join("signalbox")).unwrap();
@@ -140,7 +140,7 @@ async fn follow_guide(account: &Account, guide: &'static str) -> std::collection
             continue;
         }
         if line.starts_with("signalbox run show") || line.starts_with("signalbox run confirm") {
-            // a person takes longer to type it
+            // A user would type this after the plan has finished.
             wait_for("the plan waits for somebody", async || {
                 account.done("run list network -n 1").contains("Needs Confirmation").then_some(())
             })
@@ -169,7 +169,7 @@ async fn follow_guide(account: &Account, guide: &'static str) -> std::collection
 }
 
 #[tokio::test]
-async fn the_quickstart_works_as_written() {
+async fn quickstart_works_as_written() {
     let guide = include_str!("../../docs/getting-started/quickstart.md");
     let main = guide.split("```hcl\n").nth(1).and_then(|rest| rest.split("```").next()).unwrap();
     let account = Account::new();
@@ -184,7 +184,7 @@ async fn the_quickstart_works_as_written() {
 }
 
 #[tokio::test]
-async fn the_state_migration_guide_works_as_written() {
+async fn state_migration_guide_works_as_written() {
     let account = Account::new();
     account.estate();
 
@@ -194,7 +194,7 @@ async fn the_state_migration_guide_works_as_written() {
 }
 
 #[test]
-fn init_takes_a_git_repository_where_that_is_asked_for_and_says_what_is_wrong_otherwise() {
+fn init_validates_and_configures_git_source() {
     let account = Account::new();
     std::fs::create_dir_all(account.infra().join("live/prod")).unwrap();
     let nothing = account.signalbox("init");

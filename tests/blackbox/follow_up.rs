@@ -1,4 +1,4 @@
-//! What follows from runs: runs of other workspaces, and messages to other systems.
+//! Run triggers, notifications, remote state sharing and SSH keys.
 
 use std::io::{BufRead as _, BufReader, Read as _, Write as _};
 use std::net::TcpListener;
@@ -10,7 +10,8 @@ use serde_json::{Value, json};
 use crate::support::{PATIENCE, Setup, World, auto_apply, terraform, wait_for};
 use crate::terraform_cli::{Block, Desk};
 
-/// Answers POSTs with these statuses, the last of them for ever: the address, and what came, with the header of its signature.
+/// Starts a webhook server that responds with `statuses` in order, repeating the last. Returns its URL and a channel of
+/// request bodies and signatures.
 pub fn receiver(statuses: &'static [u16]) -> (String, mpsc::Receiver<(Value, String)>) {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let address = format!("http://{}/hook", listener.local_addr().unwrap());
@@ -59,7 +60,7 @@ async fn runs(world: &World, workspace: &str) -> Vec<client::Run> {
 }
 
 #[tokio::test]
-async fn an_apply_triggers_one_run_of_each_workspace_that_follows_it_whenever_the_daemon_dies() {
+async fn run_trigger_fires_once_across_restarts() {
     let mut world = Setup::new()
         .workspace("net", terraform::SIMPLE)
         .workspace_with("app", terraform::SIMPLE, |workspace| workspace.with("run_triggers = [\"net\"]"))
@@ -72,7 +73,7 @@ async fn an_apply_triggers_one_run_of_each_workspace_that_follows_it_whenever_th
     assert!(triggered.message.contains(&run.id), "{}", triggered.message);
     assert_eq!(triggered.resource.relationships.triggering_run.to_one(), Some(&run.resource.identifier()));
     world.reaches(&triggered, "Needs Confirmation").await;
-    // nothing changed: nothing follows
+    // A run without changes triggers nothing.
     let again = world.queue_as("operator", "net", auto_apply()).await;
     world.reaches(&again, "No Changes").await;
     world.kill_daemon();
@@ -83,7 +84,7 @@ async fn an_apply_triggers_one_run_of_each_workspace_that_follows_it_whenever_th
 }
 
 #[tokio::test]
-async fn a_notification_is_tried_signed_repeated_and_its_answers_are_kept() {
+async fn notification_is_verified_signed_and_retried() {
     let world = Setup::new().workspace("net", terraform::SIMPLE).start();
     let id = world.workspace("net").await.resource.id;
     let path = format!("workspaces/{id}/notification-configurations");
@@ -98,7 +99,7 @@ async fn a_notification_is_tried_signed_repeated_and_its_answers_are_kept() {
     let (status, answer) = world.api("admin", "POST", &path, refused).await;
     assert!(status == 400 && answer.to_string().contains("status 500"), "{status} {answer}");
 
-    // it takes the trial, fails once, and takes the rest
+    // Accept the verification request, fail once, then accept the rest.
     let (address, received) = receiver(&[200, 503, 200]);
     let notification = world.makes(&path, settings(&address)).await;
     let next = || received.recv_timeout(PATIENCE).unwrap();
@@ -121,13 +122,13 @@ async fn a_notification_is_tried_signed_repeated_and_its_answers_are_kept() {
     .await;
     assert_eq!(kept["data"]["attributes"]["token"], Value::Null);
     assert_eq!(kept["data"]["attributes"]["delivery-responses"][0]["code"], "200");
-    // who may not manage the workspace sees neither address nor answers
+    // Only workspace admins can see the URL and responses.
     let path = format!("notification-configurations/{notification}");
     assert_eq!(world.api("operator", "GET", &path, Value::Null).await.0, 404);
 }
 
 #[tokio::test]
-async fn a_slack_message_has_counts_and_author_and_retry_after_pauses_later_messages() {
+async fn slack_includes_summary_and_honours_retry_after() {
     let mut world = Setup::new().workspace("net", terraform::SIMPLE).start();
     let path = format!("workspaces/{}/notification-configurations", world.workspace("net").await.resource.id);
     let settings = |name: &str, url: &str| {
@@ -157,7 +158,7 @@ async fn a_slack_message_has_counts_and_author_and_retry_after_pauses_later_mess
     world.kill_daemon();
     world.start_daemon();
     world.confirm(&run).await;
-    // the other receiver's first message may be repeated after the crash
+    // The other receiver's first message may be repeated after the crash.
     while !next(&other).contains("Run Completed") {}
     let postponed =
         "SELECT count(*) FROM deliveries WHERE due_at > strftime('%Y-%m-%dT%H:%M:%S', 'now', '+5 minutes')";
@@ -167,7 +168,7 @@ async fn a_slack_message_has_counts_and_author_and_retry_after_pauses_later_mess
 }
 
 #[tokio::test]
-async fn a_run_reads_the_states_that_are_shared_with_its_workspace_and_no_others() {
+async fn remote_state_requires_sharing() {
     let world = Setup::new()
         .workspace_with("net", terraform::SIMPLE, |workspace| {
             workspace.with("remote_state_consumers = [\"app\"]")
@@ -198,7 +199,7 @@ async fn a_run_reads_the_states_that_are_shared_with_its_workspace_and_no_others
 }
 
 #[tokio::test]
-async fn git_has_the_ssh_key_of_the_workspace_until_the_run_is_over() {
+async fn ssh_key_exists_only_during_run() {
     let world = Setup::new().workspace("net", terraform::SIMPLE).start();
     let value = "-----BEGIN OPENSSH PRIVATE KEY-----\nhunter2-key\n-----END OPENSSH PRIVATE KEY-----";
     let key = world.makes("organizations/acme/ssh-keys", json!({ "name": "git", "value": value })).await;
@@ -218,7 +219,7 @@ resource "terraform_data" "key" {
     let words = desk.terraform(&["apply", "-auto-approve"]).await.exits(0);
     assert!(words.contains("IdentitiesOnly=yes"), "{words}");
     assert!(words.lines().any(|line| line.trim().ends_with("(local-exec): 1")), "{words}");
-    // a key that is used stays
+    // A key that is in use cannot be deleted.
     let (status, answer) = world.api("owner", "DELETE", &format!("ssh-keys/{key}"), Value::Null).await;
     assert!(status == 409 && answer.to_string().contains("made"), "{status} {answer}");
     let left = std::process::Command::new("grep")

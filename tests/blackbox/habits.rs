@@ -1,4 +1,4 @@
-//! What people type who know terraform and its kin: names, words and options lead where they expect.
+//! The CLI follows the conventions that Terraform users expect.
 
 use std::process::{Command, Output, Stdio};
 
@@ -24,7 +24,7 @@ fn refusal(world: &World, user: &str, arguments: &[&str]) -> String {
 }
 
 #[tokio::test]
-async fn a_run_is_meant_by_its_id_the_beginning_of_it_its_workspace_or_as_the_latest() {
+async fn resolves_run_by_id_prefix_workspace_or_latest() {
     let world = Setup::new().workspace("net", terraform::SIMPLE).workspace("idle", terraform::SIMPLE).start();
     let run = world.queue("net").await;
     world.reaches(&run, "Needs Confirmation").await;
@@ -43,7 +43,7 @@ async fn a_run_is_meant_by_its_id_the_beginning_of_it_its_workspace_or_as_the_la
     assert!(unread.contains(&format!("signalbox run confirm {}", run.id)), "{unread}");
     out(&world, &["run", "confirm", "net", "--yes"]);
     world.reaches(&run, "Applied").await;
-    // while it holds the workspace, that is the one which is meant, whatever came after
+    // `run list` shows the newest runs first, and notes when the list is truncated.
     let held = world.queue("net").await;
     world.reaches(&held, "No Changes").await;
     assert!(out(&world, &["run", "list", "net", "-n", "1"]).contains(&held.id));
@@ -68,7 +68,7 @@ output "secret" {
 "#;
 
 #[tokio::test]
-async fn outputs_and_resources_are_printed_as_terraform_prints_them() {
+async fn outputs_and_resources_match_terraform_format() {
     let world = Setup::new().workspace("net", OUTPUTS).workspace("idle", OUTPUTS).start();
     let run = world.queue_as("operator", "net", auto_apply()).await;
     world.reaches(&run, "Applied").await;
@@ -97,7 +97,7 @@ async fn outputs_and_resources_are_printed_as_terraform_prints_them() {
 }
 
 #[tokio::test]
-async fn a_state_is_pushed_from_a_pipe_by_who_may_write() {
+async fn state_push_reads_stdin() {
     let world = Setup::new().workspace("net", terraform::SIMPLE).workspace("copy", terraform::SIMPLE).start();
     let run = world.queue_as("operator", "net", auto_apply()).await;
     world.reaches(&run, "Applied").await;
@@ -113,7 +113,7 @@ async fn a_state_is_pushed_from_a_pipe_by_who_may_write() {
 }
 
 #[tokio::test]
-async fn variables_come_from_files_and_options_have_one_dash_as_terraform_has_them() {
+async fn accepts_var_files_and_single_dash_options() {
     let world = Setup::new().workspace("net", terraform::SIMPLE).start();
     let file = world.path().join("large.tfvars");
     std::fs::write(&file, "# as for terraform\nsize = \"large\"\n").unwrap();
@@ -126,7 +126,7 @@ async fn variables_come_from_files_and_options_have_one_dash_as_terraform_has_th
 }
 
 #[tokio::test]
-async fn what_may_surprise_who_queues_a_run_is_said() {
+async fn run_start_warns_about_permissions_and_locks() {
     let world = Setup::new().workspace("net", terraform::SIMPLE).start();
     let said =
         |user: &str, arguments: &[&str]| String::from_utf8(cli(&world, user, arguments).stderr).unwrap();
@@ -140,7 +140,7 @@ async fn what_may_surprise_who_queues_a_run_is_said() {
 }
 
 #[tokio::test]
-async fn a_token_is_kept_by_a_login_and_used_until_the_logout() {
+async fn login_stores_token_until_logout() {
     let world = Setup::new().workspace("net", terraform::SIMPLE).start();
     let address = &world.daemon().address;
     let without = || {
@@ -160,7 +160,7 @@ async fn a_token_is_kept_by_a_login_and_used_until_the_logout() {
     assert_eq!(mode & 0o777, 0o600);
     let listed = without().args(["workspace", "list"]).output().unwrap();
     assert!(String::from_utf8_lossy(&listed.stdout).contains("net"), "{listed:?}");
-    // one that is not accepted is not kept
+    // A rejected token is not stored.
     let mut wrong = without();
     wrong.args(["login", address]).stdin(Stdio::piped()).stderr(Stdio::piped());
     let mut wrong = wrong.spawn().unwrap();
@@ -175,7 +175,7 @@ async fn a_token_is_kept_by_a_login_and_used_until_the_logout() {
 }
 
 #[test]
-fn verbs_of_terraform_lead_to_the_commands_of_here() {
+fn terraform_subcommands_suggest_equivalents() {
     let home = tempfile::tempdir().unwrap();
     for (verb, command) in
         [("plan", "signalbox run start WORKSPACE --plan-only"), ("approve", "signalbox run confirm RUN")]
@@ -188,7 +188,7 @@ fn verbs_of_terraform_lead_to_the_commands_of_here() {
 }
 
 #[tokio::test]
-async fn a_reader_is_told_that_queuing_takes_more() {
+async fn run_start_error_names_required_access() {
     let world = Setup::new().workspace("net", terraform::SIMPLE).start();
     let refused = refusal(&world, "reader", &["run", "start", "net"]);
     assert!(refused.contains("plan access"), "{refused}");
@@ -196,11 +196,11 @@ async fn a_reader_is_told_that_queuing_takes_more() {
 }
 
 #[tokio::test]
-async fn what_is_wrong_with_an_address_is_said_with_what_would_be_right() {
+async fn address_and_lock_errors_are_actionable() {
     let world = Setup::new().workspace("net", terraform::SIMPLE).start();
     let address = world.daemon().address.replace("http://", "");
     let asked = |address: &str| refusal(&world, "operator", &["workspace", "list", "--address", address]);
-    // without a scheme it is the one that daemons have here
+    // The scheme may be omitted.
     assert!(out(&world, &["workspace", "list", "--address", &address]).contains("net"));
     let secure = asked(&format!("https://{address}"));
     assert!(secure.contains("write http:// instead of https://"), "{secure}");
@@ -208,7 +208,7 @@ async fn what_is_wrong_with_an_address_is_said_with_what_would_be_right() {
     let twice = refusal(&world, "operator", &["workspace", "lock", "net"]);
     assert!(twice.contains("which is you"), "{twice}");
     out(&world, &["workspace", "unlock", "net"]);
-    // a state is not pushed below a run that waits, and that is said
+    // A waiting run blocks a state push, and the error names it.
     let run = world.queue("net").await;
     world.reaches(&run, "Needs Confirmation").await;
     let state = world.path().join("some.tfstate");
@@ -222,12 +222,12 @@ async fn what_is_wrong_with_an_address_is_said_with_what_would_be_right() {
 }
 
 #[tokio::test]
-async fn a_shell_completes_names_of_workspaces_and_ids_of_runs() {
+async fn completes_workspace_names_and_run_ids() {
     let world =
         Setup::new().workspace("network", terraform::SIMPLE).workspace("storage", terraform::SIMPLE).start();
     let run = world.queue("network").await;
     world.reaches(&run, "Needs Confirmation").await;
-    // as the script of bash asks
+    // Invoke completion as the Bash script does.
     let complete = |words: &[&str]| {
         let mut command = world.cli("operator");
         let index = (words.len() - 1).to_string();
@@ -239,7 +239,7 @@ async fn a_shell_completes_names_of_workspaces_and_ids_of_runs() {
     assert_eq!(complete(&["signalbox", "workspace", "show", "s"]), ["storage"]);
     assert!(complete(&["signalbox", "run", "confirm", "run-"]).contains(&run.id));
     assert!(complete(&["signalbox", "run", "con"]).contains(&"confirm".to_owned()));
-    // without a daemon nothing is offered, and nothing is said
+    // Without a daemon, completion is silently empty.
     let mut alone = world.cli("operator");
     alone
         .env("SIGNALBOX_ADDRESS", "http://127.0.0.1:9")

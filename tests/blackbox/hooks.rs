@@ -68,7 +68,7 @@ async fn hooks_run_in_order_with_masked_output() {
 }
 
 #[tokio::test]
-async fn a_saved_plan_runs_the_hooks_that_it_was_queued_with() {
+async fn saved_plan_uses_original_hooks() {
     let world = with_hooks(Setup::new(), &hook("before_apply", "echo first; ! touch new")).start();
     let run = world.queue_as("operator", "net", NewRun { save_plan: true, ..NewRun::default() }).await;
     world.reaches(&run, "Planned and Saved").await;
@@ -79,7 +79,7 @@ async fn a_saved_plan_runs_the_hooks_that_it_was_queued_with() {
 }
 
 #[tokio::test]
-async fn a_hook_that_fails_before_the_apply_stops_the_run() {
+async fn hook_failure_before_apply_fails_run() {
     let points =
         [("before_init", "Plan Errored"), ("after_plan", "Plan Errored"), ("before_apply", "Apply Errored")];
     let add = |setup: Setup, (when, _): (&str, &str)| {
@@ -94,7 +94,7 @@ async fn a_hook_that_fails_before_the_apply_stops_the_run() {
 }
 
 #[tokio::test]
-async fn isolation_hides_the_daemons_files_and_makes_a_plan_read_only() {
+async fn hook_sandbox_protects_daemon_files_and_plan() {
     for start in [Setup::start, Setup::start_as_nobody] {
         let setup = Setup::new();
         let read = format!("cat {0}/signalbox.hcl {0}/data/signalbox.db || true", setup.path().display());
@@ -113,7 +113,7 @@ async fn isolation_hides_the_daemons_files_and_makes_a_plan_read_only() {
 }
 
 #[tokio::test]
-async fn without_isolation_a_change_after_the_plan_stops_the_run() {
+async fn unisolated_tampering_after_plan_fails_run() {
     let cases = [
         (
             "replanned",
@@ -137,7 +137,7 @@ async fn without_isolation_a_change_after_the_plan_stops_the_run() {
 }
 
 #[tokio::test]
-async fn an_after_apply_hook_that_deletes_the_state_and_fails_loses_nothing() {
+async fn state_survives_deletion_by_after_apply_hook() {
     let world = with_hooks(unisolated(), &hook("after_apply", "rm -r ./*; exit 1")).start();
     let run = world.auto_applies("net", "Applied").await;
     assert!(run.error().unwrap().contains("after_apply hook after_apply did not"), "{:?}", run.error());
@@ -147,8 +147,8 @@ async fn an_after_apply_hook_that_deletes_the_state_and_fails_loses_nothing() {
 }
 
 #[tokio::test]
-async fn a_hook_is_stopped_by_a_cancel_or_its_time_limit() {
-    // so that only an interrupt which reaches the shell's child ends it in time
+async fn hook_stops_on_cancel_or_timeout() {
+    // With this grace period, the test passes only if the interrupt reaches the shell's child.
     let setup = Setup::new().server("cancel_grace = \"1h\"");
     let gate = setup.gate("hook");
     let waits = format!("trap true INT; sh -c '{}'", gate.wait_command());
@@ -171,7 +171,7 @@ async fn a_hook_is_stopped_by_a_cancel_or_its_time_limit() {
 }
 
 #[tokio::test]
-async fn the_run_is_applied_once_whatever_ends_during_an_after_apply_hook() {
+async fn disrupted_after_apply_hook_leaves_run_applied() {
     for ends in ["daemon", "executor", "run"] {
         let setup = Setup::new();
         let gate = setup.gate("hook");
@@ -204,7 +204,7 @@ async fn the_run_is_applied_once_whatever_ends_during_an_after_apply_hook() {
 }
 
 #[tokio::test]
-async fn exports_last_for_their_stage() {
+async fn exports_are_scoped_to_stage() {
     let hooks = [
         hook("before_init", "echo TF_VAR_size=from-a-hook >> $SIGNALBOX_ENV"),
         hook("after_plan", "test $TF_VAR_size = from-a-hook; echo KEY=for-the-plan >> $SIGNALBOX_ENV"),
@@ -219,7 +219,7 @@ async fn exports_last_for_their_stage() {
 }
 
 #[tokio::test]
-async fn a_reserved_export_stops_the_apply() {
+async fn reserved_export_fails_apply() {
     let hook = hook("before_apply", "echo TF_CLI_ARGS=-lock=false >> $SIGNALBOX_ENV");
     let world = with_hooks(Setup::new(), &hook).start();
     let run = world.auto_applies("net", "Apply Errored").await;

@@ -1,4 +1,4 @@
-//! Workload identity: tokens with which clouds and vaults tell who a run is.
+//! Workload identity tokens, which authenticate runs to cloud providers and Vault.
 
 use base64::Engine as _;
 use base64::prelude::BASE64_URL_SAFE_NO_PAD as BASE64_URL;
@@ -13,7 +13,7 @@ async fn read(url: &str) -> Value {
     serde_json::from_str(&answer.text().await.unwrap()).unwrap()
 }
 
-/// What the token says, if the daemon signed it, checked as somebody does who knows its address alone.
+/// Verifies `token` through the daemon's OIDC discovery endpoint, and returns its claims.
 async fn claims(world: &World, token: &str) -> Value {
     let provider = read(&format!("{}/.well-known/openid-configuration", world.daemon().address)).await;
     assert_eq!(provider["issuer"], *world.daemon().address);
@@ -30,7 +30,7 @@ async fn claims(world: &World, token: &str) -> Value {
 }
 
 #[tokio::test]
-async fn a_run_says_who_it_is_with_a_token_that_others_can_check_and_no_log_shows() {
+async fn identity_token_is_verifiable_and_masked() {
     let mut world = Setup::new()
         .workspace_with("net", terraform::SIMPLE, |workspace| {
             workspace.with(
@@ -63,7 +63,7 @@ async fn a_run_says_who_it_is_with_a_token_that_others_can_check_and_no_log_show
     assert!(log.contains("said ***") && !log.contains(token), "{log}");
     world.assert_nothing_is_left();
 
-    // others know the key: it stays
+    // The signing key survives a restart.
     world.kill_daemon();
     world.start_daemon();
     assert_eq!(claims(&world, token).await, said);

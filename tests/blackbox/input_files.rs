@@ -8,7 +8,7 @@ use crate::support::{Setup, auto_apply, terraform, wait_for};
 use crate::terraform_cli::{Block, Desk};
 
 #[tokio::test]
-async fn a_secret_file_is_read_without_its_bom_and_reloaded_when_it_is_rotated() {
+async fn secret_file_strips_bom_and_reloads() {
     let main = "variable \"secret\" {}\noutput \"length\" { value = length(var.secret) }";
     let setup = Setup::new();
     let file = setup.path().join("secrets/password");
@@ -33,7 +33,7 @@ async fn a_secret_file_is_read_without_its_bom_and_reloaded_when_it_is_rotated()
 }
 
 #[tokio::test]
-async fn a_var_file_that_terraform_would_misread_fails_the_plan_with_the_cause() {
+async fn badly_encoded_var_file_fails_plan() {
     let world = Setup::new()
         .workspace_with("net", terraform::SIMPLE, |net| net.with(r#"var_files = ["a.tfvars"]"#))
         .start();
@@ -51,7 +51,7 @@ async fn a_var_file_that_terraform_would_misread_fails_the_plan_with_the_cause()
 }
 
 #[tokio::test]
-async fn an_oversized_environment_variable_is_refused_by_name() {
+async fn rejects_oversized_environment_variable() {
     let largest = "x".repeat(128 * 1024 - "BIG=\0".len());
     let setting = format!("environment = {{ BIG = \"{largest}\" }}");
     let world = Setup::new().workspace_with("net", terraform::SIMPLE, |net| net.with(&setting)).start();
@@ -72,7 +72,7 @@ async fn an_oversized_environment_variable_is_refused_by_name() {
 }
 
 #[tokio::test]
-async fn terraform_shows_why_its_upload_was_rejected() {
+async fn terraform_shows_upload_rejection_reason() {
     let world =
         Setup::new().server("max_configuration_size = \"1 MiB\"").workspace_without_source("net").start();
     let mut random = fastrand::Rng::with_seed(1);
@@ -89,7 +89,7 @@ async fn terraform_shows_why_its_upload_was_rejected() {
 }
 
 #[tokio::test]
-async fn an_error_of_a_proxy_is_reported_with_its_status() {
+async fn proxy_error_includes_status() {
     let proxy = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
     let client = client::Client::new(&format!("http://{}", proxy.local_addr().unwrap()), "token").unwrap();
     std::thread::spawn(move || {

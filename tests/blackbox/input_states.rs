@@ -29,7 +29,7 @@ fn push(world: &World, content: &[u8]) -> Output {
 }
 
 #[tokio::test]
-async fn a_push_agrees_with_bare_terraform() {
+async fn state_validation_matches_terraform() {
     let with = |pointer: &str, value: Value| {
         let mut state = state();
         *state.pointer_mut(pointer).unwrap() = value;
@@ -89,19 +89,19 @@ async fn a_push_agrees_with_bare_terraform() {
             }
         }
     }
-    // terraform loads these, but loses the resource or a character
+    // Terraform loads these, but loses the resource or a character.
     let latin1 = text.chars().map(|c| u8::try_from(c).unwrap()).collect();
     for (content, cause) in
         [(with("/resources/0/provider", json!("aws")), "provider address"), (latin1, "not UTF-8")]
     {
         assert!(String::from_utf8_lossy(&push(&world, &content).stderr).contains(cause), "{cause}");
     }
-    // the current state has `"resources": null`
+    // The current state has `"resources": null`.
     world.auto_applies("net", "Applied").await;
 }
 
 #[tokio::test]
-async fn an_oversized_state_is_refused_without_being_read() {
+async fn oversized_state_is_rejected_unread() {
     let world = Setup::new().server("max_state_size = \"1 MiB\"").workspace("net", terraform::SIMPLE).start();
     let huge = world.path().join("huge.tfstate");
     std::fs::File::create(&huge).unwrap().set_len(1 << 40).unwrap();

@@ -1,4 +1,4 @@
-//! `--var` and `--var-file` give the values that they give to terraform alone.
+//! `--var` and `--var-file` produce the same values as in plain Terraform.
 
 use std::process::Command;
 
@@ -18,7 +18,7 @@ async fn start(world: &World, arguments: &[&str]) -> Run {
 }
 
 #[tokio::test]
-async fn values_match_those_of_bare_terraform() {
+async fn values_match_plain_terraform() {
     let hcl = [
         "60 * 60",
         "0.1 * 3",
@@ -75,7 +75,7 @@ async fn values_match_those_of_bare_terraform() {
 
 /// These differ from `terraform -var`, and scripts rely on them.
 #[tokio::test]
-async fn quotes_and_brackets_in_an_argument_are_hcl_and_other_values_are_text() {
+async fn only_quoted_or_bracketed_arguments_parse_as_hcl() {
     let main = "variable a { type = string }\nvariable b {}\nvariable c { type = any }\n\
                 output \"all\" { value = [var.a, var.b, var.c] }";
     let world = Setup::new().workspace("net", main).start();
@@ -88,7 +88,7 @@ async fn quotes_and_brackets_in_an_argument_are_hcl_and_other_values_are_text() 
 }
 
 #[tokio::test]
-async fn expressions_rank_above_the_workspace_and_below_a_priority_set() {
+async fn expressions_override_workspace_but_not_priority_set() {
     let main = "variable \"a\" {}\nvariable \"b\" {}\nvariable \"c\" {}\nvariable \"d\" { ephemeral = true }\n\
                 output \"all\" { value = [var.a, var.b, var.c] }";
     let world = Setup::new()
@@ -109,8 +109,8 @@ async fn expressions_rank_above_the_workspace_and_below_a_priority_set() {
 }
 
 #[tokio::test]
-async fn a_value_for_a_sensitive_variable_is_masked_or_refused() {
-    // a failed validation prints the value
+async fn sensitive_value_is_masked_or_rejected() {
+    // A failed validation prints the value.
     let main = "variable \"secret\" {\n type = any\n validation {\n condition = var.secret == 0\n \
                 error_message = \"Got ${jsonencode(var.secret)}.\"\n }\n}";
     let world = Setup::new()
@@ -139,7 +139,7 @@ async fn a_value_for_a_sensitive_variable_is_masked_or_refused() {
 }
 
 #[tokio::test]
-async fn outputs_keep_their_digits_and_characters() {
+async fn outputs_preserve_precision_and_special_characters() {
     let main = "variable \"n\" { type = number }\noutput \"text\" { value = \"a&b<c>\" }\n\
                 output \"list\" { value = [var.n, \"&\"] }";
     let world = Setup::new().workspace_without_source("net").start();

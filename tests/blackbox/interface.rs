@@ -55,7 +55,7 @@ fn collect_flags(world: &World, command: &str, found: &mut BTreeSet<String>) {
 }
 
 #[test]
-fn cli_commands_and_flags_are_kept() {
+fn cli_commands_and_flags_are_stable() {
     let mut found = BTreeSet::new();
     collect_flags(&Setup::new().at_rest(), "", &mut found);
     assert_kept("cli.txt", include_str!("../interface/cli.txt"), &found);
@@ -78,7 +78,7 @@ fn collect_fields(path: &str, value: &Value, found: &mut BTreeSet<String>) {
 }
 
 #[tokio::test]
-async fn json_fields_are_kept() {
+async fn json_fields_are_stable() {
     let policies = [("sentinel.hcl", "policy \"p\" {}\n"), ("p.sentinel", "main = true\n")];
     let world =
         Setup::new().workspace("net", terraform::SIMPLE).policy_set_of("rules", "net", "", &policies).start();
@@ -127,7 +127,7 @@ async fn json_fields_are_kept() {
 }
 
 #[tokio::test]
-async fn api_operations_are_kept() {
+async fn api_operations_are_stable() {
     let (_, document) = Setup::new().start().api("owner", "GET", "openapi.json", Value::Null).await;
     let paths = document["paths"].as_object().unwrap().iter();
     let found = paths.flat_map(|(path, methods)| {

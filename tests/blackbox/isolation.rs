@@ -1,4 +1,4 @@
-//! Code that runs for a workspace sees its run, and nothing of the daemon or of other runs, whoever the daemon runs as.
+//! A run cannot access the daemon or other runs, regardless of the daemon's user.
 
 use std::path::Path;
 
@@ -8,7 +8,7 @@ use crate::support::{Gate, Setup, World, auto_apply, terraform};
 
 const SECRET: &str = "t0p-secret-of-the-other";
 
-/// What a local-exec tries. Each prints `ESCAPED` and what it got if it gets anywhere.
+/// Named escape attempts for a `local-exec` provisioner. Each produces output only if it succeeds.
 fn attempts(world: &World, other: &Run) -> Vec<(&'static str, String)> {
     let daemon = world.daemon().pid();
     let data = world.data_dir();
@@ -101,14 +101,14 @@ fn attempts(world: &World, other: &Run) -> Vec<(&'static str, String)> {
     ]
 }
 
-/// As in a container: nothing can be mounted, so what is hidden is left out by the kernel alone.
+/// Starts the daemon with mounting denied, as in a container, so that only Landlock hides paths.
 fn start_where_nothing_can_be_mounted(setup: Setup) -> World {
     std::thread::scope(|scope| {
         let starting = scope.spawn(|| {
             use landlock::{
                 AccessFs, PathBeneath, PathFd, Ruleset, RulesetAttr as _, RulesetCreatedAttr as _,
             };
-            // whoever is confined mounts nothing; everything else goes on
+            // Any Landlock ruleset denies mounting. This one restricts nothing else that the test needs.
             let rules = Ruleset::default().handle_access(AccessFs::MakeBlock | AccessFs::Refer).unwrap();
             let root = PathBeneath::new(PathFd::new("/").unwrap(), AccessFs::Refer);
             rules.create().unwrap().add_rule(root).unwrap().restrict_self().unwrap();
@@ -118,9 +118,9 @@ fn start_where_nothing_can_be_mounted(setup: Setup) -> World {
     })
 }
 
-/// A workspace whose apply waits, with secrets of its own, while another one tries to get at them.
+/// Runs every escape attempt while another workspace's apply, which holds secrets, is blocked.
 async fn nothing_is_reached(setup: Setup, start: impl FnOnce(Setup) -> World) {
-    // beside the data directory nothing new can be made where nothing can be mounted
+    // Without mounts, steps cannot create files next to the data directory.
     let gates = setup.path().join("gates");
     std::fs::create_dir(&gates).unwrap();
     let gate = Gate::new(&gates, "other");
@@ -129,13 +129,13 @@ async fn nothing_is_reached(setup: Setup, start: impl FnOnce(Setup) -> World) {
     {
         let path = setup.path().join(name);
         std::fs::write(&path, content).unwrap();
-        // whoever the daemon runs as, its user can read it
+        // Make the file readable by the daemon's user.
         std::fs::set_permissions(&path, std::os::unix::fs::PermissionsExt::from_mode(0o644)).unwrap();
     }
     let kept = setup.path().join("home/.config/signalbox");
     std::fs::create_dir_all(&kept).unwrap();
     std::fs::write(kept.join("credentials.json"), SECRET).unwrap();
-    // what lies behind a link is hidden where it lies
+    // A symlinked data directory must be hidden at its target.
     std::fs::create_dir(setup.path().join("disk")).unwrap();
     std::os::unix::fs::symlink("disk", setup.path().join("data")).unwrap();
     let setup = setup.server("encryption_key = file(\"./encryption.key\")");
@@ -183,28 +183,28 @@ async fn nothing_is_reached(setup: Setup, start: impl FnOnce(Setup) -> World) {
         })
         .collect();
     assert!(reached.is_empty(), "{reached:#?}");
-    // and the other run has come to no harm
+    // The other run is unaffected.
     gate.open();
     world.reaches(&run, "Applied").await;
     world.kill_daemon();
 }
 
 #[tokio::test]
-async fn code_of_a_run_reaches_nothing_of_the_daemon_or_of_other_runs() {
+async fn sandbox_blocks_escapes() {
     Box::pin(nothing_is_reached(Setup::new(), Setup::start)).await;
 }
 
 #[tokio::test]
-async fn code_of_a_run_of_an_ordinary_user_reaches_nothing_of_the_daemon_or_of_other_runs() {
+async fn sandbox_blocks_escapes_as_unprivileged_user() {
     Box::pin(nothing_is_reached(Setup::new(), Setup::start_as_nobody)).await;
 }
 
 #[tokio::test]
-async fn code_of_a_run_reaches_nothing_where_nothing_can_be_mounted() {
+async fn sandbox_blocks_escapes_without_mounts() {
     Box::pin(nothing_is_reached(Setup::new(), start_where_nothing_can_be_mounted)).await;
 }
 
-/// Does much of what configurations do.
+/// Returns a configuration that performs common provisioner operations.
 fn everyday(outside: &Path) -> String {
     format!(
         r#"
@@ -239,7 +239,7 @@ resource "terraform_data" "everyday" {{
 async fn everyday_things_work(setup: Setup, start: impl FnOnce(Setup) -> World) {
     let outside = setup.path().join("outside");
     std::fs::create_dir(&outside).unwrap();
-    // beside the data directory, which is where a test has it, nothing new can be made where nothing can be mounted
+    // Without mounts, steps cannot create files next to the data directory.
     let temporary = format!("environment = {{ TMPDIR = {outside:?} }}");
     let world =
         start(setup.workspace_with("net", &everyday(&outside), |workspace| workspace.with(&temporary)));
@@ -252,22 +252,22 @@ async fn everyday_things_work(setup: Setup, start: impl FnOnce(Setup) -> World) 
 }
 
 #[tokio::test]
-async fn everyday_things_work_in_isolation() {
+async fn sandbox_allows_common_operations() {
     everyday_things_work(Setup::new(), Setup::start).await;
 }
 
 #[tokio::test]
-async fn everyday_things_work_in_isolation_for_an_ordinary_user() {
+async fn sandbox_allows_common_operations_as_unprivileged_user() {
     everyday_things_work(Setup::new(), Setup::start_as_nobody).await;
 }
 
 #[tokio::test]
-async fn everyday_things_work_in_isolation_where_nothing_can_be_mounted() {
+async fn sandbox_allows_common_operations_without_mounts() {
     everyday_things_work(Setup::new(), start_where_nothing_can_be_mounted).await;
 }
 
 #[tokio::test]
-async fn a_folder_without_rights_is_cleaned_up_after_for_an_ordinary_user_and_nothing_spins() {
+async fn unprivileged_cleanup_removes_inaccessible_directories() {
     let main = r#"
 resource "terraform_data" "locked" {
   provisioner "local-exec" {

@@ -1,4 +1,4 @@
-//! Large and many: what is asked of the daemon at once does not decide how much memory it takes.
+//! The daemon's memory stays bounded under large and concurrent requests.
 
 use std::net::SocketAddr;
 use std::time::{Duration, Instant};
@@ -12,7 +12,7 @@ use crate::support::{Setup, World, terraform, token, wait_for};
 
 const MIB: usize = 1 << 20;
 
-/// A state whose one output is a text of this length.
+/// Builds a state with one string output of `length` bytes.
 fn state_with_output(serial: u64, length: usize) -> Vec<u8> {
     let text = "x".repeat(length);
     format!(
@@ -21,7 +21,7 @@ fn state_with_output(serial: u64, length: usize) -> Vec<u8> {
     .into_bytes()
 }
 
-/// A state whose one resource holds a text of this length.
+/// Builds a state whose one resource holds a string of `length` bytes.
 fn state_with_resource(serial: u64, length: usize) -> Vec<u8> {
     let text = "x".repeat(length);
     format!(
@@ -30,8 +30,8 @@ fn state_with_resource(serial: u64, length: usize) -> Vec<u8> {
     .into_bytes()
 }
 
-/// The most memory that the daemon has had at once, in bytes, without the pages of its program: of those a build with debug
-/// information has 70 MB, and a release 20.
+/// Returns the daemon's peak RSS in bytes, excluding file-backed pages, which take 70 MB in a debug build and 20 MB in
+/// a release build.
 fn most_memory(world: &World) -> usize {
     let status = std::fs::read_to_string(format!("/proc/{}/status", world.daemon().pid())).unwrap();
     let kib = |name: &str| {
@@ -68,7 +68,7 @@ async fn answered(mut stream: TcpStream) -> String {
 }
 
 #[tokio::test]
-async fn a_state_of_any_size_goes_in_and_comes_out_and_takes_no_memory() {
+async fn large_state_streams_with_bounded_memory() {
     let world = Setup::new().workspace("net", terraform::SIMPLE).start();
     let state = state_with_resource(1, 100 * MIB);
     push(&world, &state);
@@ -88,13 +88,13 @@ async fn a_state_of_any_size_goes_in_and_comes_out_and_takes_no_memory() {
 }
 
 #[tokio::test]
-async fn large_answers_that_nobody_reads_and_large_uploads_share_one_budget() {
+async fn responses_and_uploads_share_memory_budget() {
     let world = Setup::new().workspace("net", terraform::SIMPLE).start();
     push(&world, &state_with_output(1, 40 * MIB));
     let id = world.workspace("net").await.resource.id;
     let address = address(&world);
 
-    // forty who ask and don't read
+    // Forty clients that never read their responses.
     let mut deaf = Vec::new();
     for _ in 0..40 {
         let mut stream = TcpStream::connect(address).await.unwrap();
@@ -102,12 +102,12 @@ async fn large_answers_that_nobody_reads_and_large_uploads_share_one_budget() {
         stream.write_all(head("GET", &path, "admin", 0).as_bytes()).await.unwrap();
         deaf.push(stream);
     }
-    // one that says one byte and no more
+    // One client that stalls after the first byte of its body.
     let mut slow = TcpStream::connect(address).await.unwrap();
     slow.write_all(head("POST", "/api/v2/runs", "admin", 900_000).as_bytes()).await.unwrap();
     slow.write_all(b"{").await.unwrap();
 
-    // eight who send forty megabytes at once
+    // Eight concurrent uploads of 40 MiB each.
     let state = BASE64_STANDARD.encode(state_with_output(2, 40 * MIB));
     let body = format!(r#"{{"data":{{"type":"state-versions","attributes":{{"state":"{state}"}}}}}}"#);
     let client = world.client("admin");
@@ -123,14 +123,14 @@ async fn large_answers_that_nobody_reads_and_large_uploads_share_one_budget() {
         })
     };
     let uploads: Vec<_> = (0..8).map(|_| upload()).collect();
-    // others are answered meanwhile
+    // Other requests are still served.
     let asked = Instant::now();
     world.workspace("net").await;
     assert!(asked.elapsed() < Duration::from_secs(5), "{:?}", asked.elapsed());
     for upload in uploads {
         let answer = upload.await.unwrap();
         let status = answer.split(' ').nth(1).unwrap_or_default().to_owned();
-        // the same state again is the same version; who waited too long is told to come again
+        // Identical uploads are idempotent, and those that wait too long get a 503.
         assert!(["201", "503"].contains(&&*status), "{status}: {}", &answer[..answer.len().min(500)]);
     }
     for stream in deaf {
@@ -138,17 +138,17 @@ async fn large_answers_that_nobody_reads_and_large_uploads_share_one_budget() {
         let whole = answer.starts_with("HTTP/1.1 200") && answer.len() > 40 * MIB;
         assert!(whole || answer.starts_with("HTTP/1.1 503"), "{}", &answer[..answer.len().min(500)]);
     }
-    // who was told to come again is served then
+    // A retry succeeds once the load is gone.
     let again = upload().await.unwrap();
     assert!(again.starts_with("HTTP/1.1 201"), "{}", &again[..again.len().min(500)]);
     let most = most_memory(&world);
     println!("under hostile load: {} MB", most / 1_000_000);
-    // with the pages of a release, 200 MB
+    // This totals 200 MB with a release binary's file-backed pages.
     assert!(most <= 180_000_000, "{most} bytes");
 }
 
 #[tokio::test]
-async fn one_address_does_not_keep_others_out() {
+async fn connection_limit_is_per_address() {
     let world =
         Setup::new().server("max_connections_per_address = 8").workspace("net", terraform::SIMPLE).start();
     let address = address(&world);
@@ -164,7 +164,7 @@ async fn one_address_does_not_keep_others_out() {
         answer.contains("max_connections_per_address").then_some(())
     })
     .await;
-    // from another address of this machine
+    // Connect from another loopback address.
     let socket = tokio::net::TcpSocket::new_v4().unwrap();
     socket.bind("127.0.0.2:0".parse().unwrap()).unwrap();
     let mut other = socket.connect(address).await.unwrap();

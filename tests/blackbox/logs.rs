@@ -1,4 +1,4 @@
-//! Following what terraform writes.
+//! Log streaming, storage and masking.
 
 use std::os::unix::fs::{MetadataExt as _, PermissionsExt as _};
 
@@ -9,12 +9,12 @@ use sha2::{Digest as _, Sha256};
 use crate::support::{Setup, terraform};
 
 #[tokio::test]
-async fn a_followed_log_resumes_after_the_daemon_s_death_without_a_lost_or_doubled_byte() {
+async fn log_stream_resumes_exactly_after_daemon_crash() {
     let setup = Setup::new();
     let gate = setup.gate("apply");
     let main = terraform::gated_apply(&gate)
         .replace(&gate.wait_command(), &format!("seq 1 20000; {}", gate.wait_command()));
-    // the client's address must not change with the daemon
+    // The address must stay the same across the restart.
     let port = std::net::TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().port();
     let mut world = setup.server(&format!("listen = \"127.0.0.1:{port}\"")).workspace("net", &main).start();
     let run = world.queue_as("operator", "net", NewRun { auto_apply: Some(true), ..NewRun::default() }).await;
@@ -44,7 +44,7 @@ async fn a_followed_log_resumes_after_the_daemon_s_death_without_a_lost_or_doubl
 }
 
 #[tokio::test]
-async fn a_log_is_read_in_pieces_and_its_end_mark_comes_last() {
+async fn chunked_log_ends_with_etx() {
     let setup = Setup::new();
     let gate = setup.gate("apply");
     let world = setup.workspace("net", &terraform::gated_apply(&gate)).start();
@@ -68,7 +68,7 @@ async fn a_log_is_read_in_pieces_and_its_end_mark_comes_last() {
 }
 
 #[tokio::test]
-async fn any_bytes_and_any_amount_of_them_are_kept_as_they_are() {
+async fn log_preserves_binary_and_large_output() {
     let main = r#"
 resource "terraform_data" "thing" {
   provisioner "local-exec" {
@@ -85,7 +85,7 @@ resource "terraform_data" "thing" {
 }
 
 #[tokio::test]
-async fn the_daemon_s_own_log_says_of_which_run_and_stage_it_speaks_and_of_no_request_that_is_over() {
+async fn daemon_log_has_run_and_stage_spans() {
     let world = Setup::new().workspace("net", terraform::SIMPLE).start();
     let run = world.queue("net").await;
     world.reaches(&run, "Needs Confirmation").await;
@@ -102,7 +102,7 @@ async fn the_daemon_s_own_log_says_of_which_run_and_stage_it_speaks_and_of_no_re
 }
 
 #[tokio::test]
-async fn logs_and_plans_are_blobs_when_their_run_is_over_and_lie_nowhere_else() {
+async fn finished_logs_and_plans_move_to_blobs() {
     let world = Setup::new().workspace("net", terraform::SIMPLE).start();
     let run = world.queue_as("operator", "net", NewRun { auto_apply: Some(true), ..NewRun::default() }).await;
     let run = world.reaches(&run, "Applied").await;
@@ -128,7 +128,7 @@ async fn logs_and_plans_are_blobs_when_their_run_is_over_and_lie_nowhere_else() 
         assert_eq!((metadata.permissions().mode() & 0o777, metadata.nlink()), (0o600, 1));
         assert_eq!(std::fs::read(blob).unwrap(), log);
     }
-    // a zip archive that terraform wrote: the plan itself
+    // The saved plan is a zip archive with a `tfplan` entry.
     let plans = std::process::Command::new("grep")
         .args(["-rl", "--binary-files=text", "tfplan"])
         .arg(world.data_dir().join("blobs"))
@@ -137,7 +137,7 @@ async fn logs_and_plans_are_blobs_when_their_run_is_over_and_lie_nowhere_else() 
     assert_eq!(String::from_utf8(plans.stdout).unwrap().lines().count(), 1);
 }
 
-/// Terraform quotes the value, and the line of the file that it came from.
+/// A failing validation, for which Terraform prints the value and its source line.
 const REFUSED_SECRET: &str = r#"
 variable "password" {
   type      = string
@@ -150,14 +150,14 @@ variable "password" {
 "#;
 
 #[tokio::test]
-async fn a_sensitive_value_that_terraform_quotes_is_starred_out_of_the_log() {
+async fn masks_secret_in_validation_error() {
     let world = Setup::new()
         .workspace_with("net", REFUSED_SECRET, |workspace| {
             workspace.with("sensitive_variables = {\n    password = \"hunter2-and-more\"\n  }")
         })
         .start();
     let run = world.queue("net").await;
-    // read while it is written, as well as afterwards
+    // Check both the live stream and the stored log.
     let mut followed = Vec::new();
     let mut updates = world.client("reader").follow_log(&run.id, Stage::Plan, 0);
     while let Some(update) = futures::StreamExt::next(&mut updates).await {
@@ -169,7 +169,7 @@ async fn a_sensitive_value_that_terraform_quotes_is_starred_out_of_the_log() {
     let log = world.log(&run, Stage::Plan).await;
     assert!(log.contains("too short") && log.contains("****************"), "{log}");
     assert_eq!(String::from_utf8_lossy(&followed), log, "whoever follows it sees the same");
-    // what the run needed goes when it is over, and its log stays
+    // Cleanup removes every copy of the value.
     crate::support::wait_for("the value is nowhere any more", async || {
         let has_value = |file: &std::path::PathBuf| {
             std::fs::read(file).is_ok_and(|content| String::from_utf8_lossy(&content).contains("hunter2"))
@@ -190,7 +190,7 @@ fn walk(folder: &std::path::Path) -> Vec<std::path::PathBuf> {
 }
 
 #[tokio::test]
-async fn logs_without_follow_returns_while_an_apply_keeps_writing() {
+async fn logs_without_follow_returns_during_apply() {
     let main = r#"
 resource "terraform_data" "chatty" {
   provisioner "local-exec" { command = "while :; do echo tick; sleep 0.05; done" }

@@ -1,6 +1,6 @@
-//! The real binary with the real terraform, from outside: what a person would see.
+//! End-to-end tests of the real binary with real Terraform.
 //!
-//! `transitions` has a test for each row of the run lifecycle; the other modules hold the promises beside it.
+//! `transitions` has a test for each row of the run lifecycle. The other modules are organized by feature.
 #![allow(unreachable_pub, reason = "modules of one test binary")]
 #![allow(clippy::expect_used, clippy::unwrap_used, clippy::print_stderr, reason = "tests")]
 

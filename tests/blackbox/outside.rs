@@ -1,4 +1,4 @@
-//! How the daemon is seen from outside: by Prometheus, and by systemd.
+//! Prometheus metrics and systemd notifications.
 
 use std::os::unix::net::UnixDatagram;
 use std::time::Duration;
@@ -23,7 +23,7 @@ pub async fn metrics_url(world: &World) -> String {
 }
 
 #[tokio::test]
-async fn what_the_daemon_does_is_measured_and_read_at_an_address_of_its_own() {
+async fn serves_metrics_on_separate_listener() {
     let setup = Setup::new().server("metrics_listen = \"127.0.0.1:0\"");
     let gate = setup.gate("apply");
     let world =
@@ -60,7 +60,7 @@ async fn what_the_daemon_does_is_measured_and_read_at_an_address_of_its_own() {
         assert!(value(&text, name).is_some_and(|value| value > 0.0), "{name} in:\n{text}");
     }
     assert!(value(&text, "signalbox_queue_age_seconds{workspace=\"held\"}").is_some());
-    // what is read there is nothing that a token keeps
+    // Metrics are unauthenticated, so they must not expose protected data.
     for secret in [run.id.as_str(), "operator", "terraform_data"] {
         assert!(!text.contains(secret), "{secret} is in:\n{text}");
     }
@@ -77,7 +77,7 @@ async fn what_the_daemon_does_is_measured_and_read_at_an_address_of_its_own() {
 }
 
 #[tokio::test]
-async fn systemd_is_told_when_it_is_ready_reloads_works_and_stops() {
+async fn notifies_systemd_of_lifecycle_events() {
     let setup = Setup::new().workspace("net", terraform::SIMPLE);
     setup.write();
     let path = setup.path().join("notify.sock");

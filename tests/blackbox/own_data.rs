@@ -1,4 +1,4 @@
-//! A workspace reaches only its own data.
+//! A workspace can access only its own data.
 
 use std::process::Command;
 
@@ -33,7 +33,7 @@ async fn set_through_api(world: &World, variables: &[(&str, &str)]) {
 }
 
 #[tokio::test]
-async fn the_downloadable_configuration_has_no_files_of_other_environments() {
+async fn configuration_download_omits_other_environments_secrets() {
     let settings = "working_directory = \"envs/dev\"\nvar_files = [\"../dev.tfvars\"]";
     let world = Setup::new().workspace_with("dev", "", |dev| dev.with(settings)).start();
     for (name, text) in [
@@ -68,7 +68,7 @@ async fn the_downloadable_configuration_has_no_files_of_other_environments() {
 }
 
 #[tokio::test]
-async fn a_run_cannot_read_another_runs_temporary_files() {
+async fn temporary_files_are_private_to_run() {
     let setup = Setup::new();
     let (gate, told) = (setup.gate("writer"), setup.path().join("told").display().to_string());
     let writes = format!("f=$(mktemp); echo private-note > $f; echo $f > {told}; {}", gate.wait_command());
@@ -88,7 +88,7 @@ async fn a_run_cannot_read_another_runs_temporary_files() {
 }
 
 #[tokio::test]
-async fn an_api_variable_runs_no_program_in_the_fetch_step_and_exposes_no_socket() {
+async fn api_variables_cannot_alter_fetch_or_expose_sockets() {
     let setup = Setup::new();
     let (repository, marker) = (setup.path().join("repository"), setup.path().join("ran"));
     std::fs::create_dir(&repository).unwrap();
@@ -102,7 +102,7 @@ async fn an_api_variable_runs_no_program_in_the_fetch_step_and_exposes_no_socket
         .block(&format!("workspace \"net\" {{\n{source}\naccess = {{ operators = \"write\" }}\n}}"))
         .start();
     let _service = std::os::unix::net::UnixListener::bind(&socket).unwrap();
-    // git writes its trace to this file in every command that gets the variable
+    // Any Git command that receives this variable writes its trace to the file.
     set_through_api(&world, &[("GIT_TRACE", marker.to_str().unwrap()), ("SSH_AUTH_SOCK", &socket)]).await;
 
     let run = world.auto_applies("net", "Applied").await;

@@ -1,4 +1,4 @@
-//! The page as a browser gets it, without one: who may do what, and what is never markup. What takes a real browser is in `browser`.
+//! Web UI authorization and escaping, tested over HTTP. Tests that need a real browser are in `browser`.
 
 use client::{NewRun, RunVariable};
 use reqwest::StatusCode;
@@ -6,7 +6,7 @@ use reqwest::header::{COOKIE, LOCATION, SET_COOKIE};
 
 use crate::support::{Setup, World, auto_apply, terraform, token};
 
-/// Somebody who has signed in.
+/// A signed-in web UI session.
 pub struct Visitor {
     http: reqwest::Client,
     address: String,
@@ -55,7 +55,7 @@ async fn post(http: &reqwest::Client, url: &str, cookie: &str, form: String) -> 
 }
 
 #[tokio::test]
-async fn a_page_is_for_who_has_signed_in_with_a_token_of_their_own() {
+async fn web_ui_requires_sign_in() {
     let world = Setup::new().workspace("net", terraform::SIMPLE).start();
     let address = &world.daemon().address;
     let answer = http().get(format!("{address}/app/acme/workspaces?q=n")).send().await.unwrap();
@@ -68,13 +68,13 @@ async fn a_page_is_for_who_has_signed_in_with_a_token_of_their_own() {
     let visitor = Visitor::signs_in(&world, "reader").await;
     let (status, page) = visitor.sees("/app/acme/workspaces").await;
     assert!(status.is_success() && page.contains("/app/acme/workspaces/net\""), "{page}");
-    // signing out ends the token, and not only the cookie
+    // Signing out revokes the token as well as the cookie.
     assert_eq!(visitor.sends("/app/sign-out", "").await.0, 303);
     assert_eq!(visitor.sees("/app/acme/workspaces").await.0, 303);
 }
 
 #[tokio::test]
-async fn who_may_not_decide_is_offered_nothing_and_refused() {
+async fn run_actions_require_write_access() {
     let world = Setup::new().workspace("net", terraform::SIMPLE).start();
     let run = world.queue("net").await;
     world.reaches(&run, "Needs Confirmation").await;
@@ -93,7 +93,7 @@ async fn who_may_not_decide_is_offered_nothing_and_refused() {
     let (_, page) = operator.sees(&path).await;
     assert!(page.contains("/apply\"") && page.contains("1 to add"), "{page}");
     assert_eq!(operator.sends(&format!("{path}/discard"), "comment=not+today").await.0, 303);
-    // who comes too late is told who was there before
+    // A conflicting action shows which user acted first.
     let (status, page) = operator.sends(&format!("{path}/apply"), "comment=").await;
     assert!(
         status == 409 && page.contains("The action failed") && page.contains("Discarded"),
@@ -103,7 +103,7 @@ async fn who_may_not_decide_is_offered_nothing_and_refused() {
 }
 
 #[tokio::test]
-async fn a_link_from_the_command_line_signs_in_once() {
+async fn cli_sign_in_link_is_single_use() {
     let world = Setup::new().workspace("net", terraform::SIMPLE).start();
     let said = world.cli("operator").arg("page").output().unwrap();
     let link = String::from_utf8(said.stdout).unwrap().trim().to_owned();
@@ -118,7 +118,7 @@ async fn a_link_from_the_command_line_signs_in_once() {
 }
 
 #[tokio::test]
-async fn another_site_can_not_decide_for_somebody() {
+async fn rejects_cross_site_requests() {
     let world = Setup::new().workspace("net", terraform::SIMPLE).start();
     let run = world.queue("net").await;
     world.reaches(&run, "Needs Confirmation").await;
@@ -129,12 +129,12 @@ async fn another_site_can_not_decide_for_somebody() {
         let request = request.header("content-type", "application/x-www-form-urlencoded").body("comment=");
         assert_eq!(request.send().await.unwrap().status(), 403, "{name}");
     }
-    // nor by a link in which the address of a form is hidden
+    // A link with an encoded form path is also rejected.
     let hidden =
         format!("/app/acme%2Fworkspaces%2Fnet%2Fruns%2F{}%2Fapply%3F/workspaces/net/runs/{}", run.id, run.id);
     assert_eq!(visitor.sees(&hidden).await.0, 404);
     assert_eq!(visitor.sees(&format!("/app/other/workspaces/net/runs/{}", run.id)).await.0, 404);
-    // nor by a name that leads here by somebody's DNS
+    // DNS rebinding is also rejected.
     let request = visitor.http.get(format!("{}/app", visitor.address)).header("host", "evil.example");
     assert_eq!(request.send().await.unwrap().status(), 421);
     assert_eq!(world.run(&run).await.state_name(), "Needs Confirmation");
@@ -155,7 +155,7 @@ resource "terraform_data" "thing" {
 "#;
 
 #[tokio::test]
-async fn nothing_that_came_from_elsewhere_is_markup() {
+async fn untrusted_content_is_escaped() {
     let world = Setup::new().workspace("net", HOSTILE).start();
     let markup = "<img src=x onerror=alert(1)>";
     let run = NewRun {
@@ -183,7 +183,7 @@ async fn nothing_that_came_from_elsewhere_is_markup() {
 }
 
 #[tokio::test]
-async fn the_address_that_terraform_prints_leads_to_the_run() {
+async fn terraform_run_url_redirects_to_run() {
     let world = Setup::new().workspace("net", terraform::SIMPLE).start();
     let run = world.queue("net").await;
     let visitor = Visitor::signs_in(&world, "operator").await;
@@ -194,7 +194,7 @@ async fn the_address_that_terraform_prints_leads_to_the_run() {
 }
 
 #[tokio::test]
-async fn an_earlier_state_is_brought_back() {
+async fn state_form_rolls_back_version() {
     let world = Setup::new().workspace("net", terraform::SIMPLE).start();
     for size in ["\"small\"", "\"large\""] {
         let variables = vec![RunVariable { key: "size".into(), value: size.into() }];
@@ -215,14 +215,14 @@ async fn an_earlier_state_is_brought_back() {
     assert!(now["serial"].as_u64() > large["serial"].as_u64(), "{now}");
     assert_eq!((&now["outputs"]["size"]["value"], &now["lineage"]), (&"small".into(), &large["lineage"]));
     assert!(!world.workspace("net").await.locked);
-    // the resource is as it was: a plan with that size finds something to do
+    // After the rollback, planning the newer size shows a change again.
     let variables = vec![RunVariable { key: "size".into(), value: "\"large\"".into() }];
     let run = world.queue_as("operator", "net", NewRun { variables, ..NewRun::default() }).await;
     world.reaches(&run, "Needs Confirmation").await;
 }
 
 #[tokio::test]
-async fn in_an_auto_apply_workspace_the_form_waits_unless_the_user_chooses_otherwise() {
+async fn run_form_requires_explicit_auto_apply() {
     let world =
         Setup::new().workspace_with("net", terraform::SIMPLE, |net| net.with("auto_apply = true")).start();
     let visitor = Visitor::signs_in(&world, "operator").await;

@@ -1,4 +1,4 @@
-//! Who may do what.
+//! Workspace permissions.
 
 use client::{ClientError, NewRun, RunAction};
 
@@ -10,7 +10,7 @@ fn not_found<T: std::fmt::Debug>(result: Result<T, ClientError>) -> bool {
 }
 
 #[tokio::test]
-async fn a_run_queued_with_plan_rights_is_never_auto_applied() {
+async fn plan_access_never_auto_applies() {
     let world = Setup::new()
         .workspace_with("net", terraform::SIMPLE, |workspace| workspace.with("auto_apply = true"))
         .start();
@@ -22,7 +22,7 @@ async fn a_run_queued_with_plan_rights_is_never_auto_applied() {
 }
 
 #[tokio::test]
-async fn each_action_needs_its_level() {
+async fn run_actions_require_sufficient_access() {
     let world = Setup::new().workspace("net", terraform::SIMPLE).start();
     assert!(not_found(world.try_queue("reader", "net", NewRun::default()).await));
     let run = world.queue_as("operator", "net", NewRun::default()).await;
@@ -37,7 +37,7 @@ async fn each_action_needs_its_level() {
 }
 
 #[tokio::test]
-async fn who_queued_a_run_may_take_it_back_until_it_is_applied() {
+async fn creator_can_discard_or_cancel_run() {
     let world = Setup::new().workspace("net", terraform::SIMPLE).start();
     for (action, state) in [(RunAction::Discard, "Discarded"), (RunAction::Cancel, "Canceled")] {
         let run = world.queue_as("planner", "net", NewRun::default()).await;
@@ -49,7 +49,7 @@ async fn who_queued_a_run_may_take_it_back_until_it_is_applied() {
 }
 
 #[tokio::test]
-async fn who_has_no_access_sees_nothing() {
+async fn user_without_access_gets_not_found() {
     let world = Setup::new().workspace("net", terraform::SIMPLE).start();
     let run = world.queue("net").await;
     world.reaches(&run, "Needs Confirmation").await;
@@ -62,14 +62,14 @@ async fn who_has_no_access_sees_nothing() {
 }
 
 #[tokio::test]
-async fn a_bad_token_is_told_apart_from_what_may_not_be_seen() {
+async fn invalid_token_is_unauthorized() {
     let world = Setup::new().workspace("net", terraform::SIMPLE).start();
     let client = client::Client::new(&world.daemon().address, "nobody's").unwrap();
     assert!(matches!(client.workspace("net").await, Err(ClientError::Unauthorized { .. })));
 }
 
 #[tokio::test]
-async fn ones_own_lock_needs_write_and_another_s_needs_admin() {
+async fn lock_needs_write_and_force_unlock_admin() {
     let world = Setup::new().workspace("net", terraform::SIMPLE).start();
     let workspace = world.workspace("net").await;
     assert!(not_found(world.client("planner").lock_workspace(&workspace.id, "").await));
@@ -82,7 +82,7 @@ async fn ones_own_lock_needs_write_and_another_s_needs_admin() {
 }
 
 #[tokio::test]
-async fn a_run_is_not_auto_applied_for_somebody_who_has_lost_the_right() {
+async fn revoked_permission_prevents_auto_apply() {
     let world = Setup::new()
         .workspace("net", terraform::SIMPLE)
         .workspace("soft", terraform::SIMPLE)
@@ -98,7 +98,7 @@ async fn a_run_is_not_auto_applied_for_somebody_who_has_lost_the_right() {
     world.reaches(&behind, "Needs Confirmation").await;
     world.override_policies("owner", &checked).await.unwrap();
     world.reaches(&checked, "Policy Checked").await;
-    // what would be done by itself was done by now
+    // Any auto-apply would have happened by the time this run finishes.
     world.act("owner", &behind, RunAction::Apply).await.unwrap();
     world.reaches(&behind, "Applied").await;
     assert_eq!(world.run(&checked).await.state_name(), "Policy Checked");

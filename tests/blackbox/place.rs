@@ -1,4 +1,4 @@
-//! Where terraform runs: in the directory of the configuration, with nothing of ours in it or above it.
+//! Terraform's working directory has a stable path and contains only the configuration.
 
 use client::NewRun;
 use serde_json::json;
@@ -16,7 +16,7 @@ const PATHS: &str = r#"
 "#;
 
 #[tokio::test]
-async fn terraform_runs_in_the_directory_of_the_configuration_on_the_same_path_every_time() {
+async fn working_directory_is_stable_and_clean() {
     let world = Setup::new().workspace("net", PATHS).start();
     std::fs::write(world.source("net").join("hook.sh"), "echo hello").unwrap();
     let run = world.queue_as("operator", "net", auto_apply()).await;
@@ -26,7 +26,7 @@ async fn terraform_runs_in_the_directory_of_the_configuration_on_the_same_path_e
     assert_eq!(outputs["files"]["value"], json!(["hook.sh", "main.tf"]), "what the user wrote");
     assert_eq!(outputs["above"]["value"], json!([]));
 
-    // nothing has changed, so the next run has nothing to do
+    // The path is stable, so later runs have no changes.
     for _ in 0..2 {
         let again = world.queue("net").await;
         world.reaches(&again, "No Changes").await;
@@ -35,7 +35,7 @@ async fn terraform_runs_in_the_directory_of_the_configuration_on_the_same_path_e
 }
 
 #[tokio::test]
-async fn without_mounts_a_saved_plan_that_depends_on_its_path_is_refused() {
+async fn path_dependent_saved_plan_requires_mounts() {
     let main = r#"resource "terraform_data" "a" { input = abspath(path.module) }"#;
     let world = Setup::new().server("isolation = \"off\"").workspace("net", main).start();
     let run = world.queue_as("operator", "net", NewRun { save_plan: true, ..NewRun::default() }).await;

@@ -1,11 +1,11 @@
-//! The policy stage beyond its rows in the lifecycle.
+//! Policy check behaviour that the lifecycle transition tests do not cover.
 
 use client::{NewRun, Stage};
 use serde_json::json;
 
 use crate::support::{Setup, terraform};
 
-/// A set as `policies.hcl` and Rego.
+/// A policy set's `policies.hcl` and Rego source.
 type Set = (&'static str, &'static str);
 
 const NEVER: &str = "package rules\nimport rego.v1\nnever contains message if {\n  message := \"nothing is ever good enough\"\n}\n";
@@ -25,11 +25,11 @@ pub const HARD: Set = (
 pub const ADVISORY: Set =
     ("policy \"never\" {\n  query = \"data.rules.never\"\n  enforcement_level = \"advisory\"\n}\n", NEVER);
 
-/// For the query of the others: works until its time is over.
+/// A `data.rules.never` policy that runs until it times out.
 const ENDLESS: &str = "package rules\nimport rego.v1\nnever contains message if {\n  some a in numbers.range(1, 100000)\n  some b in numbers.range(1, 100000)\n  a * b == -1\n  message := \"x\"\n}\n";
 
 #[tokio::test]
-async fn an_error_inside_a_policy_is_its_failure_and_never_a_pass() {
+async fn policy_error_counts_as_failure() {
     let rego = "package rules\nimport rego.v1\nnever contains message if {\n  to_number(\"no number\") == 1\n  message := \"x\"\n}\n";
     let world =
         Setup::new().workspace("net", terraform::SIMPLE).policy_set("rules", "net", HARD.0, rego).start();
@@ -38,7 +38,7 @@ async fn an_error_inside_a_policy_is_its_failure_and_never_a_pass() {
 }
 
 #[tokio::test]
-async fn a_policy_that_never_ends_is_ended_and_counts_as_failed() {
+async fn policy_timeout_counts_as_failure() {
     let files = [("policies.hcl", SOFT.0), ("policy.rego", ENDLESS)];
     let world = Setup::new()
         .workspace("net", terraform::SIMPLE)
@@ -51,7 +51,7 @@ async fn a_policy_that_never_ends_is_ended_and_counts_as_failed() {
 }
 
 #[tokio::test]
-async fn a_set_with_a_mistake_ends_the_run_errored_with_the_place_and_the_daemon_lives() {
+async fn syntax_error_fails_run_with_position() {
     let world = Setup::new()
         .workspace("net", terraform::SIMPLE)
         .policy_set("rules", "net", SOFT.0, "package rules\nnever contains {\n")
@@ -65,7 +65,7 @@ async fn a_set_with_a_mistake_ends_the_run_errored_with_the_place_and_the_daemon
 }
 
 #[tokio::test]
-async fn a_plan_only_run_is_checked_and_ends_without_waiting_for_anybody() {
+async fn plan_only_run_finishes_after_policy_check() {
     let world = Setup::new()
         .workspace("passing", terraform::SIMPLE)
         .workspace("soft", terraform::SIMPLE)
@@ -80,7 +80,7 @@ async fn a_plan_only_run_is_checked_and_ends_without_waiting_for_anybody() {
 }
 
 #[tokio::test]
-async fn policies_see_the_plan_and_the_run() {
+async fn policy_input_includes_plan_and_run() {
     let rego = r#"package rules
 import rego.v1
 never contains message if {
@@ -100,7 +100,7 @@ never contains message if {
     assert!(log.contains("terraform_data.thing by operator: \"for the record\""), "{log}");
 }
 
-/// Sends what is no JSON to an address that was given out.
+/// Uploads raw bytes to `url`.
 async fn put(url: &str, user: Option<&str>, bytes: Vec<u8>) {
     let request = crate::support::http().build().unwrap().put(url).body(bytes);
     let request = match user {
@@ -112,10 +112,10 @@ async fn put(url: &str, user: Option<&str>, bytes: Vec<u8>) {
 }
 
 #[tokio::test]
-async fn policies_that_are_made_through_the_api_count() {
+async fn api_managed_policies_are_enforced() {
     let world = Setup::new().workspace("net", terraform::SIMPLE).workspace("free", terraform::SIMPLE).start();
     let (net, free) = (world.workspace("net").await.resource.id, world.workspace("free").await.resource.id);
-    // nothing was sent for it yet, so it forbids nothing
+    // A set with no policies yet blocks nothing.
     let later = json!({ "name": "later", "kind": "opa", "global": true });
     world.makes("organizations/acme/policy-sets", later).await;
     let policy = json!({ "name": "small", "kind": "sentinel", "enforcement-level": "soft-mandatory" });
@@ -149,7 +149,7 @@ async fn policies_that_are_made_through_the_api_count() {
     world.reaches(&run, "Policy Checked").await;
     world.act("operator", &run, client::RunAction::Discard).await.unwrap();
 
-    // a set that is sent as a whole, for this workspace alone
+    // Upload a policy set archive that applies to this workspace only.
     let folder = world.path().join("set");
     std::fs::create_dir(&folder).unwrap();
     std::fs::write(folder.join("policies.hcl"), HARD.0).unwrap();
@@ -163,7 +163,7 @@ async fn policies_that_are_made_through_the_api_count() {
     let (_, whole) = world.api("owner", "POST", "organizations/acme/policy-sets", whole).await;
     let versions = format!("policy-sets/{}/versions", whole["data"]["id"].as_str().unwrap());
     let (_, version) = world.api("owner", "POST", &versions, serde_json::Value::Null).await;
-    // the address is all that it takes: it is for who may say what is forbidden
+    // The upload URL needs no token, so only policy managers can see it.
     let one = format!("policy-set-versions/{}", version["data"]["id"].as_str().unwrap());
     for (user, is_told) in [("owner", true), ("reader", false)] {
         let (status, shown) = world.api(user, "GET", &one, serde_json::Value::Null).await;
@@ -171,7 +171,7 @@ async fn policies_that_are_made_through_the_api_count() {
     }
     let upload = version["data"]["links"]["upload"].as_str().unwrap();
     put(upload, None, packed).await;
-    // what has come stays as it is
+    // A second upload does not replace the first.
     put(upload, None, Vec::new()).await;
     let run = world.queue("net").await;
     world.reaches(&run, "Plan Errored").await;
@@ -179,7 +179,7 @@ async fn policies_that_are_made_through_the_api_count() {
 }
 
 #[tokio::test]
-async fn a_mandatory_policy_of_opa_is_overridden_only_where_its_set_allows_that() {
+async fn opa_override_requires_overridable_set() {
     let world = Setup::new().workspace("net", terraform::SIMPLE).start();
     let policy = json!({ "name": "never", "kind": "opa", "query": "data.rules.never", "enforcement-level": "mandatory" });
     let policy = world.makes("organizations/acme/policies", policy).await;
@@ -201,7 +201,7 @@ async fn a_mandatory_policy_of_opa_is_overridden_only_where_its_set_allows_that(
 }
 
 #[tokio::test]
-async fn a_mandatory_policy_without_code_stops_the_run() {
+async fn mandatory_policy_without_code_fails_run() {
     let world = Setup::new().workspace("net", terraform::SIMPLE).start();
     let policy = json!({ "name": "small", "kind": "sentinel", "enforcement-level": "hard-mandatory" });
     let policy = world.makes("organizations/acme/policies", policy).await;

@@ -1,4 +1,4 @@
-//! A policy check as clients of OPA read it: task stage, evaluations, outcomes.
+//! Policy checks through the task stage, policy evaluation and outcome APIs.
 
 use serde_json::{Value, json};
 
@@ -15,13 +15,13 @@ fn id(resource: &Value) -> &str {
     resource["id"].as_str().unwrap()
 }
 
-/// That attribute of each resource of a list.
+/// Collects `attribute` from each resource in `list`.
 fn each(list: &Value, attribute: &str) -> Value {
     list.as_array().unwrap().iter().map(|one| one["attributes"][attribute].clone()).collect()
 }
 
 #[tokio::test]
-async fn each_engine_has_an_evaluation_and_each_set_an_outcome_and_the_stage_is_overridden() {
+async fn task_stage_reports_outcomes_and_accepts_override() {
     let sentinel = [("sentinel.hcl", "policy \"fine\" {}"), ("fine.sentinel", "main = true")];
     let world = Setup::new()
         .workspace("net", terraform::SIMPLE)
@@ -60,7 +60,7 @@ async fn each_engine_has_an_evaluation_and_each_set_an_outcome_and_the_stage_is_
     });
     assert_eq!(rules["attributes"]["outcomes"], json!([never]));
 
-    // a run has them before it has begun
+    // A pending run already has evaluations.
     let behind = world.queue("net").await;
     let waiting = read(&world, &format!("runs/{}", behind.id)).await;
     let waiting = id(&waiting["relationships"]["task-stages"]["data"][0]);
@@ -80,7 +80,7 @@ async fn each_engine_has_an_evaluation_and_each_set_an_outcome_and_the_stage_is_
 }
 
 #[tokio::test]
-async fn a_set_that_can_not_be_loaded_fails_the_evaluation_of_its_engine_and_says_why() {
+async fn unloadable_set_fails_evaluation_with_error() {
     let world = Setup::new()
         .workspace("net", terraform::SIMPLE)
         .policy_set("rules", "net", SOFT.0, "package")

@@ -5,7 +5,7 @@ use client::{NewRun, RunAction, RunVariable, Stage};
 use crate::support::{Setup, terraform, wait_for};
 
 #[tokio::test]
-async fn ten_runs_are_applied_one_at_a_time_in_the_order_in_which_they_were_queued() {
+async fn runs_apply_serially_in_queue_order() {
     let setup = Setup::new();
     let order = setup.path().join("order");
     let main = format!(
@@ -38,7 +38,7 @@ resource "terraform_data" "thing" {{
 }
 
 #[tokio::test]
-async fn plan_only_runs_go_beside_a_run_that_holds_the_workspace() {
+async fn plan_only_run_bypasses_queue() {
     let world = Setup::new().workspace("net", terraform::SIMPLE).start();
     let holder = world.queue("net").await;
     world.reaches(&holder, "Needs Confirmation").await;
@@ -52,7 +52,7 @@ async fn plan_only_runs_go_beside_a_run_that_holds_the_workspace() {
 }
 
 #[tokio::test]
-async fn an_errored_run_lets_the_next_one_start() {
+async fn errored_run_unblocks_queue() {
     let world = Setup::new().workspace("net", terraform::BROKEN_PLAN).start();
     let (first, second) = (world.queue("net").await, world.queue("net").await);
     world.reaches(&first, "Plan Errored").await;
@@ -60,7 +60,7 @@ async fn an_errored_run_lets_the_next_one_start() {
 }
 
 #[tokio::test]
-async fn the_workspace_shows_the_run_that_holds_it_or_else_the_newest_final_one() {
+async fn current_run_tracks_workspace_holder() {
     let world = Setup::new().workspace("net", terraform::SIMPLE).start();
     let first = world.queue("net").await;
     world.reaches(&first, "Needs Confirmation").await;
@@ -76,7 +76,7 @@ async fn the_workspace_shows_the_run_that_holds_it_or_else_the_newest_final_one(
 }
 
 #[tokio::test]
-async fn a_workspace_that_a_run_holds_can_not_be_locked() {
+async fn active_run_prevents_manual_lock() {
     let world = Setup::new().workspace("net", terraform::SIMPLE).start();
     let run = world.queue("net").await;
     world.reaches(&run, "Needs Confirmation").await;
@@ -86,7 +86,7 @@ async fn a_workspace_that_a_run_holds_can_not_be_locked() {
 }
 
 #[tokio::test]
-async fn a_run_that_is_locked_out_while_it_waits_for_a_slot_stands_in_nobody_s_way() {
+async fn locked_workspace_does_not_hold_slot() {
     let setup = Setup::new().server("max_concurrent_runs = 1");
     let gate = setup.gate("plan");
     let script = format!("case \" $* \" in *\" plan \"*) {};; esac", gate.wait_command());
@@ -108,7 +108,7 @@ async fn a_run_that_is_locked_out_while_it_waits_for_a_slot_stands_in_nobody_s_w
 }
 
 #[tokio::test]
-async fn a_queued_run_says_what_it_waits_for() {
+async fn queued_run_reports_wait_reason() {
     let setup = Setup::new().server("max_concurrent_runs = 1");
     let gate = setup.gate("busy");
     let world = setup
@@ -136,7 +136,7 @@ async fn a_queued_run_says_what_it_waits_for() {
     world.reaches(&first, "Needs Confirmation").await;
     waits(&second, &format!("confirmation of {}", first.id)).await;
     assert_eq!(world.run(&first).await.waits_for(), None);
-    // whoever follows it is told when it waits for something else
+    // The run's event stream also includes the wait reason.
     let mut followed = operator.follow_run(&second.id);
     let mut told = async |words: &str| {
         loop {
@@ -154,7 +154,7 @@ async fn a_queued_run_says_what_it_waits_for() {
 }
 
 #[tokio::test]
-async fn a_slow_download_lends_its_slot_to_an_apply_and_plans_afterwards() {
+async fn slow_download_yields_slot_to_apply() {
     let setup = Setup::new().server("max_concurrent_runs = 1");
     let (download, apply) = (setup.gate("download"), setup.gate("apply"));
     let script = format!("[ \"$1\" != init ] || {{ {}; }}", download.wait_command());
@@ -179,7 +179,7 @@ async fn a_slow_download_lends_its_slot_to_an_apply_and_plans_afterwards() {
 }
 
 #[tokio::test]
-async fn a_run_that_is_to_go_first_ends_those_ahead_of_it_but_no_apply() {
+async fn force_execute_preempts_all_but_applies() {
     let setup = Setup::new();
     let gate = setup.gate("apply");
     let world = setup.workspace("net", &terraform::gated_apply(&gate)).start();

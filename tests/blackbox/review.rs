@@ -1,4 +1,4 @@
-//! Who decides about a plan sees what it would do, at a terminal, in a pipe and as JSON.
+//! Plan review in the CLI: interactive, piped and as JSON.
 
 use std::process::Command;
 
@@ -63,7 +63,7 @@ async fn changed(setup: Setup) -> (World, client::Run) {
 }
 
 #[tokio::test]
-async fn a_run_shows_what_its_plan_would_do_the_gravest_first() {
+async fn run_show_lists_most_destructive_changes_first() {
     let (world, run) = changed(Setup::new()).await;
     let shown = show(&world, "operator", &[&run.id]);
     for line in [
@@ -97,7 +97,7 @@ async fn a_run_shows_what_its_plan_would_do_the_gravest_first() {
         "",
     ];
     assert_eq!(changes, expected, "{shown}");
-    // for a program, and for somebody who may only read: without values
+    // JSON output for a read-only user omits variable values.
     let json: Value = serde_json::from_str(&show(&world, "reader", &[&run.id, "--json"])).unwrap();
     assert_eq!(json["review"]["changes"][1]["replaced_by"][0], "triggers_replace");
     assert_eq!(json["review"]["counts"]["destructions"], 2);
@@ -105,7 +105,7 @@ async fn a_run_shows_what_its_plan_would_do_the_gravest_first() {
 }
 
 #[tokio::test]
-async fn an_errored_run_says_the_first_error_with_its_place() {
+async fn run_error_includes_first_diagnostic_and_position() {
     let needs = "\n\nvariable \"must\" {\n  type = string\n}\n";
     let world = Setup::new().workspace("plan", needs).workspace("apply", terraform::BROKEN_APPLY).start();
     let plan = world.queue("plan").await;
@@ -123,7 +123,7 @@ async fn an_errored_run_says_the_first_error_with_its_place() {
 }
 
 #[tokio::test]
-async fn the_commit_of_a_run_is_shown_with_its_message_and_author() {
+async fn run_show_includes_commit_details() {
     let setup = Setup::new();
     let repository = setup.path().join("repository");
     std::fs::create_dir(&repository).unwrap();
@@ -152,7 +152,7 @@ async fn the_commit_of_a_run_is_shown_with_its_message_and_author() {
 }
 
 #[tokio::test]
-async fn what_is_typed_before_a_question_decides_nothing_and_neither_does_the_end_of_input() {
+async fn prompt_ignores_typeahead_and_eof() {
     let setup = Setup::new();
     let gate = setup.gate("plan");
     let wait = format!("case \"$1\" in plan) {};; esac", gate.wait_command());
@@ -182,7 +182,7 @@ async fn what_is_typed_before_a_question_decides_nothing_and_neither_does_the_en
 }
 
 #[tokio::test]
-async fn who_sits_before_a_question_is_told_who_else_decided() {
+async fn prompt_reports_decision_by_other_user() {
     let world = Setup::new().workspace("net", terraform::SIMPLE).start();
     let mut command = world.cli("operator");
     command.args(["run", "start", "net", "--follow"]);
@@ -198,7 +198,7 @@ async fn who_sits_before_a_question_is_told_who_else_decided() {
 }
 
 #[tokio::test]
-async fn confirming_at_a_terminal_shows_the_plan_and_asks() {
+async fn interactive_confirm_shows_plan_and_prompts() {
     let (world, run) = changed(Setup::new()).await;
     let confirm = |arguments: &[&str]| {
         let mut command = world.cli("operator");
@@ -216,7 +216,7 @@ async fn confirming_at_a_terminal_shows_the_plan_and_asks() {
     terminal.types("\u{4}");
     assert_eq!(terminal.ends().await.code(), Some(3));
     world.reaches(&run, "Needs Confirmation").await;
-    // whoever has read it elsewhere is not asked
+    // `--yes` skips the prompt.
     assert!(confirm(&["--yes", "--follow"]).ends().await.success());
     world.reaches(&run, "Applied").await;
 }

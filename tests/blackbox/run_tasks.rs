@@ -1,4 +1,4 @@
-//! Run tasks: other systems that are asked whether a run may go on.
+//! Run tasks: external services that decide whether a run may continue.
 
 use std::sync::mpsc;
 
@@ -10,7 +10,7 @@ use crate::terraform_cli::{Block, Desk};
 
 const KEY: &str = "between-us";
 
-/// Makes a run task that is asked in `net`, and gives what it is asked.
+/// Attaches a mandatory run task to `net`, and returns a channel of its requests.
 async fn task(world: &World, name: &str, stages: &[&str]) -> mpsc::Receiver<(Value, String)> {
     let (url, received) = receiver(&[200]);
     let task = json!({ "name": name, "url": url, "category": "task", "hmac-key": KEY });
@@ -27,7 +27,7 @@ async fn task(world: &World, name: &str, stages: &[&str]) -> mpsc::Receiver<(Val
     received
 }
 
-/// Asks as the system that was asked does: with the token of the question.
+/// Calls the API with the access token from a run task's payload.
 async fn as_asked(question: &Value, method: &str, url: &Value, body: Value) -> (u16, Value) {
     let client = http().build().unwrap();
     let request = client.request(method.parse().unwrap(), url.as_str().unwrap());
@@ -45,7 +45,7 @@ pub async fn answer(question: &Value, status: &str, message: &str) -> u16 {
 }
 
 #[tokio::test]
-async fn another_system_reads_the_plan_and_the_terraform_command_tells_what_it_says() {
+async fn terraform_cli_shows_post_plan_task_result() {
     let world = Setup::new().workspace_without_source("net").start();
     let received = task(&world, "costs", &["post_plan"]).await;
     let desk = Desk::at_net(&world, Block::Cloud, terraform::SIMPLE).await;
@@ -61,7 +61,7 @@ async fn another_system_reads_the_plan_and_the_terraform_command_tells_what_it_s
         assert_eq!((&question["stage"], &question["workspace_name"]), (&json!("post_plan"), &json!("net")));
         let (status, plan) = as_asked(&question, "GET", &question["plan_json_api_url"], Value::Null).await;
         assert!(status == 200 && plan["resource_changes"].is_array(), "{status} {plan}");
-        // the plan is all that it may read
+        // The task's token cannot read state or memberships.
         let base =
             question["task_result_callback_url"].as_str().unwrap().split("/task-results").next().unwrap();
         let state = json!(format!(
@@ -91,7 +91,7 @@ async fn another_system_reads_the_plan_and_the_terraform_command_tells_what_it_s
 }
 
 #[tokio::test]
-async fn a_result_is_final_and_the_token_ends_with_the_run() {
+async fn result_is_final_and_token_is_revoked() {
     let world = Setup::new().workspace("net", terraform::SIMPLE).start();
     let received = task(&world, "costs", &["post_plan"]).await;
     let run = world.queue("net").await;
@@ -106,7 +106,7 @@ async fn a_result_is_final_and_the_token_ends_with_the_run() {
 }
 
 #[tokio::test]
-async fn an_address_where_nobody_takes_questions_is_refused_with_what_it_said() {
+async fn task_creation_rejects_failing_endpoint() {
     let world = Setup::new().start();
     let (deaf, _) = receiver(&[500]);
     for (url, why) in [(deaf.as_str(), "the status 500"), ("http://127.0.0.1:1/", "can't be reached")] {
@@ -116,7 +116,7 @@ async fn an_address_where_nobody_takes_questions_is_refused_with_what_it_said() 
     }
 }
 
-/// Answers the next question with no, and gives it.
+/// Fails the next run task request, and returns its payload.
 async fn objects(received: mpsc::Receiver<(Value, String)>) -> Value {
     let (question, _) = next_request(received).await;
     assert_eq!(answer(&question, "failed", "it costs too much").await, 200);
@@ -124,7 +124,7 @@ async fn objects(received: mpsc::Receiver<(Value, String)>) -> Value {
 }
 
 #[tokio::test]
-async fn a_workspace_takes_nothing_from_a_task_that_is_asked_everywhere() {
+async fn workspace_cannot_override_global_task() {
     let world = Setup::new().workspace("net", terraform::SIMPLE).start();
     let received = task(&world, "costs", &["post_apply"]).await;
     let (_, tasks) = world.api("owner", "GET", "organizations/acme/tasks", Value::Null).await;
@@ -138,7 +138,7 @@ async fn a_workspace_takes_nothing_from_a_task_that_is_asked_everywhere() {
 }
 
 #[tokio::test]
-async fn with_the_remote_backend_an_objection_stands_in_the_log_of_what_it_kept_back() {
+async fn remote_backend_logs_task_failure() {
     for stage in ["pre_plan", "pre_apply"] {
         let world = Setup::new().workspace_without_source("net").start();
         let received = task(&world, "costs", &[stage]).await;
@@ -151,7 +151,7 @@ async fn with_the_remote_backend_an_objection_stands_in_the_log_of_what_it_kept_
 }
 
 #[tokio::test]
-async fn a_pre_plan_task_reads_the_files_that_are_planned_and_no_other_run() {
+async fn pre_plan_task_reads_only_own_run() {
     let mut world = Setup::new().workspace("net", terraform::SIMPLE).start();
     let earlier = world.queue("net").await;
     let earlier = world.reaches(&earlier, "Needs Confirmation").await;
@@ -197,7 +197,7 @@ async fn a_pre_plan_task_reads_the_files_that_are_planned_and_no_other_run() {
 }
 
 #[tokio::test]
-async fn a_task_that_is_written_back_as_it_was_read_is_still_signed() {
+async fn hmac_key_survives_api_round_trip() {
     let world = Setup::new().workspace("net", terraform::SIMPLE).start();
     let received = task(&world, "costs", &["post_plan"]).await;
     let task = world.api("owner", "GET", "organizations/acme/tasks", Value::Null).await.1["data"][0].take();

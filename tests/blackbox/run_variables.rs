@@ -1,4 +1,4 @@
-//! Values that are given for one run, and secrets that change.
+//! Run variables and secret rotation.
 
 use client::{NewRun, Run, RunVariable, Stage};
 use serde_json::{Value, json};
@@ -35,7 +35,7 @@ async fn assert_only_the_plain_value_is_shown(world: &World, run: &Run) {
 }
 
 #[tokio::test]
-async fn values_stay_out_of_the_database_and_secret_ones_out_of_the_api_and_the_logs() {
+async fn run_variable_secrets_do_not_leak() {
     let mut world = Setup::new().workspace("net", MAIN).start();
     let (operator, id) = (world.client("operator"), world.workspace("net").await.resource.id);
     operator.lock_workspace(&id, "hold the run").await.unwrap();
@@ -66,13 +66,13 @@ async fn values_stay_out_of_the_database_and_secret_ones_out_of_the_api_and_the_
 }
 
 #[tokio::test]
-async fn values_that_an_earlier_release_stored_leave_the_database() {
+async fn migration_removes_plaintext_values_from_database() {
     let mut world = Setup::new().workspace("net", MAIN).start();
     let applied = world.queue_as("operator", "net", NewRun { variables: variables(), ..auto_apply() }).await;
     world.reaches(&applied, "Applied").await;
     let id = world.workspace("net").await.resource.id;
     world.client("operator").lock_workspace(&id, "hold the run").await.unwrap();
-    // it gets its values from the row alone
+    // This run gets its values only from the database row.
     let pending = world.queue("net").await;
     let stored = serde_json::to_string(&variables()).unwrap();
     world
@@ -89,7 +89,7 @@ async fn values_that_an_earlier_release_stored_leave_the_database() {
 }
 
 #[tokio::test]
-async fn a_changed_or_removed_secret_stays_masked_while_it_is_in_the_state() {
+async fn former_secret_in_state_stays_masked() {
     let main = r#"
 variable "password" { default = "no secret" }
 resource "terraform_data" "thing" { input = var.password }
@@ -117,7 +117,7 @@ output "password" { value = var.password }
 }
 
 #[tokio::test]
-async fn a_sensitive_variable_that_is_written_back_as_it_was_read_keeps_its_value() {
+async fn sensitive_value_survives_api_round_trip() {
     let main = "variable \"password\" {}\noutput \"length\" { value = length(var.password) }";
     let world = Setup::new().workspace("net", main).start();
     let set = world.makes("organizations/acme/varsets", json!({ "name": "all", "global": true })).await;

@@ -1,4 +1,4 @@
-//! What a workspace calls sensitive is nowhere to be seen, but where docs/security/secrets.md says.
+//! Sensitive values appear only where docs/security/secrets.md allows.
 
 use std::collections::BTreeSet;
 use std::net::TcpListener;
@@ -15,7 +15,7 @@ const INSIDE_JSON: &str = "zorro&<27>";
 const TOKEN: &str = "t0ken-of-the-cloud";
 const PIN: &str = "73519284";
 
-/// Prints what it gets in every way that terraform has, and declares nothing sensitive.
+/// A configuration that prints its variables in every possible form and declares none sensitive.
 const CARELESS: &str = r#"
 variable "password" { type = string }
 variable "users" { type = string }
@@ -70,7 +70,7 @@ async fn get(world: &World, path: &str) -> String {
 }
 
 #[tokio::test]
-async fn what_a_workspace_calls_sensitive_is_masked_in_logs_plans_and_outputs_whatever_the_configuration_says()
+async fn masks_secrets_in_logs_plans_and_outputs()
  {
     let world = world();
     let run = world.queue_as("operator", "net", auto_apply()).await;
@@ -100,7 +100,7 @@ async fn what_a_workspace_calls_sensitive_is_masked_in_logs_plans_and_outputs_wh
     assert_hidden("the daemon's own log", &world.daemon().log());
 }
 
-/// What is planted, by where: each is found nowhere but where docs/security/secrets.md and docs/security/encryption.md say.
+/// Canary secrets by source. Each may appear only where docs/security/secrets.md and docs/security/encryption.md allow.
 const PLANTED: [(&str, &str); 9] = [
     ("a sensitive variable", "planted-variable-8f1"),
     ("a sensitive variable from a file", "planted-file-77a"),
@@ -109,7 +109,7 @@ const PLANTED: [(&str, &str); 9] = [
     ("the password of a git server", "planted-password-b40"),
     ("a token", "token-of-operator"),
     ("the daemon's environment", "not for terraform"),
-    // what only encryption keeps from the disk, and only rights from people
+    // Only encryption and permissions protect these.
     (CONFIGURATION, "planted-configuration-5d2"),
     (PUSHED, "planted-state-e06"),
 ];
@@ -146,7 +146,7 @@ fn holds(bytes: &[u8], secret: &str) -> bool {
     memchr::memmem::find(bytes, secret.as_bytes()).is_some()
 }
 
-/// The planted secrets in the files of the data directory, with the first name of the path of each.
+/// Finds canary secrets in `directory`, each with the top-level entry that contains it.
 fn in_files(directory: &Path) -> BTreeSet<(&'static str, String)> {
     let mut found = BTreeSet::new();
     let mut left = vec![directory.to_owned()];
@@ -173,7 +173,7 @@ fn in_files(directory: &Path) -> BTreeSet<(&'static str, String)> {
     found
 }
 
-/// The planted secrets that any process of this world is given as an argument or in its environment, with its program.
+/// Finds canary secrets in the arguments and environments of the world's processes, each with the program's name.
 fn in_processes(world: &World) -> BTreeSet<(&'static str, &'static str, String)> {
     let mut found = BTreeSet::new();
     for process in processes::alive_below(world.path(), Some(world.daemon().pid())) {
@@ -227,7 +227,7 @@ async fn what_is_planted_everywhere_is_found_only_where_the_docs_say(keys: &str)
     owner.lock_workspace(&pushed.id, "to push").await.unwrap();
     owner.push_state(&pushed.id, &state, false).await.unwrap();
 
-    // what git and terraform are given while they run
+    // Check the arguments and environments of running Git and Terraform processes.
     let fetched = world.queue("git").await;
     let run = world.queue_as("operator", "net", auto_apply()).await;
     let (connection, _) = tokio::task::spawn_blocking(move || git.accept().unwrap()).await.unwrap();
@@ -251,7 +251,7 @@ async fn what_is_planted_everywhere_is_found_only_where_the_docs_say(keys: &str)
     let fetched = world.ends(&fetched).await;
     assert_eq!(fetched.state_name(), "Plan Errored");
 
-    // what is kept: nothing with a key, and without one what terraform itself wrote, in blobs
+    // At rest, no secret is readable with a key. Without one, only Terraform's own files in blobs contain secrets.
     let blobs = |what| (what, "blobs".to_owned());
     let kept = match keys {
         "" => BTreeSet::from([PLANTED[0].0, PLANTED[1].0, CONFIGURATION, PUSHED].map(blobs)),
@@ -278,7 +278,7 @@ async fn what_is_planted_everywhere_is_found_only_where_the_docs_say(keys: &str)
     );
     assert_eq!(in_files(&unpacked), kept);
 
-    // what is served to who may read, but for what docs/security/secrets.md names: states, and plans as terraform made them
+    // Check API responses for a reader, except the states and raw plans that docs/security/secrets.md exempts.
     let workspace = world.workspace("net").await;
     let plan = run.plan_id().unwrap();
     let mut served = vec![("the daemon's own log".to_owned(), world.daemon().log())];
@@ -310,7 +310,7 @@ async fn what_is_planted_everywhere_is_found_only_where_the_docs_say(keys: &str)
         }
     }
     assert!(served.iter().any(|(_, text)| text.contains("with (sensitive value)")), "the policy saw it");
-    // and what a mistake in the config file shows
+    // Check config file diagnostics.
     world.stop_daemon();
     let broken = std::fs::read_to_string(world.config_file())
         .unwrap()
@@ -323,18 +323,18 @@ async fn what_is_planted_everywhere_is_found_only_where_the_docs_say(keys: &str)
 }
 
 #[tokio::test]
-async fn without_a_key_what_is_planted_everywhere_is_found_only_where_the_docs_say() {
+async fn secrets_do_not_leak_without_encryption() {
     Box::pin(what_is_planted_everywhere_is_found_only_where_the_docs_say("")).await;
 }
 
 #[tokio::test]
-async fn with_a_key_what_is_planted_everywhere_is_found_only_where_the_docs_say() {
+async fn secrets_do_not_leak_with_encryption() {
     let key = seal::Key::generate().unwrap();
     let setting = format!("encryption_key = {key:?}");
     Box::pin(what_is_planted_everywhere_is_found_only_where_the_docs_say(&setting)).await;
 }
 
-/// Plants a secret in every way that the API has, and looks for them in the database and in a backup.
+/// Stores a secret through each API, asserts that none is in the database, and returns a decompressed backup.
 async fn secrets_from_the_api_stay_out_of_the_database(server: &str) -> String {
     use serde_json::json;
     let main = "variable \"a\" { sensitive = true }\nvariable \"b\" {}\nvariable \"c\" {}\noutput \"b\" { value = var.b }";
@@ -396,7 +396,7 @@ async fn secrets_from_the_api_stay_out_of_the_database(server: &str) -> String {
 }
 
 #[tokio::test]
-async fn secrets_from_the_api_are_in_a_backup_only_without_a_key() {
+async fn encryption_protects_api_secrets_in_backup() {
     assert!(secrets_from_the_api_stay_out_of_the_database("").await.contains("planted-ssh"));
     let setting = format!("encryption_key = {:?}", seal::Key::generate().unwrap());
     let backup = secrets_from_the_api_stay_out_of_the_database(&setting).await;

@@ -5,7 +5,7 @@ use serde_json::json;
 
 use crate::support::{Setup, World, terraform, wait_for};
 
-/// A policy for each level; what they object to depends on the size of the thing.
+/// One policy per enforcement level. Their results depend on the `size` variable.
 const LEVELS: &str = r#"
 policy "creates-only" {
   source            = "./policies/creates-only.sentinel"
@@ -57,7 +57,7 @@ const FILES: [(&str, &str); 4] = [
     ("lib/things.sentinel", THINGS),
 ];
 
-/// A workspace `net` whose plans a set of one policy is against.
+/// Starts a world in which one policy applies to the workspace `net`.
 fn one_policy(level: &str, setting: &str, sentinel: &str) -> World {
     let manifest = format!("policy \"one\" {{\n  enforcement_level = \"{level}\"\n}}\n");
     let files = [("sentinel.hcl", manifest.as_str()), ("one.sentinel", sentinel)];
@@ -65,7 +65,7 @@ fn one_policy(level: &str, setting: &str, sentinel: &str) -> World {
 }
 
 #[tokio::test]
-async fn a_policy_at_each_level_passes_is_shown_waits_for_an_override_or_ends_the_run() {
+async fn enforcement_levels_determine_run_outcome() {
     let world = Setup::new()
         .workspace("net", terraform::SIMPLE)
         .workspace_with("big", terraform::SIMPLE, |workspace| {
@@ -74,7 +74,7 @@ async fn a_policy_at_each_level_passes_is_shown_waits_for_an_override_or_ends_th
         .policy_set_of("levels", "*", "", &FILES)
         .start();
 
-    // small: the advisory policy alone objects
+    // With size "small", only the advisory policy fails.
     let run = world.queue("net").await;
     let run = world.reaches(&run, "Policy Checked").await;
     let log = world.log(&run, Stage::PolicyCheck).await;
@@ -95,7 +95,7 @@ async fn a_policy_at_each_level_passes_is_shown_waits_for_an_override_or_ends_th
     world.confirm(&run).await;
     world.reaches(&run, "Applied").await;
 
-    // big in place of small: an update, which the hard-mandatory policy forbids
+    // Changing to "big" is an update, which the hard-mandatory policy forbids.
     std::fs::write(world.source("net").join("main.tf"), terraform::SIMPLE.replace("small", "big")).unwrap();
     let run = world.queue("net").await;
     let run = world.reaches(&run, "Plan Errored").await;
@@ -103,7 +103,7 @@ async fn a_policy_at_each_level_passes_is_shown_waits_for_an_override_or_ends_th
         run.error().is_some_and(|why| why.contains("policy levels/creates-only failed (hard-mandatory)"))
     );
 
-    // big from the start: the soft-mandatory policy objects
+    // Creating with "big" fails the soft-mandatory policy.
     let run = world.queue("big").await;
     let run = world.reaches(&run, "Policy Override").await;
     world.override_policies("owner", &run).await.unwrap();
@@ -114,7 +114,7 @@ async fn a_policy_at_each_level_passes_is_shown_waits_for_an_override_or_ends_th
 }
 
 #[tokio::test]
-async fn a_failed_soft_mandatory_policy_is_overridden_and_applied() {
+async fn soft_mandatory_failure_can_be_overridden() {
     let world = one_policy("soft-mandatory", "", "// Nobody gets through.\n\nmain = rule { false }\n");
     let run = world.queue("net").await;
     let run = world.reaches(&run, "Policy Override").await;
@@ -141,7 +141,7 @@ async fn a_failed_soft_mandatory_policy_is_overridden_and_applied() {
 }
 
 #[tokio::test]
-async fn an_error_inside_a_policy_is_its_failure_and_its_place_is_shown() {
+async fn runtime_error_fails_policy_with_position() {
     let world =
         one_policy("hard-mandatory", "", "import \"tfrun\"\n\nmain = rule { tfrun.message + 3 is 3 }\n");
     let run = world.queue("net").await;
@@ -151,20 +151,20 @@ async fn an_error_inside_a_policy_is_its_failure_and_its_place_is_shown() {
 }
 
 #[tokio::test]
-async fn a_policy_that_never_ends_is_ended_and_counts_as_failed() {
+async fn policy_timeout_counts_as_failure() {
     let sentinel = "for range(1000) as a {\n\tfor range(1000) as b {\n\t\tfor range(1000) as c {\n\t\t\td = a * b * c\n\t\t}\n\t}\n}\nmain = true\n";
     let world = one_policy("soft-mandatory", "time_limit = \"200ms\"", sentinel);
     let run = world.queue("net").await;
     let run = world.reaches(&run, "Policy Override").await;
     let log = world.log(&run, Stage::PolicyCheck).await;
-    // the second is said when a busy machine leaves the policy no time to end by itself
+    // The second message appears if a busy machine hits the outer time limit first.
     let said = ["ran longer than 0.2 seconds", "time limit of 200ms"];
     assert!(said.iter().any(|words| log.contains(words)), "{log}");
     world.assert_nothing_is_left();
 }
 
 #[tokio::test]
-async fn a_set_with_a_syntax_error_ends_the_run_errored_with_the_place_and_the_daemon_lives() {
+async fn syntax_error_fails_run_with_position() {
     let world = one_policy("advisory", "", "main = rule {\n\t1 is\n}\n");
     let run = world.queue("net").await;
     let run = world.reaches(&run, "Plan Errored").await;
@@ -179,7 +179,7 @@ async fn a_set_with_a_syntax_error_ends_the_run_errored_with_the_place_and_the_d
 }
 
 #[tokio::test]
-async fn sets_of_both_languages_count_into_one_outcome() {
+async fn rego_and_sentinel_results_are_combined() {
     let rego = "package rules\nimport rego.v1\nnever contains \"no\" if {\n  input.run.workspace.name == \"soft\"\n}\n";
     let policies =
         "policy \"never\" {\n  query = \"data.rules.never\"\n  enforcement_level = \"soft-mandatory\"\n}\n";
@@ -205,7 +205,7 @@ async fn sets_of_both_languages_count_into_one_outcome() {
 }
 
 #[tokio::test]
-async fn sensitive_values_are_in_no_log_no_report_and_no_answer_of_the_api() {
+async fn policy_output_masks_sensitive_values() {
     const SECRET: &str = "correct-horse-battery";
     let main_tf = "variable \"token\" {\n  type = string\n}\nresource \"terraform_data\" \"thing\" {\n  input = sensitive(var.token)\n}\n";
     let sentinel = r#"import "tfplan/v2" as tfplan
@@ -232,7 +232,7 @@ main = rule { inputs is [] or error("the token is " + token) }
 }
 
 #[tokio::test]
-async fn a_policy_sees_the_whole_run() {
+async fn tfrun_import_has_all_fields() {
     let sentinel = r#"import "tfrun"
 import "types"
 
@@ -309,7 +309,7 @@ main = true
 }
 
 #[tokio::test]
-async fn a_policy_has_the_parameters_and_reaches_the_hosts_that_the_configuration_gives() {
+async fn policy_uses_configured_parameters_and_hosts() {
     use std::io::{Read as _, Write as _};
     let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
     let host = listener.local_addr().unwrap();
@@ -346,7 +346,7 @@ main = rule {{ all tfplan.resource_changes as _, change {{ change.change.after.i
 }
 
 #[tokio::test]
-async fn a_set_in_a_folder_of_a_repository_uses_the_modules_beside_it() {
+async fn policies_path_can_import_sibling_modules() {
     let files = [
         (
             "aws/sentinel.hcl",
@@ -368,7 +368,7 @@ async fn a_set_in_a_folder_of_a_repository_uses_the_modules_beside_it() {
 }
 
 #[tokio::test]
-async fn a_policy_set_whose_folder_has_gone_fails_its_runs_and_does_not_keep_the_daemon_from_starting() {
+async fn missing_policy_directory_fails_runs_not_startup() {
     let files = [("sentinel.hcl", "policy \"p\" {}\n"), ("p.sentinel", "main = true\n")];
     let mut world =
         Setup::new().workspace("net", terraform::SIMPLE).policy_set_of("rules", "net", "", &files).start();
@@ -382,7 +382,7 @@ async fn a_policy_set_whose_folder_has_gone_fails_its_runs_and_does_not_keep_the
 }
 
 #[tokio::test]
-async fn a_check_that_takes_long_says_what_it_is_at_and_keeps_that_when_it_is_canceled() {
+async fn canceled_check_retains_partial_log() {
     let manifest = "policy \"first\" {}\npolicy \"endless\" {}\n";
     let endless =
         "for range(100000) as a {\n\tfor range(100000) as b {\n\t\tc = a * b\n\t}\n}\nmain = true\n";

@@ -1,4 +1,4 @@
-//! The keeping of state, and what reaches terraform.
+//! State storage and the inputs that Terraform receives.
 
 use axum::http::{Method, StatusCode};
 use client::{NewRun, PlanOptions, RunVariable, Stage};
@@ -11,7 +11,7 @@ fn with_size(size: &str) -> NewRun {
 }
 
 #[tokio::test]
-async fn the_state_goes_on_from_run_to_run() {
+async fn state_persists_across_runs() {
     let world = Setup::new().workspace("net", terraform::SIMPLE).start();
     for size in ["small", "large"] {
         let run = world.queue_as("operator", "net", with_size(size)).await;
@@ -23,7 +23,7 @@ async fn the_state_goes_on_from_run_to_run() {
 }
 
 #[tokio::test]
-async fn a_configuration_for_another_server_is_run_here_and_its_state_is_kept_here() {
+async fn foreign_cloud_block_is_overridden() {
     let cloud = format!(
         "terraform {{\n  cloud {{\n    hostname     = \"app.example.com\"\n    organization = \"acme\"\n    workspaces {{\n      name = \"net\"\n    }}\n  }}\n}}\n{}",
         terraform::SIMPLE
@@ -35,7 +35,7 @@ async fn a_configuration_for_another_server_is_run_here_and_its_state_is_kept_he
 }
 
 #[tokio::test]
-async fn a_backend_of_the_configuration_s_own_is_left_alone() {
+async fn configured_backend_is_respected() {
     let setup = Setup::new();
     let own = setup.path().join("own.tfstate");
     let main =
@@ -48,7 +48,7 @@ async fn a_backend_of_the_configuration_s_own_is_left_alone() {
 }
 
 #[tokio::test]
-async fn terraform_gets_the_workspace_s_environment_and_nothing_of_the_daemon_s() {
+async fn run_environment_excludes_daemon_variables() {
     let setup = Setup::new();
     let seen = setup.path().join("environment");
     let main = format!(
@@ -80,7 +80,7 @@ async fn terraform_gets_the_workspace_s_environment_and_nothing_of_the_daemon_s(
 }
 
 #[tokio::test]
-async fn secrets_and_plans_do_not_outlive_their_run() {
+async fn secrets_are_deleted_after_run() {
     let world = Setup::new()
         .workspace_with("net", terraform::SIMPLE, |workspace| {
             workspace.with("sensitive_environment = { TOKEN = \"very-secret\" }")
@@ -108,7 +108,7 @@ async fn secrets_and_plans_do_not_outlive_their_run() {
 }
 
 #[tokio::test]
-async fn what_a_run_asks_of_terraform_is_done() {
+async fn plan_options_reach_terraform() {
     let main = r#"
 resource "terraform_data" "one" {
   input = 1
@@ -140,7 +140,7 @@ resource "terraform_data" "two" {
 }
 
 #[tokio::test]
-async fn a_variable_that_no_plan_holds_is_there_at_the_apply() {
+async fn ephemeral_variable_is_available_at_apply() {
     let main = r#"
 variable "password" {
   type      = string
@@ -163,8 +163,8 @@ resource "terraform_data" "thing" {
 }
 
 #[tokio::test]
-async fn a_state_that_can_not_be_kept_takes_its_workspace_out_of_service_and_its_bytes_stay() {
-    // an apply that spoils its own state file after terraform has written it
+async fn corrupt_state_locks_workspace_and_is_retained() {
+    // This apply corrupts its state file after Terraform writes it.
     let world = Setup::new()
         .workspace_with_script(
             "net",
@@ -190,7 +190,7 @@ esac",
     let work = world.data_dir().join("runs").join(&run.id).join("work");
     assert!(work.join("terraform.tfstate").exists());
 
-    // who may write brings a state back, and only one; then the workspace goes on from it
+    // Recovery requires write access and a valid state, and unblocks the queue.
     let push = |user: &str, file: &str| {
         let pushed = world.cli(user).args(["state", "push", "net"]).arg(work.join(file)).output().unwrap();
         (
@@ -211,7 +211,7 @@ esac",
 }
 
 #[tokio::test]
-async fn a_state_is_pushed_only_if_it_goes_on_from_the_current_one() {
+async fn state_push_checks_serial_and_lineage() {
     let world = Setup::new().workspace("net", terraform::SIMPLE).start();
     let run = world.queue_as("operator", "net", auto_apply()).await;
     world.reaches(&run, "Applied").await;
@@ -250,7 +250,7 @@ async fn a_state_is_pushed_only_if_it_goes_on_from_the_current_one() {
     assert_eq!(world.state("net").await.unwrap()["serial"], serial + 3, "serials never fall");
     assert!(!world.workspace("net").await.locked, "it is locked only meanwhile");
 
-    // somebody else's lock is respected
+    // Another user's lock is respected.
     let id = world.workspace("net").await.resource.id;
     world.client("owner").lock_workspace(&id, "moving").await.unwrap();
     let (status, words) = push(false, &|state| state["serial"] = (serial + 9).into());
@@ -258,7 +258,7 @@ async fn a_state_is_pushed_only_if_it_goes_on_from_the_current_one() {
 }
 
 #[tokio::test]
-async fn an_earlier_state_is_brought_back_by_its_serial() {
+async fn state_rolls_back_by_serial() {
     let world = Setup::new().workspace("net", terraform::SIMPLE).start();
     let run = world.queue_as("operator", "net", auto_apply()).await;
     world.reaches(&run, "Applied").await;
@@ -280,7 +280,7 @@ async fn an_earlier_state_is_brought_back_by_its_serial() {
     assert!(!said(&["rollback", "net", "999"]).0 && !world.workspace("net").await.locked);
 }
 
-/// A backend that knows no state and takes none; its address.
+/// Starts an empty HTTP backend that rejects all writes, and returns its URL.
 async fn backend_that_takes_nothing() -> String {
     let answer = async |method: Method| match method {
         Method::GET => StatusCode::NOT_FOUND,
@@ -293,7 +293,7 @@ async fn backend_that_takes_nothing() -> String {
 }
 
 #[tokio::test]
-async fn a_state_that_its_own_backend_does_not_take_is_kept_and_its_workspace_is_out_of_service() {
+async fn backend_write_failure_retains_state_and_locks() {
     let backend = backend_that_takes_nothing().await;
     let main = format!(
         "terraform {{\n  backend \"http\" {{\n    address   = {backend:?}\n    retry_max = 0\n  }}\n}}\n{}",
@@ -324,7 +324,7 @@ async fn a_state_that_its_own_backend_does_not_take_is_kept_and_its_workspace_is
 }
 
 #[tokio::test]
-async fn an_apply_ends_as_terraform_did_and_its_state_is_kept_although_the_files_of_its_run_are_damaged() {
+async fn apply_stores_state_despite_corrupt_run_files() {
     let (world, run, gate) = Setup::new().applying().await;
     for file in ["taken.json", "settings.json"] {
         std::fs::write(world.data_dir().join("runs").join(&run.id).join(file), "").unwrap();

@@ -1,4 +1,4 @@
-//! Nobody waits for a stranger: what waits for others has slots of its own, and an end.
+//! Separate slot pools and time limits prevent slow external services from blocking runs.
 
 use std::net::TcpListener;
 
@@ -6,7 +6,7 @@ use client::{RunAction, Stage};
 
 use crate::support::{Setup, auto_apply, terraform, wait_for};
 
-/// A git server that takes every connection and says nothing, as long as the test lives.
+/// Starts a Git server that accepts connections but never responds.
 fn silent_server() -> String {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let address = listener.local_addr().unwrap();
@@ -24,7 +24,7 @@ fn workspace(name: &str, url: &str) -> String {
 }
 
 #[tokio::test]
-async fn a_confirmed_apply_and_a_plan_go_on_beside_any_number_of_silent_git_servers() {
+async fn hung_fetches_do_not_block_other_runs() {
     let url = silent_server();
     let mut setup = Setup::new().server("max_concurrent_runs = 2").workspace("net", terraform::SIMPLE);
     let names: Vec<String> = (0..6).map(|n| format!("silent-{n}")).collect();
@@ -48,7 +48,7 @@ async fn a_confirmed_apply_and_a_plan_go_on_beside_any_number_of_silent_git_serv
     world.reaches(&run, "Applied").await;
     let next = world.queue("net").await;
     world.reaches(&next, "No Changes").await;
-    // the fifth waits for a slot of its own kind, and says so
+    // Further fetches wait for a fetch slot and report that.
     let waiting = world.run(&strangers[5]).await;
     assert_eq!(waiting.state_name(), "Pending");
     assert_eq!(waiting.waits_for(), Some("a free slot to fetch its configuration: 4 of 4 are in use"));
@@ -60,7 +60,7 @@ async fn a_confirmed_apply_and_a_plan_go_on_beside_any_number_of_silent_git_serv
 }
 
 #[tokio::test]
-async fn a_plan_and_an_apply_that_take_too_long_are_ended_and_keep_their_state() {
+async fn stage_timeouts_fail_run_and_store_state() {
     let setup = Setup::new().server("plan_time_limit = \"1s\"").server("apply_time_limit = \"2s\"");
     let slow = "case \" $* \" in *\" plan \"*) sleep 60;; esac";
     let world = setup
@@ -85,7 +85,7 @@ async fn a_plan_and_an_apply_that_take_too_long_are_ended_and_keep_their_state()
 }
 
 #[tokio::test]
-async fn a_fetch_that_takes_too_long_is_ended_in_words() {
+async fn fetch_timeout_error_names_setting() {
     let url = silent_server();
     let world = Setup::new().server("fetch_time_limit = \"1s\"").block(&workspace("silent", &url)).start();
     let run = world.queue("silent").await;

@@ -1,4 +1,4 @@
-//! HTTPS, and `terraform login`, which takes it.
+//! HTTPS, and `terraform login`, which requires it.
 
 use std::path::Path;
 
@@ -6,10 +6,10 @@ use reqwest::{Certificate, Client};
 
 use crate::support::{Setup, World, command, http, terraform, token, wait_for};
 
-/// A certificate for this machine that only who has it trusts.
+/// Writes a self-signed certificate and key for localhost.
 fn certificate(directory: &Path) -> Certificate {
     let made = rcgen::generate_simple_self_signed(["localhost".to_owned(), "127.0.0.1".to_owned()]).unwrap();
-    // with the byte order mark that Windows editors add
+    // Include the byte order mark that Windows editors add.
     std::fs::write(directory.join("box.key"), format!("\u{feff}{}", made.signing_key.serialize_pem()))
         .unwrap();
     std::fs::write(directory.join("box.crt"), made.cert.pem()).unwrap();
@@ -26,13 +26,13 @@ fn encrypted() -> (World, Certificate, String) {
 }
 
 fn trusting(certificate: Certificate) -> Client {
-    // where a page leads is for the test to follow
+    // Tests follow redirects themselves.
     let stays = reqwest::redirect::Policy::none();
     http().tls_certs_only([certificate]).redirect(stays).build().unwrap()
 }
 
 #[tokio::test]
-async fn a_daemon_with_a_certificate_speaks_https_and_takes_a_renewed_one_over() {
+async fn serves_https_and_reloads_certificate() {
     let (world, trusted, host) = encrypted();
     let url = format!("https://{host}/.well-known/terraform.json");
     let answer = trusting(trusted.clone()).get(&url).send().await.unwrap();
@@ -40,7 +40,7 @@ async fn a_daemon_with_a_certificate_speaks_https_and_takes_a_renewed_one_over()
     let refused = http().build().unwrap().get(format!("http://{host}/")).send().await.unwrap();
     assert_eq!(refused.status(), 400);
     assert!(refused.text().await.unwrap().contains("https://"));
-    // the command line trusts what the system trusts
+    // The CLI uses the system's trust store.
     let mut listing = world.cli("owner");
     listing
         .env("SIGNALBOX_ADDRESS", format!("https://{host}"))
@@ -49,11 +49,11 @@ async fn a_daemon_with_a_certificate_speaks_https_and_takes_a_renewed_one_over()
     assert!(listed.status.success(), "{}", String::from_utf8_lossy(&listed.stderr));
 
     let renewed = certificate(world.path());
-    // each time by a connection of its own
+    // Use a new connection for each request.
     let ask = async || trusting(renewed.clone()).get(&url).send().await.ok();
     wait_for("the renewed certificate", ask).await;
     assert!(trusting(trusted).get(&url).send().await.is_err(), "the old one is gone");
-    // what is half written leaves the certificate that there is
+    // A partly written certificate does not replace the current one.
     std::fs::write(world.path().join("box.crt"), "-----BEGIN CERT").unwrap();
     wait_for("it is noticed", async || {
         assert!(ask().await.is_some(), "whoever asks is answered");
@@ -63,7 +63,7 @@ async fn a_daemon_with_a_certificate_speaks_https_and_takes_a_renewed_one_over()
 }
 
 #[tokio::test]
-async fn a_certificate_that_can_not_be_used_is_told_at_the_start() {
+async fn invalid_certificate_fails_startup() {
     let setup = Setup::new();
     certificate(setup.path());
     std::fs::write(setup.path().join("box.key"), "no key").unwrap();
@@ -76,7 +76,7 @@ async fn a_certificate_that_can_not_be_used_is_told_at_the_start() {
     assert!(words.contains("box.crt") && words.contains("can't be used"), "{words}");
 }
 
-/// Somebody who has signed in to the page.
+/// A signed-in web UI session.
 struct Visitor {
     http: Client,
     cookie: String,
@@ -103,7 +103,7 @@ impl Visitor {
             .unwrap()
     }
 
-    /// Says yes on that page, and gives where it leads.
+    /// Submits the consent form at `url`, and returns the redirect location.
     async fn agrees(&self, url: &str) -> String {
         self.sends(url, "").await.headers()["location"].to_str().unwrap().to_owned()
     }
@@ -117,7 +117,7 @@ impl Visitor {
 }
 
 #[tokio::test]
-async fn a_token_is_made_on_the_page() {
+async fn web_ui_creates_token() {
     let (_world, trusted, host) = encrypted();
     let visitor = Visitor::of(&host, trusted).await;
     let page = visitor.sends(&format!("https://{host}/app/settings/tokens"), "").await.text().await.unwrap();
@@ -126,11 +126,11 @@ async fn a_token_is_made_on_the_page() {
 }
 
 #[tokio::test]
-async fn the_code_of_a_login_is_good_once_and_for_the_terraform_that_asked() {
+async fn login_code_is_single_use_with_pkce() {
     const BACK: &str = "http://localhost:10003/login";
     let (_world, trusted, host) = encrypted();
     let visitor = Visitor::of(&host, trusted).await;
-    // the challenge is the SHA-256 of `secret`
+    // The challenge is the SHA-256 of `secret`.
     let page = format!(
         "https://{host}/app/oauth/authorize?client_id=terraform-cli&response_type=code&state=s&redirect_uri={BACK}\
          &code_challenge_method=S256&code_challenge=K7gNU3sdo-OL0wNhqoVWhr3g6s1xYv72ol_pe_Unols"
@@ -158,7 +158,7 @@ async fn the_code_of_a_login_is_good_once_and_for_the_terraform_that_asked() {
 }
 
 #[tokio::test]
-async fn terraform_login_gets_a_token_from_the_page_and_keeps_it() {
+async fn terraform_login_stores_token() {
     let (world, trusted, host) = encrypted();
     let visitor = Visitor::of(&host, trusted).await;
     let home = tempfile::tempdir_in(world.path()).unwrap();
@@ -169,7 +169,7 @@ async fn terraform_login_gets_a_token_from_the_page_and_keeps_it() {
     login
         .args(["login", &host])
         .env_clear()
-        // so that it finds no browser to open
+        // Prevent Terraform from finding a browser to open.
         .env("PATH", home.path())
         .env("HOME", home.path())
         .env("SSL_CERT_FILE", world.path().join("box.crt"));
@@ -179,7 +179,7 @@ async fn terraform_login_gets_a_token_from_the_page_and_keeps_it() {
     terminal.shows("will now wait", 1).await;
     let screen = terminal.screen();
     let page = screen.split_whitespace().find(|word| word.contains("/app/oauth/authorize")).unwrap();
-    // terraform may close its port before it has answered
+    // Terraform may close its port before it responds.
     let _ = visitor.http.get(visitor.agrees(page).await).send().await;
     assert!(terminal.ends().await.success(), "{}", terminal.screen());
     let kept = std::fs::read_to_string(home.path().join(".terraform.d/credentials.tfrc.json")).unwrap();
@@ -188,7 +188,7 @@ async fn terraform_login_gets_a_token_from_the_page_and_keeps_it() {
 }
 
 #[tokio::test]
-async fn the_daemon_and_the_cli_work_without_ca_certificates() {
+async fn works_without_ca_certificates() {
     let none = [("SSL_CERT_FILE", "/dev/null"), ("SSL_CERT_DIR", "/nonexistent")];
     let world = Setup::new().workspace("net", crate::support::terraform::SIMPLE).start_in(&none);
     let run = world

@@ -1,4 +1,4 @@
-//! What an OpenTelemetry collector gets. Built with the feature `otlp`.
+//! OpenTelemetry trace export. Requires the `otlp` feature.
 
 use std::io::{BufRead as _, BufReader, Read as _, Write as _};
 use std::net::TcpListener;
@@ -6,7 +6,7 @@ use std::sync::mpsc;
 
 use crate::support::{Setup, auto_apply, terraform};
 
-/// A collector that keeps what it is sent: its address, and the bodies.
+/// Starts a stub collector, and returns its URL and a channel of received requests.
 fn collector() -> (String, mpsc::Receiver<(String, Vec<u8>)>) {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let address = format!("http://{}", listener.local_addr().unwrap());
@@ -41,7 +41,7 @@ fn collector() -> (String, mpsc::Receiver<(String, Vec<u8>)>) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn each_run_that_ends_is_a_trace_with_a_span_for_each_state() {
+async fn finished_run_exports_span_per_state() {
     let (address, received) = collector();
     let world = Setup::new()
         .workspace("net", terraform::SIMPLE)

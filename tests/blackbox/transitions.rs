@@ -9,7 +9,7 @@ fn simple() -> World {
     Setup::new().workspace("net", terraform::SIMPLE).start()
 }
 
-/// A plan waits at the gate before terraform gets it.
+/// Adds the workspace `net`, whose plan blocks at a gate before Terraform starts.
 fn gated_plan(setup: Setup) -> Setup {
     let gate = setup.gate("plan");
     let script = format!("case \" $* \" in *\" plan \"*) {};; esac", gate.wait_command());
@@ -17,7 +17,7 @@ fn gated_plan(setup: Setup) -> Setup {
 }
 
 #[tokio::test]
-async fn t1_the_first_run_of_a_queue_starts_by_itself_and_the_next_waits() {
+async fn t1_first_run_starts_and_next_waits() {
     let world = simple();
     let first = world.queue("net").await;
     world.reaches(&first, "Needs Confirmation").await;
@@ -28,7 +28,7 @@ async fn t1_the_first_run_of_a_queue_starts_by_itself_and_the_next_waits() {
     world.reaches(&second, "Needs Confirmation").await;
 }
 
-/// A plan-only run passes by whatever keeps the others pending: when it is over, the queue was looked at.
+/// Waits until the queue has been evaluated, by completing a plan-only run that bypasses it.
 async fn queue_was_looked_at(world: &World) {
     let plan_only =
         world.queue_as("operator", "net", NewRun { plan_only: Some(true), ..NewRun::default() }).await;
@@ -36,7 +36,7 @@ async fn queue_was_looked_at(world: &World) {
 }
 
 #[tokio::test]
-async fn t1_nothing_starts_in_a_locked_workspace_until_it_is_unlocked() {
+async fn t1_locked_workspace_blocks_runs() {
     let world = simple();
     let workspace = world.workspace("net").await;
     let client = world.client("operator");
@@ -49,7 +49,7 @@ async fn t1_nothing_starts_in_a_locked_workspace_until_it_is_unlocked() {
 }
 
 #[tokio::test]
-async fn t1_no_more_runs_than_slots_at_once() {
+async fn t1_runs_respect_concurrency_limit() {
     let setup = Setup::new().server("max_concurrent_runs = 1");
     let gate = setup.gate("plan");
     let script = format!("case \" $* \" in *\" plan \"*) {};; esac", gate.wait_command());
@@ -61,7 +61,7 @@ async fn t1_no_more_runs_than_slots_at_once() {
     gate.reached().await;
     let second = world.queue("second").await;
     gate.open();
-    // one that waits for a person takes no slot
+    // A run awaiting confirmation holds no slot.
     let first = world.reaches(&first, "Needs Confirmation").await;
     let second = world.reaches(&second, "Needs Confirmation").await;
     let (planned, started) =
@@ -70,7 +70,7 @@ async fn t1_no_more_runs_than_slots_at_once() {
 }
 
 #[tokio::test]
-async fn t2_a_pending_run_is_discarded_or_canceled_before_it_starts() {
+async fn t2_pending_run_can_be_discarded_or_canceled() {
     let world = simple();
     let holder = world.queue("net").await;
     world.reaches(&holder, "Needs Confirmation").await;
@@ -83,7 +83,7 @@ async fn t2_a_pending_run_is_discarded_or_canceled_before_it_starts() {
 }
 
 #[tokio::test]
-async fn t3_a_plan_that_fails_ends_plan_errored_with_the_words_in_its_log() {
+async fn t3_failed_plan_reports_error() {
     let world = Setup::new().workspace("net", terraform::BROKEN_PLAN).start();
     let run = world.queue("net").await;
     let run = world.reaches(&run, "Plan Errored").await;
@@ -97,7 +97,7 @@ async fn t3_a_plan_that_fails_ends_plan_errored_with_the_words_in_its_log() {
 }
 
 #[tokio::test]
-async fn t3_an_init_that_fails_ends_plan_errored_with_the_words_in_its_log() {
+async fn t3_failed_init_reports_error() {
     let module = "module \"m\" {\n  source = \"./not-there\"\n}\n";
     let backend = "terraform {\n  backend \"not-there\" {}\n}\n";
     let world = Setup::new().workspace("module", module).workspace("backend", backend).start();
@@ -110,7 +110,7 @@ async fn t3_an_init_that_fails_ends_plan_errored_with_the_words_in_its_log() {
 }
 
 #[tokio::test]
-async fn t4_a_plan_is_canceled_and_its_processes_are_gone() {
+async fn t4_canceled_plan_leaves_no_processes() {
     let setup = gated_plan(Setup::new());
     let gate = setup.gate("plan");
     let world = setup.start();
@@ -123,7 +123,7 @@ async fn t4_a_plan_is_canceled_and_its_processes_are_gone() {
 }
 
 #[tokio::test]
-async fn t5_a_plan_without_changes_is_over() {
+async fn t5_plan_without_changes_finishes() {
     let world = simple();
     let first = world.queue_as("operator", "net", auto_apply()).await;
     world.reaches(&first, "Applied").await;
@@ -134,7 +134,7 @@ async fn t5_a_plan_without_changes_is_over() {
 }
 
 #[tokio::test]
-async fn t5_a_change_of_outputs_alone_is_a_change() {
+async fn t5_output_only_change_needs_confirmation() {
     let world = simple();
     let first = world.queue_as("operator", "net", auto_apply()).await;
     world.reaches(&first, "Applied").await;
@@ -145,7 +145,7 @@ async fn t5_a_change_of_outputs_alone_is_a_change() {
 }
 
 #[tokio::test]
-async fn t5_no_changes_end_a_run_where_there_are_policies_too() {
+async fn t5_no_changes_skips_policy_check() {
     let world = Setup::new()
         .workspace("net", terraform::SIMPLE)
         .policy_set("rules", "net", PASSING.0, PASSING.1)
@@ -158,7 +158,7 @@ async fn t5_no_changes_end_a_run_where_there_are_policies_too() {
 }
 
 #[tokio::test]
-async fn t6_a_plan_with_changes_goes_to_the_policy_check_by_itself() {
+async fn t6_changes_trigger_policy_check() {
     let world = Setup::new()
         .workspace("net", terraform::SIMPLE)
         .policy_set("rules", "net", PASSING.0, PASSING.1)
@@ -171,7 +171,7 @@ async fn t6_a_plan_with_changes_goes_to_the_policy_check_by_itself() {
 }
 
 #[tokio::test]
-async fn t7_a_plan_that_can_be_auto_applied_is_applied_by_itself() {
+async fn t7_auto_apply_skips_confirmation() {
     let world = Setup::new()
         .workspace_with("net", terraform::SIMPLE, |workspace| workspace.with("auto_apply = true"))
         .start();
@@ -181,7 +181,7 @@ async fn t7_a_plan_that_can_be_auto_applied_is_applied_by_itself() {
 }
 
 #[tokio::test]
-async fn t7_a_run_may_say_for_itself_whether_it_is_auto_applied() {
+async fn t7_run_overrides_workspace_auto_apply() {
     let world = Setup::new()
         .workspace_with("net", terraform::SIMPLE, |workspace| workspace.with("auto_apply = true"))
         .start();
@@ -191,7 +191,7 @@ async fn t7_a_run_may_say_for_itself_whether_it_is_auto_applied() {
 }
 
 #[tokio::test]
-async fn t8_a_plan_with_changes_waits_for_a_person() {
+async fn t8_changes_need_confirmation() {
     let world = simple();
     let run = world.queue("net").await;
     let run = world.reaches(&run, "Needs Confirmation").await;
@@ -204,7 +204,7 @@ async fn t8_a_plan_with_changes_waits_for_a_person() {
 }
 
 #[tokio::test]
-async fn t8_a_destroy_plan_waits_even_where_auto_apply_is_on() {
+async fn t8_destroy_ignores_workspace_auto_apply() {
     let world = Setup::new()
         .workspace_with("net", terraform::SIMPLE, |workspace| workspace.with("auto_apply = true"))
         .start();
@@ -218,12 +218,12 @@ async fn t8_a_destroy_plan_waits_even_where_auto_apply_is_on() {
 }
 
 #[tokio::test]
-async fn t7_a_destroy_plan_is_applied_by_itself_where_that_was_asked_for_on_the_run() {
+async fn t7_destroy_honours_run_auto_apply() {
     let world = simple();
     let made = world.queue_as("operator", "net", auto_apply()).await;
     world.reaches(&made, "Applied").await;
     let destroy = NewRun { is_destroy: true, ..auto_apply() };
-    // not by who may not apply, whatever they ask for
+    // Auto-apply is ignored for users without apply permission.
     let waiting = world.queue_as("planner", "net", destroy.clone()).await;
     world.reaches(&waiting, "Needs Confirmation").await;
     world.act("planner", &waiting, RunAction::Discard).await.unwrap();
@@ -233,7 +233,7 @@ async fn t7_a_destroy_plan_is_applied_by_itself_where_that_was_asked_for_on_the_
 }
 
 #[tokio::test]
-async fn t9_a_confirmed_plan_is_applied() {
+async fn t9_confirmed_plan_is_applied() {
     let world = simple();
     let run = world.queue("net").await;
     world.reaches(&run, "Needs Confirmation").await;
@@ -246,7 +246,7 @@ async fn t9_a_confirmed_plan_is_applied() {
 }
 
 #[tokio::test]
-async fn t10_a_declined_plan_is_never_applied() {
+async fn t10_discarded_plan_cannot_be_applied() {
     let world = simple();
     let run = world.queue("net").await;
     world.reaches(&run, "Needs Confirmation").await;
@@ -257,7 +257,7 @@ async fn t10_a_declined_plan_is_never_applied() {
 }
 
 #[tokio::test]
-async fn t11_a_failed_hard_mandatory_policy_ends_the_run() {
+async fn t11_hard_mandatory_failure_ends_run() {
     let world =
         Setup::new().workspace("net", terraform::SIMPLE).policy_set("rules", "net", HARD.0, HARD.1).start();
     let run = world.queue_as("operator", "net", auto_apply()).await;
@@ -269,7 +269,7 @@ async fn t11_a_failed_hard_mandatory_policy_ends_the_run() {
 }
 
 #[tokio::test]
-async fn t12_a_failed_soft_mandatory_policy_waits_for_an_override() {
+async fn t12_soft_mandatory_failure_awaits_override() {
     let world =
         Setup::new().workspace("net", terraform::SIMPLE).policy_set("rules", "net", SOFT.0, SOFT.1).start();
     let run = world.queue_as("operator", "net", auto_apply()).await;
@@ -278,7 +278,7 @@ async fn t12_a_failed_soft_mandatory_policy_waits_for_an_override() {
 }
 
 #[tokio::test]
-async fn t13_only_an_owner_overrides_and_the_journal_says_who_and_why() {
+async fn t13_override_requires_owner_and_is_journaled() {
     let world =
         Setup::new().workspace("net", terraform::SIMPLE).policy_set("rules", "net", SOFT.0, SOFT.1).start();
     let run = world.queue("net").await;
@@ -293,7 +293,7 @@ async fn t13_only_an_owner_overrides_and_the_journal_says_who_and_why() {
 }
 
 #[tokio::test]
-async fn t14_a_run_that_waits_for_an_override_is_discarded() {
+async fn t14_run_awaiting_override_can_be_discarded() {
     let world =
         Setup::new().workspace("net", terraform::SIMPLE).policy_set("rules", "net", SOFT.0, SOFT.1).start();
     let run = world.queue("net").await;
@@ -303,7 +303,7 @@ async fn t14_a_run_that_waits_for_an_override_is_discarded() {
 }
 
 #[tokio::test]
-async fn t15_a_failed_advisory_policy_is_shown_and_stops_nothing() {
+async fn t15_advisory_failure_does_not_block() {
     let world = Setup::new()
         .workspace("net", terraform::SIMPLE)
         .policy_set("rules", "net", ADVISORY.0, ADVISORY.1)
@@ -316,7 +316,7 @@ async fn t15_a_failed_advisory_policy_is_shown_and_stops_nothing() {
 }
 
 #[tokio::test]
-async fn t16_a_checked_run_that_can_be_auto_applied_goes_on_by_itself_after_an_override_too() {
+async fn t16_auto_applies_after_pass_or_override() {
     let world = Setup::new()
         .workspace("passing", terraform::SIMPLE)
         .workspace("soft", terraform::SIMPLE)
@@ -332,7 +332,7 @@ async fn t16_a_checked_run_that_can_be_auto_applied_goes_on_by_itself_after_an_o
 }
 
 #[tokio::test]
-async fn t17_a_checked_run_waits_until_a_person_confirms_or_rejects() {
+async fn t17_checked_run_awaits_confirmation() {
     let world = Setup::new()
         .workspace("one", terraform::SIMPLE)
         .workspace("two", terraform::SIMPLE)
@@ -348,7 +348,7 @@ async fn t17_a_checked_run_waits_until_a_person_confirms_or_rejects() {
 }
 
 #[tokio::test]
-async fn t18_an_apply_that_exits_0_is_applied_and_its_state_is_kept() {
+async fn t18_successful_apply_stores_state() {
     let world = simple();
     let run = world.queue("net").await;
     world.reaches(&run, "Needs Confirmation").await;
@@ -360,7 +360,7 @@ async fn t18_an_apply_that_exits_0_is_applied_and_its_state_is_kept() {
 }
 
 #[tokio::test]
-async fn t19_an_apply_that_fails_ends_apply_errored_and_what_it_made_is_kept() {
+async fn t19_failed_apply_stores_partial_state() {
     let world = Setup::new().workspace("net", terraform::BROKEN_APPLY).start();
     let run = world.queue_as("operator", "net", auto_apply()).await;
     let run = world.reaches(&run, "Apply Errored").await;
@@ -372,7 +372,7 @@ async fn t19_an_apply_that_fails_ends_apply_errored_and_what_it_made_is_kept() {
 }
 
 #[tokio::test]
-async fn t20_an_apply_is_canceled_and_what_it_made_is_kept() {
+async fn t20_canceled_apply_stores_partial_state() {
     let (world, run, gate) = Setup::new().applying().await;
     world.cancel(&run).await;
     world.reaches(&run, "Canceled").await;

@@ -8,10 +8,11 @@ use serde_json::Value;
 use crate::support::{Setup, World, auto_apply, terraform};
 use crate::years::done;
 
-/// The data directory that the binary of that commit wrote, without its lock, reserve and log key.
+/// A data directory written by the format 1 binary, without its lock, reserve and log key.
 ///
-/// `net` has the applied runs `first` and `second`, each with a failed advisory policy, and the plan-only run `speculative`. In
-/// `waiting`, the run `waiting` needs confirmation and `behind` is pending. `locked` is locked, with the pending run `held`.
+/// `net` has the applied runs `first` and `second`, each with a failed advisory policy, and the plan-only run
+/// `speculative`. In `waiting`, the run `waiting` needs confirmation and `behind` is pending. `locked` is locked, with
+/// the pending run `held`.
 const FORMAT_1: &[u8] = include_bytes!("../kept/format-1.tar.gz");
 
 const CONFIGURATION: &str = r#"
@@ -55,7 +56,7 @@ async fn assert_history_is_intact(world: &World) {
 }
 
 #[tokio::test]
-async fn format_1_keeps_its_runs_logs_states_and_locks() {
+async fn format_1_upgrade_preserves_history() {
     let mut world = with_format_1();
     world.start_daemon();
     world.kill_daemon();
@@ -64,7 +65,7 @@ async fn format_1_keeps_its_runs_logs_states_and_locks() {
 }
 
 #[tokio::test]
-async fn a_backup_of_format_1_is_restored() {
+async fn restores_format_1_backup() {
     let old = with_format_1();
     let backup = old.path().join("backup.tar.gz");
     done(&old, &["backup", backup.to_str().unwrap()]);
@@ -75,7 +76,7 @@ async fn a_backup_of_format_1_is_restored() {
 }
 
 #[tokio::test]
-async fn unfinished_runs_of_format_1_fail_without_applying_and_free_their_workspace() {
+async fn unfinished_format_1_runs_fail_safely() {
     let mut world = with_format_1();
     world.start_daemon();
     let waiting = run_named(&world, "waiting").await;
@@ -96,7 +97,7 @@ async fn unfinished_runs_of_format_1_fail_without_applying_and_free_their_worksp
 const MIGRATION_16: &[u8] = include_bytes!("../kept/migration-16.tar.gz");
 
 #[tokio::test]
-async fn tokens_and_team_access_of_an_earlier_backup_still_apply() {
+async fn old_backup_preserves_tokens_and_team_access() {
     let mut world = Setup::new().at_rest();
     let backup = world.path().join("backup.tar.gz");
     std::fs::write(&backup, MIGRATION_16).unwrap();
@@ -128,7 +129,7 @@ async fn tokens_and_team_access_of_an_earlier_backup_still_apply() {
 
 #[tokio::test]
 #[ignore = "needs the binary of format 2: run .ci/test-upgrade"]
-async fn a_running_daemon_of_format_2_is_upgraded_and_then_refuses_the_data() {
+async fn format_2_upgrades_live_and_rejects_downgrade() {
     let old = std::path::PathBuf::from(std::env::var_os("SIGNALBOX_OLD").unwrap());
     let setup = Setup::new();
     let gate = setup.gate("apply");

@@ -1,4 +1,4 @@
-//! Variables that are made through the API, as the real terraform gets them.
+//! API-managed variables, as Terraform receives them.
 
 use serde_json::{Value, json};
 
@@ -37,7 +37,7 @@ async fn output(world: &World) -> Value {
 }
 
 #[tokio::test]
-async fn a_run_has_the_variables_of_its_workspace_and_of_its_variable_sets() {
+async fn run_receives_workspace_and_set_variables() {
     let world = Setup::new().workspace("net", terraform::SIMPLE).start();
     let workspace = world.makes("organizations/acme/workspaces", json!({ "name": "made" })).await;
     let variables = format!("workspaces/{workspace}/vars");
@@ -59,7 +59,7 @@ async fn a_run_has_the_variables_of_its_workspace_and_of_its_variable_sets() {
     assert!(!words.contains("hunter2"), "{words}");
     assert_eq!(output(&world).await, json!(["of the set", "a+b", "here", 18, "hunter2-of-the-api"]));
 
-    // what a run brings wins over that, but not over a set with priority
+    // Run variables override ordinary sets, but not priority sets.
     desk.terraform(&["apply", "-auto-approve", "-var=size=of the run"]).await.exits(0);
     assert_eq!(output(&world).await[0], "of the run");
     let priority = json!({ "data": { "attributes": { "priority": true } } });
@@ -70,7 +70,7 @@ async fn a_run_has_the_variables_of_its_workspace_and_of_its_variable_sets() {
 }
 
 #[tokio::test]
-async fn a_sensitive_value_lies_in_no_database_and_outlives_a_restart() {
+async fn sensitive_value_persists_outside_database() {
     let mut world = Setup::new().workspace("net", terraform::SIMPLE).start();
     let workspace = world.makes("organizations/acme/workspaces", json!({ "name": "made" })).await;
     let secret = json!({ "key": "secret", "value": "hunter2-of-the-api", "sensitive": true });

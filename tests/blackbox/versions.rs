@@ -1,4 +1,4 @@
-//! Machines without terraform, and workspaces that want a certain version: from a mirror on this machine.
+//! Installing and selecting Terraform versions from a local mirror.
 
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output, Stdio};
@@ -9,7 +9,7 @@ use toolchain::mirror::{Mirror, Releases, public_key};
 
 use crate::support::{Setup, Workspace, World, auto_apply, command, terraform};
 
-/// The terraform of these tests, and its version.
+/// Returns the contents and version of the Terraform binary in `PATH`.
 pub fn real() -> (Vec<u8>, String) {
     let path = std::env::var_os("PATH").unwrap();
     let program =
@@ -27,7 +27,7 @@ fn mirror() -> (Mirror, String) {
     (Mirror::start(releases).unwrap(), version)
 }
 
-/// A `PATH` with what a small machine has, and no terraform.
+/// Creates a `PATH` directory with basic tools and no Terraform.
 pub fn path_without_terraform(below: &Path) -> PathBuf {
     let bin = below.join("bin");
     std::fs::create_dir(&bin).unwrap();
@@ -50,7 +50,7 @@ fn words(output: &Output) -> String {
 }
 
 #[test]
-fn the_demo_runs_on_a_machine_without_terraform() {
+fn demo_installs_missing_terraform() {
     let home = tempfile::Builder::new().prefix("signalbox-").tempdir().unwrap();
     let (mirror, version) = mirror();
     let (path, key) = (path_without_terraform(home.path()), key(home.path()));
@@ -88,7 +88,7 @@ fn the_demo_runs_on_a_machine_without_terraform() {
     assert!(!again.status.success() && words(&again).contains("is not installed"), "{}", words(&again));
 }
 
-/// A daemon on a machine without terraform, with these settings in its `engine` block beside mirror and key.
+/// Starts a daemon without Terraform in `PATH`. Its `engine` block has the mirror, the key and `settings`.
 fn start(setup: Setup, mirror: &Mirror, settings: &str) -> World {
     let (path, key, url) = (path_without_terraform(setup.path()), key(setup.path()), mirror.url().unwrap());
     let setup = setup.block(&format!(
@@ -98,7 +98,7 @@ fn start(setup: Setup, mirror: &Mirror, settings: &str) -> World {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_run_gets_the_version_that_its_workspace_wants() {
+async fn run_installs_required_version() {
     let (mirror, version) = mirror();
     let wanted = |workspace: Workspace| workspace.with("terraform_version = \"~> 1.0\"");
     let setup = Setup::new().workspace_with("one", terraform::SIMPLE, wanted);
@@ -122,14 +122,14 @@ async fn a_run_gets_the_version_that_its_workspace_wants() {
     );
     assert_eq!(world.state("one").await.unwrap()["terraform_version"], version.as_str());
 
-    // a version that is taken away between plan and apply comes back for the apply
+    // A version deleted between the plan and the apply is reinstalled.
     std::fs::write(world.source("one").join("main.tf"), terraform::SIMPLE.replace("small", "large")).unwrap();
     let run = world.queue("one").await;
     world.reaches(&run, "Needs Confirmation").await;
     std::fs::remove_dir_all(world.data_dir().join("toolchain/terraform")).unwrap();
     world.confirm(&run).await;
     world.reaches(&run, "Applied").await;
-    // a plan-only run looks what another version would plan
+    // A plan-only run can override the version.
     let newer = NewRun { plan_only: Some(true), terraform_version: "~> 9.1".to_owned(), ..NewRun::default() };
     let run = world.queue_as("operator", "one", newer).await;
     let run = world.ends(&run).await;
@@ -139,7 +139,7 @@ async fn a_run_gets_the_version_that_its_workspace_wants() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_run_whose_version_cannot_come_says_why_and_what_to_do() {
+async fn unavailable_version_fails_plan_with_reason() {
     let (mirror, version) = mirror();
     let wants = |wanted: &str| {
         let setting = format!("terraform_version = \"{wanted}\"");
@@ -158,9 +158,9 @@ async fn a_run_whose_version_cannot_come_says_why_and_what_to_do() {
     }
 }
 
-/// It says that it is later than the one here, and passes on only what that takes.
+/// The wrapper reports version 1.15, and strips the options that the real binary would reject.
 #[tokio::test]
-async fn a_terraform_that_finds_modules_by_variables_has_their_values_in_each_command() {
+async fn terraform_1_15_always_receives_variables() {
     let setup = Setup::new();
     let said = setup.path().join("said");
     let script = format!(
@@ -177,7 +177,7 @@ async fn a_terraform_that_finds_modules_by_variables_has_their_values_in_each_co
 }
 
 #[test]
-fn a_version_is_installed_where_renames_between_directories_are_forbidden() {
+fn installs_without_cross_directory_renames() {
     use landlock::{AccessFs, BitFlags, Ruleset, RulesetAttr as _};
     let home = tempfile::Builder::new().prefix("signalbox-").tempdir().unwrap();
     let (mirror, version) = mirror();

@@ -1,4 +1,4 @@
-//! What has to hold for years: a backup comes back, whatever dies in between, and a doctor says what is wrong.
+//! Backup, restore, `doctor`, and compatibility with data from earlier releases.
 
 use std::os::unix::fs::PermissionsExt as _;
 use std::process::Output;
@@ -21,7 +21,7 @@ pub fn done(world: &World, arguments: &[&str]) -> String {
 }
 
 #[tokio::test]
-async fn a_backup_that_is_made_at_work_comes_back_and_nothing_of_it_is_applied_again() {
+async fn live_backup_restores_without_reapplying() {
     let key = seal::Key::generate().unwrap();
     for setting in ["".to_owned(), format!("encryption_key = {key:?}")] {
         let setup = Setup::new().server(&setting);
@@ -48,7 +48,7 @@ async fn a_backup_that_is_made_at_work_comes_back_and_nothing_of_it_is_applied_a
         gate.open();
         world.reaches(&applying, "Applied").await;
 
-        // the machine burns down
+        // Simulate the loss of the machine.
         world.kill_daemon();
         std::fs::remove_dir_all(world.data_dir()).unwrap();
         let said = done(&world, &["restore", &file]);
@@ -69,7 +69,7 @@ async fn a_backup_that_is_made_at_work_comes_back_and_nothing_of_it_is_applied_a
         assert!(!world.workspace("waiting").await.locked);
         let next = world.queue("net").await;
         world.reaches(&next, "No Changes").await;
-        // what was applied since the backup is not known: a person looks first
+        // Applies since the backup are unknown, so the first run needs confirmation.
         let next = world.queue_as("operator", "waiting", auto_apply()).await;
         world.reaches(&next, "Needs Confirmation").await;
         world.confirm(&next).await;
@@ -84,14 +84,14 @@ async fn a_backup_that_is_made_at_work_comes_back_and_nothing_of_it_is_applied_a
 }
 
 #[tokio::test]
-async fn a_backup_and_a_restore_that_are_killed_leave_nothing_that_could_be_taken_for_one() {
+async fn interrupted_backup_and_restore_can_be_retried() {
     let mut world = Setup::new().workspace("net", terraform::SIMPLE).start();
     for _ in 0..3 {
         let run = world.queue_as("operator", "net", auto_apply()).await;
         world.ends(&run).await;
     }
     let backup = world.path().join("backup.tar.gz");
-    // moments to die at, and nothing is waited for
+    // These delays vary the time of the kill. They are not waits for a condition.
     for pause in [0, 2, 5, 10, 20, 40] {
         let mut command = world.cli("admin");
         command.arg("backup").arg(&backup).arg("--config").arg(world.config_file());
@@ -115,12 +115,12 @@ async fn a_backup_and_a_restore_that_are_killed_leave_nothing_that_could_be_take
         tokio::time::sleep(std::time::Duration::from_millis(pause)).await;
         child.kill().unwrap();
         child.wait().unwrap();
-        // there is all of it or nothing
+        // Start each attempt without a data directory.
         if world.data_dir().exists() {
             std::fs::remove_dir_all(world.data_dir()).unwrap();
         }
     }
-    // half of a file is none
+    // A truncated backup is rejected.
     let whole = std::fs::read(&backup).unwrap();
     let half = world.path().join("half.tar.gz");
     std::fs::write(&half, &whole[..whole.len() / 2]).unwrap();
@@ -134,7 +134,7 @@ async fn a_backup_and_a_restore_that_are_killed_leave_nothing_that_could_be_take
 }
 
 #[tokio::test]
-async fn a_doctor_says_what_is_wrong_and_what_to_do() {
+async fn doctor_reports_corruption_and_missing_source() {
     let world = Setup::new().workspace("net", terraform::SIMPLE).start();
     let run = world.queue_as("operator", "net", auto_apply()).await;
     world.reaches(&run, "Applied").await;
@@ -142,7 +142,7 @@ async fn a_doctor_says_what_is_wrong_and_what_to_do() {
     for line in ["ok    config", "ok    terraform", "ok    data", "ok    git", "warn  encryption"] {
         assert!(well.contains(line), "{line:?} is not in:\n{well}");
     }
-    // a blob is damaged, another is gone, a source as well
+    // Corrupt one blob, delete another, and remove a source directory.
     let state = world.state("net").await.unwrap().to_string();
     let mut blobs = Vec::new();
     for shard in std::fs::read_dir(world.data_dir().join("blobs")).unwrap().flatten() {
@@ -171,7 +171,7 @@ async fn a_doctor_says_what_is_wrong_and_what_to_do() {
 }
 
 #[tokio::test]
-async fn a_doctor_names_secrets_that_everybody_can_read() {
+async fn doctor_reports_world_readable_secrets() {
     let setup = Setup::new();
     let key = setup.path().join("key");
     std::fs::write(&key, "s3cr3t-of-a-provider").unwrap();
@@ -184,11 +184,11 @@ async fn a_doctor_names_secrets_that_everybody_can_read() {
     }
 }
 
-/// What earlier releases have left, each as a backup that was made by that release: `net` with `terraform::SIMPLE`, applied once small
-/// and once large, a run that was discarded, and a state that was pushed to `pushed`.
+/// Restores a backup from each earlier release. Each has `net` (`terraform::SIMPLE`) applied as small and then large, a
+/// discarded run, and a state pushed to `pushed`.
 #[tokio::test]
-async fn the_data_of_each_earlier_release_are_taken_over() {
-    // within the test, since who runs it may not see the repository
+async fn migrates_data_from_earlier_releases() {
+    // The fixtures are embedded because the test's user may not be able to read the repository.
     const KEPT: [(&str, &[u8]); 1] = [("0.1.0", include_bytes!("../kept/0.1.0.tar.gz"))];
     for (release, bytes) in KEPT {
         let large = terraform::SIMPLE.replace("\"small\"", "\"large\"");
@@ -215,10 +215,11 @@ async fn the_data_of_each_earlier_release_are_taken_over() {
     }
 }
 
-/// Makes what the test above reads, once for each release: `just keep-data`; then it is named there.
+/// Generates this release's backup fixture. Run `just keep-data` once per release, then list the file in the migration
+/// test.
 #[tokio::test]
 #[ignore = "it writes into tests/kept"]
-async fn keep_the_data_of_this_release() {
+async fn generate_release_fixture() {
     let world =
         Setup::new().workspace("net", terraform::SIMPLE).workspace("pushed", terraform::SIMPLE).start();
     let of_size = |size: &str, auto_apply| client::NewRun {

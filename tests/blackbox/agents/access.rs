@@ -1,4 +1,4 @@
-//! Who may act as an agent, and what an agent and its runs can see.
+//! Agent authentication and access control.
 
 use client::Stage;
 use runner::protocol::{KEY_HEADER, PATH, VERSION, VERSION_HEADER};
@@ -20,7 +20,7 @@ async fn ask(world: &World, [token, version, key]: [&str; 3], method: &str, path
 }
 
 #[tokio::test]
-async fn an_agent_reaches_only_its_own_jobs_and_their_files() {
+async fn agent_can_access_only_own_jobs() {
     let (world, gate) = gated();
     let agent = Agent::start(&world, "one").await;
     let run = world.queue_as("operator", "net", auto_apply()).await;
@@ -51,7 +51,7 @@ async fn an_agent_reaches_only_its_own_jobs_and_their_files() {
 }
 
 #[tokio::test]
-async fn a_run_cannot_read_the_agents_token_or_key() {
+async fn run_cannot_read_agent_credentials() {
     if executor::Isolation::of_this_kernel() == executor::Isolation::None {
         return;
     }
@@ -70,7 +70,7 @@ async fn a_run_cannot_read_the_agents_token_or_key() {
 }
 
 #[tokio::test]
-async fn a_revoked_agent_finishes_its_apply_and_reports_it_with_a_new_token() {
+async fn revoked_agent_reports_apply_with_new_token() {
     let setup = setup();
     let gate = setup.gate("apply");
     let world = setup.start();
@@ -125,7 +125,7 @@ async fn a_revoked_agent_finishes_its_apply_and_reports_it_with_a_new_token() {
 }
 
 #[tokio::test]
-async fn a_workspace_uses_only_a_pool_that_allows_it() {
+async fn workspace_can_use_only_allowed_pools() {
     let world = setup().start();
     let api = async |method: &str, path: &str, data: Value| {
         world.api("owner", method, path, json!({ "data": data })).await
@@ -157,7 +157,7 @@ async fn a_workspace_uses_only_a_pool_that_allows_it() {
 }
 
 #[tokio::test]
-async fn an_agent_that_cannot_start_says_why() {
+async fn agent_reports_startup_errors() {
     let world = setup().start();
     let running = Agent::start(&world, "one").await;
     let (address, free) = (world.daemon().address.as_str(), world.path().join("free"));
@@ -181,7 +181,7 @@ async fn an_agent_that_cannot_start_says_why() {
 }
 
 #[tokio::test]
-async fn a_new_pool_token_works_as_it_is_printed() {
+async fn generated_pool_token_authenticates() {
     let world = setup().start();
     let printed = world.cli("owner").args(["token", "new", "--agent-pool", "edge"]).output().unwrap().stdout;
     let printed = String::from_utf8(printed).unwrap();

@@ -25,7 +25,7 @@ pub async fn force_cancel(world: &World, run: &Run) -> Run {
 }
 
 #[tokio::test]
-async fn an_apply_finishes_while_the_daemon_is_down_and_its_state_and_log_arrive_later() {
+async fn apply_survives_daemon_outage() {
     let (mut world, gate) = gated();
     let network = Network::to(&world);
     let agent = Agent::via(&world, "one", &network.address).await;
@@ -47,7 +47,7 @@ async fn an_apply_finishes_while_the_daemon_is_down_and_its_state_and_log_arrive
 }
 
 #[tokio::test]
-async fn an_apply_survives_its_agent_which_can_still_cancel_it_after_a_restart() {
+async fn restarted_agent_can_cancel_running_apply() {
     let (world, gate) = gated();
     let agent = Agent::start(&world, "before").await;
     let run = world.queue_as("operator", "net", auto_apply()).await;
@@ -63,7 +63,7 @@ async fn an_apply_survives_its_agent_which_can_still_cancel_it_after_a_restart()
 }
 
 #[tokio::test]
-async fn lost_replies_repeat_no_apply() {
+async fn lost_replies_do_not_repeat_apply() {
     let (world, gate) = gated();
     gate.open();
     let agent = Agent::start(&world, "one").await;
@@ -80,7 +80,7 @@ async fn lost_replies_repeat_no_apply() {
 }
 
 #[tokio::test]
-async fn a_plan_moves_to_another_agent_when_its_lease_expires_and_the_first_is_fenced() {
+async fn expired_lease_reassigns_plan_and_fences_agent() {
     let setup = setup();
     let gate = setup.gate("plan");
     let script = format!("case \"$PWD $* \" in */agent/*\" plan \"*) {};; esac", gate.wait_command());
@@ -115,7 +115,7 @@ async fn a_plan_moves_to_another_agent_when_its_lease_expires_and_the_first_is_f
 }
 
 #[tokio::test]
-async fn a_user_gives_up_on_an_unreachable_apply_and_its_late_state_is_stored() {
+async fn late_state_is_stored_after_force_cancel() {
     let (world, gate) = gated();
     let network = Network::to(&world);
     let agent = Agent::via(&world, "first", &network.address).await;
@@ -146,7 +146,7 @@ async fn a_user_gives_up_on_an_unreachable_apply_and_its_late_state_is_stored() 
 }
 
 #[tokio::test]
-async fn a_restore_locks_the_workspace_and_takes_the_state_of_an_apply_that_went_on() {
+async fn restore_accepts_in_flight_state_and_locks() {
     let (mut world, gate) = gated();
     let network = Network::to(&world);
     let agent = Agent::via(&world, "one", &network.address).await;
@@ -169,7 +169,7 @@ async fn a_restore_locks_the_workspace_and_takes_the_state_of_an_apply_that_went
 }
 
 #[tokio::test]
-async fn an_agent_keeps_the_state_of_an_apply_that_a_restored_daemon_does_not_know() {
+async fn agent_retains_state_unknown_to_restored_daemon() {
     let (mut world, gate) = gated();
     let backup = world.path().join("backup.tar.gz").display().to_string();
     done(&world, &["backup", &backup]);
@@ -195,7 +195,7 @@ async fn an_agent_keeps_the_state_of_an_apply_that_a_restored_daemon_does_not_kn
 }
 
 #[tokio::test]
-async fn an_interrupted_cleanup_is_finished_without_reporting_a_lost_state() {
+async fn interrupted_cleanup_resumes_without_warning() {
     let (world, gate) = gated();
     let agent = Agent::start(&world, "before").await;
     let run = world.queue_as("operator", "net", auto_apply()).await;
@@ -221,7 +221,7 @@ async fn an_interrupted_cleanup_is_finished_without_reporting_a_lost_state() {
 }
 
 #[tokio::test]
-async fn a_state_that_was_marked_as_retained_before_a_restart_is_not_deleted() {
+async fn retained_state_survives_restart() {
     let (world, gate) = gated();
     let agent = Agent::start(&world, "before").await;
     let run = world.queue_as("operator", "net", auto_apply()).await;
@@ -236,7 +236,7 @@ async fn a_state_that_was_marked_as_retained_before_a_restart_is_not_deleted() {
 }
 
 #[tokio::test]
-async fn the_failed_cleanup_of_a_plan_is_not_repeated_during_its_apply() {
+async fn stale_plan_claim_does_not_disrupt_apply() {
     let (world, gate) = gated();
     let agent = Agent::start(&world, "before").await;
     let run = world.queue("net").await;

@@ -1,10 +1,10 @@
-//! A held workspace gives no work to agents.
+//! Agents get no jobs from a workspace that is blocked by a config conflict.
 
 use super::support::{Agent, with_workspace};
 use crate::support::terraform;
 
 #[tokio::test]
-async fn a_confirmed_apply_waits_until_the_conflict_is_resolved() {
+async fn confirmed_apply_waits_for_conflict_resolution() {
     let world = with_workspace(terraform::SIMPLE)
         .workspace_with("other", terraform::SIMPLE, |other| other.with("agent_pool = \"private\""))
         .start();

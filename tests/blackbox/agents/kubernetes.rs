@@ -14,7 +14,7 @@ use crate::support::{Setup, World, http, terraform, wait_for};
 #[derive(Clone, Default)]
 struct Created(Arc<Mutex<Vec<Value>>>);
 
-/// Stores what is created, and lists nothing.
+/// A stub API server that records created objects and returns empty lists.
 async fn stub(State(created): State<Created>, method: Method, uri: Uri, body: String) -> Json<Value> {
     Json(match method {
         Method::POST => {
@@ -104,7 +104,7 @@ fn requests_about(job: &str) -> [(&'static str, String); 5] {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_jobs_token_is_valid_for_one_pod_of_one_job_until_it_ends() {
+async fn job_token_is_scoped_to_one_pod() {
     let (mut world, created) = start().await;
     let (run, other_run) = (world.queue("one").await, world.queue("two").await);
     let ((job, token), (other_job, other_token)) =
@@ -146,7 +146,7 @@ async fn a_jobs_token_is_valid_for_one_pod_of_one_job_until_it_ends() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_token_is_useless_after_a_cancel_and_on_another_installation() {
+async fn job_token_is_rejected_after_cancel_or_elsewhere() {
     let ((world, created), (other, other_created)) = (start().await, start().await);
     let run = world.queue("one").await;
     let (_, token) = created.token_of(&run).await;
@@ -161,7 +161,7 @@ async fn a_token_is_useless_after_a_cancel_and_on_another_installation() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_local_run_cannot_read_the_clusters_credentials() {
+async fn local_run_cannot_read_cluster_credentials() {
     if executor::Isolation::of_this_kernel() == executor::Isolation::None {
         return;
     }

@@ -9,7 +9,7 @@ use crate::outside::metrics_url;
 use crate::support::{World, auto_apply, http, processes, wait_for};
 use crate::years::done;
 
-/// The run, `doctor` and the alert's metric all name the agent `one` and the cause.
+/// Asserts that the run, `doctor` and the metrics all name the agent `one` and `cause`.
 async fn assert_stalled(world: &World, run: &Run, cause: &str) {
     let reason =
         wait_for("the run says why it waits", async || world.run(run).await.waits_for().map(str::to_owned))
@@ -30,7 +30,7 @@ fn unlock(world: &World) {
 }
 
 #[tokio::test]
-async fn a_copied_agent_does_not_repeat_an_apply() {
+async fn cloned_agent_does_not_repeat_apply() {
     let (world, gate) = gated();
     let original = Agent::start(&world, "one").await;
     let run = world.queue_as("operator", "net", auto_apply()).await;
@@ -53,7 +53,7 @@ async fn a_copied_agent_does_not_repeat_an_apply() {
 
 /// Follows docs/guides/agents.md, "Recover from a lost agent".
 #[tokio::test]
-async fn a_lost_agent_is_recovered_from_its_checkpoint() {
+async fn lost_agent_state_is_recovered_from_checkpoint() {
     let (world, gate) = gated();
     let mut agent = Agent::start(&world, "one").await;
     let run = world.queue_as("operator", "net", auto_apply()).await;
@@ -94,7 +94,7 @@ async fn a_lost_agent_is_recovered_from_its_checkpoint() {
 }
 
 #[tokio::test]
-async fn a_proxys_401_is_not_a_revoked_token() {
+async fn proxy_401_is_retried() {
     let (world, gate) = gated();
     gate.open();
     let network = Network::to(&world);
@@ -110,7 +110,7 @@ async fn a_proxys_401_is_not_a_revoked_token() {
 }
 
 #[tokio::test]
-async fn a_proxys_413_is_reported_until_the_limit_is_raised() {
+async fn proxy_413_is_reported_and_retried() {
     let (world, gate) = gated();
     let network = Network::to(&world);
     let agent = Agent::via(&world, "one", &network.address).await;

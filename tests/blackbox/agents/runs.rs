@@ -1,4 +1,4 @@
-//! What runs do on the daemon, they also do on agents.
+//! Runs behave the same on agents as on the daemon.
 
 use client::{NewRun, RunAction, Stage};
 use serde_json::Value;
@@ -15,7 +15,7 @@ fn pools(world: &World) -> Value {
 }
 
 #[tokio::test]
-async fn one_agent_plans_and_another_applies_with_the_plans_files_and_path() {
+async fn plan_and_apply_can_use_different_agents() {
     let main_tf = r#"
 variable "size" {}
 resource "terraform_data" "thing" {
@@ -58,7 +58,7 @@ resource "terraform_data" "thing" {
 }
 
 #[tokio::test]
-async fn a_queued_run_names_its_pool_and_takes_no_slot_of_the_daemon() {
+async fn queued_run_names_pool_without_using_slot() {
     let setup = with_workspace(terraform::SIMPLE).server("max_concurrent_runs = 1");
     let world = setup.workspace("local", terraform::SIMPLE).start();
     let run = world.queue("net").await;
@@ -90,7 +90,7 @@ async fn a_queued_run_names_its_pool_and_takes_no_slot_of_the_daemon() {
 }
 
 #[tokio::test]
-async fn a_queued_run_fails_when_its_pool_is_removed() {
+async fn removing_pool_fails_queued_run() {
     let world = with_workspace(terraform::SIMPLE).start();
     let run = world.queue("net").await;
     wait_for("the plan is offered", async || (pools(&world)[0]["queued_jobs"] == 1).then_some(())).await;
@@ -100,7 +100,7 @@ async fn a_queued_run_fails_when_its_pool_is_removed() {
 }
 
 #[tokio::test]
-async fn secrets_are_masked_before_they_leave_the_agent_and_a_cancel_keeps_the_state() {
+async fn agent_masks_secrets_and_saves_canceled_state() {
     let setup = setup();
     let gate = setup.gate("apply");
     let main_tf = terraform::gated_apply(&gate)
@@ -130,7 +130,7 @@ async fn secrets_are_masked_before_they_leave_the_agent_and_a_cancel_keeps_the_s
 }
 
 #[tokio::test]
-async fn a_force_cancel_kills_a_plan_that_ignores_the_interrupt() {
+async fn force_cancel_kills_unresponsive_plan() {
     let setup = setup();
     let gate = setup.gate("plan");
     let script = format!("case \" $* \" in *\" plan \"*) trap '' INT; {};; esac", gate.wait_command());
@@ -151,7 +151,7 @@ async fn a_force_cancel_kills_a_plan_that_ignores_the_interrupt() {
 }
 
 #[tokio::test]
-async fn failures_are_explained_and_a_failed_apply_keeps_its_state() {
+async fn failures_report_errors_and_store_state() {
     let setup =
         with_workspace(terraform::BROKEN_APPLY)
             .workspace_with("bad", terraform::BROKEN_PLAN, |workspace| workspace.with(IN_POOL));
@@ -176,7 +176,7 @@ async fn failures_are_explained_and_a_failed_apply_keeps_its_state() {
 }
 
 #[tokio::test]
-async fn a_saved_plan_passes_policies_and_is_applied_later_with_encryption_on() {
+async fn encrypted_saved_plan_applies_after_restart() {
     let key = seal::Key::generate().unwrap();
     let main_tf = "resource \"terraform_data\" \"thing\" { input = abspath(path.module) }";
     let setup = with_workspace(main_tf).server(&format!("encryption_key = {key:?}"));
@@ -210,7 +210,7 @@ async fn a_saved_plan_passes_policies_and_is_applied_later_with_encryption_on() 
 }
 
 #[tokio::test]
-async fn an_agent_installs_the_engine_that_a_workspace_requires() {
+async fn agent_installs_required_engine() {
     let (program, version) = crate::versions::real();
     let releases =
         Releases::of(Engine::Terraform).unwrap().with(&version.parse().unwrap(), &[("terraform", &program)]);
@@ -240,7 +240,7 @@ async fn an_agent_installs_the_engine_that_a_workspace_requires() {
 }
 
 #[tokio::test]
-async fn a_draining_agent_finishes_its_job_and_takes_no_other() {
+async fn draining_agent_finishes_only_current_job() {
     let (world, gate) = gated();
     let mut agent = Agent::start(&world, "one").await;
     let run = world.queue_as("operator", "net", auto_apply()).await;
@@ -259,7 +259,7 @@ async fn a_draining_agent_finishes_its_job_and_takes_no_other() {
 }
 
 #[tokio::test]
-async fn a_drift_check_that_waits_for_an_agent_holds_up_no_other() {
+async fn queued_drift_check_does_not_block_others() {
     const DRIFT: &str = "drift_detection {}";
     let setup = setup().workspace_with("net", terraform::SIMPLE, |net| net.with(IN_POOL).with(DRIFT));
     let world = setup.workspace_with("local", terraform::SIMPLE, |local| local.with(DRIFT)).start();
@@ -280,7 +280,7 @@ async fn a_drift_check_that_waits_for_an_agent_holds_up_no_other() {
 }
 
 #[tokio::test]
-async fn an_agent_runs_hooks() {
+async fn agent_runs_hooks() {
     let hooks = crate::hooks::every_hook();
     let world =
         setup().workspace_with("net", crate::hooks::MAIN_TF, |net| net.with(IN_POOL).with(&hooks)).start();

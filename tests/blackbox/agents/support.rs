@@ -1,3 +1,5 @@
+//! Agent processes and a fault-injecting proxy for tests.
+
 use std::fs::File;
 use std::io::{Read as _, Write as _};
 use std::net::{Shutdown, TcpListener, TcpStream};
@@ -13,13 +15,13 @@ use crate::support::{Gate, Setup, World, command, terraform, wait_for};
 pub const POOL_TOKEN: &str = "token-of-the-private-pool";
 pub const IN_POOL: &str = "agent_pool = \"private\"";
 
-/// Has the pool `private`.
+/// Returns a setup with the agent pool `private`.
 pub fn setup() -> Setup {
     let pool = format!("agent_pool \"private\" {{\n  token_sha256 = \"{}\"\n}}", TokenDigest::of(POOL_TOKEN));
     Setup::new().server("force_cancel_after = \"1s\"").server("metrics_listen = \"127.0.0.1:0\"").block(&pool)
 }
 
-/// Has the workspace `net` in that pool.
+/// Returns a setup with the workspace `net` in the pool `private`.
 pub fn with_workspace(main_tf: &str) -> Setup {
     setup().workspace_with("net", main_tf, |workspace| workspace.with(IN_POOL))
 }
@@ -36,11 +38,11 @@ pub fn gated() -> (World, Gate) {
     )
 }
 
-/// The network between agents and the daemon. Its address stays the same when the daemon restarts.
+/// A fault-injecting proxy between agents and the daemon. Its address is stable across daemon restarts.
 pub struct Network {
     pub address: String,
     state: Arc<Mutex<(Option<String>, Vec<TcpStream>)>>,
-    /// The start of the requests that it answers itself, like a proxy, and the status.
+    /// The prefix of requests to reject, and the status to respond with.
     rejection: Arc<Mutex<Option<(&'static str, u16)>>>,
 }
 
@@ -128,7 +130,7 @@ impl Agent {
         Self::spawn_with(world, name, directory, address, token, None)
     }
 
-    /// `path`: another `PATH`.
+    /// Spawns an agent, overriding `PATH` if `path` is set.
     pub fn spawn_with(
         world: &World,
         name: &str,
@@ -171,7 +173,7 @@ impl Agent {
         wait_for("the agent has no claims", async || (claims() == 0).then_some(())).await;
     }
 
-    /// Waits until it has no job, and nothing of any run.
+    /// Waits until the agent has no jobs or run files.
     pub async fn is_clean(&self) {
         let is_empty =
             |name: &&str| std::fs::read_dir(self.data_dir.join(name)).into_iter().flatten().count() == 0;

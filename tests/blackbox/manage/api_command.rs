@@ -11,7 +11,7 @@ use crate::support::Setup;
 const WORKSPACES: &str = "api organizations/{organization}/workspaces";
 
 #[test]
-fn it_sends_fields_and_files_and_follows_pages() {
+fn sends_fields_and_files_and_paginates() {
     let world = Setup::new().start();
     let created = json_of(
         &world,
@@ -37,7 +37,7 @@ fn it_sends_fields_and_files_and_follows_pages() {
 }
 
 #[test]
-fn it_contacts_no_other_origin() {
+fn never_contacts_other_origins() {
     let world = Setup::new().at_rest();
     let [daemon, other] = [(); 2].map(|()| TcpListener::bind("127.0.0.1:0").unwrap());
     let [address, elsewhere] = [&daemon, &other].map(|listener| listener.local_addr().unwrap());

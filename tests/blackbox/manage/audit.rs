@@ -24,7 +24,7 @@ fn blocks(entries: &[Value]) -> Value {
 }
 
 #[tokio::test]
-async fn downloads_are_recorded_and_survive_a_crash_and_a_restore() {
+async fn download_entries_survive_crash_and_restore() {
     let mut world = Setup::new().workspace("net", WITH_SECRET).start();
     ok(&world, "run start net --auto-apply --follow --var size=hunter4");
     let before = entries(&world, "");
@@ -63,7 +63,7 @@ async fn downloads_are_recorded_and_survive_a_crash_and_a_restore() {
 }
 
 #[tokio::test]
-async fn config_changes_are_recorded_on_reload_and_across_a_restart() {
+async fn records_config_changes_on_reload_and_restart() {
     let mut world = Setup::new()
         .workspace_with("net", terraform::SIMPLE, |net| {
             net.with("sensitive_variables = { size = \"hunter2\" }")
@@ -89,7 +89,7 @@ async fn config_changes_are_recorded_on_reload_and_across_a_restart() {
 }
 
 #[tokio::test]
-async fn a_reload_waits_until_it_can_be_recorded() {
+async fn reload_requires_writable_audit_log() {
     let world = Setup::new().workspace("net", terraform::SIMPLE).start();
     world.sql("CREATE TRIGGER no_log BEFORE INSERT ON audit_log BEGIN SELECT RAISE(ABORT, 'no'); END").await;
     let text = fs::read_to_string(world.config_file()).unwrap();
@@ -106,7 +106,7 @@ async fn a_reload_waits_until_it_can_be_recorded() {
 }
 
 #[tokio::test]
-async fn a_reload_that_conflicts_with_the_api_is_recorded_as_rejected() {
+async fn conflicting_reload_is_recorded_as_rejected() {
     let world = Setup::new().start();
     ok(&world, "variable-set create taken");
     let cursor = after(&entries(&world, ""));

@@ -1,4 +1,4 @@
-//! Changes across workspaces, and the lists and the search that tell workspaces apart.
+//! Multi-workspace changes, workspace lists and search.
 
 use client::Decision;
 use serde_json::json;
@@ -26,7 +26,7 @@ fn states(world: &World) -> serde_json::Value {
 }
 
 #[tokio::test]
-async fn a_destructive_plan_needs_explicit_selection() {
+async fn destructive_plan_needs_explicit_selection() {
     let setup = [("a", "hunter2-short"), ("b", "hunter2-much-longer"), ("c", "hunter2-short")].iter().fold(Setup::new(), |setup, (name, key)| {
 setup.workspace_with(&format!("app-{name}"), APP, |app| {
 app.with(&format!("variables = {{ name = {name:?} }}\nsensitive_variables = {{ key = {key:?} }}\ntags = {{ tier = \"web\" }}"))
@@ -88,7 +88,7 @@ app.with(&format!("variables = {{ name = {name:?} }}\nsensitive_variables = {{ k
 }
 
 #[tokio::test]
-async fn a_plan_that_finished_later_is_not_confirmed() {
+async fn bulk_confirm_skips_unreviewed_plan() {
     let world = Setup::new().workspace("a", terraform::SIMPLE).workspace("b", terraform::SIMPLE).start();
     ok(&world, "workspace lock b");
     fails(&world, "owner", "run start * --follow", 4, "--shown");
@@ -108,7 +108,7 @@ async fn a_plan_that_finished_later_is_not_confirmed() {
 }
 
 #[tokio::test]
-async fn order_policies_and_visibility_hold_in_a_change() {
+async fn change_respects_ordering_policies_and_visibility() {
     let policy = "policy \"never\" {\n query = \"data.p.deny\"\n enforcement_level = \"soft-mandatory\"\n}\n";
     let world = Setup::new()
         .workspace_with("app", terraform::SIMPLE, |app| app.with(r#"run_triggers = ["vault"]"#))

@@ -48,20 +48,20 @@ async fn workspaces_are_created_edited_filtered_and_deleted() {
 }
 
 #[tokio::test]
-async fn a_secret_from_stdin_reaches_runs_through_a_variable_set() {
+async fn variable_set_secret_from_stdin_reaches_run() {
     let world = Setup::new().workspace("net", terraform::SIMPLE).start();
     ok(&world, "variable-set create shared --description sizes");
     let set = "variable set size -s shared --sensitive --stdin --json";
     fails(&world, "owner", set, 2, "it is empty");
     let (status, stdout, stderr) = piped(&world, "owner", set, "hunter2\r\n");
     assert!(status == 0 && !stdout.contains("hunter2"), "{stdout}{stderr}");
-    // changing something else keeps the value
+    // Updating another attribute preserves the value.
     ok(&world, "variable set size -s shared --description why");
     assert!(ok(&world, "variable list -s shared").contains("(sensitive)"));
     assert_eq!(json_of(&world, "variable-set attach shared -w net")["workspaces"], json!(["net"]));
     world.auto_applies("net", "Applied").await;
     assert_eq!(world.state("net").await.unwrap()["outputs"]["size"]["value"], "hunter2");
-    // the configuration does not declare it sensitive, so the state does not mark it
+    // The configuration does not declare the variable sensitive, so the state does not mark it.
     let diff = ok(&world, "state diff net");
     assert!(diff.contains("+ terraform_data.thing") && !diff.contains("hunter2"), "{diff}");
     assert!(ok(&world, "state diff net --show-unmarked").contains("hunter2"));
@@ -74,7 +74,7 @@ async fn a_secret_from_stdin_reaches_runs_through_a_variable_set() {
 }
 
 #[tokio::test]
-async fn team_access_decides_who_changes_variables() {
+async fn team_access_controls_variable_changes() {
     let world = Setup::new().start();
     ok(&world, "workspace create app");
     ok(&world, "team-access set app readers read");
@@ -99,7 +99,7 @@ async fn team_access_decides_who_changes_variables() {
 }
 
 #[test]
-fn notifications_are_tested_and_their_urls_stay_hidden() {
+fn notification_commands_verify_and_hide_urls() {
     let world = Setup::new().workspace("net", terraform::SIMPLE).start();
     let (url, received) = receiver(&[200, 200, 500]);
     let (status, _, stderr) =

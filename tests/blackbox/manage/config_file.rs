@@ -74,8 +74,8 @@ async fn rejected(world: &World, text: &str) -> String {
 }
 
 #[tokio::test]
-async fn the_shipped_example_loads_into_a_daemon() {
-    // without its repository, which the daemon would poll
+async fn bundled_example_config_loads() {
+    // Omit the repository, which the daemon would poll.
     let example = include_str!("../../../config/fifty-workspaces.hcl").lines();
     let left_out = ["organization", "user ", "team \"owners\"", "  source ", "  vcs "];
     let example: Vec<_> =
@@ -93,7 +93,7 @@ async fn the_shipped_example_loads_into_a_daemon() {
 }
 
 #[tokio::test]
-async fn runs_use_the_files_variable_sets_notifications_and_run_tasks() {
+async fn runs_use_objects_from_config_file() {
     let ((notified, messages), (task, questions)) = (receiver(&[200]), receiver(&[200]));
     let main_tf = r#"
 variable "sizes" {}
@@ -127,7 +127,7 @@ resource "terraform_data" "thing" {
 }
 
 #[tokio::test]
-async fn no_route_changes_what_the_file_defines() {
+async fn api_cannot_modify_config_file_objects() {
     let world = declared();
     let net = world.workspace("net").await.resource.id;
     let other = world.makes("organizations/acme/workspaces", json!({ "name": "other" })).await;
@@ -200,7 +200,7 @@ async fn no_route_changes_what_the_file_defines() {
 }
 
 #[tokio::test]
-async fn removal_deletes_only_what_the_file_defined_and_a_restart_changes_nothing() {
+async fn removal_deletes_only_config_file_objects() {
     let mut world = declared();
     let net = world.workspace("net").await.resource.id;
     let notifications = format!("workspaces/{net}/notification-configurations");
@@ -243,7 +243,7 @@ async fn removal_deletes_only_what_the_file_defined_and_a_restart_changes_nothin
 }
 
 #[tokio::test]
-async fn a_conflict_with_the_api_rejects_the_whole_reload_and_a_start() {
+async fn api_conflict_rejects_reload_and_startup() {
     let mut world = declared();
     let original = std::fs::read_to_string(world.config_file()).unwrap();
     let net = world.workspace("net").await.resource.id;

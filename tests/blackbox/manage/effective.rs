@@ -1,4 +1,4 @@
-//! What is in force in a workspace, and who changed it.
+//! A workspace's effective settings and their change history.
 
 use serde_json::json;
 
@@ -10,7 +10,7 @@ const MAIN: &str = "variable \"size\" { default = \"none\" }\nresource \"terrafo
 const NET: &str = "/app/acme/workspaces/net";
 
 #[tokio::test]
-async fn the_effective_variable_is_the_one_that_a_run_gets() {
+async fn effective_variables_match_run() {
     let world = Setup::new()
         .block("workspace_defaults {\n variables = { size = \"default\" }\n}")
         .workspace("net", MAIN)
@@ -73,7 +73,7 @@ async fn state_diffs_hide_former_secrets_and_show_taints() {
 }
 
 #[tokio::test]
-async fn pages_neither_mislead_nor_lose_input() {
+async fn forms_check_locks_and_preserve_input() {
     let world = Setup::new().workspace("net", terraform::SIMPLE).start();
     let (owner, planner) =
         (Visitor::signs_in(&world, "owner").await, Visitor::signs_in(&world, "planner").await);

@@ -23,7 +23,7 @@ fn piped(world: &World, user: &str, arguments: &str, stdin: &str) -> (i32, Strin
     command.args(arguments.split(' ')).current_dir(world.path());
     let mut child =
         command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
-    // it may exit without reading
+    // The command may exit without reading stdin.
     let _ = child.stdin.take().unwrap().write_all(stdin.as_bytes());
     let output = child.wait_with_output().unwrap();
     let text = |bytes| String::from_utf8(bytes).unwrap();

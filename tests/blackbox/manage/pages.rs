@@ -15,7 +15,7 @@ fn id(world: &World, command: &str) -> String {
 }
 
 #[tokio::test]
-async fn forms_are_refused_without_the_permission_and_for_config_file_workspaces() {
+async fn forms_require_permission_and_api_managed_workspace() {
     let world = Setup::new().workspace("net", terraform::SIMPLE).start();
     ok(&world, &format!("workspace create app --tag {MARKUP} --description {MARKUP}"));
     let access = id(&world, "team-access set app readers read");
@@ -93,11 +93,11 @@ async fn forms_are_refused_without_the_permission_and_for_config_file_workspaces
 }
 
 #[tokio::test]
-async fn a_form_changes_only_what_the_user_changed_and_never_returns_a_secret() {
+async fn forms_update_only_edits_and_hide_secrets() {
     let world = Setup::new().start();
     ok(&world, "workspace create app");
     let owner = Visitor::signs_in(&world, "owner").await;
-    // the form was opened while auto-apply was on
+    // The form was opened while auto-apply was on.
     let stale = "name=app&was.name=app&auto-apply=on&was.auto-apply=on&description=a%0D%0Ab&was.description=";
     assert_eq!(owner.sends(&format!("{APP}/settings/edit"), stale).await.0, 303);
     let workspace = world.workspace("app").await;
@@ -118,7 +118,7 @@ async fn a_form_changes_only_what_the_user_changed_and_never_returns_a_secret() 
 }
 
 #[tokio::test]
-async fn lists_are_filtered_states_compared_and_runs_retried() {
+async fn filters_lists_diffs_states_and_retries_runs() {
     let world = Setup::new().workspace_with("net", WITH_SECRET, |net| net.with("auto_apply = true")).start();
     let shop = world.makes("organizations/acme/projects", json!({ "name": "shop" })).await;
     ok(&world, "workspace create app --project shop --tag env=prod");
@@ -152,7 +152,7 @@ async fn lists_are_filtered_states_compared_and_runs_retried() {
     assert_eq!(Visitor::signs_in(&world, "stranger").await.sees(&download).await.0, 404);
     assert_eq!(owner.sees(&download.replace(NET, APP)).await.0, 404);
 
-    // a run without run variables, which anyone with plan access can retry
+    // Any user with plan access can retry a run that has no run variables.
     let run = world.auto_applies("net", "Applied").await;
     ok(&world, "run start net --auto-apply --follow --var size=large");
     let retry = format!("{NET}/runs/{}/retry", run.id);

@@ -10,7 +10,7 @@ use crate::support::{Setup, terraform};
 use crate::terraform_cli::{Block, Desk, newest};
 
 #[tokio::test]
-async fn a_retry_repeats_the_configuration_and_options_but_not_the_consent() {
+async fn retry_reuses_inputs_but_requires_confirmation() {
     let world = Setup::new()
         .workspace_with("net", terraform::BROKEN_APPLY, |net| net.with("auto_apply = true"))
         .start();
@@ -27,7 +27,7 @@ async fn a_retry_repeats_the_configuration_and_options_but_not_the_consent() {
 }
 
 #[tokio::test]
-async fn a_retry_needs_the_run_variables_that_the_user_cannot_read() {
+async fn retry_requires_values_for_hidden_variables() {
     let world = Setup::new().workspace("net", terraform::SIMPLE).start();
     ok(&world, "run start net --plan-only --var size=large -m audit -f");
     let first = newest(&world).await;
@@ -45,7 +45,7 @@ async fn a_retry_needs_the_run_variables_that_the_user_cannot_read() {
 }
 
 #[tokio::test]
-async fn a_retry_of_a_git_run_applies_its_commit_although_the_branch_has_moved() {
+async fn retry_uses_original_commit() {
     let setup = Setup::new();
     let repository = setup.path().join("repository");
     std::fs::create_dir(&repository).unwrap();
@@ -75,7 +75,7 @@ async fn a_retry_of_a_git_run_applies_its_commit_although_the_branch_has_moved()
 }
 
 #[tokio::test]
-async fn a_retry_uses_its_own_upload_and_a_speculative_one_stays_plan_only() {
+async fn retry_preserves_upload_and_plan_only_flag() {
     let world = Setup::new().workspace_without_source("net").start();
     let desk = Desk::at_net(&world, Block::Cloud, terraform::SIMPLE).await;
     let upload = async |size: &str, arguments: &[&str]| {
@@ -97,7 +97,7 @@ async fn a_retry_uses_its_own_upload_and_a_speculative_one_stays_plan_only() {
 }
 
 #[test]
-fn states_are_downloaded_and_compared_without_their_secrets() {
+fn state_diff_masks_secrets_but_pull_includes_them() {
     let world = Setup::new().workspace("net", WITH_SECRET).start();
     fails(&world, "owner", "state diff net", 1, "no state");
     apply_two_sizes(&world);

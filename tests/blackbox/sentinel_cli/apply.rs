@@ -29,7 +29,7 @@ fn apply_evaluates_one_policy() {
         .said("it has limit");
     desk.run("apply gone.sentinel").ended(9).said("cannot read `gone.sentinel`");
     desk.run("apply -config=gone.hcl few.sentinel").ended(9).said("cannot read `gone.hcl`");
-    // that of a daemon is none of policies
+    // A daemon config file is not a policy configuration.
     desk.write("signalbox.hcl", "workspace \"net\" {}\n");
     desk.run("apply").ended(9).said("there is no policy to evaluate");
     desk.write(
@@ -42,7 +42,7 @@ fn apply_evaluates_one_policy() {
 }
 
 #[test]
-fn one_rule_is_shown_as_json_and_all_of_it_has_its_time() {
+fn supports_json_rule_and_timeout() {
     let desk = policies();
     desk.write(
         "rules.sentinel",
@@ -61,7 +61,7 @@ fn one_rule_is_shown_as_json_and_all_of_it_has_its_time() {
 }
 
 #[tokio::test]
-async fn values_that_parameters_need_are_asked_for_on_a_terminal() {
+async fn prompts_for_missing_parameters_on_terminal() {
     let desk = Desk::new(&[
         (
             "few.sentinel",
@@ -76,12 +76,12 @@ async fn values_that_parameters_need_are_asked_for_on_a_terminal() {
         wait_for("it passes", async || terminal.screen().contains("Pass - few").then_some(())).await;
         assert!(!terminal.screen().contains("parameter word"), "it has a value");
     }
-    // nobody is there to answer
+    // Without a terminal, there is no prompt.
     desk.run("apply few.sentinel").ended(3).said("set a value with: -param limit=");
 }
 
 #[test]
-fn a_policy_reaches_the_hosts_that_are_named() {
+fn http_import_requires_allowed_host() {
     let server = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
     let address = server.local_addr().unwrap();
     let answering = std::thread::spawn(move || {
@@ -105,7 +105,7 @@ fn a_policy_reaches_the_hosts_that_are_named() {
 }
 
 #[test]
-fn at_a_desk_a_source_may_be_a_file_of_a_repository_and_lack_a_sum() {
+fn cli_allows_git_source_without_checksum() {
     let desk = Desk::new(&[("policies/few.sentinel", "main = rule { true }\n")]);
     for arguments in
         ["init -q -b main .", "add .", "-c user.name=a -c user.email=a@example.com commit -q -m first"]
@@ -122,7 +122,7 @@ fn at_a_desk_a_source_may_be_a_file_of_a_repository_and_lack_a_sum() {
 }
 
 #[test]
-fn apply_takes_its_configuration_from_where_it_is_said() {
+fn apply_honours_config_option() {
     let desk = policies();
     desk.write(
         "set/sentinel.hcl",
@@ -134,7 +134,7 @@ fn apply_takes_its_configuration_from_where_it_is_said() {
         desk.run(&format!("apply -config={config} few")).ended(1).shown("Fail - few");
         desk.run(&format!("apply -config={config} -param limit=1 few")).ended(0);
         desk.run(&format!("apply -config {config} -global word=b own")).ended(0);
-        // relative to where one stands, since it is not a name of the configuration
+        // This is not a configured policy name, so it is a path relative to the current directory.
         desk.run(&format!("apply -config={config} few.sentinel")).ended(1);
     }
     desk.run("apply -config=set")
@@ -147,7 +147,7 @@ fn apply_takes_its_configuration_from_where_it_is_said() {
         .shown("Pass - few (hard-mandatory)\n\nFail - own (advisory)");
     let json = desk.run("apply -config=set -json").ended(1).json();
     assert_eq!(json["policies"][0]["policy"], "few");
-    // the one of the working directory needs not be named
+    // The configuration in the current directory is used by default.
     let done = Done::of(desk.command("apply few").current_dir(desk.path("set"))).ended(1);
     assert!(done.out.contains("../few.sentinel:5:1"), "{}", done.out);
     desk.write("broken.hcl", "policy \"few\" {\n  enforcement_level = \"hard\"\n}\n");
@@ -155,7 +155,7 @@ fn apply_takes_its_configuration_from_where_it_is_said() {
 }
 
 #[test]
-fn apply_refuses_parameters_of_its_options_that_no_policy_has() {
+fn apply_rejects_unknown_cli_parameters() {
     let desk = policies();
     desk.write("good.hcl", "policy \"few\" {}\npolicy \"other\" {}\n");
     desk.run("apply -config=good.hcl -param limit=7").ended(0).shown("Fail - few");
@@ -165,9 +165,9 @@ fn apply_refuses_parameters_of_its_options_that_no_policy_has() {
         .said("the policy has no parameter `limits`");
 }
 
-/// Published sets have such values, and the reference runs them.
+/// Published policy sets contain unused parameters, and the Sentinel CLI accepts them.
 #[test]
-fn apply_warns_of_parameters_of_the_configuration_that_no_policy_has() {
+fn apply_warns_about_unknown_config_parameters() {
     let desk = policies();
     desk.write("own.hcl", "policy \"few\" {\n  params = { limits = 7 }\n}\n");
     desk.write("all.hcl", "policy \"few\" {}\npolicy \"other\" {}\nparam \"limits\" {\n  value = 7\n}\n");
@@ -183,13 +183,13 @@ fn apply_warns_of_parameters_of_the_configuration_that_no_policy_has() {
             assert_eq!((done.json()["warnings"].clone(), &*done.err), (serde_json::json!([warning]), ""));
         }
     }
-    // one of another policy is none too many
+    // A parameter used by another policy causes no warning.
     desk.write("all.hcl", "policy \"few\" {}\npolicy \"other\" {}\nparam \"limit\" {\n  value = 2\n}\n");
     assert_eq!(desk.run("apply -config=all.hcl other").ended(0).err, "");
 }
 
 #[test]
-fn apply_as_json_has_the_reference_form_for_one_policy_and_for_all() {
+fn apply_json_matches_sentinel_cli() {
     let desk = policies();
     desk.write("sentinel.hcl", "policy \"few\" {\n  enforcement_level = \"soft-mandatory\"\n}\n");
     desk.write("odd.hcl", "import \"plugin\" \"p\" {\n  source = \"/bin/p\"\n}\n");
@@ -206,7 +206,7 @@ fn apply_as_json_has_the_reference_form_for_one_policy_and_for_all() {
     assert_eq!(levels("apply -json -param limit=7"), "soft-mandatory");
     assert_eq!(levels("apply -json -param limit=7 few"), "soft-mandatory");
     assert_eq!(levels("apply -json -param limit=7 few.sentinel"), "advisory");
-    // of one policy the result is its own: its level is for a set
+    // Enforcement levels affect only the result of a set, not that of a single policy.
     assert_eq!(desk.run("apply -json -param limit=7 few.sentinel").json()["result"], false);
 
     desk.write("broken.sentinel", "main = \n");
@@ -221,9 +221,9 @@ fn apply_as_json_has_the_reference_form_for_one_policy_and_for_all() {
     }
 }
 
-/// The reference takes sources as relative to the working directory.
+/// The Sentinel CLI resolves sources relative to the working directory.
 #[test]
-fn what_is_not_beside_the_configuration_is_in_the_working_directory() {
+fn sources_fall_back_to_working_directory() {
     let desk = Desk::new(&[
         (
             "etc/c.hcl",
@@ -247,9 +247,9 @@ fn what_is_not_beside_the_configuration_is_in_the_working_directory() {
     desk.run("apply -config=etc/c.hcl").ended(0).shown("cannot read `etc/p.sentinel`");
 }
 
-/// Which one is meant matters only if they differ.
+/// A source is ambiguous only if both candidates are files with different contents.
 #[test]
-fn of_two_files_that_are_not_two_policies_the_one_beside_the_configuration_counts() {
+fn prefers_source_next_to_config() {
     let desk = Desk::new(&[
         ("etc/c.hcl", "policy \"p\" {\n  source = \"p.sentinel\"\n}\n"),
         ("etc/p.sentinel", "main = true\n"),
@@ -262,7 +262,7 @@ fn of_two_files_that_are_not_two_policies_the_one_beside_the_configuration_count
 }
 
 #[test]
-fn what_cannot_be_read_beside_the_configuration_is_not_taken_from_the_working_directory() {
+fn unreadable_source_does_not_fall_back() {
     let desk = Desk::new(&[
         ("etc/c.hcl", "policy \"p\" {\n  source = \"p.sentinel\"\n}\n"),
         ("p.sentinel", "main = true\n"),
@@ -272,9 +272,9 @@ fn what_cannot_be_read_beside_the_configuration_is_not_taken_from_the_working_di
     desk.run("apply -config=etc/c.hcl p").ended(9).said("cannot read `etc/p.sentinel`");
 }
 
-/// In a source `::` makes a URL of it, and what is behind `?` is a sum.
+/// In a source, `::` indicates a URL and `?` introduces a checksum.
 #[test]
-fn folders_may_have_any_name() {
+fn directory_names_may_contain_url_syntax() {
     for folder in ["a::b", "q?x", "u:/x"] {
         let desk = Desk::new(&[
             ("c.hcl", "policy \"p\" {}\nmodule \"m\" {\n  source = \"m.sentinel\"\n}\n"),
@@ -294,7 +294,7 @@ fn folders_may_have_any_name() {
 }
 
 #[test]
-fn the_environment_gives_parameters_too() {
+fn reads_parameters_from_environment() {
     let desk = policies();
     desk.write("sentinel.hcl", "policy \"few\" {\n  params = { limit = 1 }\n}\n");
     let given = |line: &str| {
@@ -312,7 +312,7 @@ fn the_environment_gives_parameters_too() {
 }
 
 #[test]
-fn apply_says_what_to_do_instead() {
+fn apply_errors_suggest_fixes() {
     let desk = policies();
     desk.run("apply .").ended(9).said(". is a directory, not a policy").said("apply -config=.");
     desk.write("needs.sentinel", "param n\nmain = n is 1\n");
@@ -322,7 +322,7 @@ fn apply_says_what_to_do_instead() {
 }
 
 #[test]
-fn a_trace_has_its_parts_where_published_logs_have_them() {
+fn trace_layout_matches_sentinel_cli() {
     let desk = Desk::new(&[("p.sentinel", "# Nothing passes.\n\nprint([1, 3])\nmain = rule { false }\n")]);
     let out = desk.run("apply p.sentinel").ended(1).out.clone();
     let (head, rest) = out.split_once("\n\n").unwrap();
@@ -335,7 +335,7 @@ fn a_trace_has_its_parts_where_published_logs_have_them() {
 }
 
 #[test]
-fn the_exit_status_is_that_of_the_worst_mandatory_policy() {
+fn exit_code_reflects_worst_mandatory_policy() {
     for (main, status) in [("true", 0), ("false", 1), ("undefined", 2), ("1 / 0", 3)] {
         let desk = Desk::new(&[
             (
@@ -347,13 +347,13 @@ fn the_exit_status_is_that_of_the_worst_mandatory_policy() {
         ]);
         desk.run("apply p.sentinel").ended(status);
         desk.run("apply").ended(status);
-        // 2 would say that a policy was evaluated
+        // Exit code 2 would imply that a policy was evaluated.
         desk.run("apply -no-such-option p.sentinel").ended(9);
     }
 }
 
 #[test]
-fn a_number_of_the_command_line_is_a_float_and_true_is_a_word() {
+fn infers_cli_parameter_types() {
     let desk = Desk::new(&[("p.sentinel", "import \"types\"\nparam p\nmain = rule { types.type_of(p) }\n")]);
     for (value, kind) in [
         ("42", "float"),

@@ -12,7 +12,7 @@ const UGLY: &str = "# why\nmain=rule{ 1 is 1 } // here\n/* the end */\n";
 const PRETTY: &str = "# why\nmain = rule { 1 is 1 } // here\n/* the end */\n";
 
 #[test]
-fn fmt_rewrites_what_is_not_formatted_and_names_it() {
+fn fmt_rewrites_and_lists_unformatted_files() {
     let desk = Desk::new(&[("a.sentinel", UGLY), ("b.sentinel", PRETTY), ("c.sentinel", "x = \n")]);
     let mode = |name: &str| desk.path(name).metadata().unwrap().permissions().mode() & 0o777;
     std::fs::set_permissions(desk.path("a.sentinel"), std::fs::Permissions::from_mode(0o640)).unwrap();
@@ -40,7 +40,7 @@ fn fmt_rewrites_what_is_not_formatted_and_names_it() {
 }
 
 #[test]
-fn fmt_checks_whether_or_not_it_may_write() {
+fn fmt_check_ignores_write_flag() {
     let desk = Desk::new(&[("a.sentinel", UGLY)]);
     for options in ["-check -write=false", "-write=false -check", "-check -write=0", "-check"] {
         assert_eq!(desk.run(&format!("fmt {options} a.sentinel")).ended(1).out, "a.sentinel\n", "{options}");
@@ -49,22 +49,21 @@ fn fmt_checks_whether_or_not_it_may_write() {
 }
 
 #[test]
-fn fmt_as_json_has_the_text_that_is_written_nowhere_else() {
+fn fmt_json_includes_text_unless_written() {
     let desk = Desk::new(&[("a.sentinel", UGLY)]);
     let json = desk.run("fmt -json -write=false a.sentinel").ended(0).json();
     assert_eq!((&json["formatted"]["a.sentinel"], &json["written"]), (&PRETTY.into(), &false.into()));
     assert!(desk.run("fmt -json a.sentinel").ended(0).json().get("formatted").is_none());
 }
 
-/// A file that has other names keeps them, and one of somebody else stays theirs.
 #[test]
-fn fmt_keeps_what_a_file_is() {
+fn fmt_preserves_hard_links_and_owner() {
     let desk = Desk::new(&[("a.sentinel", UGLY), ("folder/b.sentinel", UGLY)]);
     std::fs::hard_link(desk.path("a.sentinel"), desk.path("other")).unwrap();
     desk.run("fmt a.sentinel").ended(0);
     assert_eq!((desk.read("a.sentinel"), desk.read("other")), (PRETTY.to_owned(), PRETTY.to_owned()));
 
-    // as root any owner can be set, as anybody else none but one's own
+    // Only root can change the owner.
     let (file, owner) = (desk.path("folder/b.sentinel"), |path: &Path| {
         let metadata = path.metadata().unwrap();
         (metadata.uid(), metadata.gid())
@@ -75,13 +74,13 @@ fn fmt_keeps_what_a_file_is() {
     assert_eq!((desk.read("folder/b.sentinel"), owner(&file)), (PRETTY.to_owned(), before));
 }
 
-/// Room for the longer text is seen to before anything is written.
+/// Space for the longer text is allocated before writing.
 #[test]
-fn fmt_leaves_a_file_as_it_is_if_there_is_no_room_for_the_new_text() {
-    // indentation makes it longer, past what a file may have
+fn fmt_leaves_file_intact_without_space() {
+    // Indentation pushes the file past the size limit.
     let ugly = format!("main = rule {{\n{}true\n}}\n", "true and\n".repeat(900));
     let desk = Desk::new(&[("a.sentinel", &ugly)]);
-    // in place of files with other names no other one is put
+    // A hard link forces an in-place write.
     std::fs::hard_link(desk.path("a.sentinel"), desk.path("other")).unwrap();
     let fmt = desk.command("fmt a.sentinel");
     let mut limited = Command::new("sh");
@@ -92,12 +91,12 @@ fn fmt_leaves_a_file_as_it_is_if_there_is_no_room_for_the_new_text() {
     assert!(desk.read("a.sentinel") == ugly, "the file has changed");
 }
 
-/// A new file would be somebody else's, of another group.
+/// Replacing the file would change its owner and group.
 #[test]
-fn fmt_by_one_of_the_group_leaves_the_file_to_owner_and_group() {
+fn fmt_by_group_member_preserves_ownership() {
     let desk = Desk::new(&[("a.sentinel", UGLY)]);
     let file = desk.path("a.sentinel");
-    // only root can be somebody else
+    // Switching users requires root.
     if chown(&file, Some(4321), Some(1234)).is_err() {
         return;
     }
@@ -108,7 +107,7 @@ fn fmt_by_one_of_the_group_leaves_the_file_to_owner_and_group() {
     allow(&desk.path(""), 0o777);
     let mut fmt = desk.command("fmt a.sentinel");
     match fmt.uid(5678).gid(1234).output() {
-        // the binary may be where nobody else gets at it
+        // The binary may be inaccessible to other users.
         Err(error) if error.kind() == std::io::ErrorKind::PermissionDenied => return,
         done => assert!(done.unwrap().status.success()),
     }
@@ -119,7 +118,7 @@ fn fmt_by_one_of_the_group_leaves_the_file_to_owner_and_group() {
 }
 
 #[test]
-fn fmt_leaves_alone_what_it_can_not_format() {
+fn fmt_rejects_invalid_or_unreadable_files() {
     let desk = Desk::new(&[("a.sentinel", "x = \n"), ("folder/b.sentinel", "")]);
     desk.run("fmt a.sentinel").ended(1).said("--> a.sentinel:2:1");
     assert_eq!(desk.read("a.sentinel"), "x = \n");

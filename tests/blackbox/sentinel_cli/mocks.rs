@@ -43,7 +43,7 @@ output "address" {
 }
 "#;
 
-/// Servers of a size that one may have.
+/// A policy that checks server sizes and the masking of sensitive values.
 const SIZES: &str = r#"import "tfplan/v2" as tfplan
 import "tfconfig/v2" as tfconfig
 import "tfrun"
@@ -88,7 +88,7 @@ fn assert_masked(folder: &Path) {
 }
 
 #[test]
-fn mocks_of_a_plan_can_be_tested_with_at_once() {
+fn plan_mocks_work_with_apply_and_test() {
     let desk = Desk::new(&[("main.tf", MAIN), ("sizes.sentinel", SIZES)]);
     terraform(&desk.path(""), &["init", "-input=false"]);
     terraform(&desk.path(""), &["plan", "-input=false", "-out=plan"]);
@@ -112,7 +112,7 @@ fn mocks_of_a_plan_can_be_tested_with_at_once() {
     desk.write("test/sizes/real.hcl", &mocks);
     desk.write("test/sizes/not.hcl", &(mocks + "test {\n  rules = { small = false }\n}\n"));
     desk.run("test").ended(1).shown("PASS - test/sizes/real.hcl").shown("FAIL - test/sizes/not.hcl");
-    // what was written is formatted, so that it may be kept beside the policy
+    // Generated mocks are formatted, so they can be committed with the policy.
     let files = desk.run("mocks --json plan.json -o again").ended(0).json()["files"].clone();
     for file in
         files.as_array().unwrap().iter().filter_map(Value::as_str).filter(|file| file.ends_with("sentinel"))
@@ -128,7 +128,7 @@ fn mocks_of_a_plan_can_be_tested_with_at_once() {
 }
 
 #[test]
-fn what_is_no_plan_has_no_mocks() {
+fn rejects_invalid_plan_input() {
     let desk = Desk::new(&[
         ("state.json", "{\"format_version\": \"1.0\"}"),
         ("broken.json", "{"),
@@ -152,7 +152,7 @@ fn mocks_of(world: &World, user: &str, run: &str, desk: &Desk) -> Done {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn mocks_of_a_run_are_what_its_policies_see_and_are_for_admins() {
+async fn run_mocks_match_run_and_require_admin() {
     let world = Setup::new()
         .workspace("net", MAIN)
         .workspace("broken", crate::support::terraform::BROKEN_PLAN)

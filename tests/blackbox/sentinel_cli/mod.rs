@@ -12,7 +12,7 @@ use serde_json::Value;
 
 use crate::support::command;
 
-/// A directory with policies, and somebody who works in it.
+/// A temporary directory in which to run `signalbox sentinel`.
 struct Desk {
     dir: tempfile::TempDir,
 }
@@ -64,7 +64,7 @@ impl Desk {
         desk
     }
 
-    /// The working directory.
+    /// Resolves `name` in the working directory.
     fn path(&self, name: &str) -> PathBuf {
         self.dir.path().join("work").join(name)
     }
@@ -106,7 +106,7 @@ fn policies() -> Desk {
 }
 
 #[test]
-fn mistakes_are_shown_as_a_compiler_shows_them() {
+fn errors_include_source_snippets() {
     let desk = Desk::new(&[
         ("syntax.sentinel", "x = 1\nmain = rule { x is }\n"),
         ("test/syntax/a.hcl", ""),
@@ -141,13 +141,13 @@ fn mistakes_are_shown_as_a_compiler_shows_them() {
 }
 
 #[test]
-fn shells_complete_the_commands_and_their_options() {
+fn completes_commands_and_options() {
     let desk = Desk::new(&[]);
     for shell in ["bash", "zsh", "fish"] {
         let script = Done::of(command(desk.dir.path()).args(["completions", shell])).ended(0).out;
         assert!(script.contains("COMPLETE"), "{shell}: {script}");
     }
-    // as the script of bash asks
+    // Invoke completion as the Bash script does.
     let offered = |words: &[&str]| {
         let mut command = command(desk.dir.path());
         command.env("COMPLETE", "bash").env("_CLAP_COMPLETE_INDEX", (words.len() - 1).to_string());

@@ -5,7 +5,7 @@ use serde_json::Value;
 use super::{Desk, Done, GOOD, policies};
 
 #[test]
-fn test_runs_the_cases_of_every_policy_and_fails_with_a_trace() {
+fn runs_all_cases_and_traces_failures() {
     let done = policies().run("test").ended(1).said("2 passed, 1 failed");
     let expected = "\
 FAIL - few.sentinel
@@ -32,7 +32,7 @@ PASS - other.sentinel
 }
 
 #[test]
-fn test_runs_what_it_is_asked_for_as_the_reference_is_asked() {
+fn accepts_sentinel_cli_filters_and_options() {
     let desk = policies();
     let good = "PASS - few.sentinel\n  PASS - test/few/good.hcl\n";
     assert_eq!(desk.run("test -run=few/good").ended(0).out, good);
@@ -51,7 +51,7 @@ fn test_runs_what_it_is_asked_for_as_the_reference_is_asked() {
 }
 
 #[test]
-fn modules_may_lie_anywhere_in_ones_own_files() {
+fn modules_may_be_outside_working_directory() {
     let desk = Desk::new(&[
         ("p.sentinel", "import \"m\"\nmain = rule { m.one is 1 }\n"),
         ("test/p/a.hcl", "module \"m\" {\n  source = \"../../../shared/m.sentinel\"\n}\n"),
@@ -63,7 +63,7 @@ fn modules_may_lie_anywhere_in_ones_own_files() {
 }
 
 #[test]
-fn a_test_run_that_tests_nothing_is_no_success() {
+fn fails_if_nothing_matches() {
     let desk = policies();
     desk.write("empty/notes.txt", "");
     desk.run("test empty").ended(2).said("there is no policy in empty").said("end with .sentinel");
@@ -74,13 +74,13 @@ fn a_test_run_that_tests_nothing_is_no_success() {
     desk.run("test -run=(").ended(2).said("error: `(` is not a regular expression: unclosed group\n");
     let said: Value = serde_json::from_str(&desk.run("test --json nowhere").ended(2).err).unwrap();
     assert!(said["error"].as_str().unwrap().contains("nowhere"));
-    // the reference's answer to a policy that nobody has tested yet
+    // Like the Sentinel CLI, succeed for a policy without tests.
     desk.write("new/p.sentinel", "main = true\n");
     desk.run("test new").ended(0).shown("? - new/p.sentinel [no test files]").said("no test cases");
 }
 
 #[test]
-fn options_are_switched_as_the_reference_is() {
+fn boolean_flags_match_sentinel_cli() {
     let desk = policies();
     desk.run("test --verbose=true few/good.sentinel").ended(2);
     desk.run("test -run=few/good --verbose=true").ended(0).shown("Rule \"main\"");
@@ -90,7 +90,7 @@ fn options_are_switched_as_the_reference_is() {
 }
 
 #[test]
-fn all_cases_may_take_as_long_as_is_said() {
+fn timeout_limits_test_run() {
     let desk = Desk::new(&[
         ("p.sentinel", "l = range(5000)\nx = 0\nfor l as i { for l as j { x = x + 1 } }\nmain = true\n"),
         ("test/p/a.hcl", ""),
@@ -102,14 +102,14 @@ fn all_cases_may_take_as_long_as_is_said() {
 }
 
 #[test]
-fn the_time_of_a_case_is_that_of_its_requests_too() {
-    // it takes connections, and never answers
+fn timeout_covers_http_requests() {
+    // This server accepts connections but never responds.
     let server = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
     let address = server.local_addr().unwrap();
     let policy = format!("import \"http\"\nmain = rule {{ http.get(\"http://{address}/\").body is \"\" }}\n");
     let desk = Desk::new(&[("net.sentinel", &policy), ("test/net/case.hcl", GOOD)]);
     let start = std::time::Instant::now();
     desk.run(&format!("test -timeout=100ms -http-host={address}")).ended(1).said("1 could not be run");
-    // a request by itself has ten seconds
+    // The default request timeout is ten seconds.
     assert!(start.elapsed() < std::time::Duration::from_secs(8), "{:?}", start.elapsed());
 }

@@ -1,4 +1,4 @@
-//! The real binary as a process: started, killed, started again.
+//! Starts and stops the daemon under test.
 
 use std::io::{BufRead, BufReader};
 use std::path::{Path, PathBuf};
@@ -12,15 +12,16 @@ use rustix::process::{Pid, Signal, kill_process};
 /// The binary under test, built with fault injection.
 const BUILT: &str = env!("CARGO_BIN_EXE_signalbox");
 
-/// The binary: where cargo built it, or where a user may get at it who may not there.
+/// Returns the binary under test. `SIGNALBOX_TEST_BINARY` overrides it for users who cannot access the target
+/// directory.
 pub fn binary() -> PathBuf {
     std::env::var_os("SIGNALBOX_TEST_BINARY").map_or_else(|| BUILT.into(), PathBuf::from)
 }
 
-/// The user of daemons that a test wants to have no rights: `nobody`.
+/// The UID of `nobody`, for unprivileged daemons.
 const NOBODY: u32 = 65_534;
 
-/// A daemon that runs. Killed when dropped.
+/// A running daemon, killed on drop.
 pub struct Daemon {
     child: Child,
     log: Arc<Mutex<String>>,
@@ -30,32 +31,32 @@ pub struct Daemon {
 }
 
 impl Daemon {
-    /// Starts a daemon on the config file, and waits until it says that it is ready.
+    /// Starts a daemon and waits until it is ready.
     pub fn start(config: &Path, home: &Path) -> Self {
         Self::start_with(command(home), config)
     }
 
-    /// Starts another binary than the one under test.
+    /// Like [`Self::start`], with a different binary.
     pub fn start_binary(binary: &Path, config: &Path, home: &Path) -> Self {
         Self::start_with(with_environment(Command::new(binary), home), config)
     }
 
-    /// The same with these variables in its environment.
+    /// Like [`Self::start`], with extra environment variables.
     pub fn start_in(config: &Path, home: &Path, environment: &[(&str, &str)]) -> Self {
         let mut command = command(home);
         command.envs(environment.iter().copied());
         Self::start_with(command, config)
     }
 
-    /// The same as an ordinary user, to whom all in the directory of the config file is given. Who runs the tests as one
-    /// is that user already.
+    /// Starts an unprivileged daemon. As root, this gives the config file's directory to `nobody` and switches to that
+    /// user.
     pub fn start_as_nobody(config: &Path, home: &Path) -> Self {
         if !rustix::process::geteuid().is_root() {
             return Self::start(config, home);
         }
         let directory = config.parent().expect("it lies in a directory");
         let binary = directory.join("signalbox");
-        // where that user may get at it
+        // Put the binary where `nobody` can execute it.
         if std::fs::hard_link(self::binary(), &binary).is_err() && !binary.exists() {
             std::fs::copy(self::binary(), &binary).expect("a copy");
         }
@@ -107,34 +108,32 @@ impl Daemon {
         }
     }
 
-    /// Its process id.
     pub fn pid(&self) -> u32 {
         self.child.id()
     }
 
-    /// What it has logged so far, one JSON object a line.
+    /// Returns the log so far, as JSON lines.
     pub fn log(&self) -> String {
         self.log.lock().expect("nobody panics with the log").clone()
     }
 
-    /// Closes the other end of its log, as soon as it has written a further line.
+    /// Closes the read end of the log pipe after the next line.
     pub fn close_log(&self) {
         self.reading.store(false, Ordering::Relaxed);
     }
 
-    /// `kill -9`.
+    /// Sends SIGKILL and waits for the daemon to exit.
     pub fn kill(mut self) {
         self.child.kill().expect("it is alive");
         self.child.wait().expect("it is ours");
     }
 
-    /// Asks it to stop, and waits until it has.
+    /// Sends SIGTERM and waits for the daemon to exit.
     pub fn stop(mut self) -> std::process::ExitStatus {
         self.signal(Signal::TERM);
         self.child.wait().expect("it is ours")
     }
 
-    /// Sends it a signal.
     pub fn signal(&self, signal: Signal) {
         kill_process(Pid::from_child(&self.child), signal).expect("it is alive");
     }
@@ -150,7 +149,7 @@ impl Drop for Daemon {
     }
 }
 
-/// The binary with an environment that is known: what the machine's has must not reach terraform.
+/// Returns a command for the binary under test, with a controlled environment.
 pub fn command(home: &Path) -> Command {
     with_environment(Command::new(binary()), home)
 }
@@ -161,7 +160,7 @@ fn with_environment(mut command: Command, home: &Path) -> Command {
         .env("PATH", std::env::var_os("PATH").unwrap_or_default())
         .env("HOME", home)
         .env("RUST_LOG", "info")
-        // what a daemon must not hand on
+        // The daemon must not pass these to runs.
         .env("TF_CLI_ARGS_plan", "-destroy")
         .env("TF_WORKSPACE", "elsewhere")
         .env("TF_CLI_CONFIG_FILE", "/nowhere/terraformrc")

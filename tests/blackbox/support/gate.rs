@@ -1,6 +1,8 @@
+//! Synchronizes tests with the processes of a run.
+
 use std::path::{Path, PathBuf};
 
-/// A place where a process waits until the test lets it go on: nothing here depends on time.
+/// A file-based barrier that blocks a process until the test opens it.
 #[derive(Debug, Clone)]
 pub struct Gate {
     reached: PathBuf,
@@ -15,7 +17,7 @@ impl Gate {
         }
     }
 
-    /// A shell command that says that it is there, and waits until the gate is open.
+    /// Returns a shell command that records its arrival and blocks until the gate opens.
     pub fn wait_command(&self) -> String {
         format!(
             "echo x >> {}; while [ ! -e {} ]; do sleep 0.02; done",
@@ -28,12 +30,12 @@ impl Gate {
         std::fs::write(&self.open, "").expect("the directory is there");
     }
 
-    /// How many have come to the gate.
+    /// Returns how many times the gate has been reached.
     pub fn arrivals(&self) -> usize {
         std::fs::read_to_string(&self.reached).map(|text| text.lines().count()).unwrap_or_default()
     }
 
-    /// Waits until somebody has come to the gate.
+    /// Waits until a process reaches the gate.
     pub async fn reached(&self) {
         super::wait_for(&format!("{} exists", self.reached.display()), async || {
             (self.arrivals() > 0).then_some(())

@@ -1,4 +1,4 @@
-//! What the black-box tests stand on: a world with a config file, sources, a daemon and clients.
+//! The black-box test harness: a config file, sources, a daemon and clients.
 
 mod daemon;
 mod gate;
@@ -17,19 +17,19 @@ pub use setup::{Setup, Workspace};
 pub use terminal::Terminal;
 pub use world::{World, auto_apply, token};
 
-/// Where HTTP clients that are no [`client::Client`] begin: without this they find nothing to encrypt with.
-/// They trust no certificate, because loading the system's would take longer than their requests.
+/// Returns a builder for raw HTTP clients, after installing the crypto provider that they need. They trust no
+/// certificates, because loading the system's would take longer than their requests.
 pub fn http() -> reqwest::ClientBuilder {
-    // fails when another test was first, which is as good
+    // This fails harmlessly if another test installed the provider first.
     let _ = rustls::crypto::ring::default_provider().install_default();
     reqwest::Client::builder().tls_certs_only([])
 }
 
-/// When a wait counts as a hang. Only a failing test waits this long. The largest plan takes 10 s on an idle machine, and
-/// several times that beside other tests.
+/// The timeout for waits, which only a failing test reaches. The largest plan takes 10 s on an idle machine, and
+/// several times that under load.
 pub const PATIENCE: Duration = Duration::from_secs(180);
 
-/// Waits until the condition gives something. Level-triggered: what has happened already counts.
+/// Polls `condition` until it returns `Some`.
 pub async fn wait_for<T>(what: &str, mut condition: impl AsyncFnMut() -> Option<T>) -> T {
     let started = Instant::now();
     loop {

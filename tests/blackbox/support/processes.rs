@@ -1,4 +1,4 @@
-//! Who is alive, as the kernel tells it.
+//! Finds a test's processes through `/proc`.
 
 use std::path::Path;
 
@@ -9,8 +9,7 @@ pub struct Process {
     pub command: String,
 }
 
-/// Every living process that mentions this directory, but for `except`. Zombies don't count: they are
-/// dead, and their parent is another's.
+/// Lists live processes that refer to `directory`, excluding `except` and zombies.
 pub fn alive_below(directory: &Path, except: Option<u32>) -> Vec<Process> {
     let needle = directory.as_os_str().as_encoded_bytes();
     let mention = |bytes: &[u8]| bytes.windows(needle.len()).any(|window| window == needle);
@@ -23,7 +22,7 @@ pub fn alive_below(directory: &Path, except: Option<u32>) -> Vec<Process> {
         let read = |name: &str| std::fs::read(entry.path().join(name)).unwrap_or_default();
         let command = read("cmdline");
         let cwd = std::fs::read_link(entry.path().join("cwd")).unwrap_or_default();
-        // a zombie has neither
+        // Zombies have no working directory, command line or environment.
         if cwd.starts_with(directory) || mention(&command) || mention(&read("environ")) {
             let command = String::from_utf8_lossy(&command).replace('\0', " ");
             found.push(Process { pid, command });
@@ -32,7 +31,7 @@ pub fn alive_below(directory: &Path, except: Option<u32>) -> Vec<Process> {
     found
 }
 
-/// The processes below the directory whose command line has this in it.
+/// Lists the processes for `directory` whose command line contains `text`.
 pub fn with_command(directory: &Path, text: &str) -> Vec<Process> {
     alive_below(directory, None).into_iter().filter(|process| process.command.contains(text)).collect()
 }

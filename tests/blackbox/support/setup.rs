@@ -9,23 +9,23 @@ use tempfile::TempDir;
 
 use super::{Daemon, Gate, World, auto_apply, token};
 
-/// A world that is being made: the config file of its daemon, and the sources of its workspaces.
+/// A builder for a [`World`]'s config file and workspace sources.
 pub struct Setup {
     dir: TempDir,
     server: Vec<String>,
     blocks: Vec<String>,
 }
 
-/// A workspace of a world that is being made.
+/// A builder for a `workspace` block.
 pub struct Workspace {
     name: String,
-    /// Whether it has one: without it, configurations are uploaded.
+    /// Whether the workspace has a source. Otherwise, configurations are uploaded.
     source: bool,
     settings: Vec<String>,
 }
 
 impl Workspace {
-    /// A setting of its block, as HCL.
+    /// Adds an HCL setting to the block.
     #[must_use]
     pub fn with(mut self, setting: &str) -> Self {
         self.settings.push(setting.to_owned());
@@ -67,20 +67,20 @@ impl Setup {
         Gate::new(self.path(), name)
     }
 
-    /// A setting of the server block, as HCL.
+    /// Adds an HCL setting to the `server` block.
     #[must_use]
     pub fn server(mut self, setting: &str) -> Self {
         self.server.push(setting.to_owned());
         self
     }
 
-    /// A workspace whose source is a directory with this main.tf.
+    /// Adds a workspace whose source directory contains `main_tf`.
     #[must_use]
     pub fn workspace(self, name: &str, main_tf: &str) -> Self {
         self.workspace_with(name, main_tf, |workspace| workspace)
     }
 
-    /// A world with a run in the middle of its apply: `terraform_data.first` is made, `terraform_data.second` waits
+    /// Starts a world with an apply in progress: `terraform_data.first` exists, and `terraform_data.second` is blocked
     /// at the gate.
     pub async fn applying(self) -> (World, Run, Gate) {
         let gate = self.gate("apply");
@@ -90,7 +90,7 @@ impl Setup {
         (world, run, gate)
     }
 
-    /// The same with settings of its own.
+    /// Like [`Self::workspace`], with extra settings.
     #[must_use]
     pub fn workspace_with(
         mut self,
@@ -106,7 +106,7 @@ impl Setup {
         self
     }
 
-    /// A workspace whose configurations are uploaded.
+    /// Adds a workspace whose configurations are uploaded.
     #[must_use]
     pub fn workspace_without_source(mut self, name: &str) -> Self {
         let workspace = Workspace { name: name.to_owned(), source: false, settings: Vec::new() };
@@ -114,14 +114,13 @@ impl Setup {
         self
     }
 
-    /// A workspace that a terraform of one's own runs: a shell script that gets terraform's arguments, after which
-    /// the real one takes over (`exec terraform "$@"` is appended).
+    /// Adds a workspace whose Terraform binary is a wrapper that runs `script`, then `exec terraform "$@"`.
     #[must_use]
     pub fn workspace_with_script(self, name: &str, main_tf: &str, script: &str) -> Self {
         self.workspace_with_script_and(name, main_tf, script, |workspace| workspace)
     }
 
-    /// The same with settings of its own.
+    /// Like [`Self::workspace_with_script`], with extra settings.
     #[must_use]
     pub fn workspace_with_script_and(
         self,
@@ -138,13 +137,13 @@ impl Setup {
         self.workspace_with(name, main_tf, |workspace| settings(workspace.with(&setting)))
     }
 
-    /// A policy set for the workspaces that match, with a `policies.hcl` and a Rego file.
+    /// Adds a Rego policy set for the matching workspaces.
     #[must_use]
     pub fn policy_set(self, name: &str, workspaces: &str, policies: &str, rego: &str) -> Self {
         self.policy_set_of(name, workspaces, "", &[("policies.hcl", policies), ("policy.rego", rego)])
     }
 
-    /// A policy set for the workspaces that match, of these files, with a setting of its own as HCL.
+    /// Adds a policy set of `files` for the matching workspaces, with an extra HCL `setting`.
     #[must_use]
     pub fn policy_set_of(
         mut self,
@@ -165,7 +164,7 @@ impl Setup {
         self
     }
 
-    /// Any other block, as HCL.
+    /// Adds raw HCL to the config file.
     #[must_use]
     pub fn block(mut self, block: &str) -> Self {
         self.blocks.push(block.to_owned());
@@ -199,14 +198,14 @@ impl Setup {
         format!("server {{\n{indented}}}\n\n{}\n", self.blocks.join("\n\n"))
     }
 
-    /// Starts the daemon as an ordinary user, whoever runs the tests.
+    /// Starts the daemon as an unprivileged user.
     pub fn start_as_nobody(self) -> World {
         self.write();
         let daemon = Daemon::start_as_nobody(&self.path().join("signalbox.hcl"), &self.path().join("home"));
         World { dir: self.dir, daemon: Some(daemon) }
     }
 
-    /// A world whose daemon is still to be started.
+    /// Builds the world without starting its daemon.
     pub fn at_rest(self) -> World {
         self.write();
         World { dir: self.dir, daemon: None }
@@ -217,7 +216,7 @@ impl Setup {
         self.start_in(&[])
     }
 
-    /// The same with these variables in its environment.
+    /// Starts the daemon with extra environment variables.
     pub fn start_in(self, environment: &[(&str, &str)]) -> World {
         self.write();
         let (config, home) = (self.path().join("signalbox.hcl"), self.path().join("home"));

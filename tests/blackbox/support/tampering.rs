@@ -12,7 +12,7 @@ impl World {
         self.start_daemon();
     }
 
-    /// Runs SQL statements on its database.
+    /// Runs SQL statements on the daemon's database.
     pub async fn sql(&self, statements: &str) {
         let options =
             sqlx::sqlite::SqliteConnectOptions::new().filename(self.data_dir().join("signalbox.db"));

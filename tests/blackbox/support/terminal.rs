@@ -1,4 +1,4 @@
-//! A person at a terminal: the command line with a pseudo-terminal as its input and output.
+//! Runs a command in a pseudo-terminal.
 
 use std::fs::File;
 use std::io::{Read as _, Write as _};
@@ -12,7 +12,7 @@ use rustix::pty::{OpenptFlags, grantpt, openpt, ptsname, unlockpt};
 
 use super::wait_for;
 
-/// Killed when dropped.
+/// A process attached to a pseudo-terminal, killed on drop.
 pub struct Terminal {
     keyboard: File,
     screen: Arc<Mutex<String>>,
@@ -38,7 +38,7 @@ impl Terminal {
             let screen = Arc::clone(&screen);
             move || {
                 let mut bytes = [0; 4096];
-                // the end is an error: there is nobody at the other end any more
+                // A closed pseudo-terminal returns an error instead of EOF.
                 while let Ok(read @ 1..) = display.read(&mut bytes) {
                     screen
                         .lock()
@@ -50,22 +50,22 @@ impl Terminal {
         Self { keyboard, screen, child }
     }
 
-    /// Everything that was shown so far, with what was typed, and without colours.
+    /// Returns all output so far, including echoed input, without colours.
     pub fn screen(&self) -> String {
         text::without_colours(&self.screen.lock().expect("nobody panics with it")).replace('\r', "")
     }
 
-    /// Types, a control character as such.
+    /// Sends `text` as keyboard input, including control characters.
     pub fn types(&mut self, text: &str) {
         self.keyboard.write_all(text.as_bytes()).expect("the terminal is there");
     }
 
-    /// Ctrl-C, as whoever reads the keyboard gets it.
+    /// Sends SIGINT, as Ctrl-C would.
     pub fn interrupts(&self) {
         kill_process(Pid::from_child(&self.child), Signal::INT).expect("it is alive");
     }
 
-    /// Waits until this was shown so many times.
+    /// Waits until `text` has appeared at least `times` times.
     pub async fn shows(&self, text: &str, times: usize) {
         let shown = async || (self.screen().matches(text).count() >= times).then_some(());
         let what = format!("{text:?} is shown");

@@ -1,4 +1,4 @@
-//! Terraform configurations that do what a test needs, with nothing but the built-in `terraform_data`.
+//! Test configurations that use only the built-in `terraform_data` resource.
 
 /// One resource whose value is a variable, so that a changed value is a changed plan.
 pub const SIMPLE: &str = r#"
@@ -29,7 +29,7 @@ resource "terraform_data" "thing" {
 }
 "#;
 
-/// An apply that makes one resource and fails at the next.
+/// A configuration whose apply creates one resource and fails on the second.
 pub const BROKEN_APPLY: &str = r#"
 resource "terraform_data" "first" {
   input = "made"
@@ -43,7 +43,7 @@ resource "terraform_data" "second" {
 }
 "#;
 
-/// An apply that makes one resource, says so by a file, and waits at the next until another file lets it go on.
+/// Returns a configuration whose apply creates one resource, then blocks at `gate` on the second.
 pub fn gated_apply(gate: &super::Gate) -> String {
     format!(
         r#"

@@ -1,3 +1,5 @@
+//! The main test fixture: a daemon, its data and its clients.
+
 use std::fmt::Write as _;
 use std::path::{Path, PathBuf};
 
@@ -15,7 +17,7 @@ pub struct World {
     pub(super) daemon: Option<Daemon>,
 }
 
-/// A run that needs nobody's confirmation.
+/// Returns options for a run with auto-apply.
 pub fn auto_apply() -> NewRun {
     NewRun { auto_apply: Some(true), ..NewRun::default() }
 }
@@ -37,7 +39,7 @@ impl World {
         self.path().join("signalbox.hcl")
     }
 
-    /// Changes the config file, and waits until that is taken over.
+    /// Edits the config file and waits for the reload.
     pub async fn change_config(&self, change: impl FnOnce(String) -> String) {
         let times = || self.daemon().log().matches("reloaded the config file").count();
         let (file, before) = (self.config_file(), times());
@@ -75,19 +77,19 @@ impl World {
         self.daemon = Some(Daemon::start_binary(binary, &self.config_file(), &self.home()));
     }
 
-    /// Asks the daemon to stop, and waits until it has.
+    /// Stops the daemon gracefully and waits for it to exit.
     pub fn stop_daemon(&mut self) -> std::process::ExitStatus {
         self.daemon.take().expect("the daemon runs").stop()
     }
 
-    /// Arms a fault: who passes the point panics, as many times as it says.
+    /// Makes the fault injection `point` panic the next `times` times it is reached.
     pub fn arm(&self, point: &str, times: u32) {
         let faults = self.data_dir().join("faults");
         std::fs::create_dir_all(&faults).expect("a folder");
         std::fs::write(faults.join(point), times.to_string()).expect("a fault");
     }
 
-    /// Whether a fault has struck as often as it was to.
+    /// Whether all faults armed at `point` have fired.
     pub fn has_struck(&self, point: &str) -> bool {
         !self.data_dir().join("faults").join(point).exists()
     }
@@ -96,7 +98,7 @@ impl World {
         Client::new(&self.daemon().address, &token(user)).expect("a client")
     }
 
-    /// The binary as a command line of this user.
+    /// Returns a CLI command authenticated as `user`.
     pub fn cli(&self, user: &str) -> std::process::Command {
         let mut command = super::command(&self.home());
         command.env_remove("RUST_LOG").env("SIGNALBOX_TOKEN", token(user));
@@ -108,7 +110,7 @@ impl World {
 
     pub async fn workspace(&self, name: &str) -> client::Workspace {
         let client = self.client("owner");
-        // the daemon may still be reading its config file
+        // The daemon may still be reading its config file.
         wait_for(&format!("there is a workspace {name}"), async || client.workspace(name).await.ok()).await
     }
 
@@ -131,12 +133,12 @@ impl World {
         self.reaches(&self.queue_as("operator", workspace, auto_apply()).await, state).await
     }
 
-    /// The run as it is now.
+    /// Fetches the run's current record.
     pub async fn run(&self, run: &Run) -> Run {
         self.client("owner").run(&run.id).await.expect("the run can be read")
     }
 
-    /// Waits until the run has this name of a state; fails at once when it is over with another.
+    /// Waits until the run reaches `state`. Panics if it finishes in another state.
     pub async fn reaches(&self, run: &Run, state: &str) -> Run {
         wait_for(&format!("the run is {state}"), async || {
             let now = self.run(run).await;
@@ -155,7 +157,7 @@ impl World {
         .await
     }
 
-    /// Waits until the run is over, whatever its state.
+    /// Waits until the run reaches any final state.
     pub async fn ends(&self, run: &Run) -> Run {
         wait_for("the run is over", async || Some(self.run(run).await).filter(Run::is_final)).await
     }
@@ -193,8 +195,7 @@ impl World {
         all
     }
 
-    /// Asks the API for something that [`client`] has no function for, with this document if it is one: the status, and what was
-    /// answered.
+    /// Sends a raw API request, with `document` as the body unless it is null. Returns the response's status and JSON.
     pub async fn api(
         &self,
         user: &str,
@@ -214,7 +215,7 @@ impl World {
         (status, serde_json::from_str(&text).unwrap_or_default())
     }
 
-    /// Makes something through the API as `owner`, and gives its id.
+    /// Creates an API resource as `owner` and returns its ID.
     pub async fn makes(&self, path: &str, attributes: serde_json::Value) -> String {
         let document = serde_json::json!({ "data": { "attributes": attributes } });
         let (status, answer) = self.api("owner", "POST", path, document).await;
@@ -222,7 +223,7 @@ impl World {
         answer["data"]["id"].as_str().expect("an id").to_owned()
     }
 
-    /// What the API says of the run's policy checks, every word of it.
+    /// Returns the raw API document for the run's policy checks.
     pub async fn policy_check_document(&self, run: &Run) -> serde_json::Value {
         let path = format!("runs/{}/policy-checks", run.id);
         self.api("owner", "GET", &path, serde_json::Value::Null).await.1
@@ -255,7 +256,8 @@ impl World {
         names
     }
 
-    /// The process that executes a stage of the run, as its claim says: it can't be inspected by others of its user.
+    /// Returns the PID of a stage's executor. Reads the claim, because the process is not dumpable and cannot be
+    /// inspected.
     pub fn executor(&self, run: &Run, stage: Stage) -> u32 {
         let directory = self.data_dir().join("runs").join(&run.id).join(stage.to_string());
         let claim = std::fs::read_to_string(directory.join("claim.json")).expect("it is claimed");
@@ -263,12 +265,11 @@ impl World {
         claim["executor"]["pid"].as_u64().and_then(|pid| pid.try_into().ok()).expect("a process")
     }
 
-    /// Waits until nothing that a run started is alive. When a run is final this must hold at once; the daemon
-    /// itself is not counted.
+    /// Asserts that no process other than the daemon is alive. This must hold as soon as all runs are final.
     pub fn assert_nothing_is_left(&self) {
         let daemon = self.daemon.as_ref().map(Daemon::pid);
         let mut left = processes::alive_below(self.path(), daemon);
-        // the daemon asks each terraform for its version, of its own accord
+        // The daemon checks engine versions independently of runs.
         left.retain(|process| !process.command.contains(" version -json"));
         assert!(left.is_empty(), "left behind: {left:#?}");
     }
@@ -277,7 +278,7 @@ impl World {
 impl Drop for World {
     fn drop(&mut self) {
         drop(self.daemon.take());
-        // executors outlive a daemon by design, and must not outlive a test
+        // Executors outlive the daemon by design, but must not outlive a test.
         for process in processes::alive_below(self.dir.path(), None) {
             if let Some(pid) = rustix::process::Pid::from_raw(process.pid.cast_signed()) {
                 let _ = rustix::process::kill_process(pid, rustix::process::Signal::KILL);

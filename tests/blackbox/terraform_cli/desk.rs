@@ -1,3 +1,5 @@
+//! Runs the Terraform CLI against a test daemon.
+
 use std::path::PathBuf;
 use std::process::{ExitStatus, Stdio};
 
@@ -5,7 +7,7 @@ use client::{Run, RunFilter};
 
 use crate::support::{PATIENCE, Terminal, World};
 
-/// How a configuration names the daemon.
+/// The type of block that connects a configuration to the daemon.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Block {
     Cloud,
@@ -13,7 +15,7 @@ pub enum Block {
 }
 
 impl Block {
-    /// The block, with what its `workspaces` block says.
+    /// Renders the block, with `workspaces` as the body of its `workspaces` block.
     fn text(self, host: &str, workspaces: &str) -> String {
         let head = match self {
             Self::Cloud => "cloud",
@@ -26,22 +28,22 @@ impl Block {
     }
 }
 
-/// Where a person works with terraform.
+/// A user's working directory and home for running the Terraform CLI.
 pub struct Desk {
     directory: PathBuf,
     home: PathBuf,
 }
 
-/// What a command came to.
+/// The result of a Terraform command.
 #[derive(Debug)]
 pub struct Done {
     pub status: ExitStatus,
-    /// All that it said, without colours.
+    /// Combined stdout and stderr, without colours.
     pub words: String,
 }
 
 impl Done {
-    /// What it said, if it ended with this exit status.
+    /// Asserts the exit code and returns the output.
     #[track_caller]
     pub fn exits(self, code: i32) -> String {
         assert_eq!(self.status.code(), Some(code), "{}", self.words);
@@ -50,7 +52,7 @@ impl Done {
 }
 
 impl Desk {
-    /// A directory with this main.tf, and a block that names that workspace. Terraform was not initialised there.
+    /// Creates a directory with `main` and a backend block for `workspaces`. Does not run `terraform init`.
     pub fn new(world: &World, user: &str, block: Block, workspaces: &str, main: &str) -> Self {
         let place = tempfile::Builder::new().prefix("desk-").tempdir_in(world.path()).expect("a directory");
         let home = place.keep();
@@ -67,7 +69,7 @@ impl Desk {
         desk
     }
 
-    /// The same with terraform initialised for the workspace `net`, as `operator`, who may apply.
+    /// Creates a directory and initializes it for the workspace `net`, as `operator`.
     pub async fn at_net(world: &World, block: Block, main: &str) -> Self {
         let desk = Self::new(world, "operator", block, "name = \"net\"", main);
         desk.terraform(&["init"]).await.exits(0);
@@ -94,7 +96,7 @@ impl Desk {
         command
     }
 
-    /// Runs it to its end, with nobody who could answer.
+    /// Runs Terraform to completion, without stdin.
     pub async fn terraform(&self, arguments: &[&str]) -> Done {
         let mut command = tokio::process::Command::from(self.command(arguments));
         command.stdin(Stdio::null());
@@ -105,13 +107,13 @@ impl Desk {
         Done { status: output.status, words: text::without_colours(&words) }
     }
 
-    /// Starts it at a terminal, where a person answers.
+    /// Starts Terraform in a pseudo-terminal.
     pub fn at_terminal(&self, arguments: &[&str]) -> Terminal {
         Terminal::start(self.command(arguments))
     }
 }
 
-/// The newest run of the organization, whatever its kind.
+/// Returns the organization's newest run of any kind.
 pub async fn newest(world: &World) -> Run {
     let runs = world.client("owner").runs(&RunFilter::default(), 1, 1).await.expect("the runs");
     runs.items.into_iter().next().expect("there is a run")

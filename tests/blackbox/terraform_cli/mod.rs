@@ -1,8 +1,7 @@
-//! The real terraform as a client: a person in a directory of theirs, whose configuration names the daemon, with a `cloud`
-//! block or with `backend "remote"`.
+//! The Terraform CLI as a client of the daemon, through a `cloud` block or `backend "remote"`.
 //!
-//! Each test names the commands that it shows to work; the table in docs/reference/terraform-commands.md is made of these names, and a test
-//! holds the two together (tests/docs.rs).
+//! Each test lists the commands that it covers. A test (tests/docs.rs) checks the table in
+//! docs/reference/terraform-commands.md against these lists.
 
 mod desk;
 mod prompts;
@@ -12,7 +11,7 @@ mod workspaces;
 
 pub use desk::{Block, Desk, newest};
 
-/// Tests that hold for these blocks, each with the commands that it shows: `[Cloud Remote] test: "terraform plan", …;`.
+/// Generates one test per block type, and lists the commands covered: `[Cloud Remote] test: "terraform plan", …;`.
 macro_rules! shows {
     ($([$($block:ident)+] $test:ident: $($command:literal),+;)+) => {
         $(mod $test {

@@ -1,4 +1,4 @@
-//! What terraform asks, and what comes of the answer.
+//! Terraform's interactive prompts.
 
 use super::desk::newest;
 use super::{Block, Desk, shows};
@@ -6,12 +6,12 @@ use crate::policies;
 use crate::support::{Setup, terraform};
 
 shows! {
-    [Cloud Remote] answers: "apply, answered yes", "apply, answered no", "destroy, answered yes", "apply -input=false";
-    [Cloud Remote] interrupts: "apply, Ctrl-C once", "apply, Ctrl-C twice";
-    [Cloud Remote] overrides: "apply with a failed policy, answered override";
+    [Cloud Remote] confirmation_prompt: "apply, answered yes", "apply, answered no", "destroy, answered yes", "apply -input=false";
+    [Cloud Remote] interrupt_during_apply: "apply, Ctrl-C once", "apply, Ctrl-C twice";
+    [Cloud Remote] policy_override_prompt: "apply with a failed policy, answered override";
 }
 
-async fn answers(block: Block) {
+async fn confirmation_prompt(block: Block) {
     let world = Setup::new().workspace_without_source("net").start();
     let desk = Desk::at_net(&world, block, terraform::SIMPLE).await;
     for (command, answer, state, resources) in
@@ -26,13 +26,13 @@ async fn answers(block: Block) {
         assert_eq!(newest(&world).await.state_name(), state, "{command}: {answer}");
         assert_eq!(world.resources("net").await.len(), resources, "{command}: {answer}");
     }
-    // nobody is there to answer: the plan waits for somebody who is
+    // With input disabled, the run is left awaiting confirmation.
     let words = desk.terraform(&["apply", "-input=false"]).await.exits(1);
     assert!(words.contains("-auto-approve") || words.contains("input"), "{words}");
     assert_eq!(newest(&world).await.state_name(), "Needs Confirmation");
 }
 
-async fn interrupts(block: Block) {
+async fn interrupt_during_apply(block: Block) {
     let setup = Setup::new().workspace_without_source("net");
     let gate = setup.gate("apply");
     let world = setup.start();
@@ -53,7 +53,7 @@ async fn interrupts(block: Block) {
         "what was made is known"
     );
 
-    // the second one ends terraform here, and not the run
+    // A second interrupt exits the local Terraform without waiting for the run.
     let mut terminal = desk.at_terminal(&["apply", "-auto-approve"]);
     terminal.shows("terraform_data.second: Creating...", 1).await;
     terminal.interrupts();
@@ -64,7 +64,7 @@ async fn interrupts(block: Block) {
     assert!(["Applied", "Canceled"].contains(&run.state_name()), "{}", run.state_name());
 }
 
-async fn overrides(block: Block) {
+async fn policy_override_prompt(block: Block) {
     let (set, rego) = policies::SOFT;
     let world = Setup::new().workspace_without_source("net").policy_set("rules", "net", set, rego).start();
     let desk = Desk::new(&world, "owner", block, "name = \"net\"", terraform::SIMPLE);

@@ -1,20 +1,20 @@
-//! Plans and applies that ask nobody.
+//! Non-interactive plans and applies.
 
 use super::desk::newest;
 use super::{Block, Desk, shows};
 use crate::support::{Setup, World, terraform};
 
 shows! {
-    [Cloud Remote] plans: "init", "plan", "plan -detailed-exitcode", "plan -target", "plan -destroy", "plan -refresh-only",
+    [Cloud Remote] plan_options: "init", "plan", "plan -detailed-exitcode", "plan -target", "plan -destroy", "plan -refresh-only",
         "plan -replace";
-    [Cloud Remote] applies: "apply -auto-approve", "apply -target", "apply -replace", "apply -refresh-only", "destroy -auto-approve",
+    [Cloud Remote] apply_options: "apply -auto-approve", "apply -target", "apply -replace", "apply -refresh-only", "destroy -auto-approve",
         "*.auto.tfvars";
     [Cloud] sets_variables: "plan -var", "apply -var", "apply -var-file";
-    [Cloud] saves: "plan -out", "show PLAN", "apply PLAN";
-    [Cloud] generates: "plan -generate-config-out";
-    [Cloud Remote] imports: "apply, with an import block";
-    [Cloud Remote] checks: "plan with a failed policy", "plan without changes, where policies apply";
-    [Cloud Remote] errors: "plan with an error", "apply with an error";
+    [Cloud] saved_plans: "plan -out", "show PLAN", "apply PLAN";
+    [Cloud] generates_config: "plan -generate-config-out";
+    [Cloud Remote] import_block: "apply, with an import block";
+    [Cloud Remote] policy_checks: "plan with a failed policy", "plan without changes, where policies apply";
+    [Cloud Remote] reports_errors: "plan with an error", "apply with an error";
 }
 
 const TWO: &str = r#"
@@ -40,7 +40,7 @@ fn world() -> World {
     Setup::new().workspace_without_source("net").start()
 }
 
-async fn plans(block: Block) {
+async fn plan_options(block: Block) {
     let world = world();
     let desk = Desk::at_net(&world, block, TWO).await;
     let words = desk.terraform(&["plan"]).await.exits(0);
@@ -71,7 +71,7 @@ async fn plans(block: Block) {
     assert_eq!(world.resources("net").await.len(), 2, "plans change nothing");
 }
 
-async fn applies(block: Block) {
+async fn apply_options(block: Block) {
     let world = world();
     let desk = Desk::at_net(&world, block, TWO).await;
     let apply = async |options: &[&str]| {
@@ -109,7 +109,7 @@ async fn sets_variables(block: Block) {
     }
 }
 
-async fn saves(block: Block) {
+async fn saved_plans(block: Block) {
     let world = world();
     let desk = Desk::at_net(&world, block, TWO).await;
     let words = desk.terraform(&["plan", "-out=my.plan"]).await.exits(0);
@@ -121,7 +121,7 @@ async fn saves(block: Block) {
     assert!(words.contains("Apply complete! Resources: 2 added"), "{words}");
     assert_eq!(newest(&world).await.state_name(), "Applied");
 
-    // one whose state has changed since is never applied
+    // A stale saved plan is never applied.
     desk.write("size.auto.tfvars", "size = \"large\"\n");
     desk.terraform(&["plan", "-out=stale.plan"]).await.exits(0);
     let saved = newest(&world).await;
@@ -130,7 +130,7 @@ async fn saves(block: Block) {
     assert_eq!(world.ends(&saved).await.state_name(), "Discarded");
 }
 
-async fn generates(block: Block) {
+async fn generates_config(block: Block) {
     let world = world();
     let import = "import {\n  to = terraform_data.old\n  id = \"an-old-one\"\n}\n";
     let desk = Desk::at_net(&world, block, import).await;
@@ -142,7 +142,7 @@ async fn generates(block: Block) {
     assert_eq!(world.resources("net").await, ["terraform_data.old"]);
 }
 
-async fn imports(block: Block) {
+async fn import_block(block: Block) {
     let world = world();
     let main = "import {\n  to = terraform_data.old\n  id = \"an-old-one\"\n}\nresource \"terraform_data\" \"old\" {}\n";
     let desk = Desk::at_net(&world, block, main).await;
@@ -152,7 +152,7 @@ async fn imports(block: Block) {
     assert_eq!(world.resources("net").await, ["terraform_data.old"]);
 }
 
-async fn checks(block: Block) {
+async fn policy_checks(block: Block) {
     let (set, rego) = crate::policies::SOFT;
     let world = Setup::new().workspace_without_source("net").policy_set("rules", "net", set, rego).start();
     let desk = Desk::at_net(&world, block, "# nothing\n").await;
@@ -165,7 +165,7 @@ async fn checks(block: Block) {
     assert!(!words.contains("the run waits"), "{words}");
 }
 
-async fn errors(block: Block) {
+async fn reports_errors(block: Block) {
     let world = world();
     let desk = Desk::at_net(&world, block, terraform::BROKEN_PLAN).await;
     let words = desk.terraform(&["plan"]).await.exits(1);

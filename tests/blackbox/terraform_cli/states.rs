@@ -4,14 +4,14 @@ use super::{Block, Desk, shows};
 use crate::support::{Setup, terraform};
 
 shows! {
-    [Cloud Remote] reads: "output", "output -json", "show", "state list", "state show", "state pull", "console";
-    [Cloud Remote] writes: "state mv", "state rm", "state push", "import", "taint", "untaint";
-    [Cloud Remote] unlocks: "force-unlock";
-    [Remote] goes_back: "state push -force";
-    [Cloud Remote] migrates: "init, with a local state to migrate";
+    [Cloud Remote] reads_state: "output", "output -json", "show", "state list", "state show", "state pull", "console";
+    [Cloud Remote] modifies_state: "state mv", "state rm", "state push", "import", "taint", "untaint";
+    [Cloud Remote] force_unlock: "force-unlock";
+    [Remote] force_pushes_older_state: "state push -force";
+    [Cloud Remote] migrates_local_state: "init, with a local state to migrate";
 }
 
-async fn reads(block: Block) {
+async fn reads_state(block: Block) {
     let world = Setup::new().workspace_without_source("net").start();
     let desk = Desk::at_net(&world, block, terraform::SIMPLE).await;
     desk.terraform(&["apply", "-auto-approve"]).await.exits(0);
@@ -35,7 +35,7 @@ async fn reads(block: Block) {
     assert!(terminal.ends().await.success(), "{}", terminal.screen());
 }
 
-async fn writes(block: Block) {
+async fn modifies_state(block: Block) {
     let world = Setup::new().workspace_without_source("net").start();
     let desk = Desk::at_net(&world, block, terraform::SIMPLE).await;
     desk.terraform(&["apply", "-auto-approve"]).await.exits(0);
@@ -62,7 +62,7 @@ async fn writes(block: Block) {
     assert!(resources().await.is_empty());
 }
 
-async fn goes_back(block: Block) {
+async fn force_pushes_older_state(block: Block) {
     let world = Setup::new().workspace_without_source("net").start();
     let desk = Desk::at_net(&world, block, terraform::SIMPLE).await;
     desk.terraform(&["apply", "-auto-approve"]).await.exits(0);
@@ -79,7 +79,7 @@ async fn goes_back(block: Block) {
     assert!(!world.workspace("net").await.locked);
 }
 
-async fn unlocks(block: Block) {
+async fn force_unlock(block: Block) {
     let world = Setup::new().workspace_without_source("net").start();
     let desk = Desk::new(&world, "admin", block, "name = \"net\"", terraform::SIMPLE);
     desk.terraform(&["init"]).await.exits(0);
@@ -91,7 +91,7 @@ async fn unlocks(block: Block) {
     desk.terraform(&["import", "terraform_data.thing", "an-old-one"]).await.exits(0);
 }
 
-async fn migrates(block: Block) {
+async fn migrates_local_state(block: Block) {
     let world = Setup::new().workspace_without_source("net").start();
     let desk = Desk::new(&world, "operator", block, "name = \"net\"", terraform::SIMPLE);
     let cloud = desk.read("backend.tf");

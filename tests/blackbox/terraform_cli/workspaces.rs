@@ -1,37 +1,37 @@
-//! Workspaces that terraform itself makes, finds and removes.
+//! Creating, selecting and deleting workspaces with the Terraform CLI.
 
 use super::{Block, Desk, shows};
 use crate::support::{Setup, terraform};
 
 shows! {
-    [Cloud Remote] makes: "init, of a workspace that is not there yet";
-    [Cloud] finds: "init, by tags with values", "init, in a project";
-    [Cloud Remote] several: "init, by tags or a prefix",
+    [Cloud Remote] init_creates_workspace: "init, of a workspace that is not there yet";
+    [Cloud] selects_by_tags_and_project: "init, by tags with values", "init, in a project";
+    [Cloud Remote] workspace_subcommands: "init, by tags or a prefix",
         "workspace new", "workspace list", "workspace select", "workspace show", "workspace delete";
-    [Cloud Remote] locally: "apply, with the execution mode local";
+    [Cloud Remote] local_execution_mode: "apply, with the execution mode local";
 }
 
-async fn makes(block: Block) {
+async fn init_creates_workspace(block: Block) {
     let world = Setup::new().workspace("net", terraform::SIMPLE).start();
     let desk = Desk::new(&world, "owner", block, "name = \"fresh\"", terraform::SIMPLE);
     desk.terraform(&["init"]).await.exits(0);
     desk.terraform(&["apply", "-auto-approve"]).await.exits(0);
     assert_eq!(world.resources("fresh").await, ["terraform_data.thing"]);
-    // who may not make one is told
+    // A user who cannot create workspaces gets an error.
     let desk = Desk::new(&world, "reader", block, "name = \"another\"", terraform::SIMPLE);
     let words = desk.terraform(&["init"]).await.exits(1);
     assert!(words.contains("another"), "{words}");
 }
 
-async fn finds(block: Block) {
+async fn selects_by_tags_and_project(block: Block) {
     let world = Setup::new().workspace("net", terraform::SIMPLE).start();
-    // terraform makes the other one; but until a project is there, it looks in all of them
+    // Terraform creates the `shop` project itself. `blog` must already exist, or Terraform would search all projects.
     world.makes("organizations/acme/projects", serde_json::json!({ "name": "blog" })).await;
     for (project, stage) in [("shop", "prod"), ("shop", "test"), ("blog", "prod")] {
         let name = format!("{project}-{stage}");
         let workspaces = format!("project = \"{project}\"\n      tags = {{ stage = \"{stage}\" }}");
         let desk = Desk::new(&world, "owner", block, &workspaces, terraform::SIMPLE);
-        // those that were made before have another value, or are in another project
+        // Earlier workspaces do not match, because their tag value or project differs.
         let mut terminal = desk.at_terminal(&["init"]);
         terminal.shows("There are no workspaces", 1).await;
         terminal.shows("Enter a value:", 1).await;
@@ -41,8 +41,8 @@ async fn finds(block: Block) {
     }
 }
 
-/// By tags with `cloud`, and by the beginning of their names with `backend "remote"`, which leaves that out.
-async fn several(block: Block) {
+/// Selects workspaces by tag with `cloud`, and by prefix with `backend "remote"`, which strips the prefix from names.
+async fn workspace_subcommands(block: Block) {
     let (workspaces, common) = match block {
         Block::Cloud => ("tags = [\"shop\"]", ""),
         Block::Remote => ("prefix = \"shop-\"", "shop-"),
@@ -65,7 +65,7 @@ async fn several(block: Block) {
     desk.terraform(&["workspace", "select", "one"]).await.exits(0);
     assert_eq!(desk.terraform(&["workspace", "show"]).await.exits(0).trim(), "one");
     assert_eq!(world.resources(&format!("{common}two")).await, ["terraform_data.thing"]);
-    // one that still manages something stays
+    // A workspace that still has resources cannot be deleted.
     let words = desk.terraform(&["workspace", "delete", "two"]).await.exits(1);
     assert!(words.contains("Workspace is not empty"), "{words}");
     desk.terraform(&["workspace", "select", "two"]).await.exits(0);
@@ -76,7 +76,7 @@ async fn several(block: Block) {
     assert!(!words.contains("two"), "{words}");
 }
 
-async fn locally(block: Block) {
+async fn local_execution_mode(block: Block) {
     let world = Setup::new().workspace("net", terraform::SIMPLE).start();
     let desk = Desk::new(&world, "owner", block, "name = \"mine\"", terraform::SIMPLE);
     desk.terraform(&["init"]).await.exits(0);
@@ -92,7 +92,7 @@ async fn locally(block: Block) {
 }
 
 #[tokio::test]
-async fn no_destroy_hangs_in_a_workspace_with_auto_apply() {
+async fn destroy_with_auto_apply_does_not_hang() {
     let world = Setup::new().start();
     world
         .makes("organizations/acme/workspaces", serde_json::json!({ "name": "auto", "auto-apply": true }))

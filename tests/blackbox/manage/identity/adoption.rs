@@ -4,7 +4,7 @@ use super::{assert_held, block, id, populate, reload, renamed, restart, settled,
 use crate::manage::{fails, ok};
 
 #[tokio::test]
-async fn a_block_holds_an_api_managed_workspace_until_it_adopts_it() {
+async fn api_workspace_is_held_until_adopted() {
     let mut world = start(&[]);
     ok(&world, "workspace create app");
     ok(&world, "team-access set app readers admin");
@@ -33,7 +33,7 @@ async fn a_block_holds_an_api_managed_workspace_until_it_adopts_it() {
 }
 
 #[tokio::test]
-async fn an_api_managed_workspace_can_make_way_or_be_adopted_under_another_name() {
+async fn api_workspace_can_be_renamed_then_adopted() {
     let world = start(&[]);
     ok(&world, "workspace create app");
     let app = id(&world, "app").await;

@@ -13,7 +13,7 @@ fn diff(world: &World, blocks: &[String]) -> (i32, Value) {
 }
 
 #[tokio::test]
-async fn it_shows_renames_removals_and_holds_and_changes_nothing() {
+async fn diff_previews_workspace_changes_without_applying() {
     let world = start(&["a", "b", "c"].map(|name| block(name, "one", "")));
     populate(&world, "b").await;
     ok(&world, "workspace create api");
@@ -36,7 +36,7 @@ async fn it_shows_renames_removals_and_holds_and_changes_nothing() {
 }
 
 #[tokio::test]
-async fn it_predicts_conflicts_with_each_kind_of_api_object() {
+async fn diff_predicts_api_object_conflicts() {
     let (shop, url) = ("project \"shop\" { tags = { team = \"shop\" } }\n", "http://127.0.0.1:1/");
     let world = start(&[shop.to_owned(), block("a", "one", "")]);
     for (kind, attributes) in [

@@ -18,7 +18,7 @@ async fn destroy(world: &World) {
 }
 
 #[tokio::test]
-async fn it_stays_visible_until_it_is_destroyed_with_its_last_settings() {
+async fn removed_workspace_is_destroyed_with_last_settings() {
     let hook = "hook \"check\" {\nwhen = \"before_plan\"\ncommand = \"test $REGION = north -a $KEY\"\n}";
     let settings = format!(
         "environment = {{ REGION = \"north\" }}\nsensitive_environment = {{ KEY = \"hunter22\" }}\n{hook}"
@@ -46,7 +46,7 @@ async fn it_stays_visible_until_it_is_destroyed_with_its_last_settings() {
 }
 
 #[tokio::test]
-async fn one_with_a_backend_stays_visible_until_it_is_destroyed() {
+async fn removed_workspace_with_backend_stays_visible() {
     let world = start(&[block("app", "one", "")]);
     let backend = format!(
         "terraform {{\nbackend \"local\" {{ path = {:?} }}\n}}\n",
@@ -60,7 +60,7 @@ async fn one_with_a_backend_stays_visible_until_it_is_destroyed() {
 }
 
 #[tokio::test]
-async fn forgetting_it_frees_its_name_and_needs_permission() {
+async fn forget_frees_name_and_requires_permission() {
     let world = start(&[block("app", "one", "")]);
     let app = populate(&world, "app").await;
     let run =
@@ -81,7 +81,7 @@ async fn forgetting_it_frees_its_name_and_needs_permission() {
 }
 
 #[tokio::test]
-async fn an_empty_one_blocks_neither_its_source_nor_its_name() {
+async fn empty_removed_workspace_frees_source_and_name() {
     let world = start(&[block("app", "one", "")]);
     world.auto_applies("app", "Applied").await;
     ok(&world, "run start app --destroy --auto-apply --follow");

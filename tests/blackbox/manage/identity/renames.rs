@@ -15,7 +15,7 @@ fn manual() -> NewRun {
 }
 
 #[tokio::test]
-async fn a_rename_replaces_an_empty_workspace_that_has_had_a_run() {
+async fn rename_replaces_empty_workspace() {
     let world = start(&[block("old", "one", ""), block("new", "one", "")]);
     world.auto_applies("old", "Applied").await;
     let old = id(&world, "old").await;
@@ -31,7 +31,7 @@ async fn a_rename_replaces_an_empty_workspace_that_has_had_a_run() {
 }
 
 #[tokio::test]
-async fn a_rename_onto_resources_holds_plans_and_applies_until_it_is_withdrawn() {
+async fn rename_onto_populated_workspace_blocks_runs() {
     let mut world = start(&[block("old", "one", ""), block("new", "two", "")]);
     populate(&world, "old").await;
     populate(&world, "new").await;
@@ -63,7 +63,7 @@ async fn a_rename_onto_resources_holds_plans_and_applies_until_it_is_withdrawn()
 }
 
 #[tokio::test]
-async fn a_plan_in_progress_is_not_auto_applied_once_its_workspace_is_held() {
+async fn rename_conflict_blocks_in_progress_auto_apply() {
     let setup = Setup::new().server("max_concurrent_runs = 1");
     let gate = setup.gate("plan");
     let script = format!("if [ \"$1\" = plan ]; then {}; fi", gate.wait_command());
@@ -81,7 +81,7 @@ async fn a_plan_in_progress_is_not_auto_applied_once_its_workspace_is_held() {
 }
 
 #[tokio::test]
-async fn swaps_and_chains_happen_once() {
+async fn swapped_and_chained_renames_apply_once() {
     let mut world = start(&[block("a", "one", ""), block("b", "two", "")]);
     let (a, b) = (populate(&world, "a").await, populate(&world, "b").await);
     reload(&world, &[renamed("b", "a", "two"), renamed("a", "b", "one")]).await;
@@ -91,7 +91,7 @@ async fn swaps_and_chains_happen_once() {
 
     reload(&world, &[block("a", "two", ""), block("b", "one", "")]).await;
     let chain = [renamed("a", "b", "two"), renamed("b", "c", "one"), block("a", "one", "")];
-    // the second start also reuses the name that became free
+    // The second start also reuses the freed name.
     for blocks in [&chain[..2], &chain] {
         restart(&mut world, blocks);
         assert_eq!((&id(&world, "c").await, &id(&world, "b").await), (&a, &b));
@@ -100,7 +100,7 @@ async fn swaps_and_chains_happen_once() {
 }
 
 #[tokio::test]
-async fn an_ambiguous_rename_is_held_and_its_runs_do_not_follow_the_state() {
+async fn ambiguous_rename_blocks_workspaces() {
     let world = start(&[block("a", "one", "")]);
     let a = populate(&world, "a").await;
     reload(&world, &[renamed("a", "b", "one"), renamed("a", "c", "one")]).await;
@@ -116,7 +116,7 @@ async fn an_ambiguous_rename_is_held_and_its_runs_do_not_follow_the_state() {
 }
 
 #[tokio::test]
-async fn a_rename_onto_a_removed_or_api_managed_workspace_is_held() {
+async fn rename_conflicts_with_removed_or_api_workspace() {
     let mut world = start(&[block("a", "one", ""), block("gone", "two", "")]);
     let a = populate(&world, "a").await;
     populate(&world, "gone").await;
@@ -133,7 +133,7 @@ async fn a_rename_onto_a_removed_or_api_managed_workspace_is_held() {
 }
 
 #[tokio::test]
-async fn a_rename_whose_tags_conflict_does_not_prevent_a_start() {
+async fn rename_tag_conflict_does_not_block_startup() {
     let mut world = start(&[block("a", "one", ""), block("b", "two", "")]);
     ok(&world, "workspace edit a --tag tier=1");
     restart(
