@@ -67,7 +67,7 @@ fn cli(world: &World, arguments: &str, status: i32) {
 }
 
 #[tokio::test]
-async fn one_replacement_stands_out_and_29_plans_take_three_clicks() {
+async fn bulk_confirm_highlights_and_skips_replacement() {
     let setup = Setup::new();
     let repository = setup.path().join("repository");
     commit(&repository, MODULE, "Add the app");
@@ -104,7 +104,7 @@ async fn one_replacement_stands_out_and_29_plans_take_three_clicks() {
 }
 
 #[tokio::test]
-async fn the_graph_is_live_and_the_form_is_not() {
+async fn graph_updates_live_but_selection_is_fixed() {
     let world = Setup::new()
         .workspace("network", terraform::SIMPLE)
         .workspace_with("app", terraform::SIMPLE, |app| app.with(r#"depends_on = ["network"]"#))

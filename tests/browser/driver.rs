@@ -1,4 +1,4 @@
-//! A browser that a test looks through. It needs `chromium` and `chromedriver`.
+//! A WebDriver wrapper for browser tests. Requires `chromium` and `chromedriver`.
 
 use std::io::{BufRead as _, BufReader, Write as _};
 use std::net::{Ipv4Addr, TcpStream};
@@ -13,7 +13,7 @@ use serde_json::{Value, json};
 
 use crate::support::{PATIENCE, World, http, token, wait_for};
 
-/// A window of its own, with a profile of its own.
+/// A browser session with its own profile.
 pub struct Browser {
     driver: Client,
     first_window: WindowHandle,
@@ -24,14 +24,14 @@ pub struct Browser {
 
 impl Drop for Browser {
     fn drop(&mut self) {
-        // it ends with its browser; killed, it would leave that behind
+        // A graceful shutdown also closes the browser, which a kill would leak.
         let mut driver = TcpStream::connect((Ipv4Addr::LOCALHOST, self.port)).expect("the driver is there");
         driver.write_all(b"GET /shutdown HTTP/1.1\r\nhost: localhost\r\n\r\n").expect("it is told to end");
         self.process.wait().expect("it ends");
     }
 }
 
-/// How the browser is.
+/// The browser's window size and JavaScript setting.
 #[derive(Debug, Clone, Copy)]
 pub struct Looks {
     pub width: u32,
@@ -72,7 +72,7 @@ fn start_chromedriver() -> (Child, u16) {
 }
 
 impl Browser {
-    /// Opens a window that shows nothing yet.
+    /// Opens a blank window.
     pub async fn open(world: &World, looks: Looks) -> Self {
         let (process, port) = start_chromedriver();
         let size = format!("--window-size={},{}", looks.width, looks.height);
@@ -102,7 +102,7 @@ impl Browser {
         Self { driver, first_window, address: world.daemon().address.clone(), process, port }
     }
 
-    /// Opens a window as somebody who has signed in.
+    /// Opens a window and signs in as `user`.
     pub async fn of(world: &World, user: &str, looks: Looks) -> Self {
         let browser = Self::open(world, looks).await;
         browser.goes_to("/app").await;
@@ -129,7 +129,7 @@ impl Browser {
     }
 
     pub async fn clicks(&self, css: &str) {
-        // what is replaced at this very moment is there again at the next
+        // Retry, because a live update may replace the element.
         wait_for(&format!("{css} can be clicked"), async || self.element(css).await.click().await.ok()).await;
     }
 
@@ -164,7 +164,7 @@ impl Browser {
         self.driver.active_element().await.unwrap().send_keys(&key).await.expect("it takes keys");
     }
 
-    /// Waits until this is to be read there.
+    /// Waits until the element matching `css` contains `text`.
     pub async fn shows(&self, css: &str, text: &str) {
         let started = std::time::Instant::now();
         loop {
@@ -181,17 +181,17 @@ impl Browser {
         }
     }
 
-    /// How many there are.
+    /// Counts the elements that match `css`.
     pub async fn count(&self, css: &str) -> usize {
         self.driver.find_all(Locator::Css(css)).await.expect("a selector").len()
     }
 
-    /// What a script gives back.
+    /// Executes `script` and returns its result.
     pub async fn asks(&self, script: &str) -> Value {
         self.driver.execute(script, Vec::new()).await.expect("it runs")
     }
 
-    /// Has the page be as dark as the machine of who looks.
+    /// Emulates the `prefers-color-scheme` media feature.
     pub async fn is_dark(&self, dark: bool) {
         let scheme = if dark { "dark" } else { "light" };
         let features = json!({ "features": [{ "name": "prefers-color-scheme", "value": scheme }] });
@@ -207,7 +207,7 @@ impl Browser {
         assert!(response.status().is_success(), "{command}: {}", response.text().await.unwrap());
     }
 
-    /// A picture of the whole page.
+    /// Takes a full-page screenshot, up to 3,000 pixels tall.
     pub async fn picture(&self, looks: Looks) -> Vec<u8> {
         let height = self.asks("return document.documentElement.scrollHeight").await.as_u64().unwrap();
         let size = |height: u64| {
@@ -221,7 +221,7 @@ impl Browser {
         picture
     }
 
-    /// What axe-core finds: the rule, and the elements that break it.
+    /// Runs axe-core, and returns each serious or critical violation with its elements.
     pub async fn faults(&self, axe: &str) -> Vec<String> {
         self.driver.execute(axe, Vec::new()).await.expect("it is loaded");
         let run = "const done = arguments[0]; axe.run().then((found) => done(found.violations \

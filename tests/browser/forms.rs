@@ -59,7 +59,7 @@ async fn deletes(browser: &Browser, css: &str, expected: &str) {
 }
 
 #[tokio::test]
-async fn a_workspace_is_created_configured_and_deleted_without_a_script() {
+async fn workspace_forms_work_without_javascript() {
     let world = Setup::new().start();
     let browser = Browser::of(&world, "owner", WITHOUT_SCRIPT).await;
     opens(&browser, "new-workspace", "New workspace").await;
@@ -116,7 +116,7 @@ async fn a_workspace_is_created_configured_and_deleted_without_a_script() {
 }
 
 #[tokio::test]
-async fn variables_and_sets_are_edited_but_not_by_a_reader() {
+async fn variable_forms_work_only_with_permission() {
     let world = Setup::new().start();
     cli(&world, "workspace create app");
     cli(&world, "team-access set app readers read");
@@ -171,7 +171,7 @@ async fn variables_and_sets_are_edited_but_not_by_a_reader() {
 }
 
 #[tokio::test]
-async fn with_20_open_tabs_a_run_is_found_retried_and_followed() {
+async fn live_updates_work_with_20_windows() {
     let world = Setup::new().workspace("net", terraform::SIMPLE).start();
     let run = world.queue("net").await;
     world.cancel(&run).await;

@@ -1,4 +1,4 @@
-//! The page in a real browser. `just test-browser` installs what it needs.
+//! Web UI tests in a real browser. `just test-browser` installs their dependencies.
 #![allow(unreachable_pub, reason = "modules of one test binary")]
 #![allow(clippy::expect_used, clippy::unwrap_used, clippy::print_stderr, reason = "tests")]
 
@@ -19,7 +19,7 @@ use fantoccini::key::Key;
 use self::driver::{Browser, DESKTOP, Looks, PHONE};
 use crate::support::{Setup, World, auto_apply, terraform, wait_for};
 
-/// A file of what `just test-browser` installs.
+/// Resolves a file in the Node modules that `just test-browser` installs.
 fn node_module(file: &str) -> PathBuf {
     let modules =
         std::env::var_os("SIGNALBOX_NODE_MODULES").expect("`just test-browser` says where they are");
@@ -31,7 +31,7 @@ fn of_run(run: &client::Run) -> String {
 }
 
 #[tokio::test]
-async fn workspaces_change_while_they_are_watched_and_a_run_is_confirmed_by_click() {
+async fn updates_live_and_confirms_by_mouse() {
     let world = Setup::new().workspace("net", terraform::SIMPLE).workspace("app", terraform::SIMPLE).start();
     let browser = Browser::of(&world, "operator", DESKTOP).await;
     browser.shows("#workspaces", "No runs yet").await;
@@ -50,7 +50,7 @@ async fn workspaces_change_while_they_are_watched_and_a_run_is_confirmed_by_clic
 }
 
 #[tokio::test]
-async fn a_run_is_started_and_confirmed_by_keyboard() {
+async fn starts_and_confirms_run_by_keyboard() {
     let world = Setup::new().workspace("net", terraform::SIMPLE).start();
     let browser = Browser::of(&world, "operator", DESKTOP).await;
     browser.goes_to("/app/acme/workspaces/net").await;
@@ -59,14 +59,14 @@ async fn a_run_is_started_and_confirmed_by_keyboard() {
     browser.shows("#head", "by hand").await;
     browser.shows("#head", "Needs Confirmation").await;
     browser.types("#decide summary.primary", "\u{e007}").await;
-    // to the comment, and to the button
+    // Tab past the comment field to the button.
     browser.presses(Key::Tab).await;
     browser.presses(Key::Tab).await;
     browser.presses(Key::Enter).await;
     browser.shows("#head", "Applied").await;
 }
 
-/// A provider of accounts: whoever says that an address is theirs has it.
+/// A test OIDC provider that accepts any email address.
 struct AccountProvider(
     Child,
     #[expect(dead_code, reason = "it ends when nobody reads")] Lines<BufReader<ChildStdout>>,
@@ -79,7 +79,7 @@ impl Drop for AccountProvider {
     }
 }
 
-/// Starts one that knows this daemon; gives its address.
+/// Starts an OIDC provider with `daemon` as its client, and returns the issuer URL.
 fn account_provider(daemon: &str) -> (AccountProvider, String) {
     let program = concat!(env!("CARGO_MANIFEST_DIR"), "/../../tests/browser/account_provider.mjs");
     let mut provider = Command::new("node")
@@ -96,7 +96,7 @@ fn account_provider(daemon: &str) -> (AccountProvider, String) {
 }
 
 #[tokio::test]
-async fn people_sign_in_with_the_account_that_they_have() {
+async fn oidc_sign_in_requires_known_verified_email() {
     let users = "user \"ada\" {\n  email = \"ada@example.com\"\n}\nuser \"grace\" {\n  email = \"grace@example.com\"\n}\n\nteam \"sailors\" {\n  members = [\"ada\"]\n}";
     let world = Setup::new().block(users).workspace("net", terraform::SIMPLE).start();
     let (_provider, issuer) = account_provider(&world.daemon().address);
@@ -110,7 +110,7 @@ async fn people_sign_in_with_the_account_that_they_have() {
         browser.types("input[name=login]", address).await;
         browser.types("input[name=password]", "anything").await;
         browser.clicks("button[type=submit]").await;
-        // it asks whether the daemon may know the address
+        // Accept the provider's consent screen.
         browser.shows("body", "Authorize").await;
         browser.clicks("button[type=submit]").await;
     };
@@ -131,12 +131,12 @@ async fn people_sign_in_with_the_account_that_they_have() {
 }
 
 #[tokio::test]
-async fn who_lets_terraform_in_signs_in_and_is_led_to_its_port() {
+async fn terraform_login_redirects_to_local_port() {
     let world = Setup::new().workspace("net", terraform::SIMPLE).start();
     let terraform =
         (10000..=10010).find_map(|port| std::net::TcpListener::bind(("127.0.0.1", port)).ok()).unwrap();
     let port = terraform.local_addr().unwrap().port();
-    // answers with what it was asked
+    // This server echoes each request.
     std::thread::spawn(move || {
         for connection in terraform.incoming().flatten() {
             std::thread::spawn(move || {
@@ -165,7 +165,7 @@ async fn who_lets_terraform_in_signs_in_and_is_led_to_its_port() {
 }
 
 #[tokio::test]
-async fn a_log_is_followed_line_by_line_and_an_apply_is_canceled() {
+async fn streams_log_and_cancels_apply() {
     let (world, run, gate) = Setup::new().applying().await;
     let browser = Browser::of(&world, "operator", DESKTOP).await;
     browser.goes_to(&of_run(&run)).await;
@@ -180,7 +180,7 @@ async fn a_log_is_followed_line_by_line_and_an_apply_is_canceled() {
 }
 
 #[tokio::test]
-async fn of_a_large_log_the_page_holds_a_part_and_leads_to_the_rest() {
+async fn large_log_loads_incrementally() {
     let talkative = r#"
 resource "terraform_data" "talkative" {
   provisioner "local-exec" { command = "seq -f 'line %.0f' 12000" }
@@ -192,13 +192,13 @@ resource "terraform_data" "talkative" {
     let browser = Browser::of(&world, "operator", DESKTOP).await;
     browser.goes_to(&format!("{}/logs/apply", of_run(&run))).await;
     browser.shows("#log", "Apply complete!").await;
-    // Asks for the earlier lines again while the first response is still arriving.
+    // Request the earlier lines again while the first response is still arriving.
     let impatient = "const text = Response.prototype.text; Response.prototype.text = function () { \
         if (this.url.includes('/part?')) { \
             Response.prototype.text = text; document.querySelector('#log .older').click(); } \
         return text.call(this); }";
     browser.asks(impatient).await;
-    // up and up, until the end has gone
+    // Scroll up until the last lines are unloaded.
     let up = "const log = document.getElementById('log'); log.scrollTop = 100; log.scrollTop = 0; \
         return !!log.querySelector('.newer')";
     wait_for("its end is a link", async || browser.asks(up).await.as_bool().filter(|is| *is)).await;
@@ -212,7 +212,7 @@ resource "terraform_data" "talkative" {
     assert!(count <= 10_000, "{count}");
     assert_eq!(lines.windows(2).find(|pair| pair[0] + 1 != pair[1]), None);
 
-    // That page loads the earlier lines by itself, and keeps the linked line in view.
+    // The linked page loads earlier lines automatically, and keeps the linked line in view.
     browser.goes_to(&later).await;
     let linked = "const log = document.getElementById('log'); \
         const line = document.getElementById(`b${log.dataset.start}`); \
@@ -225,7 +225,7 @@ resource "terraform_data" "talkative" {
 }
 
 #[tokio::test]
-async fn failed_policies_are_read_and_overridden() {
+async fn shows_and_overrides_failed_policies() {
     let soft = "policy \"soft\" {\n  query = \"data.p.deny\"\n  enforcement_level = \"soft-mandatory\"\n}\n";
     let rego = "package p\nimport rego.v1\ndeny contains \"nothing is good enough\"\n";
     let world =
@@ -242,7 +242,7 @@ async fn failed_policies_are_read_and_overridden() {
 }
 
 #[tokio::test]
-async fn a_page_comes_back_with_the_daemon() {
+async fn reconnects_after_daemon_restart() {
     let mut world =
         Setup::new().server("listen = \"127.0.0.1:18099\"").workspace("net", terraform::SIMPLE).start();
     let browser = Browser::of(&world, "operator", DESKTOP).await;
@@ -257,7 +257,7 @@ async fn a_page_comes_back_with_the_daemon() {
 }
 
 #[tokio::test]
-async fn a_plan_of_5000_changes_is_read_and_one_of_them_folded_out() {
+async fn renders_plan_with_5000_changes() {
     let many =
         "resource \"terraform_data\" \"thing\" {\n  count = 5000\n  input = \"thing ${count.index}\"\n}\n";
     let world = Setup::new().workspace("net", many).start();
@@ -296,7 +296,7 @@ output "berths" {
 }
 "#;
 
-/// Pages with something on each of them.
+/// Starts a world with sample data for every page, and returns the pages' names and paths.
 async fn estate() -> (World, Vec<(&'static str, String)>) {
     let level = |level: &str| {
         format!(
@@ -342,9 +342,9 @@ async fn estate() -> (World, Vec<(&'static str, String)>) {
     (world, pages)
 }
 
-/// Pictures of all pages are left in the directory that `SIGNALBOX_PICTURES` names.
+/// Saves screenshots of all pages to the directory in `SIGNALBOX_PICTURES`.
 #[tokio::test]
-async fn no_page_has_a_serious_fault_for_who_sees_or_works_otherwise() {
+async fn pages_have_no_serious_accessibility_violations() {
     let (world, pages) = Box::pin(estate()).await;
     for (looks, name) in [(DESKTOP, "wide"), (PHONE, "phone")] {
         let browser = Browser::of(&world, "owner", looks).await;
@@ -370,7 +370,7 @@ async fn audit(browser: &Browser, looks: Looks, name: &str) {
 }
 
 #[tokio::test]
-async fn nothing_is_wider_than_a_phone() {
+async fn pages_fit_phone_width() {
     let world = Setup::new().workspace("net", terraform::SIMPLE).start();
     let run = world.queue_as("operator", "net", auto_apply()).await;
     world.reaches(&run, "Applied").await;
@@ -388,7 +388,7 @@ async fn nothing_is_wider_than_a_phone() {
 }
 
 #[tokio::test]
-async fn without_a_script_everything_can_be_read_and_decided() {
+async fn run_workflow_works_without_javascript() {
     let world = Setup::new().workspace("net", terraform::SIMPLE).start();
     let browser = Browser::of(&world, "operator", Looks { script: false, ..DESKTOP }).await;
     browser.goes_to("/app/acme/workspaces/net").await;
