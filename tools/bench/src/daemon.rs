@@ -1,3 +1,5 @@
+//! Starts and measures the daemon under benchmark.
+
 use std::fmt::Write as _;
 use std::io::{BufRead, BufReader};
 use std::path::{Path, PathBuf};
@@ -11,14 +13,14 @@ use tempfile::TempDir;
 
 pub(crate) const TOKEN: &str = "a-token-for-benchmarks";
 
-/// A release daemon with a configuration of its own; stopped when dropped.
+/// A release build of the daemon with a temporary configuration, killed on drop.
 pub(crate) struct Daemon {
     child: Child,
     /// Removed with the daemon.
     _dir: TempDir,
     pub(crate) client: Client,
     pub(crate) address: String,
-    /// From its start to its first answer.
+    /// The time from spawn to the first API response.
     pub(crate) ready_after: Duration,
 }
 
@@ -38,7 +40,7 @@ impl Daemon {
         Self::start_with("", dir, slots, workspaces).await
     }
 
-    /// The same with more settings of the `server` block.
+    /// Like [`Self::start`], with extra settings for the `server` block.
     pub(crate) async fn start_with(
         settings: &str,
         dir: TempDir,
@@ -75,7 +77,7 @@ impl Daemon {
             .map_while(Result::ok)
             .find_map(|line| ready_at(&line))
             .context("the daemon did not become ready")?;
-        // drained for as long as it writes
+        // Keep draining the log so that the daemon never blocks on it.
         std::thread::spawn(move || lines.map_while(Result::ok).for_each(drop));
         let client = Client::new(&format!("http://{address}"), TOKEN)?;
         client.account().await?;
@@ -92,7 +94,7 @@ impl Daemon {
         Ok(self.client.create_run(workspace_id, &run).await?)
     }
 
-    /// Waits for a state by the stream of the run, so that nothing is lost to polling.
+    /// Waits for `state` on the run's event stream, which avoids polling delay.
     pub(crate) async fn follow(&self, run: &Run, state: &str) -> anyhow::Result<Run> {
         use futures::StreamExt as _;
         let mut states = std::pin::pin!(self.client.follow_run(&run.id));
@@ -118,13 +120,13 @@ impl Daemon {
         }
     }
 
-    /// Time of a core that it has had so far, in all its threads.
+    /// Returns the daemon's total CPU time across all threads.
     pub(crate) fn cpu_time(&self) -> anyhow::Result<Duration> {
         let stat = std::fs::read_to_string(format!("/proc/{}/stat", self.child.id()))?;
-        // behind the name, which may hold anything: state, and the 11th and 12th after that
+        // Skip the name, which may contain anything. `utime` and `stime` are then at indices 11 and 12.
         let fields: Vec<_> = stat.rsplit_once(')').context("no stat")?.1.split_whitespace().collect();
         let ticks = |at: usize| -> anyhow::Result<u64> { Ok(fields.get(at).context("no times")?.parse()?) };
-        // a tick is 10 ms to every program, whatever the kernel's own are
+        // `USER_HZ` is 100, regardless of the kernel's tick rate.
         Ok(Duration::from_millis(10 * (ticks(11)? + ticks(12)?)))
     }
 
@@ -147,7 +149,7 @@ impl Drop for Daemon {
     }
 }
 
-/// The release binary beside this one.
+/// Returns the `signalbox` binary next to this executable.
 fn binary() -> anyhow::Result<PathBuf> {
     let own = std::env::current_exe()?;
     let binary = own.with_file_name("signalbox");

@@ -1,4 +1,4 @@
-//! What it does to a run that others look: as many follow another log, and ask again and again as the terraform command does.
+//! Measures how much a run slows down while other clients stream logs and poll like the Terraform CLI.
 
 use std::path::Path;
 use std::time::{Duration, Instant};
@@ -14,14 +14,14 @@ use crate::measure::{Rows, directory, median, milliseconds, source};
 
 const FOLLOWERS: usize = 200;
 const POLLING: u32 = 50;
-/// The shortest pause that terraform makes between two questions, which is for a policy check; for a run it is 1 to 3 s.
+/// Terraform's shortest poll interval, used for policy checks. It polls runs every 1 to 3 s.
 const EVERY: Duration = Duration::from_millis(500);
-/// Runs differ by far more than the few percent that are looked for: it takes many, in short turns.
+/// Run times vary far more than the few percent being measured, so many short rounds are needed.
 const TURNS: u32 = 60;
 const RUNS_IN_TURN: u32 = 2;
 const RESOURCES: usize = 100;
 
-/// Runs of one workspace, without and with the others, who live in this process and need a part of the same cores.
+/// Times runs with and without background clients, which run in this process and share the daemon's cores.
 pub(crate) async fn measure(rows: &mut Rows) -> anyhow::Result<()> {
     let dir = directory()?;
     let busy = dir.path().join("busy");
@@ -50,7 +50,7 @@ pub(crate) async fn measure(rows: &mut Rows) -> anyhow::Result<()> {
         waiting.push(daemon.queue(&busy.id, false).await?.id.clone());
     }
     let measured = turns(&daemon, &followed.id, &waiting).await;
-    // an apply outlives its daemon, so it is ended whatever came of the turns
+    // An apply outlives its daemon, so cancel it even if the measurement failed.
     for run in waiting.iter().chain([&followed.id]) {
         daemon.client.act_on_run(run, RunAction::Cancel, None).await?;
     }
@@ -71,7 +71,7 @@ pub(crate) async fn measure(rows: &mut Rows) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Those alone, and those beside the others.
+/// Returns the samples without and with background load.
 async fn turns(
     daemon: &Daemon,
     followed: &str,
@@ -80,7 +80,7 @@ async fn turns(
     let id = daemon.client.workspace("bench").await?.id.clone();
     turn(daemon, &id).await?;
     let (mut alone, mut beside) = (Vec::new(), Vec::new());
-    // both in turn, so that the machine is the same
+    // Interleave the samples so that both see the same machine conditions.
     for _ in 0..TURNS {
         alone.push(turn(daemon, &id).await?);
         let mut others = others(daemon, followed, waiting).await?;
@@ -91,7 +91,7 @@ async fn turns(
     Ok((alone, beside))
 }
 
-/// With how far the true one may be from it, nineteen times of twenty.
+/// Returns the geometric mean and the half-width of its 95% confidence interval.
 fn geometric_mean(ratios: &[f64]) -> (f64, f64) {
     let count = ratios.len() as f64;
     let mean = ratios.iter().map(|ratio| ratio.ln()).sum::<f64>() / count;
@@ -99,14 +99,14 @@ fn geometric_mean(ratios: &[f64]) -> (f64, f64) {
     (mean.exp(), mean.exp() * 2.0 * (variance / count).sqrt())
 }
 
-/// What a run took, on the clock and of the daemon.
+/// The mean wall-clock time and daemon CPU time per run in one round.
 struct Turn {
     time: Duration,
     cpu: Duration,
 }
 
 async fn turn(daemon: &Daemon, workspace: &str) -> anyhow::Result<Turn> {
-    // the others have all come by then, or gone
+    // Let the background clients finish connecting or disconnecting.
     sleep(EVERY).await;
     let (started, cpu) = (Instant::now(), daemon.cpu_time()?);
     for _ in 0..RUNS_IN_TURN {
@@ -118,7 +118,7 @@ async fn turn(daemon: &Daemon, workspace: &str) -> anyhow::Result<Turn> {
     })
 }
 
-/// Each of them goes on until something fails. The followers have caught up with the log.
+/// Spawns background clients that run until an error occurs. Log followers start at the end of the log.
 async fn others(
     daemon: &Daemon,
     followed: &str,

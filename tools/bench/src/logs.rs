@@ -1,4 +1,4 @@
-//! How long a line of a log takes from the program that prints it to those who follow it.
+//! Measures log latency from a provisioner to streaming clients.
 
 use std::path::Path;
 use std::time::{Duration, Instant, SystemTime};
@@ -12,10 +12,10 @@ use crate::measure::{Rows, directory, spread};
 
 const FOLLOWERS: usize = 100;
 const LINES: usize = 200;
-/// Before each time that a program prints, so that it is found among terraform's own words.
+/// The prefix that identifies timestamps in Terraform's output.
 const MARK: &str = "printed-at-";
 
-/// A program of a real apply prints the time, some twenty times a second.
+/// Runs a real apply whose provisioner prints a timestamp about 20 times per second.
 pub(crate) async fn measure(rows: &mut Rows) -> anyhow::Result<()> {
     let dir = directory()?;
     let source = dir.path().join("source");
@@ -51,7 +51,7 @@ pub(crate) async fn measure(rows: &mut Rows) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// How long each line took to come here.
+/// Streams the log and returns each line's latency.
 async fn follow(client: client::Client, run: String) -> anyhow::Result<Vec<Duration>> {
     let mut log = client.follow_log(&run, Stage::Apply, 0);
     let (mut times, mut begun) = (Vec::new(), String::new());
@@ -61,7 +61,7 @@ async fn follow(client: client::Client, run: String) -> anyhow::Result<Vec<Durat
         begun.push_str(&String::from_utf8_lossy(&chunk.bytes));
         let whole = begun.rfind('\n').map_or(0, |end| end + 1);
         for line in begun[..whole].lines() {
-            // what it quotes of its configuration has the mark as well
+            // Terraform also echoes the command, which contains the marker but no timestamp.
             let printed = line.rsplit_once(MARK).and_then(|(_, printed)| printed.trim().parse().ok());
             if let Some(printed) = printed {
                 let printed = SystemTime::UNIX_EPOCH + Duration::from_nanos(printed);

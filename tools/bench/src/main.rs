@@ -1,8 +1,7 @@
-//! What signalbox costs, in one table measured in one run (`just bench`); names of parts choose from it.
+//! Benchmarks Signalbox and prints a table (`just bench`). Arguments select the parts to run.
 //!
-//! Starts the release binary that lies beside this one on configurations of its own, and drives it through
-//! its API; policies and config files are evaluated in this process. Ratios compare what was measured alternately on the same
-//! machine within the same minute.
+//! Starts the release binary next to this executable with temporary configurations, and drives it through the API.
+//! Policies and config files are evaluated in-process. Ratios compare interleaved samples from the same machine.
 #![expect(clippy::print_stdout, reason = "printing the table is what this is for")]
 
 mod config_file;
@@ -18,7 +17,7 @@ mod standin;
 use measure::{confirm_latency, overhead, resident_memory, throughput};
 use policies::{corpus, large_plan};
 
-/// What can be measured by itself, in the order of the table.
+/// The selectable benchmarks, in output order.
 const PARTS: [&str; 10] = [
     "overhead",
     "confirm",

@@ -1,3 +1,5 @@
+//! Run overhead, latency, throughput and memory benchmarks, and shared statistics.
+
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::time::{Duration, Instant, SystemTime};
@@ -8,10 +10,10 @@ use client::RunAction;
 use crate::daemon::{Daemon, Workspace};
 use crate::standin;
 
-/// A line of the table: what, and how much.
+/// The result table, as `(label, value)` rows.
 pub(crate) type Rows = Vec<(String, String)>;
 
-/// So many resources, each of which every plan changes.
+/// Generates a configuration with `resources` resources that change in every plan.
 fn main_tf(resources: usize) -> String {
     format!("resource \"terraform_data\" \"thing\" {{\n  count = {resources}\n  input = timestamp()\n}}\n")
 }
@@ -36,7 +38,7 @@ pub(crate) fn quantile(mut times: Vec<Duration>, part: f64) -> Duration {
     times[((times.len() - 1) as f64 * part).round() as usize]
 }
 
-/// The median, and what all but one of a hundred stay within.
+/// Formats the median and p99.
 pub(crate) fn spread(times: Vec<Duration>) -> String {
     let of = times.len();
     let (half, most) = (quantile(times.clone(), 0.5), quantile(times, 0.99));
@@ -47,8 +49,8 @@ pub(crate) fn milliseconds(time: Duration) -> String {
     format!("{:.1} ms", time.as_secs_f64() * 1000.0)
 }
 
-/// A whole run through the daemon against the same terraform commands in a shell, alternately; with one resource, which
-/// is the least that terraform can do, and with as many as a workspace may well have.
+/// Compares a run through the daemon with the same Terraform commands in a shell, for a minimal and a typical resource
+/// count. Samples are interleaved.
 pub(crate) async fn overhead(rows: &mut Rows) -> anyhow::Result<()> {
     for resources in [1, 300] {
         overhead_with(resources, rows).await?;
@@ -77,7 +79,7 @@ async fn overhead_with(resources: usize, rows: &mut Rows) -> anyhow::Result<()> 
             let started = Instant::now();
             let run = daemon.queue(id, true).await?;
             daemon.follow(&run, "Applied").await?;
-            // the first round warms all
+            // The first round is a warm-up.
             if round > 0 {
                 times.push(started.elapsed());
             }
@@ -104,7 +106,7 @@ async fn overhead_with(resources: usize, rows: &mut Rows) -> anyhow::Result<()> 
     Ok(())
 }
 
-/// init, plan, show -json and apply in a fresh directory, with the state of the last round.
+/// Times `init`, `plan`, `show -json` and `apply` in a fresh directory, with the previous round's state.
 fn shell_run(source: &Path, dir: &Path) -> anyhow::Result<Duration> {
     let state = std::fs::read(dir.join("terraform.tfstate")).ok();
     let _ = std::fs::remove_dir_all(dir);
@@ -130,7 +132,7 @@ fn shell_run(source: &Path, dir: &Path) -> anyhow::Result<Duration> {
     Ok(started.elapsed())
 }
 
-/// From the request that confirms a plan to the first instruction of its apply.
+/// Measures the latency from confirming a plan to the start of its apply.
 pub(crate) async fn confirm_latency(rows: &mut Rows) -> anyhow::Result<()> {
     const ROUNDS: usize = 30;
     let dir = directory()?;
@@ -189,7 +191,7 @@ pub(crate) async fn throughput(rows: &mut Rows) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Resident memory at rest.
+/// Measures the idle daemon's RSS.
 pub(crate) async fn resident_memory(rows: &mut Rows) -> anyhow::Result<()> {
     let mut resident = Vec::new();
     for count in [1_usize, 1_000, 10_000] {
@@ -203,7 +205,7 @@ pub(crate) async fn resident_memory(rows: &mut Rows) -> anyhow::Result<()> {
             })
             .collect();
         let daemon = Daemon::start(dir, 2, &workspaces).await?;
-        // two rounds of the reconciler
+        // Wait for two reconciliation passes.
         tokio::time::sleep(Duration::from_secs(5)).await;
         let bytes = daemon.resident()?;
         let mib = bytes as f64 / f64::from(1 << 20);

@@ -1,4 +1,4 @@
-//! Sentinel policies: one over a large plan, and those of others.
+//! Sentinel benchmarks: one policy over a large plan, and the third-party corpus.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -11,11 +11,11 @@ use sentinel_corpus::Repository;
 
 use crate::measure::{Rows, median, milliseconds};
 
-/// Names the folder with a folder for each repository of policies.
+/// The environment variable for the corpus directory, which has one subdirectory per repository.
 const CORPUS: &str = "SENTINEL_CORPUS";
 const RESOURCES: usize = 20_000;
 
-/// What policies do: they filter the changes, walk what is left, and look things up by address.
+/// A typical policy, which filters changes, iterates over them and looks them up by address.
 const POLICY: &str = r#"
 import "tfplan/v2" as tfplan
 import "strings"
@@ -41,7 +41,7 @@ names_ok = rule { all changes as _, rc { strings.has_prefix(rc.change.after.name
 main = rule { violations is empty and names_ok }
 "#;
 
-/// What `terraform show -json` prints of so many resources that are created.
+/// Generates `terraform show -json` output that creates `resources` resources.
 fn plan(resources: usize) -> String {
     let change = |at: usize| {
         format!(
@@ -52,7 +52,7 @@ fn plan(resources: usize) -> String {
     format!(r#"{{"terraform_version":"1.11.4","resource_changes":[{}]}}"#, changes.join(","))
 }
 
-/// One policy over a large plan: from the plan's JSON to the result, and again over what is derived already.
+/// Times a policy over a large plan, first including JSON parsing and then with cached imports.
 pub(crate) fn large_plan(rows: &mut Rows) -> anyhow::Result<()> {
     const ROUNDS: usize = 9;
     let text = plan(RESOURCES);
@@ -84,7 +84,7 @@ fn policy(unit: &Arc<Policy>, environment: &Environment) -> anyhow::Result<Durat
     Ok(result.duration)
 }
 
-/// All test cases of the policies of others, if there are any.
+/// Times all test cases in the corpus, if one is configured.
 pub(crate) fn corpus(rows: &mut Rows) -> anyhow::Result<()> {
     let Some(root) = std::env::var_os(CORPUS) else {
         rows.push(("the Sentinel corpus".into(), format!("not measured: {CORPUS} names no folder")));

@@ -1,4 +1,4 @@
-//! What it takes to remove what is not kept any more: the runs of a year, with their logs and states.
+//! Times backup, restore and expiry for a year of runs, with their logs and states.
 
 use std::path::Path;
 use std::time::{Duration, Instant, SystemTime};
@@ -16,9 +16,9 @@ use store::{
 use crate::measure::{Rows, directory, milliseconds};
 
 const WORKSPACES: usize = 100;
-/// Of each workspace, evenly over a year.
+/// Runs per workspace, spread evenly over a year.
 const RUNS: i64 = 100;
-/// Bytes of a log, and of a state.
+/// The size of each log, in bytes.
 const LOG: usize = 20 * 1024;
 const STATE: usize = 8 * 1024;
 
@@ -52,7 +52,7 @@ pub(crate) async fn measure(rows: &mut Rows) -> anyhow::Result<()> {
     store::restore(std::fs::File::open(&backup)?, &restored.path().join("data"), &keys).await?.finish()?;
     let restoring = started.elapsed();
     let size = std::fs::metadata(&backup)?.len();
-    // half a year after the last of them
+    // The newest run is now half a year old.
     let now = Timestamp::now();
     let started = Instant::now();
     let (mut runs, mut states, mut longest) = (0, 0, Duration::ZERO);
@@ -140,7 +140,7 @@ async fn finished(store: &Store, workspace: &Workspace, number: i64, at: Timesta
     Ok(())
 }
 
-/// The bytes of all files.
+/// Returns the total size of the files under `directory`.
 fn used(directory: &Path) -> std::io::Result<u64> {
     let mut bytes = 0;
     for entry in std::fs::read_dir(directory)? {

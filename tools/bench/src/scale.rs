@@ -1,4 +1,4 @@
-//! An organization with a history: how long its daemon takes to start, and to answer what people ask all day.
+//! Startup time and API latency with a large run history.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -18,12 +18,12 @@ use crate::standin;
 
 const WORKSPACES: usize = 10_000;
 const RUNS_EACH: usize = 10;
-/// How many workspaces are written at once: they share transactions.
+/// How many workspaces are seeded concurrently, so that their writes share transactions.
 const TOGETHER: usize = 256;
-/// Each transition reads its workspace's whole queue, so that must stay short.
+/// The seeding concurrency within one workspace. It is low because each transition reads the whole queue.
 const TOGETHER_IN_ONE: usize = 16;
 const REQUESTS: usize = 200;
-/// Runs of one workspace, which plans each change that somebody proposes.
+/// The number of plan-only runs in the busiest workspace.
 const RUNS_OF_ONE: usize = 100_000;
 
 pub(crate) async fn measure(rows: &mut Rows) -> anyhow::Result<()> {
@@ -64,14 +64,14 @@ fn name(number: usize) -> String {
     format!("bench-{number}")
 }
 
-/// A run that waits for its workspace, which a person has locked.
+/// Creates a run that stays pending because its workspace is locked.
 async fn pending_run(daemon: &Daemon) -> anyhow::Result<String> {
     let workspace = daemon.client.workspace(&name(WORKSPACES / 2)).await?;
     daemon.client.lock_workspace(&workspace.id, "measured").await?;
     Ok(daemon.client.create_run(&workspace.id, &NewRun::default()).await?.id.clone())
 }
 
-/// How long the same request takes, from the first byte sent to the last one received, over one connection.
+/// Times repeated requests for `path` over one connection, including reading the body.
 async fn answers(daemon: &Daemon, path: &str) -> anyhow::Result<Vec<Duration>> {
     const WARM_UP: usize = 10;
     let http = reqwest::Client::new();
@@ -89,7 +89,7 @@ async fn answers(daemon: &Daemon, path: &str) -> anyhow::Result<Vec<Duration>> {
     Ok(times)
 }
 
-/// Writes the history. All that this knows of the store is here.
+/// Writes the run history directly to the store.
 async fn seed(data_dir: &Path) -> anyhow::Result<()> {
     let store = Store::open(data_dir).await?;
     let configured = (0..WORKSPACES).map(|number| (name(number), BTreeMap::new())).collect();

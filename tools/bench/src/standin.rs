@@ -1,9 +1,9 @@
-//! Stand-ins for terraform, so that what is left to measure is signalbox.
+//! Terraform stubs that isolate Signalbox's own overhead.
 
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
 
-/// Ends at once: a plan without changes.
+/// Creates a stub that exits immediately and plans no changes.
 pub(crate) fn at_once(dir: &Path) -> std::io::Result<PathBuf> {
     script(
         dir,
@@ -17,8 +17,8 @@ exit 0"#,
     )
 }
 
-/// Plans a change, and notes the time at which the apply begins, in nanoseconds since the epoch. Its apply leaves a newer
-/// state, without which a run would take its workspace out of service.
+/// Creates a stub that plans a change and writes its apply's start time to `note`, in nanoseconds since the epoch. The
+/// apply also writes a newer state, or the run would lock its workspace.
 pub(crate) fn noting(dir: &Path, note: &Path) -> std::io::Result<PathBuf> {
     let body = format!(
         r#"case "$1" in
