@@ -5,8 +5,8 @@ use std::fmt;
 use annotate_snippets::{AnnotationKind, Level, Renderer, Snippet};
 pub(crate) use text::nearest;
 
+use crate::data::show;
 use crate::source::{Position, Source, Span};
-use crate::value::show;
 
 /// The maximum message length, because messages are stored several times. A longer `error(…)` message appears in full
 /// in the print output.

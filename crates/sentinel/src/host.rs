@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::{SystemTime, UNIX_EPOCH};
 
-use crate::value::Data;
+use crate::data::Data;
 
 /// An error from the host application; strings convert with `.into()`. Its message is included in the
 /// [`Error`](crate::Error) that ends the policy.

@@ -92,10 +92,12 @@
 #![forbid(unsafe_code)]
 #![cfg_attr(not(feature = "set"), allow(dead_code, reason = "what only policy sets need"))]
 
+mod data;
 mod error;
 mod host;
 mod language;
 mod limits;
+mod memory;
 mod policy;
 mod redact;
 mod report;
@@ -108,12 +110,13 @@ pub mod terraform;
 pub mod testing;
 mod value;
 
+pub use data::{Data, DataList, DataMap, Key, Str};
 pub use error::{Error, ErrorKind, Limit, Place};
 pub use host::{FixedHost, Host, HostError, HttpRequest, HttpResponse, Import, SystemHost};
 pub use language::compile::{Policy, compile};
+pub use language::eval::imports::VERSION;
 pub use language::eval::{Environment, RuleTrace, Trace};
 pub use language::fmt::format;
-pub use language::imports::VERSION;
 #[doc(hidden)]
 pub use language::regexp::translate as translate_re2;
 pub use limits::Limits;
@@ -121,4 +124,3 @@ pub use policy::{Evaluation, Evaluator, Outcome};
 pub use redact::{MASK, Secrets};
 pub use report::rules_text;
 pub use source::{Position, Source, Span};
-pub use value::{Data, DataList, DataMap, Key, Str};

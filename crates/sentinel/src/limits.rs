@@ -4,10 +4,10 @@
 use std::cell::Cell;
 use std::time::{Duration, Instant};
 
+use crate::data::{Key, STRING};
 use crate::error::{Error, Limit};
+use crate::memory::{self, Counted};
 use crate::stack;
-use crate::value::cell::{self, Counted};
-use crate::value::{Key, STRING};
 
 /// Resource limits for one policy evaluation.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -103,7 +103,7 @@ impl Meter {
             steps_left: Cell::new(limits.steps - chunk),
             depth: Cell::new(0),
             deadline,
-            before: Cell::new(cell::live()),
+            before: Cell::new(memory::live()),
             limits,
         }
     }
@@ -201,7 +201,7 @@ impl Meter {
     #[inline]
     pub(crate) fn room(&self, bytes: usize) -> Result<(), Error> {
         // This can be negative if data from another thread is dropped here.
-        let held = cell::live().wrapping_sub(self.before.get()) as isize;
+        let held = memory::live().wrapping_sub(self.before.get()) as isize;
         match (held.max(0) as u64).saturating_add(bytes as u64) <= self.limits.memory {
             true => Ok(()),
             false => Err(self.out_of_memory()),
@@ -216,9 +216,9 @@ impl Meter {
 
     /// Calls into the host without charging its allocations to the policy.
     pub(crate) fn apart<T>(&self, ask: impl FnOnce() -> T) -> T {
-        let before = cell::live();
+        let before = memory::live();
         let given = ask();
-        self.before.set(self.before.get().wrapping_add(cell::live().wrapping_sub(before)));
+        self.before.set(self.before.get().wrapping_add(memory::live().wrapping_sub(before)));
         given
     }
 

@@ -4,13 +4,13 @@ use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use crate::data::{Data, show};
 use crate::error::{Error, ErrorKind};
 use crate::host::{Host, Import, SystemHost};
 use crate::language::compile::Policy;
 use crate::language::eval::{Environment, Interpreter, Trace};
 use crate::limits::Limits;
 use crate::redact::Secrets;
-use crate::value::{Data, show};
 
 /// The result of a policy.
 #[derive(Debug, Clone)]

@@ -4,11 +4,12 @@ use std::fmt::Write;
 
 use serde_json::{Map, Value as Json, json};
 
+use crate::data::{Data, show};
 use crate::error::Error;
 use crate::language::eval::{RuleTrace, Trace};
 use crate::policy::{Evaluation, Outcome};
 use crate::redact::Secrets;
-use crate::value::{Data, show};
+use crate::value::display;
 
 impl Evaluation {
     /// Renders the result, error and trace in the Sentinel CLI's JSON format.
@@ -99,8 +100,8 @@ fn pretty(data: &Data, depth: usize) -> String {
             ("[", "]", items.iter().map(|item| format!("{pad}{}", pretty(item, depth + 1))).collect())
         }
         Data::Map(map) if !map.is_empty() && depth < 16 => {
-            let line = |(key, item): &(crate::value::Key, Data)| {
-                let key = show::show(&crate::value::Value::list(vec![crate::value::Value::from_key(key)]));
+            let line = |(key, item): &(crate::data::Key, Data)| {
+                let key = display::show(&crate::value::Value::list(vec![crate::value::Value::from_key(key)]));
                 format!("{pad}{}: {}", &key[1..key.len() - 1], pretty(item, depth + 1))
             };
             ("{", "}", map.entries().iter().map(line).collect())

@@ -4,7 +4,6 @@ pub(crate) mod builtins;
 pub(crate) mod compile;
 pub(crate) mod eval;
 pub(crate) mod fmt;
-pub(crate) mod imports;
 pub(crate) mod regexp;
 #[cfg(all(test, target_os = "linux"))]
 mod resources;

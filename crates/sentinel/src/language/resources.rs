@@ -8,7 +8,7 @@ use std::process::Command;
 use std::time::{Duration, Instant};
 
 use crate::language::builtins::Builtin;
-use crate::language::imports::Std;
+use crate::language::eval::imports::Std;
 use crate::value::Receiver;
 use crate::{Data, ErrorKind, Evaluator, FixedHost, Limit, Limits, Outcome, compile};
 

@@ -21,7 +21,7 @@ use std::sync::Arc;
 
 use self::patterns::{Patterns, parts, replace};
 use self::spelling::{other_spellings, quoted, quoted_as_json, without_backslashes};
-use crate::value::{Data, Key, show};
+use crate::data::{Data, Key, show};
 
 /// The replacement for a masked value.
 pub const MASK: &str = "(sensitive value)";

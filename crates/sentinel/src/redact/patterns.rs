@@ -6,7 +6,7 @@ use std::sync::Arc;
 use aho_corasick::{AhoCorasick, AhoCorasickKind, MatchKind};
 
 use super::{MASK, SHORTEST, SHORTEST_CUT, SHORTEST_LINE};
-use crate::value::show::CUT;
+use crate::data::show::CUT;
 
 /// Returns the search patterns for a secret: its full text and its lines.
 pub(super) fn parts(text: &str) -> impl Iterator<Item = &str> {

@@ -35,7 +35,7 @@ const U64_END: f64 = u64::MAX as f64;
 /// Escapes text as in a Sentinel string literal, without the quotes.
 pub(super) fn quoted(text: &str) -> String {
     let mut quoted = String::new();
-    crate::value::show::quote(&mut quoted, text);
+    crate::data::show::quote(&mut quoted, text);
     quoted[1..quoted.len() - 1].to_owned()
 }
 

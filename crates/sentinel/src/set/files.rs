@@ -57,6 +57,11 @@ pub(crate) fn folder(path: &str) -> &str {
     path.rsplit_once('/').map_or("", |(folder, _)| folder)
 }
 
+/// Whether a source is a URL or Git address rather than a local path.
+pub(crate) fn is_remote(source: &str) -> bool {
+    source.contains("://") || source.contains("::") || source.starts_with("git@")
+}
+
 /// Reads a file as text.
 pub(crate) fn read_text(files: &dyn Files, path: &str) -> Result<String, Error> {
     let refused = |why: String| Error::new(ErrorKind::File, format!("cannot read `{path}`: {why}"));

@@ -10,6 +10,7 @@ use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use crate::data::Data;
 use crate::error::{Error, ErrorKind, Place, nearest};
 use crate::host::{Host, Import};
 use crate::language::compile::Policy;
@@ -18,7 +19,6 @@ use crate::limits::Limits;
 use crate::policy::{Evaluation, Outcome, evaluate};
 use crate::redact::Secrets;
 use crate::set::threads::on_threads;
-use crate::value::Data;
 
 pub use config::{Config, EnforcementLevel, ImportConfig, Mock, PolicyConfig};
 pub use files::{DirFiles, Files, LocalFiles, normalize};

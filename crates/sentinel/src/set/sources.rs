@@ -5,15 +5,15 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use sha2::{Digest, Sha256};
 
+use crate::data::Data;
 use crate::error::{Error, ErrorKind, Place};
 use crate::host::HostError;
 use crate::language::compile::{Policy, compile};
 use crate::language::eval::Environment;
 use crate::set::config::plan::{PLAN_PATH, SCHEMAS_PATH};
 use crate::set::config::{Config, ImportConfig, Mock};
-use crate::set::files::{Files, read_text, without_bom};
+use crate::set::files::{Files, is_remote, read_text, without_bom};
 use crate::terraform::{DocumentError, IMPORTS, read_document};
-use crate::value::Data;
 
 /// Loads the files of a policy set, caching each result.
 pub struct Sources<'f> {
@@ -268,11 +268,6 @@ fn kept<T: Clone>(
     let made = make();
     cache.lock().unwrap_or_else(PoisonError::into_inner).insert(at.clone(), made.clone());
     made
-}
-
-/// Whether a source is a URL or Git address rather than a local path.
-pub(crate) fn is_remote(source: &str) -> bool {
-    source.contains("://") || source.contains("::") || source.starts_with("git@")
 }
 
 /// Whether a source is an `https://` or `git::` address without a checksum.

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::value::{Data, Key};
+use crate::data::{Data, Key};
 
 /// Returns the field `name`, or `otherwise` if it is absent.
 pub(super) fn or(data: &Data, name: &str, otherwise: Data) -> Data {

@@ -2,7 +2,7 @@
 
 use super::build::{empty, list, named, null, object, or, scoped, str_of, text};
 use super::config_v1::is_expression;
-use crate::value::{Data, Key};
+use crate::data::{Data, Key};
 
 #[derive(Default)]
 struct Collections {

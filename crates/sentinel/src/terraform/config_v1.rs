@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::build::{empty, list, named, null, or, str_of, text, with_modules};
-use crate::value::Data;
+use crate::data::Data;
 
 pub(super) fn derive(plan: &Data) -> Data {
     let configuration = or(plan, "configuration", empty());
@@ -109,7 +109,7 @@ fn providers(configuration: &Data, path: &[String]) -> Data {
         let default = aliases.get("").cloned().unwrap_or_else(|| {
             Data::map([("config", empty()), ("references", empty()), ("version", "".into())])
         });
-        let mut members: Vec<(crate::value::Key, Data)> = default.entries().to_vec();
+        let mut members: Vec<(crate::data::Key, Data)> = default.entries().to_vec();
         members.push(("alias".into(), Data::map(aliases)));
         (kind, Data::map(members))
     }))

@@ -1,6 +1,6 @@
 //! Parses JSON documents: Terraform output and static imports.
 
-use crate::value::Data;
+use crate::data::Data;
 
 /// An error from parsing a JSON document.
 #[derive(Debug, thiserror::Error)]

@@ -5,7 +5,7 @@ use std::fmt::Write;
 use super::build::MODULES;
 use super::mask::Masking;
 use super::{Documents, Functions, config, config_v1, plan, plan_v1, state, state_v1, tfrun};
-use crate::value::{Data, Key, show};
+use crate::data::{Data, Key, show};
 
 /// The mocks of a run.
 #[derive(Debug)]

@@ -23,8 +23,8 @@ pub use document::{DocumentError, read_document};
 pub use mocks::{Mocks, mocks};
 pub use secrets::secrets;
 
+use crate::data::Data;
 use crate::host::{HostError, Import};
-use crate::value::Data;
 
 /// The documents that the imports are derived from.
 #[derive(Clone)]
@@ -168,7 +168,7 @@ fn strip_index(address: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::{Documents, IMPORTS, imports, strip_index};
-    use crate::value::Data;
+    use crate::data::Data;
 
     #[test]
     fn derives_all_listed_imports() {

@@ -2,7 +2,7 @@
 
 use super::build::{empty, named, null, or, str_of, text};
 use super::state::{outputs, resources};
-use crate::value::Data;
+use crate::data::Data;
 
 pub(super) fn derive(plan: &Data) -> Data {
     let values = or(plan, "planned_values", empty());

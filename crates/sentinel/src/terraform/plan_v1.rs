@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 
 use super::build::{ByType, empty, index_key, module_path, named, null, str_of, text, with_modules};
 use super::{config_v1, state_v1};
-use crate::value::{Data, Key, show};
+use crate::data::{Data, Key, show};
 
 pub(super) fn derive(plan: &Data, schemas: Option<&Data>) -> Data {
     let mut modules: BTreeMap<Vec<String>, (ByType, ByType)> = BTreeMap::new();

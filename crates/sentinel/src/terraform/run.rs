@@ -2,7 +2,7 @@
 
 use super::build::{empty, named, null, or};
 use super::secrets::sensitive_variables;
-use crate::value::Data;
+use crate::data::Data;
 
 /// Infers the creation time and root variables from a plan. Assumes a refresh, and uses a placeholder workspace name.
 pub(super) fn of_plan(plan: &Data) -> Data {

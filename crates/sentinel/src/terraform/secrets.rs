@@ -2,8 +2,8 @@
 
 use super::build::{named, str_of};
 use super::config_v1::is_expression;
+use crate::data::Data;
 use crate::redact::Secrets;
-use crate::value::Data;
 
 /// Collects the plan's sensitive values as strings, for masking policy output.
 pub fn secrets(plan: &Data) -> Vec<String> {

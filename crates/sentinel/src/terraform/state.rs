@@ -3,7 +3,7 @@
 use std::collections::HashSet;
 
 use super::build::{empty, list, named, null, object, or, str_of, text};
-use crate::value::{Data, Key};
+use crate::data::{Data, Key};
 
 pub(super) fn derive(plan: &Data) -> Data {
     let state = or(plan, "prior_state", empty());

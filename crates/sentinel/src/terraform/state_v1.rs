@@ -3,7 +3,7 @@
 use super::build::{
     ByType, empty, index_key, list, module_path, named, null, or, str_of, text, with_modules,
 };
-use crate::value::{Data, show};
+use crate::data::{Data, show};
 
 pub(super) fn derive(plan: &Data) -> Data {
     let state = or(plan, "prior_state", empty());

@@ -8,6 +8,7 @@ use std::time::{Duration, Instant};
 
 use regex::Regex;
 
+use crate::data::Data;
 use crate::error::{Error, ErrorKind};
 use crate::host::Host;
 use crate::language::eval::Trace;
@@ -17,7 +18,6 @@ use crate::set::Sources;
 use crate::set::threads::on_threads;
 use crate::set::unknown_params;
 use crate::set::{Files, folder, read_text};
-use crate::value::Data;
 
 /// The status of a test case, or of all of a policy's cases.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

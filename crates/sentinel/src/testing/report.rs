@@ -5,8 +5,8 @@ use std::fmt::Write;
 use serde_json::{Map, Value as Json, json};
 
 use super::{CaseReport, Mismatch, PolicyReport, Status, TestReport};
+use crate::data::show::show_data;
 use crate::report::{rules_text, trace_json};
-use crate::value::show::show_data;
 
 impl TestReport {
     /// Renders the report as text. `verbose` includes the traces of passing cases.

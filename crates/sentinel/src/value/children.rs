@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 
 use super::Value;
-use super::list::is_pristine;
 use crate::error::Error;
 use crate::limits::Meter;
 
@@ -92,4 +91,13 @@ fn all_pristine<'v>(handles: impl Iterator<Item = &'v Value>, meter: &Meter) -> 
         }
     }
     Ok(true)
+}
+
+fn is_pristine(value: &Value, meter: &Meter) -> Result<bool, Error> {
+    meter.step()?;
+    meter.deeper(|| match value {
+        Value::List(list) => Ok(list.pristine(meter)?.is_some()),
+        Value::Map(map) => Ok(map.pristine(meter)?.is_some()),
+        _ => Ok(true),
+    })
 }

@@ -1,6 +1,7 @@
 //! The `int`, `float`, `string` and `bool` conversions. Unsupported inputs yield `undefined`.
 
-use super::{Str, Value};
+use super::Value;
+use crate::data::Str;
 
 /// Parses an optionally signed decimal, octal (`0`) or hexadecimal (`0x`) integer.
 pub(crate) fn parse_int(text: &str) -> Option<i64> {

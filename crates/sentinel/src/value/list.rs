@@ -3,11 +3,13 @@
 use std::cell::{Cell, RefCell};
 use std::rc::{Rc, Weak};
 
-use super::cell::{Counted, HANDLE, drop_all};
+use super::cell::{HANDLE, drop_all};
 use super::children::Children;
-use super::{Data, DataList, Seen, Value};
+use super::{Seen, Value};
+use crate::data::{Data, DataList};
 use crate::error::Error;
 use crate::limits::Meter;
+use crate::memory::Counted;
 
 /// A handle to a list. Clones see each other's writes.
 #[derive(Clone)]
@@ -209,13 +211,4 @@ impl ListCell {
 /// The accounted size in bytes of a list with capacity `room`.
 fn bytes(room: usize) -> usize {
     HANDLE + room * size_of::<Value>()
-}
-
-pub(super) fn is_pristine(value: &Value, meter: &Meter) -> Result<bool, Error> {
-    meter.step()?;
-    meter.deeper(|| match value {
-        Value::List(list) => Ok(list.pristine(meter)?.is_some()),
-        Value::Map(map) => Ok(map.pristine(meter)?.is_some()),
-        _ => Ok(true),
-    })
 }

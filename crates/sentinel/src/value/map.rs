@@ -4,11 +4,13 @@ use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
 use std::rc::{Rc, Weak};
 
-use super::cell::{Counted, HANDLE, drop_all};
+use super::cell::{HANDLE, drop_all};
 use super::children::Children;
-use super::{Data, DataMap, Key, Seen, Value};
+use super::{Seen, Value};
+use crate::data::{Data, DataMap, Key};
 use crate::error::Error;
 use crate::limits::Meter;
+use crate::memory::Counted;
 
 /// Selects the methods of a map returned by a standard import, as in `time.now.add(…)`. Per the specification, the map
 /// itself holds the receiver's data.

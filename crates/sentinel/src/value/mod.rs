@@ -7,27 +7,23 @@
 pub(crate) mod cell;
 mod children;
 mod convert;
-mod data;
-mod key;
+pub(crate) mod display;
+mod frame;
 mod list;
 mod map;
+mod native;
 pub(crate) mod ops;
-pub(crate) mod show;
-mod str;
 
 use std::rc::Rc;
 
 pub(crate) use convert::{to_bool, to_float, to_int, to_string};
-pub use data::{Data, DataList, DataMap};
-pub use key::Key;
+pub(crate) use frame::{Closure, Frame, RuleCell, RuleState};
 pub(crate) use list::{List, ListCell};
 pub(crate) use map::{ENTRY, Map, MapCell, Receiver};
-pub use str::Str;
-pub(crate) use str::{STRING, Spare};
+pub(crate) use native::{NATIVE, Native, NativeFn};
 
+use crate::data::{Data, Key, Str};
 use crate::language::builtins::Builtin;
-use crate::language::eval::{Closure, RuleCell};
-use crate::language::imports::Native;
 
 /// The source location that produced an `undefined`, reported when a policy's result is undefined.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -4,7 +4,8 @@ use std::cmp::Ordering;
 
 use memchr::memmem;
 
-use super::{Data, Key, List, Map, Origin, Spare, Value};
+use super::{List, Map, Origin, Value};
+use crate::data::{Data, Key, Spare};
 use crate::error::{Error, Limit};
 use crate::limits::Meter;
 
@@ -216,7 +217,10 @@ impl Arithmetic {
 /// Implements `+`: adds numbers, and concatenates strings or lists. A uniquely owned left operand is extended in place.
 pub(crate) fn add(a: Value, b: &Value, spare: Spare, meter: &Meter) -> Result<Value, Error> {
     match (a, b) {
-        (Value::Str(a), Value::Str(b)) => Ok(Value::Str(a.with(b.as_bytes(), spare, meter)?)),
+        (Value::Str(a), Value::Str(b)) => {
+            meter.scan(b.len())?;
+            Ok(Value::Str(a.with(b.as_bytes(), spare, |bytes| meter.text(bytes))?))
+        }
         (Value::List(a), Value::List(b)) if a.holders() == 1 => {
             a.extend(b, meter)?;
             Ok(Value::List(a))

@@ -7,10 +7,10 @@
 use std::collections::HashMap;
 use std::sync::Arc;
 
+use crate::data::{Data, Str};
 use crate::language::builtins::Builtin;
 use crate::language::syntax::ast::{BinaryOp, Quantifier, Test, UnaryOp};
 use crate::source::{Source, Span};
-use crate::value::{Data, Str};
 
 /// A compiled file: immutable, shared by every policy and every thread that uses it.
 #[derive(Debug)]

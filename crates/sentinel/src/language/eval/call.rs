@@ -4,17 +4,16 @@ use std::cell::RefCell;
 use std::rc::Rc;
 use std::sync::Arc;
 
-use super::frame::RuleState;
 use super::stmt::Flow;
-use super::{Closure, Frame, Imported, Interpreter, RuleCell};
+use super::{Imported, Interpreter};
+use crate::data::{Data, Str};
 use crate::error::{Error, Place};
 use crate::language::builtins::Builtin;
 use crate::language::compile::ir::{Expr, Func, Kind, Rule};
-use crate::language::imports::NativeFn;
 use crate::source::Span;
 use crate::terraform::MODULES;
 use crate::value::ops::{self, Truth};
-use crate::value::{Data, Map, Receiver, Str, Value, show};
+use crate::value::{Closure, Frame, Map, NativeFn, Receiver, RuleCell, RuleState, Value, display};
 
 /// The accounted size of a closure or rule.
 const CLOSURE: usize = 64;
@@ -114,7 +113,7 @@ impl Interpreter<'_> {
         let Some(ident) = &rule.name else { return Ok(()) };
         let source = &self.units[0].unit.source;
         let data = ops::to_data(value, &self.meter).map_err(|error| error.at(source, rule.span))?;
-        let data = data.unwrap_or_else(|| Data::from(show::show(value)));
+        let data = data.unwrap_or_else(|| Data::from(display::show(value)));
         self.rules.note(rule, ident, source, data);
         Ok(())
     }

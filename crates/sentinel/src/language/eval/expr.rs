@@ -4,17 +4,19 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 use std::sync::Arc;
 
+use super::builtins::length;
 use super::stmt::resolve_index;
-use super::{Frame, Imported, Interpreter};
+use super::{Imported, Interpreter, imports};
+use crate::data::{Key, Spare, Str};
 use crate::error::{Error, nearest};
-use crate::language::builtins::{Builtin, length};
+use crate::language::builtins::Builtin;
 use crate::language::compile::PREDECLARED;
 use crate::language::compile::ir::{Expr, Kind, Link, Otherwise, Var};
 use crate::language::syntax::ast::{BinaryOp, Test, UnaryOp};
 use crate::source::Span;
 use crate::stack;
 use crate::value::ops::{self, Arithmetic, Truth};
-use crate::value::{ENTRY, Key, List, Map, Spare, Str, Value};
+use crate::value::{ENTRY, Frame, List, Map, NATIVE, Value};
 
 /// Whether an expression is a call of the predeclared `print`.
 fn is_print(expr: &Expr) -> bool {
@@ -33,7 +35,7 @@ impl Interpreter<'_> {
     /// Evaluates an expression without forcing a rule literal.
     pub(super) fn eval_unforced(&mut self, expr: &Expr, frame: &Rc<Frame>) -> Result<Value, Error> {
         match &expr.kind {
-            Kind::Const(crate::value::Data::Undefined) => return Ok(Value::Undefined(self.here(expr.span))),
+            Kind::Const(crate::data::Data::Undefined) => return Ok(Value::Undefined(self.here(expr.span))),
             Kind::Const(data) => return Ok(Value::from_data(data)),
             Kind::Var(var) => return self.var(var, expr.span, frame),
             _ => {}
@@ -371,9 +373,9 @@ impl Interpreter<'_> {
                     return self.force(value);
                 }
                 if let Some(receiver) = map.receiver()
-                    && let Some(method) = crate::language::imports::method(receiver, map, name)
+                    && let Some(method) = imports::method(receiver, map, name)
                 {
-                    self.charge(crate::language::imports::NATIVE, span)?;
+                    self.charge(NATIVE, span)?;
                     return Ok(method);
                 }
                 Ok(Value::Undefined(self.here(span)))
@@ -421,8 +423,7 @@ impl Interpreter<'_> {
         if let Some(value) = map.get_name(name.as_bytes()) {
             return Ok(value);
         }
-        let method =
-            map.receiver().and_then(|receiver| crate::language::imports::method(receiver, map, name));
+        let method = map.receiver().and_then(|receiver| imports::method(receiver, map, name));
         Ok(method.unwrap_or(missing))
     }
 

@@ -4,12 +4,12 @@ use std::collections::HashMap;
 use std::sync::Arc;
 
 use super::Interpreter;
+use crate::data::Data;
 use crate::error::{Error, ErrorKind, nearest};
 use crate::host::Import;
 use crate::language::compile::Policy;
 use crate::language::compile::ir::ImportDecl;
-use crate::language::imports::Std;
-use crate::value::Data;
+use crate::language::eval::imports::Std;
 
 /// The imports and globals available to policies. Built once per policy set, and shared by all evaluations.
 ///

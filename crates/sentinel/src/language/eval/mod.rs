@@ -3,9 +3,10 @@
 //! Only immutable compiled units and data are shared between evaluations. On drop, the evaluator breaks reference
 //! cycles among closures and collections, so that a long-running process does not leak.
 
+mod builtins;
 mod call;
 mod expr;
-mod frame;
+pub(crate) mod imports;
 mod link;
 mod quantifier;
 mod stmt;
@@ -15,20 +16,20 @@ use std::collections::{BTreeSet, HashMap};
 use std::rc::{Rc, Weak};
 use std::sync::Arc;
 
-pub(crate) use frame::{Closure, Frame, RuleCell};
 pub use link::Environment;
 pub(crate) use link::Imported;
 use trace::Rules;
 pub use trace::{RuleTrace, Trace};
 
+use crate::data::Data;
 use crate::error::{Error, ErrorKind, Place};
 use crate::host::Host;
 use crate::language::compile::Policy;
 use crate::language::regexp::Regexps;
 use crate::limits::{Limits, Meter};
+use crate::memory::Counted;
 use crate::source::Span;
-use crate::value::cell::Counted;
-use crate::value::{Data, List, ListCell, Map, MapCell, Origin, Value, ops};
+use crate::value::{Frame, List, ListCell, Map, MapCell, Origin, Value, ops};
 
 /// One evaluation of one policy.
 pub(crate) struct Interpreter<'e> {

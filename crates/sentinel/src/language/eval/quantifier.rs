@@ -3,14 +3,15 @@
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
-use super::{Frame, Interpreter};
+use super::Interpreter;
+use crate::data::Key;
 use crate::error::Error;
 use crate::language::compile::ir::Expr;
 use crate::language::syntax::ast::Quantifier;
+use crate::memory::Counted;
 use crate::source::Span;
-use crate::value::cell::Counted;
 use crate::value::ops::Truth;
-use crate::value::{Key, Value};
+use crate::value::{Frame, Value};
 
 /// A snapshot of a collection, which counts against the memory limit during iteration.
 pub(super) struct Entries {

@@ -3,15 +3,16 @@
 use std::rc::Rc;
 use std::sync::Arc;
 
+use super::Interpreter;
 use super::quantifier::Entries;
-use super::{Frame, Interpreter};
+use crate::data::Spare;
 use crate::error::{Error, ErrorKind};
 use crate::language::compile::ir::{Expr, Slot, Stmt, StmtKind};
 use crate::language::compile::through_import;
 use crate::language::syntax::ast::BinaryOp;
 use crate::source::Span;
 use crate::value::ops::{self, Truth};
-use crate::value::{Spare, Value, ops::Arithmetic};
+use crate::value::{Frame, Value, ops::Arithmetic};
 
 /// The control flow after a statement.
 pub(super) enum Flow {

@@ -4,9 +4,9 @@ use std::collections::HashMap;
 
 use serde::{Deserialize, Serialize};
 
+use crate::data::{Data, show};
 use crate::language::compile::ir::Rule;
 use crate::source::{Position, Source};
-use crate::value::{Data, show};
 
 /// An evaluated rule. Serializes with the Sentinel CLI's field names.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]

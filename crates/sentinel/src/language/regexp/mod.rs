@@ -12,10 +12,10 @@ use regex_automata::hybrid::dfa::{self, Cache, DFA};
 use regex_automata::nfa::thompson::{self, WhichCaptures};
 use regex_automata::{Input, util::syntax};
 
+use crate::data::{Str, show};
 use crate::error::Error;
 use crate::limits::Meter;
 use crate::stack;
-use crate::value::{Str, show};
 
 pub use translate::translate;
 

@@ -2,8 +2,8 @@
 
 use std::sync::Arc;
 
+use crate::data::{Data, Str};
 use crate::source::Span;
-use crate::value::{Data, Str};
 
 /// An identifier.
 #[derive(Debug, Clone)]

@@ -2,9 +2,9 @@
 
 use super::letters::{continues_name, shown, starts_name};
 use super::token::{Kw, Op, Tok, Token};
+use crate::data::Str;
 use crate::error::{Error, ErrorKind};
 use crate::source::{Source, Span};
-use crate::value::Str;
 
 /// A comment, for descriptions and for the formatter.
 #[derive(Debug, Clone, Copy)]

@@ -3,8 +3,8 @@
 use super::ast::{BinaryOp, Expr, ExprKind, Link, Quantifier, Test, UnaryOp};
 use super::parser::{Mark, Parser};
 use super::token::{Kw, Op, Tok};
+use crate::data::{Data, Key, Str};
 use crate::error::Error;
-use crate::value::{Data, Key, Str};
 
 /// The maximum number of chained selectors, indexes and calls.
 const MAX_POSTFIX: usize = 1000;

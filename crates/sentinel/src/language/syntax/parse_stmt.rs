@@ -3,9 +3,9 @@
 use super::ast::{BinaryOp, ExprKind, Func, LoopNames, Name, Stmt, StmtKind, Target};
 use super::parser::{Mark, Parser};
 use super::token::{Kw, Op, Tok};
+use crate::data::Data;
 use crate::error::Error;
 use crate::source::Span;
-use crate::value::Data;
 
 /// The maximum number of parameters per function.
 const MAX_PARAMS: usize = 1000;

@@ -6,9 +6,9 @@ use std::sync::Arc;
 use super::ast::{Expr, ExprKind, File, Import, Name, Param};
 use super::lexer::{Comment, Lexer};
 use super::token::{Kw, Op, Tok, Token};
+use crate::data::Data;
 use crate::error::{Error, ErrorKind};
 use crate::source::{Source, Span};
-use crate::value::Data;
 
 /// How deep blocks and expressions may be nested.
 pub(super) const MAX_NESTING: u32 = 400;

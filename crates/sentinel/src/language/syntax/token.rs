@@ -2,8 +2,8 @@
 
 use std::fmt;
 
+use crate::data::Str;
 use crate::source::Span;
-use crate::value::Str;
 
 /// The kind of a token.
 #[derive(Debug, Clone, PartialEq)]

@@ -5,10 +5,10 @@ use std::collections::HashSet;
 use super::plan::{PLAN_PATH, SCHEMAS_PATH, check_settings};
 use super::tree::{Block, parse_hcl};
 use super::{Config, EnforcementLevel, ImportConfig, Mock, PolicyConfig};
+use crate::data::{Data, show};
 use crate::error::{Error, Place, nearest};
-use crate::language::imports::Std;
+use crate::language::eval::imports::Std;
 use crate::source::{Source, Span};
-use crate::value::{Data, show};
 
 /// The maximum number of blocks per file, which bounds the quadratic duplicate checks.
 const MAX_BLOCKS: usize = 10_000;

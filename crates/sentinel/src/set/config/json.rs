@@ -8,10 +8,10 @@ use super::blocks::{header, pairs, read, require_plain};
 use super::plan::check_settings;
 use super::tree::Block;
 use super::{Config, ImportConfig, Mock, names_of};
+use crate::data::Data;
 use crate::error::{Error, ErrorKind, Place};
-use crate::language::imports::Std;
+use crate::language::eval::imports::Std;
 use crate::source::{Source, Span};
-use crate::value::Data;
 
 /// A JSON value with its source location.
 struct Node<'s> {

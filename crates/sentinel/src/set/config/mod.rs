@@ -10,11 +10,10 @@ mod tree;
 
 use std::collections::{HashMap, HashSet};
 
+use crate::data::Data;
 use crate::error::{Error, Place};
-use crate::set::files::without_bom;
-use crate::set::sources::is_remote;
+use crate::set::files::{is_remote, without_bom};
 use crate::source::Source;
-use crate::value::Data;
 
 /// How a policy failure affects a run.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default)]

@@ -1,8 +1,8 @@
 //! Settings of the Terraform imports: `import "plugin" "tfplan/v2" { config = { plan_path = "plan.json" } }`.
 
+use crate::data::{Data, show};
 use crate::error::{Error, nearest};
 use crate::terraform::IMPORTS;
-use crate::value::{Data, show};
 
 /// The setting for the path to `terraform show -json` output.
 pub(crate) const PLAN_PATH: &str = "plan_path";

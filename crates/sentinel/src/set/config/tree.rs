@@ -2,9 +2,9 @@
 
 use hcl_reader::{Body, Constant, DuplicateOf, Entry, ErrorKind, Expression};
 
+use crate::data::{Data, Key};
 use crate::error::Error;
 use crate::source::{Source, Span};
-use crate::value::{Data, Key};
 
 /// The maximum size of a configuration file.
 const MAX_BYTES: usize = 1 << 20;

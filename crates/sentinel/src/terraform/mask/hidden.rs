@@ -2,8 +2,8 @@
 
 use std::collections::HashMap;
 
+use crate::data::{Data, Key};
 use crate::redact::{MASK, is_secret_key};
-use crate::value::{Data, Key};
 
 /// Assigns each masked key a number that is stable across the document.
 #[derive(Default)]

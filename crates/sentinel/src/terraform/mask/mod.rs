@@ -12,12 +12,12 @@ mod tests;
 use std::collections::HashSet;
 
 use self::hidden::Hidden;
+use crate::data::Data;
 use crate::redact::Secrets;
 use crate::terraform::build::{named, str_of};
 use crate::terraform::config_v1::is_expression;
 use crate::terraform::secrets::{is_sensitive, marked_values, sensitive_names, sensitive_variables};
 use crate::terraform::strip_index;
-use crate::value::Data;
 
 /// Shorter strings are masked only where the plan marks them.
 const SHORTEST: usize = 8;

@@ -4,21 +4,22 @@ use std::cell::{Cell, RefCell};
 use std::rc::Rc;
 use std::sync::Arc;
 
+use super::Value;
+use super::cell::drop_all;
 use crate::language::compile::ir::{Func, Rule, Slot};
-use crate::value::Value;
-use crate::value::cell::{Counted, drop_all};
+use crate::memory::Counted;
 
 /// The variables of one activation of a scope.
 pub(crate) struct Frame {
     slots: RefCell<Vec<Option<Value>>>,
     parent: Option<Rc<Frame>>,
     /// Whether a closure or rule captured this frame, which may create a cycle.
-    pub(super) captured: Cell<bool>,
+    pub(crate) captured: Cell<bool>,
     _counted: Counted,
 }
 
 impl Frame {
-    pub(super) fn new(size: usize, parent: Option<Rc<Frame>>) -> Frame {
+    pub(crate) fn new(size: usize, parent: Option<Rc<Frame>>) -> Frame {
         Frame {
             slots: RefCell::new(vec![None; size]),
             parent,
@@ -28,7 +29,7 @@ impl Frame {
     }
 
     /// The accounted size in bytes of a frame with `size` slots.
-    pub(super) fn bytes(size: usize) -> usize {
+    pub(crate) fn bytes(size: usize) -> usize {
         64 + size * size_of::<Option<Value>>()
     }
 
@@ -43,12 +44,12 @@ impl Frame {
         frame
     }
 
-    pub(super) fn get(&self, slot: Slot) -> Option<Value> {
+    pub(crate) fn get(&self, slot: Slot) -> Option<Value> {
         self.out(slot.out).slots.borrow().get(slot.at as usize).and_then(Clone::clone)
     }
 
     /// Whether one of these slots is set.
-    pub(super) fn has(&self, slots: &[Slot]) -> bool {
+    pub(crate) fn has(&self, slots: &[Slot]) -> bool {
         slots.iter().any(|slot| {
             let frame = self.out(slot.out);
             frame.slots.borrow().get(slot.at as usize).is_some_and(Option::is_some)
@@ -56,7 +57,7 @@ impl Frame {
     }
 
     /// Assigns to the innermost set slot. If none is set, creates the variable in the current scope.
-    pub(super) fn assign(&self, slots: &[Slot], value: Value) {
+    pub(crate) fn assign(&self, slots: &[Slot], value: Value) {
         let set = |slot: &&Slot| self.has(std::slice::from_ref(*slot));
         let found = match slots {
             [only] => Some(only),
@@ -69,7 +70,7 @@ impl Frame {
 
     /// Moves a string or list out of the innermost set slot, to be modified and restored with [`Frame::set`]. Other
     /// values are cloned.
-    pub(super) fn take(&self, slots: &[Slot]) -> Option<(Slot, Value)> {
+    pub(crate) fn take(&self, slots: &[Slot]) -> Option<(Slot, Value)> {
         slots.iter().find_map(|slot| {
             let frame = self.out(slot.out);
             let mut known = frame.slots.borrow_mut();
@@ -83,7 +84,7 @@ impl Frame {
     }
 
     /// Whether the innermost set slot holds this string or list, compared by identity.
-    pub(super) fn holds(&self, slots: &[Slot], value: &Value) -> bool {
+    pub(crate) fn holds(&self, slots: &[Slot], value: &Value) -> bool {
         match (slots.iter().find_map(|slot| self.get(*slot)), value) {
             (Some(Value::Str(held)), Value::Str(value)) => held.is_same(value),
             (Some(Value::List(held)), Value::List(value)) => held.is_same(value),
@@ -91,25 +92,25 @@ impl Frame {
         }
     }
 
-    pub(super) fn set(&self, slot: Slot, value: Value) {
+    pub(crate) fn set(&self, slot: Slot, value: Value) {
         self.out(slot.out).put(slot.at, value);
     }
 
-    pub(super) fn put(&self, at: u16, value: Value) {
+    pub(crate) fn put(&self, at: u16, value: Value) {
         // Drop the old value after the borrow ends, because its destructor may drop other values.
         let old = self.slots.borrow_mut().get_mut(at as usize).map(|slot| slot.replace(value));
         drop(old);
     }
 
     /// Clears all variables to break reference cycles.
-    pub(super) fn clear(&self) {
+    pub(crate) fn clear(&self) {
         let size = self.slots.borrow().len();
         let old = self.slots.replace(vec![None; size]);
         drop(old);
     }
 
     /// Clears all variables without reallocating.
-    pub(super) fn reset(&self) {
+    pub(crate) fn reset(&self) {
         let size = self.slots.borrow().len();
         for at in 0..size {
             let old = self.slots.borrow_mut()[at].take();
@@ -130,10 +131,10 @@ impl Drop for Frame {
 
 /// A function value.
 pub(crate) struct Closure {
-    pub(super) func: Arc<Func>,
-    pub(super) frame: Rc<Frame>,
-    pub(super) unit: u32,
-    pub(super) _counted: Counted,
+    pub(crate) func: Arc<Func>,
+    pub(crate) frame: Rc<Frame>,
+    pub(crate) unit: u32,
+    pub(crate) _counted: Counted,
 }
 
 impl Closure {
@@ -145,14 +146,14 @@ impl Closure {
 
 /// A lazily evaluated, memoized rule.
 pub(crate) struct RuleCell {
-    pub(super) rule: Arc<Rule>,
-    pub(super) frame: Rc<Frame>,
-    pub(super) unit: u32,
-    pub(super) state: RefCell<RuleState>,
-    pub(super) _counted: Counted,
+    pub(crate) rule: Arc<Rule>,
+    pub(crate) frame: Rc<Frame>,
+    pub(crate) unit: u32,
+    pub(crate) state: RefCell<RuleState>,
+    pub(crate) _counted: Counted,
 }
 
-pub(super) enum RuleState {
+pub(crate) enum RuleState {
     Pending,
     Running,
     Done(Value),

@@ -1,11 +1,12 @@
 //! The `json` import: encoding and decoding.
 
 use super::{Call, Functions};
+use crate::data::{Data, show};
 use crate::error::Error;
 use crate::limits::Meter;
 use crate::stack;
+use crate::value::Value;
 use crate::value::ops::nested;
-use crate::value::{Data, Value, show};
 
 pub(super) const FUNCTIONS: Functions = &[
     (&["marshal"], |call| call.with_one(document)),

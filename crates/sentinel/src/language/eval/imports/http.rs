@@ -6,10 +6,12 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 
 use super::{Call, Functions, Methods};
+use crate::data::show;
+use crate::data::{Data, DataMap, Key};
 use crate::error::Error;
 use crate::host::HttpRequest;
-use crate::value::show;
-use crate::value::{Data, DataMap, Key, Map, Receiver, Value};
+use crate::value::display;
+use crate::value::{Map, Receiver, Value};
 
 /// All functions except `request` delegate to the default client.
 pub(super) const FUNCTIONS: Functions = &[
@@ -210,7 +212,7 @@ fn exchange(call: &Call<'_, '_>, client: &Map, target: Value, method: Option<&st
     let mut headers = BTreeMap::from([("Accept".to_owned(), "*/*".to_owned())]);
     if let Some(Value::Map(map)) = request.get_name(b"headers") {
         for (key, value) in call.entries(&map)? {
-            let value = show::show(&value);
+            let value = display::show(&value);
             call.eval.meter.text(value.len())?;
             headers.insert(show::show_key(&key), value);
         }

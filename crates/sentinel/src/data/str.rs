@@ -9,9 +9,7 @@ use std::hash::{Hash, Hasher};
 
 use triomphe::{Arc, ThinArc};
 
-use super::cell::Counted;
-use crate::error::Error;
-use crate::limits::Meter;
+use crate::memory::Counted;
 
 /// A Sentinel string: any bytes, usually UTF-8 (the specification's "sequence of bytes").
 #[derive(Clone)]
@@ -69,10 +67,15 @@ impl Str {
     }
 
     /// Appends `more`, in place if the string is uniquely owned and has enough capacity.
-    pub(crate) fn with(mut self, more: &[u8], spare: Spare, meter: &Meter) -> Result<Str, Error> {
+    /// Otherwise, calls `charge` with the new capacity before allocating.
+    pub(crate) fn with<E>(
+        mut self,
+        more: &[u8],
+        spare: Spare,
+        charge: impl FnOnce(usize) -> Result<(), E>,
+    ) -> Result<Str, E> {
         let length = self.len();
         let whole = length + more.len();
-        meter.scan(more.len())?;
         let (is_own, is_written) = self.0.with_arc_mut(|text| match Arc::get_mut(text) {
             None => (false, false),
             Some(own) if own.slice().len() < whole => (true, false),
@@ -89,7 +92,7 @@ impl Str {
             Spare::AsMuchAgain if is_own => whole.saturating_mul(2),
             _ => whole,
         };
-        meter.text(room)?;
+        charge(room)?;
         let mut bytes = Vec::with_capacity(room);
         bytes.extend_from_slice(self.as_bytes());
         bytes.extend_from_slice(more);
@@ -201,8 +204,8 @@ impl fmt::Debug for Str {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::limits::Limits;
-    use crate::value::cell::live;
+    use crate::limits::{Limits, Meter};
+    use crate::memory::live;
 
     #[test]
     fn unshared_string_is_appended_in_place() {
@@ -210,13 +213,13 @@ mod tests {
         let mut text = Str::from("a");
         let mut places = HashSet::new();
         for _ in 0..10_000 {
-            text = text.with(b"b", Spare::AsMuchAgain, &meter).unwrap();
+            text = text.with(b"b", Spare::AsMuchAgain, |bytes| meter.text(bytes)).unwrap();
             places.insert(text.as_bytes().as_ptr());
         }
         assert_eq!(text.len(), 10_001);
         assert!(places.len() < 20, "it was copied {} times", places.len());
         let held = text.clone();
-        let longer = text.with(b"c", Spare::AsMuchAgain, &meter).unwrap();
+        let longer = text.with(b"c", Spare::AsMuchAgain, |bytes| meter.text(bytes)).unwrap();
         assert_eq!((held.len(), longer.len()), (10_001, 10_002), "who holds it sees it as it was");
     }
 

@@ -5,9 +5,10 @@ use jiff::tz::TimeZone;
 use jiff::{SignedDuration, Timestamp};
 
 use super::{Call, Functions, Methods};
+use crate::data::{Data, DataMap, Key};
 use crate::error::Error;
 use crate::language::eval::Interpreter;
-use crate::value::{Data, DataMap, Key, Map, Receiver, Value, ops};
+use crate::value::{Map, Receiver, Value, ops};
 
 pub(super) const FUNCTIONS: Functions =
     &[(&["load"], |call| call.with_one(|call, value| Ok(moment(call, value)?.object())))];
@@ -219,7 +220,7 @@ fn moment(call: &Call<'_, '_>, value: &Value) -> Result<Moment, Error> {
         other => return Err(call.wanted("seconds, an RFC 3339 time or a timespace", other)),
     };
     found.ok_or_else(|| {
-        call.error(format!("was given {}, which is not a time", crate::value::show::excerpt(value)))
+        call.error(format!("was given {}, which is not a time", crate::value::display::excerpt(value)))
             .note("a time is a number of seconds since 1970 or text like 2006-01-02T15:04:05Z")
     })
 }

@@ -4,8 +4,9 @@ use base64::Engine;
 use base64::engine::general_purpose::{GeneralPurpose, STANDARD, URL_SAFE};
 
 use super::{Call, Functions};
+use crate::data::Str;
 use crate::error::Error;
-use crate::value::{Str, Value};
+use crate::value::Value;
 
 pub(super) const FUNCTIONS: Functions = &[
     (&["encode"], |call| call.with_one(|call, value| encode(call, value, &STANDARD))),

@@ -17,15 +17,13 @@ mod version;
 
 use std::borrow::Cow;
 use std::cell::Cell;
-use std::rc::Rc;
-use std::sync::Arc;
 
+use crate::data::{Data, Key, Str, show};
 use crate::error::{Error, nearest};
-use crate::host::Import;
 use crate::language::eval::Interpreter;
+use crate::memory::Counted;
 use crate::source::Span;
-use crate::value::cell::Counted;
-use crate::value::{Data, ENTRY, Key, Map, Receiver, Seen, Str, Value, ops, show};
+use crate::value::{ENTRY, Map, NATIVE, NativeFn, Receiver, Seen, Value, ops};
 
 /// A table of functions, each with its name and aliases.
 type Table<Body> = &'static [(&'static [&'static str], Body)];
@@ -124,9 +122,11 @@ impl Std {
         if constant.is_some() {
             return Ok(constant);
         }
-        if named(self.functions, &text).is_some() {
+        if named(self.functions, &text).is_some()
+            && let Some(import) = Std::ALL.iter().position(|std| std.name == self.name)
+        {
             eval.meter.room(NATIVE)?;
-            return Ok(Some(NativeFn::Std { std: self, name: name.clone() }.into()));
+            return Ok(Some(NativeFn::Std { import, name: name.clone() }.into()));
         }
         Ok(None)
     }
@@ -288,31 +288,6 @@ fn count_object(result: &Value, eval: &Interpreter<'_>) -> Result<(), Error> {
     Ok(())
 }
 
-/// The accounted size of a native function value.
-pub(crate) const NATIVE: usize = 64;
-
-/// A native function as a first-class value.
-pub(crate) struct Native {
-    pub(crate) function: NativeFn,
-    _counted: Counted,
-}
-
-impl From<NativeFn> for Value {
-    fn from(function: NativeFn) -> Value {
-        Value::Native(Rc::new(Native { function, _counted: Counted::new(NATIVE) }))
-    }
-}
-
-/// A function implemented in Rust.
-pub(crate) enum NativeFn {
-    /// A function of a standard import.
-    Std { std: &'static Std, name: Str },
-    /// A method of an object of a standard import.
-    Method { receiver: Receiver, map: Map, name: Str, method: Method },
-    /// A function of a host-provided import.
-    Host { import: Arc<dyn Import>, name: String },
-}
-
 impl NativeFn {
     pub(crate) fn call(
         &self,
@@ -321,9 +296,10 @@ impl NativeFn {
         eval: &mut Interpreter<'_>,
     ) -> Result<Value, Error> {
         match self {
-            NativeFn::Std { std, name } => std.call(name, args, span, eval),
+            NativeFn::Std { import, name } => Std::ALL[*import].call(name, args, span, eval),
             NativeFn::Method { receiver, map, name, method } => {
-                let ((import, _), function, held) = (receiver.kind(), &name.to_text(), Cell::default());
+                let ((import, methods), function, held) = (receiver.kind(), &name.to_text(), Cell::default());
+                let (_, method) = methods[*method];
                 let result = method(&mut Call { import, function, args, span, eval, held }, map)?;
                 // Namespaces are host data, which is not metered.
                 if !matches!(receiver, Receiver::Namespaces) {
@@ -367,6 +343,7 @@ impl Receiver {
 /// Looks up a method and binds it to `map`.
 pub(crate) fn method(receiver: Receiver, map: &Map, name: &Str) -> Option<Value> {
     let (_, methods) = receiver.kind();
-    let method = named(methods, &name.to_text())?;
+    let text = name.to_text();
+    let method = methods.iter().position(|(names, _)| names.contains(&&*text))?;
     Some(NativeFn::Method { receiver, map: map.clone(), name: name.clone(), method }.into())
 }

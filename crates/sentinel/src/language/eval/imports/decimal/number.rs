@@ -6,7 +6,8 @@ use bigdecimal::{BigDecimal, RoundingMode};
 use num_bigint::{BigInt, Sign};
 use num_traits::{Signed, ToPrimitive, Zero};
 
-use crate::value::{Data, DataMap, Key, Map, Receiver, Value};
+use crate::data::{Data, DataMap, Key};
+use crate::value::{Map, Receiver, Value};
 
 /// The maximum number of significant digits.
 pub(super) const PRECISION: u64 = 100;

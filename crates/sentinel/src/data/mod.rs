@@ -3,6 +3,10 @@
 //! Plans, mocks, parameters and constant literals are data. Policies read data through copy-on-write handles, so the
 //! cost of a read does not depend on the value's size.
 
+mod key;
+pub(crate) mod show;
+mod str;
+
 use std::fmt;
 use std::ops::Deref;
 
@@ -11,8 +15,11 @@ use serde::ser::{Serialize, SerializeMap, SerializeSeq, Serializer};
 
 use triomphe::ThinArc;
 
-use super::cell::Counted;
-use super::{Key, Str};
+pub use key::Key;
+pub use str::Str;
+pub(crate) use str::{STRING, Spare};
+
+use crate::memory::Counted;
 
 /// An immutable value of the language.
 #[derive(Clone)]
@@ -193,7 +200,7 @@ impl Data {
 
 impl fmt::Debug for Data {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&super::show::show_data(self))
+        f.write_str(&show::show_data(self))
     }
 }
 
@@ -269,7 +276,7 @@ impl Serialize for Data {
             Data::Map(map) => {
                 let mut out = serializer.serialize_map(Some(map.len()))?;
                 for (key, value) in map.entries() {
-                    out.serialize_entry(&super::show::show_key(key), value)?;
+                    out.serialize_entry(&show::show_key(key), value)?;
                 }
                 out.end()
             }

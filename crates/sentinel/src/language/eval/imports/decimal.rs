@@ -71,7 +71,7 @@ fn number(call: &Call<'_, '_>, value: &Value) -> Result<Number, Error> {
         },
         other => return Err(call.wanted("a number, a string or a decimal", other)),
     };
-    let shown = || crate::value::show::excerpt(value);
+    let shown = || crate::value::display::excerpt(value);
     found.ok_or_else(|| call.error(format!("was given `{}`, which is not a decimal number", shown())))
 }
 

@@ -5,9 +5,10 @@ use std::cmp::Ordering;
 use semver::Prerelease;
 
 use super::{Call, Functions, Methods};
+use crate::data::show::excerpt_of;
+use crate::data::{Data, DataMap, Key};
 use crate::error::Error;
-use crate::value::show::excerpt_of;
-use crate::value::{Data, DataMap, Key, Map, Receiver, Value};
+use crate::value::{Map, Receiver, Value};
 
 pub(super) const FUNCTIONS: Functions =
     &[(&["new"], |call| call.with_one(|call, text| Ok(version(call, text)?.object())))];

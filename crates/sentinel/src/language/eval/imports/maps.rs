@@ -4,9 +4,10 @@
 use std::collections::BTreeMap;
 
 use super::{Call, Functions};
+use crate::data::Key;
 use crate::error::Error;
 use crate::value::ops::{self, MAX_NESTING, too_deep};
-use crate::value::{Key, Map, Value};
+use crate::value::{Map, Value};
 
 pub(super) const FUNCTIONS: Functions = &[
     (&["get"], get),
@@ -197,7 +198,7 @@ fn set_part(
                 }
             } else {
                 let Some(at) = index(part, items.len()) else {
-                    let part = crate::value::show::excerpt_of(part);
+                    let part = crate::data::show::excerpt_of(part);
                     return Err(call.error(format!("found no element `{part}` in a list to set")));
                 };
                 items[at] = set_at(call, Some(&items[at]), rest, value)?;
@@ -301,7 +302,7 @@ fn pick_at(call: &Call<'_, '_>, object: &Value, paths: &[&[String]]) -> Result<O
             for (key, value) in copy(call, map)? {
                 call.eval.meter.steps(compared)?;
                 call.eval.meter.look_up(&key)?;
-                let name = crate::value::show::show_key(&key);
+                let name = crate::data::show::show_key(&key);
                 let rest = rests(&|part| part == name || part == "*");
                 if !rest.is_empty()
                     && let Some(value) = pick(&value, &rest)?

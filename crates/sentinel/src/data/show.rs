@@ -1,58 +1,26 @@
-//! Formats values for `print`, traces and error messages.
+//! Formats and truncates data for traces and error messages.
 
 use std::fmt::Write;
 
-use super::{Data, Key, Seen, Str, Value};
+use super::{Data, Key, Str};
 use crate::stack;
 
 /// The maximum output size for one value. A small list that references another list many times can expand to more text
 /// than fits in memory.
-const MAX_LENGTH: usize = 4 << 20;
-
-/// The maximum number of elements formatted per collection. Each takes at least a character and a separator.
-const MAX_ITEMS: usize = MAX_LENGTH / 2;
+pub(crate) const MAX_LENGTH: usize = 4 << 20;
 
 /// The maximum length of a value quoted in an error message.
-const EXCERPT: usize = 200;
+pub(crate) const EXCERPT: usize = 200;
 
 /// The maximum depth to format. Deeper values, including cycles, appear as `...`.
-const MAX_DEPTH: usize = 64;
+pub(crate) const MAX_DEPTH: usize = 64;
 
 /// The separator between list elements.
 #[derive(Clone, Copy)]
-struct Between(&'static str);
+pub(crate) struct Between(pub(crate) &'static str);
 
 /// The separator in list literals.
-const NOTATION: Between = Between(", ");
-
-/// The separator that `print` uses (`[1 2]`), per Sentinel's loop documentation and published logs. Neither shows a map
-/// with several entries, so maps use commas for readability.
-const PRINTED: Between = Between(" ");
-
-/// Formats a value for `print`. Strings are quoted only inside collections.
-pub(crate) fn show(value: &Value) -> String {
-    shown(value, PRINTED)
-}
-
-fn shown(value: &Value, between: Between) -> String {
-    match value {
-        Value::Str(s) => s.to_text().into_owned(),
-        other => {
-            let mut out = String::new();
-            stack::deeper(|| write_value(&mut out, other, 0, between));
-            out
-        }
-    }
-}
-
-/// Formats and truncates a value for an error message.
-pub(crate) fn excerpt(value: &Value) -> String {
-    match value {
-        // Decode extra bytes, so that the last character is complete and truncation is detected.
-        Value::Str(text) => excerpt_of(&text.to_text_within(EXCERPT + 4)),
-        other => excerpt_of(&shown(other, NOTATION)),
-    }
-}
+pub(crate) const NOTATION: Between = Between(", ");
 
 /// Truncates text for an error message.
 pub(crate) fn excerpt_of(text: &str) -> String {
@@ -70,60 +38,6 @@ pub(crate) fn cut(text: &str, most: usize) -> String {
     }
 }
 
-fn write_value(out: &mut String, value: &Value, depth: usize, between: Between) {
-    if full(out) {
-        return;
-    }
-    match value {
-        Value::Undefined(_) => out.push_str("undefined"),
-        Value::Null => out.push_str("null"),
-        Value::Bool(b) => write_fmt(out, b),
-        Value::Int(i) => write_fmt(out, i),
-        Value::Float(f) => out.push_str(&show_float(*f)),
-        Value::Str(s) => write_str(out, s),
-        Value::List(_) | Value::Map(_) if depth >= MAX_DEPTH => out.push_str("..."),
-        Value::List(list) => {
-            out.push('[');
-            for (at, item) in list.peek(MAX_ITEMS).iter().enumerate() {
-                if out.len() >= MAX_LENGTH {
-                    full(out);
-                    break;
-                }
-                if at > 0 {
-                    out.push_str(between.0);
-                }
-                write_seen(out, item, depth + 1, between);
-            }
-            out.push(']');
-        }
-        Value::Map(map) => {
-            out.push('{');
-            for (at, (key, item)) in map.peek(MAX_ITEMS).iter().enumerate() {
-                if out.len() >= MAX_LENGTH {
-                    full(out);
-                    break;
-                }
-                if at > 0 {
-                    out.push_str(", ");
-                }
-                write_key(out, key);
-                out.push_str(": ");
-                write_seen(out, item, depth + 1, between);
-            }
-            out.push('}');
-        }
-        Value::Func(_) | Value::Builtin(_) | Value::Native(_) => out.push_str("<func>"),
-        Value::Rule(_) => out.push_str("<rule>"),
-    }
-}
-
-fn write_seen(out: &mut String, seen: &Seen, depth: usize, between: Between) {
-    match seen {
-        Seen::Value(value) => write_value(out, value, depth, between),
-        Seen::Data(data) => write_data(out, data, depth, between),
-    }
-}
-
 /// Formats data as a Sentinel literal.
 pub(crate) fn show_data(data: &Data) -> String {
     let mut out = String::new();
@@ -132,7 +46,7 @@ pub(crate) fn show_data(data: &Data) -> String {
 }
 
 /// Whether the output limit is reached. Appends the truncation marker once.
-fn full(out: &mut String) -> bool {
+pub(crate) fn full(out: &mut String) -> bool {
     if out.len() < MAX_LENGTH {
         return false;
     }
@@ -142,7 +56,7 @@ fn full(out: &mut String) -> bool {
     true
 }
 
-fn write_data(out: &mut String, data: &Data, depth: usize, between: Between) {
+pub(crate) fn write_data(out: &mut String, data: &Data, depth: usize, between: Between) {
     if full(out) {
         return;
     }
@@ -178,12 +92,17 @@ fn write_data(out: &mut String, data: &Data, depth: usize, between: Between) {
             }
             out.push('}');
         }
-        scalar => write_value(out, &Value::from_data(scalar), depth, between),
+        Data::Undefined => out.push_str("undefined"),
+        Data::Null => out.push_str("null"),
+        Data::Bool(b) => write_fmt(out, b),
+        Data::Int(i) => write_fmt(out, i),
+        Data::Float(f) => out.push_str(&show_float(*f)),
+        Data::Str(s) => write_str(out, s),
     }
 }
 
 /// Writes a string only if it fits entirely, because masking would miss a partial secret.
-fn write_str(out: &mut String, text: &Str) {
+pub(crate) fn write_str(out: &mut String, text: &Str) {
     if text.len() > MAX_LENGTH.saturating_sub(out.len()) {
         out.push_str("...");
     } else {
@@ -191,7 +110,7 @@ fn write_str(out: &mut String, text: &Str) {
     }
 }
 
-fn write_key(out: &mut String, key: &Key) {
+pub(crate) fn write_key(out: &mut String, key: &Key) {
     match key {
         Key::Str(s) => write_str(out, s),
         other => out.push_str(&show_key(other)),
@@ -252,7 +171,7 @@ pub(crate) fn show_float(f: f64) -> String {
     }
 }
 
-fn write_fmt(out: &mut String, value: &impl std::fmt::Display) {
+pub(crate) fn write_fmt(out: &mut String, value: &impl std::fmt::Display) {
     // Writing to a `String` cannot fail.
     let _ = write!(out, "{value}");
 }
@@ -274,27 +193,4 @@ pub(crate) fn quote(out: &mut String, text: &str) {
         }
     }
     out.push('"');
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn truncated_excerpt_ends_with_marker() {
-        for character in ["a", "é", "€", "🙂"] {
-            for before in 0..8 {
-                let text = "x".repeat(before) + &character.repeat(EXCERPT);
-                let excerpt = excerpt(&Value::Str(text.as_str().into()));
-                let cut = excerpt.strip_suffix(CUT);
-                assert!(cut.map_or(text == excerpt, |cut| text.starts_with(cut)), "{excerpt}");
-            }
-        }
-    }
-
-    #[test]
-    fn oversized_string_is_omitted_entirely() {
-        let text: Value = Value::Str("a".repeat(MAX_LENGTH).as_str().into());
-        assert_eq!(show(&Value::list(vec![Value::Str("b".into()), text, Value::Int(1)])), "[\"b\" ... 1]");
-    }
 }

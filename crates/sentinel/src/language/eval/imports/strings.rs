@@ -5,9 +5,10 @@ use std::collections::HashSet;
 use memchr::memmem;
 
 use super::{Call, Functions};
+use crate::data::{Str, show};
 use crate::error::Error;
 use crate::value::ops::nested;
-use crate::value::{Str, Value, show};
+use crate::value::{Value, display};
 
 pub(super) const FUNCTIONS: Functions = &[
     (&["has_prefix"], |call| has(call, <[u8]>::starts_with)),
@@ -90,7 +91,7 @@ fn flatten(call: &Call<'_, '_>, items: &Value, parts: &mut Vec<Str>, depth: u32)
                 nested(&call.eval.meter, depth, || flatten(call, &item, parts, depth + 1))?;
             }
             Value::Str(text) => parts.push(text),
-            Value::Int(_) | Value::Bool(_) => parts.push(show::show(&item).into()),
+            Value::Int(_) | Value::Bool(_) => parts.push(display::show(&item).into()),
             Value::Float(f) => parts.push(show::show_float(f).into()),
             other => return Err(call.wanted("a list of strings, numbers and bools", &other)),
         }

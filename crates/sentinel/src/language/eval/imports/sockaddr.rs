@@ -7,7 +7,7 @@ use ipnet::IpNet;
 use super::{Call, Functions};
 use crate::error::Error;
 use crate::value::Value;
-use crate::value::show::excerpt;
+use crate::value::display::excerpt;
 
 pub(super) const FUNCTIONS: Functions = &[
     (&["is_contained"], |call| of_two(call, |outer, inner| outer.contains(&inner))),
